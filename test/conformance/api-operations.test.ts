@@ -3,7 +3,8 @@ import type { JsonObject } from "@triarch/api";
 import type { Test } from "tap";
 import type { ApiClient } from "./api-client.ts";
 import { annotated, nameOf, supportsApiOperations, updateLatest, type Kind } from "./api-operations.ts";
-import { conformance, type TestCase } from "./conformance.ts";
+import { conformance } from "./conformance.ts";
+import { kindOf, operations } from "./operation-cases.ts";
 
 const now = "2026-01-02T03:04:05Z";
 const condition = { type: "Seen", status: "True", reason: "Test", message: "set by a test", lastTransitionTime: now };
@@ -11,6 +12,12 @@ const condition = { type: "Seen", status: "True", reason: "Test", message: "set 
 const conditions: NonNullable<Kind["status"]> = [
   { conditions: [condition] },
   { conditions: [condition, { ...condition, type: "SeenAgain" }] },
+];
+/** Flow control asks for neither message nor time. */
+const bare = { type: "Seen", status: "False", reason: "test" };
+const bareConditions: NonNullable<Kind["status"]> = [
+  { conditions: [bare] },
+  { conditions: [bare, { ...bare, type: "SeenAgain", message: "set by a test" }] },
 ];
 const container = { name: "c", image: "i" };
 const template = { metadata: { labels: { app: "a" } }, spec: { containers: [container] } };
@@ -27,7 +34,11 @@ const ingressRule = (name: string): JsonObject => ({
 async function ownServiceCidr(t: Test, api: ApiClient): Promise<void> {
   const collection = "/apis/networking.k8s.io/v1/servicecidrs";
   const path = `${collection}/kubernetes`;
-  t.match(await api.get(path), { spec: { cidrs: [/./] } });
+  const range = await api.get(path);
+  t.match(range, { spec: { cidrs: [/./] } });
+  const { uid } = range["metadata"] as { readonly uid: string };
+  const whole = { apiVersion: "networking.k8s.io/v1", kind: "ServiceCIDR", metadata: { uid } };
+  t.match(await api.get(`${path}/status`), whole, "its status");
   const patched = { metadata: { annotations: { patched: "true" } } };
   t.match(await api.patch(path, patched), patched);
   const updated = await updateLatest(api, path, path, (current) => annotated(current, "updated"));
@@ -38,26 +49,6 @@ async function ownServiceCidr(t: Test, api: ApiClient): Promise<void> {
   t.match(object, { metadata: { annotations: { updated: "true" } } }, "a watch shows it");
   watch.close();
 }
-
-const volumeAttachment = {
-  spec: { attacher: "e2e-test.storage.k8s.io", nodeName: "n", source: { persistentVolumeName: "pv" } },
-  status: { attached: false },
-};
-
-/** A test that does all of it, and nothing besides. */
-const operations = (name: string, kind: Kind): TestCase => ({
-  name,
-  steps: (t, api, namespace) => supportsApiOperations(t, api, namespace, kind),
-});
-const kindOf = (
-  apiVersion: string,
-  resource: string,
-  kind: string,
-  more: Omit<Kind, "group" | "version" | "resource" | "kind">,
-): Kind => {
-  const [group = "", version = ""] = apiVersion.includes("/") ? apiVersion.split("/") : ["", apiVersion];
-  return { group, version, resource, kind, ...more };
-};
 
 await conformance(import.meta.filename, {
   "API priority and fairness": [
@@ -79,7 +70,7 @@ await conformance(import.meta.filename, {
           },
         }),
         changes: [{ spec: { matchingPrecedence: 9_999 } }, { spec: { matchingPrecedence: 9_000 } }],
-        status: conditions,
+        status: bareConditions,
       }),
     ),
     operations(
@@ -93,7 +84,7 @@ await conformance(import.meta.filename, {
           { spec: { limited: { nominalConcurrencyShares: 4 } } },
           { spec: { limited: { nominalConcurrencyShares: 6 } } },
         ],
-        status: conditions,
+        status: bareConditions,
       }),
     ),
   ],
@@ -106,7 +97,6 @@ await conformance(import.meta.filename, {
           spec: {
             matchConstraints: { resourceRules: [rule] },
             reinvocationPolicy: "Never",
-            failurePolicy: "Ignore",
             mutations: [
               {
                 patchType: "ApplyConfiguration",
@@ -115,7 +105,10 @@ await conformance(import.meta.filename, {
             ],
           },
         }),
-        changes: [{ spec: { failurePolicy: "Fail" } }, { spec: { reinvocationPolicy: "IfNeeded" } }],
+        changes: [
+          { spec: { failurePolicy: "Ignore", reinvocationPolicy: "IfNeeded" } },
+          { spec: { failurePolicy: "Fail", reinvocationPolicy: "Never" } },
+        ],
       }),
     ),
     operations(
@@ -138,13 +131,12 @@ await conformance(import.meta.filename, {
         make: () => ({
           spec: {
             matchConstraints: { resourceRules: [rule] },
-            failurePolicy: "Ignore",
             validations: [{ expression: "object.spec.replicas <= 100" }],
           },
         }),
         changes: [
-          { spec: { failurePolicy: "Fail" } },
-          { spec: { validations: [{ expression: "object.spec.replicas <= 90" }] } },
+          { spec: { failurePolicy: "Ignore" } },
+          { spec: { failurePolicy: "Fail", validations: [{ expression: "object.spec.replicas <= 90" }] } },
         ],
         status: conditions,
       }),
@@ -168,7 +160,9 @@ await conformance(import.meta.filename, {
       "should support CronJob API operations",
       kindOf("batch/v1", "cronjobs", "CronJob", {
         namespaced: true,
-        make: () => ({ spec: { schedule: "*/1 * * * ?", concurrencyPolicy: "Allow", jobTemplate } }),
+        make: () => ({
+          spec: { schedule: "*/1 * * * ?", concurrencyPolicy: "Allow", failedJobsHistoryLimit: 0, jobTemplate },
+        }),
         statusAnnotates: true,
         status: [{ lastScheduleTime: now }, { lastScheduleTime: "2026-01-02T03:05:05Z" }],
       }),
@@ -242,60 +236,6 @@ await conformance(import.meta.filename, {
       kindOf("node.k8s.io/v1", "runtimeclasses", "RuntimeClass", {
         namespaced: false,
         make: () => ({ handler: "none" }),
-      }),
-    ),
-  ],
-  CSIInlineVolumes: [
-    operations(
-      "should run through the lifecycle of a CSIDriver",
-      kindOf("storage.k8s.io/v1", "csidrivers", "CSIDriver", {
-        namespaced: false,
-        make: () => ({ spec: { attachRequired: false, volumeLifecycleModes: ["Ephemeral"] } }),
-      }),
-    ),
-  ],
-  CSIStorageCapacity: [
-    operations(
-      "should support CSIStorageCapacities API operations",
-      kindOf("storage.k8s.io/v1", "csistoragecapacities", "CSIStorageCapacity", {
-        namespaced: true,
-        make: () => ({ storageClassName: "e2e.example.com" }),
-      }),
-    ),
-  ],
-  CSINodes: [
-    operations(
-      "CSI Conformance should run through the lifecycle of a csinode",
-      kindOf("storage.k8s.io/v1", "csinodes", "CSINode", {
-        namespaced: false,
-        // As clients of Go write a list that was never set.
-        make: () => ({ spec: { drivers: null } }),
-      }),
-    ),
-  ],
-  StorageClasses: [
-    operations(
-      "CSI Conformance should run through the lifecycle of a StorageClass",
-      kindOf("storage.k8s.io/v1", "storageclasses", "StorageClass", {
-        namespaced: false,
-        make: () => ({ provisioner: "example.com/provisioner", volumeBindingMode: "WaitForFirstConsumer" }),
-      }),
-    ),
-  ],
-  VolumeAttachment: [
-    operations(
-      "Conformance should run through the lifecycle of a VolumeAttachment",
-      kindOf("storage.k8s.io/v1", "volumeattachments", "VolumeAttachment", {
-        namespaced: false,
-        make: () => volumeAttachment,
-      }),
-    ),
-    operations(
-      "Conformance should apply changes to a volumeattachment status",
-      kindOf("storage.k8s.io/v1", "volumeattachments", "VolumeAttachment", {
-        namespaced: false,
-        make: () => volumeAttachment,
-        status: [{ attached: true, attachmentMetadata: { a: "b" } }, { attached: false }],
       }),
     ),
   ],

@@ -1,7 +1,7 @@
 // What upstream's "should support X API operations" and "lifecycle" tests do with a kind that is only stored: discovery,
 // then every verb, with watches that must see what the writes did. One test of ours asserts the union of their steps.
 import type { Test } from "tap";
-import { applyMergePatch, type JsonObject, type JsonValue } from "@triarch/api";
+import { applyMergePatch, type JsonObject, type JsonValue, textAt } from "@triarch/api";
 import type { ApiClient, patchTypes } from "./api-client.ts";
 import { hasStatus, isDiscovered } from "./api-parts.ts";
 import type { WatchStream } from "./watch-stream.ts";
@@ -64,20 +64,27 @@ export async function supportsApiOperations(t: Test, api: ApiClient, namespace: 
   const name = names[0] ?? "";
   const path = `${collection}/${name}`;
   await isDiscovered(t, api, kind);
+  t.same(await api.list(`${paths.everywhere}?${paths.selector}`), [], "there are none at first");
   const selecting = { labelSelector: `${label}=yes` };
-  const watch = await api.watch(collection, selecting);
-  const wide = await api.watch(paths.everywhere, selecting);
-  const watches = [watch, wide];
+  const watches: WatchStream[] = [];
+  const open = async (watched: string, more: Readonly<Record<string, string>> = {}): Promise<WatchStream> => {
+    const one = await api.watch(watched, { ...selecting, ...more });
+    watches.push(one);
+    return one;
+  };
   try {
+    const [watch, wide] = [await open(collection), await open(paths.everywhere)];
     if (kind.names === undefined) await isNamed(t, api, object("generated-1"), paths);
-    const listedAt = await isMadeAndRead(t, api, { names, object, paths });
-    const later = await api.watch(collection, { ...selecting, resourceVersion: listedAt });
-    watches.push(later);
-    await isChanged(t, api, { path, watch, later, name, changes: kind.changes ?? [{}, {}] });
-    await sees(t, wide, "MODIFIED", name, "the watch of all namespaces");
+    const resourceVersion = await isMadeAndRead(t, api, { names, object, paths });
+    const fromStart = [watch, wide, await open(collection), await open(paths.everywhere)];
+    const fromList = [await open(collection, { resourceVersion }), await open(paths.everywhere, { resourceVersion })];
+    await isChanged(t, api, { name, paths, changes: kind.changes ?? [{}, {}] });
+    for (const one of fromStart) await seesAll(t, one, name);
+    for (const one of fromList) await seesChanges(t, one, name, kind.kind);
     if (kind.status !== undefined) await hasStatus(t, api, path, kind);
     await isDeleted(t, api, { names, paths, watch });
     await isMadeAgain(t, api, { path, object: object(name), paths });
+    t.equal((await api.list(`${collection}?${paths.selector}`)).length, names.length - 1, "the others stay");
     await api.delete(`${collection}?${paths.selector}`);
     t.same(await api.list(`${collection}?${paths.selector}`), [], "delete of the collection");
   } finally {
@@ -110,9 +117,11 @@ async function isMadeAndRead(t: Test, api: ApiClient, { names, object, paths }: 
   t.equal(new Set([...uids.values(), clientsUid]).size, names.length + 1, "the server gives the uids");
   const again = await api.call("POST", paths.collection, object(names[0] ?? ""));
   t.match([again.code, again.body["reason"]], [409, "AlreadyExists"]);
-  const read = await api.get(`${paths.collection}/${names[0]}`);
-  t.match(read, { apiVersion: paths.apiVersion, metadata: { name: names[0], resourceVersion: /^\d+$/ } }, "get");
-  t.equal((read["metadata"] as JsonObject)["uid"], uids.get(names[0] ?? ""), "get finds what was made");
+  for (const name of names) {
+    const read = await api.get(`${paths.collection}/${name}`);
+    t.match(read, { apiVersion: paths.apiVersion, metadata: { name, resourceVersion: /^\d+$/ } }, "get");
+    t.equal((read["metadata"] as JsonObject)["uid"], uids.get(name), "get finds what was made");
+  }
   const list = await api.get(`${paths.collection}?${paths.selector}`);
   const items = list["items"] as readonly JsonObject[];
   t.same(items.map(nameOf).sort(), [...names].sort(), "list");
@@ -121,34 +130,44 @@ async function isMadeAndRead(t: Test, api: ApiClient, { names, object, paths }: 
 }
 
 interface Changed {
-  readonly path: string;
-  readonly watch: WatchStream;
-  /** Since the list: it sees changes only. */
-  readonly later: WatchStream;
+  readonly paths: Paths;
   readonly name: string;
   readonly changes: readonly [JsonObject, JsonObject];
 }
 
-async function isChanged(t: Test, api: ApiClient, { path, watch, later, name, changes }: Changed): Promise<void> {
+async function isChanged(t: Test, api: ApiClient, { name, paths, changes }: Changed): Promise<void> {
+  const path = `${paths.collection}/${name}`;
   const [patch, update] = changes;
-  const annotation = { metadata: { annotations: { patched: "true" } } };
-  t.match(await changeByPatch(t, api, path, merged(annotation, patch)), { ...annotation, ...patch }, "patch");
+  const change = merged({ metadata: { annotations: { patched: "true" }, labels: { patched: paths.label } } }, patch);
+  const patched = await changeByPatch(t, api, path, change);
+  t.strictSame(patched, merged(patched, change), "patch");
   const labelled = { metadata: { labels: { [name]: "patched" } } };
   t.match(await changeByPatch(t, api, path, labelled, "strategic"), labelled, "strategic merge patch");
   const stale = await api.get(path);
+  t.match(stale, merged(change, labelled), "both are kept");
+  const found = await api.list(`${paths.collection}?labelSelector=patched%3D${paths.label},${name}%3Dpatched`);
+  t.same(found.map(nameOf), [name], "and it is found by their labels");
   const updated = await updateLatest(api, path, path, (current) => merged(annotated(current, "updated"), update));
   t.match(updated, { metadata: { annotations: { patched: "true", updated: "true" } }, ...update }, "update");
+  t.strictSame(merged(updated, update), updated, "its lists have nothing else");
   const late = await api.call("PUT", path, stale);
   t.match([late.code, late.body["reason"]], [409, "Conflict"], "an update of what was changed meanwhile");
-  await sees(t, watch, "ADDED", name, "the watch");
-  await sees(t, watch, "MODIFIED", name, "the watch", { patched: "true" });
-  await sees(t, watch, "MODIFIED", name, "the watch", { patched: "true", updated: "true" });
+}
+
+/** Of a watch without a version, opened before or after the object was made. */
+async function seesAll(t: Test, watch: WatchStream, name: string): Promise<void> {
+  await sees(t, watch, "ADDED", name);
+  await sees(t, watch, "MODIFIED", name, { patched: "true" });
+  await sees(t, watch, "MODIFIED", name, { patched: "true", updated: "true" });
+}
+
+async function seesChanges(t: Test, watch: WatchStream, name: string, kind: string): Promise<void> {
   const types = new Set<string>();
-  await later.until((event) => {
-    types.add(event.type);
+  await watch.until((event) => {
+    types.add(`${textAt(event.object, "kind")} ${event.type}`);
     return isEvent(event.object, name, { patched: "true", updated: "true" });
   });
-  t.same([...types], ["MODIFIED"], "a watch from the list's version sees nothing but changes");
+  t.same([...types], [`${kind} MODIFIED`], "a watch from the list's version sees nothing but changes");
 }
 
 export function merged(object: JsonObject, patch: JsonObject): JsonObject {
@@ -199,7 +218,7 @@ async function isDeleted(t: Test, api: ApiClient, { names, paths, watch }: Delet
   await api.delete(`${paths.collection}/${first}`);
   const { code, body } = await api.call("GET", `${paths.collection}/${first}`);
   t.match([code, body["reason"]], [404, "NotFound"], "delete");
-  await sees(t, watch, "DELETED", first, "the watch");
+  await sees(t, watch, "DELETED", first);
   for (const path of new Set([paths.collection, paths.everywhere]))
     t.same((await api.list(`${path}?${paths.selector}`)).map(nameOf).sort(), [...rest].sort());
 }
@@ -210,13 +229,17 @@ interface Again {
   readonly paths: Paths;
 }
 
-/** Another one of the same name, which is labelled by an update and found by that label. */
+/** Another one of the same name, which is labelled by an update, then found and deleted by that label. */
 async function isMadeAgain(t: Test, api: ApiClient, { path, object, paths }: Again): Promise<void> {
   const made = await api.create(paths.collection, object);
   t.notOk((made["metadata"] as JsonObject)["annotations"], "nothing of the old one is left");
-  await updateLatest(api, path, path, (current) => merged(current, { metadata: { labels: { again: paths.label } } }));
-  const found = await api.list(`${paths.collection}?labelSelector=again%3D${paths.label}`);
-  t.same(found.map(nameOf), [nameOf(object)], "found by its new label");
+  const change = { metadata: { labels: { again: paths.label } } };
+  t.match(await updateLatest(api, path, path, (current) => merged(current, change)), change, "update of its labels");
+  const selected = `${paths.collection}?labelSelector=again%3D${paths.label}`;
+  t.same((await api.list(selected)).map(nameOf), [nameOf(object)], "found by its new label");
+  await api.delete(selected);
+  t.same(await api.list(selected), [], "deleted by it");
+  t.match(await api.call("GET", path), { code: 404, body: { reason: "NotFound" } });
 }
 
 /** The server itself may write in between: such events are passed over. */
@@ -225,11 +248,10 @@ async function sees(
   watch: WatchStream,
   type: string,
   name: string,
-  who: string,
   annotations: Readonly<Record<string, string>> = {},
 ): Promise<void> {
   await watch.until((event) => event.type === type && isEvent(event.object, name, annotations));
-  t.pass(`${who} sees ${name} ${type} with ${Object.keys(annotations).join(" and ") || "no more"}`);
+  t.pass(`a watch sees ${name} ${type} with ${Object.keys(annotations).join(" and ") || "no more"}`);
 }
 
 function isEvent(object: JsonObject, name: string, annotations: Readonly<Record<string, string>>): boolean {

@@ -2,9 +2,10 @@
 import type { Test } from "tap";
 import type { JsonObject } from "@triarch/api";
 import type { ApiClient } from "./api-client.ts";
-import { annotated, type Kind, merged, updateLatest } from "./api-operations.ts";
+import { annotated, type Kind, merged, nameOf, updateLatest } from "./api-operations.ts";
 
 type Objects = readonly JsonObject[];
+export const aggregatedType = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList";
 
 export async function isDiscovered(
   t: Test,
@@ -12,16 +13,24 @@ export async function isDiscovered(
   { group, version, resource, kind, namespaced, status }: Omit<Kind, "make">,
 ): Promise<void> {
   const groupVersion = `${group}/${version}`;
-  const names = (versions: unknown): readonly unknown[] => (versions as Objects).map((one) => one["groupVersion"]);
+  const names = (versions: unknown): readonly unknown[] =>
+    (versions as Objects).filter((one) => one["version"] === version).map((one) => one["groupVersion"]);
   if (group !== "") {
     const groups = (await api.get("/apis"))["groups"] as Objects;
     const found = groups.find((one) => one["name"] === group);
     t.ok(names(found?.["versions"] ?? []).includes(groupVersion), `/apis has ${groupVersion}`);
+    const { items } = await api.must("GET", "/apis", undefined, { accept: aggregatedType });
+    const versions = ((items as Objects).find((one) => nameOf(one) === group)?.["versions"] ?? []) as Objects;
+    t.ok(
+      versions.some((one) => one["version"] === version),
+      "also in the form that clients of Go ask for",
+    );
     const own = await api.get(`/apis/${group}`);
     t.match(own, { kind: "APIGroup", name: group }, `/apis/${group}`);
     t.ok(names(own["versions"]).includes(groupVersion), `/apis/${group} has ${groupVersion}`);
   }
   const list = await api.get(group === "" ? `/api/${version}` : `/apis/${groupVersion}`);
+  t.equal(list["groupVersion"], group === "" ? version : groupVersion);
   const resources = list["resources"] as Objects;
   t.match(
     resources.find((one) => one["name"] === resource),
@@ -38,16 +47,27 @@ export async function isDiscovered(
 
 export async function hasStatus(t: Test, api: ApiClient, path: string, kind: Kind): Promise<void> {
   const [patch, update] = kind.status ?? [{}, {}];
-  const { uid } = (await api.get(path))["metadata"] as { readonly uid: string };
-  t.match(await api.get(`${path}/status`), { kind: kind.kind, metadata: { uid } }, "get status");
+  const object = await api.get(path);
+  const { uid } = object["metadata"] as { readonly uid: string };
+  const { status } = kind.make(nameOf(object));
+  const whole = { apiVersion: `${kind.group}/${kind.version}`, kind: kind.kind, metadata: { uid } };
+  t.match(await api.get(`${path}/status`), status === undefined ? whole : { ...whole, status }, "get status");
   const annotations = { patchedstatus: "true" };
   const patched = await api.patch(`${path}/status`, { metadata: { annotations }, status: patch });
   t.match(patched, { status: patch }, "patch status");
+  hasWhole(t, patched, { status: patch });
   if (kind.statusAnnotates === true) t.match(patched, { metadata: { annotations } }, "and its annotations");
   t.match(await api.get(`${path}/status`), { status: patch }, "get the patched status");
   const updated = await updateLatest(api, path, `${path}/status`, (current) =>
     merged(annotated(current, "updatedstatus"), { status: update }),
   );
   t.match(updated, { status: update }, "update status");
+  hasWhole(t, updated, { status: update });
   t.match(await api.get(path), { status: update }, "it is kept");
+}
+
+/** Its lists have nothing but what the change says, apart from the nulls that stand for times never set. */
+function hasWhole(t: Test, object: JsonObject, change: JsonObject): void {
+  const withoutNulls = merged({}, object);
+  t.strictSame(withoutNulls, merged(withoutNulls, change), "its lists have nothing else");
 }
