@@ -10,39 +10,39 @@ import type { WatchStream } from "./watch-stream.ts";
 export interface CrudKind extends Omit<Kind, "names" | "changes" | "status"> {
   /** As a merge patch. */
   readonly change: JsonObject;
-  readonly status?: JsonObject;
+  /** Each is written in every way; none: the kind has no status subresource. */
+  readonly statuses?: readonly JsonObject[];
 }
 
 type PatchType = keyof typeof patchTypes;
 const patchKinds: readonly PatchType[] = ["strategic", "apply", "merge", "json"];
 
 export async function supportsCrud(t: Test, api: ApiClient, namespace: string, kind: CrudKind): Promise<void> {
-  const { status, ...plain } = kind;
-  await isDiscovered(t, api, { ...plain, ...(status === undefined ? {} : { status: [status, status] }) });
+  const { statuses = [], change, ...plain } = kind;
+  await isDiscovered(t, api, { ...plain, ...(statuses.length === 0 ? {} : { status: [{}, {}] }) });
   const life = await Life.start(t, api, namespace, kind);
+  const [path, statusPath] = [life.path, `${life.path}/status`];
+  const update = (): Promise<void> =>
+    life.changed("update", () => updateLatest(api, path, path, (one) => merged(one, change)), change);
   try {
     await life.create();
-    t.match(await api.get(life.path), { metadata: { name: life.name } }, "get");
-    await life.changed(
-      "update",
-      () => updateLatest(api, life.path, life.path, (one) => merged(one, kind.change)),
-      kind.change,
-    );
-    if (status !== undefined) {
-      const put = () => updateLatest(api, life.path, `${life.path}/status`, (one) => merged(one, { status }));
-      await life.changed("update of the status", put, { status });
-      t.match(await api.get(`${life.path}/status`), { metadata: { name: life.name }, status }, "get of the status");
-    }
+    t.match(await api.get(path), { metadata: life.identity }, "get");
+    await update();
     for (const type of patchKinds) {
       await life.startAnew();
-      await life.changed(`${type} patch`, () => life.patch(life.path, type, kind.change), kind.change);
+      await life.changed(`${type} patch`, () => life.patch(path, type, change), change);
     }
-    for (const type of status === undefined ? [] : patchKinds) {
-      await life.startAnew();
-      const change = { status: status ?? null };
-      await life.changed(`${type} patch of the status`, () => life.patch(`${life.path}/status`, type, change), {
-        status,
-      });
+    for (const status of statuses) {
+      for (const way of ["update", ...patchKinds] as const) {
+        await life.startAnew();
+        await update();
+        const write = (): Promise<JsonObject> =>
+          way === "update"
+            ? updateLatest(api, path, statusPath, (one) => merged(one, { status }))
+            : life.patch(statusPath, way, { status });
+        await life.changed(`the status, by ${way}`, write, { ...change, status });
+        t.match(await api.get(statusPath), { metadata: life.identity, status }, "get of the status");
+      }
     }
     await life.endByCollection();
   } finally {
@@ -54,6 +54,8 @@ export async function supportsCrud(t: Test, api: ApiClient, namespace: string, k
 class Life {
   readonly name: string;
   readonly path: string;
+  /** Its name, and its namespace where it has one. */
+  readonly identity: JsonObject;
   readonly #t: Test;
   readonly #api: ApiClient;
   readonly #object: JsonObject;
@@ -65,41 +67,41 @@ class Life {
     const paths = pathsOf(kind, namespace);
     this.name = `test-${namespace}`;
     this.path = `${paths.collection}/${this.name}`;
+    this.identity = { name: this.name, ...(kind.namespaced ? { namespace } : {}) };
     this.#t = t;
     this.#api = api;
     this.#paths = paths;
     this.#watches = watches;
-    const metadata = { name: this.name, labels: { [paths.label]: "yes" } };
+    const metadata = { ...this.identity, labels: { [paths.label]: "yes" } };
     this.#object = { apiVersion: paths.apiVersion, kind: kind.kind, metadata, ...kind.make(this.name) };
   }
 
   static async start(t: Test, api: ApiClient, namespace: string, kind: CrudKind): Promise<Life> {
-    const { collection, everywhere, label } = pathsOf(kind, namespace);
+    const { collection, everywhere, label, selector } = pathsOf(kind, namespace);
     const watched = kind.namespaced ? [everywhere, collection] : [everywhere];
+    for (const path of watched) t.same(await api.list(`${path}?${selector}`), [], "there is none at first");
     const watches = await Promise.all(watched.map((path) => api.watch(path, { labelSelector: `${label}=yes` })));
     return new Life(t, api, namespace, kind, watches);
   }
 
   async create(): Promise<void> {
     const made = await this.#api.create(`${this.#paths.collection}?fieldValidation=Strict`, this.#object);
-    this.#t.match(made, { metadata: { name: this.name, resourceVersion: /^\d+$/ } }, "create");
+    this.#t.match(made, { metadata: { ...this.identity, resourceVersion: /^\d+$/ } }, "create");
     this.#uid = (made["metadata"] as JsonObject)["uid"];
     await this.#see("ADDED", made);
   }
 
-  async changed(what: string, change: () => Promise<JsonObject>, shown: object): Promise<void> {
+  async changed(what: string, change: () => Promise<JsonObject>, shown: JsonObject): Promise<void> {
     const before = versionOf(await this.#api.get(this.path));
     const after = await change();
-    this.#t.match(after, { metadata: { name: this.name }, ...shown }, what);
+    this.#t.match(after, merged({ metadata: this.identity }, shown), what);
     this.#t.ok(versionOf(after) > before, `${what}: the version grows`);
     await this.#see("MODIFIED", after);
   }
 
   patch(path: string, type: PatchType, change: JsonObject): Promise<JsonObject> {
     const { apiVersion, kind } = this.#object;
-    const whole = { apiVersion, kind, metadata: { name: this.name, uid: this.#uid }, ...change } as JsonObject;
-    const labelled = merged({ metadata: whole["metadata"] ?? {} }, { metadata: change["metadata"] ?? {} });
-    const full = { ...whole, ...labelled };
+    const full = merged({ apiVersion, kind, metadata: { ...this.identity, uid: this.#uid } } as JsonObject, change);
     const query = type === "apply" ? "&fieldManager=test-apply&force=true" : "";
     const body: JsonValue = type === "json" ? jsonPatch(change, []) : full;
     return this.#api.must("PATCH", `${path}?fieldValidation=Strict${query}`, body, {
@@ -130,7 +132,7 @@ class Life {
     this.#t.equal((await this.#api.call("GET", this.path)).code, 404, "it is gone");
     for (const watch of this.#watches) {
       const event = await watch.until(({ type }) => type !== "MODIFIED");
-      this.#t.match(event, { type: "DELETED", object: { metadata: { name: this.name, uid: this.#uid } } });
+      this.#t.match(event, { type: "DELETED", object: { metadata: { ...this.identity, uid: this.#uid } } });
     }
   }
 
@@ -139,13 +141,14 @@ class Life {
     for (const watch of this.#watches) {
       let last = 0n;
       const types: string[] = [];
-      await watch.until((event) => {
+      const seen = await watch.until((event) => {
         const version = versionOf(event.object);
         types.push(version > last ? event.type : `${event.type} of an older version`);
         last = version;
         return version >= versionOf(object);
       });
       this.#t.same([...new Set(types)], [type], `the watch sees it ${type}`);
+      this.#t.strictSame(seen.object, object, "as the write answered it");
     }
   }
 }
@@ -155,7 +158,7 @@ function jsonPatch(change: JsonValue, path: readonly string[]): JsonValue[] {
   const at = (keys: readonly string[]): string =>
     keys.map((key) => `/${key.replaceAll("~", "~0").replaceAll("/", "~1")}`).join("");
   const isMap = typeof change === "object" && change !== null && !Array.isArray(change);
-  const descends = path.length < 1 || (path.length < 2 && path[0] === "metadata");
+  const descends = path.length < (path[0] === "metadata" ? 3 : 2);
   if (!isMap || !descends) return [{ op: "add", path: at(path), value: change }];
   return Object.entries(change).flatMap(([key, value]) => jsonPatch(value as JsonValue, [...path, key]));
 }

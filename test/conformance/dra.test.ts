@@ -5,19 +5,17 @@ import { supportsCrud, type CrudKind } from "./crud-operations.ts";
 const device = { requests: [{ name: "r", exactly: { deviceClassName: "example.com" } }] };
 const pool = { name: "pool", generation: 1, resourceSliceCount: 1 };
 /** Where a spec never changes, labels do. */
-const label = (namespace: string): CrudKind["change"] => ({
-  metadata: { labels: { [`test-${namespace}`]: "yes", changed: "yes" } },
-});
+const label = { metadata: { labels: { "example.com/changed": "yes" } } };
 
 const crud = (
   resource: string,
   kind: string,
-  more: Pick<CrudKind, "namespaced" | "make" | "status"> & { readonly change?: CrudKind["change"] },
+  more: Pick<CrudKind, "namespaced" | "make" | "statuses"> & { readonly change?: CrudKind["change"] },
 ): TestCase => ({
   name: `resource.k8s.io/v1 ${kind}`,
   steps: (t, api, namespace) =>
     supportsCrud(t, api, namespace, {
-      ...{ group: "resource.k8s.io", version: "v1", resource, kind, change: label(namespace) },
+      ...{ group: "resource.k8s.io", version: "v1", resource, kind, change: label },
       ...more,
     }),
 });
@@ -32,9 +30,10 @@ await conformance(import.meta.filename, {
     crud("resourceclaims", "ResourceClaim", {
       namespaced: true,
       make: () => ({ spec: { devices: device } }),
-      status: {
-        allocation: { devices: { results: [{ request: "r", driver: "d.example.com", pool: "p", device: "x" }] } },
-      },
+      statuses: [
+        { allocation: { devices: { results: [{ request: "r", driver: "d.example.com", pool: "p", device: "x" }] } } },
+        { allocation: {} },
+      ],
     }),
     crud("resourceclaimtemplates", "ResourceClaimTemplate", {
       namespaced: true,
@@ -42,10 +41,8 @@ await conformance(import.meta.filename, {
     }),
     crud("resourceslices", "ResourceSlice", {
       namespaced: false,
-      make: () => ({ spec: { driver: "dra.example.com", nodeName: "node", pool, devices: [{ name: "device" }] } }),
-      change: {
-        spec: { driver: "dra.example.com", nodeName: "node", pool, devices: [{ name: "device" }, { name: "other" }] },
-      },
+      make: () => ({ spec: { driver: "dra.example.com", nodeName: "node", pool } }),
+      change: { spec: { devices: [{ name: "device" }, { name: "other" }] } },
     }),
   ],
 });
