@@ -3,7 +3,7 @@ import type { JsonObject } from "@triarch/api";
 import type { Test } from "tap";
 import { type ApiClient, patchTypes } from "./api-client.ts";
 import { nameOf, updateLatest, versionOf } from "./api-operations.ts";
-import { isDiscovered } from "./api-parts.ts";
+import { aggregatedType, isDiscovered } from "./api-parts.ts";
 import { conformance, type TestCase } from "./conformance.ts";
 import { anySchema, define, definitions, type Definition, type DefinitionOptions, undefine } from "./definitions.ts";
 import type { WatchStream } from "./watch-stream.ts";
@@ -45,11 +45,14 @@ async function status(t: Test, api: ApiClient, namespace: string): Promise<void>
     const now = current["status"] as { readonly conditions: readonly JsonObject[] };
     return { ...current, status: { ...now, conditions: [...now.conditions, condition] } };
   });
-  const messages = (object: JsonObject): readonly unknown[] =>
-    (object["status"] as { readonly conditions: readonly JsonObject[] }).conditions.map(({ message }) => message);
-  t.ok(messages(updated).includes("updated"), "an update is there");
+  const saying = (object: JsonObject, text: string): readonly JsonObject[] =>
+    (object["status"] as { readonly conditions: readonly JsonObject[] }).conditions.filter(
+      ({ message }) => message === text,
+    );
+  t.strictSame(saying(updated, "updated"), [condition], "an update is there, with nothing added");
   const patch = [{ op: "add", path: "/status/conditions", value: [{ message: "patched" }] }];
-  t.ok(messages(await api.patch(path, patch, "json")).includes("patched"), "and a patch");
+  const patched = await api.patch(path, patch, "json");
+  t.strictSame(saying(patched, "patched"), [{ ...condition, message: "patched" }], "and a patch");
   await undefine(t, api, one);
 }
 
@@ -88,14 +91,18 @@ async function watched(t: Test, api: ApiClient, namespace: string): Promise<void
     watches.set(name, await api.watch(one.collection, { fieldSelector: `metadata.name=${name}` }));
   }
   /** What the other watch sees next is its own: it has not seen this. */
-  const see = async (name: string, type: string): Promise<void> => {
-    t.match(await watches.get(name)?.next(), { type, object: { metadata: { name } } }, `${name} ${type}`);
+  const see = async (name: string, type: string): Promise<JsonObject | undefined> => {
+    const event = await watches.get(name)?.next();
+    t.match(event, { type, object: { metadata: { name } } }, `${name} ${type}`);
+    return event?.object;
   };
-  for (const name of names) {
-    const made = await api.create(one.collection, { apiVersion: one.apiVersion, kind: one.kind, metadata: { name } });
-    t.match(made, { apiVersion: one.apiVersion, kind: one.kind, metadata: { uid: /./ } });
-    await see(name, "ADDED");
-  }
+  const make = async (name: string): Promise<void> => {
+    const object = { apiVersion: one.apiVersion, kind: one.kind, content: { key: "value" } };
+    const made = await api.create(one.collection, { ...object, metadata: { name } });
+    t.match(made, { ...object, metadata: { uid: /./ } });
+    t.strictSame(await see(name, "ADDED"), made, "as the write answered it");
+  };
+  for (const name of names) await make(name);
   for (const name of names) {
     await api.patch(`${one.collection}/${name}`, [{ op: "add", path: "/dummy", value: "test" }], "json");
     await see(name, "MODIFIED");
@@ -104,22 +111,25 @@ async function watched(t: Test, api: ApiClient, namespace: string): Promise<void
     await api.delete(`${one.collection}/${name}`);
     await see(name, "DELETED");
   }
+  // Nor has the first watch seen the second one go.
+  await make(names[0]);
   for (const watch of watches.values()) watch.close();
   await undefine(t, api, one);
 }
 
-const aggregated = { accept: "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList" };
+const aggregated = { accept: aggregatedType };
 
 async function inDiscovery(t: Test, api: ApiClient, namespace: string): Promise<void> {
   const group = `group-${namespace}.example.com`;
-  const one = await define(api, word(namespace), { group, versions: ["v1"], namespaced: true });
+  const one = await define(api, word(namespace), { group, kind: word(namespace), versions: ["v1"], namespaced: true });
   const found = await until("it in the document of all groups", waitMs, async () => {
     const { items } = (await api.call("GET", "/apis", undefined, aggregated)).body as {
       readonly items: readonly JsonObject[];
     };
     return items.find((item) => nameOf(item) === group);
   });
-  t.match(found, { versions: [{ version: "v1", resources: [{ resource: one.plural, scope: "Namespaced" }] }] });
+  const resources = [{ resource: one.plural, scope: "Namespaced", responseKind: { kind: one.kind } }];
+  t.match(found, { versions: [{ version: "v1", freshness: "Current", resources }] });
   await undefine(t, api, one);
 }
 
@@ -150,14 +160,15 @@ const embedded = {
     spec: { type: "object" },
   },
 };
-const rest = ['  cronSpec: "* * * * */5"', "  ports: [{ name: x, containerPort: 80, protocol: TCP }]"];
+const rest = ['  cronSpec: "* * * * */5"', "  ports:", "  - name: x", "    containerPort: 80", "    protocol: TCP"];
 
 /** A strict apply of these lines. @param said undefined: it is accepted */
 const applied =
   (options: DefinitionOptions, lines: readonly string[], said?: RegExp): TestCase["steps"] =>
   async (t, api, namespace) => {
     const one = await define(api, word(namespace), { versions: ["v1beta1", "v1"], ...options });
-    const text = [`apiVersion: ${one.apiVersion}`, `kind: ${one.kind}`, ...lines, ...rest].join("\n");
+    // An empty first line counts where a line is named.
+    const text = ["", `apiVersion: ${one.apiVersion}`, `kind: ${one.kind}`, ...lines, ...rest].join("\n");
     const path = `${one.collection}/mytest?fieldManager=field_validation_mgr&fieldValidation=Strict`;
     const answer = await api.call("PATCH", path, text, { "content-type": patchTypes.apply });
     if (said === undefined) t.match(answer, { code: 201, body: { metadata: { name: "mytest" } } });
@@ -217,7 +228,7 @@ await conformance(import.meta.filename, {
         { schema: specSchema(preserving, { template: embedded }) },
         [
           ...[...named, "  unknownMeta: unknown", "spec:", "  template:", "    apiversion: foo/v1", "    kind: Sub"],
-          ...["    metadata: { unknownSubMeta: unknown, name: subobject }", "  foo: foo1"],
+          ...["    metadata: { unknownSubMeta: unknown, name: subobject, namespace: other }", "  foo: foo1"],
         ],
         /\.(spec\.template\.metadata\.unknownSubMeta|metadata\.unknownMeta): field not declared in schema/,
       ),
@@ -227,7 +238,7 @@ await conformance(import.meta.filename, {
       steps: applied(
         { schema: specSchema(preserving) },
         [...named, "spec:", "  unknown: uk1", "  foo: foo1", "  foo: foo2"],
-        /line 8: key \\"foo\\" already set in map/,
+        /line 9: key \\"foo\\" already set in map/,
       ),
     },
   ],

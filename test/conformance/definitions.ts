@@ -11,6 +11,8 @@ export const anySchema: JsonObject = { type: "object", "x-kubernetes-preserve-un
 
 export interface DefinitionOptions {
   readonly group?: string;
+  /** Default: the word with a capital. */
+  readonly kind?: string;
   /** All served, the first one stored. */
   readonly versions?: readonly string[];
   readonly schema?: JsonObject;
@@ -35,7 +37,7 @@ export interface Definition {
 export async function define(api: ApiClient, word: string, options: DefinitionOptions = {}): Promise<Definition> {
   const { group = "mygroup.example.com", versions = ["v1beta1"], schema = anySchema, labels = {} } = options;
   const { selectableFields = [] } = options;
-  const kind = word.charAt(0).toUpperCase() + word.slice(1);
+  const kind = options.kind ?? word.charAt(0).toUpperCase() + word.slice(1);
   const plural = `${word}s`;
   const name = `${plural}.${group}`;
   const spec = {

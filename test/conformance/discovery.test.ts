@@ -3,10 +3,10 @@ import type { JsonObject } from "@triarch/api";
 import type { Test } from "tap";
 import type { ApiClient } from "./api-client.ts";
 import { nameOf } from "./api-operations.ts";
+import { aggregatedType } from "./api-parts.ts";
 import { conformance } from "./conformance.ts";
 
 type Objects = readonly JsonObject[];
-const aggregatedType = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList";
 /** One resource of each group version that must be there. */
 const wanted: readonly (readonly [group: string, version: string, resource: string])[] = [
   ["", "v1", "namespaces"],
@@ -45,8 +45,13 @@ function hasAllWanted(t: Test, items: Objects, where: (group: string) => boolean
   for (const [group, version, resource] of wanted.filter(([group]) => where(group))) {
     const found = items.find((one) => nameOf(one) === group);
     const inVersion = (found?.["versions"] as Objects | undefined)?.find((one) => one["version"] === version);
-    const names = ((inVersion?.["resources"] ?? []) as Objects).map((one) => one["resource"]);
-    t.ok(names.includes(resource), `${resource} in ${group}/${version}`);
+    const entry = ((inVersion?.["resources"] ?? []) as Objects).find((one) => one["resource"] === resource);
+    // Clients of Go pass over a version that is stale and a resource without its kind.
+    t.match(
+      [inVersion?.["freshness"], entry],
+      ["Current", { responseKind: { kind: /./ } }],
+      `${resource} in ${group}/${version}`,
+    );
   }
 }
 
@@ -111,7 +116,7 @@ async function preferredVersions(t: Test, api: ApiClient): Promise<void> {
 
 async function version(t: Test, api: ApiClient): Promise<void> {
   const { major, minor } = await api.get("/version");
-  t.match([major, minor], [/^[1-9]\d*$/, /^\d+$/]);
+  t.match([major, minor], [/^[1-9]$/, /^\d+$/]);
 }
 
 async function secureService(t: Test, api: ApiClient): Promise<void> {
@@ -129,6 +134,7 @@ async function ownEndpoints(t: Test, api: ApiClient): Promise<void> {
   const selected = "labelSelector=kubernetes.io%2Fservice-name%3Dkubernetes";
   const slices = await api.list(`/apis/discovery.k8s.io/v1/namespaces/default/endpointslices?${selected}`);
   t.ok(slices.length > 0, "there are EndpointSlices");
+  for (const { addressType } of slices) t.equal(addressType, "IPv4");
   const pairs = (addresses: readonly unknown[], ports: unknown): string[] =>
     addresses.flatMap((address) => (ports as Objects).map(({ port }) => JSON.stringify([address, port]))).sort();
   const ofEndpoints = (subsets ?? []).flatMap(({ addresses, ports }) =>
@@ -149,7 +155,7 @@ async function ownEndpoints(t: Test, api: ApiClient): Promise<void> {
 async function noTable(t: Test, api: ApiClient): Promise<void> {
   const review = {
     ...{ apiVersion: "authorization.k8s.io/v1", kind: "SelfSubjectAccessReview" },
-    spec: { resourceAttributes: { namespace: "default", resource: "pods", verb: "get" } },
+    spec: { nonResourceAttributes: { path: "/", verb: "get" } },
   };
   const table = "application/json;as=Table;v=v1;g=meta.k8s.io";
   const path = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews";

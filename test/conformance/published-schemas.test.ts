@@ -14,6 +14,7 @@ import { until } from "../support/until.ts";
 const skip = await needsKubectl();
 const program = (await findKubectl(top)) ?? "";
 const waitMs = 30_000;
+const looksInARow = 10;
 
 const text = (description: string, more: JsonObject = {}): JsonObject => ({ description, type: "string", ...more });
 const object = (description: string, properties: JsonObject, more: JsonObject = {}): JsonObject => ({
@@ -30,7 +31,10 @@ const bar = {
 };
 const foo = object("A foo, to be explained", {
   spec: object("What the foo shall be", { bars: list("The bars of the foo.", bar) }),
-  status: object("What the foo is", { ready: { type: "boolean" } }),
+  status: object("What the foo is", {
+    ready: { type: "boolean" },
+    place: text("Where it is.", { pattern: "here|there" }),
+  }),
 });
 const waldoSpec = { dummy: { description: "Anything.", type: "object" } };
 const waldo = object("A waldo, to be beside", { spec: object("What the waldo shall be", waldoSpec) });
@@ -38,6 +42,18 @@ const preserving = { "x-kubernetes-preserve-unknown-fields": true };
 const openSpec = object("What the waldo shall be", waldoSpec, preserving);
 
 type Schemas = Readonly<Record<string, JsonObject | undefined>>;
+
+/** The last document is kept and asked for by its tag: a tag that outlives a change would hide it. */
+let known: { readonly tag: string; readonly schemas: Schemas } | undefined;
+
+async function schemasOf(api: ApiClient): Promise<Schemas> {
+  const condition = known === undefined ? {} : { "if-none-match": known.tag };
+  const { code, headers, body } = await api.call("GET", "/openapi/v2", undefined, condition);
+  if (code === 304 && known !== undefined) return known.schemas;
+  if (code !== 200) throw new Error(`GET /openapi/v2: ${code}`);
+  known = { tag: String(headers["etag"]), schemas: body["definitions"] as Schemas };
+  return known.schemas;
+}
 
 /** The names of its types: `com.example.group.v1.Kind`. */
 function typeName({ group, kind }: Definition, version: string): string {
@@ -52,11 +68,14 @@ async function publishes(t: Test, api: ApiClient, name: string, schema: JsonObje
     return Object.keys(rest).length === 0 ? more : { ...more, properties: rest };
   };
   const found = await until(`${name} in the document`, waitMs, async () => {
-    const published = ((await api.get("/openapi/v2"))["definitions"] as Schemas)[name];
+    const published = (await schemasOf(api))[name];
     return (published === undefined) === (schema === undefined) ? [published] : undefined;
   });
   if (schema === undefined) t.same(found, [undefined], `${name} is not published any more`);
   else t.same(own(found[0] ?? {}), schema, `${name} is published`);
+  const later = new Set<JsonObject | undefined>();
+  for (let i = 0; i < looksInARow; i++) later.add((await schemasOf(api))[name]);
+  for (const one of later) t.same(one, found[0], "and so it stays");
 }
 
 type Steps = (t: Test, api: ApiClient, one: Definition, kubectl: ClientProgram, namespace: string) => Promise<void>;
@@ -69,8 +88,12 @@ const defined =
     const one = await define(api, word, { versions: ["v1"], namespaced: true, ...options });
     for (const version of options.versions ?? ["v1"]) await publishes(t, api, typeName(one, version), published);
     await steps(t, api, one, clientProgram(program, api.server), namespace);
+    const { versions } = (await api.get(one.path))["spec"] as {
+      readonly versions: readonly { readonly name: string }[];
+    };
     await undefine(t, api, one);
-    for (const version of options.versions ?? ["v1"]) await publishes(t, api, typeName(one, version), undefined);
+    for (const version of new Set([...(options.versions ?? []), ...versions.map(({ name }) => name)]))
+      await publishes(t, api, typeName(one, version), undefined);
   };
 
 const cr = ({ apiVersion, kind }: Definition, more: JsonObject): string =>
@@ -104,7 +127,10 @@ const withSchema: Steps = async (t, _api, one, kubectl, namespace) => {
   }
   // Upstream looks for these words in what is said of fields that all objects have.
   const explained: readonly (readonly [path: string, said: RegExp])[] = [
-    ["", /DESCRIPTION:.*A foo, to be explained.*apiVersion.*<string>.*APIVersion defines.*spec.*<Object>.*shall be/s],
+    [
+      "",
+      /DESCRIPTION:.*A foo, to be explained.*FIELDS:.*apiVersion.*<string>.*APIVersion defines.*spec.*<Object>.*shall be/s,
+    ],
     [
       ".metadata",
       /DESCRIPTION:.*Standard object's metadata.*FIELDS:.*creationTimestamp.*<string>.*CreationTimestamp is a timestamp/s,
@@ -112,7 +138,7 @@ const withSchema: Steps = async (t, _api, one, kubectl, namespace) => {
     [".spec", /DESCRIPTION:.*What the foo shall be.*FIELDS:.*bars.*<\[\]Object>.*The bars of the foo/s],
     [
       ".spec.bars",
-      /FIELD: bars <\[\]Object>.*The bars of the foo.*bazs.*<\[\]string>.*What it has.*name.*<string>.*is called/s,
+      /FIELD: bars <\[\]Object>.*DESCRIPTION:.*The bars of the foo.*FIELDS:.*bazs.*<\[\]string>.*What it has.*name.*<string>.*is called/s,
     ],
   ];
   for (const [path, said] of explained) t.match(await kubectl.must(["explain", one.plural + path]), said);
@@ -199,7 +225,7 @@ else {
           object("A waldo that keeps what it does not know", {
             spec: { description: "What the waldo shall be", type: "object", ...preserving },
           }),
-          open({ spec: { a: null, b: [{ c: "d" }] } }, () => /A waldo that keeps what it does not know/),
+          open({ spec: { a: null, b: [{ c: "d" }] } }, () => /DESCRIPTION:.*A waldo that keeps what it does not know/s),
         ),
       },
       {
