@@ -2,7 +2,7 @@
 import type { JsonObject } from "@triarch/api";
 import type { Test } from "tap";
 import type { ApiClient } from "./api-client.ts";
-import { nameOf, updateLatest } from "./api-operations.ts";
+import { nameOf } from "./api-operations.ts";
 import { startComponents } from "./components.ts";
 import { conformance } from "./conformance.ts";
 import { until } from "../support/until.ts";
@@ -50,8 +50,8 @@ async function namespaceServices(t: Test, api: ApiClient, namespace: string): Pr
 
 const template = { metadata: { labels: { app: "gc" } }, spec: { containers: [{ name: "nginx", image: "nginx:1" }] } };
 
-/** A Deployment of two pods, once its ReplicaSet has made them. */
-async function deployed(t: Test, api: ApiClient, namespace: string): Promise<void> {
+/** A Deployment of two pods, once it has its ReplicaSet. */
+async function begun(t: Test, api: ApiClient, namespace: string): Promise<void> {
   const spec = { replicas: 2, selector: { matchLabels: template.metadata.labels }, template };
   const metadata = { name: "simpletest.deployment" };
   await api.create(inApps(namespace, "deployments"), { apiVersion: "apps/v1", kind: "Deployment", metadata, spec });
@@ -61,6 +61,11 @@ async function deployed(t: Test, api: ApiClient, namespace: string): Promise<voi
     () => api.list(inApps(namespace, "replicasets")),
     (found) => found.length === 1,
   );
+}
+
+/** The same, once the pods are made. */
+async function deployed(t: Test, api: ApiClient, namespace: string): Promise<void> {
+  await begun(t, api, namespace);
   await eventually(
     t,
     "two pods",
@@ -81,15 +86,13 @@ async function remove(api: ApiClient, namespace: string, propagationPolicy: stri
   await api.delete(path, { kind: "DeleteOptions", apiVersion: "v1", propagationPolicy, preconditions: { uid } });
 }
 
+/** When all its pods are there, and while they may still be in the making. */
 async function deploymentGoes(t: Test, api: ApiClient, namespace: string): Promise<void> {
-  await deployed(t, api, namespace);
-  await remove(api, namespace, "Background");
-  for (const path of [
-    inApps(namespace, "deployments"),
-    inApps(namespace, "replicasets"),
-    inNamespace(namespace, "pods"),
-  ]) {
-    await eventually(t, `${path} is empty`, () => api.list(path), isEmpty);
+  const paths = [inApps(namespace, "deployments"), inApps(namespace, "replicasets"), inNamespace(namespace, "pods")];
+  for (const make of [deployed, begun]) {
+    await make(t, api, namespace);
+    await remove(api, namespace, "Background");
+    for (const path of paths) await eventually(t, `${path} is empty`, () => api.list(path), isEmpty);
   }
 }
 
@@ -98,7 +101,12 @@ async function deploymentOrphans(t: Test, api: ApiClient, namespace: string): Pr
   await deployed(t, api, namespace);
   await remove(api, namespace, "Orphan");
   await eventually(t, "no Deployment", () => api.list(inApps(namespace, "deployments")), isEmpty);
+  await isOrphaned(t, api, namespace);
   await deploymentGoes(t, api, await api.makeNamespace());
+  await isOrphaned(t, api, namespace);
+}
+
+async function isOrphaned(t: Test, api: ApiClient, namespace: string): Promise<void> {
   const sets = await api.list(inApps(namespace, "replicasets"));
   t.equal(sets.length, 1, "the ReplicaSet stays");
   t.notOk((sets[0]?.["metadata"] as JsonObject)["ownerReferences"], "and nobody owns it");
@@ -116,7 +124,8 @@ async function dependencyCircle(t: Test, api: ApiClient, namespace: string): Pro
   for (const [name, owner] of Object.entries(owners)) {
     const reference = { apiVersion: "v1", kind: "Pod", name: owner, uid: uids.get(owner) ?? "" };
     const ownerReferences = [{ ...reference, controller: true, blockOwnerDeletion: true }];
-    t.match(await api.patch(`${pods}/${name}`, { metadata: { ownerReferences } }), { metadata: { ownerReferences } });
+    const owned = { metadata: { ownerReferences } };
+    t.match(await api.patch(`${pods}/${name}`, owned, "strategic"), owned);
   }
   await api.delete(`${pods}/pod1`, {
     ...{ kind: "DeleteOptions", apiVersion: "v1", propagationPolicy: "Foreground" },
@@ -152,7 +161,7 @@ async function rootCa(t: Test, api: ApiClient, namespace: string): Promise<void>
 
 async function mirrored(t: Test, api: ApiClient, namespace: string): Promise<void> {
   const name = "example-custom-endpoints";
-  const ports = [{ port: 80, targetPort: 80, protocol: "TCP" }];
+  const ports = [{ name: "web", port: 80, targetPort: 80, protocol: "TCP" }];
   const metadata = { name };
   await api.create(inNamespace(namespace, "services"), {
     apiVersion: "v1",
@@ -160,7 +169,7 @@ async function mirrored(t: Test, api: ApiClient, namespace: string): Promise<voi
     metadata,
     spec: { ports },
   });
-  const subsets = (ip: string): Objects => [{ addresses: [{ ip }], ports: [{ port: 80, protocol: "TCP" }] }];
+  const subsets = (ip: string): Objects => [{ addresses: [{ ip }], ports: [{ port: 80 }] }];
   const endpoints = inNamespace(namespace, "endpoints");
   const made = { apiVersion: "v1", kind: "Endpoints", metadata, subsets: subsets("10.1.2.3") };
   await api.create(endpoints, made);
@@ -179,11 +188,11 @@ async function mirrored(t: Test, api: ApiClient, namespace: string): Promise<voi
     },
     ports: [{ port: 80, protocol: "TCP" }],
   });
-  await updateLatest(api, `${endpoints}/${name}`, `${endpoints}/${name}`, (current) => ({
-    ...current,
-    subsets: subsets("10.2.3.4"),
-  }));
-  t.ok(await until("the updated slice", waitMs, shows("10.2.3.4")), "an update is mirrored");
+  await api.update(`${endpoints}/${name}`, { ...made, subsets: subsets("10.2.3.4") });
+  for (const one of [slice, await until("the updated slice", waitMs, shows("10.2.3.4"))]) {
+    const numbers = (one["ports"] as Objects).map(({ port }) => port);
+    t.same([numbers, (one["endpoints"] as Objects).length], [[80], 1], "one port and one endpoint");
+  }
   await api.delete(`${endpoints}/${name}`);
   await eventually(t, "no slice", () => api.list(slicesOf(namespace, name)), isEmpty);
 }

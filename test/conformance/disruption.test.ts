@@ -56,6 +56,7 @@ async function lifecycle(t: Test, api: ApiClient, namespace: string): Promise<vo
   const updated = await updateLatest(api, path, path, (current) => merged(current, minAvailable("2%")));
   t.match(updated, minAvailable("2%"));
   await isProcessed(t, api, path);
+  t.match(await api.get(`${path}/status`), { kind: "PodDisruptionBudget", ...minAvailable("2%") });
   t.match(await changeByPatch(t, api, path, minAvailable("3%")), minAvailable("3%"));
   await isProcessed(t, api, path);
   await api.delete(path);

@@ -2,7 +2,7 @@
 import type { JsonObject } from "@triarch/api";
 import type { Test } from "tap";
 import type { ApiClient } from "./api-client.ts";
-import { nameOf, updateLatest } from "./api-operations.ts";
+import { nameOf, updateLatest, versionOf } from "./api-operations.ts";
 import { startComponents } from "./components.ts";
 import { conformance } from "./conformance.ts";
 import { until } from "../support/until.ts";
@@ -122,7 +122,9 @@ const owners =
     const spec = { replicas: 0, selector, template };
     await api.create(path(namespace), { ...object, metadata: { name: "test" }, spec });
     await uses(t, api, quota, { [name]: "1" });
-    await api.delete(`${path(namespace)}/test`, { propagationPolicy: "Background" });
+    // Left to itself a ReplicationController would wait for its pods to be orphaned.
+    const options = object["kind"] === "ReplicaSet" ? {} : { propagationPolicy: "Background" };
+    await api.delete(`${path(namespace)}/test`, options);
     await uses(t, api, quota, { [name]: "0" });
   };
 
@@ -146,12 +148,14 @@ async function scoped(t: Test, api: ApiClient, namespace: string, { scopes, ...r
   }
   for (const [i, object] of rest.pods.entries()) {
     const [own = "", other = ""] = i === 0 ? scopes : [...scopes].reverse();
+    const before = versionOf(await api.get(path(other)));
     await api.create(core(namespace, "pods"), object);
     await uses(t, api, path(own), { pods: "1", ...rest.used });
     await uses(t, api, path(other), none);
     await api.delete(`${core(namespace, "pods")}/${nameOf(object)}`, { gracePeriodSeconds: 0 });
     await uses(t, api, path(own), none);
     await uses(t, api, path(other), none);
+    t.equal(versionOf(await api.get(path(other))), before, "at no time has the other quota counted it");
   }
 }
 

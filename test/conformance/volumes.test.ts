@@ -100,6 +100,9 @@ async function status(t: Test, api: ApiClient, namespace: string): Promise<void>
   t.match(withBoth, { status: { conditions: [patched, updated] } });
   const next = { status: { message: "StatusUpdated", reason: "E2E updateStatus" } };
   t.match(await updateLatest(api, ofVolume, `${ofVolume}/status`, (current) => merged(current, next)), next);
+  for (const path of [ofClaim, ofVolume]) await api.delete(path);
+  await isGone(t, api, claims(namespace));
+  await isGone(t, api, `${volumes}?${selecting("e2e-pv-pool", namespace)}`);
 }
 
 async function attributesClass(t: Test, api: ApiClient): Promise<void> {
