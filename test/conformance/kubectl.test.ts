@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import t, { type Test } from "tap";
 import { Agent, request } from "undici";
-import { type JsonObject, objectAt, textAt } from "@triarch/api";
+import { type JsonObject, listAt, objectAt, textAt } from "@triarch/api";
 import type { ApiClient } from "./api-client.ts";
 import { conformance, type TestCase } from "./conformance.ts";
 import { findKubectl } from "../../tools/test/client-programs.ts";
@@ -47,6 +47,8 @@ const runs: Steps = async (t, kubectl, api, namespace) => {
   await kubectl.must(["run", "e2e-test-httpd-pod", "--restart=Never", "--image=httpd:1", "-n", namespace]);
   const made = await api.get(`/api/v1/namespaces/${namespace}/pods/e2e-test-httpd-pod`);
   t.match(made, { spec: { restartPolicy: "Never", containers: [{ image: "httpd:1" }] } });
+  t.equal(listAt(objectAt(made, "spec") ?? {}, "containers").length, 1);
+  t.match(await kubectl.must(["delete", "pods", "e2e-test-httpd-pod", "-n", namespace]), /deleted/);
 };
 
 const dryRun: Steps = async (t, kubectl, api, namespace) => {
@@ -61,7 +63,7 @@ const dryRun: Steps = async (t, kubectl, api, namespace) => {
 
 const versions: Steps = async (t, kubectl) => {
   const text = await kubectl.must(["version"]);
-  for (const said of ["Client Version:", "Server Version:"]) t.match(text, said);
+  for (const said of [/^Client Version: v\d\.\d+\.\d/m, /^Server Version: v\d\.\d+\.\d/m]) t.match(text, said);
 };
 
 /** `kubectl proxy` for as long as `work` takes. */
@@ -97,7 +99,7 @@ const proxySocket: Steps = async (t, kubectl, api) => {
   const socketPath = join(api.server.folder, "kubectl.sock");
   await proxied(kubectl, [`--unix-socket=${socketPath}`], async () => {
     const agent = new Agent({ connect: { socketPath } });
-    await versionsOfApi(t, "http://localhost/api/", agent).finally(() => agent.destroy());
+    await versionsOfApi(t, "http://localhost/api", agent).finally(() => agent.destroy());
   });
 };
 

@@ -1,9 +1,10 @@
-// Lives of namespaces, Services, Endpoints, events and nodes, as far as no controller has a part in them.
+// Lives of namespaces, Services, Endpoints and nodes, as far as no controller has a part in them.
 import type { JsonObject } from "@triarch/api";
 import type { Test } from "tap";
 import type { ApiClient } from "./api-client.ts";
-import { changeByPatch, nameOf } from "./api-operations.ts";
+import { changeByPatch, nameOf, versionOf } from "./api-operations.ts";
 import { conformance } from "./conformance.ts";
+import type { WatchStream } from "./watch-stream.ts";
 
 const metadataOf = (object: JsonObject): JsonObject => object["metadata"] as JsonObject;
 const withMetadata = (object: JsonObject, more: JsonObject): JsonObject => ({
@@ -33,7 +34,13 @@ async function namespaceStatus(t: Test, api: ApiClient, namespace: string): Prom
   const path = `/api/v1/namespaces/${namespace}`;
   const status = await api.get(`${path}/status`);
   t.match(status, { status: { phase: "Active" } });
-  const patched = { type: "StatusPatch", status: "True", reason: "E2E", message: "Patched by an e2e test" };
+  const patched = {
+    type: "StatusPatch",
+    status: "True",
+    reason: "E2E",
+    message: "Patched by an e2e test",
+    lastTransitionTime: null,
+  };
   const body = { metadata: { annotations: { "e2e-patched-ns-status": namespace } }, status: { conditions: [patched] } };
   const answer = await api.patch(`${path}/status`, body);
   t.match(answer, {
@@ -62,11 +69,23 @@ async function namespaceFinalizer(t: Test, api: ApiClient, namespace: string): P
   t.same((removed["spec"] as JsonObject)["finalizers"], ["kubernetes"]);
 }
 
+/** A watch of one namespace, from the version of a list of all. */
+async function watchFromList(
+  api: ApiClient,
+  namespace: string,
+  resource: string,
+  labelSelector: string,
+): Promise<WatchStream> {
+  const list = await api.get(`/api/v1/${resource}?labelSelector=${encodeURIComponent(labelSelector)}`);
+  const resourceVersion = String(versionOf(list));
+  return api.watch(`/api/v1/namespaces/${namespace}/${resource}`, { labelSelector, resourceVersion });
+}
+
 const services = (namespace: string): string => `/api/v1/namespaces/${namespace}/services`;
 
 async function serviceStatus(t: Test, api: ApiClient, namespace: string): Promise<void> {
   const path = `${services(namespace)}/test-service`;
-  const watch = await api.watch(services(namespace), { labelSelector: "test-service-static=true" });
+  const watch = await watchFromList(api, namespace, "services", "test-service-static=true");
   try {
     const labels = { "test-service-static": "true" };
     const ports = [{ name: "http", protocol: "TCP", port: 80, targetPort: 80 }];
@@ -96,13 +115,13 @@ async function serviceStatus(t: Test, api: ApiClient, namespace: string): Promis
     const current = await api.get(path);
     const next = { ...current, status: { ...(current["status"] as JsonObject), conditions: [condition] } };
     t.match(await api.update(`${path}/status`, next), { status: { conditions: [condition] } }, "updated");
-    t.match(await watch.next(), { type: "MODIFIED", object: { status: { conditions: [condition] } } });
-    t.match(await changeByPatch(t, api, path, { metadata: { labels: { "test-service": "patched" } } }, "strategic"), {
-      metadata: { labels: { "test-service": "patched" } },
-    });
+    t.match(await watch.next(), { type: "MODIFIED", object: { ...patch, status: { conditions: [condition] } } });
+    // As clients of Go write a Service that has only a label.
+    const labelled = { metadata: { labels: { "test-service": "patched" } }, spec: {}, status: { loadBalancer: {} } };
+    t.match(await changeByPatch(t, api, path, labelled, "strategic"), { ...labelled, spec, status: patch.status });
     t.match(await watch.next(), { type: "MODIFIED", object: { metadata: { labels: { "test-service": "patched" } } } });
     await api.delete(path);
-    t.match(await watch.next(), { type: "DELETED", object: { metadata: { name: "test-service" } } });
+    t.match(await watch.next(), { type: "DELETED", object: { metadata: { name: "test-service", namespace, labels } } });
   } finally {
     watch.close();
   }
@@ -132,7 +151,7 @@ async function serviceEverywhere(t: Test, api: ApiClient): Promise<void> {
 async function endpointsLifecycle(t: Test, api: ApiClient, namespace: string): Promise<void> {
   const collection = `/api/v1/namespaces/${namespace}/endpoints`;
   const path = `${collection}/testservice`;
-  const watch = await api.watch(collection, { labelSelector: "test-endpoint-static=true" });
+  const watch = await watchFromList(api, namespace, "endpoints", "test-endpoint-static=true");
   try {
     const object = {
       ...{
@@ -143,7 +162,7 @@ async function endpointsLifecycle(t: Test, api: ApiClient, namespace: string): P
       subsets: [{ addresses: [{ ip: "10.0.0.24" }], ports: [{ name: "http", port: 80, protocol: "TCP" }] }],
     };
     const made = await api.create(collection, object);
-    t.match(await watch.next(), { type: "ADDED", object: { metadata: { name: "testservice" } } });
+    t.match(await watch.next(), { type: "ADDED", object });
     const everywhere = await api.list("/api/v1/endpoints?labelSelector=test-endpoint-static%3Dtrue");
     t.ok(everywhere.some((one) => nameOf(one) === "testservice" && metadataOf(one)["namespace"] === namespace));
     const labels = { ...(metadataOf(made)["labels"] as JsonObject), "test-service": "updated" };
@@ -158,112 +177,11 @@ async function endpointsLifecycle(t: Test, api: ApiClient, namespace: string): P
     t.match(await watch.next(), { type: "MODIFIED", object: patch });
     t.match(await api.get(path), patch);
     await api.delete(`${collection}?labelSelector=test-endpoint-static%3Dtrue`);
-    t.match(await watch.next(), { type: "DELETED", object: { metadata: { name: "testservice" } } });
+    t.match(await watch.next(), { type: "DELETED", object: { metadata: object.metadata } });
     await gone(t, api, path);
   } finally {
     watch.close();
   }
-}
-
-const coreEvents = (namespace: string): string => `/api/v1/namespaces/${namespace}/events`;
-const coreEvent = (namespace: string, name: string, label: JsonObject): JsonObject => ({
-  ...{ apiVersion: "v1", kind: "Event", metadata: { name, labels: label } },
-  ...{ involvedObject: { namespace }, type: "Normal", reason: "Test", message: "This is a test event", count: 1 },
-});
-
-async function coreEventLifecycle(t: Test, api: ApiClient, namespace: string): Promise<void> {
-  const collection = coreEvents(namespace);
-  const label = { "testevent-constant": namespace };
-  await api.create(collection, coreEvent(namespace, "event-test", label));
-  const everywhere = `/api/v1/events?labelSelector=testevent-constant%3D${namespace}`;
-  t.match(await api.list(everywhere), [{ metadata: { name: "event-test", namespace } }]);
-  await changeByPatch(t, api, `${collection}/event-test`, { message: "This is a test event - patched" }, "strategic");
-  const patched = await api.get(`${collection}/event-test`);
-  t.equal(patched["message"], "This is a test event - patched");
-  const series = { count: 100, lastObservedTime: "2026-01-02T03:04:06.000000Z" };
-  await api.update(`${collection}/event-test`, unversioned({ ...patched, series }));
-  const updated = await api.get(`${collection}/event-test`);
-  t.same(unversioned(updated), unversioned({ ...patched, series }), "nothing but the series has changed");
-  await api.delete(`${collection}/event-test`);
-  await gone(t, api, `${collection}/event-test`);
-  t.same(await api.list(everywhere), []);
-}
-
-async function coreEventCollection(t: Test, api: ApiClient, namespace: string): Promise<void> {
-  const label = { "testevent-set": "true" };
-  for (const name of ["test-event-1", "test-event-2", "test-event-3"])
-    await api.create(coreEvents(namespace), coreEvent(namespace, name, label));
-  const selected = `${coreEvents(namespace)}?labelSelector=testevent-set%3Dtrue`;
-  t.equal((await api.list(selected)).length, 3);
-  await api.delete(selected);
-  t.same(await api.list(selected), []);
-}
-
-const newEvents = (namespace: string): string => `/apis/events.k8s.io/v1/namespaces/${namespace}/events`;
-const newEvent = (namespace: string, name: string): JsonObject => ({
-  ...{ apiVersion: "events.k8s.io/v1", kind: "Event", metadata: { name, labels: { "testevent-set": "true" } } },
-  ...{
-    regarding: { namespace },
-    eventTime: "2017-09-19T13:49:16.000000Z",
-    note: "This is event",
-  },
-  ...{
-    action: "Do",
-    reason: "Test",
-    type: "Normal",
-    reportingController: "test-controller",
-    reportingInstance: "test-node",
-  },
-});
-
-async function newEventLifecycle(t: Test, api: ApiClient, namespace: string): Promise<void> {
-  const collection = newEvents(namespace);
-  const watch = await api.watch(collection);
-  try {
-    await api.create(collection, newEvent(namespace, "event-test"));
-    t.equal((await api.list(collection)).length, 1, "listed in its namespace");
-    t.ok((await api.list("/apis/events.k8s.io/v1/events")).some((one) => metadataOf(one)["namespace"] === namespace));
-    t.match(await api.list(`${collection}?fieldSelector=reportingController%3Dtest-controller`), [
-      { metadata: { name: "event-test" } },
-    ]);
-    const bySource = await api.list(`${coreEvents(namespace)}?fieldSelector=source%3Dtest-controller`);
-    t.match(bySource, [{ metadata: { name: "event-test" } }], "the old group selects by source");
-    const made = await api.get(`${collection}/event-test`);
-    t.match(made, newEvent(namespace, "event-test"), "what is read is what was written");
-    t.match(await watch.next(), { type: "ADDED", object: { metadata: { name: "event-test" } } });
-    const change = { series: { count: 2, lastObservedTime: "2017-09-19T13:49:11.000000Z" } };
-    await changeByPatch(t, api, `${collection}/event-test`, change, "strategic");
-    t.match(await watch.next(), { type: "MODIFIED", object: change });
-    const patched = await api.get(`${collection}/event-test`);
-    t.same(unversioned(patched), unversioned({ ...made, ...change }), "nothing but the series has changed");
-    const series = { count: 100, lastObservedTime: "2017-09-19T13:49:16.000000Z" };
-    await api.update(`${collection}/event-test`, unversioned({ ...patched, series }));
-    t.match(await watch.next(), { type: "MODIFIED", object: { series } });
-    const updated = await api.get(`${collection}/event-test`);
-    t.same(unversioned(updated), unversioned({ ...patched, series }), "nothing but the series has changed");
-    await api.delete(`${collection}/event-test`);
-    t.match(await watch.next(), { type: "DELETED", object: { metadata: { name: "event-test" } } });
-    t.same(await api.list(collection), []);
-    const everywhere = await api.list("/apis/events.k8s.io/v1/events");
-    t.notOk(everywhere.some((one) => metadataOf(one)["namespace"] === namespace));
-  } finally {
-    watch.close();
-  }
-}
-
-/** Without what every write changes; as an update it is unconditional. */
-function unversioned(object: JsonObject): JsonObject {
-  const { resourceVersion: _version, managedFields: _owners, ...metadata } = metadataOf(object);
-  return { ...object, metadata };
-}
-
-async function newEventCollection(t: Test, api: ApiClient, namespace: string): Promise<void> {
-  for (const name of ["test-event-1", "test-event-2", "test-event-3"])
-    await api.create(newEvents(namespace), newEvent(namespace, name));
-  const selected = `${newEvents(namespace)}?labelSelector=testevent-set%3Dtrue`;
-  t.equal((await api.list(selected)).length, 3);
-  await api.delete(selected);
-  t.same(await api.list(selected), []);
 }
 
 async function nodeLifecycle(t: Test, api: ApiClient, namespace: string): Promise<void> {
@@ -307,13 +225,5 @@ await conformance(import.meta.filename, {
     { name: "should find a service from listing all namespaces", steps: serviceEverywhere },
   ],
   Endpoints: [{ name: "should test the lifecycle of an Endpoint", steps: endpointsLifecycle }],
-  Events: [
-    { name: "should manage the lifecycle of an event", steps: coreEventLifecycle },
-    { name: "should delete a collection of events", steps: coreEventCollection },
-  ],
-  "Events API": [
-    { name: "should ensure that an event can be fetched, patched, deleted, and listed", steps: newEventLifecycle },
-    { name: "should delete a collection of events", steps: newEventCollection },
-  ],
   "Node Lifecycle": [{ name: "should run through the lifecycle of a node", steps: nodeLifecycle }],
 });

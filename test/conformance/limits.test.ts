@@ -11,9 +11,8 @@ const pod = (name: string, requests: JsonObject, limits: JsonObject): JsonObject
   ...{ apiVersion: "v1", kind: "Pod", metadata: { name } },
   spec: { containers: [{ name: "pause", image: "pause:1", resources: { requests, limits } }] },
 });
-const resources = (requests: JsonObject, limits: JsonObject): JsonObject => ({
-  spec: { containers: [{ resources: { requests, limits } }] },
-});
+const resourcesOf = ({ spec }: JsonObject): readonly unknown[] =>
+  (spec as { readonly containers: readonly JsonObject[] }).containers.map(({ resources }) => resources);
 
 async function limitRange(t: Test, api: ApiClient, namespace: string): Promise<void> {
   const [collection, pods] = ["limitranges", "pods"].map((plural) => `/api/v1/namespaces/${namespace}/${plural}`) as [
@@ -36,15 +35,16 @@ async function limitRange(t: Test, api: ApiClient, namespace: string): Promise<v
   await api.create(collection, { ...kind, metadata: { name: "limit-range", labels }, spec: { limits } });
   const { type, object } = await watch.next();
   t.same([type, nameOf(object)], ["ADDED", "limit-range"]);
-  t.match(await api.get(path), { spec: { limits: [{ min, max, default: max, defaultRequest }] } });
+  const stored = { type: "Container", min, max, default: max, defaultRequest };
+  t.strictSame((await api.get(path))["spec"], { limits: [stored] });
 
   await api.create(pods, pod("pod-no-resources", {}, {}));
-  t.match(await api.get(`${pods}/pod-no-resources`), resources(defaultRequest, max));
+  t.strictSame(resourcesOf(await api.get(`${pods}/pod-no-resources`)), [{ requests: defaultRequest, limits: max }]);
   const partial = { memory: "150Mi", "ephemeral-storage": "150Gi" };
   await api.create(pods, pod("pod-partial-resources", partial, { cpu: "300m" }));
   // Who says a limit of CPU alone requests as much.
-  const merged = resources({ ...partial, cpu: "300m" }, { ...max, cpu: "300m" });
-  t.match(await api.get(`${pods}/pod-partial-resources`), merged);
+  const merged = { requests: { ...partial, cpu: "300m" }, limits: { ...max, cpu: "300m" } };
+  t.strictSame(resourcesOf(await api.get(`${pods}/pod-partial-resources`)), [merged]);
 
   const small = pod("too-small", amounts(["10m", "50Mi", "50Gi"]), {});
   const large = (name: string): JsonObject => pod(name, amounts(["600m", "600Mi", "600Gi"]), {});
@@ -55,7 +55,7 @@ async function limitRange(t: Test, api: ApiClient, namespace: string): Promise<v
   const newMin = amounts(["9m", "49Mi", "49Gi"]);
   const spec = { limits: [{ ...limits[0], min: newMin }] };
   await updateLatest(api, path, path, (current) => ({ ...current, spec }));
-  t.match(await api.get(path), { spec: { limits: [{ min: newMin }] } });
+  t.strictSame((await api.get(path))["spec"], { limits: [{ ...stored, min: newMin }] });
   await api.create(pods, small);
   t.equal((await api.call("POST", pods, large("still-too-large"))).code, 422);
 

@@ -61,8 +61,10 @@ async function rejectsRuntimeClass(
   namespace: string,
   runtimeClassName: string,
 ): Promise<void> {
-  const { code, body } = await api.call("POST", pods(namespace), pod("runtime", { runtimeClassName }));
-  t.match([code, body["reason"]], [403, "Forbidden"]);
+  for (const path of [`${pods(namespace)}?dryRun=All`, pods(namespace)]) {
+    const { code, body } = await api.call("POST", path, pod("runtime", { runtimeClassName }));
+    t.match([code, body["reason"]], [403, "Forbidden"], path);
+  }
 }
 
 async function deletedRuntimeClass(t: Test, api: ApiClient, namespace: string): Promise<void> {
@@ -119,6 +121,9 @@ const deployment = (name: string): JsonObject => ({
   },
 });
 
+/** As clients of Go send bytes: without saying what they are. */
+const untyped = { "content-type": [] };
+
 /** Both creates and applies; Strict refuses and names all, Warn says all in headers, Ignore says nothing. */
 async function unknownAndDuplicateFields(t: Test, api: ApiClient, namespace: string): Promise<void> {
   const collection = `/apis/apps/v1/namespaces/${namespace}/deployments`;
@@ -130,7 +135,7 @@ async function unknownAndDuplicateFields(t: Test, api: ApiClient, namespace: str
   t.equal(strict.code, 400);
   const short = text.replace(/"unknownDupe":"valDupe","unknownDupe":"valDupe2",/, "");
   t.match(
-    (await api.call("POST", `${collection}?fieldManager=mgr&fieldValidation=Strict`, short)).body["message"],
+    (await api.call("POST", `${collection}?fieldManager=mgr&fieldValidation=Strict`, short, untyped)).body["message"],
     'strict decoding error: unknown field "spec.unknown1", duplicate field "spec.paused"',
   );
   for (const said of [
@@ -163,7 +168,7 @@ async function unknownMetadata(t: Test, api: ApiClient, namespace: string): Prom
   const text = JSON.stringify(deployment("meta"))
     .replace('"metadata":{"name":"meta"', '"metadata":{"unknownMeta":"foo","name":"meta"')
     .replace('"metadata":{"labels"', '"metadata":{"unknownEmbedded":"bar","labels"');
-  const { code, body } = await api.call("POST", `${collection}?fieldValidation=Strict`, text);
+  const { code, body } = await api.call("POST", `${collection}?fieldValidation=Strict`, text, untyped);
   t.equal(code, 400);
   t.match(body["message"], 'strict decoding error: unknown field "metadata.unknownMeta"');
   t.match(body["message"], 'unknown field "spec.template.metadata.unknownEmbedded"');

@@ -8,8 +8,8 @@ import { until } from "../support/until.ts";
 const waitMs = 30_000;
 const root = "/apis/admissionregistration.k8s.io/v1";
 
-/** A policy for Deployments, and its binding. */
-async function bind(api: ApiClient, namespace: string, sort: string, spec: JsonObject): Promise<void> {
+/** A policy for Deployments, and its binding. @returns deletes both */
+async function bind(api: ApiClient, namespace: string, sort: string, spec: JsonObject): Promise<() => Promise<void>> {
   const namespaceSelector = { matchLabels: { [namespace]: "true" } };
   await api.patch(`/api/v1/namespaces/${namespace}`, { metadata: { labels: namespaceSelector.matchLabels } });
   const rule = { apiGroups: ["apps"], apiVersions: ["v1"], resources: ["deployments"] };
@@ -27,6 +27,10 @@ async function bind(api: ApiClient, namespace: string, sort: string, spec: JsonO
       ...(sort.startsWith("Validating") ? { validationActions: ["Deny"] } : {}),
     },
   });
+  return async () => {
+    await api.delete(`${root}/${plural}ybindings/${name}`);
+    await api.delete(`${root}/${plural}ies/${name}`);
+  };
 }
 
 function workload(kind: string, name: string, replicas: number): JsonObject {
@@ -37,9 +41,9 @@ function workload(kind: string, name: string, replicas: number): JsonObject {
 }
 
 const validated =
-  (allowedReplicas: number, spec: JsonObject): TestCase["steps"] =>
+  (allowedReplicas: number, spec: (namespace: string) => JsonObject): TestCase["steps"] =>
   async (t: Test, api: ApiClient, namespace: string) => {
-    await bind(api, namespace, "ValidatingAdmissionPolicy", { validations: [], ...spec });
+    const unbind = await bind(api, namespace, "ValidatingAdmissionPolicy", spec(namespace));
     const path = (resource: string): string => `/apis/apps/v1/namespaces/${namespace}/${resource}`;
     const refused = await until("the policy to refuse", waitMs, async () => {
       const answer = await api.call("POST", path("deployments"), workload("Deployment", "marker-deployment", 1));
@@ -52,6 +56,7 @@ const validated =
     t.match(made, { spec: { replicas: allowedReplicas } }, "what fulfils it is made");
     await api.create(path("replicasets"), workload("ReplicaSet", "non-replicated", 1));
     t.pass("and other kinds");
+    await unbind();
   };
 
 /** @param mark a part of the changed document that is in no other */
@@ -59,7 +64,7 @@ const mutated =
   (expression: string, change: JsonObject, mark: string): TestCase["steps"] =>
   async (t: Test, api: ApiClient, namespace: string) => {
     const mutations = [{ patchType: "ApplyConfiguration", applyConfiguration: { expression } }];
-    await bind(api, namespace, "MutatingAdmissionPolicy", { mutations, reinvocationPolicy: "Never" });
+    const unbind = await bind(api, namespace, "MutatingAdmissionPolicy", { mutations, reinvocationPolicy: "Never" });
     const path = `/apis/apps/v1/namespaces/${namespace}/deployments`;
     const isChanged = async (): Promise<JsonObject | undefined> => {
       const made = await api.create(`${path}?dryRun=All`, workload("Deployment", "test-deployment", 1));
@@ -67,31 +72,33 @@ const mutated =
     };
     await until("the policy to change", waitMs, isChanged);
     t.match(await api.create(path, workload("Deployment", "test-deployment", 1)), change);
+    await unbind();
   };
 
 await conformance(import.meta.filename, {
   ValidatingAdmissionPolicy: [
     {
       name: "should validate against a Deployment",
-      steps: validated(2, {
+      steps: validated(2, (namespace) => ({
         validations: [
           {
             expression: "object.spec.replicas > 1",
             // A text and a number have no sum: it is refused with a message that is made up.
             messageExpression: "'wants replicas > 1, got ' + object.spec.replicas",
           },
+          { expression: `namespaceObject.metadata.name == '${namespace}'`, message: "the wrong namespace" },
         ],
-      }),
+      })),
     },
     {
       name: "should allow expressions to refer variables.",
-      steps: validated(3, {
+      steps: validated(3, () => ({
         variables: [
           { name: "replicas", expression: "object.spec.replicas" },
           { name: "oddReplicas", expression: "variables.replicas % 2 == 1" },
         ],
         validations: [{ expression: "variables.replicas > 1" }, { expression: "variables.oddReplicas" }],
-      }),
+      })),
     },
   ],
   MutatingAdmissionPolicy: [

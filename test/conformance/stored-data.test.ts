@@ -30,11 +30,21 @@ const immutable =
       { data: { k: other } },
       "it may be changed at first",
     );
-    t.match(await changeByPatch(t, api, path, { immutable: true }), { immutable: true }, "then it is made immutable");
-    const { code, body } = await api.call("PUT", path, { ...(await api.get(path)), data: { k: value } });
-    t.match([code, body["reason"]], [422, "Invalid"], "its data may not be changed");
-    const back = await api.call("PUT", path, { ...(await api.get(path)), immutable: false });
-    t.equal(back.code, 422, "nor may it be made mutable again");
+    const data = { k: other, added: value };
+    const grown = await api.update(path, { ...(await api.get(path)), data });
+    t.same(grown["data"], data, "by an update too");
+    const fixed = await api.update(path, { ...grown, immutable: true });
+    t.equal(fixed["immutable"], true, "then it is made immutable");
+    for (const changed of [
+      { ...data, k: value },
+      { ...data, more: value },
+    ]) {
+      const { code, body } = await api.call("PUT", path, { ...fixed, data: changed });
+      t.match([code, body["reason"]], [422, "Invalid"], "its data may not be changed");
+    }
+    t.strictSame(await api.get(path), fixed, "it stays as it was");
+    const back = await api.call("PUT", path, { ...fixed, immutable: false });
+    t.match([back.code, back.body["reason"]], [422, "Invalid"], "nor may it be made mutable again");
     const { immutable: _left, ...without } = await api.get(path);
     t.equal((await api.call("PUT", path, without)).code, 422, "not by leaving the field out either");
     const current = await api.get(path);
@@ -63,6 +73,11 @@ async function configMapLifecycle(t: Test, api: ApiClient, namespace: string): P
     t.match(read, { data: { valueName: "value1" }, metadata: { labels: { patched: "true", test: "static" } } });
     const everywhere = await api.list("/api/v1/configmaps?labelSelector=patched%3Dtrue");
     t.match(everywhere, [{ metadata: { name: "life", namespace }, data: { valueName: "value1" } }]);
+    t.same(
+      everywhere.map(({ metadata }) => metadata),
+      [read["metadata"]],
+      "with both labels",
+    );
     await api.delete(`${path}?labelSelector=test%3Dstatic`);
     t.match(await watch.next(), { type: "DELETED", object: { metadata: { name: "life" } } });
     t.same(await api.list(`${path}?labelSelector=test%3Dstatic`), []);
@@ -144,13 +159,14 @@ async function priorityClasses(t: Test, api: ApiClient, namespace: string): Prom
     );
     const put = await api.call("PUT", `${path}/${name}`, { ...(await api.get(`${path}/${name}`)), value: 42 + i });
     t.match([put.code, put.body["reason"]], [422, "Invalid"], "an update may not change it either");
-    t.match(await changeByPatch(t, api, `${path}/${name}`, { description: "patched" }), {
+    t.match(await changeByPatch(t, api, `${path}/${name}`, { description: "patched" }, "strategic"), {
       description: "patched",
       value: i + 1,
     });
   }
   for (const name of names) {
     const current = await api.get(`${path}/${name}`);
+    t.equal(current["description"], "patched");
     const updated = await api.update(`${path}/${name}`, { ...current, description: "updated" });
     t.match(updated, { description: "updated" });
     t.ok(versionOf(updated) > versionOf(current), "the version grows");
@@ -158,6 +174,8 @@ async function priorityClasses(t: Test, api: ApiClient, namespace: string): Prom
   }
   const listed = (await api.list(`${path}?labelSelector=test%3Dstatic`)).map(nameOf).sort();
   t.same(listed, names);
+  const all = (await api.list(path)).map(nameOf);
+  for (const name of names) t.ok(all.includes(name), `${name} is among all`);
   await api.delete(`${path}/${names[0]}`);
   await api.delete(`${path}?labelSelector=test%3Dstatic`);
   t.same(await api.list(`${path}?labelSelector=test%3Dstatic`), []);

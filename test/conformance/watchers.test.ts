@@ -84,9 +84,9 @@ async function restarted(t: Test, api: ApiClient, namespace: string): Promise<vo
     last = versionOf(event.object);
   });
   const second = await api.update(`${path}/r`, { ...first, data: { mutation: "2" } });
-  await api.delete(`${path}/r`);
   const again = await api.watch(path, { ...selecting("restarted"), resourceVersion: last });
   await closing([again], async () => {
+    await api.delete(`${path}/r`);
     sameEvent(t, await again.next(), "MODIFIED", second);
     sameEvent(t, await again.next(), "DELETED", second);
   });
