@@ -38,15 +38,15 @@ async function ownServiceCidr(t: Test, api: ApiClient): Promise<void> {
   t.match(range, { spec: { cidrs: [/./] } });
   const { uid } = range["metadata"] as { readonly uid: string };
   const whole = { apiVersion: "networking.k8s.io/v1", kind: "ServiceCIDR", metadata: { uid } };
-  t.match(await api.get(`${path}/status`), whole, "its status");
+  t.hasStrict(await api.get(`${path}/status`), whole, "its status");
   const patched = { metadata: { annotations: { patched: "true" } } };
-  t.match(await api.patch(path, patched), patched);
+  t.hasStrict(await api.patch(path, patched), patched);
   const updated = await updateLatest(api, path, path, (current) => annotated(current, "updated"));
-  t.match(updated, { metadata: { annotations: { patched: "true", updated: "true" } } });
+  t.hasStrict(updated, { metadata: { annotations: { patched: "true", updated: "true" } } });
   t.ok((await api.list(collection)).map(nameOf).includes("kubernetes"));
   const watch = await api.watch(collection);
   const { object } = await watch.until((event) => nameOf(event.object) === "kubernetes");
-  t.match(object, { metadata: { annotations: { updated: "true" } } }, "a watch shows it");
+  t.hasStrict(object, { metadata: { annotations: { updated: "true" } } }, "a watch shows it");
   watch.close();
 }
 

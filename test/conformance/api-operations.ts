@@ -116,7 +116,7 @@ async function isMadeAndRead(t: Test, api: ApiClient, { names, object, paths }: 
   }
   t.equal(new Set([...uids.values(), clientsUid]).size, names.length + 1, "the server gives the uids");
   const again = await api.call("POST", paths.collection, object(names[0] ?? ""));
-  t.match([again.code, again.body["reason"]], [409, "AlreadyExists"]);
+  t.hasStrict([again.code, again.body["reason"]], [409, "AlreadyExists"]);
   for (const name of names) {
     const read = await api.get(`${paths.collection}/${name}`);
     t.match(read, { apiVersion: paths.apiVersion, metadata: { name, resourceVersion: /^\d+$/ } }, "get");
@@ -142,16 +142,16 @@ async function isChanged(t: Test, api: ApiClient, { name, paths, changes }: Chan
   const patched = await changeByPatch(t, api, path, change);
   t.strictSame(patched, merged(patched, change), "patch");
   const labelled = { metadata: { labels: { [name]: "patched" } } };
-  t.match(await changeByPatch(t, api, path, labelled, "strategic"), labelled, "strategic merge patch");
+  t.hasStrict(await changeByPatch(t, api, path, labelled, "strategic"), labelled, "strategic merge patch");
   const stale = await api.get(path);
-  t.match(stale, merged(change, labelled), "both are kept");
+  t.hasStrict(stale, merged(change, labelled), "both are kept");
   const found = await api.list(`${paths.collection}?labelSelector=patched%3D${paths.label},${name}%3Dpatched`);
   t.same(found.map(nameOf), [name], "and it is found by their labels");
   const updated = await updateLatest(api, path, path, (current) => merged(annotated(current, "updated"), update));
-  t.match(updated, { metadata: { annotations: { patched: "true", updated: "true" } }, ...update }, "update");
+  t.hasStrict(updated, { metadata: { annotations: { patched: "true", updated: "true" } }, ...update }, "update");
   t.strictSame(merged(updated, update), updated, "its lists have nothing else");
   const late = await api.call("PUT", path, stale);
-  t.match([late.code, late.body["reason"]], [409, "Conflict"], "an update of what was changed meanwhile");
+  t.hasStrict([late.code, late.body["reason"]], [409, "Conflict"], "an update of what was changed meanwhile");
 }
 
 /** Of a watch without a version, opened before or after the object was made. */
@@ -217,7 +217,7 @@ async function isDeleted(t: Test, api: ApiClient, { names, paths, watch }: Delet
   const [first = "", ...rest] = names;
   await api.delete(`${paths.collection}/${first}`);
   const { code, body } = await api.call("GET", `${paths.collection}/${first}`);
-  t.match([code, body["reason"]], [404, "NotFound"], "delete");
+  t.hasStrict([code, body["reason"]], [404, "NotFound"], "delete");
   await sees(t, watch, "DELETED", first);
   for (const path of new Set([paths.collection, paths.everywhere]))
     t.same((await api.list(`${path}?${paths.selector}`)).map(nameOf).sort(), [...rest].sort());
@@ -234,12 +234,16 @@ async function isMadeAgain(t: Test, api: ApiClient, { path, object, paths }: Aga
   const made = await api.create(paths.collection, object);
   t.notOk((made["metadata"] as JsonObject)["annotations"], "nothing of the old one is left");
   const change = { metadata: { labels: { again: paths.label } } };
-  t.match(await updateLatest(api, path, path, (current) => merged(current, change)), change, "update of its labels");
+  t.hasStrict(
+    await updateLatest(api, path, path, (current) => merged(current, change)),
+    change,
+    "update of its labels",
+  );
   const selected = `${paths.collection}?labelSelector=again%3D${paths.label}`;
   t.same((await api.list(selected)).map(nameOf), [nameOf(object)], "found by its new label");
   await api.delete(selected);
   t.same(await api.list(selected), [], "deleted by it");
-  t.match(await api.call("GET", path), { code: 404, body: { reason: "NotFound" } });
+  t.hasStrict(await api.call("GET", path), { code: 404, body: { reason: "NotFound" } });
 }
 
 /** The server itself may write in between: such events are passed over. */

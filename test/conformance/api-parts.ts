@@ -26,13 +26,13 @@ export async function isDiscovered(
       "also in the form that clients of Go ask for",
     );
     const own = await api.get(`/apis/${group}`);
-    t.match(own, { kind: "APIGroup", name: group }, `/apis/${group}`);
+    t.hasStrict(own, { kind: "APIGroup", name: group }, `/apis/${group}`);
     t.ok(names(own["versions"]).includes(groupVersion), `/apis/${group} has ${groupVersion}`);
   }
   const list = await api.get(group === "" ? `/api/${version}` : `/apis/${groupVersion}`);
   t.equal(list["groupVersion"], group === "" ? version : groupVersion);
   const resources = list["resources"] as Objects;
-  t.match(
+  t.hasStrict(
     resources.find((one) => one["name"] === resource),
     { kind, namespaced },
     `${resource} is discovered`,
@@ -51,19 +51,19 @@ export async function hasStatus(t: Test, api: ApiClient, path: string, kind: Kin
   const { uid } = object["metadata"] as { readonly uid: string };
   const { status } = kind.make(nameOf(object));
   const whole = { apiVersion: `${kind.group}/${kind.version}`, kind: kind.kind, metadata: { uid } };
-  t.match(await api.get(`${path}/status`), status === undefined ? whole : { ...whole, status }, "get status");
+  t.hasStrict(await api.get(`${path}/status`), status === undefined ? whole : { ...whole, status }, "get status");
   const annotations = { patchedstatus: "true" };
   const patched = await api.patch(`${path}/status`, { metadata: { annotations }, status: patch });
-  t.match(patched, { status: patch }, "patch status");
+  t.hasStrict(patched, { status: patch }, "patch status");
   hasWhole(t, patched, { status: patch });
-  if (kind.statusAnnotates === true) t.match(patched, { metadata: { annotations } }, "and its annotations");
-  t.match(await api.get(`${path}/status`), { status: patch }, "get the patched status");
+  if (kind.statusAnnotates === true) t.hasStrict(patched, { metadata: { annotations } }, "and its annotations");
+  t.hasStrict(await api.get(`${path}/status`), { status: patch }, "get the patched status");
   const updated = await updateLatest(api, path, `${path}/status`, (current) =>
     merged(annotated(current, "updatedstatus"), { status: update }),
   );
-  t.match(updated, { status: update }, "update status");
+  t.hasStrict(updated, { status: update }, "update status");
   hasWhole(t, updated, { status: update });
-  t.match(await api.get(path), { status: update }, "it is kept");
+  t.hasStrict(await api.get(path), { status: update }, "it is kept");
 }
 
 /** Its lists have nothing but what the change says, apart from the nulls that stand for times never set. */

@@ -58,7 +58,7 @@ async function csrOperations(t: Test, api: ApiClient, namespace: string): Promis
   const name = nameOf(made[2] ?? {});
   const { uid } = (made[2] as JsonObject)["metadata"] as { readonly uid: string };
   const path = `${collection}/${name}`;
-  t.match(await api.get(path), { metadata: { uid }, spec: { expirationSeconds: 3600 } });
+  t.hasStrict(await api.get(path), { metadata: { uid }, spec: { expirationSeconds: 3600 } });
   const selected = `${collection}?fieldSelector=spec.signerName%3D${encodeURIComponent(signerName)}`;
   const list = await api.get(selected);
   t.equal((list["items"] as readonly JsonObject[]).length, 3, "found by their signer");
@@ -70,14 +70,14 @@ async function csrOperations(t: Test, api: ApiClient, namespace: string): Promis
     t.same(annotations, { patched: "true" });
     const both = { patched: "true", updated: "true" };
     const updated = await api.update(path, { ...patched, metadata: { ...metadata, annotations: both } });
-    t.match(updated, { metadata: { annotations: both } });
-    t.match(await watch.next(), { type: "MODIFIED", object: { metadata: { name, annotations } } });
+    t.hasStrict(updated, { metadata: { annotations: both } });
+    t.hasStrict(await watch.next(), { type: "MODIFIED", object: { metadata: { name, annotations } } });
   } finally {
     watch.close();
   }
   await approvalAndStatus(t, api, path, uid);
   await api.delete(path);
-  t.match(await api.call("GET", path), { code: 404, body: { reason: "NotFound" } });
+  t.hasStrict(await api.call("GET", path), { code: 404, body: { reason: "NotFound" } });
   t.equal((await api.list(selected)).length, 2);
   await api.delete(selected);
   t.same(await api.list(selected), [], "deleted by their signer");
@@ -85,23 +85,27 @@ async function csrOperations(t: Test, api: ApiClient, namespace: string): Promis
 
 async function approvalAndStatus(t: Test, api: ApiClient, path: string, uid: string): Promise<void> {
   const whole = { apiVersion: "certificates.k8s.io/v1", kind: kind.kind, metadata: { uid } };
-  t.match(await api.get(`${path}/approval`), whole, "get approval");
+  t.hasStrict(await api.get(`${path}/approval`), whole, "get approval");
   const patched = await api.patch(`${path}/approval`, {
     metadata: { annotations: { patchedapproval: "true" } },
     status: { conditions: [{ type: "ApprovalPatch", status: "True", reason: "e2e" }] },
   });
-  t.match(patched, { metadata: { annotations: { patchedapproval: "true" } } }, "patch approval");
+  t.hasStrict(patched, { metadata: { annotations: { patchedapproval: "true" } } }, "patch approval");
   t.same(typesOf(patched), ["ApprovalPatch"]);
   const approved = await api.update(`${path}/approval`, withCondition(patched, "Approved"));
   t.same(typesOf(approved), ["ApprovalPatch", "Approved"], "update approval");
 
-  t.match(await api.get(`${path}/status`), whole, "get status");
+  t.hasStrict(await api.get(`${path}/status`), whole, "get status");
   const certificate = (await readFile(api.server.caFile)).toString("base64");
   const issued = await api.patch(`${path}/status`, {
     metadata: { annotations: { patchedstatus: "true" } },
     status: { certificate },
   });
-  t.match(issued, { metadata: { annotations: { patchedstatus: "true" } }, status: { certificate } }, "patch status");
+  t.hasStrict(
+    issued,
+    { metadata: { annotations: { patchedstatus: "true" } }, status: { certificate } },
+    "patch status",
+  );
   const updated = await api.update(`${path}/status`, withCondition(issued, "StatusUpdate"));
   t.same(typesOf(updated), ["ApprovalPatch", "Approved", "StatusUpdate"], "update status");
 }

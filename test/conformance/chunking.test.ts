@@ -85,7 +85,7 @@ async function fromCompacted(t: Test, api: ApiClient, namespace: string): Promis
     const answer = await api.call("GET", pathOf(namespace, limit, first.token));
     return answer.code === 200 ? undefined : answer;
   });
-  t.match([expired.code, expired.body["reason"]], [410, "Expired"]);
+  t.hasStrict([expired.code, expired.body["reason"]], [410, "Expired"]);
   const { continue: offered } = expired.body["metadata"] as { readonly continue: string };
   t.match(offered, /./, "another token is offered");
   let next = await page(t, api, pathOf(namespace, limit, offered), limit, limit);

@@ -125,7 +125,7 @@ async function dependencyCircle(t: Test, api: ApiClient, namespace: string): Pro
     const reference = { apiVersion: "v1", kind: "Pod", name: owner, uid: uids.get(owner) ?? "" };
     const ownerReferences = [{ ...reference, controller: true, blockOwnerDeletion: true }];
     const owned = { metadata: { ownerReferences } };
-    t.match(await api.patch(`${pods}/${name}`, owned, "strategic"), owned);
+    t.hasStrict(await api.patch(`${pods}/${name}`, owned, "strategic"), owned);
   }
   await api.delete(`${pods}/pod1`, {
     ...{ kind: "DeleteOptions", apiVersion: "v1", propagationPolicy: "Foreground" },
@@ -179,7 +179,7 @@ async function mirrored(t: Test, api: ApiClient, namespace: string): Promise<voi
     return more.length === 0 && found.length === 1 && found[0] === address ? slice : undefined;
   };
   const slice = await until("the mirrored slice", waitMs, shows("10.1.2.3"));
-  t.match(slice, {
+  t.hasStrict(slice, {
     metadata: {
       labels: {
         "endpointslice.kubernetes.io/managed-by": "endpointslicemirroring-controller.k8s.io",
@@ -218,7 +218,7 @@ async function emptySlices(t: Test, api: ApiClient, namespace: string): Promise<
   const [slice] = await eventually(t, "one slice", list, (found) => found.length === 1);
   t.same(slice?.["endpoints"] ?? [], [], "without endpoints");
   const { labels } = slice?.["metadata"] as JsonObject;
-  t.match(labels, { "endpointslice.kubernetes.io/managed-by": "endpointslice-controller.k8s.io" });
+  t.hasStrict(labels, { "endpointslice.kubernetes.io/managed-by": "endpointslice-controller.k8s.io" });
   await api.delete(inNamespace(namespace, `services/${name}`));
   await eventually(t, "the slice is gone", list, isEmpty);
 }

@@ -26,7 +26,7 @@ export async function supportsCrud(t: Test, api: ApiClient, namespace: string, k
     life.changed("update", () => updateLatest(api, path, path, (one) => merged(one, change)), change);
   try {
     await life.create();
-    t.match(await api.get(path), { metadata: life.identity }, "get");
+    t.hasStrict(await api.get(path), { metadata: life.identity }, "get");
     await update();
     for (const type of patchKinds) {
       await life.startAnew();
@@ -41,7 +41,7 @@ export async function supportsCrud(t: Test, api: ApiClient, namespace: string, k
             ? updateLatest(api, path, statusPath, (one) => merged(one, { status }))
             : life.patch(statusPath, way, { status });
         await life.changed(`the status, by ${way}`, write, { ...change, status });
-        t.match(await api.get(statusPath), { metadata: life.identity, status }, "get of the status");
+        t.hasStrict(await api.get(statusPath), { metadata: life.identity, status }, "get of the status");
       }
     }
     await life.endByCollection();
@@ -94,7 +94,7 @@ class Life {
   async changed(what: string, change: () => Promise<JsonObject>, shown: JsonObject): Promise<void> {
     const before = versionOf(await this.#api.get(this.path));
     const after = await change();
-    this.#t.match(after, merged({ metadata: this.identity }, shown), what);
+    this.#t.hasStrict(after, merged({ metadata: this.identity }, shown), what);
     this.#t.ok(versionOf(after) > before, `${what}: the version grows`);
     await this.#see("MODIFIED", after);
   }
@@ -132,7 +132,7 @@ class Life {
     this.#t.equal((await this.#api.call("GET", this.path)).code, 404, "it is gone");
     for (const watch of this.#watches) {
       const event = await watch.until(({ type }) => type !== "MODIFIED");
-      this.#t.match(event, { type: "DELETED", object: { metadata: { ...this.identity, uid: this.#uid } } });
+      this.#t.hasStrict(event, { type: "DELETED", object: { metadata: { ...this.identity, uid: this.#uid } } });
     }
   }
 

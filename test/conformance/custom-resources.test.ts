@@ -14,7 +14,9 @@ const word = (namespace: string, i = 0): string => `noxu${namespace.replace(/\D/
 
 async function simple(t: Test, api: ApiClient, namespace: string): Promise<void> {
   const one = await define(api, word(namespace));
-  t.match(one.object, { status: { conditions: [{ type: "NamesAccepted" }, { type: "Established", status: "True" }] } });
+  t.hasStrict(one.object, {
+    status: { conditions: [{ type: "NamesAccepted" }, { type: "Established", status: "True" }] },
+  });
   await undefine(t, api, one);
 }
 
@@ -31,7 +33,7 @@ async function listed(t: Test, api: ApiClient, namespace: string): Promise<void>
   t.same(specs(found), specs(all.map(({ object }) => object)), "each as it was made");
   await api.delete(selected);
   await until("the labelled ones to go", waitMs, async () => (await api.list(selected)).length === 0 || undefined);
-  t.match(await api.get(other.path), { metadata: { name: other.name } }, "the other one stays");
+  t.hasStrict(await api.get(other.path), { metadata: { name: other.name } }, "the other one stays");
   await undefine(t, api, other);
 }
 
@@ -70,15 +72,15 @@ async function defaults(t: Test, api: ApiClient, namespace: string): Promise<voi
       const object = await api.get(`${one.collection}/${name}`);
       return field in object ? object : undefined;
     });
-  t.match(await read("cr-1", "a"), { a: "A" }, "what is stored without it is read with the default");
+  t.hasStrict(await read("cr-1", "a"), { a: "A" }, "what is stored without it is read with the default");
   const second = await create("cr-2");
-  t.match(second, { a: "A" }, "what is made gets it too");
+  t.hasStrict(second, { a: "A" }, "what is made gets it too");
   const moved = [
     { op: "remove", path: at("a") },
     { op: "add", path: at("b"), value: "B" },
   ];
   await api.patch(one.path, moved, "json");
-  t.match(await read("cr-2", "b"), { a: "A", b: "B" }, "a default that was stored stays");
+  t.hasStrict(await read("cr-2", "b"), { a: "A", b: "B" }, "a default that was stored stays");
   t.ok(versionOf(second) > versionOf(first), "versions grow");
   await undefine(t, api, one);
 }
@@ -93,7 +95,7 @@ async function watched(t: Test, api: ApiClient, namespace: string): Promise<void
   /** What the other watch sees next is its own: it has not seen this. */
   const see = async (name: string, type: string): Promise<JsonObject | undefined> => {
     const event = await watches.get(name)?.next();
-    t.match(event, { type, object: { metadata: { name } } }, `${name} ${type}`);
+    t.hasStrict(event, { type, object: { metadata: { name } } }, `${name} ${type}`);
     return event?.object;
   };
   const make = async (name: string): Promise<void> => {
@@ -129,7 +131,7 @@ async function inDiscovery(t: Test, api: ApiClient, namespace: string): Promise<
     return items.find((item) => nameOf(item) === group);
   });
   const resources = [{ resource: one.plural, scope: "Namespaced", responseKind: { kind: one.kind } }];
-  t.match(found, { versions: [{ version: "v1", freshness: "Current", resources }] });
+  t.hasStrict(found, { versions: [{ version: "v1", freshness: "Current", resources }] });
   await undefine(t, api, one);
 }
 
@@ -171,7 +173,7 @@ const applied =
     const text = ["", `apiVersion: ${one.apiVersion}`, `kind: ${one.kind}`, ...lines, ...rest].join("\n");
     const path = `${one.collection}/mytest?fieldManager=field_validation_mgr&fieldValidation=Strict`;
     const answer = await api.call("PATCH", path, text, { "content-type": patchTypes.apply });
-    if (said === undefined) t.match(answer, { code: 201, body: { metadata: { name: "mytest" } } });
+    if (said === undefined) t.hasStrict(answer, { code: 201, body: { metadata: { name: "mytest" } } });
     else t.match([answer.code >= 400, answer.text], [true, said]);
     await undefine(t, api, one);
   };

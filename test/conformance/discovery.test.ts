@@ -34,7 +34,11 @@ async function aggregated(t: Test, api: ApiClient): Promise<void> {
   const items: JsonObject[] = [];
   for (const path of ["/api", "/apis"]) {
     const { code, body, headers } = await api.call("GET", path, undefined, { accept: aggregatedType });
-    t.match([code, body["kind"], body["apiVersion"]], [200, "APIGroupDiscoveryList", "apidiscovery.k8s.io/v2"], path);
+    t.hasStrict(
+      [code, body["kind"], body["apiVersion"]],
+      [200, "APIGroupDiscoveryList", "apidiscovery.k8s.io/v2"],
+      path,
+    );
     t.match(headers["content-type"], /g=apidiscovery\.k8s\.io;v=v2;as=APIGroupDiscoveryList/);
     items.push(...(body["items"] as Objects));
   }
@@ -85,7 +89,7 @@ async function locates(t: Test, api: ApiClient): Promise<void> {
   for (const { versions } of groups) {
     for (const { groupVersion } of versions as readonly { readonly groupVersion: string }[]) {
       const list = await api.get(`/apis/${groupVersion}`);
-      t.match(list, { kind: "APIResourceList", groupVersion }, `${groupVersion}`);
+      t.hasStrict(list, { kind: "APIResourceList", groupVersion }, `${groupVersion}`);
       t.ok((list["resources"] as Objects).length > 0);
     }
   }
@@ -121,7 +125,7 @@ async function version(t: Test, api: ApiClient): Promise<void> {
 
 async function secureService(t: Test, api: ApiClient): Promise<void> {
   const service = await api.get("/api/v1/namespaces/default/services/kubernetes");
-  t.match(service, { spec: { ports: [{ name: "https", port: 443 }] } });
+  t.hasStrict(service, { spec: { ports: [{ name: "https", port: 443 }] } });
 }
 
 /** Both name the same addresses and ports. */
@@ -160,9 +164,9 @@ async function noTable(t: Test, api: ApiClient): Promise<void> {
   const table = "application/json;as=Table;v=v1;g=meta.k8s.io";
   const path = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews";
   const refused = await api.call("POST", path, review, { accept: table });
-  t.match([refused.code, refused.body["kind"], refused.body["reason"]], [406, "Status", "NotAcceptable"]);
+  t.hasStrict([refused.code, refused.body["kind"], refused.body["reason"]], [406, "Status", "NotAcceptable"]);
   const plain = await api.call("POST", path, review, { accept: `${table},application/json` });
-  t.match([plain.code, plain.body["kind"]], [201, "SelfSubjectAccessReview"], "what else is accepted is given");
+  t.hasStrict([plain.code, plain.body["kind"]], [201, "SelfSubjectAccessReview"], "what else is accepted is given");
 }
 
 await conformance(import.meta.filename, {

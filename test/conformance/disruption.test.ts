@@ -18,7 +18,7 @@ async function isProcessed(t: Test, api: ApiClient, path: string): Promise<void>
     const { observedGeneration } = (budget["status"] ?? {}) as { readonly observedGeneration?: number };
     return observedGeneration === generation ? budget : undefined;
   });
-  t.match(status, { currentHealthy: 0, disruptionsAllowed: 0, expectedPods: 0 });
+  t.hasStrict(status, { currentHealthy: 0, disruptionsAllowed: 0, expectedPods: 0 });
 }
 
 async function make(
@@ -54,13 +54,13 @@ async function lifecycle(t: Test, api: ApiClient, namespace: string): Promise<vo
   await make(t, api, namespace, "foo", "1%");
   const minAvailable = (text: string): JsonObject => ({ spec: { minAvailable: text } });
   const updated = await updateLatest(api, path, path, (current) => merged(current, minAvailable("2%")));
-  t.match(updated, minAvailable("2%"));
+  t.hasStrict(updated, minAvailable("2%"));
   await isProcessed(t, api, path);
-  t.match(await api.get(`${path}/status`), { kind: "PodDisruptionBudget", ...minAvailable("2%") });
-  t.match(await changeByPatch(t, api, path, minAvailable("3%")), minAvailable("3%"));
+  t.hasStrict(await api.get(`${path}/status`), { kind: "PodDisruptionBudget", ...minAvailable("2%") });
+  t.hasStrict(await changeByPatch(t, api, path, minAvailable("3%")), minAvailable("3%"));
   await isProcessed(t, api, path);
   await api.delete(path);
-  t.match(await api.call("GET", path), { code: 404, body: { reason: "NotFound" } });
+  t.hasStrict(await api.call("GET", path), { code: 404, body: { reason: "NotFound" } });
 }
 
 await conformance(

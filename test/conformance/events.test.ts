@@ -17,7 +17,7 @@ async function coreEventLifecycle(t: Test, api: ApiClient, namespace: string): P
   const label = { "testevent-constant": namespace };
   await api.create(collection, coreEvent(namespace, "event-test", label));
   const everywhere = `/api/v1/events?labelSelector=testevent-constant%3D${namespace}`;
-  t.match(await api.list(everywhere), [{ metadata: { name: "event-test", namespace } }]);
+  t.hasStrict(await api.list(everywhere), [{ metadata: { name: "event-test", namespace } }]);
   await changeByPatch(t, api, `${collection}/event-test`, { message: "This is a test event - patched" }, "strategic");
   const patched = await api.get(`${collection}/event-test`);
   t.equal(patched["message"], "This is a test event - patched");
@@ -72,20 +72,20 @@ async function newEventLifecycle(t: Test, api: ApiClient, namespace: string): Pr
     for (const path of [...labelled, byController, bySource])
       t.same((await api.list(path)).map(nameOf), ["event-test"], path);
     const made = await api.get(`${collection}/event-test`);
-    t.match(made, newEvent(namespace, "event-test"), "what is read is what was written");
-    t.match(await watch.next(), { type: "ADDED", object: { metadata: { name: "event-test" } } });
+    t.hasStrict(made, newEvent(namespace, "event-test"), "what is read is what was written");
+    t.hasStrict(await watch.next(), { type: "ADDED", object: { metadata: { name: "event-test" } } });
     const change = { series: { count: 2, lastObservedTime: "2017-09-19T13:49:11.000000Z" } };
     await changeByPatch(t, api, `${collection}/event-test`, change, "strategic");
-    t.match(await watch.next(), { type: "MODIFIED", object: change });
+    t.hasStrict(await watch.next(), { type: "MODIFIED", object: change });
     const patched = await api.get(`${collection}/event-test`);
     t.same(unversioned(patched), unversioned({ ...made, ...change }), "nothing but the series has changed");
     const series = { count: 100, lastObservedTime: "2017-09-19T13:49:16.000000Z" };
     await api.update(`${collection}/event-test`, unversioned({ ...patched, series }));
-    t.match(await watch.next(), { type: "MODIFIED", object: { series } });
+    t.hasStrict(await watch.next(), { type: "MODIFIED", object: { series } });
     const updated = await api.get(`${collection}/event-test`);
     t.same(unversioned(updated), unversioned({ ...patched, series }), "nothing but the series has changed");
     await api.delete(`${collection}/event-test`);
-    t.match(await watch.next(), { type: "DELETED", object: { metadata: { name: "event-test" } } });
+    t.hasStrict(await watch.next(), { type: "DELETED", object: { metadata: { name: "event-test" } } });
     for (const path of [collection, ...labelled]) t.same(await api.list(path), [], path);
     const everywhere = await api.list("/apis/events.k8s.io/v1/events");
     t.notOk(everywhere.some((one) => metadataOf(one)["namespace"] === namespace));

@@ -46,7 +46,7 @@ const finds: Steps = async (t, kubectl, _api, namespace) => {
 const runs: Steps = async (t, kubectl, api, namespace) => {
   await kubectl.must(["run", "e2e-test-httpd-pod", "--restart=Never", "--image=httpd:1", "-n", namespace]);
   const made = await api.get(`/api/v1/namespaces/${namespace}/pods/e2e-test-httpd-pod`);
-  t.match(made, { spec: { restartPolicy: "Never", containers: [{ image: "httpd:1" }] } });
+  t.hasStrict(made, { spec: { restartPolicy: "Never", containers: [{ image: "httpd:1" }] } });
   t.equal(listAt(objectAt(made, "spec") ?? {}, "containers").length, 1);
   t.match(await kubectl.must(["delete", "pods", "e2e-test-httpd-pod", "-n", namespace]), /deleted/);
 };
@@ -54,10 +54,10 @@ const runs: Steps = async (t, kubectl, api, namespace) => {
 const dryRun: Steps = async (t, kubectl, api, namespace) => {
   const path = `/api/v1/namespaces/${namespace}/pods/dry`;
   await kubectl.must(["run", "dry", "--image=httpd:1", "--labels=run=dry", "-n", namespace]);
-  t.match(await api.get(path), { spec: { containers: [{ image: "httpd:1" }] } });
+  t.hasStrict(await api.get(path), { spec: { containers: [{ image: "httpd:1" }] } });
   const patch = '{"spec":{"containers":[{"name": "dry","image": "busybox:1"}]}}';
   await kubectl.must(["patch", "pod", "dry", "-p", patch, "--dry-run=server", "-n", namespace]);
-  t.match(await api.get(path), { spec: { containers: [{ image: "httpd:1" }] } }, "nothing is written");
+  t.hasStrict(await api.get(path), { spec: { containers: [{ image: "httpd:1" }] } }, "nothing is written");
   t.match(await kubectl.must(["delete", "pods", "dry", "-n", namespace]), /deleted/, "and waited for");
 };
 
@@ -84,7 +84,7 @@ async function proxied(
 
 async function versionsOfApi(t: Test, url: string, agent: Agent): Promise<void> {
   const answer = await request(url, { dispatcher: agent });
-  t.match([answer.statusCode, await answer.body.json()], [200, { kind: "APIVersions", versions: ["v1"] }]);
+  t.hasStrict([answer.statusCode, await answer.body.json()], [200, { kind: "APIVersions", versions: ["v1"] }]);
 }
 
 const proxyPort: Steps = async (t, kubectl) => {
@@ -113,7 +113,7 @@ async function tokenReview(t: Test, api: ApiClient, namespace: string): Promise<
   t.match(token, /^[^.]+\.[^.]+\.[^.]+$/);
   const review = { apiVersion: "authentication.k8s.io/v1", kind: "TokenReview", spec: { token } };
   const { status } = await api.create("/apis/authentication.k8s.io/v1/tokenreviews", review);
-  t.match(status, { authenticated: true, user: { username: `system:serviceaccount:${namespace}:e2e` } });
+  t.hasStrict(status, { authenticated: true, user: { username: `system:serviceaccount:${namespace}:e2e` } });
   t.notOk((status as JsonObject)["error"]);
 }
 
@@ -131,7 +131,7 @@ async function subjectReview(t: Test, api: ApiClient, namespace: string): Promis
     ...{ apiVersion: "authorization.k8s.io/v1", kind: "SubjectAccessReview" },
     spec: { resourceAttributes, user, groups, uid },
   });
-  t.match(whole, { spec: { user }, status: { allowed: false } });
+  t.hasStrict(whole, { spec: { user }, status: { allowed: false } });
 
   const configMaps = `/api/v1/namespaces/${namespace}/configmaps`;
   const asAccount = { "impersonate-user": user, "impersonate-uid": uid, "impersonate-group": groups };
@@ -142,7 +142,7 @@ async function subjectReview(t: Test, api: ApiClient, namespace: string): Promis
     ...{ apiVersion: "authorization.k8s.io/v1", kind: "LocalSubjectAccessReview", metadata: { namespace } },
     spec: { resourceAttributes, user: "e2e", groups, uid },
   });
-  t.match(local, { status: { allowed: false } }, "both say the same");
+  t.hasStrict(local, { status: { allowed: false } }, "both say the same");
 }
 
 if (skip !== false) t.test("conformance with kubectl", { skip }, () => undefined);

@@ -18,14 +18,14 @@ const gone = async (t: Test, api: ApiClient, path: string): Promise<void> => {
 async function namespacePatch(t: Test, api: ApiClient, namespace: string): Promise<void> {
   const path = `/api/v1/namespaces/${namespace}`;
   await changeByPatch(t, api, path, { metadata: { labels: { testLabel: "testValue" } } }, "strategic");
-  t.match(await api.get(path), { metadata: { labels: { testLabel: "testValue" } } });
+  t.hasStrict(await api.get(path), { metadata: { labels: { testLabel: "testValue" } } });
 }
 
 async function namespaceUpdate(t: Test, api: ApiClient, namespace: string): Promise<void> {
   const path = `/api/v1/namespaces/${namespace}`;
   const current = await api.get(path);
   const labels = { ...(metadataOf(current)["labels"] as JsonObject), [namespace]: "updated" };
-  t.match(await api.update(path, withMetadata(current, { labels })), {
+  t.hasStrict(await api.update(path, withMetadata(current, { labels })), {
     metadata: { labels: { [namespace]: "updated" } },
   });
 }
@@ -33,7 +33,7 @@ async function namespaceUpdate(t: Test, api: ApiClient, namespace: string): Prom
 async function namespaceStatus(t: Test, api: ApiClient, namespace: string): Promise<void> {
   const path = `/api/v1/namespaces/${namespace}`;
   const status = await api.get(`${path}/status`);
-  t.match(status, { status: { phase: "Active" } });
+  t.hasStrict(status, { status: { phase: "Active" } });
   const patched = {
     type: "StatusPatch",
     status: "True",
@@ -43,7 +43,7 @@ async function namespaceStatus(t: Test, api: ApiClient, namespace: string): Prom
   };
   const body = { metadata: { annotations: { "e2e-patched-ns-status": namespace } }, status: { conditions: [patched] } };
   const answer = await api.patch(`${path}/status`, body);
-  t.match(answer, {
+  t.hasStrict(answer, {
     metadata: { annotations: { "e2e-patched-ns-status": namespace } },
     status: { conditions: [patched] },
   });
@@ -51,7 +51,7 @@ async function namespaceStatus(t: Test, api: ApiClient, namespace: string): Prom
   const { conditions } = current["status"] as { readonly conditions: readonly JsonObject[] };
   const updated = { type: "StatusUpdate", status: "True", reason: "E2E", message: "Updated by an e2e test" };
   const next = { ...current, status: { ...(current["status"] as JsonObject), conditions: [...conditions, updated] } };
-  t.match(await api.update(`${path}/status`, next), { status: { conditions: [patched, updated] } });
+  t.hasStrict(await api.update(`${path}/status`, next), { status: { conditions: [patched, updated] } });
 }
 
 async function namespaceFinalizer(t: Test, api: ApiClient, namespace: string): Promise<void> {
@@ -96,14 +96,14 @@ async function serviceStatus(t: Test, api: ApiClient, namespace: string): Promis
       metadata: { name: "test-service", labels },
       spec,
     });
-    t.match(await watch.next(), { type: "ADDED", object: { metadata: { name: "test-service", labels } } });
+    t.hasStrict(await watch.next(), { type: "ADDED", object: { metadata: { name: "test-service", labels } } });
     t.same((await api.get(`${path}/status`))["status"], { loadBalancer: {} });
     const patch = {
       metadata: { annotations: { patchedstatus: "true" } },
       status: { loadBalancer: { ingress: [{ ip: "203.0.113.1" }] } },
     };
-    t.match(await api.patch(`${path}/status`, patch), patch, "patched");
-    t.match(await watch.next(), { type: "MODIFIED", object: patch });
+    t.hasStrict(await api.patch(`${path}/status`, patch), patch, "patched");
+    t.hasStrict(await watch.next(), { type: "MODIFIED", object: patch });
     const condition = {
       type: "StatusUpdate",
       status: "True",
@@ -114,14 +114,20 @@ async function serviceStatus(t: Test, api: ApiClient, namespace: string): Promis
     };
     const current = await api.get(path);
     const next = { ...current, status: { ...(current["status"] as JsonObject), conditions: [condition] } };
-    t.match(await api.update(`${path}/status`, next), { status: { conditions: [condition] } }, "updated");
-    t.match(await watch.next(), { type: "MODIFIED", object: { ...patch, status: { conditions: [condition] } } });
+    t.hasStrict(await api.update(`${path}/status`, next), { status: { conditions: [condition] } }, "updated");
+    t.hasStrict(await watch.next(), { type: "MODIFIED", object: { ...patch, status: { conditions: [condition] } } });
     // As clients of Go write a Service that has only a label.
     const labelled = { metadata: { labels: { "test-service": "patched" } }, spec: {}, status: { loadBalancer: {} } };
-    t.match(await changeByPatch(t, api, path, labelled, "strategic"), { ...labelled, spec, status: patch.status });
-    t.match(await watch.next(), { type: "MODIFIED", object: { metadata: { labels: { "test-service": "patched" } } } });
+    t.hasStrict(await changeByPatch(t, api, path, labelled, "strategic"), { ...labelled, spec, status: patch.status });
+    t.hasStrict(await watch.next(), {
+      type: "MODIFIED",
+      object: { metadata: { labels: { "test-service": "patched" } } },
+    });
     await api.delete(path);
-    t.match(await watch.next(), { type: "DELETED", object: { metadata: { name: "test-service", namespace, labels } } });
+    t.hasStrict(await watch.next(), {
+      type: "DELETED",
+      object: { metadata: { name: "test-service", namespace, labels } },
+    });
   } finally {
     watch.close();
   }
@@ -162,22 +168,22 @@ async function endpointsLifecycle(t: Test, api: ApiClient, namespace: string): P
       subsets: [{ addresses: [{ ip: "10.0.0.24" }], ports: [{ name: "http", port: 80, protocol: "TCP" }] }],
     };
     const made = await api.create(collection, object);
-    t.match(await watch.next(), { type: "ADDED", object });
+    t.hasStrict(await watch.next(), { type: "ADDED", object });
     const everywhere = await api.list("/api/v1/endpoints?labelSelector=test-endpoint-static%3Dtrue");
     t.ok(everywhere.some((one) => nameOf(one) === "testservice" && metadataOf(one)["namespace"] === namespace));
     const labels = { ...(metadataOf(made)["labels"] as JsonObject), "test-service": "updated" };
     await api.update(path, withMetadata(made, { labels }));
-    t.match(await watch.next(), { type: "MODIFIED", object: { metadata: { labels } } });
-    t.match(await api.get(path), { metadata: { labels } });
+    t.hasStrict(await watch.next(), { type: "MODIFIED", object: { metadata: { labels } } });
+    t.hasStrict(await api.get(path), { metadata: { labels } });
     const patch = {
       metadata: { labels: { "test-service": "patched" } },
       subsets: [{ addresses: [{ ip: "10.0.0.25" }], ports: [{ name: "http-test", port: 8080 }] }],
     };
     await changeByPatch(t, api, path, patch, "strategic");
-    t.match(await watch.next(), { type: "MODIFIED", object: patch });
-    t.match(await api.get(path), patch);
+    t.hasStrict(await watch.next(), { type: "MODIFIED", object: patch });
+    t.hasStrict(await api.get(path), patch);
     await api.delete(`${collection}?labelSelector=test-endpoint-static%3Dtrue`);
-    t.match(await watch.next(), { type: "DELETED", object: { metadata: object.metadata } });
+    t.hasStrict(await watch.next(), { type: "DELETED", object: { metadata: object.metadata } });
     await gone(t, api, path);
   } finally {
     watch.close();
@@ -197,17 +203,17 @@ async function nodeLifecycle(t: Test, api: ApiClient, namespace: string): Promis
     spec: { unschedulable: true },
     status,
   });
-  t.match(made, { metadata: { name: `fake-${namespace}` } });
-  t.match(await api.get(path), { metadata: { name: `fake-${namespace}` } });
+  t.hasStrict(made, { metadata: { name: `fake-${namespace}` } });
+  t.hasStrict(await api.get(path), { metadata: { name: `fake-${namespace}` } });
   const label = { [`fake-${namespace}`]: "patched" };
-  t.match(await changeByPatch(t, api, path, { metadata: { labels: label } }, "strategic"), {
+  t.hasStrict(await changeByPatch(t, api, path, { metadata: { labels: label } }, "strategic"), {
     metadata: { labels: label },
   });
   const listed = await api.list(`/api/v1/nodes?labelSelector=fake-${namespace}%3Dpatched`);
   t.same(listed.map(nameOf), [`fake-${namespace}`]);
   const current = await api.get(path);
   const labels = { ...(metadataOf(current)["labels"] as JsonObject), [`fake-${namespace}`]: "updated" };
-  t.match(await api.update(path, withMetadata(current, { labels })), { metadata: { labels } });
+  t.hasStrict(await api.update(path, withMetadata(current, { labels })), { metadata: { labels } });
   await api.delete(path);
   await gone(t, api, path);
 }

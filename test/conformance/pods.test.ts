@@ -14,7 +14,7 @@ const pod = (name: string, spec: JsonObject, metadata: JsonObject = {}): JsonObj
 async function qosClass(t: Test, api: ApiClient, namespace: string): Promise<void> {
   const resources = { requests: { cpu: "100m", memory: "100Mi" }, limits: { cpu: "100m", memory: "100Mi" } };
   await api.create(pods(namespace), pod("qos", { containers: [{ name: "agnhost", image: "i", resources }] }));
-  t.match(await api.get(`${pods(namespace)}/qos`), { status: { qosClass: "Guaranteed" } });
+  t.hasStrict(await api.get(`${pods(namespace)}/qos`), { status: { qosClass: "Guaranteed" } });
 }
 
 async function invalidSysctls(t: Test, api: ApiClient, namespace: string): Promise<void> {
@@ -63,7 +63,7 @@ async function rejectsRuntimeClass(
 ): Promise<void> {
   for (const path of [`${pods(namespace)}?dryRun=All`, pods(namespace)]) {
     const { code, body } = await api.call("POST", path, pod("runtime", { runtimeClassName }));
-    t.match([code, body["reason"]], [403, "Forbidden"], path);
+    t.hasStrict([code, body["reason"]], [403, "Forbidden"], path);
   }
 }
 
@@ -96,16 +96,16 @@ async function csiVolume(t: Test, api: ApiClient, namespace: string): Promise<vo
   );
   const made = await api.create(pods(namespace), inline);
   const again = await api.call("POST", pods(namespace), inline);
-  t.match([again.code, again.body["reason"]], [409, "AlreadyExists"]);
+  t.hasStrict([again.code, again.body["reason"]], [409, "AlreadyExists"]);
   const read = await api.get(`${pods(namespace)}/inline`);
   t.equal((read["metadata"] as JsonObject)["uid"], (made["metadata"] as JsonObject)["uid"]);
-  t.match((read["spec"] as { readonly volumes: readonly JsonObject[] }).volumes, volumes);
+  t.hasStrict((read["spec"] as { readonly volumes: readonly JsonObject[] }).volumes, volumes);
   t.equal((await api.list(pods(namespace))).length, 1);
-  t.match(await api.list("/api/v1/pods?labelSelector=inline%3Dyes"), [{ metadata: { name: "inline", namespace } }]);
+  t.hasStrict(await api.list("/api/v1/pods?labelSelector=inline%3Dyes"), [{ metadata: { name: "inline", namespace } }]);
   const annotated = { metadata: { annotations: { patched: "true" } } };
-  t.match(await changeByPatch(t, api, `${pods(namespace)}/inline`, annotated), annotated);
+  t.hasStrict(await changeByPatch(t, api, `${pods(namespace)}/inline`, annotated), annotated);
   await changeByPatch(t, api, `${pods(namespace)}/inline`, { metadata: { labels: { patched: "true" } } }, "strategic");
-  t.match(await api.get(`${pods(namespace)}/inline`), { metadata: { labels: { patched: "true" } } });
+  t.hasStrict(await api.get(`${pods(namespace)}/inline`), { metadata: { labels: { patched: "true" } } });
   await api.delete(`${pods(namespace)}/inline`);
   t.equal((await api.call("GET", `${pods(namespace)}/inline`)).code, 404, "on no node, it goes at once");
 }
@@ -150,7 +150,7 @@ async function unknownAndDuplicateFields(t: Test, api: ApiClient, namespace: str
   for (const said of ["spec.unknown1", "spec.unknownDupe", "duplicate field"]) t.match(warnings, said);
   await api.delete(`${collection}/fv`);
   const ignored = await api.call("POST", `${collection}?fieldValidation=Ignore`, text);
-  t.match([ignored.code, ignored.headers["warning"]], [201, undefined]);
+  t.hasStrict([ignored.code, ignored.headers["warning"]], [201, undefined]);
   const patchText = '{"spec":{"unknown1":"val1","paused":true,"paused":false}}';
   const headers = { "content-type": patchTypes.merge };
   const patched = await api.call("PATCH", `${collection}/fv?fieldValidation=Strict`, patchText, headers);
@@ -182,13 +182,15 @@ const quota = (name: string, labels: JsonObject = {}): JsonObject => ({
 
 async function quotaUpdateAndDelete(t: Test, api: ApiClient, namespace: string): Promise<void> {
   const path = `${quotas(namespace)}/test-quota`;
-  t.match(await api.create(quotas(namespace), quota("test-quota")), { spec: { hard: { cpu: "1", memory: "500Mi" } } });
+  t.hasStrict(await api.create(quotas(namespace), quota("test-quota")), {
+    spec: { hard: { cpu: "1", memory: "500Mi" } },
+  });
   const read = await api.get(path);
-  t.match(read, { spec: { hard: { cpu: "1", memory: "500Mi" } } });
+  t.hasStrict(read, { spec: { hard: { cpu: "1", memory: "500Mi" } } });
   const hard = { cpu: "2", memory: "1Gi" };
   const withoutVersion = { ...quota("test-quota"), spec: { hard } };
-  t.match(await api.update(path, withoutVersion), { spec: { hard } }, "whatever its version");
-  t.match(await api.get(path), { spec: { hard } });
+  t.hasStrict(await api.update(path, withoutVersion), { spec: { hard } }, "whatever its version");
+  t.hasStrict(await api.get(path), { spec: { hard } });
   await api.delete(path);
   t.equal((await api.call("GET", path)).code, 404);
 }
@@ -197,13 +199,13 @@ async function quotaLifecycle(t: Test, api: ApiClient, namespace: string): Promi
   const label = { "e2e-rq-label": namespace };
   const path = `${quotas(namespace)}/e2e-quota`;
   await api.create(quotas(namespace), quota("e2e-quota", label));
-  t.match(await api.get(path), { spec: { hard: { cpu: "1", memory: "500Mi" } } });
+  t.hasStrict(await api.get(path), { spec: { hard: { cpu: "1", memory: "500Mi" } } });
   t.equal((await api.list(`/api/v1/resourcequotas?labelSelector=e2e-rq-label%3D${namespace}`)).length, 1);
   const change = { metadata: { labels: { patched: "true" } }, spec: { hard: { memory: "750Mi" } } };
   const patched = await changeByPatch(t, api, path, change, "strategic");
-  t.match(patched, { metadata: { labels: { patched: "true" } }, spec: { hard: { cpu: "1", memory: "750Mi" } } });
+  t.hasStrict(patched, { metadata: { labels: { patched: "true" } }, spec: { hard: { cpu: "1", memory: "750Mi" } } });
   await api.delete(`${quotas(namespace)}?labelSelector=e2e-rq-label%3D${namespace}`);
-  t.match(await api.call("GET", path), { code: 404, body: { reason: "NotFound" } });
+  t.hasStrict(await api.call("GET", path), { code: 404, body: { reason: "NotFound" } });
 }
 
 await conformance(import.meta.filename, {

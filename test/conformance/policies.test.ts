@@ -51,9 +51,9 @@ const validated =
       await api.delete(`${path("deployments")}/marker-deployment`);
       return undefined;
     });
-    t.match([refused.code, refused.body["reason"]], [422, "Invalid"]);
+    t.hasStrict([refused.code, refused.body["reason"]], [422, "Invalid"]);
     const made = await api.create(path("deployments"), workload("Deployment", "replicated", allowedReplicas));
-    t.match(made, { spec: { replicas: allowedReplicas } }, "what fulfils it is made");
+    t.hasStrict(made, { spec: { replicas: allowedReplicas } }, "what fulfils it is made");
     await api.create(path("replicasets"), workload("ReplicaSet", "non-replicated", 1));
     t.pass("and other kinds");
     await unbind();
@@ -71,7 +71,7 @@ const mutated =
       return JSON.stringify(made).includes(mark) ? made : undefined;
     };
     await until("the policy to change", waitMs, isChanged);
-    t.match(await api.create(path, workload("Deployment", "test-deployment", 1)), change);
+    t.hasStrict(await api.create(path, workload("Deployment", "test-deployment", 1)), change);
     await unbind();
   };
 

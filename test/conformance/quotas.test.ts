@@ -104,7 +104,7 @@ async function pods(t: Test, api: ApiClient, namespace: string): Promise<void> {
   const smaller = { cpu: "100m", memory: "100Mi", "ephemeral-storage": "10Gi" };
   const { spec: wanted, ...rest } = pod("test-pod", smaller) as { readonly spec: JsonObject };
   const changed = { ...rest, spec: { ...(spec as JsonObject), containers: wanted["containers"] ?? [] } };
-  t.match(await api.call("PUT", `${collection}/test-pod`, changed), { code: 422 }, "a pod's resources stay");
+  t.hasStrict(await api.call("PUT", `${collection}/test-pod`, changed), { code: 422 }, "a pod's resources stay");
   await uses(t, api, quota, used);
   await api.delete(`${collection}/test-pod`, { gracePeriodSeconds: 0 });
   const none = Object.fromEntries(Object.keys(used).map((name) => [name, "0"]));

@@ -25,7 +25,7 @@ const immutable =
   async (t, api, namespace) => {
     const path = `${inNamespace(namespace, resource)}/immutable`;
     await api.create(inNamespace(namespace, resource), named("v1", kind, "immutable", { data: { k: value } }));
-    t.match(
+    t.hasStrict(
       await changeByPatch(t, api, path, { data: { k: other } }),
       { data: { k: other } },
       "it may be changed at first",
@@ -40,16 +40,16 @@ const immutable =
       { ...data, more: value },
     ]) {
       const { code, body } = await api.call("PUT", path, { ...fixed, data: changed });
-      t.match([code, body["reason"]], [422, "Invalid"], "its data may not be changed");
+      t.hasStrict([code, body["reason"]], [422, "Invalid"], "its data may not be changed");
     }
     t.strictSame(await api.get(path), fixed, "it stays as it was");
     const back = await api.call("PUT", path, { ...fixed, immutable: false });
-    t.match([back.code, back.body["reason"]], [422, "Invalid"], "nor may it be made mutable again");
+    t.hasStrict([back.code, back.body["reason"]], [422, "Invalid"], "nor may it be made mutable again");
     const { immutable: _left, ...without } = await api.get(path);
     t.equal((await api.call("PUT", path, without)).code, 422, "not by leaving the field out either");
     const current = await api.get(path);
     const metadata = { ...(current["metadata"] as JsonObject), labels: { l: "v" } };
-    t.match(await api.update(path, { ...current, metadata }), { metadata: { labels: { l: "v" } } }, "labels may");
+    t.hasStrict(await api.update(path, { ...current, metadata }), { metadata: { labels: { l: "v" } } }, "labels may");
     await api.delete(path);
     t.equal((await api.call("GET", path)).code, 404, "and it may be deleted");
   };
@@ -59,8 +59,11 @@ async function configMapLifecycle(t: Test, api: ApiClient, namespace: string): P
   const watch = await api.watch(path, { labelSelector: "test=static" });
   try {
     await api.create(path, named("v1", "ConfigMap", "life", { data: { valueName: "value" } }));
-    t.match(await api.get(`${path}/life`), { data: { valueName: "value" }, metadata: { labels: { test: "static" } } });
-    t.match(await watch.next(), { type: "ADDED", object: { metadata: { name: "life" } } });
+    t.hasStrict(await api.get(`${path}/life`), {
+      data: { valueName: "value" },
+      metadata: { labels: { test: "static" } },
+    });
+    t.hasStrict(await watch.next(), { type: "ADDED", object: { metadata: { name: "life" } } });
     await changeByPatch(
       t,
       api,
@@ -68,18 +71,18 @@ async function configMapLifecycle(t: Test, api: ApiClient, namespace: string): P
       { metadata: { labels: { patched: "true" } }, data: { valueName: "value1" } },
       "strategic",
     );
-    t.match(await watch.next(), { type: "MODIFIED", object: { data: { valueName: "value1" } } });
+    t.hasStrict(await watch.next(), { type: "MODIFIED", object: { data: { valueName: "value1" } } });
     const read = await api.get(`${path}/life`);
-    t.match(read, { data: { valueName: "value1" }, metadata: { labels: { patched: "true", test: "static" } } });
+    t.hasStrict(read, { data: { valueName: "value1" }, metadata: { labels: { patched: "true", test: "static" } } });
     const everywhere = await api.list("/api/v1/configmaps?labelSelector=patched%3Dtrue");
-    t.match(everywhere, [{ metadata: { name: "life", namespace }, data: { valueName: "value1" } }]);
+    t.hasStrict(everywhere, [{ metadata: { name: "life", namespace }, data: { valueName: "value1" } }]);
     t.same(
       everywhere.map(({ metadata }) => metadata),
       [read["metadata"]],
       "with both labels",
     );
     await api.delete(`${path}?labelSelector=test%3Dstatic`);
-    t.match(await watch.next(), { type: "DELETED", object: { metadata: { name: "life" } } });
+    t.hasStrict(await watch.next(), { type: "DELETED", object: { metadata: { name: "life" } } });
     t.same(await api.list(`${path}?labelSelector=test%3Dstatic`), []);
   } finally {
     watch.close();
@@ -108,7 +111,7 @@ async function secretPatch(t: Test, api: ApiClient, namespace: string): Promise<
   const change = { metadata: { labels: { testsecret: "true" } }, data: { key: encoded("value1") } };
   await changeByPatch(t, api, `${path}/patched`, change, "strategic");
   const read = await api.get(`${path}/patched`);
-  t.match(read, change);
+  t.hasStrict(read, change);
   await api.delete(`${path}?labelSelector=testsecret%3Dtrue`);
   t.same(await everywhere(), [], "it is gone from the list of all namespaces");
 }
@@ -139,8 +142,8 @@ async function lease(t: Test, api: ApiClient, namespace: string): Promise<void> 
   t.equal((await api.list(path)).length, 1);
   await api.delete(`${path}/lease`);
   const { code, body } = await api.call("GET", `${path}/lease`);
-  t.match([code, body["reason"]], [404, "NotFound"]);
-  t.match(await api.get("/apis/coordination.k8s.io/v1/leases"), { kind: "LeaseList" }, "listed in all namespaces");
+  t.hasStrict([code, body["reason"]], [404, "NotFound"]);
+  t.hasStrict(await api.get("/apis/coordination.k8s.io/v1/leases"), { kind: "LeaseList" }, "listed in all namespaces");
 }
 
 async function priorityClasses(t: Test, api: ApiClient, namespace: string): Promise<void> {
@@ -158,8 +161,8 @@ async function priorityClasses(t: Test, api: ApiClient, namespace: string): Prom
       "the value is fixed",
     );
     const put = await api.call("PUT", `${path}/${name}`, { ...(await api.get(`${path}/${name}`)), value: 42 + i });
-    t.match([put.code, put.body["reason"]], [422, "Invalid"], "an update may not change it either");
-    t.match(await changeByPatch(t, api, `${path}/${name}`, { description: "patched" }, "strategic"), {
+    t.hasStrict([put.code, put.body["reason"]], [422, "Invalid"], "an update may not change it either");
+    t.hasStrict(await changeByPatch(t, api, `${path}/${name}`, { description: "patched" }, "strategic"), {
       description: "patched",
       value: i + 1,
     });
@@ -168,9 +171,9 @@ async function priorityClasses(t: Test, api: ApiClient, namespace: string): Prom
     const current = await api.get(`${path}/${name}`);
     t.equal(current["description"], "patched");
     const updated = await api.update(`${path}/${name}`, { ...current, description: "updated" });
-    t.match(updated, { description: "updated" });
+    t.hasStrict(updated, { description: "updated" });
     t.ok(versionOf(updated) > versionOf(current), "the version grows");
-    t.match(await api.get(`${path}/${name}`), { description: "updated", value: current["value"] });
+    t.hasStrict(await api.get(`${path}/${name}`), { description: "updated", value: current["value"] });
   }
   const listed = (await api.list(`${path}?labelSelector=test%3Dstatic`)).map(nameOf).sort();
   t.same(listed, names);
@@ -200,7 +203,7 @@ async function limitRangeCollection(t: Test, api: ApiClient, namespace: string):
     metadata: { name, labels: { "e2e-test": label, [label]: "created" } },
   });
   const made = await api.create(path, object("lr"));
-  t.match(made, { spec: { limits: [{ type: "Container" }] } });
+  t.hasStrict(made, { spec: { limits: [{ type: "Container" }] } });
   await api.create(inNamespace(other, "limitranges"), object("lr"));
   const both = `/api/v1/limitranges?labelSelector=e2e-test%3D${label}`;
   t.equal((await api.list(both)).length, 2, "listed in all namespaces");
@@ -208,7 +211,7 @@ async function limitRangeCollection(t: Test, api: ApiClient, namespace: string):
   const limits = [{ ...limit, min: amounts("9m", "49Mi", "49Gi") }];
   const patch = { metadata: { creationTimestamp, labels: { [label]: "patched" } }, spec: { limits } };
   const patched = await changeByPatch(t, api, `${path}/lr`, patch, "strategic");
-  t.match(patched, patch);
+  t.hasStrict(patched, patch);
   t.same((patched["spec"] as JsonObject)["limits"], limits);
   await api.delete(`${path}?labelSelector=${label}%3Dpatched`);
   t.same(await api.list(`${path}?labelSelector=${label}%3Dpatched`), [], "the collection is deleted");
@@ -219,21 +222,21 @@ async function serviceAccountLifecycle(t: Test, api: ApiClient, namespace: strin
   const path = inNamespace(namespace, "serviceaccounts");
   const made = await api.create(path, named("v1", "ServiceAccount", "life"));
   const { uid } = made["metadata"] as { readonly uid: string };
-  t.match(await api.get(`${path}/life`), { metadata: { uid } });
+  t.hasStrict(await api.get(`${path}/life`), { metadata: { uid } });
   const watch = await api.watch(path, { labelSelector: "test=static" });
   try {
-    t.match(
+    t.hasStrict(
       await watch.next(),
       { type: "ADDED", object: { metadata: { name: "life", uid } } },
       "what is there already",
     );
     await changeByPatch(t, api, `${path}/life`, { automountServiceAccountToken: false }, "strategic");
-    t.match(await watch.next(), { type: "MODIFIED", object: { automountServiceAccountToken: false } });
+    t.hasStrict(await watch.next(), { type: "MODIFIED", object: { automountServiceAccountToken: false } });
     const everywhere = await api.list("/api/v1/serviceaccounts?labelSelector=test%3Dstatic");
     const found = everywhere.filter((one) => (one["metadata"] as JsonObject)["uid"] === uid);
-    t.match(found, [{ metadata: { name: "life", namespace }, automountServiceAccountToken: false }]);
+    t.hasStrict(found, [{ metadata: { name: "life", namespace }, automountServiceAccountToken: false }]);
     await api.delete(path);
-    t.match(await watch.next(), { type: "DELETED", object: { metadata: { name: "life" } } });
+    t.hasStrict(await watch.next(), { type: "DELETED", object: { metadata: { name: "life" } } });
   } finally {
     watch.close();
   }
@@ -259,7 +262,7 @@ async function podTemplateReplace(t: Test, api: ApiClient, namespace: string): P
   const made = await api.create(path, named("v1", "PodTemplate", "replaced", { template }));
   const metadata = { ...(made["metadata"] as JsonObject), annotations: { updated: "true" } };
   const replaced = await api.update(`${path}/replaced`, { ...made, metadata });
-  t.match(replaced, { metadata: { annotations: { updated: "true" } } });
+  t.hasStrict(replaced, { metadata: { annotations: { updated: "true" } } });
 }
 
 await conformance(import.meta.filename, {

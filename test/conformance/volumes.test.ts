@@ -50,9 +50,9 @@ async function lifecycle(t: Test, api: ApiClient, namespace: string): Promise<vo
   ] as const) {
     const change = { metadata: { labels: { [name]: "patched" } } };
     const patched = await changeByPatch(t, api, `${collection}/${name}`, change, "strategic");
-    t.match(patched, change, `patch of ${name}`);
+    t.hasStrict(patched, change, `patch of ${name}`);
     const { uid } = patched["metadata"] as { readonly uid: string };
-    t.match(await api.get(`${collection}/${name}`), { metadata: { uid } });
+    t.hasStrict(await api.get(`${collection}/${name}`), { metadata: { uid } });
   }
   await api.delete(`${claims(namespace)}/${first.claim}`);
   await isGone(t, api, claims(namespace));
@@ -62,7 +62,7 @@ async function lifecycle(t: Test, api: ApiClient, namespace: string): Promise<vo
   const second = await makePair(api, namespace);
   for (const path of [`${volumes}/${second.volume}`, `${claims(namespace)}/${second.claim}`]) {
     const change = { metadata: { labels: { [path.slice(path.lastIndexOf("/") + 1)]: "updated" } } };
-    t.match(await updateLatest(api, path, path, (current) => merged(current, change)), change, `update of ${path}`);
+    t.hasStrict(await updateLatest(api, path, path, (current) => merged(current, change)), change, `update of ${path}`);
   }
   const [byClaim, byVolume] = [selecting(second.claim, "updated"), selecting(second.volume, "updated")];
   const everywhere = await api.list(`/api/v1/persistentvolumeclaims?${byClaim}`);
@@ -87,19 +87,19 @@ async function status(t: Test, api: ApiClient, namespace: string): Promise<void>
     ...{ type, status: "True", reason, message: "Set from e2e test" },
   });
   const patched = condition("StatusPatched", "E2E patchedStatus");
-  t.match(await api.patch(`${ofClaim}/status`, { status: { conditions: [patched] } }), {
+  t.hasStrict(await api.patch(`${ofClaim}/status`, { status: { conditions: [patched] } }), {
     status: { conditions: [patched] },
   });
   const said = { status: { message: "StatusPatched", reason: "E2E patchStatus" } };
-  t.match(await api.patch(`${ofVolume}/status`, said), said);
+  t.hasStrict(await api.patch(`${ofVolume}/status`, said), said);
   const updated = condition("StatusUpdated", "E2E updateStatus");
   const withBoth = await updateLatest(api, ofClaim, `${ofClaim}/status`, (current) => {
     const { conditions } = current["status"] as { readonly conditions: readonly JsonObject[] };
     return merged(current, { status: { conditions: [...conditions, updated] } });
   });
-  t.match(withBoth, { status: { conditions: [patched, updated] } });
+  t.hasStrict(withBoth, { status: { conditions: [patched, updated] } });
   const next = { status: { message: "StatusUpdated", reason: "E2E updateStatus" } };
-  t.match(await updateLatest(api, ofVolume, `${ofVolume}/status`, (current) => merged(current, next)), next);
+  t.hasStrict(await updateLatest(api, ofVolume, `${ofVolume}/status`, (current) => merged(current, next)), next);
   for (const path of [ofClaim, ofVolume]) await api.delete(path);
   await isGone(t, api, claims(namespace));
   await isGone(t, api, `${volumes}?${selecting("e2e-pv-pool", namespace)}`);
@@ -114,15 +114,15 @@ async function attributesClass(t: Test, api: ApiClient): Promise<void> {
     return nameOf(await api.create(collection, { ...kind, metadata, ...more }));
   };
   const first = await make("e2e-");
-  t.match(await api.get(`${collection}/${first}`), { driverName: "e2e-fake-csi-driver" });
+  t.hasStrict(await api.get(`${collection}/${first}`), { driverName: "e2e-fake-csi-driver" });
   const patch = { metadata: { labels: { [first]: "patched" } } };
-  t.match(await changeByPatch(t, api, `${collection}/${first}`, patch, "strategic"), patch);
+  t.hasStrict(await changeByPatch(t, api, `${collection}/${first}`, patch, "strategic"), patch);
   await api.delete(`${collection}/${first}`);
   await isGone(t, api, `${collection}?${selecting(first, "patched")}`);
   const second = await make("e2e-v2-");
   const path = `${collection}/${second}`;
   const change = { metadata: { labels: { [second]: "updated" } } };
-  t.match(await updateLatest(api, path, path, (current) => merged(current, change)), change);
+  t.hasStrict(await updateLatest(api, path, path, (current) => merged(current, change)), change);
   const selected = `${collection}?${selecting(second, "updated")}`;
   t.same((await api.list(selected)).map(nameOf), [second]);
   await api.delete(selected);
