@@ -101,7 +101,7 @@ class Life {
 
   patch(path: string, type: PatchType, change: JsonObject): Promise<JsonObject> {
     const { apiVersion, kind } = this.#object;
-    const full = merged({ apiVersion, kind, metadata: { ...this.identity, uid: this.#uid } } as JsonObject, change);
+    const full = merged({ apiVersion, kind, metadata: { ...this.identity, uid: this.#uid } }, change);
     const query = type === "apply" ? "&fieldManager=test-apply&force=true" : "";
     const body: JsonValue = type === "json" ? jsonPatch(change, []) : full;
     return this.#api.must("PATCH", `${path}?fieldValidation=Strict${query}`, body, {
