@@ -33,10 +33,14 @@ async function selected(t: Test, api: ApiClient, namespace: string): Promise<voi
     const chosen = await api.list(`${objects}?fieldSelector=${encodeURIComponent(fieldSelector)}`);
     t.same(chosen.map(nameOf), [`${version}-a`, `${version}-c`]);
     await api.patch(`${objects}/${version}-a`, { hostPort: "host2:80" });
+    await api.delete(`${objects}?fieldSelector=${encodeURIComponent(fieldSelector)}`);
+    t.same(await api.list(`${objects}?fieldSelector=${encodeURIComponent(fieldSelector)}`), []);
+    t.same((await api.list(objects)).map(nameOf), [`${version}-a`, `${version}-b`], "only what is selected is deleted");
     const expected = [
       ["ADDED", "a"],
       ["ADDED", "c"],
       ["DELETED", "a"],
+      ["DELETED", "c"],
     ];
     for (const [type, name] of expected) {
       const event = await watch.next();
@@ -52,7 +56,7 @@ await conformance(import.meta.filename, {
     {
       name: "CustomResourceFieldSelectors MUST list and watch custom resources matching the field selector",
       steps: selected,
-      missing: "a webhook that converts between the versions",
+      missing: "a webhook that converts between the versions; selection by two fields",
     },
   ],
 });
