@@ -3,9 +3,12 @@ export class AssertionError extends Error {
   override readonly name = "AssertionError";
 }
 
-/** States what must hold here. Stays on in production. */
-export function assert(condition: boolean, message: string): asserts condition {
-  if (!condition) throw new AssertionError(message);
+/**
+ * States what must hold here. Stays on in production.
+ * @param message as a function where it runs for each entry or row: a text with numbers in it costs more than the check
+ */
+export function assert(condition: boolean, message: string | (() => string)): asserts condition {
+  if (!condition) throw new AssertionError(typeof message === "string" ? message : message());
 }
 
 /** Unwraps a value that the program's own invariants say is there. */

@@ -1,58 +1,57 @@
 /**
  * CRC32-C (Castagnoli, reflected polynomial 0x82F63B78): the checksum of etcd's HashKV, of bbolt snapshots' status hash
- * and of our WAL. Eight tables let eight bytes go through per step; about 1 GB/s.
+ * and of our WAL. Sixteen tables let sixteen bytes go through per step, read as four words.
  */
 const polynomial = 0x82f63b78;
+const stepBytes = 16;
+/** Up to this length V8 keeps an array's bytes in its heap, and would have to move them out for a view of words. */
+const bytewiseMax = 64;
 
-const tables: readonly Int32Array[] = buildTables();
-const [t0, t1, t2, t3, t4, t5, t6, t7] = tables as [
-  Int32Array,
-  Int32Array,
-  Int32Array,
-  Int32Array,
-  Int32Array,
-  Int32Array,
-  Int32Array,
-  Int32Array,
-];
+/** At `256 * n + byte`: what `byte` adds to the checksum when `n` more bytes follow it. */
+const table = buildTable();
 
 /**
  * @param seed checksum of the bytes before, so that `crc32c(b, crc32c(a))` is the checksum of a and b joined
  * @returns unsigned 32-bit integer
  */
 export function crc32c(bytes: Uint8Array, seed = 0): number {
-  let crc = ~seed;
-  let i = 0;
-  const wholeEnd = bytes.length - (bytes.length % 8);
-  const at = bytes as { readonly [index: number]: number };
-  for (; i < wholeEnd; i += 8) {
-    const low = crc ^ (at[i]! | (at[i + 1]! << 8) | (at[i + 2]! << 16) | (at[i + 3]! << 24));
-    crc =
-      t7[low & 0xff]! ^
-      t6[(low >>> 8) & 0xff]! ^
-      t5[(low >>> 16) & 0xff]! ^
-      t4[low >>> 24]! ^
-      t3[at[i + 4]!]! ^
-      t2[at[i + 5]!]! ^
-      t1[at[i + 6]!]! ^
-      t0[at[i + 7]!]!;
-  }
-  for (; i < bytes.length; i++) crc = (crc >>> 8) ^ t0[(crc ^ at[i]!) & 0xff]!;
+  const { length } = bytes;
+  const wholeEnd = length > bytewiseMax ? length - (length % stepBytes) : 0;
+  let crc = wholeEnd === 0 ? ~seed : inSteps(new DataView(bytes.buffer, bytes.byteOffset), wholeEnd, ~seed);
+  for (let i = wholeEnd; i < length; i++) crc = (crc >>> 8) ^ table[(crc ^ bytes[i]!) & 0xff]!;
   return ~crc >>> 0;
 }
 
-function buildTables(): Int32Array[] {
-  const built = Array.from({ length: 8 }, () => new Int32Array(256));
+function inSteps(words: DataView, end: number, before: number): number {
+  let crc = before | 0;
+  for (let i = 0; i < end; i += stepBytes) {
+    // Only the last term waits for the step before.
+    crc =
+      ofWord(words.getInt32(i + 12, true), 0) ^
+      ofWord(words.getInt32(i + 8, true), 4 * 256) ^
+      ofWord(words.getInt32(i + 4, true), 8 * 256) ^
+      ofWord(words.getInt32(i, true) ^ crc, 12 * 256);
+  }
+  return crc;
+}
+
+/** @param at the table of the word's last byte */
+const ofWord = (word: number, at: number): number =>
+  table[at + 768 + (word & 0xff)]! ^
+  table[at + 512 + ((word >>> 8) & 0xff)]! ^
+  table[at + 256 + ((word >>> 16) & 0xff)]! ^
+  table[at + (word >>> 24)]!;
+
+function buildTable(): Int32Array {
+  const built = new Int32Array(stepBytes * 256);
   for (let byte = 0; byte < 256; byte++) {
     let crc = byte;
     for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ polynomial : crc >>> 1;
-    built[0]![byte] = crc;
+    built[byte] = crc;
   }
-  for (let table = 1; table < 8; table++) {
-    for (let byte = 0; byte < 256; byte++) {
-      const previous = built[table - 1]![byte]!;
-      built[table]![byte] = (previous >>> 8) ^ built[0]![previous & 0xff]!;
-    }
+  for (let at = 256; at < built.length; at++) {
+    const previous = built[at - 256]!;
+    built[at] = (previous >>> 8) ^ built[previous & 0xff]!;
   }
   return built;
 }

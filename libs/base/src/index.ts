@@ -1,5 +1,6 @@
 export { assert, assertDefined, assertNever, AssertionError } from "./assert.ts";
 export { BoundedQueue } from "./bounded-queue.ts";
+export { BytePool } from "./byte-pool.ts";
 export { fromByteString, toByteString } from "./byte-string.ts";
 export type { ByteString } from "./byte-string.ts";
 export {

@@ -11,6 +11,22 @@ t.test("crc32c: published vectors (RFC 3720 B.4) and any split gives the same su
   for (let cut = 0; cut <= 32; cut++) t.equal(crc32c(bytes.subarray(cut), crc32c(bytes.subarray(0, cut))), 0x46dd794e);
 });
 
+t.test("crc32c: every length at every alignment equals the division bit by bit", async (t) => {
+  const rng = seededRng(3);
+  const bytes = Uint8Array.from({ length: 600 }, () => rng.int(256));
+  for (let start = 0; start < 17; start++) {
+    const seed = rng.int(2 ** 32);
+    let rest = ~seed;
+    const wanted = [...bytes.subarray(start)].map((byte) => {
+      rest ^= byte;
+      for (let bit = 0; bit < 8; bit++) rest = (rest >>> 1) ^ (rest & 1 ? 0x82f63b78 : 0);
+      return ~rest >>> 0;
+    });
+    const found = wanted.map((_, i) => crc32c(bytes.subarray(start, start + i + 1), seed));
+    t.strictSame(found, wanted, `from ${start}`);
+  }
+});
+
 t.test("byte strings keep bytes and order", async (t) => {
   const rng = seededRng(7);
   const samples = Array.from({ length: 200 }, () => Uint8Array.from({ length: rng.int(12) }, () => rng.int(256)));

@@ -24,7 +24,7 @@ export function readInt64(reader: Reader): number {
 }
 
 export function writeInt64(writer: Writer, value: number): void {
-  assert(Number.isSafeInteger(value), `int64 field: ${value} is not an integer of at most 2^53-1`);
+  assert(Number.isSafeInteger(value), () => `int64 field: ${value} is not an integer of at most 2^53-1`);
   writer.int64(value);
 }
 
@@ -35,7 +35,7 @@ export function readUint64(reader: Reader): number {
 }
 
 export function writeUint64(writer: Writer, value: number): void {
-  assert(Number.isSafeInteger(value) && value >= 0, `uint64 field: ${value} is not an integer of 0 to 2^53-1`);
+  assert(Number.isSafeInteger(value) && value >= 0, () => `uint64 field: ${value} is not an integer of 0 to 2^53-1`);
   writer.uint64(value);
 }
 
@@ -45,7 +45,7 @@ export function readBigInt64(reader: Reader): bigint {
 }
 
 export function writeBigInt64(writer: Writer, value: bigint): void {
-  assert(BigInt.asIntN(64, value) === value, `int64 field: ${value.toString()} does not fit 64 bits`);
+  assert(BigInt.asIntN(64, value) === value, () => `int64 field: ${value.toString()} does not fit 64 bits`);
   writer.int64(Long.fromBits(Number(value & low32) | 0, Number((value >> 32n) & low32) | 0, false));
 }
 
@@ -55,7 +55,7 @@ export function readBigUint64(reader: Reader): bigint {
 }
 
 export function writeBigUint64(writer: Writer, value: bigint): void {
-  assert(BigInt.asUintN(64, value) === value, `uint64 field: ${value.toString()} does not fit 64 bits`);
+  assert(BigInt.asUintN(64, value) === value, () => `uint64 field: ${value.toString()} does not fit 64 bits`);
   writer.uint64(Long.fromBits(Number(value & low32) | 0, Number((value >> 32n) & low32) | 0, true));
 }
 

@@ -4,6 +4,7 @@
  * `encode` writes fields in ascending number and leaves zero values out, so equal messages have equal bytes, the same
  * that Go writes. `decode` skips unknown fields, takes the last of repeated single fields, and checks every length.
  */
+import type { BytePool } from "@triarch/base";
 import protobuf from "protobufjs/minimal.js";
 import type { Reader, Writer } from "protobufjs/minimal.js";
 import { compileMessage } from "./compile.ts";
@@ -18,7 +19,8 @@ export interface MessageType<T, Init> {
   readonly name: string;
   /** Fills in what `init` leaves out with zero values. */
   create(init?: Init): T;
-  encode(value: Init): Uint8Array;
+  /** @param pool where the result is taken from; without one it has its own buffer */
+  encode(value: Init, pool?: BytePool): Uint8Array;
   /**
    * Byte fields of the result are views of `bytes`.
    * @throws DecodeError when `bytes` is not such a message
@@ -108,10 +110,10 @@ export function defineMessage<const F extends { readonly [K in keyof F]: Pick<Fi
     create: (init: Readonly<Record<string, unknown>> = {}) => create(init),
     write,
     read,
-    encode: (value: Readonly<Record<string, unknown>>): Uint8Array => {
+    encode: (value: Readonly<Record<string, unknown>>, pool?: BytePool): Uint8Array => {
       const writer = sharedWriter();
       write(writer, value);
-      return writer.finishInto(new Uint8Array(writer.pos));
+      return writer.finishInto(pool?.take(writer.pos) ?? new Uint8Array(writer.pos));
     },
     decode: (bytes: Uint8Array): Record<string, unknown> => {
       try {

@@ -218,7 +218,7 @@ export class KeyHistory {
   /** I1 */
   #assertAfterLast(main: number, sub: number): void {
     const after = main > this.#main || (main === this.#main && (sub > this.#sub || this.#version === 0));
-    assert(after, `revision ${main}/${sub} comes after the key's last one`);
+    assert(after, () => `revision ${main}/${sub} comes after the key's last one`);
   }
 }
 

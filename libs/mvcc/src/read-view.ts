@@ -74,7 +74,10 @@ export function readKey(view: ReadView, key: ByteString): KeyValue | undefined {
 
 export function readVersion(view: ReadView, version: KeyVersion): KeyValue {
   const row = view.rows.read(version.main, version.sub);
-  assert(row.modRevision === version.main, `the row of revision ${version.main} says it is of ${row.modRevision}`);
+  assert(
+    row.modRevision === version.main,
+    () => `the row of revision ${version.main} says it is of ${row.modRevision}`,
+  );
   return row;
 }
 

@@ -17,7 +17,7 @@ const tombstoneMark = 0x74; // "t"
 const high = 2 ** 32;
 
 export function encodeRevisionKey(main: number, sub: number, tombstone = false): Uint8Array {
-  assert(Number.isSafeInteger(main) && main >= 0, `revision ${main} is not an integer of 0 to 2^53-1`);
+  assert(Number.isSafeInteger(main) && main >= 0, () => `revision ${main} is not an integer of 0 to 2^53-1`);
   const key = new Uint8Array(tombstone ? revisionKeyBytes + 1 : revisionKeyBytes);
   putUint64(key, 0, main);
   key[8] = separator;

@@ -302,7 +302,10 @@ export class MvccStore implements ReadView {
 
   #end<Response>(txn: WriteTxn, response: Response): Applied<Response> {
     if (txn.changes.length === 0) return { response, rows: [] };
-    assert(this.#revision === txn.beginRevision, `another write has ended while that of ${txn.revision} was under way`);
+    assert(
+      this.#revision === txn.beginRevision,
+      () => `another write has ended while that of ${txn.revision} was under way`,
+    );
     this.#revision = txn.revision;
     txn.settleLeases();
     this.#watches.publish(txn.changes);

@@ -29,8 +29,13 @@ export function validateDeleteRange(request: DeleteRangeRequest): void {
 
 export function validateTxn(request: TxnRequest): void {
   checkOperations(request, txnOperationsMax);
-  checkOverlaps(request.success);
-  checkOverlaps(request.failure);
+  if (mayOverlap(request.success)) checkOverlaps(request.success);
+  if (mayOverlap(request.failure)) checkOverlaps(request.failure);
+}
+
+/** It takes two operations; every write of Kubernetes has one. */
+function mayOverlap(operations: readonly RequestOp[]): boolean {
+  return operations.length > 1 || operations[0]?.requestTxn !== undefined;
 }
 
 /** Whether it holds nothing but reads, so that it needs no log entry. A nested transaction counts as a write. */

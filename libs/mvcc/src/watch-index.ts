@@ -1,7 +1,7 @@
 /**
  * Which watchers care for a key. Watchers of the same range share a group, so an event is matched and built once for
- * all of them. One key and prefixes are found by hash (one probe for each distinct prefix length); other ranges are
- * tried one by one.
+ * all of them. One key and prefixes are found by hash (one probe for each prefix length at which the key has a
+ * byte that ends a prefix); other ranges are tried one by one.
  */
 import type { ByteString } from "@triarch/base";
 import { isInRange, isPrefixRange, keyRange, type KeyRange } from "./key-range.ts";
@@ -20,6 +20,8 @@ export class WatchIndex<W> {
   readonly #prefixes = new Map<ByteString, WatchGroup<W>>();
   /** Distinct prefix lengths and how many prefixes have each. */
   readonly #prefixLengths = new Map<number, number>();
+  /** The same for their last bytes: mostly there is only the slash. */
+  readonly #lastBytes = new Uint32Array(256);
   readonly #ranges = new Map<string, WatchGroup<W>>();
 
   add(key: Uint8Array, rangeEnd: Uint8Array, watcher: W): WatchGroup<W> {
@@ -29,7 +31,7 @@ export class WatchIndex<W> {
     if (group === undefined) {
       group = new WatchGroup<W>(range);
       table.set(name, group);
-      if (table === this.#prefixes) this.#countPrefix(name.length, 1);
+      if (table === this.#prefixes) this.#countPrefix(name, 1);
     }
     group.watchers.add(watcher);
     return group;
@@ -42,7 +44,7 @@ export class WatchIndex<W> {
     if (this.#single.get(start) === group) this.#single.delete(start);
     else if (this.#prefixes.get(start) === group) {
       this.#prefixes.delete(start);
-      this.#countPrefix(start.length, -1);
+      this.#countPrefix(start, -1);
     } else this.#ranges.delete(rangeName(group.range));
   }
 
@@ -51,7 +53,7 @@ export class WatchIndex<W> {
     const single = this.#single.get(key);
     if (single !== undefined) groups.push(single);
     for (const length of this.#prefixLengths.keys()) {
-      if (length > key.length) continue;
+      if (length > key.length || this.#lastBytes[key.charCodeAt(length - 1)] === 0) continue;
       const group = this.#prefixes.get(key.slice(0, length));
       if (group !== undefined) groups.push(group);
     }
@@ -71,7 +73,10 @@ export class WatchIndex<W> {
     return { table: this.#ranges, name: rangeName(range) };
   }
 
-  #countPrefix(length: number, change: 1 | -1): void {
+  #countPrefix(prefix: ByteString, change: 1 | -1): void {
+    const { length } = prefix;
+    const lastByte = prefix.charCodeAt(length - 1);
+    this.#lastBytes[lastByte] = (this.#lastBytes[lastByte] ?? 0) + change;
     const count = (this.#prefixLengths.get(length) ?? 0) + change;
     if (count === 0) this.#prefixLengths.delete(length);
     else this.#prefixLengths.set(length, count);

@@ -3,7 +3,7 @@
  * same transaction see it; all share one main revision, numbered by sub. The store's revision rises only when it ends
  * with a change, so between the slices of a long one others read the store as it was before.
  */
-import { type ByteString, emptyBytes, fromByteString } from "@triarch/base";
+import { BytePool, type ByteString, emptyBytes, fromByteString } from "@triarch/base";
 import {
   KeyValue,
   type DeleteRangeRequest,
@@ -21,6 +21,8 @@ import { slicedMap } from "./sliced.ts";
 
 /** Keys deleted between two pauses, about 2 ms; ten times as many are looked at. */
 const keysPerSlice = 400;
+/** Rows live until they are on the disk. */
+const rowBytes = new BytePool();
 
 /** Keys attached to leases. The lessor keeps them; the store says what happens to keys. */
 export interface LeaseAttachments {
@@ -96,7 +98,7 @@ export class WriteTxn implements ReadView {
       lease,
     };
     history.put(main, sub);
-    this.rowsToPersist.push({ key: encodeRevisionKey(main, sub), value: KeyValue.encode(kv) });
+    this.rowsToPersist.push({ key: encodeRevisionKey(main, sub), value: KeyValue.encode(kv, rowBytes) });
     this.#record({ key, main, sub, tombstone: false, kv, previous: beforeTxn });
     this.#attachments.push([key, lease]);
     return { header: headerAt(main), prevKv: request.prevKv ? previous : undefined };
@@ -129,7 +131,7 @@ export class WriteTxn implements ReadView {
     const beforeTxn = this.changes.length === 0 ? before : history.find(this.beginRevision);
     const stored = KeyValue.create({ key: fromByteString(key) });
     history.tombstone(main, sub);
-    this.rowsToPersist.push({ key: encodeRevisionKey(main, sub, true), value: KeyValue.encode(stored) });
+    this.rowsToPersist.push({ key: encodeRevisionKey(main, sub, true), value: KeyValue.encode(stored, rowBytes) });
     this.#record({ key, main, sub, tombstone: true, kv: { ...stored, modRevision: main }, previous: beforeTxn });
     this.#attachments.push([key, 0n]);
     return true;

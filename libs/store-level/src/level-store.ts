@@ -51,6 +51,11 @@ type Database = ClassicLevel<Uint8Array, Uint8Array>;
 const defaultCacheBytes = 16 * 1024 * 1024;
 /** Up to two of these are in memory. With 16 MiB a row cost as much CPU, a tenth fewer bytes were written. */
 const writeBufferBytes = 4 * 1024 * 1024;
+/**
+ * What is compressed as one piece. Objects are much like their neighbours, but in LevelDB's 4 KiB a pod has none. A read
+ * that misses the cache unpacks a whole block.
+ */
+const blockBytes = 16 * 1024;
 /** What one step of an iteration or of a large write holds at most. */
 const rowsPerStep = 250;
 const bytesPerStep = 256 * 1024;
@@ -81,6 +86,7 @@ export async function openLevelStore(options: LevelStoreOptions): Promise<LevelS
       ...views,
       createIfMissing: !existing,
       cacheSize: options.cacheBytes ?? defaultCacheBytes,
+      blockSize: blockBytes,
       writeBufferSize: writeBufferBytes,
     });
     await database.open();

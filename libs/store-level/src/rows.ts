@@ -2,7 +2,7 @@
  * How rows lie in LevelDB: the key is one letter for the bucket and the row's own key; the value is followed by a
  * CRC32-C (little-endian) of key and value, because LevelDB does not check its blocks on read.
  */
-import { crc32c } from "@triarch/base";
+import { BytePool, crc32c } from "@triarch/base";
 import { LevelStoreError } from "./errors.ts";
 
 /** etcd's buckets. Source: etcd server/storage/schema/bucket.go. */
@@ -23,22 +23,24 @@ export type Bucket = keyof typeof bucketLetters;
 export const buckets = Object.keys(bucketLetters) as readonly Bucket[];
 
 const checksumBytes = 4;
+/** LevelDB copies what it is given. */
+const storedBytes = new BytePool();
 
 export function bucketPrefix(bucket: Bucket): number {
   return bucketLetters[bucket].charCodeAt(0);
 }
 
 export function storedKey(bucket: Bucket, key: Uint8Array): Uint8Array {
-  const stored = new Uint8Array(1 + key.length);
+  const stored = storedBytes.take(1 + key.length);
   stored[0] = bucketPrefix(bucket);
   stored.set(key, 1);
   return stored;
 }
 
 export function storedValue(storedKey: Uint8Array, value: Uint8Array): Uint8Array {
-  const stored = new Uint8Array(value.length + checksumBytes);
+  const stored = storedBytes.take(value.length + checksumBytes);
   stored.set(value);
-  new DataView(stored.buffer).setUint32(value.length, crc32c(value, crc32c(storedKey)), true);
+  new DataView(stored.buffer, stored.byteOffset).setUint32(value.length, crc32c(value, crc32c(storedKey)), true);
   return stored;
 }
 

@@ -86,7 +86,7 @@ export class Flusher {
       if (value === undefined) deletes += 1;
     }
     const newest = this.#queue.at(-1)?.position.index ?? this.#durable.index;
-    assert(position.index >= newest, `applied index ${position.index} comes after ${newest}`);
+    assert(position.index >= newest, () => `applied index ${position.index} comes after ${newest}`);
     this.#queue.push({ rows, sizeBytes, deletes, position });
     this.#unflushedBytes += sizeBytes;
     if (this.#unflushedBytes >= hurryBytes) this.#endPause();

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
-import type { Clock } from "@triarch/base";
+import { BytePool, type Clock } from "@triarch/base";
 import { AuthError, type Identity } from "@triarch/etcd-auth";
 import { InternalRaftRequest, type InternalRaftRequestInit } from "@triarch/etcd-proto";
 import type { Caller } from "../auth/caller.ts";
@@ -26,6 +26,7 @@ export class Proposer {
   readonly #flusher: Flusher;
   readonly #cluster: Caller;
   readonly #ids: RequestIds;
+  readonly #entryBytes = new BytePool();
 
   constructor(options: {
     readonly memberId: bigint;
@@ -78,7 +79,7 @@ export class Proposer {
       throw new EtcdServerError({ code: "tooManyRequests" });
     }
     const id = this.#ids.next();
-    const data = InternalRaftRequest.encode({ ...request, header: { id, ...who } });
+    const data = InternalRaftRequest.encode({ ...request, header: { id, ...who } }, this.#entryBytes);
     if (data.length > requestBytesMax) {
       throw new EtcdServerError({ code: "requestTooLarge", sizeBytes: data.length, limitBytes: requestBytesMax });
     }

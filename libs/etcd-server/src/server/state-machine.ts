@@ -159,7 +159,10 @@ export class StateMachine {
   /** Entries without effect here (a new leader's first) move the position too. */
   #advance(end: LogPosition, rows: readonly BucketRow[]): void {
     if (end.index <= this.#position.index) return;
-    assert(end.term >= this.#position.term, `entry ${end.index} is of term ${end.term}, after ${this.#position.term}`);
+    assert(
+      end.term >= this.#position.term,
+      () => `entry ${end.index} is of term ${end.term}, after ${this.#position.term}`,
+    );
     this.#position = { index: end.index, term: end.term, revision: this.state.mvcc.revision };
     this.#flusher.add(rows, this.#position); // I2
     this.#deliverEvents(); // I3

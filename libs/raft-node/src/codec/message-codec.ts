@@ -2,7 +2,7 @@
  * Raft's messages as `raftpb.Message`, with etcd's field numbers; fields of value zero are left out. Written by hand
  * in two passes (size, bytes), because every entry goes through here once per follower.
  */
-import { assert, emptyBytes } from "@triarch/base";
+import { assert, BytePool, emptyBytes } from "@triarch/base";
 import type { Entry, EntryType, MemberId, Message, MessageType, Snapshot } from "@triarch/raft";
 import { decodeSnapshot, encodedSnapshot } from "./snapshot-codec.ts";
 import { DecodeError, encodedId, varintBytes, WireReader, writeVarint } from "./varint.ts";
@@ -36,6 +36,8 @@ const messageTypes: readonly MessageType[] = [
 ];
 const typeNumbers = new Map(messageTypes.map((type, number) => [type, number]));
 const entryTypes: readonly EntryType[] = ["normal", "confChange", "confChangeV2"];
+/** Entries leave the log in the order in which they came. */
+const entryData = new BytePool();
 const noEntries: readonly Entry[] = [];
 const noResponses: readonly Message[] = [];
 
@@ -168,7 +170,7 @@ function readEntryFields(reader: WireReader): Entry {
     const fieldTag = reader.varint();
     if (fieldTag === tagEntry.term) term = reader.varint();
     else if (fieldTag === tagEntry.index) index = reader.varint();
-    else if (fieldTag === tagEntry.data) data = readBytes(reader);
+    else if (fieldTag === tagEntry.data) data = readBytes(reader, entryData);
     else if (fieldTag === tagEntry.type) type = entryTypes[reader.varint()] ?? unknownEntryType();
     else reader.skip(fieldTag & 7);
   }
@@ -179,9 +181,10 @@ function unknownEntryType(): never {
   throw new DecodeError("an entry's type is not known here");
 }
 
-function readBytes(reader: WireReader): Uint8Array {
+function readBytes(reader: WireReader, pool?: BytePool): Uint8Array {
   const end = reader.lengthDelimited();
-  const copy = new Uint8Array(end - reader.at);
+  const length = end - reader.at;
+  const copy = pool?.take(length) ?? new Uint8Array(length);
   copy.set(reader.bytes.subarray(reader.at, end));
   reader.at = end;
   return copy;

@@ -40,7 +40,7 @@ export function messageFrames(messages: readonly Message[], proposalTerm: number
     return size;
   });
   // Every byte is written below.
-  const out = Buffer.allocUnsafeSlow(total);
+  const out = Buffer.allocUnsafe(total);
   let at = 0;
   messages.forEach((message, i) => {
     const size = sizes[i] as number;

@@ -67,11 +67,11 @@ export class MemoryStorage implements RaftStorage {
     const skip = Math.max(0, this.#offset + 1 - first.index);
     if (skip >= entries.length) return;
     const start = first.index + skip - this.#offset - 1;
-    assert(start <= this.#entries.length, `append at ${first.index} leaves a gap after ${this.lastIndex()}`);
+    assert(start <= this.#entries.length, () => `append at ${first.index} leaves a gap after ${this.lastIndex()}`);
     this.#entries.length = start;
     for (let i = skip; i < entries.length; i++) {
       const entry = entries[i] as Entry;
-      assert(entry.index === first.index + i, `append of ${entry.index} where ${first.index + i} comes next`);
+      assert(entry.index === first.index + i, () => `append of ${entry.index} where ${first.index + i} comes next`);
       this.#entries.push(entry);
     }
   }

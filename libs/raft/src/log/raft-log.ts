@@ -96,7 +96,7 @@ export class RaftLog {
     if (first === undefined) return this.lastIndex();
     assert(
       first.index > this.#committed,
-      `entries from ${first.index} would replace entries committed to ${this.#committed}`,
+      () => `entries from ${first.index} would replace entries committed to ${this.#committed}`,
     );
     this.unstable.truncateAndAppend(entries);
     return this.lastIndex();
@@ -134,7 +134,7 @@ export class RaftLog {
     if (index <= this.#committed) return; // I2
     assert(
       index <= this.lastIndex(),
-      `commit ${index} is past the last entry ${this.lastIndex()}: was this log truncated or lost?`,
+      () => `commit ${index} is past the last entry ${this.lastIndex()}: was this log truncated or lost?`,
     );
     this.#committed = index;
   }
@@ -176,7 +176,7 @@ export class RaftLog {
   *scan(lo: number, hi: number, batchSizeBytes: number): Generator<readonly Entry[]> {
     for (let at = lo; at < hi;) {
       const batch = this.#slice(at, hi, batchSizeBytes);
-      assert(batch !== undefined && batch.length > 0, `entries of [${at}, ${hi}) are not in the log`);
+      assert(batch !== undefined && batch.length > 0, () => `entries of [${at}, ${hi}) are not in the log`);
       yield batch;
       at += batch.length;
     }
@@ -190,7 +190,10 @@ export class RaftLog {
       this.#appliableIndex(allowUnstable) + 1,
       this.#maxApplyingBytes - this.#applyingBytes,
     );
-    assert(entries !== undefined, `committed entries after ${this.#applying} were compacted before they were applied`);
+    assert(
+      entries !== undefined,
+      () => `committed entries after ${this.#applying} were compacted before they were applied`,
+    );
     return entries;
   }
 
@@ -205,7 +208,7 @@ export class RaftLog {
 
   /** The entries up to `index` were handed out for application. */
   acceptApplying(index: number, bytes: number, allowUnstable: boolean): void {
-    assert(index <= this.#committed, `applying ${index} past the committed index ${this.#committed}`);
+    assert(index <= this.#committed, () => `applying ${index} past the committed index ${this.#committed}`);
     this.#applying = index;
     this.#applyingBytes += bytes;
     this.#applyingPaused = this.#applyingBytes >= this.#maxApplyingBytes || index < this.#appliableIndex(allowUnstable);
@@ -215,7 +218,7 @@ export class RaftLog {
   appliedTo(index: number, bytes: number): void {
     assert(
       index >= this.#applied && index <= this.#committed,
-      `applied ${index} outside [${this.#applied}, ${this.#committed}]`,
+      () => `applied ${index} outside [${this.#applied}, ${this.#committed}]`,
     );
     this.#applied = index;
     this.#applying = Math.max(this.#applying, index);

@@ -51,7 +51,7 @@ export class Unstable {
   slice(lo: number, hi: number): readonly Entry[] {
     assert(
       lo >= this.#offset && hi <= this.#offset + this.#entries.length,
-      `unstable slice [${lo}, ${hi}) out of bounds`,
+      () => `unstable slice [${lo}, ${hi}) out of bounds`,
     );
     return this.#entries.slice(lo - this.#offset, hi - this.#offset);
   }
@@ -107,7 +107,7 @@ export class Unstable {
       this.#entries = [];
       this.#offset = from;
     }
-    assert(from <= this.#offset + this.#entries.length, `entries from ${from} leave a gap in the log`);
+    assert(from <= this.#offset + this.#entries.length, () => `entries from ${from} leave a gap in the log`);
     this.#entries.length = from - this.#offset;
     for (const entry of entries) this.#entries.push(entry);
     this.#offsetInProgress = Math.min(this.#offsetInProgress, from); // I2: what was overwritten must be written again

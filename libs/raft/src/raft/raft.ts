@@ -117,7 +117,7 @@ export class Raft {
       this.messagesAfterAppend.push(message); // I3
       return;
     }
-    assert(to !== this.id, `${type} sent by member ${this.id.toString()} to itself`);
+    assert(to !== this.id, () => `${type} sent by member ${this.id.toString()} to itself`);
     this.messages.push(message);
   }
 

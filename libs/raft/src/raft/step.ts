@@ -69,7 +69,7 @@ function stepInRole(raft: Raft, message: Message): StepOutcome {
 function assertIntegers(message: Message): void {
   const { term, logTerm, index, commit, rejectHint } = message;
   const sane = isCount(term) && isCount(logTerm) && isCount(index) && isCount(commit) && isCount(rejectHint);
-  assert(sane, `${message.type} from ${message.from.toString()}: a term or index is no integer of [0, 2^53)`);
+  assert(sane, () => `${message.type} from ${message.from.toString()}: a term or index is no integer of [0, 2^53)`);
 }
 
 function isCount(value: number): boolean {
