@@ -1,6 +1,7 @@
 import http2 from "node:http2";
 import t from "tap";
 import { createCa } from "@triarch/pki";
+import { labelSetsMax } from "../src/http/request-metrics.ts";
 import { pod, startTestServer, testCa } from "./support/test-server.ts";
 
 const server = await startTestServer();
@@ -21,6 +22,22 @@ t.test("anonymous: health and version only", async (t) => {
     details: { kind: "pods" },
   });
   t.equal((await call("GET", "/metrics")).statusCode, 403);
+});
+
+t.test("names that a stranger makes up do not fill the metrics", async (t) => {
+  const own = await startTestServer();
+  t.teardown(() => own.close());
+  const stranger = own.anonymous();
+  await stranger("GET", `/api/v1/${"long".repeat(1_000)}`);
+  for (let i = 0; i < labelSetsMax.failed + 20; i++) await stranger("GET", `/api/v1/made-up-${i}`);
+  const admin = await own.clientOf("kubernetes-admin", ["system:masters"]);
+  await admin("GET", "/api/v1/secrets");
+  await stranger("GET", "/api/v1/secrets");
+  const { text } = await admin("GET", "/metrics");
+  t.equal(text.match(/^apiserver_request_total.*made-up/gm)?.length, labelSetsMax.failed);
+  t.notOk(text.includes("longlong"));
+  t.ok(/,resource="".*code="403".* 21$/m.test(text), "the others are counted without their names");
+  t.ok(/resource="secrets".*code="403".* 1$/m.test(text), "what is served keeps its name, also when refused");
 });
 
 t.test("a wrong token is 401", async (t) => {
