@@ -7,8 +7,6 @@ import { type MasterOptions, startApiServer } from "./server/master.ts";
 import { standaloneMaster } from "./server/standalone.ts";
 import { UsageError } from "./server/usage-error.ts";
 
-export { serveApi } from "./server/api-server.ts";
-export type { ApiServer, ServeApiOptions } from "./server/api-server.ts";
 export { startApiServer } from "./server/master.ts";
 export type { MasterOptions, RunningMaster } from "./server/master.ts";
 export { adminToken, standaloneFiles, standaloneMaster } from "./server/standalone.ts";

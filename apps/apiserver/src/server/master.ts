@@ -6,7 +6,6 @@ import type { AuditOptions } from "../audit/audit.ts";
 import type { ServerTls } from "../http/app.ts";
 import type { ListenAddress } from "../http/listeners.ts";
 import type { KubeletCredentials } from "../kubelet/kubelet-access.ts";
-import { serveApi } from "./api-server.ts";
 import { startStoreWorker, type StoreThreadOptions } from "./store-worker.ts";
 
 export interface MasterOptions extends StoreThreadOptions {
@@ -42,8 +41,13 @@ const leaderRetryMs = 100;
 export async function startApiServer(options: MasterOptions, signal?: AbortSignal): Promise<RunningMaster> {
   checkPlainHttp(options);
   const logger = createLogger({ component: "apiserver", levels: options.logLevels }).child({ master: options.name });
-  const worker = await startStoreWorker(options);
+  const starting = startStoreWorker(options);
+  // Loading the API's code takes a second, in which the store thread can read its disk.
+  const loading = import("./api-server.ts");
+  loading.catch(() => undefined); // thrown below, where the store is closed again
+  const worker = await starting;
   try {
+    const { serveApi } = await loading;
     const waited = new AbortController();
     const failed = worker.failed.then((error) => {
       waited.abort();

@@ -81,7 +81,8 @@ export async function startStoreWorker(options: StoreThreadOptions): Promise<Sto
   const failed = new Promise<Error>((resolve) => {
     worker.on("error", (error) => resolve(new Error(`the store thread failed: ${String(error)}`, { cause: error })));
     worker.on("message", (report: StoreThreadReport) => {
-      if (report.kind === "fatal") resolve(new Error(report.message));
+      // A busy thread hears of a refusal and of the exit behind it at once: the refusal says why.
+      if (report.kind !== "started") resolve(new Error(report.message));
     });
     worker.once("exit", (code) => {
       if (!stopping) resolve(new Error(`the store thread ended with code ${code}`));
