@@ -9,7 +9,7 @@ import type { Socket } from "node:net";
 import type { Readable } from "node:stream";
 import { internalError, tooManyRequests } from "@triarch/api";
 import type { CertificateSubject } from "@triarch/auth";
-import { assertDefined } from "@triarch/base";
+import { assertDefined, systemTimers } from "@triarch/base";
 import type { Logger } from "@triarch/telemetry";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import type { WebSocket } from "ws";
@@ -24,6 +24,7 @@ import {
 import { Activity } from "./activity.ts";
 import { createApp, type ServerTls, transportStatus, warningHeaders } from "./app.ts";
 import { ClientSignal } from "./client-signal.ts";
+import { Cohorts } from "./cohorts.ts";
 import { listen, type ListenAddress, type Listeners } from "./listeners.ts";
 import { acceptsGzip, compressedBytesMin, compressedHeaders } from "./compression.ts";
 import { certificateOf } from "./peer.ts";
@@ -101,6 +102,7 @@ class HttpFront implements HttpServer {
   readonly #cut = new AbortController();
   readonly #upgrades = new WeakMap<FastifyRequest, { readonly answer: StreamAnswer; readonly signal: ClientSignal }>();
   readonly #activity = new Activity();
+  readonly #cohorts = new Cohorts(systemTimers);
   #listeners: Listeners | undefined;
   #draining = false;
 
@@ -186,7 +188,9 @@ class HttpFront implements HttpServer {
     const end = this.#activity.begin();
     try {
       const signal = new ClientSignal(reply.raw, this.#cut.signal);
-      const { answer, warnings } = await this.#options.handle(rawRequestOf(request, signal));
+      const raw = rawRequestOf(request, signal);
+      await this.#cohorts.join(raw.body.byteLength);
+      const { answer, warnings } = await this.#options.handle(raw);
       if (answer.kind === "document") this.#send(reply, answer, warnings, request.method === "HEAD");
       else if (answer.kind === "stream") await this.#stream(reply, answer, warnings, signal);
     } catch (error) {

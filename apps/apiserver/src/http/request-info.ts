@@ -47,7 +47,7 @@ export function parseRequestInfo(method: string, path: string, query: URLSearchP
   const segments = path
     .split("/")
     .filter((segment) => segment !== "")
-    .map(decodeURIComponent);
+    .map((segment) => (segment.includes("%") ? decodeURIComponent(segment) : segment));
   const isPath: PathRequest = { kind: "path", verb: method.toLowerCase(), path };
   const isCore = segments[0] === "api";
   if (!isCore && segments[0] !== "apis") return isPath;

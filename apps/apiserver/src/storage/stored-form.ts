@@ -34,9 +34,9 @@ export function apiVersionOf(resource: StoredResource): string {
   return resource.group === "" ? resource.version : `${resource.group}/${resource.version}`;
 }
 
-/** The object in stored form. Absent kind and apiVersion are the resource's own. */
+/** The object in stored form. Absent kind and apiVersion are the resource's own. Not to be kept: its buffer is shared. */
 export function encodeStored(resource: StoredResource, object: JsonObject): Uint8Array {
-  return utf8(storedText(resource, object).text);
+  return Buffer.from(storedText(resource, object).text);
 }
 
 /** Writes `object` with `revision` as its resource version; 0: without one. */
@@ -122,12 +122,12 @@ function isFollowed(bytes: Uint8Array, insertAt: number, revision: number): bool
 }
 
 function splice(stored: Uint8Array, tailOffset: number, revision: number): Uint8Array {
-  if (revision === 0) return stored.slice();
+  if (revision === 0) return new Uint8Array(stored);
   const insertAt = tailOffset + metadataStart.length;
-  const version = utf8(versionText(revision, stored[insertAt] !== closingBrace));
+  const version = versionText(revision, stored[insertAt] !== closingBrace);
   const bytes = new Uint8Array(stored.length + version.length);
   bytes.set(stored.subarray(0, insertAt));
-  bytes.set(version, insertAt);
+  for (let i = 0; i < version.length; i++) bytes[insertAt + i] = version.charCodeAt(i);
   bytes.set(stored.subarray(insertAt), insertAt + version.length);
   return bytes;
 }
