@@ -1,7 +1,13 @@
 /** What tells that the client's side of a request is over: the answer of HTTP, or the socket of an upgrade. */
 export interface ClosingSource {
-  readonly destroyed: boolean;
+  readonly destroyed?: boolean;
+  readonly stream?: { readonly destroyed: boolean };
   once(event: "close", listener: () => void): unknown;
+}
+
+/** An answer over HTTP/2 does not say of itself that it is over, whatever its type says: its stream does. */
+export function isOver(source: ClosingSource): boolean {
+  return source.destroyed === true || source.stream?.destroyed === true;
 }
 
 /**
@@ -25,7 +31,7 @@ export class ClientSignal {
 
   #make(): AbortSignal {
     const gone = new AbortController();
-    if (this.#source.destroyed) gone.abort();
+    if (isOver(this.#source)) gone.abort();
     else this.#source.once("close", () => gone.abort());
     return AbortSignal.any([gone.signal, this.#cut]);
   }

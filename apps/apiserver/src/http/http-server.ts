@@ -23,7 +23,7 @@ import {
 } from "./answer.ts";
 import { Activity } from "./activity.ts";
 import { createApp, type ServerTls, transportStatus, warningHeaders } from "./app.ts";
-import { ClientSignal } from "./client-signal.ts";
+import { ClientSignal, isOver } from "./client-signal.ts";
 import { Cohorts } from "./cohorts.ts";
 import { listen, type ListenAddress, type Listeners } from "./listeners.ts";
 import { acceptsGzip, compressedBytesMin, compressedHeaders } from "./compression.ts";
@@ -211,7 +211,7 @@ class HttpFront implements HttpServer {
 
   #send(reply: FastifyReply, answer: DocumentAnswer, warnings: readonly string[], headOnly = false): void {
     const response = reply.raw;
-    if (response.headersSent || response.destroyed) return;
+    if (response.headersSent || isOver(response)) return;
     const mayCompress = reply.request.method === "GET" && acceptsGzip(reply.request.headers);
     if (typeof answer.body === "object" && "parts" in answer.body) {
       return this.#sendParts(reply, answer, answer.body.parts(), warnings, mayCompress);
@@ -262,7 +262,7 @@ class HttpFront implements HttpServer {
       return this.#send(reply, statusAnswer(tooManyRequests("too many watches, please try again later")), []);
     }
     const response = reply.raw;
-    if (response.destroyed) return;
+    if (isOver(response)) return;
     const type = answer.contentType === "" ? {} : { "content-type": answer.contentType };
     this.#writeHead(response, answer.statusCode ?? 200, reply.request.id, warnings, { ...type, ...answer.headers });
     response.flushHeaders();

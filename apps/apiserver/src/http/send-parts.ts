@@ -2,6 +2,7 @@
 import type { ServerResponse } from "node:http";
 import { pipeline, Readable } from "node:stream";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { isOver } from "./client-signal.ts";
 import { gzip } from "./compression.ts";
 import { giveBack } from "./part-buffers.ts";
 
@@ -50,9 +51,7 @@ class Room {
   #wake: () => void = () => undefined;
 
   constructor(response: ServerResponse) {
-    // An answer over HTTP/2 does not say of itself that it is over.
-    const { stream } = response as { readonly stream?: { readonly destroyed: boolean } };
-    this.isGone = response.destroyed || stream?.destroyed === true;
+    this.isGone = isOver(response);
     response.on("drain", () => this.#wake());
     response.on("close", () => {
       this.isGone = true;

@@ -2,6 +2,7 @@
 import type { ServerResponse } from "node:http";
 import type { WebSocket } from "ws";
 import type { StreamSink } from "./answer.ts";
+import { isOver } from "./client-signal.ts";
 
 /** Bytes a WebSocket may hold for a slow client before the source is asked to wait. */
 const webSocketBufferBytesMax = 1024 * 1024;
@@ -14,7 +15,7 @@ export function responseSink(response: ServerResponse, signal: AbortSignal): Str
   response.on("error", () => response.destroy());
   return {
     signal,
-    write: (chunk) => response.writableEnded || response.destroyed || response.write(chunk),
+    write: (chunk) => response.writableEnded || isOver(response) || response.write(chunk),
     onDrained: (handler) => void response.on("drain", handler),
     end: () => void response.end(),
     abort: () => void response.destroy(),

@@ -36,7 +36,7 @@ export interface TestServer {
 export const token = "sesame";
 const nowMs = Date.now();
 export const testCa = await createCa({ commonName: "test", nowMs, validityDays: 1 });
-const serving = await issueCertificate(testCa, {
+export const serving = await issueCertificate(testCa, {
   commonName: "kube-apiserver",
   ipAddresses: ["127.0.0.1"],
   usages: ["server"],

@@ -1,0 +1,73 @@
+// A stream that is begun for a client that has gone is never ended: it would count against `streamsMax` for good.
+import { once } from "node:events";
+import { connect, constants } from "node:http2";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { connect as connectTls } from "node:tls";
+import t, { type Test } from "tap";
+import { silentLogger } from "@triarch/telemetry";
+import { type RawRequest, startHttpServer } from "../src/http/http-server.ts";
+import { serving, testCa } from "./support/test-server.ts";
+
+const ca = testCa.certificatePem;
+
+/** Answers every request with a stream, once `answer` was called. */
+async function heldServer(t: Test, expected: number) {
+  const [arrived, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const requests: RawRequest[] = [];
+  const streams: AbortSignal[] = [];
+  const server = await startHttpServer({
+    addresses: [{ host: "127.0.0.1", port: 0 }],
+    tls: { ...serving, clientCaPem: undefined },
+    logger: silentLogger,
+    handle: async (request) => {
+      if (requests.push(request) === expected) arrived.resolve();
+      await released.promise;
+      return { answer: { kind: "stream", contentType: "", run: ({ signal }) => streams.push(signal) }, warnings: [] };
+    },
+  });
+  t.teardown(() => server.close(0));
+  return {
+    ...{ port: server.addresses[0]?.port ?? 0, arrived: arrived.promise, requests, streams },
+    answer: async () => {
+      released.resolve();
+      await nextTurn();
+    },
+    disconnected: async () => {
+      await server.connectionsEnded(30_000);
+      // TLS and HTTP hear of it a turn after the socket each.
+      for (let turn = 0; turn < 3; turn++) await nextTurn();
+    },
+  };
+}
+
+t.test("HTTP/2: a request that is reset before its answer begins no stream", async (t) => {
+  const server = await heldServer(t, 1);
+  const session = connect(`https://127.0.0.1:${server.port}`, { ca });
+  const request = session.request({ ":path": "/watch" });
+  await server.arrived;
+  request.close(constants.NGHTTP2_CANCEL);
+  await once(request, "close");
+  session.destroy();
+  await server.disconnected();
+  t.equal(server.requests[0]?.signal().aborted, true, "who asks late hears that the client is gone");
+  await server.answer();
+  t.equal(server.streams.length, 0);
+});
+
+for (const when of ["before", "after"]) {
+  t.test(`HTTP/1.1: requests behind an open one end with their connection, closed ${when} the answers`, async (t) => {
+    const server = await heldServer(t, 3);
+    const socket = connectTls({ host: "127.0.0.1", port: server.port, ca });
+    socket.write("GET /watch HTTP/1.1\r\nhost: a\r\n\r\n".repeat(3));
+    await server.arrived;
+    if (when === "after") await server.answer();
+    socket.destroy();
+    await server.disconnected();
+    await server.answer();
+    t.strictSame(
+      server.requests.map((request) => request.signal().aborted),
+      [true, true, true],
+    );
+    t.equal(server.streams.length, when === "after" ? 3 : 0);
+  });
+}
