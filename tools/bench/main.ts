@@ -3,7 +3,8 @@
 //           heartbeats of whole masters under heavy reading
 //   etcd    the etcd port beside real etcd: puts, transactions, reads, ranges, watches, leases, memory, start;
 //           with --only "check perf" what etcdctl measures itself, loads m and l, a minute each
-//   api     creates, gets, lists, watches, memory and start of whole masters, each beside its aim
+//   api     creates, gets, lists, watches, memory and start of whole masters, each beside its aim; creates and gets
+//           also beside three kube-apiservers, if that program and etcd are on the PATH
 // Each figure is a median of the rounds. Machines are shared and noisy: compare only within one run.
 import { parseArgs } from "node:util";
 import { benchApi } from "./api/bench-api.ts";

@@ -1,11 +1,13 @@
 // Closed loops: creates and gets, one connection or 64, spread over the masters. These are alone then: schedulers and
-// controller managers are stopped, as in the figures that the aims come from. Rounds take turns with etcd's puts.
+// controller managers are stopped, as in the figures that the aims come from. Rounds take turns with etcd's puts,
+// and with the same requests to kube-apiserver.
 import { median, progress, short } from "../figures.ts";
 import { withFolder } from "../etcd/clusters.ts";
 import type { LoadFigures } from "../load.ts";
 import type { BenchBed, CpuUse } from "./bed.ts";
 import type { Aim, Figure } from "./figure.ts";
 import { configMap, podManifest } from "./manifests.ts";
+import { Peer } from "./peer.ts";
 import { numberMark, type LoopOrder, type LoopResult, type RequestShape } from "./protocol.ts";
 import { aimHere, Yardstick } from "./yardstick.ts";
 
@@ -74,7 +76,10 @@ export async function measureLoops(bed: BenchBed, loops: readonly LoopCase[], op
     const yardstick = await Yardstick.start(dir);
     try {
       const figures: Figure[] = [];
-      for (const loop of loops) figures.push(await measureLoop(bed, yardstick, loop, options));
+      for (const loop of loops) {
+        const peer = await Peer.start(dir, loop.namespace);
+        figures.push(await measureLoop(bed, { yardstick, peer }, loop, options).finally(() => peer?.close()));
+      }
       return figures;
     } finally {
       await yardstick?.close();
@@ -84,23 +89,26 @@ export async function measureLoops(bed: BenchBed, loops: readonly LoopCase[], op
 
 async function measureLoop(
   bed: BenchBed,
-  yardstick: Yardstick | undefined,
+  { yardstick, peer }: { readonly yardstick: Yardstick | undefined; readonly peer: Peer | undefined },
   loop: LoopCase,
   { rounds, seconds }: LoopOptions,
 ): Promise<Figure> {
   try {
-    if (loop.held !== undefined) await fill(bed, createMap, loop.held);
-    await bed.load.run({
-      ...orderOf(bed, loop, { round: 0, durationMs: warmUpMs }),
-      connections: warmUpConnections,
-    });
+    for (const side of peer === undefined ? [bed] : [peer, bed]) {
+      if (loop.held !== undefined) await fill(side, createMap, loop.held);
+      const warmUp = orderOf(bed, loop, { round: 0, durationMs: warmUpMs });
+      await side.load.run({ ...warmUp, connections: warmUpConnections });
+    }
     const done: Round[] = [];
     for (let round = 0; round < rounds; round++) {
+      const order = orderOf(bed, loop, { round, durationMs: seconds * 1_000 });
       const before = await bed.cpuUse();
-      const result = await bed.load.run(orderOf(bed, loop, { round, durationMs: seconds * 1_000 }));
+      const result = await bed.load.run(order);
       const cpu = difference(before, await bed.cpuUse());
       progress(`${loop.what}, round ${round + 1}/${rounds}: ${short(ratePerSecond(result))}/s`);
-      done.push({ result, cpu, etcd: await yardstick?.measure(loop.connections, seconds * 1_000) });
+      const ofPeer = await peer?.load.run(order);
+      if (ofPeer !== undefined) progress(`  beside it kube-apiserver: ${short(ratePerSecond(ofPeer))}/s`);
+      done.push({ result, ofPeer, cpu, etcd: await yardstick?.measure(loop.connections, seconds * 1_000) });
     }
     return figureOf(loop, done);
   } finally {
@@ -110,12 +118,18 @@ async function measureLoop(
 
 interface Round {
   readonly result: LoopResult;
+  readonly ofPeer: LoopResult | undefined;
   readonly cpu: CpuUse;
   readonly etcd: LoadFigures | undefined;
 }
 
 /** Objects with the numbers from 0, or those from `firstNumber`. */
-export function fill(bed: BenchBed, request: RequestShape, requests: number, firstNumber = 0): Promise<LoopResult> {
+export function fill(
+  bed: Pick<BenchBed, "load">,
+  request: RequestShape,
+  requests: number,
+  firstNumber = 0,
+): Promise<LoopResult> {
   const common = { kind: "loop", connections: 64, firstMaster: 0, expectedStatus: 201 } as const;
   return bed.load.run({ ...common, request, requests, firstNumber });
 }
@@ -142,12 +156,26 @@ function figureOf({ what, of, aim: wanted }: LoopCase, done: readonly Round[]): 
   return {
     ...{ what, aim, ...(of === "perSecond" ? { value: rate, unit: "/s" } : { value: p50Ms, unit: " ms" }) },
     beside: {
+      ...besidePeer(of, done),
       ...(of === "perSecond" ? { "p50 ms": p50Ms } : { "per s": rate }),
       "p99 ms": at(({ result }) => result.p99Ms),
       "CPU us a request: load": at(({ result }) => (result.cpuMs * 1_000) / result.count),
       ...{ api: microsOf("api"), store: microsOf("store"), rest: microsOf("rest") },
       components: microsOf("components"),
     },
+  };
+}
+
+/** The ratio is the median of those of the rounds: each pair met the machine in about the same state. */
+function besidePeer(of: LoopCase["of"], done: readonly Round[]): Figure["beside"] {
+  const valueOf = (result: LoopResult): number => (of === "perSecond" ? ratePerSecond(result) : result.p50Ms);
+  const pairs = done.flatMap(({ result, ofPeer }) =>
+    ofPeer === undefined ? [] : [{ ours: valueOf(result), theirs: valueOf(ofPeer) }],
+  );
+  if (pairs.length === 0) return {};
+  return {
+    "kube-apiserver": median(pairs.map(({ theirs }) => theirs)),
+    ratio: median(pairs.map(({ ours, theirs }) => ours / theirs)),
   };
 }
 

@@ -30,32 +30,34 @@ const storeProgram = join(import.meta.dirname, "store-member.ts");
 export class BenchCluster {
   readonly name: string;
   readonly tls: LoadTls;
+  readonly files: CredentialFiles;
   readonly #configs: readonly MemberConfig[];
   readonly #commandOf: (config: MemberConfig) => readonly string[];
   #processes: ChildProcess[] = [];
 
   private constructor(
     name: string,
-    tls: LoadTls,
+    { tls, files }: Credentials,
     configs: readonly MemberConfig[],
     commandOf: (config: MemberConfig) => readonly string[],
   ) {
     this.name = name;
     this.tls = tls;
+    this.files = files;
     this.#configs = configs;
     this.#commandOf = commandOf;
   }
 
   static async ours(dir: string, basePort: number): Promise<BenchCluster> {
-    const { tls } = await credentials(dir);
-    const configs = memberConfigs(join(dir, "triarch"), basePort, tls);
+    const made = await credentials(dir);
+    const configs = memberConfigs(join(dir, "triarch"), basePort, made.tls);
     const command = (config: MemberConfig): string[] => [
       process.execPath,
       ...flags,
       storeProgram,
       JSON.stringify(config),
     ];
-    const cluster = new BenchCluster("triarch", tls, configs, command);
+    const cluster = new BenchCluster("triarch", made, configs, command);
     await cluster.start();
     return cluster;
   }
@@ -63,9 +65,9 @@ export class BenchCluster {
   /** @returns undefined where etcd is not installed */
   static async etcd(dir: string, basePort: number): Promise<BenchCluster | undefined> {
     if (!(await hasCommand("etcd"))) return undefined;
-    const { tls, files } = await credentials(dir);
-    const configs = memberConfigs(join(dir, "etcd"), basePort, tls);
-    const cluster = new BenchCluster("etcd", tls, configs, (config) => etcdCommand(config, files));
+    const made = await credentials(dir);
+    const configs = memberConfigs(join(dir, "etcd"), basePort, made.tls);
+    const cluster = new BenchCluster("etcd", made, configs, (config) => etcdCommand(config, made.files));
     await cluster.start();
     return cluster;
   }
@@ -170,11 +172,18 @@ interface CredentialFiles {
   readonly key: string;
 }
 
-async function credentials(dir: string): Promise<{ readonly tls: LoadTls; readonly files: CredentialFiles }> {
+interface Credentials {
+  readonly tls: LoadTls;
+  readonly files: CredentialFiles;
+}
+
+async function credentials(dir: string): Promise<Credentials> {
   const nowMs = Date.now();
   const ca = await createCa({ commonName: "bench CA", nowMs, validityDays: 1 });
   const { certificatePem, keyPem } = await issueCertificate(ca, {
     ...{ commonName: "bench", ipAddresses: ["127.0.0.1"], usages: ["client", "server"], nowMs, validityDays: 1 },
+    // For a kube-apiserver in front of these members.
+    organizations: ["system:masters"],
   });
   const write = async (name: string, pem: string): Promise<string> => {
     const file = join(dir, name);

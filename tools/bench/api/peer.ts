@@ -1,0 +1,92 @@
+// The real thing, where it is installed: three kube-apiservers on three members of etcd, with their defaults, mutual TLS
+// everywhere as with our masters, and a load process of their own.
+import { type ChildProcess, spawn } from "node:child_process";
+import { mkdtemp } from "node:fs/promises";
+import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+import { hasCommand } from "@triarch/machine";
+import { BenchCluster } from "../etcd/clusters.ts";
+import { progress } from "../figures.ts";
+import { LoadProcess } from "./load-client.ts";
+import type { RequestShape } from "./protocol.ts";
+
+const program = "kube-apiserver";
+const etcdBasePort = 23_800;
+const apiPorts = [23_821, 23_822, 23_823];
+const readyTimeoutMs = 120_000;
+const readyPollMs = 250;
+
+export class Peer {
+  readonly load: LoadProcess;
+  readonly #etcd: BenchCluster;
+  readonly #servers: readonly ChildProcess[];
+  readonly #ended: Promise<unknown>;
+
+  private constructor(etcd: BenchCluster) {
+    this.#etcd = etcd;
+    this.#servers = apiPorts.map((port) => spawn(program, flagsOf(port, etcd), { stdio: "ignore" }));
+    this.#ended = Promise.all(this.#servers.map((server) => new Promise((resolve) => server.once("close", resolve))));
+    this.load = new LoadProcess({ urls: apiPorts.map((port) => `https://127.0.0.1:${port}`), tls: etcd.tls });
+  }
+
+  /** @returns once pods may be made in `namespace`; undefined where kube-apiserver or etcd is not installed */
+  static async start(dir: string, namespace: string): Promise<Peer | undefined> {
+    const isThere = await hasCommand(program);
+    const etcd = isThere ? await BenchCluster.etcd(await mkdtemp(join(dir, "peer-")), etcdBasePort) : undefined;
+    if (etcd === undefined) {
+      progress(`${program} and etcd are not both on the PATH: no comparison with them`);
+      return undefined;
+    }
+    const peer = new Peer(etcd);
+    try {
+      for (const server of apiPorts.keys()) await peer.#ready(server);
+      await peer.#create("/api/v1/namespaces", namespace);
+      await peer.#create(`/api/v1/namespaces/${namespace}/serviceaccounts`, "default");
+      return peer;
+    } catch (error) {
+      await peer.close();
+      throw error;
+    }
+  }
+
+  async close(): Promise<void> {
+    await this.load.close();
+    for (const server of this.#servers) server.kill("SIGKILL");
+    await this.#ended;
+    await this.#etcd.stop();
+  }
+
+  async #ready(server: number): Promise<void> {
+    const giveUpMs = performance.now() + readyTimeoutMs;
+    for (;;) {
+      try {
+        return await this.#ask({ method: "GET", path: "/readyz" }, 200, server);
+      } catch (cause) {
+        const child = this.#servers[server];
+        if (child?.exitCode === null && performance.now() < giveUpMs) await delay(readyPollMs);
+        else throw new Error(`did not get ready: ${child?.spawnargs.join(" ")}`, { cause });
+      }
+    }
+  }
+
+  #create(path: string, name: string): Promise<void> {
+    return this.#ask({ method: "POST", path, body: JSON.stringify({ metadata: { name } }) }, 201, 0);
+  }
+
+  async #ask(request: RequestShape, expectedStatus: number, firstMaster: number): Promise<void> {
+    const once = { kind: "loop", connections: 1, requests: 1, firstNumber: 0 } as const;
+    await this.load.run({ ...once, request, expectedStatus, firstMaster });
+  }
+}
+
+/** One certificate serves for everything. */
+function flagsOf(port: number, { urls, files: { ca, cert, key } }: BenchCluster): string[] {
+  return [
+    ...["--bind-address", "127.0.0.1", "--secure-port", String(port), "--authorization-mode", "Node,RBAC"],
+    ...["--advertise-address", "127.0.0.1", "--endpoint-reconciler-type", "none"],
+    ...["--tls-cert-file", cert, "--tls-private-key-file", key, "--client-ca-file", ca],
+    ...["--etcd-servers", urls.join(), "--etcd-cafile", ca, "--etcd-certfile", cert, "--etcd-keyfile", key],
+    ...["--service-account-key-file", cert, "--service-account-signing-key-file", key],
+    ...["--service-account-issuer", "https://kubernetes.default.svc", "--service-cluster-ip-range", "10.96.0.0/16"],
+  ];
+}
