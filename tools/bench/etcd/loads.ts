@@ -14,6 +14,7 @@ import { utf8 } from "@triarch/base";
 import type { LoadConnection } from "./grpc-load.ts";
 
 const keys = 10_000;
+const keysRead = 1_000;
 const small = new Uint8Array(256).fill(120);
 const object = new Uint8Array(1_000).fill(121);
 
@@ -83,24 +84,25 @@ const updates: Load = {
   },
 };
 
+/** Puts what is read first: run alone, it would find nothing. */
+function reading(requestOf: (n: number) => Uint8Array): Load["prepare"] {
+  return async (connections) => {
+    const put = await puts.prepare(connections);
+    await Promise.all(Array.from({ length: keysRead }, (_, n) => put(n)));
+    return (n) => pick(connections, n).unary("/etcdserverpb.KV/Range", requestOf(n));
+  };
+}
+
 const read = (name: string, serializable: boolean, clients: readonly number[]): Load => ({
   name,
   clients,
-  prepare: async (connections) => (n) =>
-    pick(connections, n).unary(
-      "/etcdserverpb.KV/Range",
-      RangeRequest.encode({ key: key("bench", n % 1_000), serializable }),
-    ),
+  prepare: reading((n) => RangeRequest.encode({ key: key("bench", n % keysRead), serializable })),
 });
 
 const ranges: Load = {
   name: "range of 500 rows of 256 B",
   clients: [16],
-  prepare: async (connections) => (n) =>
-    pick(connections, n).unary(
-      "/etcdserverpb.KV/Range",
-      RangeRequest.encode({ key: key("bench", 0), rangeEnd: utf8("bench0"), limit: 500 }),
-    ),
+  prepare: reading(() => RangeRequest.encode({ key: key("bench", 0), rangeEnd: utf8("bench0"), limit: 500 })),
 };
 
 const keepAlives: Load = {
