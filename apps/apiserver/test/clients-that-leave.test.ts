@@ -50,6 +50,7 @@ t.test("HTTP/2: a request that is reset before its answer begins no stream", asy
   session.destroy();
   await server.disconnected();
   t.equal(server.requests[0]?.signal().aborted, true, "who asks late hears that the client is gone");
+  t.equal(server.requests[0]?.remoteAddress, "127.0.0.1", "the audit log can still say where it came from");
   await server.answer();
   t.equal(server.streams.length, 0);
 });

@@ -187,6 +187,6 @@ function userDocument({ name, uid, groups, extra }: UserInfo): object {
 function sourceAddresses({ headers, remoteAddress }: RawRequest): readonly string[] {
   const text = (header: string | string[] | undefined): string => (header ?? "").toString();
   const named = [...text(headers["x-forwarded-for"]).split(","), text(headers["x-real-ip"])];
-  const all = [...named.map((one) => one.trim()), remoteAddress() ?? ""].filter((one) => isIP(one) > 0);
+  const all = [...named.map((one) => one.trim()), remoteAddress ?? ""].filter((one) => isIP(one) > 0);
   return [...new Set(all)];
 }

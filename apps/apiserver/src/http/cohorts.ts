@@ -1,6 +1,6 @@
-// Cohort scheduling (Larus and Parkes, 2002). One request runs through more code than a processor's caches hold: kernel,
-// TLS, HTTP, decoding, admission, validation. Taken one after the other, each finds all of it cold. So the requests of one
-// turn of the event loop are first read and then begun together: promises take turns, and each step runs for all of them.
+// Cohort scheduling (Larus and Parkes, 2002): the requests of one turn of the event loop are first read and then begun
+// together. Promises take turns, so each step runs for all of them. That costs less than taking them one by one, probably
+// because a step's code stays in the processor's caches; ADR 12.
 import type { Timers } from "@triarch/base";
 
 /** Requests that wait together; past it they begin at once, and the next ones gather. */

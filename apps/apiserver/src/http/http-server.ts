@@ -44,8 +44,8 @@ export interface RawRequest {
   readonly rawHeaders: readonly string[];
   readonly body: Uint8Array;
   readonly certificate: CertificateSubject | "untrusted" | undefined;
-  /** Whoever is at the other end of the connection. */
-  readonly remoteAddress: () => string | undefined;
+  /** Whoever is at the other end of the connection. Read on arrival: a closed socket no longer says. */
+  readonly remoteAddress: string | undefined;
   /** As in `ApiRequest`. */
   readonly bodyStream: Readable | undefined;
   readonly upgrade: string | undefined;
@@ -334,7 +334,7 @@ function rawRequestOf(request: FastifyRequest, signal: ClientSignal): RawRequest
     rawHeaders: request.raw.rawHeaders,
     body: Buffer.isBuffer(request.body) ? request.body : new Uint8Array(0),
     certificate: certificateOf(request.raw),
-    remoteAddress: () => request.raw.socket.remoteAddress,
+    remoteAddress: request.raw.socket.remoteAddress,
     bodyStream: isProxyPath(request.raw.url ?? "/") ? request.raw : undefined,
     upgrade: undefined,
     signal: () => signal.get(),

@@ -57,7 +57,7 @@ export class Tunnels {
       bodyStream: undefined,
       upgrade: request.headers.upgrade ?? "",
       certificate: certificateOf(request),
-      remoteAddress: () => socket.remoteAddress,
+      remoteAddress: socket.remoteAddress,
       signal: () => signal.get(),
     });
     const headers = { "audit-id": id, ...(warnings.length === 0 ? {} : { warning: warningHeaders(warnings) }) };
