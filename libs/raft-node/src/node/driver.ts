@@ -103,7 +103,7 @@ export class Driver implements RaftNode {
       enabled: mode === "safe",
       patienceMs: 2 * timing.tickMs,
       ...{ rng, timers },
-      leader: () => this.#raw.status().leader,
+      status: () => this.#raw.status(),
       forgetLeader: () => this.#step(() => this.#raw.forgetLeader()),
       campaign: () => this.#step(() => this.#raw.campaign()),
     });
@@ -333,6 +333,7 @@ export class Driver implements RaftNode {
     this.#role = role;
     if (!changed) return;
     this.#reads.leaderChanged();
+    this.#election.leaderChanged(leader);
     this.#handOver.leaderChanged(leader);
     this.#logger.info({ leader: leader.toString(16), term: this.#term, role }, "leader changed");
     for (const handler of this.#leaderHandlers) handler({ leader, term: this.#term });

@@ -4,10 +4,13 @@
  * tries a pre-vote after a short random wait; a leader that lives after all keeps its office, because peers that hear
  * it refuse, and its next heartbeat is followed again. The same starts a new cluster, once a quorum is connected.
  *
+ * Having no leader is also what an election that goes well looks like, and a campaign would cost it a term. So attempts
+ * end as soon as a leader is known, and a member that has just voted for another lets one attempt pass.
+ *
  * Bound: `fastElectionAttemptsMax` attempts; then ordinary election timeouts take over.
  */
 import type { Rng, Timer, Timers } from "@triarch/base";
-import type { MemberId } from "@triarch/raft";
+import type { MemberId, RaftStatus } from "@triarch/raft";
 import { fastElectionAttemptsMax, fastElectionStaggerMs } from "../limits.ts";
 
 export interface FastElectionOptions {
@@ -17,7 +20,7 @@ export interface FastElectionOptions {
   readonly patienceMs: number;
   readonly rng: Rng;
   readonly timers: Timers;
-  readonly leader: () => MemberId;
+  readonly status: () => Pick<RaftStatus, "id" | "leader" | "term" | "vote">;
   readonly forgetLeader: () => void;
   readonly campaign: () => void;
 }
@@ -32,14 +35,18 @@ export class FastElection {
   }
 
   peerLost(peer: MemberId): void {
-    const { enabled, leader, forgetLeader } = this.#options;
-    if (!enabled || peer !== leader()) return;
+    const { enabled, status, forgetLeader } = this.#options;
+    if (!enabled || peer !== status().leader) return;
     forgetLeader();
     this.#begin(0);
   }
 
   quorumConnected(): void {
-    if (this.#options.enabled && this.#options.leader() === 0n) this.#begin(this.#options.patienceMs);
+    if (this.#options.enabled && this.#options.status().leader === 0n) this.#begin(this.#options.patienceMs);
+  }
+
+  leaderChanged(leader: MemberId): void {
+    if (leader !== 0n) this.stop();
   }
 
   stop(): void {
@@ -54,14 +61,17 @@ export class FastElection {
 
   #schedule(waitMs: number): void {
     this.stop();
-    const { timers, rng } = this.#options;
-    this.#timer = timers.after(waitMs + rng.next() * fastElectionStaggerMs, () => this.#attempt());
+    const { timers, rng, status } = this.#options;
+    const { term } = status();
+    this.#timer = timers.after(waitMs + rng.next() * fastElectionStaggerMs, () => this.#attempt(term));
   }
 
-  #attempt(): void {
+  #attempt(termBeforeWait: number): void {
     this.#timer = undefined;
-    if (this.#options.leader() !== 0n) return;
-    this.#options.campaign();
+    const { id, leader, term, vote } = this.#options.status();
+    if (leader !== 0n) return;
+    const hasJustVotedForAnother = term > termBeforeWait && vote !== 0n && vote !== id;
+    if (!hasJustVotedForAnother) this.#options.campaign();
     this.#attempts += 1;
     if (this.#attempts < fastElectionAttemptsMax) this.#schedule(this.#options.patienceMs);
   }
