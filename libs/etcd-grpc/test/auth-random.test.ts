@@ -14,14 +14,21 @@ const keys = ["a", "b", "c", "d", "e", "f"] as const;
 /** Changes of who may do what, and requests that show it. */
 function anyStep(rng: Rng): Step {
   const pick = <T>(all: readonly T[]): T => all[rng.int(all.length)] as T;
-  const range = () => one(pick(keys), pick(["", "", "\0", ...keys]));
+  const granted = () => one(pick(keys), pick(["", "", "\0", ...keys]));
   const flag = (): boolean => rng.int(3) === 0;
   const put = () => ({ key: utf8(pick(keys)), value: utf8("v") });
   const who = pick([...users, ...users, "root", undefined]);
+  // Whether etcd grants a user a range that holds no key depends on the order of grants: auth-empty-ranges.test.ts.
+  const asked = (ends: readonly string[]): [string, string] => {
+    const key = pick(keys);
+    const goesByGrants = who !== "root" && who !== undefined;
+    return [key, pick([...ends, ...keys.filter((end) => !goesByGrants || end > key)])];
+  };
+  const range = () => one(...asked(["", "", "\0"]));
   const admin = rng.int(8) === 0 ? who : "root";
   const makers: readonly (() => Step)[] = [
-    () => step(admin, "roleGrantPermission", { name: pick(roles), perm: { permType: rng.int(3), ...range() } }),
-    () => step(admin, "roleRevokePermission", { role: pick(roles), ...range() }),
+    () => step(admin, "roleGrantPermission", { name: pick(roles), perm: { permType: rng.int(3), ...granted() } }),
+    () => step(admin, "roleRevokePermission", { role: pick(roles), ...granted() }),
     () => step(admin, "userGrantRole", { user: pick(users), role: rng.int(12) === 0 ? "root" : pick(roles) }),
     () => step(admin, "userRevokeRole", { name: pick(users), role: pick([...roles, "root"]) }),
     () => step(admin, pick(["roleAdd", "roleAdd", "roleDelete"]), { name: pick(roles), role: pick(roles) }),
@@ -32,7 +39,7 @@ function anyStep(rng: Rng): Step {
     () => step(who, "range", range()),
     () => step(who, "put", { ...put(), prevKv: flag() }),
     () => step(who, "deleteRange", { ...range(), prevKv: flag() }),
-    () => watch(who ?? "", pick(keys), pick(["", ...keys])),
+    () => watch(who ?? "", ...asked([""])),
     () =>
       step(who, "txn", {
         compare: flag() ? [range()] : [],
