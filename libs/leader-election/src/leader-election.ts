@@ -29,10 +29,11 @@ export interface LeaderElectionOptions {
 }
 
 /**
- * Campaigns until `stop` aborts or leadership, once won, is lost; then the lease is released, so that a successor need
+ * Campaigns until `stop` aborts or leadership, once won, is lost. A stop releases the lease, so that a successor need
  * not wait for it to lapse.
- * @returns "stopped", or "lost" when another leads or the API was out of reach for the renew deadline: the caller
- *   should end its process, since what it held in memory may be stale
+ * @returns "stopped", or "lost" when another leads or the API was out of reach for the renew deadline. Then `lead`
+ *   is not waited for: the caller closes its client, so that no write is tried again, and ends its process, since what
+ *   it held in memory may be stale
  */
 export async function runLeaderElection(
   options: LeaderElectionOptions,
@@ -43,8 +44,10 @@ export async function runLeaderElection(
   const record = new LeaseRecord(options);
   const pause = (): Promise<void> =>
     delay(retryMs * (0.9 + options.rng.next() / 5), undefined, { signal: stop }).catch(() => undefined);
+  const leftMs = (): number => record.writtenAtMs + renewDeadlineMs - options.clock.monotonicMs();
 
-  while (!(await record.tryAcquireOrRenew())) {
+  // A lease that was won, but told of too late to be renewed, may be another's by now.
+  while (!(await record.tryAcquireOrRenew()) || leftMs() <= retryMs) {
     if (stop.aborted) return "stopped";
     await pause();
     if (stop.aborted) return "stopped";
@@ -58,20 +61,33 @@ export async function runLeaderElection(
     failure = error instanceof Error ? error : new Error("the leader's work failed", { cause: error });
     leading.abort();
   });
-  let renewedAtMs = options.clock.monotonicMs();
-  let lost = false;
-  while (!stop.aborted && !lost && !leading.signal.aborted) {
+  const goesOn = (): boolean => !stop.aborted && !leading.signal.aborted;
+  const renew = async (): Promise<void> => {
     await pause();
-    if (stop.aborted) break;
-    if (await record.tryAcquireOrRenew()) renewedAtMs = options.clock.monotonicMs();
-    else lost = record.heldByOther || options.clock.monotonicMs() - renewedAtMs > renewDeadlineMs;
+    if (goesOn()) await record.tryAcquireOrRenew();
+  };
+  while (goesOn()) {
+    // The client goes on trying for much longer than a lease lasts: the deadline must not wait for it.
+    if ((await endsWithin(renew(), leftMs())) && !record.heldByOther) continue;
+    leading.abort();
+    options.logger?.warn({ lease: options.name }, "lost leadership");
+    return "lost";
   }
   leading.abort();
   await work.catch(() => undefined);
-  if (!lost) await record.release();
+  await record.release();
   if (failure !== undefined) throw failure;
-  if (lost) options.logger?.warn({ lease: options.name }, "lost leadership");
-  return lost ? "lost" : "stopped";
+  return "stopped";
+}
+
+async function endsWithin(work: Promise<void>, limitMs: number): Promise<boolean> {
+  const overdue = Promise.withResolvers<boolean>();
+  const timer = setTimeout(overdue.resolve, Math.max(limitMs, 0), false);
+  try {
+    return await Promise.race([work.then(() => true), overdue.promise]);
+  } finally {
+    clearTimeout(timer);
+  }
 }
 
 /** The Lease as last seen, and when it was last seen to change. */
@@ -79,10 +95,16 @@ class LeaseRecord {
   readonly #options: LeaderElectionOptions;
   #lease: Lease | undefined;
   #changedAtMs = 0;
+  #writtenAtMs = -Infinity;
   #reported: string | undefined;
 
   constructor(options: LeaderElectionOptions) {
     this.#options = options;
+  }
+
+  /** When the last write that succeeded was sent: others can't have seen it earlier, however late its answer came. */
+  get writtenAtMs(): number {
+    return this.#writtenAtMs;
   }
 
   get heldByOther(): boolean {
@@ -131,7 +153,7 @@ class LeaseRecord {
         renewTime: now,
         leaseTransitions: 0,
       };
-      this.#observe(await client.create<Lease>(resourceRefs.leases, { metadata: key, spec }));
+      await this.#write(() => client.create<Lease>(resourceRefs.leases, { metadata: key, spec }));
       return true;
     }
     if (current.metadata?.resourceVersion !== this.#lease?.metadata?.resourceVersion) this.#observe(current);
@@ -147,8 +169,14 @@ class LeaseRecord {
       acquireTime: own ? (current.spec?.acquireTime ?? now) : now,
       leaseTransitions: (current.spec?.leaseTransitions ?? 0) + (own ? 0 : 1),
     };
-    this.#observe(await client.update<Lease>(resourceRefs.leases, { ...current, spec }));
+    await this.#write(() => client.update<Lease>(resourceRefs.leases, { ...current, spec }));
     return true;
+  }
+
+  async #write(send: () => Promise<Lease>): Promise<void> {
+    const sentAtMs = this.#options.clock.monotonicMs();
+    this.#observe(await send());
+    this.#writtenAtMs = sentAtMs;
   }
 
   #observe(lease: Lease): void {

@@ -9,8 +9,11 @@ function leaseStore() {
   let lease: Lease | undefined;
   let version = 0;
   const cut = new Set<string>();
+  /** Their requests neither end nor fail, as with a client that tries again and again. */
+  const unanswered = new Set<string>();
   const clientOf = (identity: string): KubeClient => {
-    const check = (): void => {
+    const check = async (): Promise<void> => {
+      if (unanswered.has(identity)) await new Promise(() => undefined);
       if (cut.has(identity)) throw new TransportError("cut off", true);
     };
     const keep = (object: Lease): Lease => {
@@ -20,24 +23,30 @@ function leaseStore() {
     };
     return {
       get: async () => {
-        check();
+        await check();
         if (lease === undefined) throw new ApiError(404, { message: "no lease" });
         return lease;
       },
       create: async (_: unknown, object: Lease) => {
-        check();
+        await check();
         if (lease !== undefined) throw new ApiError(409, { message: "exists" });
         return keep(object);
       },
       update: async (_: unknown, object: Lease) => {
-        check();
+        await check();
         if (object.metadata?.resourceVersion !== lease?.metadata?.resourceVersion)
           throw new ApiError(409, { message: "stale" });
         return keep(object);
       },
     } as unknown as KubeClient;
   };
-  return { clientOf, cut, holder: () => lease?.spec?.holderIdentity, transitions: () => lease?.spec?.leaseTransitions };
+  return {
+    clientOf,
+    cut,
+    unanswered,
+    holder: () => lease?.spec?.holderIdentity,
+    transitions: () => lease?.spec?.leaseTransitions,
+  };
 }
 
 function candidate(store: ReturnType<typeof leaseStore>, identity: string, leading: Set<string>, seed: number) {
@@ -97,4 +106,45 @@ t.test("one leads; released on stop, taken over; cut off, it steps down before a
   third?.stop.abort();
   t.equal(await third?.ended, "stopped");
   t.equal(store.holder(), "");
+});
+
+t.test("a leader whose renewal is never answered steps down before another leads", async (t) => {
+  const store = leaseStore();
+  const leading = new Set<string>();
+  const first = candidate(store, "first", leading, 1);
+  await first.started;
+  const second = candidate(store, "second", leading, 2);
+  t.teardown(() => second.stop.abort());
+  store.unanswered.add("first");
+  await second.started;
+  t.strictSame([...leading], ["second"]);
+  t.equal(await first.ended, "lost");
+});
+
+t.test("one that hears of its win when the lease is another's already does not lead", async (t) => {
+  const store = leaseStore();
+  const written = Promise.withResolvers<void>();
+  const answer = Promise.withResolvers<void>();
+  const askedAgain = Promise.withResolvers<void>();
+  const direct = store.clientOf("late");
+  const late: KubeClient = {
+    ...direct,
+    get: (ref, key) => {
+      if (store.holder() === "other") askedAgain.resolve();
+      return direct.get(ref, key);
+    },
+    create: async (ref, object) => {
+      const created = await direct.create(ref, object);
+      written.resolve();
+      await answer.promise;
+      return created;
+    },
+  };
+  const first = candidate({ ...store, clientOf: () => late }, "late", new Set(), 1);
+  await written.promise;
+  const other = candidate(store, "other", new Set(), 2);
+  t.teardown(() => [first, other].forEach(({ stop }) => stop.abort()));
+  await other.started;
+  answer.resolve();
+  t.equal(await Promise.race([first.started.then(() => "leads"), askedAgain.promise.then(() => "asks")]), "asks");
 });
