@@ -1,6 +1,5 @@
 // Our controller manager and scheduler beside one `triarch api`, for tests of what controllers do.
 import { join } from "node:path";
-import { createServer, type AddressInfo } from "node:net";
 import type { ApiClient } from "./api-client.ts";
 import { top } from "../support/cluster.ts";
 import { type BackgroundProgram, startProgram } from "../support/command.ts";
@@ -14,7 +13,7 @@ export async function startComponents(api: ApiClient): Promise<() => Promise<voi
   const { kubeconfig, caFile } = api.server;
   const start = async (app: string, ...more: readonly string[]): Promise<BackgroundProgram> => {
     const args = [join(top, "apps", app, "src", "main.ts"), "--kubeconfig", kubeconfig, ...more];
-    return startProgram(process.execPath, [...args, "--health-port", String(await freePort())]);
+    return startProgram(process.execPath, [...args, "--health-port", "0"]);
   };
   const programs = [await start("controller-manager", "--root-ca-file", caFile), await start("scheduler")];
   const stop = async (): Promise<void> => {
@@ -31,12 +30,4 @@ export async function startComponents(api: ApiClient): Promise<() => Promise<voi
     throw new Error(programs.map((program) => program.output()).join("\n"), { cause: error });
   }
   return stop;
-}
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, "127.0.0.1");
-  await new Promise((resolve) => server.once("listening", resolve));
-  const { port } = server.address() as AddressInfo;
-  await new Promise((resolve) => server.close(resolve));
-  return port;
 }

@@ -2,7 +2,8 @@
 import { existsSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { freePorts, spawnServed, spawnUntilReady, temporaryFolder } from "../support/etcd/child.ts";
+import { freePorts } from "@triarch/test-ports";
+import { spawnServed, spawnUntilReady, temporaryFolder } from "../support/etcd/child.ts";
 import type { MemberConfig, MemberReady } from "../support/etcd/member-process.ts";
 import { EtcdConnection, rpcs } from "../support/etcd/rpc.ts";
 import { until } from "../support/until.ts";

@@ -1,6 +1,5 @@
 /** Three members of one store, each a process with a data directory of its own, and the checks that hold after a crash. */
-import { randomInt } from "node:crypto";
-import { createServer } from "node:net";
+import { freePorts } from "@triarch/test-ports";
 import type { Ledger } from "./ledger.ts";
 import { MemberProcess, NoAnswer } from "./member-process.ts";
 import type { MemberAnswer, MemberConfig, MemberOrder } from "./protocol.ts";
@@ -9,9 +8,6 @@ import { Violation } from "./violation.ts";
 /** For all members to start, elect and catch up, on a machine that does other things too. */
 const progressTimeoutMs = 120_000;
 const askAgainMs = 50;
-/** Below the ports that the system gives to outgoing connections: a member that is down keeps its own. */
-const portsFrom = 20_000;
-const portsTo = 30_000;
 
 export class StoreCluster {
   readonly members: readonly MemberProcess[];
@@ -23,11 +19,7 @@ export class StoreCluster {
 
   /** Nothing is started yet. @param dataDirs one per member */
   static async create(dataDirs: readonly string[]): Promise<StoreCluster> {
-    const ports: number[] = [];
-    while (ports.length < dataDirs.length) {
-      const port = randomInt(portsFrom, portsTo); // not by the seed: another run may have the same
-      if (!ports.includes(port) && (await isFree(port))) ports.push(port);
-    }
+    const ports = await freePorts(dataDirs.length);
     const initialMembers = ports.map((port, i) => ({ name: `m${i + 1}`, peerUrls: [`http://127.0.0.1:${port}`] }));
     return new StoreCluster(
       ports.map((port, i) => ({ name: `m${i + 1}`, dataDir: dataDirs[i] as string, initialMembers, port })),
@@ -88,12 +80,4 @@ export class StoreCluster {
       }
     }
   }
-}
-
-function isFree(port: number): Promise<boolean> {
-  const server = createServer();
-  return new Promise((resolve) => {
-    server.once("error", () => resolve(false));
-    server.listen(port, "127.0.0.1", () => server.close(() => resolve(true)));
-  });
 }

@@ -1,12 +1,12 @@
 // `triarch api` as a process of its own, and what its clients need: a kubeconfig, kubectl and helm in a clean home.
 import { spawn } from "node:child_process";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
-import { createServer, type AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { standaloneFiles } from "@triarch/apiserver";
 import type { CommandOptions, CommandResult } from "@triarch/machine";
 import { Agent, request } from "undici";
+import { freePort } from "@triarch/test-ports";
 import { triarchProgram } from "../../tools/test/test-clusters.ts";
 import { must, top } from "./cluster.ts";
 import { runProgram, startProgram, type BackgroundProgram } from "./command.ts";
@@ -89,15 +89,6 @@ async function waitUntilReady(url: string, exitCode: () => number | null): Promi
   } finally {
     await agent.destroy();
   }
-}
-
-/** A port that was free a moment ago. */
-export async function freePort(): Promise<number> {
-  const server = createServer().listen(0, "127.0.0.1");
-  await new Promise((resolve) => server.once("listening", resolve));
-  const { port } = server.address() as AddressInfo;
-  await new Promise((resolve) => server.close(resolve));
-  return port;
 }
 
 function kubeconfigText(server: string, caFile: string): string {

@@ -7,7 +7,8 @@ import { adminToken, type MasterOptions } from "@triarch/apiserver";
 import { seededRng, systemClock } from "@triarch/base";
 import { createKubeClient, type BalancedKubeClient, type ClusterAccess } from "@triarch/client";
 import { createCa, issueCertificate } from "@triarch/pki";
-import { freePorts, spawnUntilReady, temporaryFolder, type Served } from "./etcd/child.ts";
+import { freePorts } from "@triarch/test-ports";
+import { spawnUntilReady, temporaryFolder, type Served } from "./etcd/child.ts";
 import { EtcdConnection, rpcs } from "./etcd/rpc.ts";
 import { until } from "./until.ts";
 

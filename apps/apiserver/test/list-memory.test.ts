@@ -3,12 +3,12 @@
 import { spawn } from "node:child_process";
 import { existsSync } from "node:fs";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
-import { createServer, type AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import t from "tap";
 import { Agent, request } from "undici";
+import { freePort } from "@triarch/test-ports";
 import { token, until } from "./support/test-server.ts";
 
 const podCount = 10_000;
@@ -19,14 +19,6 @@ const pods = "/api/v1/namespaces/default/pods";
 const skip = existsSync("/proc/self/clear_refs") ? false : "no peak of resident memory without Linux's /proc";
 
 t.setTimeout(110_000);
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, "127.0.0.1");
-  await new Promise((resolve) => server.once("listening", resolve));
-  const { port } = server.address() as AddressInfo;
-  await new Promise((resolve) => server.close(resolve));
-  return port;
-}
 
 t.test("a long list needs little memory beside the cache", { skip }, async (t) => {
   const folder = await mkdtemp(join(tmpdir(), "list-memory-"));

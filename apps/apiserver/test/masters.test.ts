@@ -1,21 +1,13 @@
 // Three masters in this process, each with a real store thread: any of them serves, one may stop.
 import { mkdtemp, rm } from "node:fs/promises";
-import { createServer, type AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import t from "tap";
 import { request } from "undici";
 import type { JsonObject } from "@triarch/api";
+import { freePorts } from "@triarch/test-ports";
 import { adminToken, startApiServer, type MasterOptions, type RunningMaster } from "../src/main.ts";
 import { configMap, token, until } from "./support/test-server.ts";
-
-async function freePorts(count: number): Promise<readonly number[]> {
-  const servers = Array.from({ length: count }, () => createServer().listen(0, "127.0.0.1"));
-  await Promise.all(servers.map((server) => new Promise((resolve) => server.once("listening", resolve))));
-  const ports = servers.map((server) => (server.address() as AddressInfo).port);
-  await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
-  return ports;
-}
 
 const maps = "/api/v1/namespaces/default/configmaps";
 

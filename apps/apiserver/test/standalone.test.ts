@@ -1,12 +1,12 @@
 // The program on a real one-member store: acknowledged writes survive a kill, a stop is clean, a directory has one owner.
 import { spawn, type ChildProcess } from "node:child_process";
 import { mkdtemp, readFile, rm } from "node:fs/promises";
-import { createServer, type AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import t from "tap";
 import { Agent, request } from "undici";
+import { freePort } from "@triarch/test-ports";
 import { standaloneFiles } from "../src/main.ts";
 import { configMap, token, until } from "./support/test-server.ts";
 
@@ -17,14 +17,6 @@ t.teardown(async () => {
   for (const child of running) child.kill("SIGKILL");
   await rm(folder, { recursive: true, force: true });
 });
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, "127.0.0.1");
-  await new Promise((resolve) => server.once("listening", resolve));
-  const { port } = server.address() as AddressInfo;
-  await new Promise((resolve) => server.close(resolve));
-  return port;
-}
 
 interface Process {
   readonly child: ChildProcess;

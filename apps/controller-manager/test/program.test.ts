@@ -2,7 +2,6 @@
 import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
@@ -15,15 +14,6 @@ import { ApiError, createKubeClient, renderKubeconfig, resourceRefs, type KubeCl
 const main = new URL("../src/main.ts", import.meta.url).pathname;
 const pollMs = 100;
 t.setTimeout(60_000);
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const address = server.address();
-  server.close();
-  await once(server, "close");
-  return typeof address === "object" && address !== null ? address.port : 0;
-}
 
 /** Asks until the answer is there. */
 async function eventually<T>(ask: () => Promise<T | undefined>): Promise<T> {
@@ -71,8 +61,11 @@ t.test("one leads, and another when it stops", async (t) => {
     rmSync(dataDir, { recursive: true, force: true });
   });
   for (const name of ["first", "second"]) {
-    const flags = ["--kubeconfig", kubeconfig, "--identity", name, "--health-port", String(await freePort())];
-    children.set(name, spawn(process.execPath, [main, ...flags], { stdio: "ignore" }));
+    const flags = ["--kubeconfig", kubeconfig, "--identity", name, "--health-port", "0"];
+    children.set(
+      name,
+      spawn(process.execPath, [main, ...flags], { stdio: ["ignore", process.stderr, process.stderr] }),
+    );
   }
   const leader = async (): Promise<string | undefined> => {
     const lease = await client.get<Lease>(resourceRefs.leases, {

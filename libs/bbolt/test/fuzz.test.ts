@@ -3,12 +3,11 @@
 // than the file is long.
 import { execFileSync, spawn } from "node:child_process";
 import { createHash, randomInt } from "node:crypto";
-import { once } from "node:events";
 import { existsSync, readFileSync } from "node:fs";
-import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import t from "tap";
 import { seededRng, utf8, type Rng } from "@triarch/base";
+import { freePorts } from "@triarch/test-ports";
 import { BboltError, openBbolt, planSnapshot, snapshotStatus, verifyTrailer, type ByteSource } from "../src/index.ts";
 import { metaChecksum, pageFlags } from "../src/format.ts";
 
@@ -220,13 +219,6 @@ t.test("the dangers by name", async (t) => {
 });
 
 const etcd = "/usr/bin/etcd";
-async function freePorts(count: number): Promise<number[]> {
-  const servers = Array.from({ length: count }, () => createServer().listen(0, "127.0.0.1"));
-  await Promise.all(servers.map((server) => once(server, "listening")));
-  const ports = servers.map((server) => (server.address() as AddressInfo).port);
-  await Promise.all(servers.map((server) => once(server.close(), "close")));
-  return ports;
-}
 
 t.test("a file of the real etcd, changed", { skip: existsSync(etcd) ? false : "etcd is not installed" }, async (t) => {
   const dir = t.testdir({});

@@ -1,7 +1,7 @@
-import { createServer, type AddressInfo } from "node:net";
 import { join } from "node:path";
 import { startStore, type RunningStore } from "@triarch/etcd-server";
 import { silentLogger } from "@triarch/telemetry";
+import { freePorts } from "@triarch/test-ports";
 import { etcdctlFor, makeCredentials, openPort, type Credentials, type CtlRun, type EtcdPort } from "./etcd-port.ts";
 
 /** Three members in this process, each on a disk of its own behind a real port with mutual TLS. */
@@ -75,15 +75,4 @@ export async function startEtcdCluster(
       await Promise.all([...running.keys()].map((port) => port.close()));
     },
   };
-}
-
-async function freePorts(count: number): Promise<number[]> {
-  const servers = Array.from({ length: count }, () => createServer());
-  const ports: number[] = [];
-  for (const server of servers) {
-    await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-    ports.push((server.address() as AddressInfo).port);
-  }
-  await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
-  return ports;
 }

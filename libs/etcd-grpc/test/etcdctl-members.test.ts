@@ -1,9 +1,9 @@
-import { createServer, type AddressInfo } from "node:net";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import t from "tap";
 import { startStore } from "@triarch/etcd-server";
 import { silentLogger } from "@triarch/telemetry";
+import { freePort } from "@triarch/test-ports";
 import { connectEtcd, GrpcError } from "../src/index.ts";
 import { startEtcdCluster } from "./etcd-cluster.ts";
 import { needsEtcdctl, openPort, type CtlRun } from "./etcd-port.ts";
@@ -20,14 +20,6 @@ const lastLine = (run: CtlRun): string => run.stderr.trimEnd().split("\n").at(-1
 async function output(run: Promise<CtlRun>): Promise<string> {
   const { code, stdout, stderr } = await run;
   return code === 0 ? stdout.trim() : `failed: ${stderr}`;
-}
-
-async function freePort(): Promise<number> {
-  const server = createServer();
-  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-  const { port } = server.address() as AddressInfo;
-  await new Promise((resolve) => server.close(resolve));
-  return port;
 }
 
 /** Again until etcdctl does not fail, or not in this way any more. */

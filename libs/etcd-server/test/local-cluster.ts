@@ -1,6 +1,6 @@
-import { createServer, type AddressInfo } from "node:net";
 import { join } from "node:path";
 import { silentLogger } from "@triarch/telemetry";
+import { freePorts } from "@triarch/test-ports";
 import { startStore, type EtcdServer, type InitialMember, type RunningStore, type StoreOptions } from "../src/index.ts";
 
 interface Teardown {
@@ -122,15 +122,4 @@ export async function until(holds: () => Promise<boolean>): Promise<void> {
 /** Between two looks at what others are doing: their work is to go on meanwhile. */
 export async function nextLook(): Promise<void> {
   await new Promise((resolve) => setTimeout(resolve, 10));
-}
-
-export async function freePorts(count: number): Promise<number[]> {
-  const servers = Array.from({ length: count }, () => createServer());
-  const ports: number[] = [];
-  for (const server of servers) {
-    await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-    ports.push((server.address() as AddressInfo).port);
-  }
-  await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
-  return ports;
 }

@@ -3,8 +3,9 @@ import { setTimeout as delay } from "node:timers/promises";
 import t from "tap";
 import { utf8, utf8Text } from "@triarch/base";
 import type { Member } from "@triarch/etcd-proto";
+import { freePorts } from "@triarch/test-ports";
 import { EtcdServerError, memberIdText, type EtcdServer, type RunningStore, type StoreOptions } from "../src/index.ts";
-import { freePorts, LocalCluster } from "./local-cluster.ts";
+import { LocalCluster } from "./local-cluster.ts";
 
 t.setTimeout(60_000);
 

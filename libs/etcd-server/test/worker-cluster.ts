@@ -1,5 +1,5 @@
-import { createServer, type AddressInfo } from "node:net";
 import { MessageChannel, Worker } from "node:worker_threads";
+import { freePorts } from "@triarch/test-ports";
 import { connectStore, type InitialMember, type StoreClient, type StoreStatus } from "../src/index.ts";
 import type { StoreWorkerData } from "./store-worker.ts";
 
@@ -105,15 +105,4 @@ export class WorkerCluster {
     this.#running.delete(name);
     return member;
   }
-}
-
-async function freePorts(count: number): Promise<number[]> {
-  const servers = Array.from({ length: count }, () => createServer());
-  const ports: number[] = [];
-  for (const server of servers) {
-    await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-    ports.push((server.address() as AddressInfo).port);
-  }
-  await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
-  return ports;
 }

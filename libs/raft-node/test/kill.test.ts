@@ -2,20 +2,10 @@ import t from "tap";
 import { fork } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
-import { createServer } from "node:net";
-import type { AddressInfo } from "node:net";
 import { join } from "node:path";
+import { freePort } from "@triarch/test-ports";
 import type { MemberConfig, Order, Report } from "./member-process.ts";
 import { tempDir, texts, until } from "./support.ts";
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const { port } = server.address() as AddressInfo;
-  server.close();
-  await once(server, "close");
-  return port;
-}
 
 const noReport: Report = { leader: 0, term: 0, count: 0 };
 

@@ -1,7 +1,6 @@
 // A real API server (stand-alone) and a real kubelet as processes, for one test. What is started here is ended here.
 import { spawn, type ChildProcess } from "node:child_process";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
-import { createServer, type AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
@@ -10,6 +9,7 @@ import type { Node, Pod } from "@triarch/api";
 import { seededRng, systemClock } from "@triarch/base";
 import { createKubeClient, renderKubeconfig, resourceRefs, type ClusterAccess, type KubeClient } from "@triarch/client";
 import { ensureCa, issueCertificate, type CertificateRequest, type KeyPair } from "@triarch/pki";
+import { freePort } from "@triarch/test-ports";
 
 const apiServerProgram = fileURLToPath(new URL("../../../apiserver/src/main.ts", import.meta.url));
 const kubeletProgram = fileURLToPath(new URL("../../src/main.ts", import.meta.url));
@@ -192,12 +192,4 @@ export async function podGone(client: KubeClient, name: string): Promise<void> {
 
 export function isReady(pod: Pod): boolean {
   return pod.status?.conditions?.some((one) => one.type === "Ready" && one.status === "True") === true;
-}
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, host);
-  await new Promise((resolve) => server.once("listening", resolve));
-  const { port } = server.address() as AddressInfo;
-  await new Promise((resolve) => server.close(resolve));
-  return port;
 }
