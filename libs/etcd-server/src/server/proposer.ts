@@ -58,7 +58,7 @@ export class Proposer {
    * A request that was refused because users or roles changed while it was under way is made again for who the caller is
    * now: it had no effect.
    *
-   * @throws EtcdServerError, or what applying the request refuses with
+   * @throws EtcdServerError; DecodeError when it is nested too deep for the log; or what applying the request refuses with
    */
   async propose(request: InternalRaftRequestInit, caller = this.#cluster): Promise<unknown> {
     const deadlineMs = this.#clock.monotonicMs() + this.#timeoutMs;
@@ -83,6 +83,8 @@ export class Proposer {
     if (data.length > requestBytesMax) {
       throw new EtcdServerError({ code: "requestTooLarge", sizeBytes: data.length, limitBytes: requestBytesMax });
     }
+    // An entry that can't be read back would end every member that applies it, and again at each start.
+    InternalRaftRequest.decode(data);
     for (;;) {
       if (this.#consensus.leader === 0n) await this.#leader.known(deadlineMs);
       try {
