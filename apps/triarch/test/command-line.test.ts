@@ -12,7 +12,7 @@ import {
   writeClusterSpec,
 } from "../src/cluster/cluster-spec.ts";
 import { requireFreePorts } from "../src/cluster/ports.ts";
-import { parseShape } from "../src/commands/up.ts";
+import { parseShape } from "../src/cli/options.ts";
 import { CommandFailure } from "../src/errors.ts";
 import { renderDrillPage } from "../src/drill/report-page.ts";
 import { longestGap } from "../src/drill/write-load.ts";

@@ -1,9 +1,9 @@
 // The processes of a local cluster: what runs, with which arguments. One place knows how programs are called.
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { stringify } from "yaml";
 import { namespaceName } from "../network/host-network.ts";
+import { ownProgram, programCommand } from "../programs.ts";
 import type { ProcessSpec } from "../supervisor/process-spec.ts";
 import type { ClusterFiles } from "./certificates.ts";
 import {
@@ -18,18 +18,6 @@ import {
   type WorkerSpec,
 } from "./cluster-spec.ts";
 
-/** How Node is called for our own programs. */
-const node = [process.execPath, "--enable-source-maps", "--disable-warning=ExperimentalWarning"] as const;
-
-function program(name: string): string {
-  return fileURLToPath(import.meta.resolve(`@triarch/${name}`));
-}
-
-/** This command line itself. */
-export function ownProgram(): readonly [string, ...string[]] {
-  return [...node, fileURLToPath(new URL("../main.ts", import.meta.url))];
-}
-
 export async function clusterProcesses(
   spec: ClusterSpec,
   paths: ClusterPaths,
@@ -43,8 +31,7 @@ export async function clusterProcesses(
       name: schedulerName(spec, master),
       group: "control",
       command: [
-        ...node,
-        program("scheduler"),
+        ...programCommand("scheduler"),
         ...["--kubeconfig", files.schedulerKubeconfig, "--identity", schedulerName(spec, master)],
         ...["--health-port", String(master.schedulerHealthPort)],
         ...log,
@@ -54,8 +41,7 @@ export async function clusterProcesses(
       name: controllerManagerName(spec, master),
       group: "control",
       command: [
-        ...node,
-        program("controller-manager"),
+        ...programCommand("controller-manager"),
         ...["--kubeconfig", files.controllerManagerKubeconfig],
         ...["--identity", controllerManagerName(spec, master)],
         ...["--health-port", String(master.controllerManagerHealthPort), "--root-ca-file", files.clusterCa],
@@ -149,7 +135,7 @@ async function masterProcess(
   return {
     name: master.name,
     group: "master",
-    command: [...node, program("apiserver"), "--config", configFile, ...log],
+    command: [...programCommand("apiserver"), "--config", configFile, ...log],
   };
 }
 
@@ -168,8 +154,7 @@ function workerProcesses(
     group: "node",
     command: nonEmpty([
       ...inNode,
-      ...node,
-      program("kubelet"),
+      ...programCommand("kubelet"),
       ...["--node-name", worker.name, "--node-ip", worker.ip, "--port", String(worker.kubeletPort)],
       ...["--kubeconfig", files.kubeletKubeconfig.get(worker.name) ?? "", "--data-dir", paths.member(worker.name)],
       ...["--runtime", spec.runtime, "--cluster-id", spec.clusterId, "--health-port", String(worker.kubeletHealthPort)],
@@ -192,8 +177,7 @@ function workerProcesses(
       group: "node",
       command: nonEmpty([
         ...inNode,
-        ...node,
-        program("kube-proxy"),
+        ...programCommand("kube-proxy"),
         ...["--kubeconfig", files.proxyKubeconfig.get(worker.name) ?? "", "--node-name", worker.name, "--node-routes"],
         ...["--cluster-cidr", networks.podCidr, "--health-port", String(worker.proxyHealthPort)],
         ...log,
@@ -210,8 +194,7 @@ function hostProxy(spec: ClusterSpec, files: ClusterFiles, log: readonly string[
       name: "host-proxy",
       group: "node",
       command: [
-        ...node,
-        program("kube-proxy"),
+        ...programCommand("kube-proxy"),
         ...["--kubeconfig", files.hostProxyKubeconfig, "--node-name", "host", "--host", "--node-routes"],
         ...["--cluster-cidr", networks.podCidr, "--health-port", String(spec.hostProxyHealthPort)],
         ...log,
@@ -223,9 +206,4 @@ function hostProxy(spec: ClusterSpec, files: ClusterFiles, log: readonly string[
 function nonEmpty(command: readonly string[]): readonly [string, ...string[]] {
   const [file = "", ...args] = command;
   return [file, ...args];
-}
-
-/** One of our programs, without arguments. */
-export function programCommand(name: string): readonly [string, ...string[]] {
-  return [...node, program(name)];
 }

@@ -1,6 +1,6 @@
 import { dockerClient, dockerVersion, tryCommand } from "@triarch/machine";
 import { tearDownNetwork } from "../network/host-network.ts";
-import { programCommand } from "./processes.ts";
+import { programCommand } from "../programs.ts";
 import type { ClusterSpec } from "./cluster-spec.ts";
 
 /** Label on every container that a cluster's kubelets make. */

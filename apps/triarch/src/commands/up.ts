@@ -5,7 +5,6 @@ import { ensureClusterFiles } from "../cluster/certificates.ts";
 import {
   clusterPaths,
   hostPorts,
-  limits,
   newClusterSpec,
   readClusterSpec,
   writeClusterSpec,
@@ -16,7 +15,8 @@ import {
 import { applyExample, askExample, exampleState } from "../cluster/example.ts";
 import { prepareMachine } from "../cluster/machine.ts";
 import { requireFreePorts } from "../cluster/ports.ts";
-import { clusterProcesses, ownProgram } from "../cluster/processes.ts";
+import { clusterProcesses } from "../cluster/processes.ts";
+import { ownProgram } from "../programs.ts";
 import { takeDown } from "../cluster/take-down.ts";
 import { waitFor } from "../cluster/wait.ts";
 import { CommandFailure } from "../errors.ts";
@@ -281,20 +281,4 @@ async function requireNoOtherNetwork(spec: ClusterSpec): Promise<void> {
       remedy: "only one at a time: end it with `triarch down` and its --data-dir, or use --runtime hollow",
     },
   );
-}
-
-export function parseShape(text: string, name: "masters" | "workers"): number {
-  const value = Number(text);
-  const max = name === "masters" ? limits.mastersMax : limits.workersMax;
-  const least = name === "masters" ? 1 : 0;
-  if (!Number.isInteger(value) || value < least || value > max) {
-    throw new CommandFailure(`--${name} takes a whole number from ${least} to ${max}, not "${text}"`, { exitCode: 2 });
-  }
-  if (name === "masters" && value % 2 === 0) {
-    throw new CommandFailure(`--masters ${value}: an even number of masters survives no more failures than one less`, {
-      remedy: "use 1, 3, 5 or 7",
-      exitCode: 2,
-    });
-  }
-  return value;
 }

@@ -1,0 +1,37 @@
+import { Option, type Command } from "commander";
+import { lazy } from "./action.ts";
+import { dataDir, json, port, shape } from "./options.ts";
+
+/** Registers `up`, `down` and `status`. */
+export function registerLocalCommands(program: Command): void {
+  program
+    .command("up")
+    .description("start a local cluster, or bring back the one in the data directory")
+    .addOption(dataDir())
+    .option("--masters <n>", "masters: 1, 3, 5 or 7 (default 3)", shape("masters"))
+    .option("--workers <n>", "workers (default 2)", shape("workers"))
+    .addOption(
+      new Option("--runtime <runtime>", "containers (docker) or simulated ones (hollow)").choices(["docker", "hollow"]),
+    )
+    .option("--base-port <port>", "first of the local ports (default 6443)", port)
+    .option("--detach", "return when the cluster is up")
+    .option("--no-system-packages", "do not install system packages")
+    .option("--no-example", "do not apply the example")
+    .option("--log-level <levels>", "info, or info,raft=debug", "info")
+    .action(lazy(async () => (await import("../commands/up.ts")).upCommand));
+
+  program
+    .command("down")
+    .description("stop the cluster")
+    .addOption(dataDir())
+    .option("--delete-data", "and delete its data directory")
+    .action(lazy(async () => (await import("../commands/down.ts")).downCommand));
+
+  program
+    .command("status")
+    .description("members, leader, lag, elected components and nodes")
+    .addOption(dataDir())
+    .addOption(json())
+    .option("--watch", "again every second")
+    .action(lazy(async () => (await import("../commands/status.ts")).statusCommand));
+}

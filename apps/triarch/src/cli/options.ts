@@ -1,0 +1,37 @@
+// Options and value parsers that several command groups share.
+import { InvalidArgumentError, Option } from "commander";
+import { limits } from "../cluster/cluster-spec.ts";
+import { CommandFailure } from "../errors.ts";
+
+export function port(text: string): number {
+  const value = Number(text);
+  if (!Number.isInteger(value) || value < 1 || value > 65_000) throw new InvalidArgumentError("a port from 1 to 65000");
+  return value;
+}
+
+export function count(text: string): number {
+  const value = Number(text);
+  if (!Number.isSafeInteger(value) || value < 0) throw new InvalidArgumentError("a whole number from 0 on");
+  return value;
+}
+
+export const dataDir = (): Option => new Option("--data-dir <dir>", "where the cluster lives").default(".triarch");
+export const keyFile = (): Option => new Option("--key-file <file>", "the key of an encrypted snapshot");
+export const json = (): Option => new Option("-o, --output <format>", "output format").choices(["json"]);
+export const shape = (name: "masters" | "workers") => (text: string) => parseShape(text, name);
+
+export function parseShape(text: string, name: "masters" | "workers"): number {
+  const value = Number(text);
+  const max = name === "masters" ? limits.mastersMax : limits.workersMax;
+  const least = name === "masters" ? 1 : 0;
+  if (!Number.isInteger(value) || value < least || value > max) {
+    throw new CommandFailure(`--${name} takes a whole number from ${least} to ${max}, not "${text}"`, { exitCode: 2 });
+  }
+  if (name === "masters" && value % 2 === 0) {
+    throw new CommandFailure(`--masters ${value}: an even number of masters survives no more failures than one less`, {
+      remedy: "use 1, 3, 5 or 7",
+      exitCode: 2,
+    });
+  }
+  return value;
+}

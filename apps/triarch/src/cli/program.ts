@@ -1,0 +1,32 @@
+import { Command } from "commander";
+import { releaseSignals } from "./action.ts";
+import { registerDrillCommands } from "./drill.ts";
+import { registerHostCommands } from "./host.ts";
+import { registerLocalCommands } from "./local.ts";
+import { registerMemberCommands } from "./member.ts";
+import { registerRelayCommands } from "./relay.ts";
+import { registerSnapshotCommands } from "./snapshot.ts";
+import { registerWalCommands } from "./wal.ts";
+
+/** The whole command tree. Building it loads no command implementation. */
+export function buildProgram(): Command {
+  const program = new Command("triarch")
+    .description("A highly available Kubernetes control plane")
+    .version("0.1.0")
+    .exitOverride()
+    .showHelpAfterError("(see --help)");
+
+  registerLocalCommands(program);
+  registerHostCommands(program);
+  registerSnapshotCommands(program);
+  registerMemberCommands(program);
+  registerWalCommands(program);
+  registerDrillCommands(program);
+  registerRelayCommands(program);
+  program.command("supervise <plan>", { hidden: true }).action(async (plan: string) => {
+    const { runSupervisor } = await import("../supervisor/supervisor.ts");
+    releaseSignals();
+    await runSupervisor(plan);
+  });
+  return program;
+}

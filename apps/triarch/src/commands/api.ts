@@ -1,0 +1,25 @@
+import { runProgram } from "./run-program.ts";
+
+export interface ApiOptions {
+  readonly port: number;
+  readonly token: string;
+  readonly dataDir: string;
+  readonly plainHttp?: boolean;
+  readonly history?: string;
+}
+
+/** Runs a standalone API server in the foreground. */
+export async function apiCommand(options: ApiOptions, signal: AbortSignal): Promise<number> {
+  const args = [
+    "--standalone",
+    "--port",
+    String(options.port),
+    "--token",
+    options.token,
+    "--data-dir",
+    options.dataDir,
+  ];
+  if (options.plainHttp === true) args.push("--plain-http");
+  if (options.history !== undefined) args.push("--history", options.history);
+  return runProgram("apiserver", args, signal);
+}
