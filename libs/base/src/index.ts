@@ -17,6 +17,8 @@ export {
 export { ManualClock, systemClock } from "./clock.ts";
 export type { Clock } from "./clock.ts";
 export { crc32c } from "./crc32c.ts";
+export { decodeText } from "./decode-text.ts";
+export { parseDurationMs, parseGoDurationNanos } from "./duration.ts";
 export { flatText } from "./flat-text.ts";
 export { seededRng } from "./rng.ts";
 export type { Rng } from "./rng.ts";

@@ -1,0 +1,99 @@
+// The lifecycle that all component programs share: parse flags, run until a signal, release resources, set the exit code.
+import { randomInt } from "node:crypto";
+import { Command, CommanderError } from "commander";
+import { seededRng, systemClock, type Clock, type Rng } from "@triarch/base";
+import { kubeClientFromFile, type KubeClient } from "@triarch/client";
+import {
+  createLogger,
+  createRegistry,
+  startHealthServer,
+  type HealthCheck,
+  type Logger,
+  type Registry,
+} from "@triarch/telemetry";
+import { logLevelFlag, portFlag } from "./flags.ts";
+
+/** The flags that `componentCommand` declares. */
+export interface ComponentFlags {
+  readonly healthPort: number;
+  readonly logLevel: string;
+}
+
+/** What a running program is given. Its clients and health server are closed when the program returns. */
+export interface Component {
+  readonly name: string;
+  readonly logger: Logger;
+  readonly registry: Registry;
+  readonly clock: Clock;
+  readonly rng: Rng;
+  /** Aborts on SIGTERM or SIGINT. */
+  readonly signal: AbortSignal;
+  readonly connect: (kubeconfigFile: string) => Promise<KubeClient>;
+  /** Serves /metrics, /livez and /readyz on 127.0.0.1 at `--health-port`. */
+  readonly serveHealth: (readyz: readonly HealthCheck[], livez?: readonly HealthCheck[]) => Promise<void>;
+}
+
+/** A command with `--health-port` and `--log-level`, to which the program adds its own flags. */
+export function componentCommand(program: { name: string; description: string; healthPort: number }): Command {
+  return new Command(program.name)
+    .description(program.description)
+    .option("--health-port <port>", "port of /metrics, /livez and /readyz on 127.0.0.1", portFlag, program.healthPort)
+    .option("--log-level <levels>", "log level, optionally per component: info,NAME=debug", logLevelFlag, "info")
+    .exitOverride();
+}
+
+/** Runs `program` with the process's arguments. Exit codes: 0 stopped on request, 1 failed, 2 usage error. */
+export async function runComponent<Flags extends ComponentFlags>(
+  command: Command,
+  program: (flags: Flags, component: Component) => Promise<void>,
+): Promise<void> {
+  const stop = new AbortController();
+  process.once("SIGTERM", () => stop.abort()).once("SIGINT", () => stop.abort());
+  const resources = new AsyncDisposableStack();
+  try {
+    const flags = command.parse().opts<Flags>();
+    await program(flags, createComponent(command.name(), flags, stop.signal, resources));
+  } catch (error) {
+    const cancelled = stop.signal.aborted && error instanceof Error && error.name === "AbortError";
+    if (!cancelled) process.exitCode = reportFailure(command.name(), error);
+  } finally {
+    stop.abort();
+    await resources.disposeAsync();
+  }
+}
+
+function reportFailure(name: string, error: unknown): number {
+  // commander has printed its own message.
+  if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2;
+  process.stderr.write(`${name}: ${error instanceof Error ? error.message : String(error)}\n`);
+  return 1;
+}
+
+function createComponent(
+  name: string,
+  flags: ComponentFlags,
+  signal: AbortSignal,
+  resources: AsyncDisposableStack,
+): Component {
+  const logger = createLogger({ component: name, levels: flags.logLevel });
+  const registry = createRegistry(name);
+  const clock = systemClock;
+  const rng = seededRng(randomInt(2 ** 31));
+  return {
+    name,
+    logger,
+    registry,
+    clock,
+    rng,
+    signal,
+    connect: async (kubeconfigFile) => {
+      const client = await kubeClientFromFile(kubeconfigFile, { clock, rng, userAgent: name });
+      resources.defer(() => client.close());
+      return client;
+    },
+    serveHealth: async (readyz, livez = []) => {
+      const server = await startHealthServer({ host: "127.0.0.1", port: flags.healthPort, registry, readyz, livez });
+      resources.defer(() => server.close());
+    },
+  };
+}

@@ -1,0 +1,77 @@
+// Leader election for a component program, with Kubernetes' flags and defaults.
+import { randomUUID } from "node:crypto";
+import { Option, type Command } from "commander";
+import type { KubeClient } from "@triarch/client";
+import { runLeaderElection } from "@triarch/leader-election";
+import { Gauge } from "@triarch/telemetry";
+import type { Component } from "./component.ts";
+import { booleanFlag, durationFlag } from "./flags.ts";
+
+/** The flags that `addLeaderElectionFlags` declares. Durations are in milliseconds. */
+export interface LeaderElectionFlags {
+  readonly identity?: string;
+  readonly leaderElect: boolean;
+  readonly leaderElectLeaseDuration: number;
+  readonly leaderElectRenewDeadline: number;
+  readonly leaderElectRetryPeriod: number;
+  readonly leaderElectResourceName: string;
+  readonly leaderElectResourceNamespace: string;
+}
+
+/** Declares `--identity` and the `--leader-elect*` flags. */
+export function addLeaderElectionFlags(command: Command): Command {
+  const duration = (name: string, description: string, value: string): Option =>
+    new Option(`--leader-elect-${name} <duration>`, description)
+      .argParser(durationFlag)
+      .default(durationFlag(value), value);
+  return command
+    .option("--identity <name>", "name in the leader election; a random suffix is added")
+    .option("--leader-elect [boolean]", "act only while holding the Lease", booleanFlag, true)
+    .addOption(duration("lease-duration", "how long a standby waits after the last renewal it saw", "15s"))
+    .addOption(duration("renew-deadline", "how long the leader tries to renew before it exits", "10s"))
+    .addOption(duration("retry-period", "interval between attempts to acquire or renew", "2s"))
+    .addOption(new Option("--leader-elect-resource-lock <type>", "type of the lock object").choices(["leases"]))
+    .option("--leader-elect-resource-name <name>", "name of the Lease", command.name())
+    .option("--leader-elect-resource-namespace <name>", "namespace of the Lease", "kube-system");
+}
+
+/**
+ * Runs `lead` while this process holds the Lease, and returns when the component is stopped.
+ * @throws Error when leadership is lost: the process must exit, because its caches may be stale
+ */
+export async function runElected(
+  component: Component,
+  client: KubeClient,
+  flags: LeaderElectionFlags,
+  lead: (signal: AbortSignal) => Promise<void>,
+): Promise<void> {
+  if (!flags.leaderElect) return lead(component.signal);
+  const name = flags.leaderElectResourceName;
+  const leading = new Gauge({
+    name: "leader_election_master_status",
+    help: "1 while this process holds the Lease, otherwise 0",
+    labelNames: ["name"],
+    registers: [component.registry],
+  }).labels(name);
+  leading.set(0);
+  const outcome = await runLeaderElection(
+    {
+      client,
+      name,
+      namespace: flags.leaderElectResourceNamespace,
+      identity: `${flags.identity ?? component.name}_${randomUUID()}`,
+      clock: component.clock,
+      rng: component.rng,
+      logger: component.logger,
+      leaseDurationMs: flags.leaderElectLeaseDuration,
+      renewDeadlineMs: flags.leaderElectRenewDeadline,
+      retryPeriodMs: flags.leaderElectRetryPeriod,
+      lead: (signal) => {
+        leading.set(1);
+        return lead(signal);
+      },
+    },
+    component.signal,
+  );
+  if (outcome === "lost") throw new Error(`leader election lost: could not renew Lease ${name}`);
+}

@@ -1,0 +1,5 @@
+export { componentCommand, runComponent } from "./component.ts";
+export type { Component, ComponentFlags } from "./component.ts";
+export { addLeaderElectionFlags, runElected } from "./elected.ts";
+export type { LeaderElectionFlags } from "./elected.ts";
+export { booleanFlag, durationFlag, portFlag } from "./flags.ts";

@@ -1,0 +1,2 @@
+export { condaPrograms } from "./conda.ts";
+export { recordedBytes, recordedFile, recordedLines } from "./recorded.ts";
