@@ -118,3 +118,13 @@ function withAuthenticated(user: UserInfo): UserInfo {
 function digestOf(token: string): Buffer {
   return createHash("sha256").update(token).digest();
 }
+
+/** Passes each token to the first verifier that recognizes its format. */
+export function combineVerifiers(verifiers: readonly TokenVerifier[]): TokenVerifier {
+  return {
+    mayKnow: (token) => verifiers.some((verifier) => verifier.mayKnow(token)),
+    verify: (token, audiences) =>
+      verifiers.find((verifier) => verifier.mayKnow(token))?.verify(token, audiences) ??
+      Promise.resolve({ kind: "refused", why: invalidTokenText }),
+  };
+}

@@ -1,4 +1,4 @@
-export { createAuthenticator, invalidTokenText } from "./authenticate.ts";
+export { combineVerifiers, createAuthenticator, invalidTokenText } from "./authenticate.ts";
 export type {
   Authentication,
   Authenticator,
@@ -35,3 +35,17 @@ export {
   unauthenticatedGroup,
 } from "./user.ts";
 export type { UserInfo } from "./user.ts";
+export {
+  bootstrappersGroup,
+  bootstrapSecretName,
+  bootstrapSecretType,
+  bootstrapTokenExpiryMs,
+  bootstrapTokenSecret,
+  bootstrapTokenVerifier,
+  checkBootstrapToken,
+  generateBootstrapToken,
+  parseBootstrapToken,
+} from "./bootstrap-tokens.ts";
+export type { BootstrapSecret, BootstrapToken } from "./bootstrap-tokens.ts";
+export { delegatedAuth, kubeletAttributes } from "./delegated.ts";
+export type { DelegatedAuth, DelegatedAuthOptions, DelegatedDecision } from "./delegated.ts";

@@ -1,84 +1,120 @@
-// Certificates in a folder: NAME.crt and NAME.key (mode 0600). What is there is kept, so that a second start of a
-// cluster finds the same identities.
-import { mkdir, readFile, rename, writeFile } from "node:fs/promises";
+// Key pairs in a directory, as NAME.crt and NAME.key (mode 0600).
+//
+// Two files cannot be replaced atomically, so the new certificate is first written to NAME.crt.next. Replacing the key
+// is the commit point: a reader that finds a pending certificate matching the key completes the rename.
+import { rename } from "node:fs/promises";
 import { join } from "node:path";
+import { certificateInfo, coversNames, isIssuedBy, isMatchingPair, isRenewalDue } from "./certificate-info.ts";
 import {
+  type CaRequest,
+  type CertificateRequest,
   createCa,
   createSigningKey,
   issueCertificate,
-  type CaRequest,
-  type CertificateRequest,
   type KeyPair,
+  renewCa,
 } from "./certificates.ts";
+import { readOptionalFile, writePrivateFile } from "./private-files.ts";
 
-/** Where one key pair lives. */
+/** The files of one key pair. */
 export interface KeyPairPaths {
   readonly certificateFile: string;
   readonly keyFile: string;
 }
 
+/** The paths of NAME.crt and NAME.key. */
 export function keyPairPaths(folder: string, name: string): KeyPairPaths {
   return { certificateFile: join(folder, `${name}.crt`), keyFile: join(folder, `${name}.key`) };
 }
 
-/** @returns undefined when neither file is there
- *  @throws Error naming the file when only one of the two can be read */
+/**
+ * Reads a key pair and completes an interrupted `writeKeyPair`.
+ *
+ * @returns undefined if neither file exists
+ * @throws Error naming the missing file if only one exists
+ */
 export async function readKeyPair(paths: KeyPairPaths): Promise<KeyPair | undefined> {
-  const [certificatePem, keyPem] = await Promise.all([readIfThere(paths.certificateFile), readIfThere(paths.keyFile)]);
+  const keyPem = await readOptionalFile(paths.keyFile);
+  const pending = await readOptionalFile(pendingFile(paths));
+  if (keyPem !== undefined && pending !== undefined && isMatchingPair({ certificatePem: pending, keyPem })) {
+    await promotePending(paths);
+  }
+  const certificatePem = await readOptionalFile(paths.certificateFile);
   if (certificatePem === undefined && keyPem === undefined) return undefined;
   if (certificatePem === undefined || keyPem === undefined) {
     const missing = certificatePem === undefined ? paths.certificateFile : paths.keyFile;
-    throw new Error(`${missing} is missing while its other half is there; restore it or remove both`);
+    throw new Error(`${missing} is missing but the other file of the key pair exists; restore it or remove both`);
   }
   return { certificatePem, keyPem };
 }
 
-export async function ensureCa(folder: string, name: string, request: CaRequest): Promise<KeyPair> {
-  return ensure(folder, name, () => createCa(request));
+/** Replaces a key pair durably. After a crash, `readKeyPair` returns the old pair or the new one. */
+export async function writeKeyPair(paths: KeyPairPaths, pair: KeyPair): Promise<void> {
+  await writePrivateFile(pendingFile(paths), pair.certificatePem, 0o644);
+  await writePrivateFile(paths.keyFile, pair.keyPem);
+  await promotePending(paths);
 }
 
+/** Reads or creates a CA. A self-signed CA that is due is extended; its key is never replaced. */
+export async function ensureCa(folder: string, name: string, request: CaRequest): Promise<KeyPair> {
+  const paths = keyPairPaths(folder, name);
+  const existing = await readKeyPair(paths);
+  if (existing !== undefined) {
+    if (!isMatchingPair(existing)) {
+      throw new Error(
+        `${paths.certificateFile} and ${paths.keyFile} are damaged or do not match; restore them from another master or a backup`,
+      );
+    }
+    if (!isRenewalDue(existing.certificatePem, request.nowMs) || !isIssuedBy(existing.certificatePem, existing))
+      return existing;
+  }
+  const ca = existing === undefined ? await createCa(request) : await renewCa(existing, request);
+  await writeKeyPair(paths, ca);
+  return ca;
+}
+
+/**
+ * Reads a leaf certificate, or issues one with a new key if it is missing, due, outside its validity, damaged, signed by
+ * another CA or lacks a requested name. `force` always issues one.
+ */
 export async function ensureCertificate(
   folder: string,
   name: string,
   ca: KeyPair,
   request: CertificateRequest,
+  { force = false }: { readonly force?: boolean } = {},
 ): Promise<KeyPair> {
-  return ensure(folder, name, () => issueCertificate(ca, request));
-}
-
-/** A key without a certificate, in NAME.key. @returns the PEM */
-export async function ensureSigningKey(folder: string, name: string): Promise<string> {
-  const { keyFile } = keyPairPaths(folder, name);
-  const existing = await readIfThere(keyFile);
-  if (existing !== undefined) return existing;
-  const keyPem = await createSigningKey();
-  await mkdir(folder, { recursive: true, mode: 0o700 });
-  await writeWhole(keyFile, keyPem, 0o600);
-  return keyPem;
-}
-
-async function ensure(folder: string, name: string, make: () => Promise<KeyPair>): Promise<KeyPair> {
   const paths = keyPairPaths(folder, name);
-  const existing = await readKeyPair(paths);
-  if (existing !== undefined) return existing;
-  const pair = await make();
-  await mkdir(folder, { recursive: true, mode: 0o700 });
-  await writeWhole(paths.keyFile, pair.keyPem, 0o600);
-  await writeWhole(paths.certificateFile, pair.certificatePem, 0o644);
+  const existing = force ? undefined : await readKeyPair(paths);
+  if (existing !== undefined && isCurrent(existing, ca, request)) return existing;
+  const pair = await issueCertificate(ca, request);
+  await writeKeyPair(paths, pair);
   return pair;
 }
 
-/** Other readers see the old file or the whole new one. */
-async function writeWhole(file: string, text: string, mode: number): Promise<void> {
-  await writeFile(`${file}.new`, text, { mode });
-  await rename(`${file}.new`, file);
+/** Reads or creates a key without a certificate, in NAME.key. @returns the PEM */
+export async function ensureSigningKey(folder: string, name: string): Promise<string> {
+  const { keyFile } = keyPairPaths(folder, name);
+  const existing = await readOptionalFile(keyFile);
+  if (existing !== undefined) return existing;
+  const keyPem = await createSigningKey();
+  await writePrivateFile(keyFile, keyPem);
+  return keyPem;
 }
 
-async function readIfThere(file: string): Promise<string | undefined> {
-  try {
-    return await readFile(file, "utf8");
-  } catch (error) {
-    if (error instanceof Error && "code" in error && error.code === "ENOENT") return undefined;
-    throw error;
-  }
+function isCurrent(pair: KeyPair, ca: KeyPair, request: CertificateRequest): boolean {
+  const { certificatePem } = pair;
+  if (!isMatchingPair(pair) || !isIssuedBy(certificatePem, ca) || !coversNames(certificatePem, request)) return false;
+  const { notBeforeMs, renewAtMs } = certificateInfo(certificatePem);
+  return notBeforeMs <= request.nowMs && request.nowMs < renewAtMs;
+}
+
+function pendingFile(paths: KeyPairPaths): string {
+  return `${paths.certificateFile}.next`;
+}
+
+async function promotePending(paths: KeyPairPaths): Promise<void> {
+  await rename(pendingFile(paths), paths.certificateFile).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== "ENOENT") throw error; // A concurrent reader or the writer has already renamed it.
+  });
 }

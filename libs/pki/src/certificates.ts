@@ -1,126 +1,100 @@
-// Issues the cluster's certificates: ECDSA P-256 keys, PEM in and out. Time is passed in; randomness (keys, serial
-// numbers) is the platform's cryptographic one.
-import "reflect-metadata";
-import * as x509 from "@peculiar/x509";
-import { webcrypto } from "node:crypto";
+// Issues keys, certificates and signing requests as PEM. The X.509 library is large, so it is loaded on first use.
+import { generateKeyPair } from "node:crypto";
+import { promisify } from "node:util";
 
-x509.cryptoProvider.set(webcrypto);
-
-/** A certificate and its private key, both PEM (the key in PKCS#8). */
+/** A certificate and its private key, both PEM. */
 export interface KeyPair {
   readonly certificatePem: string;
   readonly keyPem: string;
 }
 
-export interface CaRequest {
-  readonly commonName: string;
+/** How long a certificate is valid. */
+export interface Validity {
   readonly nowMs: number;
+  /** May be a fraction, down to a second: `lifetimeMs / dayMs`. */
   readonly validityDays: number;
 }
 
-export interface CertificateRequest {
+/** The name and lifetime of a certificate authority. */
+export interface CaRequest extends Validity {
+  readonly commonName: string;
+}
+
+/** The identity in a certificate. */
+export interface CertificateNames {
   readonly commonName: string;
   /** Subject O: Kubernetes groups. */
   readonly organizations?: readonly string[];
   readonly dnsNames?: readonly string[];
   readonly ipAddresses?: readonly string[];
+}
+
+/** The identity, purposes and lifetime of a leaf certificate. */
+export interface CertificateRequest extends CertificateNames, Validity {
   readonly usages: readonly ("client" | "server")[];
-  readonly nowMs: number;
-  readonly validityDays: number;
 }
 
-const algorithm = { name: "ECDSA", namedCurve: "P-256" } as const;
-const signingAlgorithm = { name: "ECDSA", hash: "SHA-256" } as const;
-const dayMs = 86_400_000;
-/** Certificates start this long ago, so that machines whose clocks differ a little accept them. */
-const clockSkewMs = 5 * 60_000;
+/** What a certificate signing request asks for. */
+export interface CsrInfo extends Required<CertificateNames> {
+  /** Subject alternative names that are neither DNS names nor IP addresses, such as email addresses and URIs. */
+  readonly otherNames: readonly string[];
+}
 
-/** A self-signed certificate authority that may sign leaf certificates only. */
+/** Milliseconds in a day, for `validityDays`. */
+export const dayMs = 86_400_000;
+
+/** Creates a self-signed certificate authority that may sign leaf certificates only. */
 export async function createCa(request: CaRequest): Promise<KeyPair> {
-  const keys = await newKeys();
-  const certificate = await x509.X509CertificateGenerator.createSelfSigned({
-    serialNumber: newSerialNumber(),
-    name: [{ CN: [request.commonName] }],
-    notBefore: new Date(request.nowMs - clockSkewMs),
-    notAfter: new Date(request.nowMs + request.validityDays * dayMs),
-    signingAlgorithm,
-    keys,
-    extensions: [
-      new x509.BasicConstraintsExtension(true, 0, true),
-      new x509.KeyUsagesExtension(
-        x509.KeyUsageFlags.keyCertSign | x509.KeyUsageFlags.cRLSign | x509.KeyUsageFlags.digitalSignature,
-        true,
-      ),
-      await x509.SubjectKeyIdentifierExtension.create(keys.publicKey),
-    ],
-  });
-  return { certificatePem: certificate.toString("pem"), keyPem: await exportKey(keys.privateKey) };
+  const keyPem = await createSigningKey();
+  return { certificatePem: await (await import("./x509.ts")).selfSign(keyPem, request), keyPem };
 }
 
-/** A leaf certificate signed by `ca`. */
+/** Extends a self-signed CA. Its key and subject stay, so the old and the new certificate verify the same leaves. */
+export async function renewCa(ca: KeyPair, validity: Validity): Promise<KeyPair> {
+  return { certificatePem: await (await import("./x509.ts")).extendCa(ca, validity), keyPem: ca.keyPem };
+}
+
+/** Creates a key and a leaf certificate for it. @throws Error if the CA has expired */
 export async function issueCertificate(ca: KeyPair, request: CertificateRequest): Promise<KeyPair> {
-  const issuer = new x509.X509Certificate(ca.certificatePem);
-  const keys = await newKeys();
-  const names: x509.JsonGeneralNames = [
-    ...(request.dnsNames ?? []).map((value) => ({ type: "dns" as const, value })),
-    ...(request.ipAddresses ?? []).map((value) => ({ type: "ip" as const, value })),
-  ];
-  const subject: x509.JsonName = [
-    ...(request.organizations ?? []).map((organization) => ({ O: [organization] })),
-    { CN: [request.commonName] },
-  ];
-  const purposes = request.usages.map((usage) =>
-    usage === "client" ? x509.ExtendedKeyUsage.clientAuth : x509.ExtendedKeyUsage.serverAuth,
-  );
-  const certificate = await x509.X509CertificateGenerator.create({
-    serialNumber: newSerialNumber(),
-    subject,
-    issuer: issuer.subjectName,
-    notBefore: new Date(request.nowMs - clockSkewMs),
-    notAfter: new Date(Math.min(request.nowMs + request.validityDays * dayMs, issuer.notAfter.getTime())),
-    publicKey: keys.publicKey,
-    signingKey: await importKey(ca.keyPem),
-    signingAlgorithm,
-    extensions: [
-      new x509.BasicConstraintsExtension(false, undefined, true),
-      new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature | x509.KeyUsageFlags.keyEncipherment, true),
-      new x509.ExtendedKeyUsageExtension(purposes),
-      await x509.AuthorityKeyIdentifierExtension.create(issuer),
-      ...(names.length > 0 ? [new x509.SubjectAlternativeNameExtension(names)] : []),
-    ],
-  });
-  return { certificatePem: certificate.toString("pem"), keyPem: await exportKey(keys.privateKey) };
+  const keyPem = await createSigningKey();
+  return { certificatePem: await (await import("./x509.ts")).signKey(ca, keyPem, request), keyPem };
 }
 
-/** A P-256 key that signs what is no certificate: tokens of service accounts. PKCS#8 PEM. */
+/** Creates a PKCS#10 signing request, for a new key unless one is given. */
+export async function createCsr(
+  names: CertificateNames,
+  existingKeyPem?: string,
+): Promise<{ readonly csrPem: string; readonly keyPem: string }> {
+  const keyPem = existingKeyPem ?? (await createSigningKey());
+  return { csrPem: await (await import("./x509.ts")).buildCsr(keyPem, names), keyPem };
+}
+
+/** Reads a signing request. @throws Error if it is malformed or its signature is invalid */
+export async function parseCsr(csrPem: string): Promise<CsrInfo> {
+  return (await import("./x509.ts")).describeCsr(csrPem);
+}
+
+/**
+ * Signs the public key of a CSR under the names in `request`. The names in the CSR are ignored.
+ *
+ * @returns the certificate as PEM
+ * @throws Error if the CSR is invalid or the CA has expired
+ */
+export async function signCsr(ca: KeyPair, csrPem: string, request: CertificateRequest): Promise<string> {
+  return (await import("./x509.ts")).signCsrKey(ca, csrPem, request);
+}
+
+/** Like `signCsr`, but copies the CSR's subject and alternative names, which the caller must have approved. */
+export async function signApprovedCsr(
+  ca: KeyPair,
+  csrPem: string,
+  request: Omit<CertificateRequest, keyof CertificateNames>,
+): Promise<string> {
+  return (await import("./x509.ts")).signCsrNames(ca, csrPem, request);
+}
+
+/** Creates a P-256 private key as PKCS#8 PEM. */
 export async function createSigningKey(): Promise<string> {
-  return exportKey((await newKeys()).privateKey);
-}
-
-/** When a PEM certificate ends, milliseconds since the epoch. */
-export function certificateExpiryMs(certificatePem: string): number {
-  return new x509.X509Certificate(certificatePem).notAfter.getTime();
-}
-
-type CryptoKeyPair = Awaited<ReturnType<typeof newKeys>>;
-
-async function newKeys() {
-  return webcrypto.subtle.generateKey(algorithm, true, ["sign", "verify"]);
-}
-
-/** 127 random bits, positive as X.509 asks. */
-function newSerialNumber(): string {
-  const bytes = webcrypto.getRandomValues(new Uint8Array(16));
-  bytes[0] = ((bytes[0] as number) & 0x7f) | 0x40;
-  return Buffer.from(bytes).toString("hex");
-}
-
-async function exportKey(key: CryptoKeyPair["privateKey"]): Promise<string> {
-  const der = await webcrypto.subtle.exportKey("pkcs8", key);
-  return x509.PemConverter.encode(der, "PRIVATE KEY");
-}
-
-async function importKey(keyPem: string): Promise<CryptoKeyPair["privateKey"]> {
-  const der = x509.PemConverter.decodeFirst(keyPem);
-  return webcrypto.subtle.importKey("pkcs8", der, algorithm, true, ["sign"]);
+  const { privateKey } = await promisify(generateKeyPair)("ec", { namedCurve: "P-256" });
+  return privateKey.export({ type: "pkcs8", format: "pem" }).toString();
 }

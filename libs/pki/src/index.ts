@@ -1,4 +1,34 @@
-export { ensureCa, ensureCertificate, ensureSigningKey, keyPairPaths, readKeyPair } from "./certificate-files.ts";
+export {
+  ensureCa,
+  ensureCertificate,
+  ensureSigningKey,
+  keyPairPaths,
+  readKeyPair,
+  writeKeyPair,
+} from "./certificate-files.ts";
 export type { KeyPairPaths } from "./certificate-files.ts";
-export { certificateExpiryMs, createCa, createSigningKey, issueCertificate } from "./certificates.ts";
-export type { CaRequest, CertificateRequest, KeyPair } from "./certificates.ts";
+export {
+  certificateExpiryMs,
+  certificateInfo,
+  coversNames,
+  isIssuedBy,
+  isMatchingPair,
+  isRenewalDue,
+  publicKeyPin,
+} from "./certificate-info.ts";
+export type { CertificateInfo } from "./certificate-info.ts";
+export {
+  createCa,
+  createCsr,
+  createSigningKey,
+  dayMs,
+  issueCertificate,
+  parseCsr,
+  renewCa,
+  signApprovedCsr,
+  signCsr,
+} from "./certificates.ts";
+export type { CaRequest, CertificateNames, CertificateRequest, CsrInfo, KeyPair, Validity } from "./certificates.ts";
+export { ensurePrivateDirectory, readOptionalFile, writePrivateFile } from "./private-files.ts";
+export { watchFiles, watchKeyPair } from "./watch-files.ts";
+export type { FileWatcher, WatchOptions } from "./watch-files.ts";

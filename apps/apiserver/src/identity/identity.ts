@@ -3,6 +3,8 @@ import { randomUUID } from "node:crypto";
 import {
   type Authenticator,
   type Authorizer,
+  bootstrapTokenVerifier,
+  combineVerifiers,
   createAuthenticator,
   createAuthorizer,
   type ServiceAccountTokens,
@@ -12,7 +14,7 @@ import {
 import type { Clock } from "@triarch/base";
 import type { ResourceStore } from "../storage/index.ts";
 import { type AccessReason, accessReasons } from "./access-reasons.ts";
-import { boundObjects } from "./bound-objects.ts";
+import { boundObjects, boundResource, readFresh } from "./bound-objects.ts";
 import { type StoredRoles, storedRoles } from "./stored-roles.ts";
 
 export interface IdentityOptions {
@@ -47,9 +49,14 @@ export function createIdentity({ store, clock, tokens, signingKeyPem }: Identity
     objects: boundObjects(store),
     newId: randomUUID,
   });
+  const bootstrap = bootstrapTokenVerifier({
+    findSecret: (name) => readFresh(store, boundResource("Secret"), "kube-system", name),
+    audiences,
+    clock,
+  });
   const roles = storedRoles(store);
   return {
-    authenticator: createAuthenticator({ tokens, verifier: signed, audiences }),
+    authenticator: createAuthenticator({ tokens, verifier: combineVerifiers([signed, bootstrap]), audiences }),
     authorizer: createAuthorizer({ rulesFor: roles.rulesFor }),
     roles,
     reasonFor: accessReasons(store, roles),

@@ -1,0 +1,59 @@
+// Follows credential files by polling their content, which also works across renames, symlinks and network file systems.
+import { readFile } from "node:fs/promises";
+import type { KeyPairPaths } from "./certificate-files.ts";
+import { isMatchingPair } from "./certificate-info.ts";
+import type { KeyPair } from "./certificates.ts";
+
+/** A running watch. It does not keep the process alive. */
+export interface FileWatcher {
+  close(): void;
+}
+
+/** The callbacks of a watch. */
+export interface WatchOptions<T> {
+  /** Called after the first poll and after each change. If it throws, it is called again at the next poll. */
+  readonly onChange: (value: T) => void | Promise<void>;
+  /** Called once for a failure that lasts two polls; a single failure is normal while files are being replaced. */
+  readonly onError?: (error: unknown) => void;
+  /** Default: 1000. */
+  readonly intervalMs?: number | undefined;
+}
+
+/** Reports the contents of the files, in the given order. */
+export function watchFiles(files: readonly string[], options: WatchOptions<readonly Buffer[]>): FileWatcher {
+  let applied: readonly Buffer[] = [];
+  let failures = 0;
+  let closed = false;
+  const poll = async (): Promise<void> => {
+    try {
+      const contents = await Promise.all(files.map((file) => readFile(file)));
+      if (closed) return;
+      if (contents.some((content, index) => applied[index]?.equals(content) !== true)) await options.onChange(contents);
+      applied = contents;
+      failures = 0;
+    } catch (error) {
+      failures += 1;
+      if (failures === 2) options.onError?.(error);
+    }
+    if (!closed) timer.refresh();
+  };
+  const timer = setTimeout(() => void poll(), options.intervalMs ?? 1_000).unref();
+  return {
+    close: () => {
+      closed = true;
+      clearTimeout(timer);
+    },
+  };
+}
+
+/** Reports a key pair, but never a certificate with the wrong key. */
+export function watchKeyPair(paths: KeyPairPaths, options: WatchOptions<KeyPair>): FileWatcher {
+  return watchFiles([paths.certificateFile, paths.keyFile], {
+    ...options,
+    onChange: ([certificate, key]) => {
+      const pair = { certificatePem: String(certificate), keyPem: String(key) };
+      if (!isMatchingPair(pair)) throw new Error(`${paths.certificateFile} does not match ${paths.keyFile}`);
+      return options.onChange(pair);
+    },
+  });
+}
