@@ -1,0 +1,94 @@
+// Parses Kubernetes' EncryptionConfiguration. Errors name the field and never quote a key.
+import { decodeText } from "@triarch/base";
+import { parseDocument } from "yaml";
+import { type CipherName, ciphers } from "./ciphers.ts";
+
+/** One key of one provider. */
+export type EncryptionKey =
+  | { readonly provider: "identity" }
+  | { readonly provider: CipherName; readonly name: string; readonly secret: Uint8Array };
+
+/** A validated configuration, as plain data. The first rule that matches a resource applies; its first key encrypts. */
+export interface EncryptionConfiguration {
+  readonly rules: readonly { readonly resources: readonly string[]; readonly keys: readonly EncryptionKey[] }[];
+}
+
+/** Parses YAML or JSON. @throws Error naming the file and the field */
+export function parseEncryptionConfiguration(content: string | Uint8Array, file: string): EncryptionConfiguration {
+  const document = parseDocument(typeof content === "string" ? content : decodeText(content));
+  const [error] = document.errors;
+  if (error !== undefined) throw new Error(`${file}: invalid YAML at line ${error.linePos?.[0].line} (${error.code})`);
+  const root = mapAt(document.toJS(), file, ["apiVersion", "kind", "resources"]);
+  if (root["kind"] !== "EncryptionConfiguration" || root["apiVersion"] !== "apiserver.config.k8s.io/v1") {
+    throw new Error(`${file} must have kind EncryptionConfiguration and apiVersion apiserver.config.k8s.io/v1`);
+  }
+  const rules = listAt(root["resources"], `${file}: resources`, (value, path) => {
+    const rule = mapAt(value, path, ["resources", "providers"]);
+    return {
+      resources: listAt(rule["resources"], `${path}.resources`, resourceAt),
+      keys: listAt(rule["providers"], `${path}.providers`, providerAt).flat(),
+    };
+  });
+  rejectMasked(
+    rules.flatMap((rule) => rule.resources),
+    file,
+  );
+  return { rules };
+}
+
+/** Whether a pattern (`secrets.`, `*.apps`, `*.*`) covers `RESOURCE.GROUP`. */
+export function covers(pattern: string, resource: string): boolean {
+  return pattern === "*.*" || pattern === resource || pattern === `*${resource.slice(resource.indexOf("."))}`;
+}
+
+function rejectMasked(patterns: readonly string[], file: string): void {
+  for (const [index, pattern] of patterns.entries()) {
+    const mask = patterns.slice(0, index).find((earlier) => earlier !== pattern && covers(earlier, pattern));
+    if (mask !== undefined) throw new Error(`${file}: "${pattern}" is masked by the earlier "${mask}"; list it first`);
+  }
+}
+
+function resourceAt(value: unknown, path: string): string {
+  if (typeof value !== "string" || !/^(\*\.\*|\*\.[a-z0-9.-]*|[a-z0-9][a-z0-9.-]*)$/.test(value)) {
+    throw new Error(`${path} must be a lower-case resource such as secrets, deployments.apps, "*.apps" or "*.*"`);
+  }
+  return value.includes(".") ? value : `${value}.`;
+}
+
+function providerAt(value: unknown, path: string): EncryptionKey[] {
+  const [entry, ...others] = Object.entries(mapAt(value, path, ["identity", ...Object.keys(ciphers)]));
+  if (entry === undefined || others.length > 0) throw new Error(`${path} must name exactly one provider`);
+  const provider = entry[0] as EncryptionKey["provider"];
+  if (provider === "identity") return [{ provider }];
+  return listAt(
+    mapAt(entry[1], `${path}.${provider}`, ["keys"])["keys"],
+    `${path}.${provider}.keys`,
+    (key, keyPath) => {
+      const { name, secret: encoded } = mapAt(key, keyPath, ["name", "secret"]);
+      if (typeof name !== "string" || name === "") throw new Error(`${keyPath}.name must be a non-empty string`);
+      const secret = Buffer.from(
+        typeof encoded === "string" && /^[A-Za-z0-9+/=\r\n]+$/.test(encoded) ? encoded : "",
+        "base64",
+      );
+      const { keyLengths } = ciphers[provider];
+      if (!keyLengths.includes(secret.length)) {
+        throw new Error(
+          `${keyPath}.secret must be ${keyLengths.join(" or ")} bytes in base64; create one with: head -c 32 /dev/urandom | base64`,
+        );
+      }
+      return { provider, name, secret: new Uint8Array(secret) };
+    },
+  );
+}
+
+function mapAt(value: unknown, path: string, known: readonly string[]): Readonly<Record<string, unknown>> {
+  if (typeof value !== "object" || value === null || Array.isArray(value)) throw new Error(`${path} must be a map`);
+  const unknown = Object.keys(value).find((key) => !known.includes(key));
+  if (unknown !== undefined) throw new Error(`${path}: "${unknown}" is not supported; use ${known.join(", ")}`);
+  return value as Record<string, unknown>;
+}
+
+function listAt<T>(value: unknown, path: string, read: (item: unknown, path: string) => T): T[] {
+  if (!Array.isArray(value) || value.length === 0) throw new Error(`${path} must be a non-empty list`);
+  return value.map((item, index) => read(item, `${path}[${index}]`));
+}
