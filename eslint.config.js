@@ -18,7 +18,18 @@ const coreFolders = [
 ];
 
 export default tseslint.config(
-  { ignores: ["**/node_modules/**", "**/fixtures/**", "**/*.generated.ts", "**/generated/**", ".nx/**", "**/*.cjs"] },
+  {
+    ignores: [
+      "**/node_modules/**",
+      "**/fixtures/**",
+      "**/*.generated.ts",
+      "**/generated/**",
+      ".nx/**",
+      "dist/**",
+      ".cache/**",
+      "**/*.cjs",
+    ],
+  },
   {
     files: ["**/*.ts"],
     extends: [tseslint.configs.recommendedTypeChecked],

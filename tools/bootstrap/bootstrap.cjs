@@ -21,6 +21,8 @@ const programs = {
   up: ["apps/triarch/bin/triarch.js", "up"],
   test: ["tools/test/main.ts"],
   "test-long": ["tools/test/main.ts", "--long"],
+  build: ["node_modules/.bin/nx", "run", "triarch-workspace:build"],
+  prepare: ["tools/build/main.ts"],
   run: [],
 };
 
@@ -30,7 +32,9 @@ function fail(what, remedy) {
 }
 
 function npm(args) {
-  const result = spawnSync("npm", args, { cwd: top, stdio: ["ignore", "pipe", "pipe"], encoding: "utf8" });
+  // Under `npm install -g` or `npm pack --dry-run`, the environment carries settings that must not apply here.
+  const here = ["--global=false", "--location=project", "--dry-run=false", `--prefix=${top}`];
+  const result = spawnSync("npm", [...args, ...here], { cwd: top, stdio: ["ignore", "pipe", "pipe"], encoding: "utf8" });
   if (result.status !== 0) {
     process.stderr.write(`${result.stdout ?? ""}${result.stderr ?? ""}\n`);
     fail(`\`npm ${args.join(" ")}\` failed${result.error ? `: ${result.error.message}` : ""}`, "see its output above");
@@ -43,17 +47,19 @@ function ownNodeVersion() {
   return result.status === 0 ? result.stdout.trim() : undefined;
 }
 
-function ensureInstalled() {
+/** @param inPrepare npm is running the `prepare` script: packages that it has just installed must stay */
+function ensureInstalled(inPrepare) {
   const major = Number(process.versions.node.split(".")[0]);
   if (major < 18) fail(`Node ${process.versions.node} is too old to install the packages`, "use any Node from 18 on");
   const hash = createHash("sha256")
     .update(readFileSync(join(top, "package-lock.json")))
     .digest("hex");
   const installed = existsSync(stampFile) ? readFileSync(stampFile, "utf8") : undefined;
-  if (installed !== hash) {
+  const install = inPrepare ? !existsSync(join(modules, "esbuild")) : installed !== hash;
+  if (install) {
     process.stderr.write("triarch: installing packages (npm ci) ...\n");
     const startedAt = Date.now();
-    npm(["ci", "--no-audit", "--no-fund"]);
+    npm(["ci", "--include=dev", "--ignore-scripts", "--no-audit", "--no-fund"]);
     process.stderr.write(`triarch: packages installed in ${Math.round((Date.now() - startedAt) / 1000)} s\n`);
   }
   if (ownNodeVersion() === undefined) {
@@ -71,7 +77,7 @@ function ensureInstalled() {
   if (version === undefined || !version.startsWith("v26.")) {
     fail(`node_modules/.bin/node is ${version ?? "missing"}, wanted v26`, "remove node_modules and try again");
   }
-  if (installed !== hash) writeFileSync(stampFile, hash);
+  if (install) writeFileSync(stampFile, hash);
 }
 
 function main() {
@@ -80,7 +86,9 @@ function main() {
   if (program === undefined) {
     fail(`unknown program "${name ?? ""}"`, `one of: ${Object.keys(programs).join(", ")}`);
   }
-  ensureInstalled();
+  // `npx triarch` in a checkout runs `prepare` too. The command rebuilds by itself, and only when needed.
+  if (name === "prepare" && process.env.npm_command === "exec") return;
+  ensureInstalled(name === "prepare");
   const child = spawn(ownNode, [...program, ...rest], {
     cwd: top,
     stdio: "inherit",

@@ -1,23 +1,44 @@
 #!/usr/bin/env node
-// Runs the command line on the project's own Node 26, whatever Node is on PATH.
-import { spawnSync } from "node:child_process";
+// The `triarch` command: switches to Node 26, then runs dist/cli.js. In a checkout it first rebuilds a stale dist/,
+// or runs the TypeScript sources if TRIARCH_FROM_SOURCE=1.
+import { spawn } from "node:child_process";
+import { existsSync } from "node:fs";
 import module from "node:module";
-import { fileURLToPath } from "node:url";
+import { constants, homedir } from "node:os";
+import { join } from "node:path";
+import { ownNode } from "./own-node.js";
 
-const main = new URL("../src/main.ts", import.meta.url);
-// Types are stripped and sources compiled once, not at each start: half a second less for each of a cluster's processes,
-// which inherit the variable. A folder that can't be written does no harm.
-process.env.NODE_COMPILE_CACHE ??= fileURLToPath(new URL("../../../node_modules/.cache/triarch", import.meta.url));
-module.enableCompileCache?.(process.env.NODE_COMPILE_CACHE);
-if (Number(process.versions.node.split(".")[0]) >= 26) {
-  await import(main.href);
-} else {
-  const ownNode = fileURLToPath(new URL("../../../node_modules/.bin/node", import.meta.url));
-  const result = spawnSync(ownNode, [fileURLToPath(main), ...process.argv.slice(2)], { stdio: "inherit" });
-  if (result.error !== undefined) {
-    process.stderr.write(`triarch: cannot start ${ownNode}: ${result.error.message}; run \`npm ci\` first\n`);
-    process.exitCode = 1;
-  } else {
-    process.exitCode = result.status ?? 1;
+const top = new URL("../../../", import.meta.url);
+
+async function runCommandLine() {
+  // Child processes inherit the variable. A folder that cannot be written only disables the cache.
+  process.env.NODE_COMPILE_CACHE ??= join(process.env.XDG_CACHE_HOME ?? join(homedir(), ".cache"), "triarch");
+  module.enableCompileCache(process.env.NODE_COMPILE_CACHE);
+  const freshness = new URL("tools/build/freshness.js", top);
+  if (existsSync(freshness)) {
+    if (process.env.TRIARCH_FROM_SOURCE === "1") return import("../src/main.ts");
+    (await import(freshness)).ensureBuilt();
   }
+  return import(new URL("dist/cli.js", top));
+}
+
+function restartOn(node) {
+  const args = process.argv.slice(1);
+  const child = spawn(node, args, { stdio: "inherit" });
+  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => child.kill(signal));
+  child.on("error", fail);
+  child.on("exit", (code, signal) => (process.exitCode = code ?? 128 + constants.signals[signal]));
+}
+
+function fail(error) {
+  process.stderr.write(`triarch: ${error.message}\n`);
+  process.exitCode = 1;
+}
+
+try {
+  const node = ownNode();
+  if (node === process.execPath) await runCommandLine();
+  else restartOn(node);
+} catch (error) {
+  fail(error);
 }

@@ -69,7 +69,7 @@ const stopTimeoutMs = 10_000;
 /** @throws Error saying why the store can't start: its data directory, its ports, its options */
 export async function startStoreWorker(options: StoreThreadOptions): Promise<StoreWorker> {
   const { port1, port2 } = new MessageChannel();
-  const module = import.meta.url.endsWith(".ts") ? "../store-thread.ts" : "../store-thread.js";
+  const module = import.meta.url.endsWith(".ts") ? "../store-thread.ts" : "./store-thread.js";
   const worker = new Worker(new URL(module, import.meta.url), {
     workerData: { options, port: port2 },
     transferList: [port2],

@@ -1,0 +1,68 @@
+// `triarch/testing`: a real Kubernetes API server for a test. This module runs on the caller's Node (18 or later);
+// the server is a child process, which exits when the caller does.
+import { fork, type ChildProcess } from "node:child_process";
+import { ownNode } from "../../bin/own-node.js";
+
+export interface TestApiServerOptions {
+  /** Port on 127.0.0.1. Default: a free one. */
+  readonly port?: number;
+  /** Keeps the data in this directory. Default: a temporary one, removed by `stop`. */
+  readonly dataDir?: string;
+  /** Default: 60,000. */
+  readonly startTimeoutMs?: number;
+}
+
+export interface TestApiServer {
+  /** For example `https://127.0.0.1:41234`. */
+  readonly url: string;
+  /** The content of an administrator's kubeconfig. */
+  readonly kubeconfig: string;
+  /** The same kubeconfig as a file, for kubectl and helm. */
+  readonly kubeconfigFile: string;
+  /** The administrator's bearer token. */
+  readonly token: string;
+  /** The CA of the serving certificate, in PEM. */
+  readonly caCertificate: string;
+  /** Resolves when the server has exited. It may be called more than once. */
+  stop(): Promise<void>;
+}
+
+const logTailLength = 4_000;
+
+/**
+ * Starts an API server on a one-member store, without scheduler, controllers or nodes.
+ * @throws Error with the end of the server's log if it does not start
+ */
+export async function startTestApiServer(options: TestApiServerOptions = {}): Promise<TestApiServer> {
+  const program = new URL(import.meta.url.endsWith(".ts") ? "./test-server.ts" : "./test-server.js", import.meta.url);
+  const child = fork(program, [JSON.stringify(options)], {
+    execPath: ownNode(),
+    // The test runner's loaders and flags are meant for its own Node.
+    execArgv: [],
+    env: { ...process.env, NODE_OPTIONS: "" },
+    stdio: ["ignore", "ignore", "pipe", "ipc"],
+  });
+  const exited = new Promise((resolve) => child.once("exit", resolve));
+  const connection = await started(child, options.startTimeoutMs ?? 60_000);
+  return {
+    ...connection,
+    stop: async () => {
+      if (child.connected) child.disconnect();
+      await exited;
+    },
+  };
+}
+
+function started(child: ChildProcess, timeoutMs: number): Promise<Omit<TestApiServer, "stop">> {
+  let log = "";
+  child.stderr?.on("data", (chunk) => (log = `${log}${String(chunk)}`.slice(-logTailLength)));
+  let timer: NodeJS.Timeout;
+  return new Promise<Omit<TestApiServer, "stop">>((resolve, reject) => {
+    child.once("message", resolve).once("error", reject);
+    child.once("close", () => reject(new Error(`the API server did not start: ${log.trim()}`)));
+    timer = setTimeout(() => {
+      child.kill();
+      reject(new Error(`the API server did not start within ${timeoutMs} ms; raise startTimeoutMs\n${log}`));
+    }, timeoutMs);
+  }).finally(() => clearTimeout(timer));
+}

@@ -1,0 +1,71 @@
+// Bundles all programs into one flat folder of ES modules.
+import { existsSync, mkdirSync, renameSync, writeFileSync } from "node:fs";
+import { basename, join } from "node:path";
+import { build, type BuildOptions, type OutputFile } from "esbuild";
+import { commandEntries, programEntries, testingEntry } from "./entries.ts";
+import { deferredDockerModules, pureLibraries } from "./plugins.ts";
+
+/** Bundled CommonJS dependencies still call `require` for Node's modules. */
+const requireShim = `const require=process.getBuiltinModule("module").createRequire(import.meta.url);`;
+
+/**
+ * Writes dist/. Chunks of earlier builds stay, because a running process may still import them.
+ * @returns the source files that were bundled, relative to `top`
+ */
+export async function bundle(top: string): Promise<string[]> {
+  const outdir = join(top, "dist");
+  const common = {
+    absWorkingDir: top,
+    outdir,
+    bundle: true,
+    platform: "node",
+    format: "esm",
+    write: false,
+    metafile: true,
+  } as const;
+  const programs = {
+    ...common,
+    target: "node26",
+    splitting: true,
+    chunkNames: "chunk-[hash]",
+    // V8 keeps the source in memory. Identifiers are not minified, so stack traces need no source maps.
+    minifyWhitespace: true,
+    lineLimit: 200,
+    legalComments: "none",
+    banner: { js: requireShim },
+    define: { __dirname: "import.meta.dirname", __filename: "import.meta.filename" },
+    external: ["classic-level", "cpu-features", "*.node"],
+    logOverride: { "ignored-bare-import": "error" },
+    plugins: [pureLibraries(top), deferredDockerModules],
+  } satisfies BuildOptions;
+  const results = await Promise.all([
+    build({ ...programs, entryPoints: programEntries }),
+    build({ ...programs, entryPoints: commandEntries }),
+    build({ ...common, target: "node18", entryPoints: { testing: testingEntry } }),
+  ]);
+  const files = results.flatMap((result) => result.outputFiles);
+  checkWorkerEntries(files);
+  mkdirSync(outdir, { recursive: true });
+  for (const file of files) if (isChunk(file) && !existsSync(file.path)) writeAtomically(file);
+  for (const file of files) if (!isChunk(file)) writeAtomically(file);
+  return [...new Set(results.flatMap((result) => Object.keys(result.metafile.inputs)))];
+}
+
+function isChunk(file: OutputFile): boolean {
+  return basename(file.path).startsWith("chunk-");
+}
+
+function writeAtomically({ path, contents }: OutputFile): void {
+  writeFileSync(`${path}.${process.pid}`, contents);
+  renameSync(`${path}.${process.pid}`, path);
+}
+
+/** Source code names a worker as `import.meta.url.endsWith(".ts") ? "x.ts" : "./x.js"`; that file must be an entry. */
+function checkWorkerEntries(files: readonly OutputFile[]): void {
+  const names = new Set(files.map((file) => basename(file.path)));
+  for (const file of files) {
+    for (const [, name = ""] of file.text.matchAll(/\.ts"\s*:\s*"(?:\.\/)?([\w./-]+\.js)"/g)) {
+      if (!names.has(name)) throw new Error(`${name} is started but not bundled: add it to tools/build/entries.ts`);
+    }
+  }
+}

@@ -1,0 +1,26 @@
+// What is bundled: the name of each file in dist/, and its source.
+
+/** Long-running programs, and the threads and helper processes that they start by file name. */
+export const programEntries: Readonly<Record<string, string>> = {
+  apiserver: "apps/apiserver/src/main.ts",
+  scheduler: "apps/scheduler/src/main.ts",
+  "controller-manager": "apps/controller-manager/src/main.ts",
+  kubelet: "apps/kubelet/src/main.ts",
+  "kube-proxy": "apps/kube-proxy/src/main.ts",
+  "store-thread": "apps/apiserver/src/store-thread.ts",
+  "password-worker": "libs/etcd-server/src/auth/password-worker.ts",
+  "verify-worker": "libs/etcd-server/src/snapshot/verify-worker.ts",
+  "port-relay": "libs/runtime-docker/src/port-relay.ts",
+};
+
+/**
+ * These import programs as libraries, so they are bundled separately: a module that two entries share moves into a
+ * chunk, where `import.meta.main` is false.
+ */
+export const commandEntries: Readonly<Record<string, string>> = {
+  cli: "apps/triarch/src/main.ts",
+  "test-server": "apps/triarch/src/testing/test-server.ts",
+};
+
+/** Runs in the user's own process, on Node 18 or later. */
+export const testingEntry = "apps/triarch/src/testing/index.ts";
