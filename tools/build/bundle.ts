@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, renameSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { build, type BuildOptions, type OutputFile } from "esbuild";
 import { commandEntries, programEntries, testingEntry } from "./entries.ts";
-import { deferredDockerModules, pureLibraries } from "./plugins.ts";
+import { deferredDockerModules, lazyBuiltins, lazyUndici, pureLibraries } from "./plugins.ts";
 
 /** Bundled CommonJS dependencies still call `require` for Node's modules. */
 const requireShim = `const require=process.getBuiltinModule("module").createRequire(import.meta.url);`;
@@ -36,7 +36,7 @@ export async function bundle(top: string): Promise<string[]> {
     define: { __dirname: "import.meta.dirname", __filename: "import.meta.filename" },
     external: ["classic-level", "cpu-features", "*.node"],
     logOverride: { "ignored-bare-import": "error" },
-    plugins: [pureLibraries(top), deferredDockerModules],
+    plugins: [pureLibraries(top), deferredDockerModules, lazyBuiltins, lazyUndici(top)],
   } satisfies BuildOptions;
   const results = await Promise.all([
     build({ ...programs, entryPoints: programEntries }),

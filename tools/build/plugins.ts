@@ -32,3 +32,46 @@ export const deferredDockerModules: Plugin = {
     }));
   },
 };
+
+/**
+ * Importing a built-in as an ES module evaluates all of its lazy getters: `node:http` alone then loads Node's own
+ * copy of undici. Through `require`, only the exports in use are loaded.
+ */
+export const lazyBuiltins: Plugin = {
+  name: "lazy-builtins",
+  setup(build) {
+    build.onResolve({ filter: /^node:(http|crypto|util|tls|process)$/ }, ({ path, kind }) =>
+      kind === "import-statement" ? { path, namespace: "builtin", sideEffects: false } : undefined,
+    );
+    build.onLoad({ filter: /./, namespace: "builtin" }, ({ path }) => ({ contents: `module.exports = require("${path}");` }));
+  },
+};
+
+const undiciCore: Readonly<Record<string, string>> = {
+  Agent: "dispatcher/agent",
+  Client: "dispatcher/client",
+  Pool: "dispatcher/pool",
+  ProxyAgent: "dispatcher/proxy-agent",
+  buildConnector: "core/connect",
+  errors: "core/errors",
+};
+
+/** undici's index loads fetch, WebSocket, caches and mocks. This loads it only when more than a dispatcher is used. */
+export function lazyUndici(top: string): Plugin {
+  const require = createRequire(join(top, "package.json"));
+  const getters = Object.keys(require("undici") as object).map((name) => {
+    const file = undiciCore[name];
+    return `get ${name}() { return ${file === undefined ? `require("./index.js").${name}` : `require("./lib/${file}")`} }`;
+  });
+  const contents = `Object.assign(require("./lib/dispatcher/dispatcher").prototype, require("./lib/api"));
+    module.exports = { ${getters.join(",")} };`;
+  return {
+    name: "lazy-undici",
+    setup(build) {
+      build.onResolve({ filter: /^undici$/ }, ({ path, importer }) =>
+        importer.endsWith(".ts") ? { path, namespace: "lazy-undici" } : undefined,
+      );
+      build.onLoad({ filter: /./, namespace: "lazy-undici" }, () => ({ contents, resolveDir: dirname(require.resolve("undici")) }));
+    },
+  };
+}
