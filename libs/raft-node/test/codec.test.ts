@@ -6,6 +6,7 @@ import { decodeMessage, encodeMessage } from "../src/codec/message-codec.ts";
 import { DecodeError } from "../src/codec/varint.ts";
 import { FrameReader, frameTypes, messageFrames } from "../src/transport/frames.ts";
 import { decodeAnswer, decodeHello, encodeHello, refusalOf } from "../src/transport/handshake.ts";
+import { negotiateVersion } from "../src/transport/protocol-version.ts";
 
 const hexOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
 
@@ -111,4 +112,15 @@ t.test("a handshake tells who is wrong", (t) => {
   t.throws(() => decodeHello(encodeHello({ ...hello, kind: "x" as "bulk" })), DecodeError);
   t.throws(() => decodeAnswer(Buffer.from("{}")), DecodeError);
   t.end();
+});
+
+t.test("peers agree on the highest common protocol version", async (t) => {
+  const newer = decodeHello(
+    encodeHello({ version: 1, versionMax: 3, clusterId: 1n, memberId: 2n, to: 3n, kind: "control" }),
+  );
+  t.equal(refusalOf(newer, { clusterId: 1n, memberId: 3n }, new Set()), "");
+  t.equal(negotiateVersion(newer), 1);
+  t.equal(negotiateVersion(newer, { version: 2, versionMax: 5 }), 3);
+  t.equal(negotiateVersion({ version: 1 }, newer), 1, "0.1.0 sends no range");
+  t.equal(negotiateVersion(newer, { version: 4 }), undefined);
 });

@@ -35,6 +35,7 @@ t.test("strangers are refused with a reason and cut off", async (t) => {
     [{ clusterId: 5n }, /cluster 5 is not c1/],
     [{ to: 9n }, /member 9 was called, this is 1/],
     [{ memberId: 1n }, /own id/],
+    [{ version: 2, versionMax: 3 }, /unsupported version skew: peer protocol version 2 to 3 against 1/],
     [{ version: 99 }, /protocol version 99/],
   ] as const) {
     const { socket, refusal } = await dialAs(cluster, fields);

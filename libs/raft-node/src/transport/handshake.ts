@@ -6,8 +6,7 @@
 import { utf8, utf8Text } from "@triarch/base";
 import type { MemberId } from "@triarch/raft";
 import { DecodeError } from "../codec/varint.ts";
-
-export const protocolVersion = 1;
+import { negotiateVersion, versionSkewMessage, type VersionRange } from "./protocol-version.ts";
 
 /**
  * `control`: votes, heartbeats, acknowledgements. `bulk`: appends and proposals. `snapshot`: one state, then closed.
@@ -21,8 +20,7 @@ export interface Identity {
   readonly memberId: MemberId;
 }
 
-export interface Hello extends Identity {
-  readonly version: number;
+export interface Hello extends Identity, VersionRange {
   /** The member's log has never seen a leader. */
   readonly fresh?: boolean;
   readonly to: MemberId;
@@ -50,7 +48,14 @@ export function decodeHello(payload: Uint8Array): Hello {
   const { fields, ...rest } = decode(payload);
   const kind = fields["kind"];
   if (typeof kind !== "string" || !connectionKinds.includes(kind)) throw new DecodeError("the hello names no kind");
-  return { ...rest, to: idOf(fields["to"]), kind: kind as ConnectionKind, ...flag(fields, "fresh") };
+  const { versionMax } = fields;
+  return {
+    ...rest,
+    ...(typeof versionMax === "number" ? { versionMax } : {}),
+    to: idOf(fields["to"]),
+    kind: kind as ConnectionKind,
+    ...flag(fields, "fresh"),
+  };
 }
 
 export function encodeAnswer(answer: Answer): Uint8Array {
@@ -80,9 +85,7 @@ export function lostLogText(id: MemberId): string {
 
 /** @returns why the caller is not welcome; empty if it is */
 export function refusalOf(hello: Hello, own: Identity, removed: RemovedMembers): string {
-  if (hello.version !== protocolVersion) {
-    return `protocol version ${hello.version} is not ${protocolVersion}: run the same version on all members`;
-  }
+  if (negotiateVersion(hello) === undefined) return versionSkewMessage(hello);
   if (hello.clusterId !== own.clusterId) {
     return `cluster ${hello.clusterId.toString(16)} is not ${own.clusterId.toString(16)}: check addresses and cluster token`;
   }

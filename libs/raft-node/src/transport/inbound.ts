@@ -11,7 +11,8 @@ import { transportLimits } from "../limits.ts";
 import type { OutgoingSnapshot, PeerTls } from "../types.ts";
 import { frame, FrameReader, frameTypes } from "./frames.ts";
 import type { Frame } from "./frames.ts";
-import { decodeHello, encodeAnswer, lostLogText, protocolVersion, refusalOf } from "./handshake.ts";
+import { decodeHello, encodeAnswer, lostLogText, refusalOf } from "./handshake.ts";
+import { negotiateVersion, supportedVersions } from "./protocol-version.ts";
 import type { Hello, Identity, RemovedMembers } from "./handshake.ts";
 import { Replies } from "./questions.ts";
 import { RefusalLog } from "./refusal-log.ts";
@@ -164,7 +165,7 @@ export class InboundServer {
     const answer = frame(
       frameTypes.answer,
       encodeAnswer({
-        version: protocolVersion,
+        version: negotiateVersion(hello) ?? supportedVersions.version,
         ...own,
         refusal,
         removed: refusal !== "" && removed.has(hello.memberId),

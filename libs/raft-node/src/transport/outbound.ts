@@ -13,7 +13,8 @@ import type { Logger } from "@triarch/telemetry";
 import { transportLimits } from "../limits.ts";
 import type { PeerTls, RaftNodeLimits } from "../types.ts";
 import { frame, FrameReader, frameTypes } from "./frames.ts";
-import { decodeAnswer, encodeHello, lostLogText, protocolVersion } from "./handshake.ts";
+import { decodeAnswer, encodeHello, lostLogText } from "./handshake.ts";
+import { negotiateVersion, supportedVersions, versionSkewMessage } from "./protocol-version.ts";
 import type { ConnectionKind, Identity } from "./handshake.ts";
 import { dial } from "./sockets.ts";
 
@@ -128,7 +129,7 @@ export class OutboundConnection {
     try {
       socket = dial(url, tls, () => {
         socket.write(
-          frame(frameTypes.hello, encodeHello({ version: protocolVersion, ...own, to: peer, kind, fresh: isFresh() })),
+          frame(frameTypes.hello, encodeHello({ ...supportedVersions, ...own, to: peer, kind, fresh: isFresh() })),
         );
       });
     } catch (error) {
@@ -180,6 +181,7 @@ export class OutboundConnection {
     if (answer.refusal === "" && (answer.clusterId !== own.clusterId || answer.memberId !== peer)) {
       this.#refusal = `another member answers there: ${answer.memberId.toString(16)} of cluster ${answer.clusterId.toString(16)}`;
     }
+    if (this.#refusal === "" && negotiateVersion(answer) === undefined) this.#refusal = versionSkewMessage(answer);
     if (this.#refusal === "" && answer.fresh === true && this.#options.hasStarted(peer))
       this.#refusal = lostLogText(peer);
     if (this.#refusal !== "") {

@@ -6,7 +6,8 @@ import type { MemberId, Message } from "@triarch/raft";
 import { transportLimits } from "../limits.ts";
 import type { PeerTls } from "../types.ts";
 import { frame, FrameReader, frameTypes, messageFrames } from "./frames.ts";
-import { decodeAnswer, encodeHello, protocolVersion } from "./handshake.ts";
+import { decodeAnswer, encodeHello } from "./handshake.ts";
+import { supportedVersions } from "./protocol-version.ts";
 import type { Identity } from "./handshake.ts";
 import { dial } from "./sockets.ts";
 
@@ -32,9 +33,7 @@ export async function sendSnapshot(options: SnapshotToSend): Promise<void> {
   try {
     signal.throwIfAborted();
     const dialed = dial(url, tls, () => {
-      dialed.write(
-        frame(frameTypes.hello, encodeHello({ version: protocolVersion, ...own, to: peer, kind: "snapshot" })),
-      );
+      dialed.write(frame(frameTypes.hello, encodeHello({ ...supportedVersions, ...own, to: peer, kind: "snapshot" })));
     });
     socket = dialed;
     const connection = new SnapshotConnection(dialed, signal);

@@ -12,7 +12,8 @@ import { transportLimits } from "../limits.ts";
 import type { PeerTls, SnapshotMeta } from "../types.ts";
 import { frame, FrameReader, frameTypes, messageFrames } from "./frames.ts";
 import type { Frame } from "./frames.ts";
-import { decodeAnswer, encodeHello, protocolVersion } from "./handshake.ts";
+import { decodeAnswer, encodeHello } from "./handshake.ts";
+import { supportedVersions } from "./protocol-version.ts";
 import type { Identity } from "./handshake.ts";
 import { dial } from "./sockets.ts";
 
@@ -61,7 +62,7 @@ export async function fetchState(options: {
 }): Promise<FetchedState> {
   const { own, peer, url, tls } = options;
   const socket = dial(url, tls, () => {
-    socket.write(frame(frameTypes.hello, encodeHello({ version: protocolVersion, ...own, to: peer, kind: "state" })));
+    socket.write(frame(frameTypes.hello, encodeHello({ ...supportedVersions, ...own, to: peer, kind: "state" })));
   });
   socket.setTimeout(transportLimits.snapshotStallMs, () => socket.destroy(new Error("no progress")));
   const frames = received(socket);
