@@ -39,8 +39,15 @@ export function etcdMetrics(server: EtcdServer, registry: Registry, version: str
   const received = counter("etcd_network_client_grpc_received_bytes_total", "bytes from clients of this port");
   const sent = counter("etcd_network_client_grpc_sent_bytes_total", "bytes to clients of this port");
   registerGauges(server, registers, version);
+  const leaderChangedAt = new Gauge({
+    name: "triarch_raft_leader_change_timestamp_seconds",
+    help: "when this member last learned of a new leader",
+    registers,
+  });
   const stop = server.onLeaderChange((leader) => {
-    if (leader !== 0n) leaderChanges.inc();
+    if (leader === 0n) return;
+    leaderChanges.inc();
+    leaderChangedAt.setToCurrentTime();
   });
   return {
     callFinished(path, code, seconds) {

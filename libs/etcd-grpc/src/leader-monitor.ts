@@ -1,35 +1,49 @@
-// The `hasleader` rule: a client that sends it does not want to wait on a member that is cut off.
+// The `hasleader` header: a client that sends it does not want to wait on a partitioned member. An election is not a
+// partition, so new calls are held and open streams stay open until the member has had no leader for a grace period.
 import type { IncomingHttpHeaders } from "node:http2";
 import type { EtcdServer } from "@triarch/etcd-server";
 import { GrpcError, grpcCodes } from "./status.ts";
 
-/** About three election timeouts: what an election takes is no reason to end streams. */
+/** About three election timeouts. */
 const leaderlessMsDefault = 1_500;
+
+type Leadership =
+  | { readonly kind: "known" | "lost" }
+  /** `elected` resolves with false if the grace period ends first. */
+  | { readonly kind: "electing"; readonly elected: PromiseWithResolvers<boolean>; readonly timer: NodeJS.Timeout };
 
 export class LeaderMonitor {
   readonly #server: Pick<EtcdServer, "leaderId" | "onLeaderChange">;
   readonly #leaderlessMs: number;
   readonly #stop: () => void;
   readonly #streams = new Set<(error: GrpcError) => void>();
-  #timer: NodeJS.Timeout | undefined;
+  #state: Leadership = { kind: "known" };
 
-  /** @param options.leaderlessMs streams end when there was no leader for so long */
+  /** @param options.leaderlessMs the grace period */
   constructor(options: {
     readonly server: Pick<EtcdServer, "leaderId" | "onLeaderChange">;
     readonly leaderlessMs?: number | undefined;
   }) {
     this.#server = options.server;
     this.#leaderlessMs = options.leaderlessMs ?? leaderlessMsDefault;
-    this.#stop = this.#server.onLeaderChange(() => this.#look());
-    this.#look();
+    this.#stop = this.#server.onLeaderChange(() => this.#leaderChanged());
+    this.#leaderChanged();
   }
 
-  /** When a call begins. @throws GrpcError "no leader" */
-  admit(headers: IncomingHttpHeaders): void {
-    if (wantsLeader(headers) && this.#server.leaderId() === 0n) throw noLeader();
+  /**
+   * @returns a promise if the call must wait for an election; it rejects with "no leader" after the grace period
+   * @throws GrpcError "no leader" if the grace period is already over
+   */
+  admit(headers: IncomingHttpHeaders): Promise<void> | undefined {
+    const state = this.#state;
+    if (state.kind === "known" || !wantsLeader(headers)) return undefined;
+    if (state.kind !== "electing") throw noLeader();
+    return state.elected.promise.then((elected) => {
+      if (!elected) throw noLeader();
+    });
   }
 
-  /** @param fail called when the leader is lost. @returns ends that; to be called when the stream has ended */
+  /** @param fail called when the leader is lost. @returns a function to call when the stream has closed */
   watch(headers: IncomingHttpHeaders, fail: (error: GrpcError) => void): () => void {
     if (!wantsLeader(headers)) return () => undefined;
     this.#streams.add(fail);
@@ -38,19 +52,27 @@ export class LeaderMonitor {
 
   close(): void {
     this.#stop();
-    clearTimeout(this.#timer);
     this.#streams.clear();
+    this.#settle("lost");
   }
 
-  #look(): void {
-    clearTimeout(this.#timer);
-    if (this.#server.leaderId() !== 0n) return;
-    this.#timer = setTimeout(() => {
-      const streams = [...this.#streams];
-      this.#streams.clear();
-      for (const fail of streams) fail(noLeader());
-    }, this.#leaderlessMs);
-    this.#timer.unref();
+  #leaderChanged(): void {
+    if (this.#server.leaderId() !== 0n) return this.#settle("known");
+    if (this.#state.kind !== "known") return;
+    const timer = setTimeout(() => this.#settle("lost"), this.#leaderlessMs).unref();
+    this.#state = { kind: "electing", elected: Promise.withResolvers(), timer };
+  }
+
+  #settle(kind: "known" | "lost"): void {
+    if (this.#state.kind === "electing") {
+      clearTimeout(this.#state.timer);
+      this.#state.elected.resolve(kind === "known");
+    }
+    this.#state = { kind };
+    if (kind === "known") return;
+    const streams = [...this.#streams];
+    this.#streams.clear();
+    for (const fail of streams) fail(noLeader());
   }
 }
 

@@ -49,11 +49,11 @@ export async function startEtcdGrpc(options: EtcdGrpcOptions): Promise<EtcdGrpc>
   const paths = new Set(servicesOf(server).keys());
   const dispatcher: Dispatcher = {
     paths,
-    methodsFor: (stream, headers) => callers.methodsFor(credentialsOf(stream, headers)),
-    admit: (headers) => {
-      leader.admit(headers);
-      checkApiVersion(headers);
+    methodsFor: (stream, headers) => {
+      const credentials = credentialsOf(stream, headers);
+      return leader.admit(headers)?.then(() => callers.methodsFor(credentials)) ?? callers.methodsFor(credentials);
     },
+    admit: checkApiVersion,
     streamOpened: (headers, fail) => leader.watch(headers, fail),
     serveOther: (stream, headers) => plain.serveStream(stream, headers),
     onFinished: (path, code, seconds) => metrics.callFinished(paths.has(path) ? path : "", code, seconds),

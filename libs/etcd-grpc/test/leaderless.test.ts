@@ -1,6 +1,7 @@
 import t from "tap";
 import { utf8 } from "@triarch/base";
 import * as proto from "@triarch/etcd-proto";
+import { LeaderMonitor } from "../src/leader-monitor.ts";
 import { startEtcdCluster } from "./etcd-cluster.ts";
 import { callOnce, openSession, RawCall } from "./raw-call.ts";
 
@@ -52,4 +53,24 @@ t.test("hasleader: without a leader calls fail at once and open streams end; oth
   t.match(serializable, { code: 0 });
   t.equal(patient.received.length, 1);
   patient.stream.destroy();
+});
+
+t.test("hasleader: a call that arrives during an election is held until it ends", async (t) => {
+  let leader = 0n;
+  let notify: (leader: bigint) => void = () => undefined;
+  const onLeaderChange = (handler: typeof notify) => {
+    notify = handler;
+    return () => undefined;
+  };
+  const monitor = new LeaderMonitor({ server: { leaderId: () => leader, onLeaderChange }, leaderlessMs: 60_000 });
+  const admit = () => monitor.admit({ hasleader: "true" })?.then(() => "served", String);
+  t.equal(monitor.admit({}), undefined, "other calls are not held");
+  const held = admit();
+  notify((leader = 1n));
+  t.equal(await held, "served");
+  t.equal(admit(), undefined);
+  notify((leader = 0n));
+  const abandoned = admit();
+  monitor.close();
+  t.match(await abandoned, "no leader");
 });
