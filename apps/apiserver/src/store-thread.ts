@@ -35,9 +35,9 @@ async function run(): Promise<() => Promise<void>> {
     registry,
     logger,
     onWaiting: (reason) => {
-      if (options.etcd === undefined) return;
+      if (options.etcd === undefined || waiting !== undefined) return;
       const { listen, tls } = options.etcd;
-      waiting = startWaitingPort({ ...listen, tls, logger, reason: `${reason}; waiting for another member's state` });
+      waiting = startWaitingPort({ ...listen, tls, logger, reason });
       waiting.catch((error: unknown) =>
         logger.warn({ error: String(error) }, "nobody can be told that this member waits"),
       );

@@ -47,5 +47,6 @@ export { checkSchedule, decodeLast, decodeSchedule, encodeSchedule } from "./sna
 export { lastSnapshotKey, nextDueMs, snapshotScheduleKey } from "./snapshot/schedule.ts";
 export type { LastSnapshot, SavedSnapshot, SnapshotSchedule } from "./snapshot/schedule.ts";
 export { savedSnapshots } from "./snapshot/scheduled-snapshot.ts";
-export { parseAutoCompaction, parseDurationMs } from "./server/auto-compaction.ts";
+export { parseDurationMs } from "@triarch/base";
+export { parseAutoCompaction } from "./server/auto-compaction.ts";
 export type { AutoCompactionPolicy } from "./server/auto-compaction.ts";

@@ -6,6 +6,7 @@ import { Removal } from "./members/removal.ts";
 import { AppliedWaiter } from "./server/applied-waiter.ts";
 import { CompactionRunner } from "./server/compaction-runner.ts";
 import type { MemberDatabase } from "./server/database.ts";
+import { DiskHealth } from "./server/disk-health.ts";
 import { Flusher } from "./server/flusher.ts";
 import { LeaderWaiter } from "./server/leader-waiter.ts";
 import { requestTimeoutMs } from "./server/limits.ts";
@@ -63,6 +64,7 @@ export async function openLocal(
     clock,
     timeoutMs,
     database,
+    disk: new DiskHealth(clock),
     state,
     flusher,
     pending,

@@ -7,6 +7,7 @@ import { MembershipRequests } from "./members/membership-requests.ts";
 import type { Local } from "./open-local.ts";
 import { autoCompactionDefault } from "./server/auto-compaction.ts";
 import { CorruptionMonitor } from "./server/corruption-monitor.ts";
+import { DiskMonitor } from "./server/disk-monitor.ts";
 import { Housekeeping } from "./server/housekeeping.ts";
 import { LeaseRequests } from "./server/lease-requests.ts";
 import { hashCheckIntervalMs, quotaBytesDefault } from "./server/limits.ts";
@@ -32,7 +33,7 @@ export function runServer(options: StoreOptions, identity: Identity, local: Loca
   const proposer = new Proposer(shared);
   const maintenance = new Maintenance(shared);
   const guard = new SpaceGuard({ quotaBytes, clock: local.clock });
-  const space = new SpaceKeeper({ ...shared, guard, maintenance });
+  const space = new SpaceKeeper({ ...shared, guard, maintenance, diskMonitor: new DiskMonitor(shared) });
   const housekeeping = new Housekeeping({
     ...shared,
     proposer,
@@ -56,7 +57,8 @@ export function runServer(options: StoreOptions, identity: Identity, local: Loca
     },
     configured: options.snapshotSchedule === undefined ? undefined : checkSchedule(options.snapshotSchedule),
   });
-  if (options.registry !== undefined) registerStoreMetrics(options.registry, { guard, snapshots, corruption });
+  if (options.registry !== undefined)
+    registerStoreMetrics(options.registry, { guard, disk: local.disk, snapshots, corruption });
   compactions.start(); // one that a crash cut short
 
   const close = async (): Promise<void> => {
@@ -94,6 +96,7 @@ export function runServer(options: StoreOptions, identity: Identity, local: Loca
     space,
     close,
   });
+  local.peerCalls.serve("status", () => server.status());
   const { index, term, revision } = local.machine.position;
   const ids = { member: memberIdText(memberId), cluster: memberIdText(clusterId) };
   logger.info({ ...ids, index, term, revision }, "store started");

@@ -26,6 +26,7 @@ export function startNode(
     return peerUrlOf?.(name ?? "") ?? known?.peerUrls[0];
   };
   const startRaft = options.startRaft ?? startRaftNode;
+  const metrics = options.registry && raftMetrics(options.registry);
   return startRaft({
     id: memberId,
     clusterId,
@@ -47,7 +48,13 @@ export function startNode(
     clock: local.clock,
     rng: seededRng(randomInt(2 ** 32)),
     logger,
-    ...(options.registry === undefined ? {} : { measures: raftMetrics(options.registry) }),
+    measures: {
+      heartbeatDelay: (ms) => metrics?.heartbeatDelay(ms),
+      logWrite: (ms) => {
+        local.disk.recordSync(ms);
+        metrics?.logWrite(ms);
+      },
+    },
     onFatal: fatal,
     onQuestion: (_from, payload) => local.peerCalls.answer(payload),
     onProposalsRefused: (payloads, reason) => local.pending.refused(payloads, reason),

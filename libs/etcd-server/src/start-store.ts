@@ -10,6 +10,7 @@ import { runServer } from "./run-server.ts";
 import type { AutoCompactionPolicy } from "./server/auto-compaction.ts";
 import { memberDataDir, type MemberDataDir } from "./server/data-dir.ts";
 import { MemberDatabase } from "./server/database.ts";
+import { waitForDiskSpace } from "./server/disk-space.ts";
 import type { EtcdServer } from "./server/etcd-server.ts";
 import { damageFound, reseed, reseedNeeded, writeReseedMark, type ReseedMark } from "./server/reseed.ts";
 import type { SnapshotSchedule } from "./snapshot/schedule.ts";
@@ -56,7 +57,7 @@ export interface StoreOptions {
   readonly logger: Logger;
   /** Gets the store's own figures. */
   readonly registry?: Registry;
-  /** The database cannot be used: nothing is served until another member has given its state. Called once, if at all. */
+  /** The start is waiting, for disk space or for a peer's snapshot. Called once for each of these. */
   readonly onWaiting?: (reason: string) => void;
   /** Calls off a start that waits for another member's state. */
   readonly signal?: AbortSignal;
@@ -83,6 +84,7 @@ export interface RunningStore {
 export async function startStore(options: StoreOptions): Promise<RunningStore> {
   const identity = identityOf(options);
   const dir = memberDataDir(options.dataDir);
+  await waitForDiskSpace(options);
   const needed = await reseedNeeded(dir);
   if (needed !== undefined) {
     await takeOtherState(options, identity, dir, needed);
@@ -110,7 +112,7 @@ async function takeOtherState(
   const peers = initialMembers
     .filter(({ name }) => name !== options.name)
     .map((member) => ({ id: idOf(member), url: peerUrlOf?.(member.name) ?? member.peerUrls[0] ?? "" }));
-  onWaiting?.(mark.reason);
+  onWaiting?.(`${mark.reason}; waiting for another member's state`);
   await reseed({ dir, mark, memberId, clusterId, peers, peerTls, logger, clock, signal });
 }
 

@@ -1,5 +1,6 @@
 import t from "tap";
-import { autoCompactor, parseAutoCompaction, parseDurationMs } from "../src/server/auto-compaction.ts";
+import { parseDurationMs } from "@triarch/base";
+import { autoCompactor, parseAutoCompaction } from "../src/server/auto-compaction.ts";
 
 const minuteMs = 60_000;
 

@@ -1,6 +1,6 @@
 import { ManualClock } from "@triarch/base";
 import t from "tap";
-import { clearHoldMs, costOfTxn, headroomBytesMax, SpaceGuard, type SpaceReading } from "../src/server/space-guard.ts";
+import { clearHoldMs, costOfTxn, SpaceGuard, type SpaceReading } from "../src/server/space-guard.ts";
 
 const disk = { freeBytes: 1e12, diskBytes: 2e12 };
 const size = (databaseBytes: number): SpaceReading => ({ databaseBytes, ...disk });
@@ -16,7 +16,7 @@ t.test("warns once on the way up, raises at the quota, takes back below nine ten
   t.equal(guard.measured(size(700), false).kind, "fine");
   t.equal(guard.isWarning, false);
   t.equal(guard.measured(size(900), false).kind, "warn", "and again after it was over");
-  t.strictSame(guard.measured(size(1000), false), { kind: "raise", short: "quota" });
+  t.strictSame(guard.measured(size(1000), false), { kind: "raise" });
   t.equal(guard.measured(size(1000), true).kind, "fine");
   t.equal(guard.measured(size(950), true).kind, "fine", "below the quota is not yet room");
   t.equal(guard.measured(size(899), true).kind, "fine");
@@ -36,21 +36,9 @@ t.test("a write refused just below the quota raises the alarm, once", (t) => {
   t.ok(guard.admits(49, 0));
   t.equal(guard.measured(size(950), false).kind, "fine");
   t.notOk(guard.admits(30, 20));
-  t.strictSame(guard.measured(size(950), false), { kind: "raise", short: "quota" });
+  t.strictSame(guard.measured(size(950), false), { kind: "raise" });
   t.equal(guard.measured(size(950), true).kind, "fine");
   t.equal(guard.measured(size(950), false).kind, "fine", "disarmed, and nothing refused since");
-  t.end();
-});
-
-t.test("a full disk counts as much as the quota; a small disk keeps a smaller part free", (t) => {
-  const guard = new SpaceGuard({ quotaBytes: 1e12, clock: new ManualClock() });
-  const large = { databaseBytes: 0, diskBytes: 1e12 };
-  t.equal(guard.measured({ ...large, freeBytes: headroomBytesMax }, false).kind, "fine");
-  t.strictSame(guard.measured({ ...large, freeBytes: headroomBytesMax - 1 }, false), { kind: "raise", short: "disk" });
-  t.notOk(guard.admits(1, 0));
-  const small = { databaseBytes: 0, diskBytes: 1000 };
-  t.equal(guard.measured({ ...small, freeBytes: 50 }, false).kind, "fine");
-  t.strictSame(guard.measured({ ...small, freeBytes: 49 }, false), { kind: "raise", short: "disk" });
   t.end();
 });
 

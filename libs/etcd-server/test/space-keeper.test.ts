@@ -16,6 +16,7 @@ t.test("while full, the files are rewritten after each new delete, also when the
   const keeper = new SpaceKeeper({
     ...{ memberId, state: { alarms }, logger: silentLogger, flusher: written },
     guard: new SpaceGuard({ quotaBytes: 1000, clock: new ManualClock() }),
+    diskMonitor: { rejectsWrites: false, check: () => Promise.resolve() },
     maintenance: {
       measureSpace: () => Promise.resolve({ databaseBytes: 2000, freeBytes: 1e12, diskBytes: 2e12 }),
       compactFiles: () => {

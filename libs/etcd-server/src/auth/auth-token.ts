@@ -1,4 +1,4 @@
-import { parseDurationMs } from "../server/auto-compaction.ts";
+import { parseDurationMs } from "@triarch/base";
 import { checkJwt } from "./jwt.ts";
 import type { JwtAlgorithm, TokenOptions } from "./tokens.ts";
 

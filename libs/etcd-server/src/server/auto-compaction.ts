@@ -8,6 +8,7 @@
  * newest `retentionRevisions`.
  * Source: etcd server/etcdserver/api/v3compactor.
  */
+import { parseDurationMs } from "@triarch/base";
 
 export type AutoCompactionPolicy =
   | { readonly mode: "off" }
@@ -62,18 +63,6 @@ export function parseAutoCompaction(mode: string, retention: string): AutoCompac
     );
   }
   return { mode, retentionMs };
-}
-
-const unitsMs: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: hourMs, d: 24 * hourMs };
-
-/** @returns undefined when `text` is no duration such as "90s", "5m30s", "36h" or "7d" */
-export function parseDurationMs(text: string): number | undefined {
-  if (!/^(?:[0-9]+(?:\.[0-9]+)?(?:ms|s|m|h|d))+$/.test(text)) return undefined;
-  let totalMs = 0;
-  for (const [, value, unit] of text.matchAll(/([0-9.]+)(ms|s|m|h|d)/g)) {
-    totalMs += Number(value) * (unitsMs[unit ?? ""] ?? Number.NaN);
-  }
-  return Number.isFinite(totalMs) ? totalMs : undefined;
 }
 
 class PeriodicCompactor implements AutoCompactor {

@@ -1,4 +1,3 @@
-import { statfs } from "node:fs/promises";
 import { crc32c, utf8 } from "@triarch/base";
 import { AlarmType, type ResponseHeader, type StatusResponse } from "@triarch/etcd-proto";
 import { buckets } from "@triarch/store-level";
@@ -9,6 +8,8 @@ import type { ReplicatedState } from "./applier.ts";
 import type { CompactionRunner } from "./compaction-runner.ts";
 import type { Consensus } from "./consensus.ts";
 import type { MemberDatabase } from "./database.ts";
+import type { DiskHealth } from "./disk-health.ts";
+import { readDiskSpace } from "./disk-space.ts";
 import { EtcdServerError } from "./errors.ts";
 import type { Flusher } from "./flusher.ts";
 import { etcdVersion, storageVersion } from "./limits.ts";
@@ -26,6 +27,7 @@ export class Maintenance {
   readonly #flusher: Flusher;
   readonly #compactions: CompactionRunner;
   readonly #quotaBytes: number;
+  readonly #disk: DiskHealth;
   readonly #logger: Logger;
   #databaseBytes = 0;
   #rewriting: Promise<void> | undefined;
@@ -38,6 +40,7 @@ export class Maintenance {
     readonly flusher: Flusher;
     readonly compactions: CompactionRunner;
     readonly quotaBytes: number;
+    readonly disk: DiskHealth;
     readonly logger: Logger;
   }) {
     this.#name = options.name;
@@ -47,6 +50,7 @@ export class Maintenance {
     this.#flusher = options.flusher;
     this.#compactions = options.compactions;
     this.#quotaBytes = options.quotaBytes;
+    this.#disk = options.disk;
     this.#logger = options.logger;
   }
 
@@ -56,6 +60,7 @@ export class Maintenance {
     const alarms = this.#state.alarms.list();
     const errors = alarms.map(({ memberId, alarm }) => `memberID:${memberId} alarm:${alarmNames[alarm] ?? alarm}`);
     if (raft.leader === 0n) errors.push("etcdserver: no leader");
+    errors.push(...this.#disk.problems);
     return {
       header,
       version: etcdVersion,
@@ -98,8 +103,8 @@ export class Maintenance {
   }
 
   async measureSpace(): Promise<SpaceReading> {
-    const [databaseBytes, disk] = await Promise.all([this.measure(), statfs(this.#database.level.directory)]);
-    return { databaseBytes, freeBytes: disk.bavail * disk.bsize, diskBytes: disk.blocks * disk.bsize };
+    const [databaseBytes, disk] = await Promise.all([this.measure(), readDiskSpace(this.#database.level.directory)]);
+    return { databaseBytes, ...disk };
   }
 
   /** CRC32-C over every row of every bucket, at one moment. Not alike on all members: the applied position is in it. */

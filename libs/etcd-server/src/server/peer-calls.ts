@@ -16,6 +16,8 @@ import {
   MemberReplaceResponse,
   MemberUpdateRequest,
   MemberUpdateResponse,
+  StatusRequest,
+  StatusResponse,
   type MessageType,
 } from "@triarch/etcd-proto";
 import type { Consensus } from "./consensus.ts";
@@ -35,6 +37,7 @@ const calls = {
   memberPromote: call(11, MemberPromoteRequest, MemberPromoteResponse),
   memberReplace: call(12, MemberReplaceRequest, MemberReplaceResponse),
   hashKv: call(16, HashKvRequest, HashKvResponse),
+  status: call(17, StatusRequest, StatusResponse),
 };
 
 interface PeerCall<In, InInit, Out, OutInit> {

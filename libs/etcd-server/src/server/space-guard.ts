@@ -1,6 +1,5 @@
 /**
- * How full a member's disk may get, as decisions without effects. Two things can run short: the quota on the database's
- * files, and the file system itself, on which deletes, compactions and the log must still find room (the headroom).
+ * Decisions about the quota on the database's files, without effects. The file system is `DiskHealth`'s concern.
  *
  * Invariants:
  *  I1. the alarm is raised at the quota, or when a write was refused that would have passed it, and taken back only
@@ -9,6 +8,7 @@
  */
 import type { Clock } from "@triarch/base";
 import type { PutRequestInit, RequestOpInit, TxnRequestInit } from "@triarch/etcd-proto";
+import type { DiskSpace } from "./disk-health.ts";
 
 /** Source of the costs: etcd server/storage/quota.go. */
 const leaseCostBytes = 64;
@@ -18,24 +18,18 @@ const putOverheadBytes = 256;
 export const warnFraction = 0.8;
 export const clearFraction = 0.9;
 export const clearHoldMs = 5_000;
-/** Free space on the file system that is kept for deletes and compaction: this, or a twentieth of a small one. */
-export const headroomBytesMax = 64 * 1024 * 1024;
-const headroomFraction = 0.05;
 
-export interface SpaceReading {
-  /** Of the database's files. */
+export interface SpaceReading extends DiskSpace {
+  /** Size of the database's files. */
   readonly databaseBytes: number;
-  /** Of the file system that they are on. */
-  readonly freeBytes: number;
-  readonly diskBytes: number;
 }
 
 export type SpaceVerdict =
   | { readonly kind: "fine" }
   /** Soon writes will be refused. */
   | { readonly kind: "warn" }
-  /** This member's alarm is to be raised: what ran short. */
-  | { readonly kind: "raise"; readonly short: "quota" | "disk" }
+  /** This member's alarm is to be raised. */
+  | { readonly kind: "raise" }
   /** There is room again: this member's alarm is to be taken back. */
   | { readonly kind: "clear" };
 
@@ -71,19 +65,18 @@ export class SpaceGuard {
     if (this.#reading === undefined) return true;
     const fits = this.#reading.databaseBytes + unflushedBytes + costBytes < this.quotaBytes;
     this.#refused ||= !fits;
-    return fits && !diskShort(this.#reading, 1);
+    return fits;
   }
 
   /** @param raised this member's alarm is up */
   measured(reading: SpaceReading, raised: boolean): SpaceVerdict {
     this.#reading = reading;
     const { quotaBytes } = this;
-    const isDiskShort = diskShort(reading, 1);
-    const isFull = reading.databaseBytes >= quotaBytes || isDiskShort;
+    const isFull = reading.databaseBytes >= quotaBytes;
     const raises = !raised && (isFull || this.#refused);
     this.#refused = false;
     if (isFull || raises) this.#roomSinceMs = undefined;
-    if (raises) return { kind: "raise", short: isDiskShort ? "disk" : "quota" };
+    if (raises) return { kind: "raise" };
     if (isFull) return { kind: "fine" };
     if (raised) return { kind: this.#hasRoom(reading) ? "clear" : "fine" };
     this.#roomSinceMs = undefined;
@@ -95,7 +88,7 @@ export class SpaceGuard {
 
   /** I1 */
   #hasRoom(reading: SpaceReading): boolean {
-    if (reading.databaseBytes >= clearFraction * this.quotaBytes || diskShort(reading, 2)) {
+    if (reading.databaseBytes >= clearFraction * this.quotaBytes) {
       this.#roomSinceMs = undefined;
       return false;
     }
@@ -103,10 +96,6 @@ export class SpaceGuard {
     this.#roomSinceMs ??= nowMs;
     return nowMs - this.#roomSinceMs >= clearHoldMs;
   }
-}
-
-function diskShort({ freeBytes, diskBytes }: SpaceReading, times: number): boolean {
-  return freeBytes < times * Math.min(headroomBytesMax, headroomFraction * diskBytes);
 }
 
 export function costOfPut({ key, value }: PutRequestInit): number {

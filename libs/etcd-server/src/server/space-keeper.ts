@@ -1,12 +1,14 @@
 import { AlarmAction, AlarmType, type InternalRaftRequestInit } from "@triarch/etcd-proto";
 import type { Logger } from "@triarch/telemetry";
 import type { ReplicatedState } from "./applier.ts";
+import type { DiskMonitor } from "./disk-monitor.ts";
 import { EtcdServerError } from "./errors.ts";
 import type { Flusher } from "./flusher.ts";
 import type { Maintenance } from "./maintenance.ts";
 import type { SpaceGuard } from "./space-guard.ts";
 
 type Files = Pick<Maintenance, "measureSpace" | "compactFiles">;
+type Disk = Pick<DiskMonitor, "check" | "rejectsWrites">;
 type Written = Pick<Flusher, "unflushedBytes" | "durableDeletes">;
 
 /**
@@ -22,6 +24,7 @@ export class SpaceKeeper {
   readonly #guard: SpaceGuard;
   readonly #maintenance: Files;
   readonly #flusher: Written;
+  readonly #diskMonitor: Disk;
   readonly #logger: Logger;
   #measuring = false;
   /**
@@ -36,6 +39,7 @@ export class SpaceKeeper {
     readonly guard: SpaceGuard;
     readonly maintenance: Files;
     readonly flusher: Written;
+    readonly diskMonitor: Disk;
     readonly logger: Logger;
   }) {
     this.#memberId = options.memberId;
@@ -43,12 +47,14 @@ export class SpaceKeeper {
     this.#guard = options.guard;
     this.#maintenance = options.maintenance;
     this.#flusher = options.flusher;
+    this.#diskMonitor = options.diskMonitor;
     this.#logger = options.logger;
   }
 
   /** Before a write is proposed. @throws EtcdServerError "noSpace" */
   admit(costBytes: number): void {
-    if (costBytes > 0 && !this.#guard.admits(costBytes, this.#flusher.unflushedBytes)) {
+    if (costBytes === 0) return;
+    if (this.#diskMonitor.rejectsWrites || !this.#guard.admits(costBytes, this.#flusher.unflushedBytes)) {
       throw new EtcdServerError({ code: "noSpace" });
     }
   }
@@ -73,10 +79,7 @@ export class SpaceKeeper {
         this.#logger.warn(fields, "the database nears its quota: compact history, delete keys or raise the quota");
         break;
       case "raise":
-        this.#logger.error(
-          { ...fields, short: verdict.short },
-          "no space: writes that take some are refused; deletes, compaction and reads go on",
-        );
+        this.#logger.error(fields, "no space: writes that take some are refused; deletes, compaction and reads go on");
         propose("alarm", { alarm: { ...alarm, action: AlarmAction.activate } });
         break;
       case "clear":
@@ -86,7 +89,8 @@ export class SpaceKeeper {
       case "fine":
         break;
     }
-    if (raised) this.#rewriteFiles();
+    await this.#diskMonitor.check(reading);
+    if (raised || this.#diskMonitor.rejectsWrites) this.#rewriteFiles();
   }
 
   #rewriteFiles(): void {

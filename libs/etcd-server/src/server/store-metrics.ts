@@ -1,17 +1,19 @@
 /** Figures of the store that nobody else measures: read when the registry is asked, at no cost otherwise. */
 import { Gauge, type Registry } from "@triarch/telemetry";
 import type { SnapshotReport } from "../snapshot/snapshot-scheduler.ts";
+import type { DiskHealth } from "./disk-health.ts";
 import type { SpaceGuard } from "./space-guard.ts";
 
 export function registerStoreMetrics(
   registry: Registry,
   sources: {
     readonly guard: SpaceGuard;
+    readonly disk: DiskHealth;
     readonly snapshots: { readonly report: SnapshotReport };
     readonly corruption: { readonly rounds: number };
   },
 ): void {
-  const { guard, snapshots, corruption } = sources;
+  const { guard, disk, snapshots, corruption } = sources;
   /** @param value undefined: not known, not shown */
   const gauge = (name: string, help: string, value: () => number | undefined): void => {
     const made: Gauge = new Gauge({
@@ -28,6 +30,8 @@ export function registerStoreMetrics(
   gauge("database_bytes", "size of the database's files", () => guard.reading?.databaseBytes);
   gauge("quota_bytes", "size at which writes are refused", () => guard.quotaBytes);
   gauge("disk_free_bytes", "free space on the database's file system", () => guard.reading?.freeBytes);
+  gauge("disk_full", "1 while the file system is below its headroom", () => Number(disk.isFull));
+  gauge("disk_slow", "1 while every WAL sync is slow", () => Number(disk.isSlow));
   gauge("space_warning", "1 from four fifths of the quota on", () => (guard.isWarning ? 1 : 0));
   gauge("hash_comparisons", "comparisons of all members' data by this member", () => corruption.rounds);
   gauge("snapshot_scheduled", "1 when snapshots are taken by schedule", () =>
