@@ -103,7 +103,7 @@ t.test("a handshake tells who is wrong", (t) => {
   const hello = { version: 1, clusterId: 10n, memberId: 1n, to: 2n, kind: "bulk" } as const;
   t.strictSame(decodeHello(encodeHello(hello)), hello);
   t.equal(refusalOf(hello, own, new Set()), "");
-  t.match(refusalOf({ ...hello, version: 2 }, own, new Set()), /version 2 is not 1/);
+  t.match(refusalOf({ ...hello, version: 2 }, own, new Set()), /version 2 against 1/);
   t.match(refusalOf({ ...hello, clusterId: 11n }, own, new Set()), /cluster b is not a/);
   t.match(refusalOf({ ...hello, to: 3n }, own, new Set()), /member 3 was called, this is 2/);
   t.match(refusalOf({ ...hello, memberId: 2n }, own, new Set()), /own id/);

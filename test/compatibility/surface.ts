@@ -1,0 +1,79 @@
+// Reads the public surface of a checkout as lists of names, so that a later one can be checked to contain it.
+import { createHash } from "node:crypto";
+import { globSync, readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import ts from "typescript";
+
+export type Surface = Record<string, string[]>;
+/** Runs a program with these arguments and returns its standard output. */
+export type Run = (args: readonly string[]) => Promise<string>;
+
+export const components = ["apiserver", "scheduler", "controller-manager", "kubelet", "kube-proxy"];
+export const fixtureBasePort = 18_800;
+/** Encrypts the sealed fixture, which holds nothing secret. */
+export const fixtureKey = createHash("sha256").update("compatibility fixture").digest("hex");
+
+/** Package name to its exports. A name that is only a type is listed as `type Name`. */
+export function packageExports(checkout: string): Surface {
+  const entries = globSync(join(checkout, "{libs,apps}/*/package.json"))
+    .sort()
+    .map((file) => {
+      const { name, exports } = JSON.parse(readFileSync(file, "utf8")) as { name: string; exports: { ".": string } };
+      return { name, file: join(dirname(file), exports["."]) };
+    });
+  const program = ts.createProgram(
+    entries.map(({ file }) => file),
+    { module: ts.ModuleKind.NodeNext, noLib: true, types: [] },
+  );
+  const checker = program.getTypeChecker();
+  const describe = (symbol: ts.Symbol): string => {
+    const target = symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol;
+    const typeOnly =
+      !(target.flags & ts.SymbolFlags.Value) || symbol.declarations?.some(ts.isTypeOnlyExportDeclaration);
+    return typeOnly ? `type ${symbol.name}` : symbol.name;
+  };
+  return Object.fromEntries(
+    entries.map(({ name, file }) => {
+      const module = checker.getSymbolAtLocation(program.getSourceFile(file)!)!;
+      return [name, checker.getExportsOfModule(module).map(describe).sort()];
+    }),
+  );
+}
+
+/** The flags in a help text. One that takes a value ends with `=`. */
+export function flagsOf(help: string): string[] {
+  return [...help.matchAll(/^ {2}(?:(-\w), )?(--[\w-]+)( [<[])?/gm)].flatMap(([, short, long, value]) =>
+    [short, long].filter((flag) => flag !== undefined).map((flag) => (value === undefined ? flag : `${flag}=`)),
+  );
+}
+
+/** The fields that commands print with `-o json`, from a running cluster. It ends with a leader-kill drill. */
+export async function jsonFields(triarch: Run, dataDir: string, snapshot: string): Promise<Surface> {
+  const cluster = ["--data-dir", dataDir];
+  const commands = {
+    status: cluster,
+    "member list": cluster,
+    "snapshot status": [snapshot],
+    "snapshot schedule": cluster,
+    "snapshot list": [...cluster, "--directory", dirname(snapshot)],
+    "wal verify": [join(dataDir, "m1")],
+    "move-leader": cluster,
+    "drill run leader-kill": cluster,
+  };
+  const surface: Surface = {};
+  for (const [command, args] of Object.entries(commands)) {
+    const output: unknown = JSON.parse(await triarch([...command.split(" "), ...args, "-o", "json"]));
+    surface[command] = [...new Set(fieldsOf(output, ""))].sort();
+  }
+  return surface;
+}
+
+/** Each field's path, and also `path: type` for a scalar that is not null. */
+function fieldsOf(value: unknown, path: string): string[] {
+  if (Array.isArray(value)) return value.flatMap((item) => fieldsOf(item, `${path}[]`));
+  if (typeof value !== "object") return [`${path}: ${typeof value}`];
+  return Object.entries(value ?? {}).flatMap(([name, field]) => [
+    `${path}.${name}`,
+    ...fieldsOf(field, `${path}.${name}`),
+  ]);
+}
