@@ -6,6 +6,7 @@ const { spawn, spawnSync } = require("node:child_process");
 const { createHash } = require("node:crypto");
 const { existsSync, readFileSync, writeFileSync } = require("node:fs");
 const { join, delimiter } = require("node:path");
+const { copyDependencies, globalFolderOf, replaceLinkToClone } = require("./global-git-install.cjs");
 
 const top = join(__dirname, "..", "..");
 const modules = join(top, "node_modules");
@@ -88,7 +89,10 @@ function main() {
   }
   // `npx triarch` in a checkout runs `prepare` too. The command rebuilds by itself, and only when needed.
   if (name === "prepare" && process.env.npm_command === "exec") return;
+  const globalFolder = globalFolderOf(top);
+  if (globalFolder !== undefined && replaceLinkToClone(top, globalFolder)) return;
   ensureInstalled(name === "prepare");
+  if (globalFolder !== undefined) copyDependencies(top, globalFolder);
   const child = spawn(ownNode, [...program, ...rest], {
     cwd: top,
     stdio: "inherit",

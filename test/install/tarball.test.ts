@@ -1,0 +1,3 @@
+import { testInstall } from "./installed-suite.ts";
+
+testInstall({ source: "tarball", global: false });
