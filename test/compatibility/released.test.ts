@@ -48,6 +48,6 @@ t.test("stored data opens, and JSON output keeps its fields", { skip: await need
     const shape = ["--masters", "1", "--workers", "0", "--runtime", "hollow", "--base-port", String(fixtureBasePort)];
     await cluster.mustTriarch(["snapshot", "restore", ...source, ...shape]);
     await cluster.up(["--no-example"]);
-    t.strictSame(await cluster.get("configmap", "kept"), released.configMap, source[0]);
+    t.strictSame(await cluster.get("configmap", "kept"), released.configMap, source.join(" "));
   }
 });
