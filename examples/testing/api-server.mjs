@@ -1,10 +1,10 @@
-import { CoreV1Api, KubeConfig } from "@kubernetes/client-node";
+import { execFileSync } from "node:child_process";
 import { startTestApiServer } from "triarch/testing";
 
-const server = await startTestApiServer();
-const config = new KubeConfig();
-config.loadFromString(server.kubeconfig);
-const api = config.makeApiClient(CoreV1Api);
-const namespace = await api.createNamespace({ body: { metadata: { name: "demo" } } });
-console.log(namespace.status?.phase); // Active
-await server.stop();
+const server = await startTestApiServer(); // also has url, token, caCertificate and kubeconfig
+try {
+  const args = ["--kubeconfig", server.kubeconfigFile, "create", "namespace", "demo"];
+  execFileSync("kubectl", args, { stdio: "inherit" }); // namespace/demo created
+} finally {
+  await server.stop();
+}

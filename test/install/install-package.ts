@@ -1,6 +1,7 @@
 // Installs this checkout as a user would, with the machine's own Node and npm.
 import { mkdir, readdir, writeFile } from "node:fs/promises";
-import { delimiter, join } from "node:path";
+import { delimiter, dirname, join } from "node:path";
+import { findKubectlVersion } from "../../tools/test/client-programs.ts";
 import { must, top } from "../support/cluster.ts";
 import { runProgram } from "../support/command.ts";
 
@@ -13,6 +14,8 @@ export interface InstallRoute {
 /** Runs a program without the checkout's Node on PATH and without the variables of an enclosing npm script. */
 export async function runAsUser(cwd: string, ...command: string[]): Promise<string> {
   const path = (process.env["PATH"] ?? "").split(delimiter).filter((folder) => !folder.includes("node_modules"));
+  const kubectl = findKubectlVersion(top, "1.34");
+  if (kubectl !== undefined) path.unshift(dirname(kubectl));
   const unset = ["npm_config_local_prefix", "npm_command"].flatMap((name) => ["-u", name]);
   const args = [...unset, `PATH=${path.join(delimiter)}`, ...command];
   return must(command.join(" "), await runProgram("env", args, { cwd, timeoutMs: 400_000 }));

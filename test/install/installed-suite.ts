@@ -43,10 +43,14 @@ async function checkLibrary(t: Test, folder: string): Promise<void> {
     [],
     "no tests and no sources",
   );
-  await symlink(join(top, "node_modules/@kubernetes"), join(folder, "node_modules/@kubernetes"));
+  await symlink(join(top, "node_modules/@types"), join(folder, "node_modules/@types"));
   for (const name of ["example.mjs", "typed.mts"])
     await copyFile(join(top, "examples/testing/api-server.mjs"), join(folder, name));
-  t.equal(await runAsUser(folder, "node", "example.mjs"), "Active\n");
+  t.equal(await runAsUser(folder, "node", "example.mjs"), "namespace/demo created\n");
   const tsc = [process.execPath, join(top, "node_modules/.bin/tsc"), "--noEmit", "--strict", "--skipLibCheck"];
-  t.equal(await runAsUser(folder, ...tsc, "--module", "nodenext", "typed.mts"), "", "the example is well typed");
+  t.equal(
+    await runAsUser(folder, ...tsc, "--types", "node", "--module", "nodenext", "typed.mts"),
+    "",
+    "the example is well typed",
+  );
 }
