@@ -4,3 +4,5 @@ export { CniError, cniVersion, runCniPlugin } from "./cni-plugin.ts";
 export type { CniCall, CniCommand, CniResult } from "./cni-plugin.ts";
 export { PodNetwork } from "./pod-network.ts";
 export type { PodNetworkOptions, PodNetworkRequest } from "./pod-network.ts";
+export { linkWithAddress, listLinks } from "./links.ts";
+export type { Link } from "./links.ts";

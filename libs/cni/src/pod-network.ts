@@ -1,17 +1,24 @@
-// The network of a node's pods: CNI's loopback, then the chain bridge (with host-local addresses out of the node's pod
-// CIDR) and portmap. Plugins run in the current network namespace, which is the node's; the pod's own is given by path.
-// Results are kept in a folder, so that a kubelet that starts again still knows the addresses of pods that run.
-import { mkdir, readFile, rename, rm, writeFile } from "node:fs/promises";
+// Attaches pods to a CNI network. Plugins run in the current network namespace, which is the node's. Each attachment is
+// recorded on disk, so that a restarted kubelet knows the pod's addresses and can undo it with the same configuration.
+import { mkdir, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { runCniPlugin, cniVersion, type CniCommand, type CniResult } from "./cni-plugin.ts";
+import { linkWithAddress, listLinks, podMtu } from "./links.ts";
+import { pinNamespace } from "./namespace-identity.ts";
+import { builtInList, loadNetworkList, pluginInput, type NetworkList } from "./network-list.ts";
 
 export interface PodNetworkOptions {
   /** Default `/usr/lib/cni`. */
-  readonly pluginDir?: string;
+  readonly pluginDir?: string | undefined;
   /** Holds address reservations and results; one per node. */
   readonly stateDir: string;
   /** Default `cni0`. */
   readonly bridgeName?: string;
+  /** Directory of a third-party configuration, which replaces the built-in network. */
+  readonly confDir?: string | undefined;
+  /** The pods' MTU follows the interface with this address, unless `mtu` is set. */
+  readonly nodeIp?: string | undefined;
+  readonly mtu?: number | undefined;
 }
 
 export interface PodNetworkRequest {
@@ -19,6 +26,8 @@ export interface PodNetworkRequest {
   readonly netns: string;
   readonly podNamespace: string;
   readonly podName: string;
+  readonly podUid?: string | undefined;
+  readonly annotations?: Readonly<Record<string, string>> | undefined;
   readonly portMappings: readonly {
     readonly hostPort: number;
     readonly containerPort: number;
@@ -27,41 +36,56 @@ export interface PodNetworkRequest {
   }[];
 }
 
-/** What is kept per container, enough to take it down again. */
-interface KeptNetwork {
+/** The stored record. Version 0.1.0 wrote neither `list` nor `netnsIdentity`. */
+interface Attachment {
+  /** Comma-separated for dual stack. */
   readonly podCidr: string;
   readonly request: PodNetworkRequest;
-  readonly result?: CniResult;
+  readonly list?: NetworkList;
+  readonly netnsIdentity?: string | undefined;
+  readonly result?: CniResult | undefined;
 }
 
-const interfaceName = "eth0";
+const loopback = { cniVersion, name: "loopback", type: "loopback" };
 
 export class PodNetwork {
+  readonly #options: PodNetworkOptions;
   readonly #pluginDir: string;
-  readonly #stateDir: string;
-  readonly #bridgeName: string;
+  readonly #resultsDir: string;
+  #mtu: number | undefined;
+  #collected: Promise<unknown> | undefined;
 
   constructor(options: PodNetworkOptions) {
+    this.#options = options;
     this.#pluginDir = options.pluginDir ?? "/usr/lib/cni";
-    this.#stateDir = options.stateDir;
-    this.#bridgeName = options.bridgeName ?? "cni0";
+    this.#resultsDir = join(options.stateDir, "results");
+    this.#mtu = options.mtu;
   }
 
   /**
-   * Sets the network up; what a failed call left is taken down before it rejects.
-   * @returns the pod's IPv4 address
+   * Attaches a pod. A failed call is undone before it rejects.
+   * @returns the pod's primary address
    * @throws CniError
    */
-  async add(podCidr: string, request: PodNetworkRequest): Promise<string> {
-    // Kept before anything is made: a crash in between still leaves what DEL needs.
-    await this.#keep({ podCidr, request });
+  async add(podCidrs: string | readonly string[], request: PodNetworkRequest): Promise<string> {
+    // A stale attachment that cannot be released must not block new pods; the next `collect` reports it.
+    await (this.#collected ??= this.collect().catch(() => undefined));
+    const { confDir, nodeIp } = this.#options;
+    this.#mtu ??= podMtu(linkWithAddress(await listLinks(), nodeIp));
+    const podCidr = [podCidrs].flat().join(",");
+    const list = confDir === undefined ? this.#builtInList({ podCidr, request }) : await loadNetworkList(confDir);
+    await using netns = await pinNamespace(request.netns);
+    if (netns === undefined) throw new Error(`network namespace ${request.netns} does not exist`);
+    const attachment = { podCidr, request, list, netnsIdentity: netns.identity };
+    // Recorded first, so that a crash during ADD still leaves what DEL needs.
+    await this.#write(attachment);
     try {
-      await this.#run(loopback, "ADD", request, undefined);
-      let result: CniResult | undefined;
-      for (const config of this.#chain(podCidr, request)) result = await this.#run(config, "ADD", request, result);
-      const address = addressOf(result);
-      if (address === undefined) throw new Error(`CNI gave pod ${request.podName} no IPv4 address`);
-      await this.#keep({ podCidr, request, ...(result === undefined ? {} : { result }) });
+      const call = { command: "ADD", containerId: request.containerId, netns: netns.path } as const;
+      await runCniPlugin(this.#pluginDir, loopback, { ...call, interfaceName: "lo" });
+      const result = await this.#run("ADD", attachment, request.netns);
+      const [address] = addressesOf(result);
+      if (address === undefined) throw new Error(`CNI assigned no address to pod ${request.podName}`);
+      await this.#write({ ...attachment, result });
       return address;
     } catch (error) {
       await this.remove(request.containerId).catch(() => undefined);
@@ -69,96 +93,115 @@ export class PodNetwork {
     }
   }
 
-  /** The address given to a container earlier; undefined when none is known. */
+  /** The primary address of an attached container. */
   async address(containerId: string): Promise<string | undefined> {
-    return addressOf((await this.#kept(containerId))?.result);
+    return (await this.addresses(containerId))[0];
   }
 
-  /** @throws CniError when the network is not (or no longer) as `add` made it */
+  /** All addresses of a container, in the order of the pod CIDRs; empty if it is not attached. */
+  async addresses(containerId: string): Promise<string[]> {
+    return addressesOf((await this.#read(containerId))?.result);
+  }
+
+  /** The ids of all containers with a recorded attachment. */
+  async list(): Promise<string[]> {
+    const names = (await readdir(this.#resultsDir).catch(ignoreMissing)) ?? [];
+    return names.filter((name) => name.endsWith(".json")).map((name) => name.slice(0, -".json".length));
+  }
+
+  /** @throws CniError when the attachment is no longer as `add` made it */
   async check(containerId: string): Promise<void> {
-    const kept = await this.#kept(containerId);
-    if (kept?.result === undefined) throw new Error(`no network is known for container ${containerId}`);
-    for (const config of this.#chain(kept.podCidr, kept.request)) {
-      await this.#run(config, "CHECK", kept.request, kept.result);
-    }
+    const attachment = await this.#read(containerId);
+    if (attachment?.result === undefined) throw new Error(`container ${containerId} is not attached to a network`);
+    if (attachment.list?.disableCheck === true || attachment.list?.cniVersion.startsWith("0.3.") === true) return;
+    await this.#run("CHECK", attachment, attachment.request.netns);
   }
 
-  /** Takes the network down and frees the address; a container that is not known is no error. */
+  /** Detaches a container and releases its addresses. Idempotent. */
   async remove(containerId: string): Promise<void> {
-    const kept = await this.#kept(containerId);
-    if (kept === undefined) return;
-    for (const config of [...this.#chain(kept.podCidr, kept.request)].reverse()) {
-      try {
-        await this.#run(config, "DEL", kept.request, kept.result);
-      } catch (error) {
-        // What never was complete may be beyond DEL as it was beyond ADD (a bad network, a missing plugin).
-        if (kept.result !== undefined) throw error;
-      }
+    const attachment = await this.#read(containerId);
+    if (attachment !== undefined) {
+      await using netns = await pinNamespace(attachment.request.netns);
+      const verified = netns !== undefined && netns.identity === attachment.netnsIdentity;
+      await this.#run("DEL", attachment, verified ? netns.path : "");
     }
     await rm(this.#file(containerId), { force: true });
   }
 
-  #chain(podCidr: string, request: PodNetworkRequest): readonly { readonly type: string }[] {
-    const bridge = {
-      type: "bridge",
-      bridge: this.#bridgeName,
-      isDefaultGateway: true,
-      ipMasq: false,
-      hairpinMode: true,
-      ipam: { type: "host-local", ranges: [[{ subnet: podCidr }]], dataDir: join(this.#stateDir, "addresses") },
-    };
-    if (request.portMappings.length === 0) return [bridge];
-    const portMappings = request.portMappings.map(({ hostIp, ...mapping }) => ({
-      ...mapping,
-      ...(hostIp === undefined ? {} : { hostIP: hostIp }),
-    }));
-    return [bridge, { type: "portmap", snat: true, runtimeConfig: { portMappings } } as { type: string }];
+  /** Releases the attachments whose namespace is gone, as after a reboot or `triarch down`. */
+  async collect(): Promise<void> {
+    const errors: unknown[] = [];
+    for (const containerId of await this.list()) {
+      const attachment = await this.#read(containerId);
+      await using netns = attachment && (await pinNamespace(attachment.request.netns));
+      if (netns !== undefined && netns.identity === (attachment?.netnsIdentity ?? netns.identity)) continue;
+      await this.remove(containerId).catch((error: unknown) => errors.push(error));
+    }
+    if (errors.length > 0) throw new AggregateError(errors, `failed to release pod networks: ${String(errors[0])}`);
   }
 
-  #run(
-    config: { readonly type: string },
-    command: CniCommand,
-    request: PodNetworkRequest,
-    prevResult: CniResult | undefined,
-  ): Promise<CniResult | undefined> {
-    const call = {
-      command,
-      containerId: request.containerId,
-      netns: request.netns,
-      interfaceName: config.type === "loopback" ? "lo" : interfaceName,
-      args: {
-        K8S_POD_NAMESPACE: request.podNamespace,
-        K8S_POD_NAME: request.podName,
-        K8S_POD_INFRA_CONTAINER_ID: request.containerId,
-      },
+  #builtInList({ podCidr, request }: Attachment): NetworkList {
+    return builtInList({
+      podCidrs: podCidr.split(","),
+      bridgeName: this.#options.bridgeName ?? "cni0",
+      dataDir: join(this.#options.stateDir, "addresses"),
+      mtu: this.#mtu,
+      hasHostPorts: request.portMappings.length > 0,
+    });
+  }
+
+  async #run(command: CniCommand, attachment: Attachment, netns: string): Promise<CniResult | undefined> {
+    const { request, list = this.#builtInList(attachment) } = attachment;
+    const args = {
+      K8S_POD_NAMESPACE: request.podNamespace,
+      K8S_POD_NAME: request.podName,
+      K8S_POD_INFRA_CONTAINER_ID: request.containerId,
+      K8S_POD_UID: request.podUid ?? "",
     };
-    const named = { cniVersion, name: "triarch", ...config, ...(prevResult === undefined ? {} : { prevResult }) };
-    return runCniPlugin(this.#pluginDir, named, call);
+    const call = { command, containerId: request.containerId, netns, interfaceName: "eth0", args };
+    let prevResult = attachment.result;
+    for (const plugin of command === "DEL" ? list.plugins.toReversed() : list.plugins) {
+      const input = { ...pluginInput(list, plugin, capabilityValues(attachment)), prevResult };
+      try {
+        prevResult = (await runCniPlugin(this.#pluginDir, input, call)) ?? prevResult;
+      } catch (error) {
+        // What made ADD fail, such as a missing plugin, makes DEL fail too.
+        if (command !== "DEL" || attachment.result !== undefined) throw error;
+      }
+    }
+    return prevResult;
   }
 
   #file(containerId: string): string {
-    return join(this.#stateDir, "results", `${containerId}.json`);
+    return join(this.#resultsDir, `${containerId}.json`);
   }
 
-  async #keep(network: KeptNetwork): Promise<void> {
-    const file = this.#file(network.request.containerId);
-    await mkdir(join(this.#stateDir, "results"), { recursive: true });
-    await writeFile(`${file}.new`, JSON.stringify(network));
+  async #write(attachment: Attachment): Promise<void> {
+    const file = this.#file(attachment.request.containerId);
+    await mkdir(this.#resultsDir, { recursive: true });
+    await writeFile(`${file}.new`, JSON.stringify(attachment), { flush: true, mode: 0o600 });
     await rename(`${file}.new`, file);
   }
 
-  async #kept(containerId: string): Promise<KeptNetwork | undefined> {
-    try {
-      return JSON.parse(await readFile(this.#file(containerId), "utf8")) as KeptNetwork;
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
-      throw error;
-    }
+  async #read(containerId: string): Promise<Attachment | undefined> {
+    const text = await readFile(this.#file(containerId), "utf8").catch(ignoreMissing);
+    // Version 0.1.0 did not sync the file, so a power cut could leave it empty.
+    return text === undefined || text === "" ? undefined : (JSON.parse(text) as Attachment);
   }
 }
 
-const loopback = { type: "loopback" };
+function capabilityValues({ podCidr, request }: Attachment): Record<string, unknown> {
+  return {
+    portMappings: request.portMappings.map(({ hostIp, ...mapping }) => ({ ...mapping, hostIP: hostIp })),
+    ipRanges: podCidr === "" ? undefined : podCidr.split(",").map((subnet) => [{ subnet }]),
+    "io.kubernetes.cri.pod-annotations": request.annotations,
+  };
+}
 
-function addressOf(result: CniResult | undefined): string | undefined {
-  return result?.ips?.map((one) => one.address.split("/")[0]).find((address) => address?.includes(".") === true);
+function addressesOf(result: CniResult | undefined): string[] {
+  return (result?.ips ?? []).map(({ address }) => address.replace(/\/\d+$/, ""));
+}
+
+function ignoreMissing(error: NodeJS.ErrnoException): undefined {
+  if (error.code !== "ENOENT") throw error;
 }
