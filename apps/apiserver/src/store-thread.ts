@@ -4,7 +4,8 @@ import { parentPort, workerData, type MessagePort } from "node:worker_threads";
 import { assertDefined } from "@triarch/base";
 import { startEtcdGrpc, startWaitingPort, type EtcdGrpc } from "@triarch/etcd-grpc";
 import { serveStore, startStore } from "@triarch/etcd-server";
-import { createLogger, createRegistry } from "@triarch/telemetry";
+import { createLogger, createRegistry, silentLogger } from "@triarch/telemetry";
+import { CredentialReloader } from "./server/credential-reload.ts";
 import type { StoreThreadOptions, StoreThreadOrder, StoreThreadReport } from "./server/store-worker.ts";
 
 const parent = assertDefined(parentPort, "store-thread.ts runs only as a worker thread");
@@ -18,6 +19,10 @@ async function run(): Promise<() => Promise<void>> {
   const { name, dataDir, clusterToken, initialCluster, clusterId, join, peer } = options;
   const ownClientUrl = initialCluster.find((member) => member.name === name)?.clientUrl;
   const registry = createRegistry();
+  // The API thread follows the same files and does the logging.
+  const reloader = new CredentialReloader(options.credentialFiles, silentLogger);
+  const peerTls = reloader.tls("peer", peer.tls, ["cert", "key", "ca"]);
+  const tls = reloader.tls("etcd", options.etcd?.tls, ["cert", "key", "clientCa"]);
   let waiting: Promise<EtcdGrpc> | undefined;
   const store = await startStore({
     name,
@@ -30,13 +35,13 @@ async function run(): Promise<() => Promise<void>> {
     ...(join === undefined ? {} : { join }),
     listenPeer: peer.listen,
     ...(ownClientUrl === undefined ? {} : { clientUrls: [ownClientUrl] }),
-    ...(peer.tls === undefined ? {} : { peerTls: peer.tls }),
+    ...(peerTls === undefined ? {} : { peerTls }),
     ...options.tuning,
     registry,
     logger,
     onWaiting: (reason) => {
       if (options.etcd === undefined || waiting !== undefined) return;
-      const { listen, tls } = options.etcd;
+      const { listen } = options.etcd;
       waiting = startWaitingPort({ ...listen, tls, logger, reason });
       waiting.catch((error: unknown) =>
         logger.warn({ error: String(error) }, "nobody can be told that this member waits"),
@@ -49,7 +54,7 @@ async function run(): Promise<() => Promise<void>> {
   let etcd: EtcdGrpc | undefined;
   try {
     if (options.etcd !== undefined) {
-      const { listen, tls } = options.etcd;
+      const { listen } = options.etcd;
       etcd = await startEtcdGrpc({ server: store.server, ...listen, tls, logger, registry });
     }
   } catch (error) {
@@ -59,6 +64,7 @@ async function run(): Promise<() => Promise<void>> {
   }
   report({ kind: "started", etcdUrl: etcd?.url });
   return async () => {
+    reloader.close();
     await etcd?.close();
     served.close();
     await store.close();

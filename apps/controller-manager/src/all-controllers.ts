@@ -22,6 +22,8 @@ import {
   volumeProtectionController,
 } from "./controllers/storage-protection.ts";
 import { taintEvictionController } from "./controllers/taint-eviction.ts";
+import { csrApprovingController, csrCleanerController, csrSigningController } from "./credentials/csr-controllers.ts";
+import { serviceAccountTokenController, tokenCleanerController } from "./credentials/token-controllers.ts";
 
 export const controllers: readonly ControllerFactory[] = [
   deploymentController,
@@ -33,6 +35,11 @@ export const controllers: readonly ControllerFactory[] = [
   namespaceController,
   serviceAccountController,
   rootCaController,
+  csrApprovingController,
+  csrSigningController,
+  csrCleanerController,
+  serviceAccountTokenController,
+  tokenCleanerController,
   garbageCollector,
   nodeLifecycleController,
   taintEvictionController,

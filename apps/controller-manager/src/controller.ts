@@ -12,6 +12,7 @@ import {
 } from "@triarch/informer";
 import type { Now } from "@triarch/reconcile";
 import { Counter, type Logger, type Registry } from "@triarch/telemetry";
+import type { CredentialFlags } from "./credentials/options.ts";
 
 /** Name of the index by the uid of an object's controller. */
 export const controllerIndex = "controller";
@@ -31,6 +32,7 @@ export interface ControllerContext {
 }
 
 export interface ControllerOptions {
+  readonly credentials?: CredentialFlags;
   readonly clusterCidr: string;
   /** PEM of the cluster's certificate authority, for pods; undefined: not published. */
   readonly rootCa: string | undefined;

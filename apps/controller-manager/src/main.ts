@@ -8,8 +8,9 @@ import { runLeaderElection } from "@triarch/leader-election";
 import { createLogger, createRegistry, startHealthServer } from "@triarch/telemetry";
 import { controllers } from "./all-controllers.ts";
 import { SharedInformers, type ControllerContext } from "./controller.ts";
+import { addCredentialFlags, type CredentialFlags, validateCredentialFlags } from "./credentials/options.ts";
 
-interface Options {
+interface Options extends CredentialFlags {
   readonly kubeconfig: string;
   readonly identity?: string;
   readonly healthPort: string;
@@ -29,6 +30,7 @@ const command = new Command("kube-controller-manager")
   .option("--node-monitor-grace-period <seconds>", "a silent node is Unknown after this time", "40")
   .option("--log-level <levels>", "info, or info,component=debug", "info")
   .exitOverride();
+addCredentialFlags(command);
 
 async function run(options: Options): Promise<void> {
   const logger = createLogger({ component: "kube-controller-manager", levels: options.logLevel });
@@ -38,6 +40,7 @@ async function run(options: Options): Promise<void> {
   if (!(graceSeconds > 0))
     throw new Error(`--node-monitor-grace-period takes seconds above 0, not "${options.nodeMonitorGracePeriod}"`);
   const rootCa = options.rootCaFile === undefined ? undefined : await readFile(options.rootCaFile, "utf8");
+  await validateCredentialFlags(options);
   const registry = createRegistry("kube-controller-manager");
   const rng = seededRng(process.pid);
   const clock = systemClock;
@@ -71,7 +74,12 @@ async function run(options: Options): Promise<void> {
             rng,
             logger,
             registry,
-            options: { clusterCidr: options.clusterCidr, rootCa, nodeMonitorGracePeriodMs: graceSeconds * 1_000 },
+            options: {
+              credentials: options,
+              clusterCidr: options.clusterCidr,
+              rootCa,
+              nodeMonitorGracePeriodMs: graceSeconds * 1_000,
+            },
           };
           const running = controllers.map((make) => make(context));
           await shared.start(signal);

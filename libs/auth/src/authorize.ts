@@ -1,6 +1,6 @@
 // May this user do this? The first rule that allows decides; no rule, no access.
 import { groupRules, roleOfGroupRule, userRules } from "./builtin-rules.ts";
-import { nodeAllows } from "./node-authorizer.ts";
+import { nodeAllows, type NodeGraph } from "./node-authorizer.ts";
 import { ruleAllows, type PolicyRule, type RequestAttributes } from "./policy-rule.ts";
 import { mastersGroup, nodeNameOf, type UserInfo } from "./user.ts";
 
@@ -12,6 +12,8 @@ export interface Authorizer {
 }
 
 export interface AuthorizerOptions {
+  /** Without it, nodes can read no Secret, ConfigMap or claim. */
+  readonly nodeGraph?: NodeGraph;
   /** Rules from elsewhere (stored roles), asked after the built-in ones. */
   readonly rulesFor?: (user: UserInfo, namespace: string) => readonly PolicyRule[];
 }
@@ -31,7 +33,7 @@ export function createAuthorizer(options: AuthorizerOptions = {}): Authorizer {
         ...(options.rulesFor?.(user, namespace) ?? []),
       ]),
     allows: (user, attributes) => {
-      if (isUnruled(user, attributes)) return true;
+      if (isUnruled(user, attributes, options.nodeGraph)) return true;
       const allows = (rule: PolicyRule): boolean => ruleAllows(rule, attributes);
       if (userRules.get(user.name)?.some(allows) === true) return true;
       if (user.groups.some((group) => groupRules.get(group)?.some(allows) === true)) return true;
@@ -41,11 +43,11 @@ export function createAuthorizer(options: AuthorizerOptions = {}): Authorizer {
   };
 }
 
-/** Is it allowed by who somebody is, whatever roles say? */
-export function isUnruled(user: UserInfo, attributes: RequestAttributes): boolean {
+/** Whether `system:masters` or the Node authorizer allows the request, regardless of roles. */
+export function isUnruled(user: UserInfo, attributes: RequestAttributes, graph?: NodeGraph): boolean {
   if (user.groups.includes(mastersGroup)) return true;
   const nodeName = nodeNameOf(user);
-  return nodeName !== undefined && nodeAllows(nodeName, attributes);
+  return nodeName !== undefined && nodeAllows(nodeName, attributes, graph);
 }
 
 /** Which built-in role allows it, in Kubernetes' words; empty if none does. */

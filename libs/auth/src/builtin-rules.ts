@@ -1,20 +1,29 @@
-// What the cluster's own components may do, per identity. Kubernetes keeps such rules as stored ClusterRoles; here they
-// are part of the program, so that a master can serve its components before anything is stored.
+// The permissions of triarch's own components. They are compiled in and add to the stored default roles, so editing a
+// role cannot lock a component out.
 import type { PolicyRule } from "./policy-rule.ts";
 import { authenticatedGroup, serviceAccountsGroup, unauthenticatedGroup } from "./user.ts";
 
 const read = ["get", "list", "watch"];
 const write = ["create", "update", "patch", "delete"];
 
-/** Events, and the slice in which clients find the masters. */
+/** Clients discover the masters in this EndpointSlice. */
+const findMasters: PolicyRule = { verbs: read, apiGroups: ["discovery.k8s.io"], resources: ["endpointslices"] };
+
 const everyComponent: readonly PolicyRule[] = [
   { verbs: ["create", "patch", "update"], apiGroups: ["", "events.k8s.io"], resources: ["events"] },
-  { verbs: read, apiGroups: ["discovery.k8s.io"], resources: ["endpointslices"] },
+  findMasters,
 ];
 
 const scheduler: readonly PolicyRule[] = [
   ...everyComponent,
-  { verbs: [...read, "create", "update", "patch"], apiGroups: ["coordination.k8s.io"], resources: ["leases"] },
+  { verbs: ["create"], apiGroups: ["coordination.k8s.io"], resources: ["leases"] },
+  {
+    verbs: [...read, "update", "patch"],
+    apiGroups: ["coordination.k8s.io"],
+    resources: ["leases"],
+    resourceNames: ["kube-scheduler"],
+  },
+  { verbs: ["patch", "update"], apiGroups: [""], resources: ["persistentvolumes", "persistentvolumeclaims"] },
   { verbs: [...read, "delete"], apiGroups: [""], resources: ["pods"] },
   { verbs: ["create"], apiGroups: [""], resources: ["bindings", "pods/binding"] },
   { verbs: ["patch", "update"], apiGroups: [""], resources: ["pods/status"] },
@@ -54,45 +63,62 @@ const controllerManager: readonly PolicyRule[] = [
       "persistentvolumes",
       "pods",
       "pods/eviction",
-      "secrets",
       "serviceaccounts",
-      "serviceaccounts/token",
     ],
   },
   { verbs: ["create"], apiGroups: ["apps"], resources: ["replicasets", "controllerrevisions"] },
   { verbs: ["create"], apiGroups: ["batch"], resources: ["jobs"] },
   { verbs: ["create"], apiGroups: ["discovery.k8s.io"], resources: ["endpointslices"] },
   { verbs: ["create"], apiGroups: ["networking.k8s.io"], resources: ["ipaddresses", "servicecidrs"] },
-  { verbs: ["get"], nonResourceURLs: ["*"] },
+  { verbs: ["create"], apiGroups: ["storage.k8s.io"], resources: ["storageclasses", "volumeattachments"] },
+  { verbs: ["create"], apiGroups: ["resource.k8s.io"], resources: ["resourceclaims"] },
+  { verbs: ["create"], apiGroups: ["authorization.k8s.io"], resources: ["subjectaccessreviews"] },
+  {
+    verbs: ["approve"],
+    apiGroups: ["certificates.k8s.io"],
+    resources: ["signers"],
+    resourceNames: ["kubernetes.io/kube-apiserver-client-kubelet"],
+  },
+  { verbs: ["sign"], apiGroups: ["certificates.k8s.io"], resources: ["signers"], resourceNames: ["kubernetes.io/*"] },
 ];
 
 const kubeProxy: readonly PolicyRule[] = [
   ...everyComponent,
-  { verbs: read, apiGroups: [""], resources: ["services", "endpoints", "nodes"] },
-  { verbs: read, apiGroups: ["networking.k8s.io"], resources: ["servicecidrs"] },
+  { verbs: read, apiGroups: [""], resources: ["services", "endpoints", "nodes", "pods", "namespaces"] },
+  { verbs: read, apiGroups: ["networking.k8s.io"], resources: ["servicecidrs", "networkpolicies"] },
 ];
 
 /** Of every kubelet; what concerns one node only is in `node-authorizer.ts`. */
 export const nodeRules: readonly PolicyRule[] = [
   ...everyComponent,
-  { verbs: read, apiGroups: [""], resources: ["services", "nodes", "pods", "secrets", "configmaps"] },
-  { verbs: ["get"], apiGroups: [""], resources: ["endpoints", "persistentvolumeclaims", "persistentvolumes"] },
+  // A node routes to the other nodes' pod networks, and reclaims local volumes that no pod uses any more.
+  { verbs: read, apiGroups: [""], resources: ["services", "nodes", "persistentvolumes"] },
+  { verbs: ["get"], apiGroups: [""], resources: ["endpoints"] },
+  { verbs: [...read, "create"], apiGroups: ["certificates.k8s.io"], resources: ["certificatesigningrequests"] },
   { verbs: read, apiGroups: ["node.k8s.io"], resources: ["runtimeclasses"] },
   { verbs: read, apiGroups: ["storage.k8s.io"], resources: ["csidrivers"] },
-  // Its own server asks who calls and whether they may. For whom it gets tokens is checked where the pod is known.
+  // For delegated authentication and authorization on the kubelet's server.
   { verbs: ["create"], apiGroups: ["authentication.k8s.io"], resources: ["tokenreviews"] },
   {
     verbs: ["create"],
     apiGroups: ["authorization.k8s.io"],
     resources: ["subjectaccessreviews", "localsubjectaccessreviews"],
   },
-  { verbs: ["create"], apiGroups: [""], resources: ["serviceaccounts/token"] },
+  // Admission limits these to the node's own pods.
+  { verbs: ["create", "delete"], apiGroups: [""], resources: ["pods"] },
+  { verbs: ["update", "patch"], apiGroups: [""], resources: ["pods/status"] },
+  { verbs: ["create"], apiGroups: [""], resources: ["pods/eviction"] },
 ];
 
 export const userRules: ReadonlyMap<string, readonly PolicyRule[]> = new Map([
   ["system:kube-scheduler", scheduler],
   ["system:kube-controller-manager", controllerManager],
   ["system:kube-proxy", kubeProxy],
+  ["system:triarch-balancer", [findMasters]],
+  [
+    "kube-apiserver-kubelet-client",
+    [{ verbs: ["*"], apiGroups: [""], resources: ["nodes/proxy", "nodes/log", "nodes/stats", "nodes/metrics"] }],
+  ],
 ]);
 
 const healthPaths = ["/healthz", "/livez", "/livez/*", "/readyz", "/readyz/*", "/version", "/version/"];

@@ -49,3 +49,9 @@ export {
 export type { BootstrapSecret, BootstrapToken } from "./bootstrap-tokens.ts";
 export { delegatedAuth, kubeletAttributes } from "./delegated.ts";
 export type { DelegatedAuth, DelegatedAuthOptions, DelegatedDecision } from "./delegated.ts";
+export type { NodeGraph } from "./node-authorizer.ts";
+export { oidcVerifier } from "./oidc.ts";
+export type { OidcEnvironment, OidcSettings } from "./oidc.ts";
+export { secretTokenVerifier, signSecretToken } from "./secret-tokens.ts";
+export { signingKey, verificationKeys } from "./signing-keys.ts";
+export type { SigningKey, VerificationKey } from "./signing-keys.ts";

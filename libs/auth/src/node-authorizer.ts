@@ -1,30 +1,49 @@
-// What a kubelet may change: its own Node, its own Lease, the pods bound to it. Pods are checked twice: here by verb,
-// and at admission, where the pod's node is known.
+// The Node authorizer: a kubelet reads the objects that its pods use, and writes its own Node, Lease and pods.
+// Writes that name their object in the body are checked again by the NodeRestriction admission plugin.
 import { nodeRules, writeVerbs } from "./builtin-rules.ts";
 import { ruleAllows, type RequestAttributes } from "./policy-rule.ts";
 
-/** Where every node's heartbeat Lease lives. */
+/** The namespace of the nodes' heartbeat Leases. */
 export const nodeLeaseNamespace = "kube-node-lease";
 
-export function nodeAllows(nodeName: string, attributes: RequestAttributes): boolean {
+/** Whether an object is bound to the node, or used by a pod that is. */
+export type NodeGraph = (
+  nodeName: string,
+  object: { readonly resource: string; readonly namespace: string; readonly name: string },
+) => boolean;
+
+const read = ["get", "list", "watch"];
+const update = ["update", "patch"];
+
+/** Verbs on related objects, by `GROUP/RESOURCE/SUBRESOURCE`. */
+const relatedVerbs = new Map([
+  ["/secrets/", read],
+  ["/configmaps/", read],
+  ["/pods/", read],
+  ["/persistentvolumeclaims/", ["get"]],
+  ["/serviceaccounts/", ["get"]],
+  ["/serviceaccounts/token", ["create"]],
+  ["resource.k8s.io/resourceclaims/", ["get"]],
+  ["storage.k8s.io/volumeattachments/", ["get"]],
+]);
+
+/** Verbs on objects named after the node. It may not delete its Node, which would let it shed its taints. */
+const ownVerbs = new Map([
+  ["/nodes/", ["create", ...update]],
+  ["/nodes/status", update],
+  ["coordination.k8s.io/leases/", ["get", ...writeVerbs]],
+  ["storage.k8s.io/csinodes/", ["get", ...writeVerbs]],
+]);
+
+/** Decides a kubelet's request. Without a graph, no object is related to any node. */
+export function nodeAllows(nodeName: string, attributes: RequestAttributes, graph?: NodeGraph): boolean {
   if (nodeRules.some((rule) => ruleAllows(rule, attributes))) return true;
   if (attributes.kind === "path") return false;
-  const { verb, apiGroup, resource, subresource, namespace, name } = attributes;
-  // A create names its object in the body: admission compares it.
-  const own = name === nodeName || (verb === "create" && name === "");
-  if (apiGroup === "" && resource === "nodes") {
-    if (subresource === "") return own && writeVerbs.includes(verb);
-    return subresource === "status" && own && (verb === "update" || verb === "patch");
-  }
-  if (apiGroup === "" && resource === "pods") {
-    if (subresource === "") return verb === "create" || verb === "delete";
-    if (subresource === "status") return verb === "update" || verb === "patch";
-    return subresource === "eviction" && verb === "create";
-  }
-  if (apiGroup === "coordination.k8s.io" && resource === "leases") {
-    return own && namespace === nodeLeaseNamespace && (verb === "get" || writeVerbs.includes(verb));
-  }
-  return (
-    apiGroup === "storage.k8s.io" && resource === "csinodes" && own && (verb === "get" || writeVerbs.includes(verb))
-  );
+  const { verb, apiGroup, resource, subresource, namespace, name, selectedNodeName } = attributes;
+  const target = `${apiGroup}/${resource}/${subresource}`;
+  if (target === "/pods/" && (verb === "list" || verb === "watch") && selectedNodeName === nodeName) return true;
+  if (relatedVerbs.get(target)?.includes(verb) === true) return name !== "" && graph?.(nodeName, attributes) === true;
+  if (resource === "leases" && namespace !== nodeLeaseNamespace) return false;
+  const isOwn = name === nodeName || (verb === "create" && name === "");
+  return isOwn && ownVerbs.get(target)?.includes(verb) === true;
 }

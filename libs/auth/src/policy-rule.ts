@@ -15,6 +15,8 @@ export type RequestAttributes =
       readonly namespace: string;
       /** Empty: a collection. */
       readonly name: string;
+      /** The `spec.nodeName` that the field selector of a list or watch requires. */
+      readonly selectedNodeName?: string;
     }
   | { readonly kind: "path"; readonly verb: string; readonly path: string };
 

@@ -1,9 +1,17 @@
 // Tokens of service accounts: JWTs signed with the cluster's key. Every master has the same key, so each accepts what
 // another issued. A token is good for as long as its time, its account and the object it is bound to last.
-import { createHash, createPrivateKey, createPublicKey, type KeyObject } from "node:crypto";
+import { createHash } from "node:crypto";
 import type { Clock } from "@triarch/base";
-import { decodeJwt, errors, exportJWK, type JWTPayload, jwtVerify, SignJWT } from "jose";
+import { errors, exportJWK, type JWTPayload, SignJWT } from "jose";
 import { invalidTokenText, type TokenAuthentication, type TokenVerifier } from "./authenticate.ts";
+import {
+  issuerOf,
+  type SigningKey,
+  signingKey,
+  type VerificationKey,
+  verificationKeys,
+  verifyWithAny,
+} from "./signing-keys.ts";
 import { serviceAccountsGroup, serviceAccountUserName, type UserInfo } from "./user.ts";
 
 export type BoundObjectKind = "ServiceAccount" | "Pod" | "Secret" | "Node";
@@ -20,7 +28,15 @@ export interface BoundObjects {
     kind: BoundObjectKind,
     namespace: string,
     name: string,
-  ): Promise<{ readonly uid: string; readonly deletedAtMs: number | undefined } | undefined>;
+  ): Promise<
+    | {
+        readonly uid: string;
+        readonly deletedAtMs: number | undefined;
+        /** The decoded `token` entry of a Secret. */
+        readonly token?: string;
+      }
+    | undefined
+  >;
 }
 
 /** What a token says beside its times. */
@@ -38,8 +54,10 @@ export interface TokenClaims {
 }
 
 export interface ServiceAccountTokensOptions {
-  /** PKCS#8 PEM, P-256 or RSA. */
+  /** An ECDSA or RSA private key. Both key fields are read on each use, so getters can rotate them. */
   readonly signingKeyPem: string;
+  /** Further keys whose tokens are accepted, concatenated. */
+  readonly verificationKeysPem?: string | undefined;
   readonly issuer: string;
   readonly clock: Clock;
   readonly objects: BoundObjects;
@@ -72,17 +90,25 @@ interface StoredClaims {
 }
 
 /** @throws Error for a key that can't sign such tokens */
-export function serviceAccountTokens(options: ServiceAccountTokensOptions): ServiceAccountTokens {
+export function serviceAccountTokens(
+  options: ServiceAccountTokensOptions,
+): ServiceAccountTokens & { readonly verificationKeys: () => readonly VerificationKey[] } {
   const { issuer, clock, objects } = options;
-  const key = signingKey(options.signingKeyPem);
-  const verified = new VerifiedTokens(key, issuer, clock);
+  let loaded = loadKeys(options);
+  const current = (): typeof loaded => {
+    if (loaded.signingKeyPem !== options.signingKeyPem || loaded.verificationKeysPem !== options.verificationKeysPem) {
+      loaded = loadKeys(options);
+    }
+    return loaded;
+  };
   return {
     issuer,
-    issue: (claims) => sign(options, key, claims),
+    verificationKeys: () => current().keys,
+    issue: (claims) => sign(options, current().signer, claims),
     mayKnow: (token) => issuerOf(token) === issuer,
     verify: async (token, audiences) => {
       try {
-        const payload = await verified.payloadOf(token);
+        const payload = await current().verified.payloadOf(token);
         const accepted = [payload.aud ?? []].flat().filter((audience) => audiences.includes(audience));
         if (accepted.length === 0) {
           return refused(
@@ -105,30 +131,26 @@ export function serviceAccountTokens(options: ServiceAccountTokensOptions): Serv
       jwks_uri: jwksUri,
       response_types_supported: ["id_token"],
       subject_types_supported: ["public"],
-      id_token_signing_alg_values_supported: [key.algorithm],
+      id_token_signing_alg_values_supported: [...new Set(current().keys.map((key) => key.algorithm))].sort(),
     }),
     jwks: async () => ({
-      keys: [{ use: "sig", ...(await exportJWK(key.publicKey)), kid: key.id, alg: key.algorithm }],
+      keys: await Promise.all(
+        current().keys.map(async (key) => ({
+          use: "sig",
+          ...(await exportJWK(key.publicKey)),
+          kid: key.id,
+          alg: key.algorithm,
+        })),
+      ),
     }),
   };
 }
 
-interface SigningKey {
-  readonly id: string;
-  readonly algorithm: "ES256" | "RS256";
-  readonly privateKey: KeyObject;
-  readonly publicKey: KeyObject;
-}
-
-function signingKey(pem: string): SigningKey {
-  const privateKey = createPrivateKey(pem);
-  const publicKey = createPublicKey(privateKey);
-  const type = privateKey.asymmetricKeyType;
-  const isP256 = privateKey.asymmetricKeyDetails?.namedCurve === "prime256v1";
-  if (type !== "rsa" && !isP256) throw new Error("the key for service account tokens must be P-256 or RSA");
-  const der = publicKey.export({ type: "spki", format: "der" });
-  const id = createHash("sha256").update(der).digest("base64url");
-  return { id, algorithm: type === "rsa" ? "RS256" : "ES256", privateKey, publicKey };
+/** The cache is new with each key set, so removing a key revokes its tokens at once. */
+function loadKeys({ signingKeyPem, verificationKeysPem, issuer, clock }: ServiceAccountTokensOptions) {
+  const signer = signingKey(signingKeyPem);
+  const keys = verificationKeys(`${signingKeyPem}\n${verificationKeysPem ?? ""}`);
+  return { signingKeyPem, verificationKeysPem, signer, keys, verified: new VerifiedTokens(keys, issuer, clock) };
 }
 
 async function sign(
@@ -158,25 +180,15 @@ async function sign(
     .sign(key.privateKey);
 }
 
-/** Who claims to have made the token; nothing is verified. Undefined: it is no JWT. */
-function issuerOf(token: string): string | undefined {
-  if (token.split(".", 4).length !== 3) return undefined;
-  try {
-    return decodeJwt(token).iss;
-  } catch {
-    return undefined;
-  }
-}
-
 /** Signatures cost much more than look-ups: each token's is checked once, its times each time. */
 class VerifiedTokens {
-  readonly #key: SigningKey;
+  readonly #keys: readonly VerificationKey[];
   readonly #issuer: string;
   readonly #clock: Clock;
   readonly #payloads = new Map<string, JWTPayload>();
 
-  constructor(key: SigningKey, issuer: string, clock: Clock) {
-    this.#key = key;
+  constructor(keys: readonly VerificationKey[], issuer: string, clock: Clock) {
+    this.#keys = keys;
     this.#issuer = issuer;
     this.#clock = clock;
   }
@@ -186,14 +198,13 @@ class VerifiedTokens {
     const digest = createHash("sha256").update(token).digest("base64");
     const known = this.#payloads.get(digest);
     if (known !== undefined) return this.#stillValid(known, digest);
-    const { payload } = await jwtVerify(token, this.#key.publicKey, {
-      algorithms: [this.#key.algorithm],
+    const payload = await verifyWithAny(token, this.#keys, {
       issuer: this.#issuer,
       currentDate: new Date(this.#clock.nowMs()),
       clockTolerance: leewaySeconds,
       requiredClaims: ["exp", "sub", claimsKey],
     });
-    if (!isStoredClaims(payload[claimsKey])) throw new errors.JWTInvalid("the token is of no service account");
+    if (!isStoredClaims(payload[claimsKey])) throw new errors.JWTInvalid("the token has no service account claims");
     for (const oldest of this.#payloads.keys()) {
       if (this.#payloads.size < verifiedTokensMax) break;
       this.#payloads.delete(oldest);

@@ -9,6 +9,7 @@ import {
   type ServerHttp2Stream,
 } from "node:http2";
 import { createServer, type AddressInfo, type Server, type Socket } from "node:net";
+import { followSecureContext } from "@triarch/pki";
 import type { Logger } from "@triarch/telemetry";
 
 /** As etcd: a client may have as many calls open as it can number. */
@@ -91,13 +92,16 @@ function plainHttp2(): Http2Server {
   return createHttp2Server(http2Options);
 }
 
-function secureHttp2({ cert, key, clientCa }: PortTls, logger: Logger): Http2Server {
+function secureHttp2(tls: PortTls, logger: Logger): Http2Server {
+  const context = () => ({ cert: tls.cert, key: tls.key, ca: tls.clientCa, minVersion: "TLSv1.2" as const });
   const server = createSecureServer({
     ...http2Options,
-    ...{ cert, key, ca: clientCa, requestCert: true, rejectUnauthorized: true },
+    ...context(),
+    requestCert: true,
+    rejectUnauthorized: true,
     allowHTTP1: true,
-    minVersion: "TLSv1.2",
   });
+  followSecureContext(server, context);
   server.on("tlsClientError", (error: Error) => logger.info({ error: error.message }, "etcd client refused"));
   return server;
 }

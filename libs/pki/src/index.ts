@@ -32,3 +32,4 @@ export type { CaRequest, CertificateNames, CertificateRequest, CsrInfo, KeyPair,
 export { ensurePrivateDirectory, readOptionalFile, writePrivateFile } from "./private-files.ts";
 export { watchFiles, watchKeyPair } from "./watch-files.ts";
 export type { FileWatcher, WatchOptions } from "./watch-files.ts";
+export { followSecureContext } from "./secure-context.ts";

@@ -55,7 +55,7 @@ export interface InitialMember {
   readonly peerUrl: string;
 }
 
-/** PEM. Both sides prove themselves: a peer needs a certificate of `ca`. */
+/** PEM for mutual TLS. The fields are read for each new connection, so their owner can renew them. */
 export interface PeerTls {
   readonly ca: string;
   readonly cert: string;

@@ -3,6 +3,7 @@
 import { findResource, isObject, type JsonObject, listAt, objectAt, semanticEqual, textAt } from "@triarch/api";
 import { nodeLeaseNamespace, nodeNameOf } from "@triarch/auth";
 import { assertDefined } from "@triarch/base";
+import { parseCsr } from "@triarch/pki";
 import { readFresh } from "../identity/bound-objects.ts";
 import type { ResourceStore } from "../storage/index.ts";
 import { type AdmissionPlugin, type AdmissionRequest, isCore, refused } from "./admission.ts";
@@ -24,6 +25,7 @@ export function nodeRestriction(store: ResourceStore): AdmissionPlugin {
       const { object } = request;
       const refuse = refusal(request, object);
       const name = textAt(objectAt(object, "metadata"), "name");
+      if (request.resource.group === "certificates.k8s.io") return checkCsr(request.user.name, object, refuse);
       if (isCore(request, "nodes")) return checkNewNode(nodeName, object, refuse);
       if (isCore(request, "pods")) {
         checkMirrorPod(nodeName, object, refuse);
@@ -57,6 +59,16 @@ function refusal(request: AdmissionRequest, object: JsonObject): Refuse {
   return (why) => {
     throw refused(request, object, why);
   };
+}
+
+/** A node requests kubelet certificates only in its own name. */
+async function checkCsr(userName: string, csr: JsonObject, refuse: Refuse): Promise<void> {
+  const spec = objectAt(csr, "spec");
+  const kubeletSigners = ["kubernetes.io/kubelet-serving", "kubernetes.io/kube-apiserver-client-kubelet"];
+  if (!kubeletSigners.includes(textAt(spec, "signerName"))) return;
+  const pem = Buffer.from(textAt(spec, "request"), "base64").toString();
+  const { commonName } = await parseCsr(pem).catch((error: Error) => refuse(`unable to parse csr: ${error.message}`));
+  if (commonName !== userName) refuse(`can only create a node CSR with CN=${userName}`);
 }
 
 function checkNewNode(nodeName: string, node: JsonObject, refuse: Refuse): void {

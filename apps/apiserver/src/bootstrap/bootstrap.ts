@@ -18,12 +18,7 @@ import type { Registry } from "../registry/registry.ts";
 import { type ResourceStore, StorageError } from "../storage/index.ts";
 import { builtInApiServices } from "./api-services.ts";
 import { flowControlManager, flowSchemas, priorityLevels } from "./flow-control.ts";
-import {
-  authenticationConfigMap,
-  authenticationReader,
-  defaultClusterRoleBindings,
-  defaultClusterRoles,
-} from "./roles.ts";
+import { isTransient } from "./retry.ts";
 
 export interface BootstrapOptions {
   readonly serviceCidr: string;
@@ -50,19 +45,22 @@ const priorityClasses = [
 ];
 
 export async function bootstrap(registry: Registry, options: BootstrapOptions): Promise<void> {
-  for (const name of namespaces) await ensure(registry, "", "v1", "namespaces", "", { metadata: { name } });
-  for (const { name, ...rest } of priorityClasses) {
-    await ensure(registry, "scheduling.k8s.io", "v1", "priorityclasses", "", {
-      metadata: { name },
-      ...rest,
-      preemptionPolicy: "PreemptLowerPriority",
-    });
-  }
-  await Promise.all([...ensureFlowControl(registry), ...ensureApiServices(registry), ...ensureRoles(registry)]);
-  await ensure(registry, "networking.k8s.io", "v1", "servicecidrs", "", {
-    metadata: { name: "kubernetes" },
-    spec: { cidrs: [options.serviceCidr] },
-  });
+  await Promise.all([
+    ...namespaces.map((name) => ensure(registry, "", "v1", "namespaces", "", { metadata: { name } })),
+    ...priorityClasses.map(({ name, ...rest }) =>
+      ensure(registry, "scheduling.k8s.io", "v1", "priorityclasses", "", {
+        metadata: { name },
+        ...rest,
+        preemptionPolicy: "PreemptLowerPriority",
+      }),
+    ),
+    ...ensureFlowControl(registry),
+    ...ensureApiServices(registry),
+    ensure(registry, "networking.k8s.io", "v1", "servicecidrs", "", {
+      metadata: { name: "kubernetes" },
+      spec: { cidrs: [options.serviceCidr] },
+    }),
+  ]);
   await ensure(registry, "", "v1", "services", "default", kubernetesService(options));
 }
 
@@ -82,16 +80,6 @@ export function ensureFlowControl(registry: Registry, attempt = ensure): readonl
 function ensureApiServices(registry: Registry): readonly Promise<void>[] {
   const group = "apiregistration.k8s.io";
   return builtInApiServices().map((service) => ensure(registry, group, "v1", "apiservices", "", service));
-}
-
-function ensureRoles(registry: Registry): readonly Promise<void>[] {
-  const make = (plural: string, object: MutableObject, namespace = ""): Promise<void> =>
-    ensure(registry, "rbac.authorization.k8s.io", "v1", plural, namespace, object);
-  return [
-    make("roles", authenticationReader(), authenticationConfigMap.namespace),
-    ...defaultClusterRoles().map((role) => make("clusterroles", role)),
-    ...defaultClusterRoleBindings().map((binding) => make("clusterrolebindings", binding)),
-  ];
 }
 
 function kubernetesService({ serviceAddress, targetPort }: BootstrapOptions): MutableObject {
@@ -119,7 +107,7 @@ export async function furnishNamespace(
   await ensure(registry, "", "v1", "serviceaccounts", namespace, { metadata: { name: "default" } });
 }
 
-/** A master that starts with others, or during an election, tries again for this long. */
+/** How long a create that races with another master is retried. */
 const ensureTimeoutMs = 15_000;
 const ensureRetryMs = 50;
 
@@ -133,8 +121,8 @@ async function ensure(...wanted: Parameters<typeof tryEnsure>): Promise<void> {
     try {
       return await tryEnsure(...wanted);
     } catch (error) {
-      const passing = error instanceof StatusError || error instanceof StorageError;
-      if (!passing || performance.now() > endMs) throw error;
+      // Store failures are left to the caller, which retries with backoff.
+      if (!(error instanceof StatusError) || isTransient(error) || performance.now() > endMs) throw error;
     }
     await new Promise((resolve) => setTimeout(resolve, ensureRetryMs));
   }

@@ -1,112 +1,112 @@
-// The roles for people that every cluster has: all of it, and in a namespace to look, to work, to rule. The last three are
-// put together from roles with a label, so that whoever brings new resources can add to them.
-import type { JsonObject, MutableObject } from "@triarch/api";
+// Kubernetes' default roles and bindings as API objects.
+import type { ClusterRole, RoleBinding, Subject } from "@triarch/api";
+import { controllerRoles } from "./controller-roles.ts";
+import { read, rule } from "./rule.ts";
+import { kubePublicRoles, kubeSystemRoles, systemRoles } from "./system-roles.ts";
+import { userRoles } from "./user-roles.ts";
 
-const read = ["get", "list", "watch"];
-const write = ["create", "delete", "deletecollection", "patch", "update"];
-const workloads: Readonly<Record<string, readonly string[]>> = {
-  apps: [
-    ...["daemonsets", "deployments", "deployments/scale", "replicasets", "replicasets/scale"],
-    ...["statefulsets", "statefulsets/scale"],
-  ],
-  autoscaling: ["horizontalpodautoscalers"],
-  batch: ["cronjobs", "jobs"],
-  policy: ["poddisruptionbudgets"],
-  "networking.k8s.io": ["ingresses", "networkpolicies"],
-  "resource.k8s.io": ["resourceclaims", "resourceclaimtemplates"],
-};
-const own = [
-  ...["configmaps", "persistentvolumeclaims", "pods", "replicationcontrollers", "replicationcontrollers/scale"],
-  ...["serviceaccounts", "services"],
-];
-const seen = ["bindings", "endpoints", "events", "limitranges", "namespaces", "pods/log", "resourcequotas"];
+/** A role or a binding, with or without a namespace. */
+export type RbacObject = Omit<ClusterRole, "kind"> &
+  Partial<Pick<RoleBinding, "roleRef" | "subjects">> & { readonly kind: string };
 
-function rule(verbs: readonly string[], apiGroup: string, resources: readonly string[]): JsonObject {
-  return { verbs, apiGroups: [apiGroup], resources };
-}
-
-function withStatus(resources: readonly string[]): readonly string[] {
-  const whole = resources.filter((name) => !name.includes("/") && name !== "configmaps" && name !== "serviceaccounts");
-  return [...resources, ...whole.map((name) => `${name}/status`)];
-}
-
-const view: readonly JsonObject[] = [
-  rule(read, "", [...withStatus(own), ...seen, "namespaces/status", "resourcequotas/status"]),
-  rule(read, "discovery.k8s.io", ["endpointslices"]),
-  ...Object.entries(workloads).map(([group, names]) => rule(read, group, withStatus(names))),
-];
-const edit: readonly JsonObject[] = [
-  rule(read, "", ["pods/attach", "pods/exec", "pods/portforward", "pods/proxy", "secrets", "services/proxy"]),
-  rule(write, "", [...own, "pods/attach", "pods/exec", "pods/portforward", "pods/proxy", "secrets", "services/proxy"]),
-  rule(write, "", ["events"]),
-  rule(["create"], "", ["pods/eviction", "serviceaccounts/token"]),
-  rule(["impersonate"], "", ["serviceaccounts"]),
-  ...Object.entries(workloads).map(([group, names]) => rule(write, group, names)),
-];
-const admin: readonly JsonObject[] = [
-  rule(["create"], "authorization.k8s.io", ["localsubjectaccessreviews"]),
-  rule([...read, ...write], "rbac.authorization.k8s.io", ["rolebindings", "roles"]),
-];
-
-/** For programs beside the cluster that ask the API who calls them, or look at its health; charts bind to them by name. */
-const helpers: Readonly<Record<string, readonly JsonObject[]>> = {
-  "system:auth-delegator": [
-    rule(["create"], "authentication.k8s.io", ["tokenreviews"]),
-    rule(["create"], "authorization.k8s.io", ["subjectaccessreviews"]),
-  ],
-  "system:monitoring": [
-    {
-      verbs: ["get"],
-      nonResourceURLs: ["/healthz", "/healthz/*", "/livez", "/livez/*", "/metrics", "/readyz", "/readyz/*"],
-    },
-  ],
-};
-
-const label = (name: string): string => `rbac.authorization.k8s.io/aggregate-to-${name}`;
-const metadata = (name: string, added: Readonly<Record<string, string>> = {}): JsonObject => ({
-  name,
-  labels: { "kubernetes.io/bootstrapping": "rbac-defaults", ...added },
-});
-
-export function defaultClusterRoles(): readonly MutableObject[] {
-  const parts = [
-    { name: "view", rules: view },
-    { name: "edit", rules: edit },
-    { name: "admin", rules: admin },
-  ];
-  /** Who may rule may work, and who may work may look. */
-  const above: Readonly<Record<string, Readonly<Record<string, string>>>> = {
-    view: { [label("edit")]: "true" },
-    edit: { [label("admin")]: "true" },
-  };
-  const everything = [rule(["*"], "*", ["*"]), { verbs: ["*"], nonResourceURLs: ["*"] }];
-  const made: readonly JsonObject[] = [
-    { metadata: metadata("cluster-admin"), rules: everything },
-    ...Object.entries(helpers).map(([name, rules]) => ({ metadata: metadata(name), rules })),
-    ...parts.flatMap(({ name, rules }) => [
-      {
-        metadata: metadata(name, above[name]),
-        aggregationRule: { clusterRoleSelectors: [{ matchLabels: { [label(name)]: "true" } }] },
-        rules: [],
-      },
-      { metadata: metadata(`system:aggregate-to-${name}`, { [label(name)]: "true" }), rules },
-    ]),
-  ];
-  return made as readonly MutableObject[];
-}
-
-/** What aggregated API servers have to read before they can believe us. */
+/** The API group of roles and bindings. */
+export const rbacGroup = "rbac.authorization.k8s.io";
+/** With the value "false", this annotation excludes an object from reconciliation. */
+export const autoUpdateAnnotation = "rbac.authorization.kubernetes.io/autoupdate";
+/** The ConfigMap from which aggregated API servers read the CAs to trust. */
 export const authenticationConfigMap = { namespace: "kube-system", name: "extension-apiserver-authentication" };
 
-/** In the namespace of that ConfigMap; charts bind to it by name. */
-export function authenticationReader(): MutableObject {
-  const rules = [{ ...rule(read, "", ["configmaps"]), resourceNames: [authenticationConfigMap.name] }];
-  return { metadata: metadata("extension-apiserver-authentication-reader"), rules } as MutableObject;
+const user = (name: string): Subject => ({ kind: "User", apiGroup: rbacGroup, name });
+const group = (name: string): Subject => ({ kind: "Group", apiGroup: rbacGroup, name });
+const account = (name: string): Subject => ({ kind: "ServiceAccount", name, namespace: "kube-system" });
+const controllerAccount = (roleName: string): Subject => account(roleName.replace("system:controller:", ""));
+const aggregateTo = (name: string): Record<string, string> => ({ [`${rbacGroup}/aggregate-to-${name}`]: "true" });
+
+const scheduler = user("system:kube-scheduler");
+const controllerManager = user("system:kube-controller-manager");
+
+const clusterSubjects: Readonly<Record<string, readonly Subject[]>> = {
+  "cluster-admin": [group("system:masters")],
+  "system:basic-user": [group("system:authenticated")],
+  "system:discovery": [group("system:authenticated")],
+  "system:kube-controller-manager": [controllerManager],
+  "system:kube-dns": [account("kube-dns")],
+  "system:kube-scheduler": [scheduler],
+  "system:monitoring": [group("system:monitoring")],
+  "system:node": [],
+  "system:node-proxier": [user("system:kube-proxy")],
+  "system:public-info-viewer": [group("system:authenticated"), group("system:unauthenticated")],
+  "system:service-account-issuer-discovery": [group("system:serviceaccounts")],
+  "system:volume-scheduler": [scheduler],
+};
+
+/** A namespaced role that is not listed is bound to the controller's service account. */
+const namespacedSubjects: Readonly<Record<string, readonly Subject[]>> = {
+  "extension-apiserver-authentication-reader": [controllerManager, scheduler],
+  "system::leader-locking-kube-controller-manager": [
+    controllerManager,
+    account("kube-controller-manager"),
+    account("leader-election-controller"),
+  ],
+  "system::leader-locking-kube-scheduler": [scheduler, account("kube-scheduler")],
+};
+
+const aggregatedInto: Readonly<Record<string, string>> = {
+  view: "edit",
+  edit: "admin",
+  "system:aggregate-to-view": "view",
+  "system:aggregate-to-edit": "edit",
+  "system:aggregate-to-admin": "admin",
+  "system:triarch:metrics-reader": "view",
+};
+
+/** Every default role and binding. */
+export function defaultRbacObjects(): readonly RbacObject[] {
+  const clusterRoles = {
+    ...userRoles,
+    ...systemRoles,
+    ...controllerRoles,
+    "system:triarch:metrics-reader": [rule(read, "metrics.k8s.io", "nodes pods")],
+  };
+  return [
+    ...Object.entries(clusterRoles).map(([name, rules]) => ({ ...header("ClusterRole", name), rules })),
+    ...["view", "edit", "admin"].map((name) => ({
+      ...header("ClusterRole", name),
+      rules: [],
+      aggregationRule: { clusterRoleSelectors: [{ matchLabels: aggregateTo(name) }] },
+    })),
+    ...Object.entries(clusterSubjects).map(([name, subjects]) => binding(name, subjects)),
+    ...Object.keys(controllerRoles).map((name) => binding(name, [controllerAccount(name)])),
+    ...Object.entries({ "kube-system": kubeSystemRoles, "kube-public": kubePublicRoles }).flatMap(
+      ([namespace, roles]) =>
+        Object.entries(roles).flatMap(([name, rules]) => [
+          { ...header("Role", name, namespace), rules },
+          binding(name, namespacedSubjects[name] ?? [controllerAccount(name)], namespace),
+        ]),
+    ),
+  ];
 }
 
-export function defaultClusterRoleBindings(): readonly MutableObject[] {
-  const rbac = "rbac.authorization.k8s.io";
-  const masters = { kind: "Group", apiGroup: rbac, name: "system:masters" };
-  const roleRef = { apiGroup: rbac, kind: "ClusterRole", name: "cluster-admin" };
-  return [{ metadata: metadata("cluster-admin"), subjects: [masters], roleRef } as MutableObject];
+function binding(roleName: string, subjects: readonly Subject[], namespace?: string): RbacObject {
+  const kind = namespace === undefined ? "ClusterRole" : "Role";
+  const name = namespace === undefined || roleName.startsWith("system:") ? roleName : `system::${roleName}`;
+  return {
+    ...header(`${kind}Binding`, name, namespace),
+    ...(subjects.length === 0 ? {} : { subjects }),
+    roleRef: { apiGroup: rbacGroup, kind, name: roleName },
+  };
+}
+
+function header(kind: string, name: string, namespace?: string): RbacObject {
+  const parent = aggregatedInto[name];
+  return {
+    kind,
+    apiVersion: `${rbacGroup}/v1`,
+    metadata: {
+      name,
+      ...(namespace === undefined ? {} : { namespace }),
+      labels: { "kubernetes.io/bootstrapping": "rbac-defaults", ...(parent === undefined ? {} : aggregateTo(parent)) },
+      annotations: { [autoUpdateAnnotation]: "true" },
+    },
+  };
 }

@@ -1,5 +1,6 @@
 // pods/eviction: a delete that disruption budgets may refuse.
-import { badRequest, isObject, type JsonObject, objectAt, StatusError, textAt } from "@triarch/api";
+import { badRequest, forbiddenRequest, isObject, type JsonObject, objectAt, StatusError, textAt } from "@triarch/api";
+import { nodeNameOf } from "@triarch/auth";
 import { about } from "../http/failures.ts";
 import { type Answer, jsonAnswer } from "../http/answer.ts";
 import { decodeBody, type ExpectedKind } from "../http/body.ts";
@@ -26,7 +27,16 @@ export async function handleEviction(call: ResourceCall): Promise<Answer> {
   const options = { ...given, dryRun: dryRun || given.dryRun };
   const pod = await about({ resource, name }, () => api.registry.store.get(resource, { namespace, name }));
   const object = pod.object();
+  checkNode(call, object);
   if (countsAsDisruption(object)) {
+    // A dry run first: a delete that admission or a precondition rejects must not use up the budget.
+    await deleteObject(api.registry, {
+      resource,
+      namespace,
+      name,
+      user: request.user,
+      options: { ...options, dryRun: true },
+    });
     await takeDisruption(api.registry, object, options.dryRun);
     // What the budget allowed is this pod, not another one of its name.
     const preconditions = { uid: textAt(objectAt(object, "metadata"), "uid"), ...options.preconditions };
@@ -41,6 +51,14 @@ export async function handleEviction(call: ResourceCall): Promise<Answer> {
     await deleteObject(api.registry, { resource, namespace, name, user: request.user, options });
   }
   return jsonAnswer({ kind: "Status", apiVersion: "v1", metadata: {}, status: "Success", code: 201 }, 201);
+}
+
+/** Runs before the budget is charged, so that a rejected eviction costs no disruption. */
+function checkNode({ request, resource, info }: ResourceCall, pod: JsonObject): void {
+  const nodeName = nodeNameOf(request.user);
+  if (nodeName === undefined || textAt(objectAt(pod, "spec"), "nodeName") === nodeName) return;
+  const why = `node ${nodeName} can only evict pods with spec.nodeName set to itself`;
+  throw new StatusError(forbiddenRequest(resource, info.name, why));
 }
 
 function checkName(eviction: JsonObject, name: string): void {

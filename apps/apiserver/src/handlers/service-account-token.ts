@@ -15,10 +15,12 @@ import {
   notFound,
   numberAt,
   objectAt,
+  type Pod,
   StatusError,
   textAt,
   timeText,
   trackCreate,
+  typed,
 } from "@triarch/api";
 import { type BoundObject, nodeNameOf } from "@triarch/auth";
 import { negotiate } from "../http/accept.ts";
@@ -72,6 +74,7 @@ export async function handleServiceAccountToken(call: ResourceCall): Promise<Ans
   const bound = await boundTo(call, objectAt(spec, "boundObjectRef"));
   checkNode(call, bound);
   const audiences = listAt(spec, "audiences").filter((audience) => typeof audience === "string");
+  await checkNodeAudiences(call, bound, audiences);
   const isExtended =
     seconds === extendedRequestSeconds &&
     bound.pod !== undefined &&
@@ -166,6 +169,33 @@ async function nodeOfPod({ api, info }: ResourceCall, pod: JsonObject): Promise<
   if (name === "") return undefined;
   const node = await readFresh(api.registry.store, boundResource("Node"), "", name);
   return { name, uid: textAt(objectAt(node ?? {}, "metadata"), "uid") };
+}
+
+/** A kubelet gets only the API's audience, those that the pod's volumes name, and those that RBAC grants it. */
+async function checkNodeAudiences(
+  { api, request, resource, info }: ResourceCall,
+  bound: Bound,
+  audiences: readonly string[],
+): Promise<void> {
+  const foreign = audiences.filter((audience) => !api.identity.audiences.includes(audience));
+  if (nodeNameOf(request.user) === undefined || bound.pod === undefined || foreign.length === 0) return;
+  const { namespace, name } = info;
+  const pod = typed<Pod>((await readFresh(api.registry.store, boundResource("Pod"), namespace, bound.pod.name)) ?? {});
+  const sources = (pod.spec?.volumes ?? []).flatMap((volume) => volume.projected?.sources ?? []);
+  const grant = {
+    kind: "resource",
+    verb: "request-serviceaccounts-token-audience",
+    apiGroup: "",
+    subresource: "",
+    namespace,
+    name,
+  } as const;
+  for (const audience of foreign) {
+    if (sources.some((source) => source.serviceAccountToken?.audience === audience)) continue;
+    if (api.identity.authorizer.allows(request.user, { ...grant, resource: audience })) continue;
+    const why = `audience ${JSON.stringify(audience)} not found in pod spec volume, ${request.user.name} is not authorized to request tokens for this audience`;
+    throw new StatusError(forbiddenRequest(resource, name, why));
+  }
 }
 
 /** A kubelet gets tokens for the pods that run on its node, and for no others. */

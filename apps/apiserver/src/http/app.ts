@@ -4,6 +4,7 @@ import { randomUUID } from "node:crypto";
 import type { IncomingHttpHeaders } from "node:http";
 import websocket from "@fastify/websocket";
 import { failure, type FailureStatus, requestEntityTooLarge } from "@triarch/api";
+import { followSecureContext } from "@triarch/pki";
 import { fastify, type FastifyInstance } from "fastify";
 
 export interface ServerTls {
@@ -62,6 +63,12 @@ function newApp(tls: ServerTls | undefined): FastifyInstance {
       settings: { maxConcurrentStreams: concurrentStreamsMax, initialWindowSize: 1024 * 1024 },
     },
   });
+  followSecureContext(secure.server, () => ({
+    cert: tls.certificatePem,
+    key: tls.keyPem,
+    ca: tls.clientCaPem,
+    minVersion: "TLSv1.2",
+  }));
   return secure as unknown as FastifyInstance;
 }
 

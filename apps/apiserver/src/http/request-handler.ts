@@ -61,8 +61,8 @@ export function requestHandler(options: RequestHandlerOptions): Handle {
       return options.fairness.run(fair, () => serve(fair, info).catch(failed));
     };
     const serve = async ({ user, attributes }: FairRequest, info: RequestInfo): Promise<Answer> => {
-      authorize(options, user, attributes);
-      if (opensStreams(attributes, raw)) authorize(options, user, { ...attributes, verb: "create" });
+      await authorize(options, user, attributes);
+      if (opensStreams(attributes, raw)) await authorize(options, user, { ...attributes, verb: "create" });
       audited?.allowed();
       const { method, url, headers, body, bodyStream, upgrade, signal } = raw;
       const request: ApiRequest = {
@@ -134,8 +134,9 @@ async function authenticate({ api }: RequestHandlerOptions, raw: RawRequest): Pr
   return result.user;
 }
 
-function authorize({ api }: RequestHandlerOptions, user: UserInfo, attributes: RequestAttributes): void {
+async function authorize({ api }: RequestHandlerOptions, user: UserInfo, attributes: RequestAttributes): Promise<void> {
   if (api.identity.authorizer.allows(user, attributes)) return;
+  if (await api.identity.allowsAfterSync(user, attributes)) return;
   throw new StatusError(refusedRequest(user, attributes, api.identity.reasonFor(user, attributes)));
 }
 

@@ -92,11 +92,17 @@ export function isTrue(value: string | null): boolean {
 export function attributesOf(info: RequestInfo, query: URLSearchParams): RequestAttributes {
   if (info.kind === "path") return info;
   const { verb, group, resource, subresource, namespace } = info;
-  const name = info.name === "" ? nameFromSelector(query) : info.name;
-  return { kind: "resource", verb, apiGroup: group, resource, subresource, namespace, name };
+  // Other verbs ignore the selector, so it must not narrow what they are authorized for.
+  const selector = verb === "list" || verb === "watch" ? (query.get("fieldSelector") ?? "") : "";
+  const name = info.name === "" ? selectedValue(selector, "metadata.name") : info.name;
+  const selectedNodeName = selectedValue(selector, "spec.nodeName");
+  const attributes = { kind: "resource", verb, apiGroup: group, resource, subresource, namespace, name } as const;
+  return selectedNodeName === "" ? attributes : { ...attributes, selectedNodeName };
 }
 
-function nameFromSelector(query: URLSearchParams): string {
-  const match = /(?:^|,)metadata\.name==?([^,]+)/.exec(query.get("fieldSelector") ?? "");
-  return match?.[1] ?? "";
+/** The value that a field selector requires of a field; empty if there is none or the selector has escapes. */
+export function selectedValue(selector: string, field: string): string {
+  if (selector === "" || selector.includes("\\")) return "";
+  const term = selector.split(",").find((candidate) => candidate.startsWith(`${field}=`));
+  return term?.slice(field.length).replace(/^==?/, "") ?? "";
 }

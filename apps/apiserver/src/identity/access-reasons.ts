@@ -4,6 +4,7 @@ import { findResource, type JsonObject, type RoleBinding, type Subject, typed } 
 import {
   builtInReason,
   isUnruled,
+  type NodeGraph,
   type RequestAttributes,
   ruleAllows,
   serviceAccountUserName,
@@ -19,13 +20,14 @@ export type AccessReason = (user: UserInfo, attributes: RequestAttributes) => st
 export function accessReasons(
   store: Pick<ResourceStore, "peekAll">,
   roles: Pick<StoredRoles, "rulesOf">,
+  graph?: NodeGraph,
 ): AccessReason {
   const bindingsOf = (resource: string, kind: string, namespace: string): readonly FoundBinding[] => {
     const info = assertDefined(findResource("rbac.authorization.k8s.io", "v1", resource), `${resource} are not served`);
     return store.peekAll(info, namespace).map((one) => ({ kind, namespace, name: one.name, object: one.object() }));
   };
   return (user, attributes) => {
-    if (isUnruled(user, attributes)) return "";
+    if (isUnruled(user, attributes, graph)) return "";
     const namespace = attributes.kind === "resource" ? attributes.namespace : "";
     const missing = new Set<string>();
     for (const binding of [

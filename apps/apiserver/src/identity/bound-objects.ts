@@ -19,10 +19,15 @@ export function boundResource(kind: BoundObjectKind): ResourceInfo {
 export function boundObjects(store: ResourceStore): BoundObjects {
   return {
     find: async (kind, namespace, name) => {
-      const meta = objectAt((await readFresh(store, boundResource(kind), namespace, name)) ?? {}, "metadata");
+      const object = (await readFresh(store, boundResource(kind), namespace, name)) ?? {};
+      const meta = objectAt(object, "metadata");
       if (meta === undefined) return undefined;
       const deleted = textAt(meta, "deletionTimestamp");
-      return { uid: textAt(meta, "uid"), deletedAtMs: deleted === "" ? undefined : Date.parse(deleted) };
+      return {
+        uid: textAt(meta, "uid"),
+        deletedAtMs: deleted === "" ? undefined : Date.parse(deleted),
+        token: Buffer.from(textAt(objectAt(object, "data"), "token"), "base64").toString(),
+      };
     },
   };
 }

@@ -1,4 +1,4 @@
-// Who asks, and may they: the authenticator and the authorizer of one server, and the tokens it issues.
+// The authenticator and the authorizer of one server, and the tokens it issues.
 import { randomUUID } from "node:crypto";
 import {
   type Authenticator,
@@ -7,27 +7,44 @@ import {
   combineVerifiers,
   createAuthenticator,
   createAuthorizer,
+  nodeNameOf,
+  type OidcSettings,
+  type RequestAttributes,
+  secretTokenVerifier,
   type ServiceAccountTokens,
+  type ServiceAccountTokensOptions,
   serviceAccountTokens,
   type StaticToken,
+  type UserInfo,
 } from "@triarch/auth";
 import type { Clock } from "@triarch/base";
+import type { Logger } from "@triarch/telemetry";
 import type { ResourceStore } from "../storage/index.ts";
 import { type AccessReason, accessReasons } from "./access-reasons.ts";
 import { boundObjects, boundResource, readFresh } from "./bound-objects.ts";
+import { nodeGraph } from "./node-graph.ts";
+import { oidcLogin } from "./oidc-login.ts";
 import { type StoredRoles, storedRoles } from "./stored-roles.ts";
+
+/** The keys of service account tokens. */
+export type ServiceAccountKeys = Pick<ServiceAccountTokensOptions, "signingKeyPem" | "verificationKeysPem">;
 
 export interface IdentityOptions {
   readonly store: ResourceStore;
   readonly clock: Clock;
   readonly tokens: readonly StaticToken[];
-  /** PEM, see `ServiceAccountTokensOptions`. */
-  readonly signingKeyPem: string;
+  /** Called for each token, so that keys can be rotated. */
+  readonly keys: () => ServiceAccountKeys;
+  readonly issuer: string | undefined;
+  readonly oidc: OidcSettings | undefined;
+  readonly logger: Logger;
 }
 
 export interface Identity {
   readonly authenticator: Authenticator;
   readonly authorizer: Authorizer;
+  /** Decides a denied node request again with a current pod cache: the node may have seen its pod on another master. */
+  readonly allowsAfterSync: (user: UserInfo, attributes: RequestAttributes) => Promise<boolean>;
   readonly roles: StoredRoles;
   /** Why the authorizer decides as it does. */
   readonly reasonFor: AccessReason;
@@ -40,26 +57,42 @@ export interface Identity {
 export const defaultIssuer = "https://kubernetes.default.svc.cluster.local";
 
 /** @throws Error for a key that can't sign */
-export function createIdentity({ store, clock, tokens, signingKeyPem }: IdentityOptions): Identity {
-  const audiences = [defaultIssuer];
+export function createIdentity(options: IdentityOptions): Identity {
+  const { store, clock, tokens, keys, issuer = defaultIssuer, oidc, logger } = options;
+  const audiences = [issuer];
+  const objects = boundObjects(store);
   const signed = serviceAccountTokens({
-    signingKeyPem,
-    issuer: defaultIssuer,
+    get signingKeyPem() {
+      return keys().signingKeyPem;
+    },
+    get verificationKeysPem() {
+      return keys().verificationKeysPem;
+    },
+    issuer,
     clock,
-    objects: boundObjects(store),
+    objects,
     newId: randomUUID,
   });
-  const bootstrap = bootstrapTokenVerifier({
-    findSecret: (name) => readFresh(store, boundResource("Secret"), "kube-system", name),
-    audiences,
-    clock,
-  });
+  const findSecret = (name: string) => readFresh(store, boundResource("Secret"), "kube-system", name);
+  const verifier = combineVerifiers([
+    signed,
+    secretTokenVerifier({ keys: signed.verificationKeys, objects, audiences }),
+    bootstrapTokenVerifier({ findSecret, audiences, clock }),
+    ...(oidc === undefined ? [] : [oidcLogin(oidc, { audiences, clock, logger })]),
+  ]);
   const roles = storedRoles(store);
+  const graph = nodeGraph(store);
+  const authorizer = createAuthorizer({ rulesFor: roles.rulesFor, nodeGraph: graph });
   return {
-    authenticator: createAuthenticator({ tokens, verifier: combineVerifiers([signed, bootstrap]), audiences }),
-    authorizer: createAuthorizer({ rulesFor: roles.rulesFor }),
+    authenticator: createAuthenticator({ tokens, verifier, audiences }),
+    authorizer,
+    allowsAfterSync: async (user, attributes) => {
+      if (nodeNameOf(user) === undefined || attributes.kind === "path" || attributes.namespace === "") return false;
+      await store.list(boundResource("Pod"), { namespace: attributes.namespace, limit: 1 });
+      return authorizer.allows(user, attributes);
+    },
     roles,
-    reasonFor: accessReasons(store, roles),
+    reasonFor: accessReasons(store, roles, graph),
     serviceAccountTokens: signed,
     audiences,
   };

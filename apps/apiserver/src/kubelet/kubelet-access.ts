@@ -1,5 +1,5 @@
 // Requests to kubelets: where a node's kubelet is, and connections with our client certificate.
-import { Agent, type Dispatcher, request } from "undici";
+import { Agent, buildConnector, type Dispatcher, request } from "undici";
 import type { Readable } from "node:stream";
 import { isObject, type JsonObject, listAt, numberAt, objectAt, textAt } from "@triarch/api";
 import { hostOf } from "../tunnel/proxy-target.ts";
@@ -35,17 +35,18 @@ const connectTimeoutMs = 5_000;
 const headersTimeoutMs = 30_000;
 const connectionsPerNodeMax = 128;
 
-export function kubeletAccess({ certificatePem, keyPem, caPem }: KubeletCredentials): KubeletAccess {
-  const tls: UpstreamTls = {
-    cert: certificatePem,
-    key: keyPem,
-    ...(caPem === undefined ? { rejectUnauthorized: false } : { ca: caPem }),
-  };
+/** `credentials` is read for each new connection, so a renewed certificate takes effect. */
+export function kubeletAccess(credentials: KubeletCredentials): KubeletAccess {
+  const currentTls = (): UpstreamTls => ({
+    cert: credentials.certificatePem,
+    key: credentials.keyPem,
+    ...(credentials.caPem === undefined ? { rejectUnauthorized: false } : { ca: credentials.caPem }),
+  });
   const dispatcher = new Agent({
     connections: connectionsPerNodeMax,
     headersTimeout: headersTimeoutMs,
     bodyTimeout: 0,
-    connect: { ...tls, timeout: connectTimeoutMs },
+    connect: (target, done) => buildConnector({ ...currentTls(), timeout: connectTimeoutMs })(target, done),
   });
   const urlOf = (node: JsonObject): string => `https://${hostOf(nodeAddress(node), kubeletPort(node))}`;
   return {
@@ -54,7 +55,9 @@ export function kubeletAccess({ certificatePem, keyPem, caPem }: KubeletCredenti
       return { statusCode, body };
     },
     urlOf,
-    tls,
+    get tls() {
+      return currentTls();
+    },
     dispatcher,
     close: () => dispatcher.destroy(),
   };

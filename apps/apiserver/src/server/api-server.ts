@@ -6,6 +6,7 @@ import { randomBytes, randomUUID } from "node:crypto";
 import { decodeStored, findKind, openApiIndex, protobufMessage, resources, strategyFor } from "@triarch/api";
 import type { StaticToken } from "@triarch/auth";
 import { type Clock, flatText, type Rng, seededRng, systemClock, systemTimers } from "@triarch/base";
+import { transformerFor } from "@triarch/encryption";
 import type { StoreClient } from "@triarch/etcd-server";
 import { createSigningKey } from "@triarch/pki";
 import type { HealthCheck, Logger, Registry as MetricsRegistry } from "@triarch/telemetry";
@@ -20,6 +21,8 @@ import { bootstrap, furnishNamespace } from "../bootstrap/bootstrap.ts";
 import { type EndpointsReconciler, endpointsReconciler, writeEndpoints } from "../bootstrap/kubernetes-endpoints.ts";
 import { masterLeases } from "../bootstrap/master-leases.ts";
 import { publishedAddress } from "../bootstrap/published-address.ts";
+import { reconcileRoles } from "../bootstrap/reconcile-roles.ts";
+import { retryBootstrap } from "../bootstrap/retry.ts";
 import { dumpAnswer } from "../fairness/dump-paths.ts";
 import { Fairness } from "../fairness/fairness.ts";
 import { type ConfigurationFollower, followConfiguration } from "../fairness/follow-configuration.ts";
@@ -29,7 +32,7 @@ import { type HttpServer, startHttpServer } from "../http/http-server.ts";
 import type { ListenAddress } from "../http/listeners.ts";
 import { requestHandler } from "../http/request-handler.ts";
 import { requestMetrics } from "../http/request-metrics.ts";
-import { createIdentity, type Identity } from "../identity/identity.ts";
+import { createIdentity, type Identity, type ServiceAccountKeys } from "../identity/identity.ts";
 import { kubeletAccess, type KubeletCredentials } from "../kubelet/kubelet-access.ts";
 import type { ResourceFollower } from "../own-status/follow-resource.ts";
 import { keepOwnStatus, type OwnStatus } from "../own-status/own-status.ts";
@@ -43,8 +46,9 @@ import { serviceAllocator } from "../services/service-allocator.ts";
 import { ipv4Text, parseServiceCidr } from "../services/service-cidr.ts";
 import { proxyAgent } from "../tunnel/proxy-upstream.ts";
 import { openResourceStore, type ResourceStore } from "../storage/index.ts";
+import type { SecurityOptions } from "./security-config.ts";
 
-export interface ServeApiOptions {
+export interface ServeApiOptions extends SecurityOptions {
   /** Stays the caller's; `close` hands leadership over but does not close it. */
   readonly store: StoreClient;
   readonly listen: readonly ListenAddress[];
@@ -55,8 +59,10 @@ export interface ServeApiOptions {
    */
   readonly advertise: ListenAddress | undefined;
   readonly tokens: readonly StaticToken[];
-  /** Signs the tokens of service accounts: the same on all masters. Undefined: a key of this process alone. */
-  readonly serviceAccountKeyPem?: string | undefined;
+  /** The current keys; overrides the fixed ones. */
+  readonly serviceAccountKeys?: (() => ServiceAccountKeys) | undefined;
+  /** Cancels a start that is waiting for the store. */
+  readonly signal?: AbortSignal | undefined;
   /** True: no controller manager makes what pods need in a namespace, so the first pod that misses it gets it made. */
   readonly furnishesNamespaces?: boolean | undefined;
   readonly kubeletClient: KubeletCredentials | undefined;
@@ -123,6 +129,7 @@ class RunningApiServer implements ApiServer {
     this.#store = openResourceStore({
       store: options.store,
       clock: this.#clock,
+      transformerOf: (resource) => transformerFor(options.encryption, resource),
       decodeForeign: decodeStored,
       messageOf: (resource, json) => protobufMessage(apiVersionText(resource), resource.kind, json),
       fieldsOf: (resource, object) => {
@@ -148,17 +155,12 @@ class RunningApiServer implements ApiServer {
   }
 
   async #start(): Promise<void> {
-    const { logger, listen, tls, serviceCidr, kubeletClient, tokens, serviceAccountKeyPem } = this.#options;
+    const { logger, listen, tls, serviceCidr, kubeletClient } = this.#options;
     const cidr = parseServiceCidr(serviceCidr);
     await this.#store.start(resources.filter((info) => firstResources.includes(info.resource)));
     this.#loadOthers();
     if (kubeletClient !== undefined) this.#kubelets = kubeletAccess(kubeletClient);
-    const identity = createIdentity({
-      store: this.#store,
-      clock: this.#clock,
-      tokens,
-      signingKeyPem: serviceAccountKeyPem ?? (await createSigningKey()),
-    });
+    const identity = await this.#identity();
     const registry = this.#registry(cidr, identity);
     const remote = remoteApis({
       ...{ store: this.#store, rng: registry.rng, timers: systemTimers, frontProxy: this.#options.frontProxy },
@@ -198,16 +200,31 @@ class RunningApiServer implements ApiServer {
       }),
     });
     const targetPort = this.#options.advertise?.port ?? this.addresses[0]?.port ?? 6443;
-    await bootstrap(registry, { serviceCidr, serviceAddress: ipv4Text(cidr.first), targetPort });
-    await publishTrust(registry, { clientCaPem: tls?.clientCaPem, frontProxy: this.#options.frontProxy });
+    await retryBootstrap(async () => {
+      await Promise.all([
+        bootstrap(registry, { serviceCidr, serviceAddress: ipv4Text(cidr.first), targetPort }),
+        reconcileRoles(registry),
+      ]);
+      await publishTrust(registry, { clientCaPem: tls?.clientCaPem, frontProxy: this.#options.frontProxy });
+    }, this.#options);
     this.#ownStatus = keepOwnStatus({ registry, logger, serviceCidr, discovery: remote.discovery });
     this.#definitions = registry.customResources.follow();
     this.#flowControl = followConfiguration({ registry, fairness, timers: systemTimers, logger });
-    await this.#publish(registry);
+    await retryBootstrap(() => this.#publish(registry), this.#options);
     this.#notReady = undefined;
     // Made once here rather than while somebody's first kubectl waits.
     setImmediate(() => void openApiIndex());
     logger.info({ addresses: this.addresses.map(addressText) }, "serving the Kubernetes API");
+  }
+
+  async #identity(): Promise<Identity> {
+    const { tokens, oidc, logger, serviceAccountIssuer: issuer, serviceAccountKeys } = this.#options;
+    const fixed = {
+      signingKeyPem: this.#options.serviceAccountKeyPem ?? (await createSigningKey()),
+      verificationKeysPem: this.#options.serviceAccountVerificationKeysPem,
+    };
+    const keys = serviceAccountKeys ?? (() => fixed);
+    return createIdentity({ store: this.#store, clock: this.#clock, tokens, keys, issuer, oidc, logger });
   }
 
   /** Every stored kind, so that a master that is ready has all there is: nobody waits for a first load later. */

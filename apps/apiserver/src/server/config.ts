@@ -4,12 +4,15 @@ import { readFile } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import { parse as parseYaml } from "yaml";
 import { parseTokenFile } from "@triarch/auth";
+import { decodeText } from "@triarch/base";
 import { readAuditPolicy } from "../audit/policy.ts";
 import { parseListenAddress, UsageError } from "./usage-error.ts";
 import type { MasterOptions } from "./master.ts";
+import { readSecurity } from "./security-config.ts";
 import { readStoreTuning } from "./store-config.ts";
 
-type Section = Readonly<Record<string, unknown>>;
+/** One map of the configuration file. */
+export type Section = Readonly<Record<string, unknown>>;
 
 /** Reads the file and everything it names. @throws UsageError | Error that a file can't be read */
 export async function readConfig(file: string): Promise<Omit<MasterOptions, "logLevels">> {
@@ -25,6 +28,8 @@ export async function readConfig(file: string): Promise<Omit<MasterOptions, "log
     "join",
     "api",
     "serviceAccounts",
+    "oidc",
+    "encryption",
     "kubeletClient",
     "frontProxy",
     "etcd",
@@ -44,8 +49,6 @@ export async function readConfig(file: string): Promise<Omit<MasterOptions, "log
     root["kubeletClient"] === undefined
       ? undefined
       : reader.section(root, "kubeletClient", ["certFile", "keyFile", "caFile"]);
-  const serviceAccounts =
-    root["serviceAccounts"] === undefined ? undefined : reader.section(root, "serviceAccounts", ["keyFile"]);
   const flowControl = root["flowControl"] === undefined ? {} : reader.section(root, "flowControl", ["seatsTotal"]);
   const advertise = reader.optionalText(api, "api.advertise");
   const tokenFile = reader.optionalText(api, "api.tokenFile");
@@ -64,8 +67,6 @@ export async function readConfig(file: string): Promise<Omit<MasterOptions, "log
     },
     advertise: advertise === undefined ? undefined : parseListenAddress(advertise, "api.advertise"),
     tokens: tokenFile === undefined ? [] : parseTokenFile(await readNamed(at(tokenFile), "api.tokenFile"), tokenFile),
-    serviceAccountKeyPem:
-      serviceAccounts === undefined ? undefined : await reader.file(serviceAccounts, "serviceAccounts.keyFile"),
     kubeletClient:
       kubelet === undefined
         ? undefined
@@ -97,11 +98,13 @@ export async function readConfig(file: string): Promise<Omit<MasterOptions, "log
     serviceCidr: reader.optionalText(root, "serviceCidr") ?? "10.96.0.0/16",
     seatsTotal: reader.optionalCount(flowControl, "flowControl.seatsTotal"),
     audit: await reader.audit(root),
+    ...(await readSecurity(reader, root)),
     tuning: readStoreTuning(root["store"], file, at),
   };
 }
 
-class ConfigReader {
+/** Reads typed values and names the key in every error. */
+export class ConfigReader {
   readonly #file: string;
   readonly #at: (path: string) => string;
 
@@ -114,7 +117,7 @@ class ConfigReader {
   only(given: Section, path: string, known: readonly string[]): void {
     for (const key of Object.keys(given)) {
       if (!known.includes(key))
-        this.#fail(path === "" ? key : `${path}.${key}`, `is not known; known are ${known.join(", ")}`);
+        this.fail(path === "" ? key : `${path}.${key}`, `is not known; known are ${known.join(", ")}`);
     }
   }
 
@@ -125,13 +128,13 @@ class ConfigReader {
   }
 
   text(given: Section, path: string): string {
-    return this.optionalText(given, path) ?? this.#fail(path, "is missing");
+    return this.optionalText(given, path) ?? this.fail(path, "is missing");
   }
 
   optionalText(given: Section, path: string): string | undefined {
     const value = given[lastOf(path)];
     if (value === undefined) return undefined;
-    return typeof value === "string" && value !== "" ? value : this.#fail(path, "must be a text");
+    return typeof value === "string" && value !== "" ? value : this.fail(path, "must be a non-empty string");
   }
 
   optionalCount(given: Section, path: string): number | undefined {
@@ -139,15 +142,15 @@ class ConfigReader {
     if (value === undefined) return undefined;
     return typeof value === "number" && Number.isSafeInteger(value) && value > 0
       ? value
-      : this.#fail(path, "must be a whole number above 0");
+      : this.fail(path, "must be a whole number above 0");
   }
 
   texts(given: Section, path: string): readonly string[] {
     const value = given[lastOf(path)];
     const list: readonly unknown[] = Array.isArray(value) ? value : [value];
-    if (list.length === 0) return this.#fail(path, "is empty");
+    if (list.length === 0) return this.fail(path, "is empty");
     return list.map((item) =>
-      typeof item === "string" ? item : this.#fail(path, "must be a text or a list of texts"),
+      typeof item === "string" ? item : this.fail(path, "must be a string or a list of strings"),
     );
   }
 
@@ -201,7 +204,7 @@ class ConfigReader {
     const value = given[lastOf(path)];
     if (value === undefined) return undefined;
     if (typeof value !== "string" || !/^[0-9a-f]{1,16}$/.test(value)) {
-      return this.#fail(path, "must be an id in hexadecimal, in quotes");
+      return this.fail(path, "must be an id in hexadecimal, in quotes");
     }
     return BigInt(`0x${value}`);
   }
@@ -209,16 +212,21 @@ class ConfigReader {
   /** "existing": the master was added to a running cluster. @returns false for a master that its cluster begins with */
   join(root: Section): boolean {
     const value = this.optionalText(root, "join") ?? "new";
-    if (value !== "new" && value !== "existing") return this.#fail("join", 'must be "new" or "existing"');
+    if (value !== "new" && value !== "existing") return this.fail("join", 'must be "new" or "existing"');
     const { clusterId, initialCluster } = root;
     const members = Object.values(section(initialCluster, `${this.#file}: initialCluster`));
     const complete =
       clusterId !== undefined && members.every((one) => (one as Section | undefined)?.["id"] !== undefined);
-    if (value === "existing" && !complete) this.#fail("join", "existing needs clusterId, and an id for each member");
+    if (value === "existing" && !complete) this.fail("join", "existing needs clusterId, and an id for each member");
     return value === "existing";
   }
 
-  #fail(path: string, why: string): never {
+  /** Resolves a path against the directory of the configuration file. */
+  resolve(path: string): string {
+    return this.#at(path);
+  }
+
+  fail(path: string, why: string): never {
     throw new UsageError(`${this.#file}: ${path} ${why}`);
   }
 }
@@ -244,7 +252,7 @@ function parseText(text: string, file: string): unknown {
 
 async function readNamed(file: string, what: string): Promise<string> {
   try {
-    return await readFile(file, "utf8");
+    return decodeText(await readFile(file));
   } catch (error) {
     throw new Error(`${what}: can't read ${file}: ${(error as NodeJS.ErrnoException).code ?? String(error)}`, {
       cause: error,

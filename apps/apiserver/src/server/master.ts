@@ -6,16 +6,18 @@ import type { AuditOptions } from "../audit/audit.ts";
 import type { ServerTls } from "../http/app.ts";
 import type { ListenAddress } from "../http/listeners.ts";
 import type { KubeletCredentials } from "../kubelet/kubelet-access.ts";
+import { CredentialReloader } from "./credential-reload.ts";
+import { liveCredentials } from "./live-credentials.ts";
+import type { SecurityOptions } from "./security-config.ts";
 import { startStoreWorker, type StoreThreadOptions } from "./store-worker.ts";
 
-export interface MasterOptions extends StoreThreadOptions {
+export interface MasterOptions extends StoreThreadOptions, SecurityOptions {
   readonly listen: readonly ListenAddress[];
   /** Undefined: plain HTTP, which is refused on anything but loopback. */
   readonly tls: ServerTls | undefined;
   /** Where other machines reach this master; undefined: it is not put into the `kubernetes` service. */
   readonly advertise: ListenAddress | undefined;
   readonly tokens: readonly StaticToken[];
-  readonly serviceAccountKeyPem?: string | undefined;
   readonly furnishesNamespaces?: boolean | undefined;
   readonly kubeletClient: KubeletCredentials | undefined;
   readonly frontProxy?: FrontProxyCredentials | undefined;
@@ -46,6 +48,8 @@ export async function startApiServer(options: MasterOptions, signal?: AbortSigna
   const loading = import("./api-server.ts");
   loading.catch(() => undefined); // thrown below, where the store is closed again
   const worker = await starting;
+  const metrics = createRegistry("apiserver");
+  const reloader = new CredentialReloader(options.credentialFiles, logger, metrics);
   try {
     const { serveApi } = await loading;
     const waited = new AbortController();
@@ -55,17 +59,17 @@ export async function startApiServer(options: MasterOptions, signal?: AbortSigna
     });
     const stopWaiting = AbortSignal.any(signal === undefined ? [waited.signal] : [signal, waited.signal]);
     await Promise.race([waitForLeader(() => worker.store.readBarrier(), stopWaiting), failed]);
-    const { listen, tls, advertise, tokens, kubeletClient, serviceCidr } = options;
-    const { serviceAccountKeyPem, furnishesNamespaces, seatsTotal, audit, frontProxy } = options;
-    if (serviceAccountKeyPem === undefined) {
+    if (options.serviceAccountKeyPem === undefined) {
       const missing = { setting: "serviceAccounts.keyFile" };
-      logger.warn(missing, "without a key in common, tokens of service accounts are good at this master alone");
+      logger.warn(missing, "no shared signing key is configured; service account tokens are valid only on this master");
     }
     const serving = serveApi({
-      ...{ listen, tls, advertise, tokens, kubeletClient, serviceCidr, logger },
-      ...{ serviceAccountKeyPem, furnishesNamespaces, seatsTotal, audit, frontProxy },
+      ...options,
+      ...liveCredentials(options, reloader),
+      logger,
+      signal: stopWaiting,
       store: worker.store,
-      metrics: createRegistry("apiserver"),
+      metrics,
     });
     const server = await Promise.race([serving, failed]);
     return {
@@ -73,11 +77,13 @@ export async function startApiServer(options: MasterOptions, signal?: AbortSigna
       etcdUrl: worker.etcdUrl,
       failed: worker.failed,
       close: async () => {
+        reloader.close();
         await server.close();
         await worker.close();
       },
     };
   } catch (error) {
+    reloader.close();
     await worker.close();
     throw error;
   }
@@ -87,7 +93,7 @@ export async function startApiServer(options: MasterOptions, signal?: AbortSigna
 async function waitForLeader(ask: () => Promise<unknown>, signal: AbortSignal): Promise<void> {
   const endMs = performance.now() + leaderWaitMs;
   for (;;) {
-    if (signal.aborted) throw new Error("the start was called off");
+    if (signal.aborted) throw new Error("start-up was cancelled");
     try {
       await ask();
       return;

@@ -21,6 +21,7 @@ export interface StandaloneOptions {
 
 const host = "127.0.0.1";
 const validityDays = 365;
+const caValidityDays = 3_650;
 
 /** Where the files lie that clients of a secure stand-alone server need. */
 export function standaloneFiles(dataDir: string): {
@@ -62,7 +63,7 @@ export function adminToken(token: string): StaticToken {
 async function ownCertificates(dataDir: string): Promise<Pick<MasterOptions, "tls" | "frontProxy">> {
   const folder = join(dataDir, "pki");
   const nowMs = Date.now();
-  const ca = await ensureCa(folder, "ca", { commonName: "triarch standalone", nowMs, validityDays });
+  const ca = await ensureCa(folder, "ca", { commonName: "triarch standalone", nowMs, validityDays: caValidityDays });
   const serving = await ensureCertificate(folder, "apiserver", ca, {
     commonName: "kube-apiserver",
     dnsNames: ["localhost", "kubernetes", "kubernetes.default", "kubernetes.default.svc"],
@@ -78,9 +79,16 @@ async function ownCertificates(dataDir: string): Promise<Pick<MasterOptions, "tl
     nowMs,
     validityDays,
   });
-  const frontCa = await ensureCa(folder, "front-proxy-ca", { commonName: "front-proxy-ca", nowMs, validityDays });
+  const frontCa = await ensureCa(folder, "front-proxy-ca", {
+    commonName: "front-proxy-ca",
+    nowMs,
+    validityDays: caValidityDays,
+  });
   const front = await ensureCertificate(folder, "front-proxy-client", frontCa, {
-    ...{ commonName: frontProxyName, usages: ["client"], nowMs, validityDays },
+    commonName: frontProxyName,
+    usages: ["client"],
+    nowMs,
+    validityDays,
   });
   return {
     tls: { certificatePem: serving.certificatePem, keyPem: serving.keyPem, clientCaPem: ca.certificatePem },

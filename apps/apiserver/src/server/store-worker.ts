@@ -2,6 +2,7 @@
 import { MessageChannel, Worker } from "node:worker_threads";
 import { connectStore, type StoreClient } from "@triarch/etcd-server";
 import type { ListenAddress } from "../http/listeners.ts";
+import type { CredentialFiles } from "./credential-reload.ts";
 import type { StoreTuning } from "./store-config.ts";
 
 /** Everything the store thread needs; plain data, so that it can be sent to it. */
@@ -27,6 +28,8 @@ export interface StoreThreadOptions {
     | undefined;
   /** Default: as the store has it. */
   readonly tuning?: StoreTuning;
+  /** Certificates and keys are reloaded when these files change. */
+  readonly credentialFiles?: CredentialFiles | undefined;
   readonly logLevels: string;
 }
 

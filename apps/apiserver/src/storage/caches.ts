@@ -7,7 +7,14 @@ import { KeptMessages } from "./kept-messages.ts";
 import { objectKey, storeKey } from "./keys.ts";
 import { ReadBarrier } from "./read-barrier.ts";
 import { withLeader } from "./store-failures.ts";
-import { DecodedObjects, ResourceForm, type FieldsOf, type MessageOf, type StoredObject } from "./stored-object.ts";
+import {
+  DecodedObjects,
+  ResourceForm,
+  type FieldsOf,
+  type MessageOf,
+  type StoredObject,
+  type TransformerOf,
+} from "./stored-object.ts";
 import type { DecodeForeign } from "./stored-form.ts";
 import type { Timers } from "./timers.ts";
 import type { ObjectKey, StoredResource } from "./types.ts";
@@ -22,6 +29,7 @@ export interface CachesParts {
   readonly timers: Timers;
   readonly fieldsOf: FieldsOf;
   readonly messageOf: MessageOf;
+  readonly transformerOf?: TransformerOf | undefined;
   readonly decodeForeign: DecodeForeign | undefined;
   /** Fields of a resource by which watchers are found without asking each: pods' `spec.nodeName`. */
   readonly indexedFields: (resource: StoredResource) => readonly string[];
@@ -65,6 +73,7 @@ export class Caches {
     // Its watchers come back and find the new one.
     this.forget(resource);
     const form = new ResourceForm(resource, {
+      transformerOf: this.#parts.transformerOf,
       decodeForeign: this.#parts.decodeForeign,
       fieldsOf: this.#parts.fieldsOf,
       messageOf: this.#parts.messageOf,

@@ -10,7 +10,7 @@ import { SharedLeases } from "./leases.ts";
 import { listObjects } from "./lists.ts";
 import { readPoint } from "./resource-version.ts";
 import type { DecodeForeign } from "./stored-form.ts";
-import type { FieldsOf, MessageOf } from "./stored-object.ts";
+import type { FieldsOf, MessageOf, TransformerOf } from "./stored-object.ts";
 import { systemTimers, type Timers } from "./timers.ts";
 import type {
   Decide,
@@ -43,6 +43,8 @@ export interface ResourceStoreOptions {
   readonly messageOf?: MessageOf;
   /** Reads values that a real cluster wrote; without it they are "corrupt". */
   readonly decodeForeign?: DecodeForeign;
+  /** Default: values are stored as plaintext. */
+  readonly transformerOf?: TransformerOf | undefined;
   /** Loading or following a resource failed and is tried again. */
   readonly onTrouble?: (resource: StoredResource, failure: string) => void;
   readonly clock?: Clock;
@@ -69,6 +71,7 @@ class CachedResourceStore implements ResourceStore {
       timers: options.timers ?? systemTimers,
       fieldsOf: options.fieldsOf ?? nameFields,
       messageOf: options.messageOf ?? noMessage,
+      transformerOf: options.transformerOf,
       decodeForeign: options.decodeForeign,
       indexedFields: (resource) => indexedFields[resource.storagePrefix] ?? [],
       onTrouble: options.onTrouble ?? (() => undefined),

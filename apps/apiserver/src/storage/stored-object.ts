@@ -1,6 +1,7 @@
 // One version of one object as the caches hold it: the bytes that clients get, and labels and selector fields once they
 // were needed. Decoded objects are large, so only the latest `decodedObjectsMax` asked for stay; others decode again.
 import { utf8, utf8Text } from "@triarch/base";
+import type { Transformer } from "@triarch/encryption";
 import type { JsonObject, JsonValue } from "@triarch/api";
 import { StorageError } from "./errors.ts";
 import {
@@ -24,6 +25,9 @@ export type FieldsOf = (resource: StoredResource, object: JsonObject) => Selecto
 /** The protobuf message of an object from its JSON, valid until the next one is made; `@triarch/api` has it. */
 export type MessageOf = (resource: StoredResource, json: Uint8Array) => Uint8Array;
 
+/** Selects how a resource is encrypted at rest. */
+export type TransformerOf = (resource: StoredResource) => Transformer;
+
 /** Most decoded objects kept over all resources; past it the oldest is dropped and decodes again when asked for. */
 export const decodedObjectsMax = 4_096;
 
@@ -33,6 +37,8 @@ const sharedLabelsMax = 4_096;
 /** What all objects of one resource share: how its bytes are read and its selector fields found. */
 export class ResourceForm {
   readonly resource: StoredResource;
+  readonly #transformer: Transformer | undefined;
+  readonly #stale = new WeakSet<StoredObject>();
   readonly #head: Uint8Array;
   readonly #decodeForeign: DecodeForeign | undefined;
   readonly #fieldsOf: FieldsOf;
@@ -44,6 +50,7 @@ export class ResourceForm {
   constructor(
     resource: StoredResource,
     parts: {
+      readonly transformerOf?: TransformerOf | undefined;
       readonly decodeForeign: DecodeForeign | undefined;
       readonly fieldsOf: FieldsOf;
       readonly messageOf: MessageOf;
@@ -52,6 +59,7 @@ export class ResourceForm {
     },
   ) {
     this.resource = resource;
+    this.#transformer = parts.transformerOf?.(resource);
     this.#head = utf8(headText(apiVersionOf(resource), resource.kind));
     this.#decodeForeign = parts.decodeForeign;
     this.#fieldsOf = parts.fieldsOf;
@@ -62,19 +70,31 @@ export class ResourceForm {
 
   /** From a row of the store. Bytes that can't be read make an object whose methods throw: a list must not hide it. */
   read(key: ObjectKey, value: Uint8Array, revision: number): StoredObject {
-    let encoded: EncodedBytes | StorageError;
     try {
-      encoded = readStored({
+      const plain = this.#transformer?.fromStorage(storeKey(this.resource, key), value);
+      const encoded = readStored({
         resource: this.resource,
         head: this.#head,
-        value,
+        value: plain?.value ?? value,
         revision,
         decodeForeign: this.#decodeForeign,
       });
+      const object = new StoredObject(this, key, revision, encoded);
+      if (plain?.stale === true) this.#stale.add(object);
+      return object;
     } catch (error) {
-      encoded = this.#corrupt(key, error);
+      return new StoredObject(this, key, revision, this.#corrupt(key, error));
     }
-    return new StoredObject(this, key, revision, encoded);
+  }
+
+  /** Encrypts a value if the resource is configured for it. */
+  toStorage(key: ObjectKey, value: Uint8Array): Uint8Array {
+    return this.#transformer?.toStorage(storeKey(this.resource, key), value) ?? value;
+  }
+
+  /** Whether the object is stored under an older encryption key, so that even an unchanged update must rewrite it. */
+  isStale(object: StoredObject): boolean {
+    return this.#stale.has(object);
   }
 
   /** From a decoded object. */

@@ -66,7 +66,7 @@ export async function updateObject(
   if (seen.object === undefined) seen = await refreshed(parts, cache, key);
   for (let attempt = 0; attempt < updateAttemptsMax; attempt++) {
     const decided = await consider(seen, decide, options);
-    const change = "error" in decided ? undefined : effective(decided.change, seen.object);
+    const change = "error" in decided ? undefined : effective(cache, decided.change, seen.object);
     if (change === undefined) {
       if (!seen.isFresh) {
         seen = await refreshed(parts, cache, key);
@@ -119,14 +119,16 @@ function checkPreconditions(object: StoredObject | undefined, { preconditions }:
 type EffectiveChange = Exclude<Change, { readonly kind: "none" }>;
 
 /** @returns undefined when the change would leave everything as it is */
-function effective(change: Change, current: StoredObject | undefined): EffectiveChange | undefined {
+function effective(cache: WatchCache, change: Change, current: StoredObject | undefined): EffectiveChange | undefined {
   switch (change.kind) {
     case "none":
       return undefined;
     case "delete":
       return current === undefined ? undefined : change;
     case "put":
-      return current !== undefined && isSame(change.object, current.object()) ? undefined : change;
+      return current !== undefined && !cache.form.isStale(current) && isSame(change.object, current.object())
+        ? undefined
+        : change;
   }
 }
 
@@ -174,7 +176,7 @@ async function put(
   expectedModRevision: number,
   options: WriteOptions,
 ): Promise<{ readonly object: StoredObject } | Conflict> {
-  const value = encodeStored(cache.form.resource, object);
+  const value = cache.form.toStorage(key, encodeStored(cache.form.resource, object));
   const request = { key: storeKey(cache.form.resource, key), value, expectedModRevision };
   const ttlSeconds = options.ttlSeconds ?? parts.defaultTtlSeconds(cache.form.resource);
   const outcome = await parts.caches.writing(() =>

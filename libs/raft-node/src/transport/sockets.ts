@@ -2,6 +2,7 @@
 import { connect as connectTcp, createServer as createTcpServer } from "node:net";
 import type { Server, Socket } from "node:net";
 import { connect as connectTls, createServer as createTlsServer } from "node:tls";
+import { followSecureContext } from "@triarch/pki";
 import type { PeerTls } from "../types.ts";
 
 const portDefault = 2380;
@@ -30,6 +31,7 @@ export function createPeerServer(
     { ...certificates(tls), requestCert: true, rejectUnauthorized: true, handshakeTimeout: 5_000 },
     accept,
   );
+  followSecureContext(server, () => certificates(tls));
   server.on("tlsClientError", (error, socket) => onRefused(error.message, socket.remoteAddress ?? "unknown"));
   return server;
 }

@@ -1,0 +1,33 @@
+// A stalled disk or an election during start-up delays a master; it must not make it exit.
+import { setTimeout as delay } from "node:timers/promises";
+import { StatusError } from "@triarch/api";
+import { StoreError } from "@triarch/etcd-server";
+import type { Logger } from "@triarch/telemetry";
+import { StorageError } from "../storage/index.ts";
+
+const retryForMs = 10 * 60_000;
+const delayMsMax = 2_000;
+
+/** Repeats an idempotent start-up step while the store fails. @throws the last error after ten minutes or on abort */
+export async function retryBootstrap(
+  step: () => Promise<unknown>,
+  { logger, signal }: { readonly logger: Logger; readonly signal?: AbortSignal | undefined },
+): Promise<void> {
+  const deadlineMs = performance.now() + retryForMs;
+  for (let delayMs = 50; ; delayMs = Math.min(delayMs * 2, delayMsMax)) {
+    try {
+      await step();
+      return;
+    } catch (error) {
+      if (!isTransient(error) || performance.now() > deadlineMs || signal?.aborted === true) throw error;
+      logger.warn({ error: String(error), delayMs }, "a bootstrap write failed; retrying");
+    }
+    await delay(delayMs);
+  }
+}
+
+/** Whether an error comes from the store's condition and not from the request. */
+export function isTransient(error: unknown): boolean {
+  if (error instanceof StatusError) return error.status.code >= 500 || error.status.code === 429;
+  return error instanceof StoreError || (error instanceof StorageError && error.failure.code !== "corrupt");
+}

@@ -1,0 +1,53 @@
+// Relates objects to nodes for the Node authorizer. It reads the watch caches directly, so it has no state to go stale.
+import { objectAt, type PersistentVolume, type Pod, textAt, typed } from "@triarch/api";
+import type { NodeGraph } from "@triarch/auth";
+import { resourceOf } from "../bootstrap/bootstrap.ts";
+import { type EncodedObject, type ResourceStore, StorageError } from "../storage/index.ts";
+import { podDependencies } from "./pod-dependencies.ts";
+
+/** Cost: one comparison per pod in the object's namespace. Only the node's own pods are decoded, once per version. */
+export function nodeGraph(store: Pick<ResourceStore, "peek" | "peekAll">): NodeGraph {
+  const pods = resourceOf("", "v1", "pods");
+  const volumes = resourceOf("", "v1", "persistentvolumes");
+  const attachments = resourceOf("storage.k8s.io", "v1", "volumeattachments");
+  const dependencies = new WeakMap<EncodedObject, ReadonlySet<string>>();
+
+  const usedByPod: NodeGraph = (nodeName, { resource, namespace, name }) =>
+    namespace !== "" &&
+    someReadable(store.peekAll(pods, namespace), (pod) => {
+      if (pod.fields()["spec.nodeName"] !== nodeName) return false;
+      const used = dependencies.get(pod) ?? podDependencies(typed<Pod>(pod.object()));
+      dependencies.set(pod, used);
+      return used.has(`${resource}/${name}`);
+    });
+
+  const usedByVolume: NodeGraph = (nodeName, secret) =>
+    someReadable(store.peekAll(volumes, ""), (volume) => {
+      const { csi, claimRef: { namespace = "", name = "" } = {} } = typed<PersistentVolume>(volume.object()).spec ?? {};
+      const references = [csi?.nodePublishSecretRef, csi?.nodeStageSecretRef, csi?.nodeExpandSecretRef];
+      return (
+        references.some((reference) => reference?.name === secret.name && reference.namespace === secret.namespace) &&
+        usedByPod(nodeName, { resource: "persistentvolumeclaims", namespace, name })
+      );
+    });
+
+  return (nodeName, object) => {
+    if (object.resource === "pods") return store.peek(pods, object)?.fields()["spec.nodeName"] === nodeName;
+    if (object.resource === "volumeattachments") {
+      return textAt(objectAt(store.peek(attachments, object)?.object() ?? {}, "spec"), "nodeName") === nodeName;
+    }
+    return usedByPod(nodeName, object) || (object.resource === "secrets" && usedByVolume(nodeName, object));
+  };
+}
+
+/** One corrupt object must not cut every node off from a namespace. */
+function someReadable(objects: readonly EncodedObject[], matches: (object: EncodedObject) => boolean): boolean {
+  return objects.some((object) => {
+    try {
+      return matches(object);
+    } catch (error) {
+      if (error instanceof StorageError) return false;
+      throw error;
+    }
+  });
+}

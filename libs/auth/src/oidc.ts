@@ -1,0 +1,107 @@
+// Authenticates OpenID Connect ID tokens, with the semantics of kube-apiserver's --oidc-* flags.
+import type { Clock } from "@triarch/base";
+import { createLocalJWKSet, errors, type JSONWebKeySet, type JWTPayload, jwtVerify, type JWTVerifyGetKey } from "jose";
+import { invalidTokenText, type TokenVerifier } from "./authenticate.ts";
+import { issuerOf } from "./signing-keys.ts";
+import type { UserInfo } from "./user.ts";
+
+/** An identity provider and the mapping of its claims to a user. */
+export interface OidcSettings {
+  readonly issuerUrl: string;
+  readonly clientId: string;
+  /** Default: the system's trusted CAs. */
+  readonly caPem?: string | undefined;
+  /** Default: `sub`. */
+  readonly usernameClaim?: string | undefined;
+  /** Default: `ISSUER#`, or none for the `email` claim. `-` means none. */
+  readonly usernamePrefix?: string | undefined;
+  readonly groupsClaim?: string | undefined;
+  readonly groupsPrefix?: string | undefined;
+  readonly requiredClaims?: Readonly<Record<string, string>> | undefined;
+  /** Default: RS256. */
+  readonly signingAlgorithms?: readonly string[] | undefined;
+}
+
+/** The effects that the verifier needs. */
+export interface OidcEnvironment {
+  readonly getJson: (url: string) => Promise<unknown>;
+  readonly onProviderError: (error: unknown) => void;
+  /** The API server's own audiences. */
+  readonly audiences: readonly string[];
+  readonly clock: Clock;
+}
+
+/** Tokens with unknown key ids cause at most one fetch in this time. */
+const fetchIntervalMsMin = 10_000;
+const keysTtlMs = 600_000;
+
+/** Creates the verifier. The provider is first contacted when a token names it, so it cannot delay a start. */
+export function oidcVerifier(settings: OidcSettings, environment: OidcEnvironment): TokenVerifier {
+  const keys = providerKeys(settings.issuerUrl, environment);
+  return {
+    mayKnow: (token) => issuerOf(token) === settings.issuerUrl,
+    verify: async (token, wanted) => {
+      const audiences = environment.audiences.filter((audience) => wanted.includes(audience));
+      if (audiences.length === 0) return { kind: "refused", why: invalidTokenText };
+      try {
+        const { payload } = await jwtVerify(token, keys, {
+          issuer: settings.issuerUrl,
+          audience: settings.clientId,
+          algorithms: [...(settings.signingAlgorithms ?? ["RS256"])],
+          requiredClaims: ["exp"],
+          clockTolerance: 30,
+          currentDate: new Date(environment.clock.nowMs()),
+        });
+        return { kind: "authenticated", user: userOf(settings, payload), audiences };
+      } catch (error) {
+        return { kind: "refused", why: `[${invalidTokenText}, oidc: ${(error as Error).message}]` };
+      }
+    },
+  };
+}
+
+function userOf(settings: OidcSettings, claims: JWTPayload): UserInfo {
+  const { usernameClaim = "sub", groupsClaim, groupsPrefix = "", requiredClaims = {} } = settings;
+  const name = claims[usernameClaim];
+  if (typeof name !== "string" || name === "") throw new Error(`claim ${usernameClaim} is missing`);
+  if (usernameClaim === "email" && "email_verified" in claims && claims["email_verified"] !== true)
+    throw new Error("email not verified");
+  for (const [claim, value] of Object.entries(requiredClaims)) {
+    if (claims[claim] !== value) throw new Error(`required claim ${claim} does not match`);
+  }
+  const groups: unknown[] = groupsClaim === undefined ? [] : [claims[groupsClaim] ?? []].flat();
+  if (!groups.every((group) => typeof group === "string")) throw new Error(`claim ${groupsClaim} must hold strings`);
+  const prefix = settings.usernamePrefix ?? (usernameClaim === "email" ? "" : `${settings.issuerUrl}#`);
+  return { name: prefix === "-" ? name : prefix + name, uid: "", groups: groups.map((group) => groupsPrefix + group) };
+}
+
+/** Cached keys stay in use while the provider is unreachable. */
+function providerKeys(issuerUrl: string, { getJson, onProviderError, clock }: OidcEnvironment): JWTVerifyGetKey {
+  let keys = createLocalJWKSet({ keys: [] });
+  let attemptedAtMs = -Infinity;
+  let fetching = Promise.resolve();
+  const fetchKeys = async (): Promise<void> => {
+    const url = `${issuerUrl.replace(/\/$/, "")}/.well-known/openid-configuration`;
+    const { issuer, jwks_uri: keysUrl } = (await getJson(url)) as { issuer?: string; jwks_uri?: string };
+    if (issuer !== issuerUrl)
+      throw new Error(`${url} names the issuer ${JSON.stringify(issuer)}; issuerUrl must equal it`);
+    if (keysUrl?.startsWith("https://") !== true) throw new Error(`${url} has no https jwks_uri`);
+    keys = createLocalJWKSet((await getJson(keysUrl)) as JSONWebKeySet);
+  };
+  const refreshAfter = (ageMs: number): void => {
+    if (clock.monotonicMs() - attemptedAtMs < ageMs) return;
+    attemptedAtMs = clock.monotonicMs();
+    fetching = fetchKeys().catch(onProviderError);
+  };
+  return async (header, token) => {
+    refreshAfter(keysTtlMs);
+    try {
+      return await keys(header, token);
+    } catch (error) {
+      if (!(error instanceof errors.JWKSNoMatchingKey)) throw error;
+      refreshAfter(fetchIntervalMsMin);
+      await fetching;
+      return keys(header, token);
+    }
+  };
+}
