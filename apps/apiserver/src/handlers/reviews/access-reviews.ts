@@ -13,6 +13,7 @@ import {
 } from "@triarch/api";
 import { nodeNameOf, type PolicyRule, type RequestAttributes, type UserInfo } from "@triarch/auth";
 import type { Answer } from "../../http/answer.ts";
+import { selectedValue } from "../../http/request-info.ts";
 import type { ResourceCall } from "../api.ts";
 import { selectorErrors } from "./access-selectors.ts";
 import { handleReview, metadataErrors, refuseInvalid } from "./review.ts";
@@ -79,6 +80,7 @@ function attributesOf(spec: JsonObject): RequestAttributes {
     subresource: textAt(wanted, "subresource"),
     namespace: textAt(wanted, "namespace"),
     name: textAt(wanted, "name"),
+    selectedNodeName: selectedValue(textAt(objectAt(wanted ?? {}, "fieldSelector"), "rawSelector"), "spec.nodeName"),
   };
 }
 
