@@ -1,9 +1,11 @@
 // What a local cluster consists of, kept in `cluster.json` of its data directory. Made once by the first `up`; later
 // starts read it, so that ports, names and identities stay.
 import { randomBytes } from "node:crypto";
-import { mkdir, readdir, readFile, rename, writeFile } from "node:fs/promises";
+import { readdir, readFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
+import { ensurePrivateDirectory, writePrivateFile } from "@triarch/pki";
 import { CommandFailure, messageOf } from "../errors.ts";
+import type { Settings } from "../settings/settings.ts";
 
 export type Runtime = "docker" | "hollow";
 
@@ -44,6 +46,8 @@ export interface ClusterSpec {
    * `memberId`: until then the ids follow from the masters' peer addresses.
    */
   readonly storeId?: string;
+  /** The settings given to `up`; absent ones have their defaults. */
+  readonly settings?: Settings;
   readonly masters: readonly MasterSpec[];
   readonly workers: readonly WorkerSpec[];
 }
@@ -201,9 +205,8 @@ export async function requireClusterSpec(paths: ClusterPaths): Promise<ClusterSp
 }
 
 export async function writeClusterSpec(paths: ClusterPaths, spec: ClusterSpec): Promise<void> {
-  await mkdir(paths.root, { recursive: true, mode: 0o700 });
-  await writeFile(`${paths.spec}.new`, `${JSON.stringify(spec, undefined, 2)}\n`);
-  await rename(`${paths.spec}.new`, paths.spec);
+  await ensurePrivateDirectory(paths.root);
+  await writePrivateFile(paths.spec, `${JSON.stringify(spec, undefined, 2)}\n`);
 }
 
 export function isCode(error: unknown, code: string): boolean {

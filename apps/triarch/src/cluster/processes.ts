@@ -150,7 +150,7 @@ function workerProcesses(
   log: readonly string[],
 ): ProcessSpec[] {
   const docker = spec.runtime === "docker";
-  const inNode = docker ? ["ip", "netns", "exec", namespaceName(spec.clusterId, worker.name)] : [];
+  const inNode = docker ? ["nsenter", `--net=/run/netns/${namespaceName(spec.clusterId, worker.name)}`] : [];
   const serving = files.kubeletServing.get(worker.name);
   const kubelet: ProcessSpec = {
     name: `${worker.name}-kubelet`,

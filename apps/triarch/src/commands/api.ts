@@ -1,3 +1,4 @@
+import { requireDataDirectory } from "../data-dir/data-directory.ts";
 import { runProgram } from "./run-program.ts";
 
 export interface ApiOptions {
@@ -10,6 +11,7 @@ export interface ApiOptions {
 
 /** Runs a standalone API server in the foreground. */
 export async function apiCommand(options: ApiOptions, signal: AbortSignal): Promise<number> {
+  await requireDataDirectory(options.dataDir, ["standalone", "empty", "foreign"]);
   const args = [
     "--standalone",
     "--port",

@@ -2,9 +2,8 @@
 // change it. Asked over the etcd ports, of a local cluster or of any that endpoints and certificates are given for.
 import { readFile } from "node:fs/promises";
 import { connectEtcd, GrpcError, type EtcdClient, type EtcdClientOptions } from "@triarch/etcd-grpc";
-import { clusterPaths, etcdUrlOf, requireClusterSpec } from "../cluster/cluster-spec.ts";
+import { openAdminAccess } from "../data-dir/admin-access.ts";
 import { CommandFailure, messageOf } from "../errors.ts";
-import { etcdTls } from "../status/collect.ts";
 
 export interface AccessOptions {
   readonly dataDir: string;
@@ -47,9 +46,11 @@ export class MemberAccess {
   /** @throws CommandFailure when no cluster or certificate is there */
   static async open(options: AccessOptions): Promise<MemberAccess> {
     if (options.endpoints === undefined) {
-      const paths = clusterPaths(options.dataDir);
-      const spec = await requireClusterSpec(paths);
-      return new MemberAccess(spec.masters.map(etcdUrlOf), await etcdTls(paths));
+      const { servers, etcdTls } = await openAdminAccess(options.dataDir);
+      return new MemberAccess(
+        servers.map((server) => server.etcdUrl),
+        etcdTls,
+      );
     }
     const { cacert, cert, key } = options;
     const urls = options.endpoints.split(",").map((text) => text.trim());
