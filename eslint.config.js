@@ -1,4 +1,5 @@
 import tseslint from "typescript-eslint";
+import { importOrderPlugin } from "./tools/lint/import-order.js";
 import { layersPlugin } from "./tools/lint/layers.js";
 
 const coreFolders = [
@@ -9,12 +10,35 @@ const coreFolders = [
   "etcd-proto",
   "bbolt",
   "api",
+  "apimachinery",
   "cel",
   "scheduling",
   "reconcile",
   "service-rules",
   "flow-control",
   "linearizability",
+];
+
+/** A request flows from transport through filters and handlers to the registry, and from there to storage. */
+const apiServerFolders = [
+  "server",
+  "transport",
+  "filters",
+  "audit",
+  "flow-control",
+  "controllers",
+  "handlers",
+  "bootstrap",
+  "aggregation",
+  "codec",
+  "registry",
+  "admission",
+  "services",
+  "resources",
+  "kubelet",
+  "tunnel",
+  "identity",
+  "request",
 ];
 
 export default tseslint.config(
@@ -34,7 +58,7 @@ export default tseslint.config(
     files: ["**/*.ts"],
     extends: [tseslint.configs.recommendedTypeChecked],
     languageOptions: { parserOptions: { projectService: true, tsconfigRootDir: import.meta.dirname } },
-    plugins: { layers: layersPlugin },
+    plugins: { layers: layersPlugin, imports: importOrderPlugin },
     rules: {
       "layers/downward-imports": "error",
       "@typescript-eslint/no-floating-promises": "error",
@@ -67,6 +91,22 @@ export default tseslint.config(
       ],
       "no-restricted-properties": ["error", { object: "Math", property: "random", message: "pass an Rng in" }],
     },
+  },
+  {
+    files: ["apps/apiserver/src/**/*.ts"],
+    rules: {
+      "imports/folder-order": ["error", { root: `${import.meta.dirname}/apps/apiserver/src`, order: apiServerFolders }],
+    },
+  },
+  {
+    files: ["apps/{kubelet,kube-proxy,scheduler}/src/**/*.ts"],
+    rules: { "no-restricted-imports": ["error", { name: "@triarch/api", message: "use @triarch/apimachinery" }] },
+  },
+  {
+    files: ["{libs,apps}/*/src/**/*.ts"],
+    // The protobuf codec is mutually recursive, like the messages that it encodes.
+    ignores: ["libs/api/src/protobuf/{decoder,encoder,special-values}.ts"],
+    rules: { "imports/no-runtime-cycle": "error" },
   },
   {
     // tap schedules a `t.test(...)` itself; the promise it returns needs no await.

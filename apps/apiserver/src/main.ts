@@ -5,13 +5,13 @@ import { parseLogLevels } from "@triarch/telemetry";
 import { readConfig } from "./server/config.ts";
 import { type MasterOptions, startApiServer } from "./server/master.ts";
 import { standaloneMaster } from "./server/standalone.ts";
-import { UsageError } from "./server/usage-error.ts";
+import { UsageError } from "./usage-error.ts";
 
 export { startApiServer } from "./server/master.ts";
 export type { MasterOptions, RunningMaster } from "./server/master.ts";
 export { adminToken, standaloneFiles, standaloneMaster } from "./server/standalone.ts";
 export type { StandaloneOptions } from "./server/standalone.ts";
-export type { ListenAddress } from "./http/listeners.ts";
+export type { ListenAddress } from "./transport/listeners.ts";
 
 interface Flags {
   readonly config?: string;

@@ -1,7 +1,7 @@
 import http2 from "node:http2";
 import t from "tap";
 import { createCa } from "@triarch/pki";
-import { labelSetsMax } from "../src/http/request-metrics.ts";
+import { labelSetsMax } from "../src/filters/request-metrics.ts";
 import { pod, startTestServer, testCa } from "./support/test-server.ts";
 
 const server = await startTestServer();

@@ -5,7 +5,8 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { connect as connectTls } from "node:tls";
 import t, { type Test } from "tap";
 import { silentLogger } from "@triarch/telemetry";
-import { type RawRequest, startHttpServer } from "../src/http/http-server.ts";
+import { startHttpServer } from "../src/transport/http-server.ts";
+import type { RawRequest } from "../src/request/raw-request.ts";
 import { serving, testCa } from "./support/test-server.ts";
 
 const ca = testCa.certificatePem;

@@ -1,6 +1,6 @@
 import { setImmediate as settled } from "node:timers/promises";
 import t from "tap";
-import { cohortBodyBytesMax, cohortRequestsMax, Cohorts } from "../src/http/cohorts.ts";
+import { cohortBodyBytesMax, cohortRequestsMax, Cohorts } from "../src/transport/cohorts.ts";
 
 function front() {
   const turnEnds: (() => void)[] = [];

@@ -2,10 +2,10 @@
 import t, { type Test } from "tap";
 import { customResources, isObject, type JsonObject, listAt } from "@triarch/api";
 import { assertDefined } from "@triarch/base";
-import { conversions } from "../src/registry/conversions.ts";
-import { rememberedBytesMax } from "../src/registry/converted-objects.ts";
-import { servedObject } from "../src/registry/stored-version.ts";
-import type { EncodedObject } from "../src/storage/index.ts";
+import { conversions } from "../src/resources/conversions.ts";
+import { rememberedBytesMax } from "../src/resources/converted-objects.ts";
+import { servedObject } from "../src/resources/stored-version.ts";
+import type { EncodedObject } from "@triarch/api-storage";
 import {
   cart,
   carts,

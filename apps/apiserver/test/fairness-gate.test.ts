@@ -4,12 +4,12 @@ import t from "tap";
 import type { RequestAttributes, UserInfo } from "@triarch/auth";
 import { ManualClock, type Timer, type Timers } from "@triarch/base";
 import { createRegistry } from "@triarch/telemetry";
-import { configurationOf } from "../src/fairness/built-in-configuration.ts";
-import { Fairness, type FairRequest } from "../src/fairness/fairness.ts";
-import { waitLimitMs } from "../src/fairness/request-limits.ts";
-import { corrected, planUpkeep } from "../src/fairness/upkeep.ts";
+import { configurationOf } from "../src/flow-control/built-in-configuration.ts";
+import { Fairness, type FairRequest } from "../src/flow-control/fairness.ts";
+import { waitLimitMs } from "../src/flow-control/request-limits.ts";
+import { corrected, planUpkeep } from "../src/flow-control/upkeep.ts";
 import { flowSchemas } from "../src/bootstrap/flow-control.ts";
-import { type Answer, jsonAnswer, type StreamSink, textAnswer } from "../src/http/answer.ts";
+import { type Answer, jsonAnswer, type StreamSink, textAnswer } from "../src/request/answer.ts";
 
 class ManualTimers implements Timers {
   readonly clock = new ManualClock();

@@ -6,8 +6,8 @@ import { isObject, type JsonObject, listAt, objectAt, textAt } from "@triarch/ap
 import { systemClock } from "@triarch/base";
 import { memoryStore } from "@triarch/etcd-server";
 import { issueCertificate } from "@triarch/pki";
-import { builtInObjects } from "../src/fairness/built-in-configuration.ts";
-import { planUpkeep } from "../src/fairness/upkeep.ts";
+import { builtInObjects } from "../src/flow-control/built-in-configuration.ts";
+import { planUpkeep } from "../src/flow-control/upkeep.ts";
 import type { ServeApiOptions } from "../src/server/api-server.ts";
 import { adminToken } from "../src/server/standalone.ts";
 import { type Answer, pod, startTestServer, testCa, type TestServer, until } from "./support/test-server.ts";

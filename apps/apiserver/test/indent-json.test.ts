@@ -1,7 +1,7 @@
 // JSON for people: indented as JSON.stringify does it, in whatever pieces it comes.
 import t from "tap";
 import { seededRng } from "@triarch/base";
-import { isForPeople, JsonIndenter } from "../src/http/indent-json.ts";
+import { isForPeople, JsonIndenter } from "../src/codec/indent-json.ts";
 import { configMap, startTestServer } from "./support/test-server.ts";
 
 t.test("any document, cut anywhere", async (t) => {

@@ -6,8 +6,8 @@ import { crc32, gunzipSync } from "node:zlib";
 import t from "tap";
 import { decodeProtobuf, isObject, type JsonObject, listAt, objectAt } from "@triarch/api";
 import { parse as parseYaml } from "yaml";
-import { listParts, type ListShape } from "../src/http/list-body.ts";
-import { giveBack, joined, listPartBytes } from "../src/http/part-buffers.ts";
+import { listParts, type ListShape } from "../src/codec/list-body.ts";
+import { giveBack, joined, listPartBytes } from "../src/codec/part-buffers.ts";
 import { configMap, startTestServer, testCa, token } from "./support/test-server.ts";
 
 const server = await startTestServer();

@@ -1,7 +1,7 @@
 import t from "tap";
 import type { ResourceInfo } from "@triarch/api";
-import { negotiate, negotiateWatch, parseAccept } from "../src/http/accept.ts";
-import { attributesOf, parseRequestInfo } from "../src/http/request-info.ts";
+import { negotiate, negotiateWatch, parseAccept } from "../src/codec/accept.ts";
+import { attributesOf, parseRequestInfo } from "../src/request/request-info.ts";
 
 const none = new URLSearchParams();
 const info = (method: string, path: string, query = none) => parseRequestInfo(method, path, query);

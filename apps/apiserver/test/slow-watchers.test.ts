@@ -5,7 +5,7 @@ import { connect, type Socket } from "node:net";
 import t from "tap";
 import { request } from "undici";
 import { utf8 } from "@triarch/base";
-import { watchBufferEventsMax } from "../src/storage/client-watch.ts";
+import { watchBufferEventsMax } from "@triarch/api-storage";
 import { configMap, startTestServer, token, until } from "./support/test-server.ts";
 
 const server = await startTestServer({ tls: undefined });

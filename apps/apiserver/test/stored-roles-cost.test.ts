@@ -3,7 +3,7 @@ import t from "tap";
 import type { JsonObject } from "@triarch/api";
 import type { UserInfo } from "@triarch/auth";
 import { storedRoles } from "../src/identity/stored-roles.ts";
-import type { EncodedObject, StoredResource } from "../src/storage/index.ts";
+import type { EncodedObject, StoredResource } from "@triarch/api-storage";
 
 const apiGroup = "rbac.authorization.k8s.io";
 

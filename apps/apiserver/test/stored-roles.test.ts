@@ -4,7 +4,7 @@ import { findResource, type JsonObject, type MutableObject } from "@triarch/api"
 import { createAuthorizer, type PolicyRule } from "@triarch/auth";
 import { assertDefined } from "@triarch/base";
 import { roleEscalation } from "../src/admission/role-escalation.ts";
-import type { ListResult } from "../src/storage/index.ts";
+import type { ListResult } from "@triarch/api-storage";
 import { configMap, startTestServer, type TestClient } from "./support/test-server.ts";
 
 const rbac = "/apis/rbac.authorization.k8s.io/v1";

@@ -8,8 +8,8 @@ import t, { type Test } from "tap";
 import { WebSocket } from "ws";
 import { issueCertificate } from "@triarch/pki";
 import { silentLogger } from "@triarch/telemetry";
-import { Tunnels } from "../src/http/tunnels.ts";
-import { takeUpgrades } from "../src/http/upgrades.ts";
+import { Tunnels } from "../src/transport/tunnels.ts";
+import { takeUpgrades } from "../src/transport/upgrades.ts";
 import { kubeletCredentials, startStandInKubelet } from "./support/stand-in-kubelet.ts";
 import { pod, startTestServer, testCa, token, until } from "./support/test-server.ts";
 

@@ -4,17 +4,17 @@ import { childOf, findResource, type MutableObject, objectAt, type ResourceInfo 
 import { seededRng, systemClock } from "@triarch/base";
 import { memoryStore } from "@triarch/etcd-server";
 import { admissionChain, type AdmissionPlugin } from "../src/admission/admission.ts";
-import { webhookClient } from "../src/admission/webhooks/webhook-client.ts";
-import { conversions } from "../src/registry/conversions.ts";
+import { webhookClient } from "../src/tunnel/webhook-client.ts";
+import { conversions } from "../src/resources/conversions.ts";
 import { createObject } from "../src/registry/create.ts";
-import { customResourceLookup } from "../src/registry/custom-resources.ts";
+import { customResourceLookup } from "../src/resources/custom-resources.ts";
 import type { Registry, WriteRequest } from "../src/registry/registry.ts";
 import { updateObject } from "../src/registry/update.ts";
 import { clusterIps } from "../src/services/cluster-ips.ts";
 import { nodePorts } from "../src/services/node-ports.ts";
 import { serviceAllocator } from "../src/services/service-allocator.ts";
 import { parseServiceCidr } from "../src/services/service-cidr.ts";
-import { openResourceStore } from "../src/storage/index.ts";
+import { openResourceStore } from "@triarch/api-storage";
 
 const resource = findResource("apps", "v1", "deployments") as ResourceInfo;
 const labels = { app: "a" };

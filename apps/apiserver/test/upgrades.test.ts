@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import { connect, type AddressInfo } from "node:net";
 import t from "tap";
-import { takeUpgrades } from "../src/http/upgrades.ts";
+import { takeUpgrades } from "../src/transport/upgrades.ts";
 
 t.test(
   "tunnels and WebSocket handshakes go their ways; other upgrades are refused with a Status in plain HTTP",

@@ -1,6 +1,6 @@
 // `Warning` headers: how many fit, and who is warned of what a delete leaves behind.
 import t from "tap";
-import { warningHeaders } from "../src/http/app.ts";
+import { warningHeaders } from "../src/transport/app.ts";
 import { startTestServer } from "./support/test-server.ts";
 
 t.test("each warning is sent once, whole while all fit, then cut, then not at all", async (t) => {

@@ -1,8 +1,8 @@
 // YAML as Go reads it, and as we write it.
 import t from "tap";
 import type { JsonValue } from "@triarch/api";
-import { readYaml } from "../src/http/yaml.ts";
-import { yamlText } from "../src/http/yaml-text.ts";
+import { readYaml } from "../src/codec/yaml.ts";
+import { yamlText } from "../src/codec/yaml-text.ts";
 
 t.test("numbers and times are read by Go's rules", async (t) => {
   const cases: readonly (readonly [string, JsonValue])[] = [

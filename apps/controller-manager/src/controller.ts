@@ -1,5 +1,5 @@
 // What all controllers share: informers made once per resource, a queue of keys with workers, and the context they act in.
-import type { ObjectReference, Pod } from "@triarch/api";
+import type { ObjectReference, Pod } from "@triarch/apimachinery";
 import type { Clock, Rng } from "@triarch/base";
 import type { EventRecorder, KubeClient, KubeObject, ResourceRef } from "@triarch/client";
 import {

@@ -1,6 +1,6 @@
 // What the garbage collector does to objects. Each write carries the version that the decision was made on: whoever
 // changed the object in between makes it fail, and the object is looked at again.
-import type { OwnerReference } from "@triarch/api";
+import type { OwnerReference } from "@triarch/apimachinery";
 import { ApiError, type KubeClient, type KubeObject, type ObjectKey, type ResourceRef } from "@triarch/client";
 
 export class GarbageActions {

@@ -1,5 +1,5 @@
 // Which Services a change of a pod concerns.
-import type { Pod, Service } from "@triarch/api";
+import type { Pod, Service } from "@triarch/apimachinery";
 import { namespaceIndex, objectKey, type InformerEvent, type Lister } from "@triarch/informer";
 import { stableJson } from "@triarch/reconcile";
 

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import t from "tap";
-import type { Lease, Node, Pod } from "@triarch/api";
+import type { Lease, Node, Pod } from "@triarch/apimachinery";
 import { resourceRefs, type KubeClient, type KubeObject, type ResourceRef } from "@triarch/client";
 import { startCluster, type TestCluster } from "./support/cluster.ts";
 

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import t from "tap";
-import type { ValidatingAdmissionPolicy } from "@triarch/api";
+import type { ValidatingAdmissionPolicy } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
 import { startCluster } from "./support/cluster.ts";
 

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import t from "tap";
-import type { Lease, Namespace, ServiceAccount } from "@triarch/api";
+import type { Lease, Namespace, ServiceAccount } from "@triarch/apimachinery";
 import { adminToken, standaloneMaster, startApiServer } from "@triarch/apiserver";
 import { seededRng, systemClock } from "@triarch/base";
 import { ApiError, createKubeClient, renderKubeconfig, resourceRefs, type KubeClient } from "@triarch/client";

@@ -1,6 +1,6 @@
 // kube-proxy: one process per network namespace (each worker, and the machine itself with `--host`).
 import { Command, CommanderError } from "commander";
-import type { EndpointSlice, Node, Service } from "@triarch/api";
+import type { EndpointSlice, Node, Service } from "@triarch/apimachinery";
 import { seededRng, systemClock } from "@triarch/base";
 import { kubeClientFromFile, resourceRefs } from "@triarch/client";
 import { removeNodeRoutes } from "@triarch/cni";

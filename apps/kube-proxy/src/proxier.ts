@@ -2,7 +2,7 @@
 // repairs what others took away at each full interval, tries again with back-off when the kernel refuses.
 import { createHash } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
-import type { EndpointSlice, Node, Service } from "@triarch/api";
+import type { EndpointSlice, Node, Service } from "@triarch/apimachinery";
 import { syncNodeRoutes } from "@triarch/cni";
 import type { Lister } from "@triarch/informer";
 import { applyRules } from "@triarch/iptables";

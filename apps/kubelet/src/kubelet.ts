@@ -1,10 +1,10 @@
 // The parts of a kubelet and the order in which they start and stop.
 import { mkdir } from "node:fs/promises";
-import type { Node, Pod, Service } from "@triarch/api";
+import type { Node, Pod, Service } from "@triarch/apimachinery";
 import type { Clock, Rng } from "@triarch/base";
 import { createEventRecorder, resourceRefs, type KubeClient } from "@triarch/client";
 import { createInformer } from "@triarch/informer";
-import type { ContainerRuntime } from "@triarch/runtime-hollow";
+import type { ContainerRuntime } from "@triarch/cri";
 import { createRegistry, Gauge, startHealthServer, type Logger } from "@triarch/telemetry";
 import { apiConfigSource } from "./containers/config-source.ts";
 import { NodeAgent } from "./node/node-agent.ts";

@@ -6,7 +6,8 @@ import { seededRng, systemClock } from "@triarch/base";
 import { kubeClientFromFile } from "@triarch/client";
 import { dockerClient, ensureLocalImage, localImage } from "@triarch/machine";
 import { createDockerRuntime } from "@triarch/runtime-docker";
-import { createHollowRuntime, type ContainerRuntime } from "@triarch/runtime-hollow";
+import { createHollowRuntime } from "@triarch/runtime-hollow";
+import type { ContainerRuntime } from "@triarch/cri";
 import { createLogger } from "@triarch/telemetry";
 import { runKubelet } from "./kubelet.ts";
 

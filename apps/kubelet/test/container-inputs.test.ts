@@ -3,7 +3,7 @@ import { mkdtemp, readdir, readFile, readlink, rm, stat } from "node:fs/promises
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import t from "tap";
-import type { Container, Pod, PodSpec } from "@triarch/api";
+import type { Container, Pod, PodSpec } from "@triarch/apimachinery";
 import { utf8 } from "@triarch/base";
 import { containerResources, containerSecurity } from "../src/containers/container-config.ts";
 import { ConfigError, type ConfigSource } from "../src/containers/config-source.ts";

@@ -1,7 +1,7 @@
 // A hollow node against a real API server: registration, pods, logs, who may ask, deletion.
 import { request } from "node:https";
 import t from "tap";
-import type { Lease, Node, Pod } from "@triarch/api";
+import type { Lease, Node, Pod } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
 import { isReady, podGone, podWhere, startTestNode } from "./support/test-node.ts";
 

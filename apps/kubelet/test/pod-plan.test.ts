@@ -1,7 +1,7 @@
 // The plan of a pod over what may be observed of it. Each line of a table is one observation and the actions it asks for.
 import t from "tap";
-import type { Container, Pod, PodSpec } from "@triarch/api";
-import type { ContainerRecord, ContainerRunState, Sandbox } from "@triarch/runtime-hollow";
+import type { Container, Pod, PodSpec } from "@triarch/apimachinery";
+import type { ContainerRecord, ContainerRunState, Sandbox } from "@triarch/cri";
 import { planPod, type ObservedPod, type PodPlan, type ProbeOutcome } from "../src/pods/pod-plan.ts";
 
 const identity = { uid: "u1", namespace: "default", name: "p" };

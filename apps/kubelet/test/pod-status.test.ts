@@ -1,8 +1,8 @@
 // Status of pods: phases, conditions and container states as clients know them.
 import t from "tap";
-import type { Pod, PodSpec, PodStatus } from "@triarch/api";
+import type { Pod, PodSpec, PodStatus } from "@triarch/apimachinery";
 import { ManualClock } from "@triarch/base";
-import type { ContainerRecord, ContainerRunState } from "@triarch/runtime-hollow";
+import type { ContainerRecord, ContainerRunState } from "@triarch/cri";
 import { podStatus, type StatusInput } from "../src/pods/pod-status.ts";
 import { backoffMaxMs, RestartBackoff } from "../src/pods/restart-backoff.ts";
 

@@ -1,7 +1,7 @@
 // kube-scheduler: several run, one leads.
 import { randomUUID } from "node:crypto";
 import { Command, CommanderError } from "commander";
-import type { Namespace, Node, Pod, Service } from "@triarch/api";
+import type { Namespace, Node, Pod, Service } from "@triarch/apimachinery";
 import { seededRng, systemClock } from "@triarch/base";
 import { createEventRecorder, kubeClientFromFile, resourceRefs } from "@triarch/client";
 import { createInformer } from "@triarch/informer";

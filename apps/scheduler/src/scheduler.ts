@@ -1,7 +1,7 @@
 // The scheduler's loop: takes a pod from the queue, decides on the state of the informers, binds, records. One pod at a
 // time, so that each decision sees the one before, also before the API has told of it.
 import { setTimeout as delay } from "node:timers/promises";
-import type { Namespace, Node, ObjectReference, Pod, Service } from "@triarch/api";
+import type { Namespace, Node, ObjectReference, Pod, Service } from "@triarch/apimachinery";
 import type { Clock, Rng } from "@triarch/base";
 import { ApiError, resourceRefs, type EventRecorder, type KubeClient } from "@triarch/client";
 import { objectKey, splitKey, type Informer, type InformerEvent } from "@triarch/informer";

@@ -1,5 +1,4 @@
-export type * from "./json.ts";
-export type * from "./generated/types.generated.ts";
+export * from "@triarch/apimachinery";
 
 // Schema and what is derived from it.
 export type {
@@ -29,7 +28,6 @@ export type { ProtobufDocument, ProtobufList } from "./protobuf/envelope.ts";
 export { watchFrame } from "./protobuf/watch-frame.ts";
 export { decodeStored } from "./schema/read-stored.ts";
 export { nestingDepthMax as protobufNestingDepthMax, ProtobufError } from "./protobuf/wire.ts";
-export { base64Bytes, Base64Error, base64Text } from "./protobuf/base64.ts";
 export { checkStructure, prune, readStructure } from "./structure/structure.ts";
 export { copyWithEmptied } from "./structure/emptied.ts";
 export { storeEmptyLists } from "./structure/stored-lists.ts";
@@ -48,7 +46,6 @@ export { openApiDocument, openApiIndex, openApiV2Document } from "./openapi/docu
 export type { OpenApiDocument, OpenApiV2Document } from "./openapi/documents.ts";
 export { customPatchContentTypes, patchContentTypes } from "./openapi/operations.ts";
 export { convertToVersion, storageApiVersion } from "./schema/versions.ts";
-export { kubernetesVersion } from "./schema/version.ts";
 export { applyDefaults } from "./defaults/defaults.ts";
 export { defaultObject, readObject } from "./schema/any-resource.ts";
 export { togetherOf } from "./defaults/pod-resources.ts";
@@ -56,32 +53,7 @@ export type { Amounts } from "./defaults/pod-resources.ts";
 export { apiVersionOf, findKind, findResource, resources } from "./schema/resources.ts";
 
 // Metadata, errors and their documents.
-export {
-  carryField,
-  childOf,
-  deepCopy,
-  deepCopyValue,
-  deepEqual,
-  isList,
-  isObject,
-  listAt,
-  numberAt,
-  objectAt,
-  ownField,
-  semanticEqual,
-  setOwn,
-  textAt,
-  typed,
-} from "./meta/mutable.ts";
-export type { MutableObject, MutableValue } from "./meta/mutable.ts";
-export * from "./meta/field-error.ts";
-export * from "./meta/status.ts";
-export * from "./meta/names.ts";
-export * from "./meta/object-meta.ts";
-export { microTimeText, parseTime, timeText } from "./meta/time.ts";
-export { generateName, randomSuffix } from "./meta/generate-name.ts";
 export { RecurringTexts } from "./meta/recurring-texts.ts";
-export { remembered } from "./meta/remembered.ts";
 
 // What is special about each kind.
 export type {
@@ -100,7 +72,6 @@ export { bindPod, containerNames, qosClass } from "./kinds/pods.ts";
 export { podEphemeralContainers, podResize } from "./kinds/pod-subresources.ts";
 export { needsClusterIp, needsHealthCheckNodePort, needsNodePort } from "./kinds/services.ts";
 export { initServiceFamilies } from "./kinds/service-families.ts";
-export { defaultStorageAnnotations, storageClassAnnotation } from "./meta/storage-annotations.ts";
 export { namespaceFinalize } from "./kinds/namespaces.ts";
 export { certificateApproval } from "./kinds/certificates.ts";
 export { cleanupFinalizer } from "./kinds/custom-resource-definitions.ts";
@@ -110,10 +81,8 @@ export { localAvailable, remoteAvailable, silentCondition, unreachableCondition 
 export type { ApiServiceBacking } from "./kinds/api-availability.ts";
 export { fixedFlowSchemas, fixedPriorityLevels } from "./validation/fixed-flow-control.ts";
 export { validateScale } from "./kinds/scale.ts";
-export { cidrFamily, ipFamily } from "./validation/addresses.ts";
-export { tokenVolumePrefix } from "./validation/good-specs.ts";
+export { tokenVolumePrefix } from "./kinds/pods.ts";
 export { requestedOrganizations } from "./validation/pem.ts";
-export type { IpFamily } from "./validation/addresses.ts";
 
 // Policies of admission.
 export { compileConditions, compilePolicy, judgeByPolicy, meetsConditions } from "./policies/validating-policy.ts";
@@ -135,18 +104,6 @@ export { matchedResource } from "./policies/subject.ts";
 export type { AdmissionOperation, AdmissionSubject, MatchCriteria } from "./policies/subject.ts";
 
 // Selectors and quantities.
-export {
-  everything,
-  labelMapMatcher,
-  labelSelectorMatcher,
-  nothing,
-  parseLabelSelector,
-  SelectorError,
-} from "./selectors/label-selector.ts";
-export type { LabelMatcher, LabelOperator, LabelRequirement, Labels } from "./selectors/label-selector.ts";
-export { parseFieldSelector } from "./selectors/field-selector.ts";
-export type { FieldMatcher, FieldRequirement } from "./selectors/field-selector.ts";
-export * from "./quantity/quantity.ts";
 
 // Quotas.
 export { hasDeadline, isInScopes } from "./quota/quota-scopes.ts";

@@ -1,33 +1,8 @@
 // What is known of a pod's spec must hold for every pod that has it, and for no other.
 import t from "tap";
 import { assertDefined } from "@triarch/base";
-import { deepCopy, findResource, invalid, type MutableObject, strategyFor } from "@triarch/api";
+import { deepCopy, findResource, type MutableObject, strategyFor } from "@triarch/api";
 import { RecurringTexts } from "../src/meta/recurring-texts.ts";
-import { judgedOnce } from "../src/validation/good-specs.ts";
-
-const volume = (name: string): MutableObject => ({ name, emptyDir: {} });
-const specOf = (name: string, mounted = name): MutableObject => ({
-  volumes: [volume("data"), volume(name)],
-  containers: [{ name: "a", volumeMounts: [{ name: mounted, mountPath: "/m" }] }],
-});
-
-t.test("each spec is judged until nothing is wrong with it", async (t) => {
-  const judged: string[] = [];
-  const judge = (spec: MutableObject, podName: string, isGood = true): number =>
-    judgedOnce(spec, podName, () => {
-      judged.push(podName);
-      return isGood ? [] : [invalid("spec", "", "no good")];
-    }).length;
-  t.equal(judge(specOf("kube-api-access-aaaaa"), "bad", false), 1);
-  t.equal(judge(specOf("kube-api-access-aaaaa"), "first"), 0);
-  t.equal(judge(specOf("kube-api-access-bbbbb"), "second"), 0);
-  t.equal(judge(specOf("kube-api-access-bbbbb", "kube-api-access-aaaaa"), "mounts another"), 0);
-  t.equal(judge(specOf("kube-api-access-bbbbbb"), "named by a client"), 0);
-  const claims = { volumes: [{ name: "scratch", ephemeral: {} }] };
-  t.equal(judge(claims, "claims"), 0);
-  t.equal(judge(claims, "claims of another"), 0);
-  t.same(judged, ["bad", "first", "mounts another", "named by a client", "claims", "claims of another"]);
-});
 
 t.test("texts that never come again are let pass, but for some", async (t) => {
   const texts = new RecurringTexts<string>(100, 10);

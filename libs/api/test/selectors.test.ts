@@ -1,5 +1,6 @@
 import t from "tap";
-import { labelSelectorMatcher, parseFieldSelector, parseLabelSelector, SelectorError, strategyFor } from "@triarch/api";
+import { strategyFor } from "../src/index.ts";
+import { labelSelectorMatcher, parseFieldSelector, parseLabelSelector, SelectorError } from "@triarch/apimachinery";
 
 function message(run: () => unknown): string {
   try {

@@ -1,5 +1,5 @@
 import type { Clock, Rng } from "@triarch/base";
-import type { Event, ObjectReference } from "@triarch/api";
+import type { Event, ObjectReference } from "@triarch/apimachinery";
 import { resourceRefs } from "./resource-refs.ts";
 import { ApiError, type KubeClient } from "./types.ts";
 

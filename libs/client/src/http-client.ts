@@ -3,7 +3,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { Pool, type Dispatcher } from "undici";
 import type { Clock, Rng } from "@triarch/base";
-import type { Status } from "@triarch/api";
+import type { Status } from "@triarch/apimachinery";
 import { Balancer, type Master } from "./balancer.ts";
 import type { ClusterAccess } from "./kubeconfig.ts";
 import { NoRoomError } from "./no-room.ts";

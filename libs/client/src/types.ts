@@ -1,4 +1,4 @@
-import type { ObjectMeta, Status } from "@triarch/api";
+import type { ObjectMeta, Status } from "@triarch/apimachinery";
 
 /** What every stored Kubernetes object has. The generated kinds (Pod, Node, ...) fit it. */
 export interface KubeObject {

@@ -1,7 +1,7 @@
 import t, { type Test } from "tap";
 import { seededRng, systemClock } from "@triarch/base";
 import { ApiError, createKubeClient, resourceRefs, TransportError, type WatchEvent } from "@triarch/client";
-import type { Pod } from "@triarch/api";
+import type { Pod } from "@triarch/apimachinery";
 import { fakeMaster, json, type FakeMaster } from "./support.ts";
 
 const pod = { apiVersion: "v1", kind: "Pod", metadata: { name: "a", namespace: "default", resourceVersion: "7" } };

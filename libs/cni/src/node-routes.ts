@@ -1,6 +1,6 @@
 // Routes between nodes: each node's pod network lies behind the node's own address. A pure plan and its execution with
 // `ip route`, in the current network namespace.
-import type { Node } from "@triarch/api";
+import type { Node } from "@triarch/apimachinery";
 import { runCommand } from "@triarch/machine";
 
 /** Marks our routes in the kernel's table, so that only they are ever removed. */

@@ -1,6 +1,6 @@
 // Which flow schema a request belongs to: the first one, by precedence and then by name, of which some rule speaks of
 // both who asks and what is asked.
-import type { FlowcontrolV1Subject, NonResourcePolicyRule, ResourcePolicyRule } from "@triarch/api";
+import type { FlowcontrolV1Subject, NonResourcePolicyRule, ResourcePolicyRule } from "@triarch/apimachinery";
 import { catchAllName, type FlowRule, type FlowSchemaConfig } from "./configuration.ts";
 
 export interface FlowUser {

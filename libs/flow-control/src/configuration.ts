@@ -1,12 +1,12 @@
 // What FlowSchemas and PriorityLevelConfigurations say, read once into what decides. An object that contradicts itself
 // (nothing the API's validation lets through) is as good as absent.
 import type {
-  FlowSchema,
   FlowcontrolV1Subject,
+  FlowSchema,
   NonResourcePolicyRule,
   PriorityLevelConfiguration,
   ResourcePolicyRule,
-} from "@triarch/api";
+} from "@triarch/apimachinery";
 
 export interface Queuing {
   readonly queues: number;

@@ -1,6 +1,6 @@
 // The tables behind /debug/api_priority_and_fairness/: columns and words are Kubernetes' own, so that what people have
 // written to read them goes on working. Only queues in use are shown; the others do not exist.
-import { microTimeText } from "@triarch/api";
+import { microTimeText } from "@triarch/apimachinery";
 import type { FlowController } from "./flow-controller.ts";
 import type { PriorityLevel } from "./priority-level.ts";
 import { bookedWork } from "./flow-queue.ts";

@@ -1,6 +1,6 @@
 import t from "tap";
 import { seededRng, systemClock } from "@triarch/base";
-import type { ConfigMap, Status } from "@triarch/api";
+import type { ConfigMap, Status } from "@triarch/apimachinery";
 import {
   ApiError,
   resourceRefs,

@@ -2,7 +2,7 @@
 // Clocks of different machines are never compared: a lease has lapsed when this process has not seen it change for its
 // duration, by this process's own monotonic clock.
 import { setTimeout as delay } from "node:timers/promises";
-import type { Lease } from "@triarch/api";
+import type { Lease } from "@triarch/apimachinery";
 import type { Clock, Rng } from "@triarch/base";
 import { ApiError, resourceRefs, type KubeClient } from "@triarch/client";
 import type { Logger } from "@triarch/telemetry";

@@ -1,6 +1,6 @@
 import t from "tap";
 import { seededRng, systemClock } from "@triarch/base";
-import type { Lease } from "@triarch/api";
+import type { Lease } from "@triarch/apimachinery";
 import { ApiError, TransportError, type KubeClient } from "@triarch/client";
 import { runLeaderElection } from "@triarch/leader-election";
 

@@ -1,5 +1,5 @@
 // What a Deployment is made of: its ReplicaSets, their revisions, and the numbers of a roll-out.
-import { labelSelectorMatcher, type Deployment, type PodTemplateSpec, type ReplicaSet } from "@triarch/api";
+import { type Deployment, labelSelectorMatcher, type PodTemplateSpec, type ReplicaSet } from "@triarch/apimachinery";
 import { controllerOf, isBeingDeleted, nameHash, shareOf, stableJson, timeMs } from "./objects.ts";
 
 export const hashLabel = "pod-template-hash";

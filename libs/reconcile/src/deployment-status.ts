@@ -1,5 +1,5 @@
 // What a Deployment's status says: counts, and the conditions Available, Progressing and ReplicaFailure.
-import type { Deployment, DeploymentCondition, DeploymentStatus, ReplicaSet } from "@triarch/api";
+import type { Deployment, DeploymentCondition, DeploymentStatus, ReplicaSet } from "@triarch/apimachinery";
 import { rolloutBounds, totalOf, totalReplicas } from "./deployment-parts.ts";
 import type { DeploymentAction, Now } from "./deployment.ts";
 import { timeMs } from "./objects.ts";

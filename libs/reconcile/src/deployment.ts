@@ -1,6 +1,6 @@
 // Deployment: one round of a roll-out. Each round looks at the ReplicaSets as they are and says what to do next; the
 // rounds that follow, one for each change, bring it to its end.
-import type { Deployment, DeploymentStatus, ReplicaSet } from "@triarch/api";
+import type { Deployment, DeploymentStatus, ReplicaSet } from "@triarch/apimachinery";
 import {
   claimSets,
   copiedAnnotations,

@@ -1,5 +1,5 @@
 // PodDisruptionBudgets: how many of the pods that a budget selects may be evicted now.
-import { labelSelectorMatcher, type Condition, type Pod, type PodDisruptionBudget } from "@triarch/api";
+import { type Condition, labelSelectorMatcher, type Pod, type PodDisruptionBudget } from "@triarch/apimachinery";
 import type { Now } from "./deployment.ts";
 import { controllerOf, isBeingDeleted, isReady, shareOf, timeMs } from "./objects.ts";
 

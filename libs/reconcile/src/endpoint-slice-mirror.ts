@@ -1,5 +1,5 @@
 // Endpoints that people write by hand, shown as EndpointSlices: of a Service without a selector nobody else makes any.
-import type { Endpoints, EndpointSlice, Service } from "@triarch/api";
+import type { Endpoints, EndpointSlice, Service } from "@triarch/apimachinery";
 import { managedByLabel, serviceNameLabel, type EndpointSlicePlan } from "./endpoint-slices.ts";
 import { isBeingDeleted, stableJson } from "./objects.ts";
 

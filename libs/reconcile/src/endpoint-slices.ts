@@ -1,5 +1,12 @@
 // EndpointSlices of a Service with a selector: which slices to write and to remove, changing as few as possible.
-import { labelMapMatcher, type EndpointSlice, type Node, type Pod, type Service, type ServicePort } from "@triarch/api";
+import {
+  type EndpointSlice,
+  labelMapMatcher,
+  type Node,
+  type Pod,
+  type Service,
+  type ServicePort,
+} from "@triarch/apimachinery";
 import { controllerOf, isBeingDeleted, isReady, isTerminating, stableJson } from "./objects.ts";
 
 /** Endpoints per slice. */

@@ -1,6 +1,6 @@
 // The old picture of a Service's endpoints: one Endpoints object of its name. EndpointSlices say more; clients that were
 // written before them read this.
-import { labelMapMatcher, type Endpoints, type Pod, type Service } from "@triarch/api";
+import { type Endpoints, labelMapMatcher, type Pod, type Service } from "@triarch/apimachinery";
 import { targetPort } from "./endpoint-slices.ts";
 import { isBeingDeleted, isReady, stableJson } from "./objects.ts";
 

@@ -1,5 +1,5 @@
 // How many pods there should be, by those who make them.
-import type { Pod } from "@triarch/api";
+import type { Pod } from "@triarch/apimachinery";
 import { controllerOf, type Owned } from "./objects.ts";
 
 /** What says by `spec.replicas` how many pods it wants. */

@@ -1,6 +1,6 @@
 // Garbage: what is to be done with an object, given what the API says of it and of its owners, and what the graph says
 // of its dependents.
-import type { ObjectMeta } from "@triarch/api";
+import type { ObjectMeta } from "@triarch/apimachinery";
 import { deletionPhase, foregroundFinalizer, orphanFinalizer, type GraphNode } from "./owner-graph.ts";
 
 /**

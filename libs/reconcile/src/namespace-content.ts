@@ -1,5 +1,5 @@
 // What a namespace on its way out still holds, told in its conditions, and whether it may go.
-import type { Namespace } from "@triarch/api";
+import type { Namespace } from "@triarch/apimachinery";
 import type { Now } from "./deployment.ts";
 import { isBeingDeleted } from "./objects.ts";
 

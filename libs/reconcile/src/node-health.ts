@@ -1,6 +1,6 @@
 // Is a node alive? A node beats its heart in two places, its Lease and its status. When both were silent for the grace
 // period its conditions are Unknown, and taints keep pods away (NoSchedule) and in time send them off (NoExecute).
-import type { Node, Pod, PodCondition, Taint } from "@triarch/api";
+import type { Node, Pod, PodCondition, Taint } from "@triarch/apimachinery";
 import type { Now } from "./deployment.ts";
 import { stableJson } from "./objects.ts";
 

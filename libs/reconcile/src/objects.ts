@@ -1,5 +1,5 @@
 // Small facts about objects that several plans share.
-import type { ObjectMeta, OwnerReference, Pod } from "@triarch/api";
+import type { ObjectMeta, OwnerReference, Pod } from "@triarch/apimachinery";
 
 export interface Owned {
   readonly metadata?: ObjectMeta;

@@ -1,6 +1,6 @@
 // Who owns whom, as the informers show it: objects by uid, with edges from owners to their dependents. The graph only
 // says whom to look at; before anything is deleted the API is asked.
-import type { ObjectMeta, OwnerReference } from "@triarch/api";
+import type { ObjectMeta, OwnerReference } from "@triarch/apimachinery";
 
 export const foregroundFinalizer = "foregroundDeletion";
 export const orphanFinalizer = "orphan";

@@ -1,5 +1,5 @@
 // Pods that nobody will ever look after again.
-import type { Node, Pod } from "@triarch/api";
+import type { Node, Pod } from "@triarch/apimachinery";
 import { isBeingDeleted, timeMs } from "./objects.ts";
 
 /** Ended pods that are kept for people to read; past it the oldest go. */

@@ -1,5 +1,5 @@
 // ReplicaSet: as many active pods as asked for. Level-based: what is wanted minus what is there.
-import { labelSelectorMatcher, type Pod, type ReplicaSet, type ReplicaSetStatus } from "@triarch/api";
+import { labelSelectorMatcher, type Pod, type ReplicaSet, type ReplicaSetStatus } from "@triarch/apimachinery";
 import {
   controllerOf,
   isActive,

@@ -1,15 +1,6 @@
 // ResourceQuotas: how much of each quota the objects of its namespace use.
-import {
-  addQuantities,
-  type Counted,
-  isInScopes,
-  isQuotaOf,
-  type JsonObject,
-  quantityText,
-  quotaUsage,
-  type ResourceQuota,
-  zeroQuantity,
-} from "@triarch/api";
+import { type Counted, isInScopes, isQuotaOf, quotaUsage } from "@triarch/api";
+import { addQuantities, type JsonObject, quantityText, type ResourceQuota, zeroQuantity } from "@triarch/apimachinery";
 import type { Now } from "./deployment.ts";
 
 type QuotaStatus = NonNullable<ResourceQuota["status"]>;

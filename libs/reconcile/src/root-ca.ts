@@ -1,5 +1,5 @@
 // Each namespace holds the certificate authority by which its pods can check the API server.
-import type { ConfigMap } from "@triarch/api";
+import type { ConfigMap } from "@triarch/apimachinery";
 import { isBeingDeleted, stableJson } from "./objects.ts";
 
 export const rootCaName = "kube-root-ca.crt";

@@ -1,5 +1,5 @@
 // Claims, volumes and attribute classes are kept by a finalizer while somebody uses them.
-import type { PersistentVolume, PersistentVolumeClaim, Pod } from "@triarch/api";
+import type { PersistentVolume, PersistentVolumeClaim, Pod } from "@triarch/apimachinery";
 import { isBeingDeleted, type Owned } from "./objects.ts";
 
 export const claimFinalizer = "kubernetes.io/pvc-protection";

@@ -1,6 +1,5 @@
 // NoExecute taints send pods off their node: at once, after the time that the pod bears the taint, or never.
-import type { Node, Pod, PodCondition, Taint } from "@triarch/api";
-import { tolerates } from "@triarch/scheduling";
+import { type Node, type Pod, type PodCondition, type Taint, tolerates } from "@triarch/apimachinery";
 import type { Now } from "./deployment.ts";
 import { isBeingDeleted, timeMs } from "./objects.ts";
 

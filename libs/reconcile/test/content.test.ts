@@ -1,5 +1,5 @@
 import t from "tap";
-import type { Endpoints, Namespace, Pod, Service } from "@triarch/api";
+import type { Endpoints, Namespace, Pod, Service } from "@triarch/apimachinery";
 import {
   namespaceConditions,
   namespaceIsEmpty,

@@ -1,5 +1,5 @@
 import t from "tap";
-import type { Pod, PodDisruptionBudget } from "@triarch/api";
+import type { Pod, PodDisruptionBudget } from "@triarch/apimachinery";
 import { asksControllers, disruptionFailure, expectedPodCount, planDisruption, podsOfBudget } from "@triarch/reconcile";
 
 const now = { ms: Date.UTC(2026, 0, 1), text: "2026-01-01T00:00:00Z" };

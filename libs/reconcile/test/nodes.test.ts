@@ -1,5 +1,5 @@
 import t from "tap";
-import type { Node, Pod, Taint } from "@triarch/api";
+import type { Node, Pod, Taint } from "@triarch/apimachinery";
 import {
   isDisrupted,
   notReadyConditions,

@@ -1,5 +1,5 @@
 import t from "tap";
-import type { ObjectMeta, OwnerReference } from "@triarch/api";
+import type { ObjectMeta, OwnerReference } from "@triarch/apimachinery";
 import { deletionPhase, OwnerGraph, planGarbage, type GraphNode, type OwnerState } from "@triarch/reconcile";
 
 function reference(uid: string, more: Partial<OwnerReference> = {}): OwnerReference {

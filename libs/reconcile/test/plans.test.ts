@@ -1,5 +1,5 @@
 import t from "tap";
-import type { Deployment, Pod, ReplicaSet, Service } from "@triarch/api";
+import type { Deployment, Pod, ReplicaSet, Service } from "@triarch/apimachinery";
 import { choosePodCidr, planDeployment, planEndpointSlices, planReplicaSet, timeMs } from "@triarch/reconcile";
 
 const now = { ms: Date.UTC(2026, 0, 1), text: "2026-01-01T00:00:00Z" };

@@ -1,5 +1,5 @@
 import t from "tap";
-import type { ResourceQuota } from "@triarch/api";
+import type { ResourceQuota } from "@triarch/apimachinery";
 import { planQuota } from "@triarch/reconcile";
 
 const now = { ms: Date.UTC(2026, 0, 1), text: "2026-01-01T00:00:00Z" };

@@ -1,5 +1,5 @@
 import t from "tap";
-import type { PersistentVolumeClaim, Pod } from "@triarch/api";
+import type { PersistentVolumeClaim, Pod } from "@triarch/apimachinery";
 import {
   attributesClassesOf,
   claimFinalizer,

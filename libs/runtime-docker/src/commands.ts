@@ -4,7 +4,7 @@ import type Docker from "dockerode";
 import type { Duplex } from "node:stream";
 import { finished } from "node:stream/promises";
 import { setTimeout as delay } from "node:timers/promises";
-import type { CommandEnd, ContainerStreams } from "@triarch/runtime-hollow";
+import type { CommandEnd, ContainerStreams } from "@triarch/cri";
 import { OutputFrames } from "./output-frames.ts";
 
 /** Docker says that a command has begun, or has ended, a little after its output has. */

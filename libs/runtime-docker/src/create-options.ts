@@ -1,6 +1,6 @@
 // From our terms to Docker's request bodies (Engine API 1.41). Pure.
 import type { ContainerCreateOptions, MountSettings } from "dockerode";
-import type { ContainerConfig, Mount, Sandbox, SandboxConfig } from "@triarch/runtime-hollow";
+import type { ContainerConfig, Mount, Sandbox, SandboxConfig } from "@triarch/cri";
 import { containerLabels, sandboxLabels, type NodeLabels } from "./labels.ts";
 
 /** Longest that a sleep of busybox takes: 68 years. */

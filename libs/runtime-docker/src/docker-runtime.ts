@@ -16,7 +16,7 @@ import type {
   PodRecord,
   Sandbox,
   SandboxConfig,
-} from "@triarch/runtime-hollow";
+} from "@triarch/cri";
 import { containerOptions, sandboxOptions, type PauseImage } from "./create-options.ts";
 import { LogFrames } from "./log-stream.ts";
 import { attachTo, runCommand } from "./commands.ts";

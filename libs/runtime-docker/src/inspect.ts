@@ -1,6 +1,6 @@
 // From Docker's inspect answers to records.
 import type { ContainerInspectInfo } from "dockerode";
-import type { ContainerRecord, ContainerRunState } from "@triarch/runtime-hollow";
+import type { ContainerRecord, ContainerRunState } from "@triarch/cri";
 import { labelNames, podOf } from "./labels.ts";
 
 export function containerRecord(info: ContainerInspectInfo): ContainerRecord {

@@ -1,5 +1,5 @@
 // Labels tie a Docker container to cluster, node, pod and role. They are the only memory this runtime has.
-import type { ContainerConfig, PodIdentity, Sandbox, SandboxConfig } from "@triarch/runtime-hollow";
+import type { ContainerConfig, PodIdentity, Sandbox, SandboxConfig } from "@triarch/cri";
 
 const prefix = "triarch.dev/";
 

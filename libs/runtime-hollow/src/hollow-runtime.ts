@@ -1,5 +1,6 @@
 // A runtime that runs nothing: sandboxes get addresses out of the node's pod network, containers "run" from start to stop
 // and log one line that says what they are. For scale tests and for machines without Docker. State lives in memory only.
+import { addressBits, formatIp } from "@triarch/apimachinery";
 import { Readable } from "node:stream";
 import type { Clock } from "@triarch/base";
 import type {
@@ -11,7 +12,7 @@ import type {
   PodRecord,
   Sandbox,
   SandboxConfig,
-} from "./container-runtime.ts";
+} from "@triarch/cri";
 
 export interface HollowRuntimeOptions {
   readonly clock: Clock;
@@ -209,12 +210,10 @@ class AddressPool {
   }
 
   release(address: string): void {
-    const number = address.split(".").reduce((sum, part) => sum * 256 + Number(part), 0);
-    this.#taken.delete(number - this.#base);
+    this.#taken.delete(Number(addressBits(address)) - this.#base);
   }
 
   #text(offset: number): string {
-    const number = this.#base + offset;
-    return [24, 16, 8, 0].map((shift) => Math.floor(number / 2 ** shift) % 256).join(".");
+    return formatIp("IPv4", BigInt(this.#base + offset));
   }
 }

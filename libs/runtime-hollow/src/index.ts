@@ -1,4 +1,4 @@
-export type * from "./container-runtime.ts";
+export type * from "@triarch/cri";
 export { createHollowRuntime } from "./hollow-runtime.ts";
 export type { HollowRuntimeOptions } from "./hollow-runtime.ts";
-export type { CommandEnd, ContainerStreams } from "./container-streams.ts";
+export type { CommandEnd, ContainerStreams } from "@triarch/cri";

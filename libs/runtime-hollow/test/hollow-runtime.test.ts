@@ -1,7 +1,8 @@
 import { text } from "node:stream/consumers";
 import t from "tap";
 import { ManualClock } from "@triarch/base";
-import { createHollowRuntime, type ContainerConfig, type SandboxConfig } from "@triarch/runtime-hollow";
+import { createHollowRuntime } from "@triarch/runtime-hollow";
+import type { ContainerConfig, SandboxConfig } from "@triarch/cri";
 
 const sandboxConfig = (name: string, more: Partial<SandboxConfig> = {}): SandboxConfig => ({
   pod: { uid: `uid-${name}`, namespace: "default", name },

@@ -1,17 +1,10 @@
 // The filters, in upstream's order: the first that refuses a node gives its reasons.
-import type { Pod } from "@triarch/api";
+import { type Pod, podRequests, tolerates, untoleratedTaint } from "@triarch/apimachinery";
 import { interPodFilter } from "./inter-pod-affinity.ts";
-import { matchesNodeSelector, tolerates, untoleratedTaint } from "./node-matching.ts";
-import { podRequests, type NodeInfo, type Snapshot } from "./snapshot.ts";
+import { matchesNodeSelector } from "./node-matching.ts";
+import type { Snapshot } from "./snapshot.ts";
 import { topologyFilter } from "./topology-spread.ts";
-
-export interface Refusal {
-  readonly reasons: readonly string[];
-  /** Removing other pods could help. */
-  readonly resolvable: boolean;
-}
-
-export type Filter = (info: NodeInfo) => Refusal | undefined;
+import { type Filter, never, perhaps } from "./framework.ts";
 
 const unschedulableTaint = { key: "node.kubernetes.io/unschedulable", effect: "NoSchedule" };
 
@@ -37,14 +30,6 @@ export function filtersFor(pod: Pod, snapshot: Snapshot): readonly Filter[] {
     topologyFilter(pod, snapshot),
     interPodFilter(pod, snapshot),
   ];
-}
-
-export function never(reason: string): Refusal {
-  return { reasons: [reason], resolvable: false };
-}
-
-export function perhaps(reason: string): Refusal {
-  return { reasons: [reason], resolvable: true };
 }
 
 interface HostPort {

@@ -1,4 +1,4 @@
-export { tolerates } from "./node-matching.ts";
+export { tolerates } from "@triarch/apimachinery";
 export { schedule } from "./schedule.ts";
 export type { Decision } from "./schedule.ts";
 export { buildSnapshot, hasEnded } from "./snapshot.ts";

@@ -1,6 +1,6 @@
 // InterPodAffinity: pods that want to be near others or far from them, in both directions.
-import { labelSelectorMatcher, type LabelMatcher, type Pod, type PodAffinityTerm } from "@triarch/api";
-import { never, perhaps, type Filter } from "./filters.ts";
+import { type LabelMatcher, labelSelectorMatcher, type Pod, type PodAffinityTerm } from "@triarch/apimachinery";
+import { type Filter, never, perhaps } from "./framework.ts";
 import type { NodeInfo, Snapshot } from "./snapshot.ts";
 
 /** Weight of another pod's required affinity, when the ranking looks at it. */

@@ -1,5 +1,5 @@
 // Does a pod ask for this node, and does it bear the node's taints?
-import type { NodeSelectorRequirement, NodeSelectorTerm, Pod, Taint, Toleration } from "@triarch/api";
+import type { NodeSelectorRequirement, NodeSelectorTerm, Pod } from "@triarch/apimachinery";
 import type { NodeInfo } from "./snapshot.ts";
 
 export function matchesNodeSelector(pod: Pod, info: NodeInfo): boolean {
@@ -43,27 +43,4 @@ function matchesRequirement(one: NodeSelectorRequirement, labels: Readonly<Recor
 
 function isInteger(text: string | undefined): text is string {
   return text !== undefined && /^-?\d+$/.test(text);
-}
-
-export function tolerates(tolerations: readonly Toleration[], taint: Taint): boolean {
-  return tolerations.some((one) => {
-    if (one.effect !== undefined && one.effect !== "" && one.effect !== taint.effect) return false;
-    const key = one.key ?? "";
-    if (key !== "" && key !== taint.key) return false;
-    switch (one.operator ?? "Equal") {
-      case "":
-      case "Equal":
-        return key !== "" && (one.value ?? "") === (taint.value ?? "");
-      case "Exists":
-        return true;
-      default:
-        return false;
-    }
-  });
-}
-
-/** The first taint that keeps the pod away. */
-export function untoleratedTaint(pod: Pod, taints: readonly Taint[], effects: readonly string[]): Taint | undefined {
-  const tolerations = pod.spec?.tolerations ?? [];
-  return taints.find((taint) => effects.includes(taint.effect) && !tolerates(tolerations, taint));
 }

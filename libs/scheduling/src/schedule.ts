@@ -1,6 +1,7 @@
-import type { Pod } from "@triarch/api";
+import type { Pod } from "@triarch/apimachinery";
 import type { Rng } from "@triarch/base";
-import { filtersFor, type Refusal } from "./filters.ts";
+import { filtersFor } from "./filters.ts";
+import type { Refusal } from "./framework.ts";
 import { scoreNodes, type Scores } from "./scores.ts";
 import type { NodeInfo, Snapshot } from "./snapshot.ts";
 

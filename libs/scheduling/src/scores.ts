@@ -1,8 +1,8 @@
 // The ranking: each plugin gives every feasible node 0 to 100, times its weight.
-import type { Pod } from "@triarch/api";
+import { type Pod, podRequests, tolerates } from "@triarch/apimachinery";
 import { interPodScores } from "./inter-pod-affinity.ts";
-import { matchesTerm, tolerates } from "./node-matching.ts";
-import { normalizedImage, podRequests, spreadingRequests, type NodeInfo, type Snapshot } from "./snapshot.ts";
+import { matchesTerm } from "./node-matching.ts";
+import { type NodeInfo, normalizedImage, type Snapshot, spreadingRequests } from "./snapshot.ts";
 import { topologyScores } from "./topology-spread.ts";
 
 export type Scores = ReadonlyMap<string, number>;

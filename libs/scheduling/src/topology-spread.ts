@@ -1,7 +1,13 @@
 // PodTopologySpread: how evenly the pods of a workload lie over zones, hosts and other domains.
-import { labelSelectorMatcher, type LabelMatcher, type Pod, type TopologySpreadConstraint } from "@triarch/api";
-import { matchesNodeSelector, untoleratedTaint } from "./node-matching.ts";
-import { never, perhaps, type Filter } from "./filters.ts";
+import {
+  type LabelMatcher,
+  labelSelectorMatcher,
+  type Pod,
+  type TopologySpreadConstraint,
+  untoleratedTaint,
+} from "@triarch/apimachinery";
+import { matchesNodeSelector } from "./node-matching.ts";
+import { type Filter, never, perhaps } from "./framework.ts";
 import type { NodeInfo, Snapshot } from "./snapshot.ts";
 
 const hostnameKey = "kubernetes.io/hostname";

@@ -2,7 +2,7 @@
 // scores and messages equal. Preemption is absent, so its scenarios are counted as waiting.
 import { existsSync, readFileSync } from "node:fs";
 import t from "tap";
-import type { Node, Pod, Service } from "@triarch/api";
+import type { Node, Pod, Service } from "@triarch/apimachinery";
 import { seededRng } from "@triarch/base";
 import { buildSnapshot, schedule } from "@triarch/scheduling";
 

@@ -1,5 +1,5 @@
 // The endpoints behind each service port, and which of them a node sends traffic to.
-import type { EndpointSlice } from "@triarch/api";
+import type { EndpointSlice } from "@triarch/apimachinery";
 import {
   compareText,
   usesClusterEndpoints,

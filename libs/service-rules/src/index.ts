@@ -1,4 +1,4 @@
-export { containsAddress } from "./cidr.ts";
+export { containsAddress } from "@triarch/apimachinery";
 export type { Sha256Of } from "./chain-names.ts";
 export { planRules } from "./plan-rules.ts";
 export type { LocalDetector, RulesConfig, RulesPlan, ServiceState, TablePlan } from "./plan-rules.ts";

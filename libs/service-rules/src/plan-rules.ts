@@ -1,6 +1,6 @@
 // Services and endpoints to iptables rules: what kube-proxy's iptables mode programs, chain for chain.
 import { chainNames, type ChainNames, type Sha256Of } from "./chain-names.ts";
-import { containsAddress } from "./cidr.ts";
+import { containsAddress, type EndpointSlice, type Service } from "@triarch/apimachinery";
 import {
   categorizeEndpoints,
   endpointsOf,
@@ -10,7 +10,6 @@ import {
 } from "./endpoints.ts";
 import { hostCidr, randomMatch, rule, type RuleParts } from "./rule.ts";
 import { isExternallyAccessible, servicePorts, type IpFamily, type ServicePort } from "./service-ports.ts";
-import type { EndpointSlice, Service } from "@triarch/api";
 
 /** How traffic of pods of this node is told from other traffic. */
 export type LocalDetector =

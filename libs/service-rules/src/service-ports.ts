@@ -1,5 +1,5 @@
 // The Services of a cluster as the rules see them: one entry per port and address family.
-import type { Service } from "@triarch/api";
+import type { Service } from "@triarch/apimachinery";
 
 export type IpFamily = "IPv4" | "IPv6";
 export type Protocol = "TCP" | "UDP" | "SCTP";

@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import t from "tap";
-import type { EndpointSlice, ObjectMeta, Service } from "@triarch/api";
+import type { EndpointSlice, ObjectMeta, Service } from "@triarch/apimachinery";
 import { planRules, type IpFamily, type LocalDetector, type RulesConfig, type TablePlan } from "@triarch/service-rules";
 
 const recorded = new URL("../../../../shared/kubernetes/recorded/proxy.jsonl", import.meta.url);

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import t from "tap";
-import type { EndpointSlice, Service } from "@triarch/api";
+import type { EndpointSlice, Service } from "@triarch/apimachinery";
 import { containsAddress, planRules, type RulesConfig } from "@triarch/service-rules";
 
 const config: RulesConfig = {

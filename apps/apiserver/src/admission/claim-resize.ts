@@ -11,7 +11,7 @@ import {
 } from "@triarch/api";
 import { assertDefined } from "@triarch/base";
 import { readFresh } from "../identity/bound-objects.ts";
-import type { ResourceStore } from "../storage/index.ts";
+import type { ResourceStore } from "@triarch/api-storage";
 import { type AdmissionPlugin, isCore, refused } from "./admission.ts";
 
 const notBound = "Only bound persistent volume claims can be expanded";

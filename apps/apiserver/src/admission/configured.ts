@@ -1,6 +1,6 @@
 // Objects that configure admission: every write asks for them, and most clusters have none.
 import type { ResourceInfo } from "@triarch/api";
-import type { EncodedObject, ResourceStore } from "../storage/index.ts";
+import type { EncodedObject, ResourceStore } from "@triarch/api-storage";
 
 /** All objects of a resource, or those of a namespace, by name. Cost: next to nothing where there are none. */
 export function configuredObjects(

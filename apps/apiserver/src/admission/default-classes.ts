@@ -12,7 +12,7 @@ import {
   textAt,
 } from "@triarch/api";
 import { assertDefined } from "@triarch/base";
-import type { ResourceStore } from "../storage/index.ts";
+import type { ResourceStore } from "@triarch/api-storage";
 import { type AdmissionPlugin, isCore } from "./admission.ts";
 
 export function defaultStorageClass(store: ResourceStore): AdmissionPlugin {

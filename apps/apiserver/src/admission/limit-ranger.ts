@@ -14,7 +14,7 @@ import {
   typed,
 } from "@triarch/api";
 import { assertDefined } from "@triarch/base";
-import type { ResourceStore } from "../storage/index.ts";
+import type { ResourceStore } from "@triarch/api-storage";
 import { type AdmissionPlugin, type AdmissionRequest, isCore, refused } from "./admission.ts";
 import { configuredObjects } from "./configured.ts";
 import { claimViolations, podViolations } from "./limit-checks.ts";

@@ -2,7 +2,7 @@
 // was made a moment ago on another master may not be in our cache yet.
 import { findResource, type JsonObject, notFound, StatusError } from "@triarch/api";
 import { assertDefined } from "@triarch/base";
-import { type ResourceStore, StorageError } from "../storage/index.ts";
+import { type ResourceStore, StorageError } from "@triarch/api-storage";
 
 export interface NamespaceLookup {
   /** Undefined: there is none. */

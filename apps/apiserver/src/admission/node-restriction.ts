@@ -5,7 +5,7 @@ import { nodeLeaseNamespace, nodeNameOf } from "@triarch/auth";
 import { assertDefined } from "@triarch/base";
 import { parseCsr } from "@triarch/pki";
 import { readFresh } from "../identity/bound-objects.ts";
-import type { ResourceStore } from "../storage/index.ts";
+import type { ResourceStore } from "@triarch/api-storage";
 import { type AdmissionPlugin, type AdmissionRequest, isCore, refused } from "./admission.ts";
 import { changedLabels, forbiddenLabels } from "./node-labels.ts";
 import { referencesOf } from "./pod-references.ts";

@@ -3,9 +3,9 @@
 import type { Authorizer } from "@triarch/auth";
 import type { Clock, Rng } from "@triarch/base";
 import type { StoredRoles } from "../identity/stored-roles.ts";
-import type { Conversions } from "../registry/conversions.ts";
-import type { CustomResources } from "../registry/custom-resources.ts";
-import type { ResourceStore } from "../storage/index.ts";
+import type { Conversions } from "../resources/conversions.ts";
+import type { CustomResources } from "../resources/custom-resources.ts";
+import type { ResourceStore } from "@triarch/api-storage";
 import type { AdmissionPlugin } from "./admission.ts";
 import { certificateApproval, certificateSigning, certificateSubjectRestriction } from "./certificates.ts";
 import { claimResize } from "./claim-resize.ts";
@@ -24,7 +24,7 @@ import { runtimeClass } from "./runtime-class.ts";
 import { serviceAccounts } from "./service-accounts.ts";
 import { mutatingPolicies } from "./policies/mutating-policies.ts";
 import { validatingPolicies } from "./policies/validating-policies.ts";
-import type { WebhookClient } from "./webhooks/webhook-client.ts";
+import type { WebhookClient } from "../tunnel/webhook-client.ts";
 import { mutatingWebhooks, validatingWebhooks } from "./webhooks/webhooks.ts";
 
 export interface PluginOptions {

@@ -13,7 +13,7 @@ import {
 } from "@triarch/api";
 import { assertDefined } from "@triarch/base";
 import { readFresh } from "../identity/bound-objects.ts";
-import type { ResourceStore } from "../storage/index.ts";
+import type { ResourceStore } from "@triarch/api-storage";
 import { type AdmissionPlugin, type AdmissionRequest, isCore, refused } from "./admission.ts";
 
 /** Seconds a pod stays on a node that is not ready or not reachable. */

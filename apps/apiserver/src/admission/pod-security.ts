@@ -16,7 +16,7 @@ import {
   typed,
 } from "@triarch/api";
 import { assertDefined } from "@triarch/base";
-import type { ResourceStore } from "../storage/index.ts";
+import type { ResourceStore } from "@triarch/api-storage";
 import type { AdmissionPlugin, WriteAdmission } from "./admission.ts";
 import { assertFound, type NamespaceLookup } from "./namespace-lookup.ts";
 import { subjectOf } from "./pod-security/check.ts";

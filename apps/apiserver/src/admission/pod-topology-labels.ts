@@ -2,7 +2,7 @@
 import { childOf, findResource, type JsonObject, objectAt, setOwn, textAt } from "@triarch/api";
 import { assertDefined } from "@triarch/base";
 import { readFresh } from "../identity/bound-objects.ts";
-import type { ResourceStore } from "../storage/index.ts";
+import type { ResourceStore } from "@triarch/api-storage";
 import { type AdmissionPlugin, type CreateAdmission, isCore } from "./admission.ts";
 
 const copied = ["topology.kubernetes.io/zone", "topology.kubernetes.io/region"];

@@ -10,7 +10,7 @@ import {
   typed,
 } from "@triarch/api";
 import type { Clock } from "@triarch/base";
-import { type Change, type EncodedObject, type ResourceStore, StorageError } from "../storage/index.ts";
+import { type Change, type EncodedObject, type ResourceStore, StorageError } from "@triarch/api-storage";
 import { charge, type Charged } from "./quota-charge.ts";
 
 export interface Taker {

@@ -3,7 +3,7 @@
 // the end, the quota controller gives back.
 import { type Counted, findResource, hasDeadline, type JsonObject, typed } from "@triarch/api";
 import { assertDefined, type Clock } from "@triarch/base";
-import type { ResourceStore } from "../storage/index.ts";
+import type { ResourceStore } from "@triarch/api-storage";
 import { type AdmissionPlugin, refused, type WriteAdmission } from "./admission.ts";
 import { charge } from "./quota-charge.ts";
 import { configuredObjects } from "./configured.ts";

@@ -16,7 +16,7 @@ import {
 import { type Authorizer, mastersGroup, missingRights, type PolicyRule, quotedList } from "@triarch/auth";
 import { assertDefined } from "@triarch/base";
 import { ruleOf, type StoredRoles } from "../identity/stored-roles.ts";
-import type { ResourceStore } from "../storage/index.ts";
+import type { ResourceStore } from "@triarch/api-storage";
 import { type AdmissionPlugin, type AdmissionRequest, refused } from "./admission.ts";
 
 const group = "rbac.authorization.k8s.io";

@@ -15,7 +15,7 @@ import {
 } from "@triarch/api";
 import { assertDefined } from "@triarch/base";
 import { readFresh } from "../identity/bound-objects.ts";
-import type { ResourceStore } from "../storage/index.ts";
+import type { ResourceStore } from "@triarch/api-storage";
 import { type AdmissionPlugin, type CreateAdmission, isCore, refused } from "./admission.ts";
 import { mergeTolerations } from "./tolerations.ts";
 

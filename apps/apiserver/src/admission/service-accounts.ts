@@ -16,7 +16,7 @@ import {
 } from "@triarch/api";
 import { assertDefined, flatText, type Rng } from "@triarch/base";
 import { readFresh } from "../identity/bound-objects.ts";
-import type { ResourceStore } from "../storage/index.ts";
+import type { ResourceStore } from "@triarch/api-storage";
 import { type AdmissionPlugin, type CreateAdmission, isCore, refused } from "./admission.ts";
 
 export interface ServiceAccountsOptions {

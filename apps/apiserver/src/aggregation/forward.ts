@@ -1,7 +1,7 @@
 // A request that another API server answers: as it came, with who asks. Watches and upgrades go through as they are.
 import { serviceUnavailable, StatusError } from "@triarch/api";
 import { request as send } from "undici";
-import { type Answer, type ApiRequest, textAnswer } from "../http/answer.ts";
+import { type Answer, type ApiRequest, textAnswer } from "../request/answer.ts";
 import { requestHeaders, responseHeaders, upgradeHeaders } from "../tunnel/forwarded-headers.ts";
 import { passBody } from "../tunnel/pass-body.ts";
 import { dialProblem, upgradeAnswer } from "../tunnel/upgrade-answer.ts";

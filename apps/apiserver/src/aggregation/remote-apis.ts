@@ -12,10 +12,11 @@ import {
 } from "@triarch/api";
 import { assertDefined, type Rng, type Timers } from "@triarch/base";
 import { Agent } from "undici";
-import type { ResourceStore } from "../storage/index.ts";
+import type { ResourceStore } from "@triarch/api-storage";
 import { Agents } from "../tunnel/agents.ts";
 import { hostOf } from "../tunnel/proxy-target.ts";
-import { servicePlace, type Upstream } from "../tunnel/proxy-upstream.ts";
+import type { Upstream } from "../tunnel/service-resolver.ts";
+import { servicePlace } from "../tunnel/service-resolver.ts";
 import type { FrontProxyCredentials } from "./front-proxy.ts";
 import { RemoteDiscovery } from "./remote-discovery.ts";
 

@@ -1,9 +1,9 @@
 // What went in and out, as the audit log shows it: JSON, whatever it was sent as, and never more than a line can bear.
 import { decodeProtobuf, isObject, isProtobuf, type JsonObject, type JsonValue, listAt, objectAt } from "@triarch/api";
 import { utf8Text } from "@triarch/base";
-import { type Answer, wholeBody } from "../http/answer.ts";
-import type { RawRequest } from "../http/http-server.ts";
-import { readYaml } from "../http/yaml.ts";
+import { type Answer, wholeBody } from "../request/answer.ts";
+import type { RawRequest } from "../request/raw-request.ts";
+import { readYaml } from "../codec/yaml.ts";
 
 /** Larger bodies, and lists that leave in parts, are left out and the event says `audit.k8s.io/truncated`. */
 export const bodyBytesMax = 1024 * 1024;

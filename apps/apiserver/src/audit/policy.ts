@@ -2,7 +2,7 @@
 // The first rule that fits decides; no rule, no event.
 import type { RequestAttributes, UserInfo } from "@triarch/auth";
 import { parse } from "yaml";
-import { UsageError } from "../server/usage-error.ts";
+import { UsageError } from "../usage-error.ts";
 
 export const levels = ["None", "Metadata", "Request", "RequestResponse"] as const;
 export const stages = ["RequestReceived", "ResponseStarted", "ResponseComplete", "Panic"] as const;

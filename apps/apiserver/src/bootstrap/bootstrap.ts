@@ -15,7 +15,7 @@ import { assertDefined } from "@triarch/base";
 import type { UserInfo } from "@triarch/auth";
 import { createObject } from "../registry/create.ts";
 import type { Registry } from "../registry/registry.ts";
-import { type ResourceStore, StorageError } from "../storage/index.ts";
+import { type ResourceStore, StorageError } from "@triarch/api-storage";
 import { builtInApiServices } from "./api-services.ts";
 import { flowControlManager, flowSchemas, priorityLevels } from "./flow-control.ts";
 import { isTransient } from "./retry.ts";

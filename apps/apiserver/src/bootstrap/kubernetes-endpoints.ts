@@ -3,7 +3,7 @@
 import { type JsonObject, timeText } from "@triarch/api";
 import type { Clock } from "@triarch/base";
 import type { Logger } from "@triarch/telemetry";
-import type { ResourceStore } from "../storage/index.ts";
+import type { ResourceStore } from "@triarch/api-storage";
 import { putOwn, resourceOf } from "./bootstrap.ts";
 import { type MasterLeases, masterLeaseTtlSeconds } from "./master-leases.ts";
 

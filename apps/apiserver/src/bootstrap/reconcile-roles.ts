@@ -4,7 +4,7 @@ import { type JsonObject, timeText, typed } from "@triarch/api";
 import { missingRights } from "@triarch/auth";
 import { ruleOf } from "../identity/stored-roles.ts";
 import type { Registry } from "../registry/registry.ts";
-import { type Decide, StorageError } from "../storage/index.ts";
+import { type Decide, StorageError } from "@triarch/api-storage";
 import { resourceOf } from "./bootstrap.ts";
 import { autoUpdateAnnotation, defaultRbacObjects, rbacGroup, type RbacObject } from "./roles.ts";
 

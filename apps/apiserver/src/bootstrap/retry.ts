@@ -3,7 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { StatusError } from "@triarch/api";
 import { StoreError } from "@triarch/etcd-server";
 import type { Logger } from "@triarch/telemetry";
-import { StorageError } from "../storage/index.ts";
+import { StorageError } from "@triarch/api-storage";
 
 const retryForMs = 10 * 60_000;
 const delayMsMax = 2_000;

@@ -3,14 +3,14 @@ import { apiVersionOf, type ResourceInfo, StatusError } from "@triarch/api";
 import type { Logger } from "@triarch/telemetry";
 import type { Dispatcher } from "undici";
 import type { RemoteApis } from "../aggregation/remote-apis.ts";
-import type { ApiRequest } from "../http/answer.ts";
-import type { ExpectedKind } from "../http/body.ts";
-import type { ViewOptions } from "../http/encode.ts";
-import type { ResourceRequest } from "../http/request-info.ts";
+import type { ApiRequest } from "../request/answer.ts";
+import type { ExpectedKind } from "../codec/body.ts";
+import type { ViewOptions } from "../codec/encode.ts";
+import type { ResourceRequest } from "../request/request-info.ts";
 import type { Identity } from "../identity/identity.ts";
 import { refusedRequest } from "../identity/refusal.ts";
 import type { KubeletAccess } from "../kubelet/kubelet-access.ts";
-import { fieldManagerOf } from "../http/write-options.ts";
+import { fieldManagerOf } from "../codec/write-options.ts";
 import type { Registry, WriteRequest } from "../registry/registry.ts";
 
 export interface Api {

@@ -11,11 +11,11 @@ import {
   textAt,
 } from "@triarch/api";
 import { assertDefined } from "@triarch/base";
-import { negotiate } from "../http/accept.ts";
-import type { Answer } from "../http/answer.ts";
-import { documentListAnswer, objectAnswer } from "../http/encode.ts";
+import { negotiate } from "../codec/accept.ts";
+import type { Answer } from "../request/answer.ts";
+import { documentListAnswer, objectAnswer } from "../codec/encode.ts";
 import { readFresh } from "../identity/bound-objects.ts";
-import { StorageError } from "../storage/index.ts";
+import { StorageError } from "@triarch/api-storage";
 import { type ResourceCall, viewOptions } from "./api.ts";
 
 /** By component: the Lease of its leader. */

@@ -1,6 +1,6 @@
 // Admission of connections: whoever wants to look into a pod, or through it, may be refused like one who writes.
 import { apiVersionOf, type JsonObject, type JsonValue } from "@triarch/api";
-import { isTrue } from "../http/request-info.ts";
+import { isTrue } from "../request/request-info.ts";
 import type { ResourceCall } from "./api.ts";
 
 type Query = URLSearchParams;

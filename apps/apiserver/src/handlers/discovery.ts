@@ -14,9 +14,9 @@ import {
 } from "@triarch/api";
 import { forward } from "../aggregation/forward.ts";
 import type { RemoteApis } from "../aggregation/remote-apis.ts";
-import { parseAccept } from "../http/accept.ts";
-import type { CustomResources } from "../registry/custom-resources.ts";
-import { type Answer, type ApiRequest, type DocumentAnswer, jsonAnswer, jsonType } from "../http/answer.ts";
+import { parseAccept } from "../codec/accept.ts";
+import type { CustomResources } from "../resources/custom-resources.ts";
+import { type Answer, type ApiRequest, type DocumentAnswer, jsonAnswer, jsonType } from "../request/answer.ts";
 
 const aggregatedGroup = "apidiscovery.k8s.io";
 /** Of aggregated discovery; they differ in nothing but the name. */

@@ -12,9 +12,9 @@ import {
   StatusError,
   strategyFor,
 } from "@triarch/api";
-import { queryInteger } from "../http/query-integer.ts";
-import { isTrue } from "../http/request-info.ts";
-import type { FieldMatcher, LabelMatcher } from "../storage/index.ts";
+import { queryInteger } from "../request/query-integer.ts";
+import { isTrue } from "../request/request-info.ts";
+import type { FieldMatcher, LabelMatcher } from "@triarch/api-storage";
 
 export interface ParsedListOptions {
   readonly labelSelector: LabelMatcher | undefined;

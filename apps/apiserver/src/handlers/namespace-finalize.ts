@@ -9,11 +9,11 @@ import {
   objectAt,
   StatusError,
 } from "@triarch/api";
-import { negotiate } from "../http/accept.ts";
-import type { Answer } from "../http/answer.ts";
-import { decodeBody } from "../http/body.ts";
-import { objectAnswer } from "../http/encode.ts";
-import { readWriteOptions } from "../http/write-options.ts";
+import { negotiate } from "../codec/accept.ts";
+import type { Answer } from "../request/answer.ts";
+import { decodeBody } from "../codec/body.ts";
+import { objectAnswer } from "../codec/encode.ts";
+import { readWriteOptions } from "../codec/write-options.ts";
 import { updateObject } from "../registry/update.ts";
 import { kindOf, type ResourceCall, viewOptions, writeRequest } from "./api.ts";
 

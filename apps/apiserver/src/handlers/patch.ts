@@ -9,12 +9,12 @@ import {
   notFound,
   StatusError,
 } from "@triarch/api";
-import { negotiate } from "../http/accept.ts";
-import type { Answer, ApiRequest } from "../http/answer.ts";
-import { readConfiguration } from "../http/configuration.ts";
-import { contentTypeOf } from "../http/body.ts";
-import { objectAnswer } from "../http/encode.ts";
-import { fieldManagerOf, readWriteOptions, type WriteOptions } from "../http/write-options.ts";
+import { negotiate } from "../codec/accept.ts";
+import type { Answer, ApiRequest } from "../request/answer.ts";
+import { readConfiguration } from "../codec/configuration.ts";
+import { contentTypeOf } from "../codec/body.ts";
+import { objectAnswer } from "../codec/encode.ts";
+import { fieldManagerOf, readWriteOptions, type WriteOptions } from "../codec/write-options.ts";
 import { updateObject } from "../registry/update.ts";
 import { checkMayCreate, kindOf, type ResourceCall, viewOptions, writeRequest } from "./api.ts";
 import { readPatch } from "./patched-document.ts";

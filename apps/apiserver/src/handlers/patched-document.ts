@@ -25,11 +25,11 @@ import {
   unsupportedMediaType,
   unsupportedPatchType,
 } from "@triarch/api";
-import type { ApiRequest } from "../http/answer.ts";
-import { bodyText } from "../http/body-text.ts";
-import { contentTypeOf, type ExpectedKind, markedAs, otherKind } from "../http/body.ts";
-import { checkCustomType, missingKindText } from "../http/custom-kind.ts";
-import type { FieldValidation } from "../http/write-options.ts";
+import type { ApiRequest } from "../request/answer.ts";
+import { bodyText } from "../codec/body-text.ts";
+import { contentTypeOf, type ExpectedKind, markedAs, otherKind } from "../codec/body.ts";
+import { checkCustomType, missingKindText } from "../codec/custom-kind.ts";
+import type { FieldValidation } from "../codec/write-options.ts";
 
 /** @throws StatusError 400 | 413 | 415 | 422 */
 export type ApplyPatch = (current: JsonObject) => MutableObject;

@@ -2,7 +2,7 @@
 import { kubernetesVersion, methodNotAllowed, StatusError } from "@triarch/api";
 import type { ServiceAccountTokens } from "@triarch/auth";
 import { healthReport, type HealthCheck, type Registry as MetricsRegistry } from "@triarch/telemetry";
-import { type Answer, type ApiRequest, jsonAnswer, textAnswer } from "../http/answer.ts";
+import { type Answer, type ApiRequest, jsonAnswer, textAnswer } from "../request/answer.ts";
 import { discoveryAnswer, type DiscoveryParts, openApiAnswer } from "./discovery.ts";
 
 export interface PathsOptions extends DiscoveryParts {

@@ -21,9 +21,9 @@ import {
   unexplained,
 } from "@triarch/api";
 import { assertDefined } from "@triarch/base";
-import { type Answer, jsonAnswer } from "../http/answer.ts";
-import { decodeBody, type ExpectedKind } from "../http/body.ts";
-import { readWriteOptions } from "../http/write-options.ts";
+import { type Answer, jsonAnswer } from "../request/answer.ts";
+import { decodeBody, type ExpectedKind } from "../codec/body.ts";
+import { readWriteOptions } from "../codec/write-options.ts";
 import { updateObject } from "../registry/update.ts";
 import { type ResourceCall, writeRequest } from "./api.ts";
 

@@ -1,10 +1,10 @@
 // pods/eviction: a delete that disruption budgets may refuse.
 import { badRequest, forbiddenRequest, isObject, type JsonObject, objectAt, StatusError, textAt } from "@triarch/api";
 import { nodeNameOf } from "@triarch/auth";
-import { about } from "../http/failures.ts";
-import { type Answer, jsonAnswer } from "../http/answer.ts";
-import { decodeBody, type ExpectedKind } from "../http/body.ts";
-import { readWriteOptions } from "../http/write-options.ts";
+import { about } from "../request/failures.ts";
+import { type Answer, jsonAnswer } from "../request/answer.ts";
+import { decodeBody, type ExpectedKind } from "../codec/body.ts";
+import { readWriteOptions } from "../codec/write-options.ts";
 import { deleteObject } from "../registry/delete.ts";
 import { readDeleteOptions } from "../registry/delete-options.ts";
 import { countsAsDisruption, takeDisruption } from "../registry/disruption-budgets.ts";

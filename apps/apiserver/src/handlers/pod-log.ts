@@ -15,8 +15,8 @@ import {
 } from "@triarch/api";
 import { assertDefined, utf8Text } from "@triarch/base";
 import type { Readable } from "node:stream";
-import { about } from "../http/failures.ts";
-import { type Answer, type StreamSink, textAnswer } from "../http/answer.ts";
+import { about } from "../request/failures.ts";
+import { type Answer, type StreamSink, textAnswer } from "../request/answer.ts";
 import type { ResourceCall } from "./api.ts";
 
 const passedOn = ["follow", "previous", "sinceSeconds", "sinceTime", "timestamps", "tailLines", "limitBytes", "stream"];

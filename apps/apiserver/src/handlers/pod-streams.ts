@@ -1,9 +1,9 @@
 // exec, attach and portforward: the request is put into the kubelet's words, and the connection becomes a tunnel. What is
 // spoken inside (WebSocket channels, SPDY) is between the client and the kubelet.
 import { badRequest, StatusError } from "@triarch/api";
-import type { Answer } from "../http/answer.ts";
-import { isTrue } from "../http/request-info.ts";
-import { kubeletsOf, nodeOfPod, podOf } from "../kubelet/pod-on-node.ts";
+import type { Answer } from "../request/answer.ts";
+import { isTrue } from "../request/request-info.ts";
+import { kubeletsOf, nodeOfPod, podOf } from "./pod-on-node.ts";
 import { upgradeHeaders } from "../tunnel/forwarded-headers.ts";
 import { upgradeAnswer } from "../tunnel/upgrade-answer.ts";
 import type { ResourceCall } from "./api.ts";

@@ -2,10 +2,11 @@
 import { failure, pathNotFound, serviceUnavailable, StatusError } from "@triarch/api";
 import type { Readable } from "node:stream";
 import { request as send } from "undici";
-import type { Answer, ApiRequest } from "../http/answer.ts";
+import type { Answer, ApiRequest } from "../request/answer.ts";
 import { hostNamed, requestHeaders, responseHeaders, upgradeHeaders } from "../tunnel/forwarded-headers.ts";
 import { passBody } from "../tunnel/pass-body.ts";
-import { findUpstream, type Upstream } from "../tunnel/proxy-upstream.ts";
+import { findUpstream } from "./proxy-upstream.ts";
+import type { Upstream } from "../tunnel/service-resolver.ts";
 import { htmlBytesMax, type ProxyPlace, rewriteLink, rewrittenPage } from "../tunnel/rewrite.ts";
 import { dialProblem, upgradeAnswer } from "../tunnel/upgrade-answer.ts";
 import type { ResourceCall } from "./api.ts";

@@ -1,11 +1,11 @@
 // get and list.
 import { badRequest, StatusError } from "@triarch/api";
-import { about } from "../http/failures.ts";
-import { negotiate } from "../http/accept.ts";
-import type { Answer } from "../http/answer.ts";
-import { listAnswer, storedAnswer } from "../http/encode.ts";
-import { isTrue } from "../http/request-info.ts";
-import { storedResource } from "../registry/stored-version.ts";
+import { about } from "../request/failures.ts";
+import { negotiate } from "../codec/accept.ts";
+import type { Answer } from "../request/answer.ts";
+import { listAnswer, storedAnswer } from "../codec/encode.ts";
+import { isTrue } from "../request/request-info.ts";
+import { storedResource } from "../resources/stored-version.ts";
 import { type ResourceCall, viewOptions } from "./api.ts";
 import { readListOptions } from "./list-options.ts";
 

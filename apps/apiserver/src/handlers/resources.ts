@@ -15,9 +15,9 @@ import {
   type SubresourceRules,
 } from "@triarch/api";
 import { forward } from "../aggregation/forward.ts";
-import type { Answer, ApiRequest } from "../http/answer.ts";
-import { textAnswer } from "../http/answer.ts";
-import type { ResourceRequest } from "../http/request-info.ts";
+import type { Answer, ApiRequest } from "../request/answer.ts";
+import { textAnswer } from "../request/answer.ts";
+import type { ResourceRequest } from "../request/request-info.ts";
 import type { Api, ResourceCall } from "./api.ts";
 import { handleComponentStatus, handleComponentStatuses } from "./component-statuses.ts";
 import { handleFinalize } from "./namespace-finalize.ts";

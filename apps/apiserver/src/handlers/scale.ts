@@ -25,14 +25,14 @@ import {
   textAt,
   trackUpdate,
 } from "@triarch/api";
-import { about } from "../http/failures.ts";
-import { negotiate } from "../http/accept.ts";
-import type { Answer } from "../http/answer.ts";
-import { decodeBody, type ExpectedKind } from "../http/body.ts";
-import { objectAnswer } from "../http/encode.ts";
-import { readWriteOptions, type WriteOptions } from "../http/write-options.ts";
+import { about } from "../request/failures.ts";
+import { negotiate } from "../codec/accept.ts";
+import type { Answer } from "../request/answer.ts";
+import { decodeBody, type ExpectedKind } from "../codec/body.ts";
+import { objectAnswer } from "../codec/encode.ts";
+import { readWriteOptions, type WriteOptions } from "../codec/write-options.ts";
 import { checkNames } from "../registry/create.ts";
-import { servedObject, storedResource } from "../registry/stored-version.ts";
+import { servedObject, storedResource } from "../resources/stored-version.ts";
 import { updateObject } from "../registry/update.ts";
 import { type ResourceCall, viewOptions, writeRequest } from "./api.ts";
 import { isApply, readApply } from "./patch.ts";

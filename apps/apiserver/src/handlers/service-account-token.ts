@@ -23,12 +23,12 @@ import {
   typed,
 } from "@triarch/api";
 import { type BoundObject, nodeNameOf } from "@triarch/auth";
-import { negotiate } from "../http/accept.ts";
-import type { Answer } from "../http/answer.ts";
-import { decodeBody, type ExpectedKind } from "../http/body.ts";
-import { objectAnswer } from "../http/encode.ts";
-import { about } from "../http/failures.ts";
-import { fieldManagerOf, readWriteOptions } from "../http/write-options.ts";
+import { negotiate } from "../codec/accept.ts";
+import type { Answer } from "../request/answer.ts";
+import { decodeBody, type ExpectedKind } from "../codec/body.ts";
+import { objectAnswer } from "../codec/encode.ts";
+import { about } from "../request/failures.ts";
+import { fieldManagerOf, readWriteOptions } from "../codec/write-options.ts";
 import { boundResource, readFresh } from "../identity/bound-objects.ts";
 import { checkNamespace } from "../registry/create.ts";
 import { type ResourceCall, viewOptions } from "./api.ts";

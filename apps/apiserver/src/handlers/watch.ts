@@ -12,13 +12,13 @@ import {
   watchFrame,
 } from "@triarch/api";
 import { utf8 } from "@triarch/base";
-import { type Form, negotiateWatch } from "../http/accept.ts";
-import { type Answer, jsonType, type StreamSink } from "../http/answer.ts";
-import { statusOfStorageError } from "../http/failures.ts";
-import { storedBody } from "../http/messages.ts";
-import { metadataOf, tableOf } from "../http/views.ts";
-import { isConverted, servedObject, storedResource } from "../registry/stored-version.ts";
-import type { FieldMatcher, StorageError, WatchEnd, WatchEvent, WatchSubscription } from "../storage/index.ts";
+import { type Form, negotiateWatch } from "../codec/accept.ts";
+import { type Answer, jsonType, type StreamSink } from "../request/answer.ts";
+import { statusOfStorageError } from "../request/failures.ts";
+import { storedBody } from "../codec/messages.ts";
+import { metadataOf, tableOf } from "../codec/views.ts";
+import { isConverted, servedObject, storedResource } from "../resources/stored-version.ts";
+import type { FieldMatcher, StorageError, WatchEnd, WatchEvent, WatchSubscription } from "@triarch/api-storage";
 import { type ResourceCall, viewOptions } from "./api.ts";
 import { type ParsedListOptions, readListOptions } from "./list-options.ts";
 

@@ -10,16 +10,16 @@ import {
   textAt,
   type ResourceInfo,
 } from "@triarch/api";
-import { about } from "../http/failures.ts";
-import { negotiate } from "../http/accept.ts";
-import type { Answer, ApiRequest } from "../http/answer.ts";
-import { decodeBody, type ExpectedKind } from "../http/body.ts";
-import { documentAnswer, listAnswer, objectAnswer, storedAnswer } from "../http/encode.ts";
-import { readWriteOptions } from "../http/write-options.ts";
+import { about } from "../request/failures.ts";
+import { negotiate } from "../codec/accept.ts";
+import type { Answer, ApiRequest } from "../request/answer.ts";
+import { decodeBody, type ExpectedKind } from "../codec/body.ts";
+import { documentAnswer, listAnswer, objectAnswer, storedAnswer } from "../codec/encode.ts";
+import { readWriteOptions } from "../codec/write-options.ts";
 import { checkNames, createObject } from "../registry/create.ts";
 import { deleteObject, type DeleteResult } from "../registry/delete.ts";
 import { type DeleteOptions, readDeleteOptions } from "../registry/delete-options.ts";
-import { storedResource } from "../registry/stored-version.ts";
+import { storedResource } from "../resources/stored-version.ts";
 import { updateObject } from "../registry/update.ts";
 import { checkMayCreate, kindOf, type ResourceCall, viewOptions, writeRequest } from "./api.ts";
 import { readListOptions } from "./list-options.ts";

@@ -11,7 +11,7 @@ import {
   type UserInfo,
 } from "@triarch/auth";
 import { assertDefined } from "@triarch/base";
-import type { ResourceStore } from "../storage/index.ts";
+import type { ResourceStore } from "@triarch/api-storage";
 import type { StoredRoles } from "./stored-roles.ts";
 
 /** Empty where there is nothing to say. Cost: O(bindings that count in the namespace). */

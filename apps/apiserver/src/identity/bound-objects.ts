@@ -3,7 +3,7 @@
 import { findResource, type JsonObject, objectAt, type ResourceInfo, textAt } from "@triarch/api";
 import type { BoundObjectKind, BoundObjects } from "@triarch/auth";
 import { assertDefined } from "@triarch/base";
-import { type ResourceStore, StorageError } from "../storage/index.ts";
+import { type ResourceStore, StorageError } from "@triarch/api-storage";
 
 const plurals: Readonly<Record<BoundObjectKind, string>> = {
   ServiceAccount: "serviceaccounts",

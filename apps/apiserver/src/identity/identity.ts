@@ -19,7 +19,7 @@ import {
 } from "@triarch/auth";
 import type { Clock } from "@triarch/base";
 import type { Logger } from "@triarch/telemetry";
-import type { ResourceStore } from "../storage/index.ts";
+import type { ResourceStore } from "@triarch/api-storage";
 import { type AccessReason, accessReasons } from "./access-reasons.ts";
 import { boundObjects, boundResource, readFresh } from "./bound-objects.ts";
 import { nodeGraph } from "./node-graph.ts";

@@ -2,7 +2,7 @@
 import { objectAt, type PersistentVolume, type Pod, textAt, typed } from "@triarch/api";
 import type { NodeGraph } from "@triarch/auth";
 import { resourceOf } from "../bootstrap/bootstrap.ts";
-import { type EncodedObject, type ResourceStore, StorageError } from "../storage/index.ts";
+import { type EncodedObject, type ResourceStore, StorageError } from "@triarch/api-storage";
 import { podDependencies } from "./pod-dependencies.ts";
 
 /** Cost: one comparison per pod in the object's namespace. Only the node's own pods are decoded, once per version. */

@@ -14,7 +14,7 @@ import {
 } from "@triarch/api";
 import { type PolicyRule, serviceAccountUserName, type UserInfo } from "@triarch/auth";
 import { assertDefined } from "@triarch/base";
-import type { EncodedObject, ResourceStore } from "../storage/index.ts";
+import type { EncodedObject, ResourceStore } from "@triarch/api-storage";
 
 const group = "rbac.authorization.k8s.io";
 

@@ -10,7 +10,7 @@ import {
   type ResourceInfo,
 } from "@triarch/api";
 import { namespaceLookup } from "../admission/namespace-lookup.ts";
-import type { ResourceStore } from "../storage/index.ts";
+import type { ResourceStore } from "@triarch/api-storage";
 
 const label = "resource.kubernetes.io/admin-access";
 

@@ -1,9 +1,10 @@
 // What goes with an object once it is gone.
 import { findResource, type JsonObject, objectAt, type ResourceInfo, textAt } from "@triarch/api";
 import { assertDefined } from "@triarch/base";
-import { StorageError } from "../storage/index.ts";
+import { StorageError } from "@triarch/api-storage";
 import type { Registry } from "./registry.ts";
-import { storedResource } from "./stored-version.ts";
+import { storedResource } from "../resources/stored-version.ts";
+import { hooksFor } from "./kind-hooks.ts";
 
 /** A service gives back its addresses and ports, and takes its Endpoints along: another one of its name begins anew. */
 export async function afterDelete(registry: Registry, resource: ResourceInfo, object: JsonObject): Promise<void> {
@@ -17,5 +18,5 @@ export async function afterDelete(registry: Registry, resource: ResourceInfo, ob
     // The service is gone already: whatever this fails with must not fail its deletion.
     if (!(error instanceof StorageError)) throw error;
   }
-  await registry.services.releaseAll(resource, object);
+  await hooksFor(resource).afterDelete?.(registry, resource, object);
 }

@@ -19,13 +19,13 @@ import {
   textAt,
   trackCreate,
 } from "@triarch/api";
-import { StorageError, type EncodedObject } from "../storage/index.ts";
+import { StorageError, type EncodedObject } from "@triarch/api-storage";
 import type { Allocation } from "../services/service-allocator.ts";
-import { about, statusOfStorageError } from "../http/failures.ts";
-import { adminRequestErrors } from "./admin-access.ts";
+import { about, statusOfStorageError } from "../request/failures.ts";
+import { hooksFor, noAllocation } from "./kind-hooks.ts";
 import { dropRepeatedOwners } from "./owner-references.ts";
 import { dropServerFields, type Registry, type WriteRequest } from "./registry.ts";
-import { storedResource } from "./stored-version.ts";
+import { storedResource } from "../resources/stored-version.ts";
 
 /** Names tried for one `generateName` before the collision is the client's to hear of. */
 const generatedNamesMax = 8;
@@ -126,10 +126,11 @@ async function prepareNamed(registry: Registry, request: CreateRequest): Promise
   prepareMetaForCreate(object, registry.newUid(), nowMs);
   const context = { nowMs, user: request.user };
   strategy.prepareForCreate(object, context);
-  const allocation = await registry.services.allocateForCreate(resource, object, request.dryRun);
+  const hooks = hooksFor(resource);
+  const allocation = (await hooks.allocate?.(registry, request, object)) ?? noAllocation;
   try {
     const errors = [
-      ...(await adminRequestErrors(registry.store, request, object)),
+      ...((await hooks.validateCreate?.(registry, request, object)) ?? []),
       ...strategy.validateCreate(object, context),
     ];
     if (errors.length > 0) {

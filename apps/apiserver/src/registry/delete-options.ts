@@ -11,9 +11,9 @@ import {
   StatusError,
   textAt,
 } from "@triarch/api";
-import { queryInteger } from "../http/query-integer.ts";
-import { isTrue } from "../http/request-info.ts";
-import type { Preconditions } from "../storage/index.ts";
+import { queryInteger } from "../request/query-integer.ts";
+import { isTrue } from "../request/request-info.ts";
+import type { Preconditions } from "@triarch/api-storage";
 
 export type Propagation = "Foreground" | "Background" | "Orphan";
 

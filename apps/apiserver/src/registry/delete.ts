@@ -19,12 +19,12 @@ import {
   textAt,
 } from "@triarch/api";
 import type { UserInfo } from "@triarch/auth";
-import { about } from "../http/failures.ts";
-import type { Change, EncodedObject } from "../storage/index.ts";
+import { about } from "../request/failures.ts";
+import type { Change, EncodedObject } from "@triarch/api-storage";
 import { afterDelete } from "./after-delete.ts";
 import type { DeleteOptions } from "./delete-options.ts";
 import { dropServerFields, type Registry } from "./registry.ts";
-import { servedObject, storedResource } from "./stored-version.ts";
+import { servedObject, storedResource } from "../resources/stored-version.ts";
 
 export interface DeleteRequest {
   readonly resource: ResourceInfo;

@@ -19,8 +19,8 @@ import {
   unexplained,
 } from "@triarch/api";
 import { assertDefined } from "@triarch/base";
-import { about } from "../http/failures.ts";
-import type { SelectorValues } from "../storage/index.ts";
+import { about } from "../request/failures.ts";
+import type { SelectorValues } from "@triarch/api-storage";
 import type { Registry } from "./registry.ts";
 
 /** Evictions that the controller has not seen the end of; past it none is allowed. */

@@ -4,9 +4,9 @@ import type { UserInfo } from "@triarch/auth";
 import type { Clock, Rng } from "@triarch/base";
 import type { Admission } from "../admission/admission.ts";
 import type { ServiceAllocator } from "../services/service-allocator.ts";
-import type { ResourceStore } from "../storage/index.ts";
-import type { Conversions } from "./conversions.ts";
-import type { CustomResources } from "./custom-resources.ts";
+import type { ResourceStore } from "@triarch/api-storage";
+import type { Conversions } from "../resources/conversions.ts";
+import type { CustomResources } from "../resources/custom-resources.ts";
 
 export interface Registry {
   readonly store: ResourceStore;

@@ -23,14 +23,14 @@ import {
   trackUpdate,
 } from "@triarch/api";
 import type { Allocation } from "../services/service-allocator.ts";
-import { about } from "../http/failures.ts";
-import { type Change, type EncodedObject, storeKey } from "../storage/index.ts";
-import { adminAllocationErrors } from "./admin-access.ts";
+import { about } from "../request/failures.ts";
+import { type Change, type EncodedObject, storeKey } from "@triarch/api-storage";
+import { hooksFor } from "./kind-hooks.ts";
 import { afterDelete } from "./after-delete.ts";
 import { checkNames, prepareCreate } from "./create.ts";
 import { dropRepeatedOwners } from "./owner-references.ts";
 import { dropServerFields, type Registry, type WriteRequest, type WriteResult } from "./registry.ts";
-import { servedObject, storedResource } from "./stored-version.ts";
+import { servedObject, storedResource } from "../resources/stored-version.ts";
 
 export type UpdateTarget = "main" | "status" | "raw" | SubresourceRules;
 
@@ -132,7 +132,7 @@ class Update {
   }
 
   async #prepare(next: MutableObject, old: JsonObject): Promise<void> {
-    const { resource, target, warnings, dryRun, name, subresource, fieldManager: manager } = this.#request;
+    const { resource, target, warnings, name, subresource, fieldManager: manager } = this.#request;
     const { uidIsPrecondition } = this.#request;
     const strategy = strategyFor(resource);
     const meta = childOf(next, "metadata");
@@ -149,14 +149,11 @@ class Update {
     else if (target === "status") strategy.prepareForStatusUpdate(next, old, { nowMs });
     else if (typeof target === "object") target.prepare(next, old, { nowMs });
     if (target === "raw") return;
-    if (target === "main") {
-      this.#allocation = await this.#registry.services.allocateForUpdate(resource, next, old, { dryRun });
-    }
-    const isStatus = target === "status";
-    const errors = [
-      ...(isStatus ? await adminAllocationErrors(this.#registry.store, this.#request, next, old) : []),
-      ...this.#errors(target, next, old),
-    ];
+    const hooks = hooksFor(resource);
+    if (target === "main") this.#allocation = await hooks.allocate?.(this.#registry, this.#request, next, old);
+    const hookErrors =
+      target === "status" ? await hooks.validateStatusUpdate?.(this.#registry, this.#request, next, old) : undefined;
+    const errors = [...(hookErrors ?? []), ...this.#errors(target, next, old)];
     if (errors.length > 0) throw new StatusError(invalidObject(resource, name, errors));
     if (target === "main") warnings.push(...(strategy.warnings?.(next, old) ?? []));
     await this.#registry.admission.validateUpdate(this.#request, next, old);

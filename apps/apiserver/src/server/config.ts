@@ -6,7 +6,7 @@ import { parse as parseYaml } from "yaml";
 import { parseTokenFile } from "@triarch/auth";
 import { decodeText } from "@triarch/base";
 import { readAuditPolicy } from "../audit/policy.ts";
-import { parseListenAddress, UsageError } from "./usage-error.ts";
+import { parseListenAddress, UsageError } from "../usage-error.ts";
 import type { MasterOptions } from "./master.ts";
 import { readSecurity } from "./security-config.ts";
 import { readStoreTuning } from "./store-config.ts";

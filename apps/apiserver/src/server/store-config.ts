@@ -10,7 +10,7 @@ import {
   type SnapshotSchedule,
   type TokenOptions,
 } from "@triarch/etcd-server";
-import { UsageError } from "./usage-error.ts";
+import { UsageError } from "../usage-error.ts";
 
 export interface StoreTuning {
   readonly quotaBytes?: number;

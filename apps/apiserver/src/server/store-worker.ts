@@ -1,7 +1,7 @@
 // The store thread seen from the API thread: starts it, connects the bridge, notices when it dies.
 import { MessageChannel, Worker } from "node:worker_threads";
 import { connectStore, type StoreClient } from "@triarch/etcd-server";
-import type { ListenAddress } from "../http/listeners.ts";
+import type { ListenAddress } from "../transport/listeners.ts";
 import type { CredentialFiles } from "./credential-reload.ts";
 import type { StoreTuning } from "./store-config.ts";
 

@@ -13,7 +13,7 @@ import {
   trackCreate,
 } from "@triarch/api";
 import { assertDefined, type Clock, type Rng } from "@triarch/base";
-import { type ResourceStore, StorageError } from "../storage/index.ts";
+import { type ResourceStore, StorageError } from "@triarch/api-storage";
 import {
   contains,
   ipv4Text,

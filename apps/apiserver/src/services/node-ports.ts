@@ -12,7 +12,7 @@ import {
   textAt,
 } from "@triarch/api";
 import { assertDefined, type Rng } from "@triarch/base";
-import type { ResourceStore, StoredResource } from "../storage/index.ts";
+import type { ResourceStore, StoredResource } from "@triarch/api-storage";
 
 export const nodePortFirst = 30_000;
 export const nodePortLast = 32_767;

@@ -19,7 +19,7 @@ import {
   StatusError,
   textAt,
 } from "@triarch/api";
-import { StorageError } from "../storage/index.ts";
+import { StorageError } from "@triarch/api-storage";
 import type { ClusterIps, ServiceName } from "./cluster-ips.ts";
 import { isNodePort, nodePortFirst, nodePortLast, type NodePorts, portsOf } from "./node-ports.ts";
 import { planChangedPorts, planNewPorts } from "./port-plan.ts";

@@ -1,4 +1,5 @@
 // IPv4 ranges as numbers: the addresses of a service CIDR, which of them may be given out, and in which order.
+import { addressBits, formatIp, isIpv4 } from "@triarch/apimachinery";
 import type { Rng } from "@triarch/base";
 
 export interface ServiceCidr {
@@ -44,16 +45,9 @@ export function randomAddress(cidr: ServiceCidr, rng: Rng): number {
 }
 
 export function parseIpv4(text: string): number | undefined {
-  const parts = text.split(".");
-  if (parts.length !== 4) return undefined;
-  let address = 0;
-  for (const part of parts) {
-    if (!/^(0|[1-9]\d{0,2})$/.test(part) || Number(part) > 255) return undefined;
-    address = address * 256 + Number(part);
-  }
-  return address;
+  return isIpv4(text) ? Number(addressBits(text)) : undefined;
 }
 
 export function ipv4Text(address: number): string {
-  return [24, 16, 8, 0].map((shift) => Math.floor(address / 2 ** shift) % 256).join(".");
+  return formatIp("IPv4", BigInt(address));
 }

@@ -1,6 +1,6 @@
 // The body of another server's answer, as fast as the client reads it.
 import type { Readable } from "node:stream";
-import type { StreamSink } from "../http/answer.ts";
+import type { StreamSink } from "../request/answer.ts";
 
 /**
  * A server that goes away in the middle ends the answer the hard way: what came is not all there was.

@@ -1,5 +1,5 @@
 // What a proxy path names: `NAME`, `NAME:PORT` or `SCHEME:NAME:PORT`, and whether an address may be reached at all.
-import { isIPv4, isIPv6 } from "node:net";
+import { containsAddress, isIpv4, isIpv6, looseIp } from "@triarch/apimachinery";
 
 export interface NamedTarget {
   /** Empty: http. */
@@ -27,23 +27,16 @@ export function isPort(text: string): boolean {
   return /^\d{1,5}$/.test(text) && Number(text) >= 1 && Number(text) <= 65_535;
 }
 
+/** Unspecified, loopback, link-local and multicast. */
+const specialRanges = ["0.0.0.0/8", "127.0.0.0/8", "169.254.0.0/16", "224.0.0.0/3", "::/127", "fe80::/10", "ff00::/8"];
+
 /**
  * False for addresses that are not one machine's in the network: a pod could otherwise say that it is the master's own
  * loopback, and let its creator reach what listens there.
  */
 export function isProxyableAddress(address: string): boolean {
-  if (isIPv4(address)) {
-    const [a = 0, b = 0] = address.split(".").map(Number);
-    return a !== 0 && a !== 127 && !(a === 169 && b === 254) && a < 224;
-  }
-  if (!isIPv6(address)) return false;
-  const plain = new URL(`http://[${address}]`).hostname.slice(1, -1);
-  const mapped = /^::ffff:([0-9a-f]{1,4}):([0-9a-f]{1,4})$/.exec(plain);
-  if (mapped !== null) {
-    const [high, low] = [parseInt(mapped[1] ?? "", 16), parseInt(mapped[2] ?? "", 16)];
-    return isProxyableAddress([high >> 8, high & 255, low >> 8, low & 255].join("."));
-  }
-  return plain !== "::" && plain !== "::1" && !/^fe[89ab]/.test(plain) && !plain.startsWith("ff");
+  const canonical = isIpv4(address) || isIpv6(address) ? looseIp(address) : undefined;
+  return canonical !== undefined && !specialRanges.some((range) => containsAddress(range, canonical));
 }
 
 export function hostOf(address: string, port: string | number): string {

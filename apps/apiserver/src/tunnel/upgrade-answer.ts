@@ -1,9 +1,9 @@
 // The answer to a request that becomes a tunnel: upstream agreed, or said why not.
 import type { IncomingMessage } from "node:http";
 import { failure, StatusError } from "@triarch/api";
-import type { Answer, ApiRequest } from "../http/answer.ts";
+import type { Answer, ApiRequest } from "../request/answer.ts";
 import { type Headers, responseHeaders } from "./forwarded-headers.ts";
-import { joinSockets } from "./tunnel.ts";
+import { joinSockets } from "../request/tunnel.ts";
 import { requestUpgrade, type UpgradeRequest } from "./upstream-upgrade.ts";
 
 /** Of what upstream says when it refuses; the rest is cut. */

@@ -1,4 +1,4 @@
-import type { Deployment, ReplicaSet } from "@triarch/api";
+import type { Deployment, ReplicaSet } from "@triarch/apimachinery";
 import { ApiError, resourceRefs } from "@triarch/client";
 import { namespaceIndex, objectKey, splitKey } from "@triarch/informer";
 import { controllerOf, planDeployment, stableJson, type DeploymentAction } from "@triarch/reconcile";

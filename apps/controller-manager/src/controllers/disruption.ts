@@ -1,5 +1,5 @@
 // Keeps the status of PodDisruptionBudgets, by which the API server allows or refuses evictions.
-import type { LabelSelector, Pod, PodDisruptionBudget } from "@triarch/api";
+import type { LabelSelector, Pod, PodDisruptionBudget } from "@triarch/apimachinery";
 import { resourceRefs, type ResourceRef } from "@triarch/client";
 import { namespaceIndex, objectKey, type Lister } from "@triarch/informer";
 import {

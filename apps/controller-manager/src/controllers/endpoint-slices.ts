@@ -1,4 +1,4 @@
-import type { EndpointSlice, Node, Pod, Service } from "@triarch/api";
+import type { EndpointSlice, Node, Pod, Service } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
 import { namespaceIndex, objectKey, splitKey } from "@triarch/informer";
 import {

@@ -1,4 +1,4 @@
-import type { Endpoints, Pod, Service } from "@triarch/api";
+import type { Endpoints, Pod, Service } from "@triarch/apimachinery";
 import { ApiError, resourceRefs } from "@triarch/client";
 import { namespaceIndex, objectKey, splitKey } from "@triarch/informer";
 import { planEndpoints } from "@triarch/reconcile";

@@ -1,7 +1,7 @@
 // Deletes what lost its owners. Every resource that can be listed, watched and deleted is watched; the graph names
 // suspects; the API decides, by a fresh read of the suspect and of each owner.
 import { setTimeout as delay } from "node:timers/promises";
-import type { OwnerReference } from "@triarch/api";
+import type { OwnerReference } from "@triarch/apimachinery";
 import type { KubeObject, ResourceRef } from "@triarch/client";
 import type { InformerEvent } from "@triarch/informer";
 import { deletionPhase, OwnerGraph, planGarbage, type GraphNode, type OwnerState } from "@triarch/reconcile";

@@ -1,6 +1,6 @@
 // Empties namespaces that are being deleted: pods first, for they use the rest; then all other resources; then the
 // namespace's own finalizer goes, and with it the namespace.
-import type { Namespace, Pod } from "@triarch/api";
+import type { Namespace, Pod } from "@triarch/apimachinery";
 import { ApiError, resourcePath, resourceRefs, type KubeObject, type ResourceRef } from "@triarch/client";
 import {
   namespaceConditions,

@@ -1,4 +1,4 @@
-import type { Node } from "@triarch/api";
+import type { Node } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
 import { objectKey, splitKey } from "@triarch/informer";
 import { choosePodCidr } from "@triarch/reconcile";

@@ -1,4 +1,4 @@
-import type { Lease, Node, Pod } from "@triarch/api";
+import type { Lease, Node, Pod } from "@triarch/apimachinery";
 import { ApiError, resourceRefs } from "@triarch/client";
 import { objectKey, splitKey } from "@triarch/informer";
 import {

@@ -2,15 +2,13 @@
 // objects that they are about.
 import {
   customResources,
-  type CustomResourceDefinition,
   findResource,
-  type JsonObject,
   policyWarnings,
   type ResourceInfo,
-  type VersionedResource,
   resourcesOfPolicy,
-  type ValidatingAdmissionPolicy,
+  type VersionedResource,
 } from "@triarch/api";
+import type { CustomResourceDefinition, JsonObject, ValidatingAdmissionPolicy } from "@triarch/apimachinery";
 import { ApiError, apiVersionOf, resourceRefs } from "@triarch/client";
 import { queueController, type Controller, type ControllerContext } from "../controller.ts";
 

@@ -1,4 +1,4 @@
-import type { Pod, ReplicaSet } from "@triarch/api";
+import type { Pod, ReplicaSet } from "@triarch/apimachinery";
 import { ApiError, resourceRefs } from "@triarch/client";
 import { namespaceIndex, objectKey, splitKey, type InformerEvent } from "@triarch/informer";
 import { controllerOf, isBeingDeleted, planReplicaSet, stableJson } from "@triarch/reconcile";

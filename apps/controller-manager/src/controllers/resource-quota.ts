@@ -1,6 +1,7 @@
 // Keeps the status of ResourceQuotas. The API server takes from them itself when objects are created; here is counted what
 // there is: for new and changed quotas, when something goes, and now and then, for what was taken and never used.
-import { isQuotaOf, quotaUsage, type JsonObject, resources, type ResourceQuota } from "@triarch/api";
+import { isQuotaOf, quotaUsage, resources } from "@triarch/api";
+import type { JsonObject, ResourceQuota } from "@triarch/apimachinery";
 import { resourceRefs, type KubeObject, type ResourceRef } from "@triarch/client";
 import { namespaceIndex, objectKey, type InformerEvent } from "@triarch/informer";
 import { planQuota, stableJson } from "@triarch/reconcile";

@@ -1,5 +1,5 @@
 // Cluster roles that are put together from others: their rules are written down, so that people see what they allow.
-import { type ClusterRole, labelSelectorMatcher, type PolicyRule } from "@triarch/api";
+import { type ClusterRole, labelSelectorMatcher, type PolicyRule } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
 import { stableJson } from "@triarch/reconcile";
 import { queueController, type Controller, type ControllerContext } from "../controller.ts";

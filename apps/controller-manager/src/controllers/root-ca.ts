@@ -1,4 +1,4 @@
-import type { ConfigMap, Namespace } from "@triarch/api";
+import type { ConfigMap, Namespace } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
 import { isBeingDeleted, planRootCa, rootCaName } from "@triarch/reconcile";
 import { queueController, type Controller, type ControllerContext } from "../controller.ts";

@@ -1,4 +1,4 @@
-import type { Namespace, ServiceAccount } from "@triarch/api";
+import type { Namespace, ServiceAccount } from "@triarch/apimachinery";
 import { ApiError, resourceRefs } from "@triarch/client";
 import { isBeingDeleted } from "@triarch/reconcile";
 import { queueController, type Controller, type ControllerContext } from "../controller.ts";

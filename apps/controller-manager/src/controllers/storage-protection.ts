@@ -1,6 +1,6 @@
 // Three controllers that hold a finalizer for as long as something uses its object: claims for pods, volumes for claims,
 // classes of volume attributes for both.
-import type { PersistentVolume, PersistentVolumeClaim, Pod, VolumeAttributesClass } from "@triarch/api";
+import type { PersistentVolume, PersistentVolumeClaim, Pod, VolumeAttributesClass } from "@triarch/apimachinery";
 import { ApiError, resourceRefs, type KubeObject, type ResourceRef } from "@triarch/client";
 import { namespaceIndex, objectKey, splitKey } from "@triarch/informer";
 import {

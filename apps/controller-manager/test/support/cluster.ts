@@ -2,7 +2,7 @@
 import { seededRng, systemClock } from "@triarch/base";
 import { adminToken, standaloneMaster, startApiServer } from "@triarch/apiserver";
 import { createEventRecorder, createKubeClient, resourceRefs, type KubeClient } from "@triarch/client";
-import type { Node } from "@triarch/api";
+import type { Node } from "@triarch/apimachinery";
 import { createLogger, createRegistry } from "@triarch/telemetry";
 import { controllers } from "../../src/all-controllers.ts";
 import { SharedInformers, type ControllerContext } from "../../src/controller.ts";

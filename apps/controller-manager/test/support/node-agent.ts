@@ -3,7 +3,7 @@
 //   annotation sim/ready: "false", or image bad:1   never ready
 //   annotation sim/exit: CODE                       ended
 //   annotation sim/hold: "true"                     stays while it is being deleted
-import type { Pod, PodCondition } from "@triarch/api";
+import type { Pod, PodCondition } from "@triarch/apimachinery";
 import { ApiError, resourceRefs, type KubeClient } from "@triarch/client";
 import { createWorkQueue, namespaceIndex, objectKey, runWorkers, splitKey } from "@triarch/informer";
 import type { SharedInformers } from "../../src/controller.ts";

@@ -11,7 +11,7 @@ import type {
   PodDisruptionBudget,
   ReplicaSet,
   ResourceQuota,
-} from "@triarch/api";
+} from "@triarch/apimachinery";
 import { resourceRefs, type KubeObject, type ResourceRef } from "@triarch/client";
 import { namespaceIndex } from "@triarch/informer";
 import { stableJson } from "@triarch/reconcile";

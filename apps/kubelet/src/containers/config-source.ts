@@ -1,5 +1,5 @@
 // ConfigMaps, Secrets and tokens that pods name. Read from the API when a container is made.
-import { base64Bytes, type ConfigMap, type Pod, type Secret } from "@triarch/api";
+import { base64Bytes, type ConfigMap, type Pod, type Secret } from "@triarch/apimachinery";
 import { utf8 } from "@triarch/base";
 import { ApiError, resourceRefs, type KubeClient, type KubeObject } from "@triarch/client";
 

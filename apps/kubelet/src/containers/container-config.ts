@@ -1,7 +1,7 @@
 // What the runtime is told about a container: names resolved, resources in the kernel's units, security put together from
 // the pod's and the container's part. Pure.
-import { parseQuantity, quantityMilliValue, quantityValue, type Container, type Pod } from "@triarch/api";
-import type { ContainerConfig, ContainerResources, ContainerSecurity, Mount } from "@triarch/runtime-hollow";
+import { type Container, parseQuantity, type Pod, quantityMilliValue, quantityValue } from "@triarch/apimachinery";
+import type { ContainerConfig, ContainerResources, ContainerSecurity, Mount } from "@triarch/cri";
 import { ConfigError } from "./config-source.ts";
 import { expand } from "./environment.ts";
 

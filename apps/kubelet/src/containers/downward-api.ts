@@ -1,5 +1,5 @@
 // What a pod can learn about itself: fields of its object, addresses, resources of its containers.
-import { parseQuantity, type ObjectFieldSelector, type Pod, type ResourceFieldSelector } from "@triarch/api";
+import { type ObjectFieldSelector, parseQuantity, type Pod, type ResourceFieldSelector } from "@triarch/apimachinery";
 import { ConfigError } from "./config-source.ts";
 
 export interface NodeFacts {

@@ -1,6 +1,6 @@
 // A container's environment: services of the namespace, envFrom, then env; `$(NAME)` in values, commands and arguments
 // stands for a variable that was set before, `$$` for `$`.
-import type { Container, EnvVar, Pod, Service } from "@triarch/api";
+import type { Container, EnvVar, Pod, Service } from "@triarch/apimachinery";
 import { utf8Text } from "@triarch/base";
 import { ConfigError, type ConfigSource } from "./config-source.ts";
 import { fieldValue, resourceValue, type NodeFacts } from "./downward-api.ts";

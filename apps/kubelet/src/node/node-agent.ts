@@ -1,11 +1,11 @@
 // Registers the Node, keeps its status fresh and its Lease renewed. The Lease says "alive" (small and often), the status
 // says "how".
 import { setTimeout as delay } from "node:timers/promises";
-import { microTimeText, type Lease, type Node } from "@triarch/api";
+import { type Lease, microTimeText, type Node } from "@triarch/apimachinery";
 import type { Clock } from "@triarch/base";
 import { ApiError, resourceRefs, type KubeClient } from "@triarch/client";
 import type { Lister } from "@triarch/informer";
-import type { ContainerRuntime } from "@triarch/runtime-hollow";
+import type { ContainerRuntime } from "@triarch/cri";
 import type { Logger } from "@triarch/telemetry";
 import { newNode, nodeLabels, nodeStatus, type MachineFacts, type NodeStatusInput } from "./node-status.ts";
 

@@ -2,7 +2,7 @@
 import { readFile } from "node:fs/promises";
 import { arch, cpus, release, totalmem } from "node:os";
 import { statfs } from "node:fs/promises";
-import { kubernetesVersion, timeText, type Node, type NodeCondition, type NodeStatus } from "@triarch/api";
+import { kubernetesVersion, type Node, type NodeCondition, type NodeStatus, timeText } from "@triarch/apimachinery";
 
 export interface MachineFacts {
   readonly cpuMillis: number;

@@ -1,10 +1,10 @@
 // The way of one container from its spec to a running process: image, environment, mounts, create, start, postStart. Every
 // step that fails leaves the reason that the container's status shows.
-import type { Container, ObjectReference, Pod, Service } from "@triarch/api";
+import type { Container, ObjectReference, Pod, Service } from "@triarch/apimachinery";
 import type { Clock } from "@triarch/base";
 import type { EventRecorder } from "@triarch/client";
 import type { Lister } from "@triarch/informer";
-import type { ContainerRuntime, Sandbox } from "@triarch/runtime-hollow";
+import type { ContainerRuntime, Sandbox } from "@triarch/cri";
 import { containerConfig } from "../containers/container-config.ts";
 import { ConfigError, type ConfigSource } from "../containers/config-source.ts";
 import type { NodeFacts } from "../containers/downward-api.ts";

@@ -1,6 +1,6 @@
 // Containers that ended and will be started again: counts their failures and tells why they wait.
-import type { Container, Pod } from "@triarch/api";
-import type { ContainerRecord } from "@triarch/runtime-hollow";
+import type { Container, Pod } from "@triarch/apimachinery";
+import type { ContainerRecord } from "@triarch/cri";
 import type { Waiting } from "./container-starter.ts";
 import { restarts } from "./pod-plan.ts";
 import type { RestartBackoff } from "./restart-backoff.ts";

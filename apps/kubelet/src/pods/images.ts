@@ -1,6 +1,6 @@
 // Images by pull policy, with a back-off per pod and image.
-import type { Container } from "@triarch/api";
-import type { ContainerRuntime } from "@triarch/runtime-hollow";
+import type { Container } from "@triarch/apimachinery";
+import type { ContainerRuntime } from "@triarch/cri";
 import type { RestartBackoff } from "./restart-backoff.ts";
 
 /** The container has to wait; `reason` is what its status shows. */

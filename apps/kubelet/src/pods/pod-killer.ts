@@ -1,8 +1,8 @@
 // Ends what runs of a pod: preStop hooks, SIGTERM, the grace period, SIGKILL, then the sandbox with its network. Regular
 // containers first, sidecars after them in reverse order, all within one grace period.
 import { setTimeout as delay } from "node:timers/promises";
-import type { Container, Pod } from "@triarch/api";
-import type { ContainerRecord } from "@triarch/runtime-hollow";
+import type { Container, Pod } from "@triarch/apimachinery";
+import type { ContainerRecord } from "@triarch/cri";
 import { runCheck } from "../probes/probe-check.ts";
 import { podReference, type PodContext } from "./container-starter.ts";
 import { running } from "./pod-plan.ts";

@@ -1,7 +1,7 @@
 // All pods of the node: each change in the API or in the runtime goes to the worker of its pod. The runtime is also listed
 // as a whole now and then: missed changes are found, and what belongs to no pod of the API is taken away.
 import { setTimeout as delay } from "node:timers/promises";
-import type { Pod } from "@triarch/api";
+import type { Pod } from "@triarch/apimachinery";
 import type { Informer } from "@triarch/informer";
 import type { Logger } from "@triarch/telemetry";
 import { ProbeManager } from "../probes/probe-manager.ts";

@@ -1,7 +1,7 @@
 // What to do for a pod: desired (its spec) minus observed (sandboxes, containers, probes, back-off). Pure and level-based:
 // the same state gives the same actions, whatever happened before.
-import type { Container, Pod } from "@triarch/api";
-import type { ContainerRecord, Sandbox } from "@triarch/runtime-hollow";
+import type { Container, Pod } from "@triarch/apimachinery";
+import type { ContainerRecord, Sandbox } from "@triarch/cri";
 
 export type ContainerRole = "init" | "sidecar" | "main";
 

@@ -1,8 +1,15 @@
 // The status a pod has, computed from its spec and what runs. Pure. Phases, conditions, reasons and messages are those of
 // Kubernetes' kubelet, as clients (kubectl, controllers) look at them.
-import { timeText } from "@triarch/api";
-import type { Container, ContainerState, ContainerStatus, Pod, PodCondition, PodStatus } from "@triarch/api";
-import type { ContainerRecord, Sandbox } from "@triarch/runtime-hollow";
+import {
+  type Container,
+  type ContainerState,
+  type ContainerStatus,
+  type Pod,
+  type PodCondition,
+  type PodStatus,
+  timeText,
+} from "@triarch/apimachinery";
+import type { ContainerRecord, Sandbox } from "@triarch/cri";
 import { restarts, type ProbeOutcome } from "./pod-plan.ts";
 
 export interface StatusInput {

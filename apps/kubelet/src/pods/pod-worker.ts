@@ -1,7 +1,7 @@
 // One pod: observe what runs, plan, act, report; again whenever something changed. A worker never runs two syncs at a time;
 // what changes during one causes another. It ends when the pod is gone from the API and nothing of it is left here.
-import { parseTime, type Pod } from "@triarch/api";
-import type { PodRecord } from "@triarch/runtime-hollow";
+import { parseTime, type Pod } from "@triarch/apimachinery";
+import type { PodRecord } from "@triarch/cri";
 import type { Logger } from "@triarch/telemetry";
 import { ConfigError } from "../containers/config-source.ts";
 import type { ProbeManager } from "../probes/probe-manager.ts";

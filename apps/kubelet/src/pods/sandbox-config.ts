@@ -1,6 +1,6 @@
 // What the runtime is told about a pod's sandbox. Pure.
-import type { Pod } from "@triarch/api";
-import type { PortMapping, SandboxConfig } from "@triarch/runtime-hollow";
+import type { Pod } from "@triarch/apimachinery";
+import type { PortMapping, SandboxConfig } from "@triarch/cri";
 import { podHostname } from "../volumes/pod-files.ts";
 
 export function sandboxConfig(pod: Pod, attempt: number): SandboxConfig {

@@ -1,6 +1,6 @@
 // Sends pod status to the API. Apart from the workers, so that pods are cared for while the API is away: only the newest
 // status per pod waits, at most one request per pod is under way, and what did not change is not sent.
-import { deepEqual, type JsonObject, type Pod, type PodStatus } from "@triarch/api";
+import { deepEqual, type JsonObject, type Pod, type PodStatus } from "@triarch/apimachinery";
 import { ApiError, resourceRefs, type KubeClient } from "@triarch/client";
 import { createWorkQueue, type WorkQueue } from "@triarch/informer";
 import type { Logger } from "@triarch/telemetry";

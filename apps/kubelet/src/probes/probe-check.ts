@@ -2,8 +2,8 @@
 import { request as httpRequest } from "node:http";
 import { request as httpsRequest } from "node:https";
 import { connect } from "node:net";
-import type { Container, HTTPGetAction, Probe, TCPSocketAction } from "@triarch/api";
-import type { ContainerRuntime } from "@triarch/runtime-hollow";
+import type { Container, HTTPGetAction, Probe, TCPSocketAction } from "@triarch/apimachinery";
+import type { ContainerRuntime } from "@triarch/cri";
 
 export interface ProbeTarget {
   readonly container: Container;

@@ -1,6 +1,6 @@
 // Startup, liveness and readiness probes of the running containers of one pod. Each probe has a timer of its own; a changed
 // outcome wakes the pod's worker. Readiness and liveness wait until the startup probe passed.
-import type { Container, Probe } from "@triarch/api";
+import type { Container, Probe } from "@triarch/apimachinery";
 import type { ProbeOutcome } from "../pods/pod-plan.ts";
 import { runCheck, type CheckResult, type ProbeTarget } from "./probe-check.ts";
 

@@ -1,8 +1,8 @@
 // Finds the container that a log request means and opens its output.
 import { Transform, type Readable, type TransformCallback } from "node:stream";
-import { parseTime, type Pod } from "@triarch/api";
+import { parseTime, type Pod } from "@triarch/apimachinery";
 import type { Lister } from "@triarch/informer";
-import type { ContainerRuntime } from "@triarch/runtime-hollow";
+import type { ContainerRuntime } from "@triarch/cri";
 
 /** An answer for the caller; `message` is what kubectl prints. */
 export class LogRequestError extends Error {

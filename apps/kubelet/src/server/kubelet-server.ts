@@ -4,9 +4,9 @@
 import { createServer, type Server } from "node:https";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { TLSSocket } from "node:tls";
-import type { Pod } from "@triarch/api";
+import type { Pod } from "@triarch/apimachinery";
 import type { Lister } from "@triarch/informer";
-import type { ContainerRuntime } from "@triarch/runtime-hollow";
+import type { ContainerRuntime } from "@triarch/cri";
 import { createStreamingServer } from "@triarch/streaming";
 import type { Logger } from "@triarch/telemetry";
 import { LogRequestError, openLogs } from "./container-logs.ts";

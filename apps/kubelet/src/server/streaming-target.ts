@@ -1,8 +1,8 @@
 // exec, attach and port-forward of this node's pods: finds what is meant and hands the streams to the runtime.
 import type { Duplex } from "node:stream";
-import type { Pod } from "@triarch/api";
+import type { Pod } from "@triarch/apimachinery";
 import type { Lister } from "@triarch/informer";
-import type { ContainerRuntime, PodRecord } from "@triarch/runtime-hollow";
+import type { ContainerRuntime, PodRecord } from "@triarch/cri";
 import {
   type CommandRequest,
   type CommandStreams,

@@ -3,8 +3,8 @@
 import { chmod, chown, mkdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { runCommand } from "@triarch/machine";
-import type { Container, Pod, Volume } from "@triarch/api";
-import type { Mount } from "@triarch/runtime-hollow";
+import type { Container, Pod, Volume } from "@triarch/apimachinery";
+import type { Mount } from "@triarch/cri";
 import { ConfigError, type ConfigSource } from "../containers/config-source.ts";
 import type { NodeFacts } from "../containers/downward-api.ts";
 import { expand } from "../containers/environment.ts";

@@ -1,5 +1,5 @@
 // The content of volumes that are made of API objects: configMap, secret, downwardAPI, and projected, which mixes them.
-import type { KeyToPath, Pod, Volume, VolumeProjection } from "@triarch/api";
+import type { KeyToPath, Pod, Volume, VolumeProjection } from "@triarch/apimachinery";
 import { utf8 } from "@triarch/base";
 import { ConfigError, type ConfigSource } from "../containers/config-source.ts";
 import { fieldValue, resourceValue, type NodeFacts } from "../containers/downward-api.ts";

@@ -1,7 +1,7 @@
 // Runs inside a network namespace made for it: pods on Docker through the whole kubelet. Prints one JSON line per check.
 import { get } from "node:http";
 import { request } from "node:https";
-import type { Container, Pod, PodSpec } from "@triarch/api";
+import type { Container, Pod, PodSpec } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
 import { dockerClient, localImage, runCommand } from "@triarch/machine";
 import { isReady, podGone, podWhere, startTestNode, until, type TestNode } from "./test-node.ts";

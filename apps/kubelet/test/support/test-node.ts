@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import type { Node, Pod } from "@triarch/api";
+import type { Node, Pod } from "@triarch/apimachinery";
 import { seededRng, systemClock } from "@triarch/base";
 import { createKubeClient, renderKubeconfig, resourceRefs, type ClusterAccess, type KubeClient } from "@triarch/client";
 import { ensureCa, issueCertificate, type CertificateRequest, type KeyPair } from "@triarch/pki";

@@ -1,6 +1,6 @@
 // The example that `up` applies: three web servers that tell their names, behind a Service.
 import { request } from "node:http";
-import type { Deployment, Service } from "@triarch/api";
+import type { Deployment, Service } from "@triarch/apimachinery";
 import { ApiError, resourceRefs, type KubeClient } from "@triarch/client";
 import { localImage } from "@triarch/machine";
 import type { Runtime } from "./cluster-spec.ts";

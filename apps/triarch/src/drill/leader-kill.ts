@@ -1,7 +1,7 @@
 // Kills the leading master under a running write load and measures what clients see: the pause, the new leader, whether
 // an acknowledged write is missing afterwards, and whether everything else carries on.
 import { setTimeout as delay } from "node:timers/promises";
-import type { ConfigMap, Deployment, Lease, Namespace, Pod } from "@triarch/api";
+import type { ConfigMap, Deployment, Lease, Namespace, Pod } from "@triarch/apimachinery";
 import { seededRng, systemClock } from "@triarch/base";
 import { ApiError, kubeClientFromFile, resourceRefs, type BalancedKubeClient } from "@triarch/client";
 import type { ClusterPaths, ClusterSpec } from "../cluster/cluster-spec.ts";

@@ -2,7 +2,7 @@
 // was acknowledged and when. A create of unknown outcome is remembered as such and never counted as acknowledged.
 import type { Clock } from "@triarch/base";
 import { ApiError, resourceRefs, TransportError, type KubeClient } from "@triarch/client";
-import type { ConfigMap } from "@triarch/api";
+import type { ConfigMap } from "@triarch/apimachinery";
 
 /** Acknowledged writes that one run remembers; the load ends past it. */
 const writesMax = 200_000;

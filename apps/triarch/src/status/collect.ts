@@ -1,7 +1,7 @@
 // What `triarch status` shows: each member's own words over the etcd port, the holders of the leader elections and the
 // nodes over the API. A part that does not answer is shown as such; nothing here waits longer than two seconds.
 import { readFile } from "node:fs/promises";
-import type { Lease, Node } from "@triarch/api";
+import type { Lease, Node } from "@triarch/apimachinery";
 import { seededRng, systemClock } from "@triarch/base";
 import { kubeClientFromFile, resourceRefs } from "@triarch/client";
 import { connectEtcd } from "@triarch/etcd-grpc";

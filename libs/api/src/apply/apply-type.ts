@@ -1,7 +1,7 @@
 // How server-side apply sees a type: which values are owned whole (scalars and atomic lists and maps), which part by part,
 // and by what the items of a list are known. Made from the schema once per type; a type that contains itself contains
 // the same value again. Types of custom resources take the same form.
-import type { JsonValue } from "../json.ts";
+import type { JsonValue } from "@triarch/apimachinery";
 import type { FieldSchema, ScalarKind, ValueSchema } from "../schema/type-schema.ts";
 import { fieldSchema, typeSchema } from "../schema/type-table.ts";
 import { zeroOfField } from "../schema/zero-values.ts";

@@ -1,8 +1,7 @@
 // Which fields differ between two versions of an object: there only now, changed, or there no more.
 // Values that are owned whole are compared whole. A list or map that is empty on both sides counts as one value, so that
 // `{}` and `null` stay different.
-import type { JsonObject, JsonValue } from "../json.ts";
-import { deepEqual, isList, isObject, ownField } from "../meta/mutable.ts";
+import { deepEqual, isList, isObject, type JsonObject, type JsonValue, ownField } from "@triarch/apimachinery";
 import type { ApplyList, ApplyMap, ApplyType } from "./apply-type.ts";
 import { deducedMap } from "./field-set.ts";
 import { itemElement } from "./list-items.ts";

@@ -1,7 +1,6 @@
 // What is wrong with an applied configuration: unknown fields, values of a wrong type, list items that can't be known or
 // are there twice. Texts are Kubernetes'.
-import type { JsonObject, JsonValue } from "../json.ts";
-import { isList, isObject } from "../meta/mutable.ts";
+import { isList, isObject, type JsonObject, type JsonValue } from "@triarch/apimachinery";
 import { goValueText } from "../patch/patch-error.ts";
 import type { ApplyList, ApplyMap, ApplyScalar, ApplyType } from "./apply-type.ts";
 import { deducedMap } from "./field-set.ts";

@@ -1,5 +1,5 @@
 // An apply that would change what others own: 409, with one cause per field.
-import { failure, type FailureStatus } from "../meta/status.ts";
+import { failure, type FailureStatus } from "@triarch/apimachinery";
 import { type ManagerEntry, type ManagerName } from "./managers.ts";
 import { compareText } from "./path-element.ts";
 import { forEachPath, type PathSet, pathText } from "./path-set.ts";

@@ -1,7 +1,14 @@
 // The fields that the creator of an object owns, straight as FieldsV1: what `compareObjects` finds between an object of
 // which nothing is set and the new one. Creates are frequent and look at nobody else's fields, so no path sets are made.
-import type { JsonObject, JsonValue } from "../json.ts";
-import { deepEqual, isList, isObject, type MutableObject, ownField } from "../meta/mutable.ts";
+import {
+  deepEqual,
+  isList,
+  isObject,
+  type JsonObject,
+  type JsonValue,
+  type MutableObject,
+  ownField,
+} from "@triarch/apimachinery";
 import type { ApplyList, ApplyMap, ApplyType } from "./apply-type.ts";
 import { deducedMap } from "./field-set.ts";
 import { leafNode } from "./fields-v1.ts";

@@ -4,18 +4,21 @@
 //   keepUnchangedTimes         the last step of an update: a write that changes nothing but a time changes nothing
 // I1. An object without managed fields stays without until somebody applies to it; then all it has belongs to
 //     `before-first-apply`. So objects from before and objects whose client reset the list work alike.
-import type { JsonObject, JsonValue } from "../json.ts";
 import {
+  badRequest,
   childOf,
   deepEqual,
+  failure,
   isList,
   isObject,
+  type JsonObject,
+  type JsonValue,
   type MutableObject,
   type MutableValue,
   objectAt,
-} from "../meta/mutable.ts";
-import { badRequest, failure, StatusError } from "../meta/status.ts";
-import { timeText } from "../meta/time.ts";
+  StatusError,
+  timeText,
+} from "@triarch/apimachinery";
 import { capUpdateManagers } from "./cap-managers.ts";
 import { configurationErrors, configurationErrorText } from "./configuration-errors.ts";
 import { conflictStatus } from "./conflicts.ts";

@@ -1,6 +1,5 @@
 // The fields that a document names, as a path set: what an applied configuration owns.
-import type { JsonObject, JsonValue } from "../json.ts";
-import { isList, isObject } from "../meta/mutable.ts";
+import { isList, isObject, type JsonObject, type JsonValue } from "@triarch/apimachinery";
 import type { ApplyList, ApplyMap, ApplyType } from "./apply-type.ts";
 import { itemElement } from "./list-items.ts";
 import { fieldElement, type PathElement } from "./path-element.ts";

@@ -2,8 +2,7 @@
 // it ends and others go on.
 //   {"f:metadata": {"f:labels": {".": {}, "f:app": {}}}}   metadata.labels and metadata.labels.app
 import { assert } from "@triarch/base";
-import type { JsonValue } from "../json.ts";
-import { isObject, type MutableObject, setOwn } from "../meta/mutable.ts";
+import { isObject, type JsonValue, type MutableObject, setOwn } from "@triarch/apimachinery";
 import { compareElements, type PathElement, readElement } from "./path-element.ts";
 import { below, emptyPathSet, isEmptySet, type PathSet } from "./path-set.ts";
 

@@ -3,8 +3,15 @@
 // item, and where they end lies the tree that was made for the first of them. Only what decides the tree is a step:
 //   {"metadata":{"name":"a"},"spec":{"containers":[{"name":"web","image":"b"}]}}
 //   metadata, name, end, spec, containers, "web", name, image, end, end, end, end
-import type { JsonObject, JsonValue } from "../json.ts";
-import { deepEqual, isList, isObject, type MutableObject, ownField } from "../meta/mutable.ts";
+import {
+  deepEqual,
+  isList,
+  isObject,
+  type JsonObject,
+  type JsonValue,
+  type MutableObject,
+  ownField,
+} from "@triarch/apimachinery";
 import type { ApplyList, ApplyMap, ApplyType } from "./apply-type.ts";
 import { createdFields } from "./created-fields.ts";
 import { deducedMap } from "./field-set.ts";

@@ -1,9 +1,17 @@
 // The annotation with which kubectl's client-side apply remembers what it applied. When kubectl changes over to
 // server-side apply, fields that the annotation names and nobody changed since are taken without a conflict, and the
 // annotation follows, so that it can change back.
-import type { JsonObject, JsonValue } from "../json.ts";
+import {
+  childOf,
+  deepCopy,
+  isObject,
+  type JsonObject,
+  type JsonValue,
+  type MutableObject,
+  objectAt,
+  textAt,
+} from "@triarch/apimachinery";
 import { sortedJson } from "../meta/map-json.ts";
-import { childOf, deepCopy, isObject, type MutableObject, objectAt, textAt } from "../meta/mutable.ts";
 import { compareObjects } from "./compare.ts";
 import { configurationErrors } from "./configuration-errors.ts";
 import type { Conflict } from "./conflicts.ts";

@@ -1,6 +1,5 @@
 // By what the items of a list are known: the values of their keys, or themselves.
-import type { JsonValue } from "../json.ts";
-import { isObject, ownField } from "../meta/mutable.ts";
+import { isObject, type JsonValue, ownField } from "@triarch/apimachinery";
 import type { ApplyList, ListKey } from "./apply-type.ts";
 import { compareElements, compareValues, keyElement, type PathElement, valueElement } from "./path-element.ts";
 

@@ -1,6 +1,6 @@
 // What field management must know of a written resource: its type, the same type in other versions, and which fields
 // are tracked on the path that is written. Made once per resource and subresource.
-import type { JsonObject } from "../json.ts";
+import type { JsonObject } from "@triarch/apimachinery";
 import type { CustomType } from "../schema/custom-type.ts";
 import { apiVersionOf } from "../schema/resources.ts";
 import { typeNameOfKind } from "../schema/type-table.ts";

@@ -1,7 +1,14 @@
 // Who owns which fields: `metadata.managedFields` as a map. An entry is known by manager, operation and subresource, and
 // an Update's also by its API version: a manager that applies has one entry, whatever versions it applied.
-import type { JsonObject, JsonValue } from "../json.ts";
-import { isList, isObject, type MutableObject, objectAt, textAt } from "../meta/mutable.ts";
+import {
+  isList,
+  isObject,
+  type JsonObject,
+  type JsonValue,
+  type MutableObject,
+  objectAt,
+  textAt,
+} from "@triarch/apimachinery";
 import { parseFieldsV1, writeFieldsV1 } from "./fields-v1.ts";
 import { compareText } from "./path-element.ts";
 import type { PathSet } from "./path-set.ts";

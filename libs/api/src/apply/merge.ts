@@ -1,14 +1,15 @@
 // Lays an applied configuration over an object: what the configuration names wins, everything else stays.
-import type { JsonObject, JsonValue } from "../json.ts";
 import {
   deepCopyValue,
   isList,
   isObject,
+  type JsonObject,
+  type JsonValue,
   type MutableObject,
   type MutableValue,
   ownField,
   setOwn,
-} from "../meta/mutable.ts";
+} from "@triarch/apimachinery";
 import type { ApplyList, ApplyMap, ApplyType } from "./apply-type.ts";
 import { deducedMap } from "./field-set.ts";
 import { itemElement } from "./list-items.ts";

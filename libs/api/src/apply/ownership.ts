@@ -1,8 +1,7 @@
 // Who owns what after a write. An update takes the fields it changes from everybody. An apply takes what its configuration
 // names: changing a field that somebody else owns is a conflict unless it is forced, naming a field with the value it has
 // is sharing it, and what the manager named last time and does not name now goes, unless somebody else owns it.
-import type { JsonObject } from "../json.ts";
-import { deepCopy, deepEqual, type MutableObject } from "../meta/mutable.ts";
+import { deepCopy, deepEqual, type JsonObject, type MutableObject } from "@triarch/apimachinery";
 import type { ApplyMap } from "./apply-type.ts";
 import { compareObjects, type Comparison, isSame } from "./compare.ts";
 import type { Conflict } from "./conflicts.ts";

@@ -4,8 +4,7 @@
 //   v:"x"             the item of a set that equals a value
 //   i:0               the item at an index
 // The text is canonical (keys sorted, compact JSON), so that two steps are the same exactly when their texts are.
-import type { JsonObject, JsonValue } from "../json.ts";
-import { isObject } from "../meta/mutable.ts";
+import { isObject, type JsonObject, type JsonValue } from "@triarch/apimachinery";
 
 export type PathElement = string;
 

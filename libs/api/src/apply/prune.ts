@@ -1,6 +1,14 @@
 // Takes fields out of a document, or everything else: by path set and type.
-import type { JsonObject, JsonValue } from "../json.ts";
-import { deepCopyValue, isList, isObject, type MutableObject, type MutableValue, setOwn } from "../meta/mutable.ts";
+import {
+  deepCopyValue,
+  isList,
+  isObject,
+  type JsonObject,
+  type JsonValue,
+  type MutableObject,
+  type MutableValue,
+  setOwn,
+} from "@triarch/apimachinery";
 import type { ApplyList, ApplyMap, ApplyType } from "./apply-type.ts";
 import { deducedMap } from "./field-set.ts";
 import { itemElement } from "./list-items.ts";

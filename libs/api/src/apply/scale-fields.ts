@@ -1,7 +1,6 @@
 // The scale subresource is another kind with one field of the object in it, its replicas. Owners of that field look like
 // owners of `spec.replicas` of a Scale while it is written, and go back afterwards.
-import type { JsonValue } from "../json.ts";
-import type { MutableValue } from "../meta/mutable.ts";
+import type { JsonValue, MutableValue } from "@triarch/apimachinery";
 import {
   type ManagerEntry,
   type ManagerId,

@@ -1,5 +1,6 @@
 // Cron schedules as Kubernetes reads them: five fields, names of months and weekdays, ranges, steps, and a few words
 // like `@daily`. Only what a schedule says is read here; when it is next due is for who knows the clock.
+import { parseGoDurationNanos } from "@triarch/base";
 import { isTimeZone } from "./time-zone.ts";
 
 export interface CronFields {
@@ -73,31 +74,10 @@ function parseWord(text: string): CronSchedule {
   return { kind: "every", seconds: Math.max(1, Math.floor(seconds)) };
 }
 
-const unitSeconds: Readonly<Record<string, number>> = {
-  ns: 1e-9,
-  us: 1e-6,
-  "\u00b5s": 1e-6,
-  "\u03bcs": 1e-6,
-  ms: 1e-3,
-  s: 1,
-  m: 60,
-  h: 3600,
-};
-
 /** Go's durations: `1h30m`, `1.5s`. */
 function durationSeconds(text: string): number | undefined {
-  if (text === "0") return 0;
-  const part = /(\d+\.?\d*|\.\d+)(ns|us|\u00b5s|\u03bcs|ms|s|m|h)/gy;
-  const sign = /^[+-]/.exec(text)?.[0] ?? "";
-  part.lastIndex = sign.length;
-  let seconds = 0;
-  let end = sign.length;
-  for (let found = part.exec(text); found !== null; found = part.exec(text)) {
-    seconds += Number(found[1]) * (unitSeconds[found[2] ?? ""] ?? 0);
-    end = part.lastIndex;
-  }
-  if (end !== text.length || end === sign.length) return undefined;
-  return sign === "-" ? -seconds : seconds;
+  const nanos = parseGoDurationNanos(text);
+  return nanos === undefined ? undefined : Number(nanos) / 1e9;
 }
 
 function parseFields(text: string): CronFields {

@@ -1,16 +1,17 @@
 // Conversion of custom resources by a webhook: what it is sent, and what it may answer. Identity and bookkeeping of an object
 // stay as they are, whatever the webhook says. Source: kubernetes.io, "Versions in CustomResourceDefinitions".
-import type { JsonObject, JsonValue } from "../json.ts";
 import {
   childOf,
   deepCopy,
   deepCopyValue,
   isObject,
+  type JsonObject,
+  type JsonValue,
   listAt,
   type MutableObject,
   objectAt,
   textAt,
-} from "../meta/mutable.ts";
+} from "@triarch/apimachinery";
 
 /** An answer that is none; `message` says why. */
 export class ConversionError extends Error {

@@ -2,7 +2,7 @@
 import type { ApplyMap, ApplyType } from "../apply/apply-type.ts";
 import { applyTypeOf } from "../apply/apply-type.ts";
 import { compareText } from "../apply/path-element.ts";
-import { isList } from "../meta/mutable.ts";
+import { isList } from "@triarch/apimachinery";
 import { propertiesOf, schemaAt, type SchemaNode } from "../validation/crd-tree.ts";
 
 const metaType = "io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta";

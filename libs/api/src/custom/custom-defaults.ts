@@ -1,7 +1,14 @@
 // Defaults of a schema put into an object. A null where there may be none counts as absent.
-import type { JsonValue } from "../json.ts";
-import { deepCopyValue, isObject, type MutableObject, type MutableValue, setOwn } from "../meta/mutable.ts";
-import { requestEntityTooLarge, StatusError } from "../meta/status.ts";
+import {
+  deepCopyValue,
+  isObject,
+  type JsonValue,
+  type MutableObject,
+  type MutableValue,
+  requestEntityTooLarge,
+  setOwn,
+  StatusError,
+} from "@triarch/apimachinery";
 import { propertiesOf, schemaAt, type SchemaNode } from "../validation/crd-tree.ts";
 
 /** What defaults may add to one object, in characters of JSON: a short list may stand for gigabytes. */

@@ -1,14 +1,15 @@
 // From a CustomResourceDefinition to the resources that it brings: one for each served version of it.
-import type {
-  CustomResourceDefinition,
-  CustomResourceDefinitionVersion,
-  WebhookConversion,
-} from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
+import {
+  type CustomResourceDefinition,
+  type CustomResourceDefinitionVersion,
+  type JsonObject,
+  objectAt,
+  textAt,
+  type WebhookConversion,
+} from "@triarch/apimachinery";
 import { isEstablished } from "../kinds/custom-resource-definitions.ts";
 import type { CustomConversion, CustomType } from "../schema/custom-type.ts";
 import type { ResourceInfo, SubresourceInfo } from "../schema/resource-info.ts";
-import { objectAt, textAt } from "../meta/mutable.ts";
 import type { SchemaNode } from "../validation/crd-tree.ts";
 import { type Sparse, sparse } from "../validation/sparse.ts";
 import { customApplyType } from "./custom-apply-type.ts";

@@ -1,11 +1,15 @@
 // Rules in CEL, judged on the objects themselves: `self` is the value where a rule stands, `oldSelf` what it was before. A rule
 // about the change is only asked where there was something; other rules let stay what did not change, with a warning.
-import { type CelProgram, compileCel } from "../cel/compile.ts";
-import { evaluateCel, type Variables } from "../cel/evaluate.ts";
-import { fromJson } from "../cel/json.ts";
-import { optionalOf } from "../cel/types.ts";
-import { type CelValue, isError } from "../cel/values.ts";
-import type { JsonObject, JsonValue } from "../json.ts";
+import {
+  type CelProgram,
+  type CelValue,
+  compileCel,
+  evaluateCel,
+  fromJson,
+  isError,
+  optionalOf,
+  type Variables,
+} from "@triarch/cel";
 import {
   duplicate,
   type FieldError,
@@ -13,9 +17,13 @@ import {
   forbidden,
   invalid,
   invalidAltogether,
+  isList,
+  isObject,
+  type JsonObject,
+  type JsonValue,
   required,
-} from "../meta/field-error.ts";
-import { isList, isObject, textAt } from "../meta/mutable.ts";
+  textAt,
+} from "@triarch/apimachinery";
 import { Correlation } from "../validation/correlation.ts";
 import { type CelShape, celShape } from "../validation/crd-cel-types.ts";
 import { rulesOf } from "../validation/crd-rules.ts";

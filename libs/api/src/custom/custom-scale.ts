@@ -1,19 +1,21 @@
 // The scale of custom resources: where it stands in an object is for the definition to say.
-import type { CustomResourceSubresourceScale } from "../generated/types.generated.ts";
-import type { JsonObject, JsonValue } from "../json.ts";
-import type { ScaleAccess } from "../kinds/strategy.ts";
-import { type FieldError, invalid } from "../meta/field-error.ts";
-import { isGoInteger } from "../meta/go-number.ts";
 import {
   carryField,
   childOf,
+  type CustomResourceSubresourceScale,
+  type FieldError,
+  invalid,
+  isGoInteger,
   isList,
   isObject,
+  type JsonObject,
+  type JsonValue,
   type MutableObject,
   objectAt,
   ownField,
   setOwn,
-} from "../meta/mutable.ts";
+} from "@triarch/apimachinery";
+import type { ScaleAccess } from "../kinds/strategy.ts";
 import { goValueText } from "../patch/patch-error.ts";
 import type { Errors } from "../validation/basics.ts";
 import type { Sparse } from "../validation/sparse.ts";

@@ -1,14 +1,25 @@
 // How custom resources are prepared and judged: by their schema, its lists and rules. What was invalid already and did not
 // change may stay. Source: Kubernetes' strategy for custom resources.
-import { countSteps, StepsError } from "../cel/steps.ts";
-import type { JsonObject, JsonValue } from "../json.ts";
+import { countSteps, StepsError } from "@triarch/cel";
+import {
+  carryField,
+  childOf,
+  deepEqual,
+  dns1123Subdomain,
+  type FieldError,
+  generationOf,
+  invalid,
+  type JsonObject,
+  type JsonValue,
+  labelKey,
+  objectAt,
+  ownField,
+  requestEntityTooLarge,
+  StatusError,
+  validateObjectMeta,
+} from "@triarch/apimachinery";
 import { defineStrategy, keepMetadata } from "../kinds/generic.ts";
 import type { KindStrategy } from "../kinds/strategy.ts";
-import { type FieldError, invalid } from "../meta/field-error.ts";
-import { carryField, childOf, deepEqual, objectAt, ownField } from "../meta/mutable.ts";
-import { dns1123Subdomain, labelKey } from "../meta/names.ts";
-import { generationOf, validateObjectMeta } from "../meta/object-meta.ts";
-import { requestEntityTooLarge, StatusError } from "../meta/status.ts";
 import type { Errors } from "../validation/basics.ts";
 import { goValueText } from "../patch/patch-error.ts";
 import type { SchemaNode } from "../validation/crd-tree.ts";

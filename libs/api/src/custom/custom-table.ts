@@ -1,8 +1,6 @@
 // Tables of custom resources: the name, then the columns of the definition, or the age where it has none.
-import type { CustomResourceColumnDefinition } from "../generated/types.generated.ts";
-import type { JsonValue } from "../json.ts";
+import { type CustomResourceColumnDefinition, type JsonValue, parseTime } from "@triarch/apimachinery";
 import { goMapJson } from "../meta/map-json.ts";
-import { parseTime } from "../meta/time.ts";
 import { ageText, nameOf } from "../tables/cells.ts";
 import { ageColumn, type ColumnDefinition, type KindTable, nameColumn } from "../tables/table.ts";
 import type { Sparse } from "../validation/sparse.ts";

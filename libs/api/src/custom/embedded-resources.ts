@@ -1,10 +1,18 @@
 // Whole objects inside of custom resources (`x-kubernetes-embedded-resource`): they say what they are, and their metadata is
 // judged as that of all objects, but for the name, which they may do without.
-import type { JsonObject, JsonValue } from "../json.ts";
-import { type FieldError, invalid, required } from "../meta/field-error.ts";
-import { isObject, objectAt, textAt } from "../meta/mutable.ts";
-import { dns1035Label, pathSegment } from "../meta/names.ts";
-import { validateObjectMeta } from "../meta/object-meta.ts";
+import {
+  dns1035Label,
+  type FieldError,
+  invalid,
+  isObject,
+  type JsonObject,
+  type JsonValue,
+  objectAt,
+  pathSegment,
+  required,
+  textAt,
+  validateObjectMeta,
+} from "@triarch/apimachinery";
 import type { Errors } from "../validation/basics.ts";
 import type { SchemaNode } from "../validation/crd-tree.ts";
 import { ValueVisitor } from "./visit-values.ts";

@@ -1,7 +1,6 @@
 // Paths into objects as columns of tables and scales have them: `.spec.size`, `.status.conditions[?(@.type=="Ready")].status`.
 // Source: kubernetes.io, "JSONPath Support".
-import type { JsonObject, JsonValue } from "../json.ts";
-import { isList, isObject, ownField } from "../meta/mutable.ts";
+import { isList, isObject, type JsonObject, type JsonValue, ownField } from "@triarch/apimachinery";
 
 type Step = (value: JsonValue) => readonly JsonValue[];
 

@@ -1,8 +1,14 @@
 // Lists that are sets or maps hold nothing twice.
 import { valueElement } from "../apply/path-element.ts";
-import type { JsonObject, JsonValue } from "../json.ts";
-import { duplicate, type FieldError, invalid } from "../meta/field-error.ts";
-import { isList, isObject } from "../meta/mutable.ts";
+import {
+  duplicate,
+  type FieldError,
+  invalid,
+  isList,
+  isObject,
+  type JsonObject,
+  type JsonValue,
+} from "@triarch/apimachinery";
 import type { Errors } from "../validation/basics.ts";
 import { keyOf, keyText } from "../validation/correlation.ts";
 import type { SchemaNode } from "../validation/crd-tree.ts";

@@ -1,16 +1,17 @@
 // Documents of custom resources: metadata is read as that of all objects, what the schema lacks is left out and named, and
 // the rest stays as it is written, empty lists and zeros included.
 // Source: kubernetes.io, "Custom Resources", on pruning and defaulting.
-import type { JsonObject, JsonValue } from "../json.ts";
 import {
   deepCopyValue,
   isList,
   isObject,
+  type JsonObject,
+  type JsonValue,
   type MutableObject,
   type MutableValue,
   ownField,
   setOwn,
-} from "../meta/mutable.ts";
+} from "@triarch/apimachinery";
 import { type Finding, findingsMax } from "../structure/findings.ts";
 import { readStructure, type StructureResult } from "../structure/structure.ts";
 import { schemaAt, type SchemaNode } from "../validation/crd-tree.ts";

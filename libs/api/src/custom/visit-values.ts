@@ -1,6 +1,5 @@
 // The values in a custom resource, each with the part of the schema that is about it.
-import type { JsonObject, JsonValue } from "../json.ts";
-import { isList, isObject, ownField } from "../meta/mutable.ts";
+import { isList, isObject, type JsonObject, type JsonValue, ownField } from "@triarch/apimachinery";
 import { propertiesOf, schemaAt, type SchemaNode } from "../validation/crd-tree.ts";
 
 type Visit = (path: string, node: SchemaNode, value: JsonValue) => void;

@@ -1,6 +1,5 @@
 // Amounts of resources are kept in thousandths at the finest.
-import type { MutableObject } from "../meta/mutable.ts";
-import { parseQuantity, quantityMilliValue, quantityText } from "../quantity/quantity.ts";
+import { type MutableObject, parseQuantity, quantityMilliValue, quantityText } from "@triarch/apimachinery";
 import { objectIn } from "./set.ts";
 
 const nanosOfMilli = 1_000_000n;

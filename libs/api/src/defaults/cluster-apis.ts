@@ -1,6 +1,6 @@
 // Defaults of the groups that configure the API server itself: webhooks and policies, flow control, custom resources,
 // aggregated APIs.
-import type { MutableObject } from "../meta/mutable.ts";
+import type { MutableObject } from "@triarch/apimachinery";
 import { ensureObject, isUnset, objectIn, objectsIn, setDefaults, setMissing } from "./set.ts";
 import type { Defaulter } from "./set.ts";
 

@@ -1,5 +1,5 @@
 // Defaults of containers, init containers and ephemeral containers, their probes, hooks and environment.
-import type { MutableObject } from "../meta/mutable.ts";
+import type { MutableObject } from "@triarch/apimachinery";
 import { roundAmounts } from "./amounts.ts";
 import { objectIn, objectsIn, setDefaults } from "./set.ts";
 

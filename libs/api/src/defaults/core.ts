@@ -1,8 +1,6 @@
 // Defaults of the core group, pods apart.
 import { utf8 } from "@triarch/base";
-import { setOwn } from "../meta/mutable.ts";
-import type { MutableObject } from "../meta/mutable.ts";
-import { base64Text } from "../protobuf/base64.ts";
+import { base64Text, type MutableObject, setOwn } from "@triarch/apimachinery";
 import { roundAmounts } from "./amounts.ts";
 import { defaultPod, defaultPodSpec, defaultPodTemplate } from "./pod.ts";
 import { ensureObject, fillFrom, isEmptyMap, isUnset, objectIn, objectsIn, setDefaults, setMissing } from "./set.ts";

@@ -1,6 +1,6 @@
 // Which kind has which defaults. They are what kube-apiserver fills in on decoding, before admission; what allocators,
 // admission and strategies add (addresses, service accounts, priorities, finalizers) is not here.
-import type { MutableObject } from "../meta/mutable.ts";
+import type { MutableObject } from "@triarch/apimachinery";
 import {
   admissionDefaults,
   apiExtensionsDefaults,

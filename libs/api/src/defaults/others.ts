@@ -1,5 +1,5 @@
 // Defaults of the groups that have few: discovery, networking, rbac, resource, scheduling, storage.
-import type { MutableObject } from "../meta/mutable.ts";
+import type { MutableObject } from "@triarch/apimachinery";
 import { ensureObject, isUnset, objectIn, objectsIn, setDefaults, setMissing } from "./set.ts";
 import type { Defaulter } from "./set.ts";
 import { defaultVolumeSource } from "./volume.ts";

@@ -1,7 +1,15 @@
 // Resources of a pod as a whole: what its containers need together, and what that makes of what the pod leaves out.
-import type { Pod, PodSpec } from "../generated/types.generated.ts";
-import { type MutableObject, typed } from "../meta/mutable.ts";
-import { addQuantities, compareQuantities, parseQuantity, type Quantity, quantityText } from "../quantity/quantity.ts";
+import {
+  addQuantities,
+  compareQuantities,
+  type MutableObject,
+  parseQuantity,
+  type Pod,
+  type PodSpec,
+  type Quantity,
+  quantityText,
+  typed,
+} from "@triarch/apimachinery";
 import { ensureObject, isEmptyMap, objectIn } from "./set.ts";
 
 /** Amounts by the name of the resource. */

@@ -1,6 +1,6 @@
 // Defaults of pods and pod templates. A Pod gets some that a template does not: requests from limits, host ports, service
 // links.
-import type { MutableObject } from "../meta/mutable.ts";
+import type { MutableObject } from "@triarch/apimachinery";
 import { roundAmounts } from "./amounts.ts";
 import { defaultContainer } from "./container.ts";
 import { defaultPodResources } from "./pod-resources.ts";

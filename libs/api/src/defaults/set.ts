@@ -1,6 +1,6 @@
 // Setting defaults on a document: small words that read like the tables they implement. A field counts as not set where Go
 // would see its zero value: absent, `null` or, for texts, empty.
-import type { MutableObject, MutableValue } from "../meta/mutable.ts";
+import type { MutableObject, MutableValue } from "@triarch/apimachinery";
 
 /** Fills in the defaults of one kind, or of one struct inside several kinds, in place. */
 export type Defaulter = (object: MutableObject) => void;

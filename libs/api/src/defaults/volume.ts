@@ -1,5 +1,5 @@
 // Defaults of pod volumes and of the sources that persistent volumes share with them.
-import type { MutableObject, MutableValue } from "../meta/mutable.ts";
+import type { MutableObject, MutableValue } from "@triarch/apimachinery";
 import { roundAmounts } from "./amounts.ts";
 import { defaultFieldRef, pullPolicyOf } from "./container.ts";
 import { objectIn, objectsIn, setDefaults, setMissing } from "./set.ts";

@@ -1,5 +1,5 @@
 // Defaults of apps, batch and autoscaling.
-import type { MutableObject, MutableValue } from "../meta/mutable.ts";
+import type { MutableObject, MutableValue } from "@triarch/apimachinery";
 import { defaultCpuTarget } from "../schema/autoscaler-versions.ts";
 import { templateGenerationAnnotation } from "../structure/field-annotations.ts";
 import { fieldOrEmptied } from "../structure/emptied.ts";

@@ -1,7 +1,6 @@
 // Discovery documents of the served resources, legacy and aggregated, as kube-apiserver writes them. What is not in the
 // table of served resources is in none of them.
-import type { JsonObject } from "../json.ts";
-import { base64Text } from "../protobuf/base64.ts";
+import { base64Text, type JsonObject } from "@triarch/apimachinery";
 import { contentHash } from "../schema/content-hash.ts";
 import type { ResourceInfo, SubresourceInfo } from "../schema/resource-info.ts";
 import { apiVersionOf, resources } from "../schema/resources.ts";

@@ -1,6 +1,5 @@
 // Group versions that another API server answers for, as they stand in discovery beside this server's own.
-import type { JsonObject, JsonValue } from "../json.ts";
-import { isObject, listAt, textAt } from "../meta/mutable.ts";
+import { isObject, type JsonObject, type JsonValue, listAt, textAt } from "@triarch/apimachinery";
 
 export interface RemoteVersion {
   readonly group: string;

@@ -1,22 +1,30 @@
 // Admission policies in CEL, validating and mutating, and their bindings.
-import { isCelIdentifier } from "../cel/names.ts";
-import { type CelType, dyn } from "../cel/types.ts";
-import type {
-  MatchResources,
-  MutatingAdmissionPolicyBindingSpec,
-  MutatingAdmissionPolicySpec,
-  Mutation,
-  ParamKind,
-  ParamRef,
-  ValidatingAdmissionPolicy,
-  ValidatingAdmissionPolicyBindingSpec,
-  ValidatingAdmissionPolicySpec,
-  Validation,
-  Variable,
-} from "../generated/types.generated.ts";
-import { duplicate, type FieldError, forbidden, invalid, notSupported, required } from "../meta/field-error.ts";
-import { objectAt, textAt } from "../meta/mutable.ts";
-import { dns1035Label, dns1123Subdomain, pathSegment, qualifiedName } from "../meta/names.ts";
+import { type CelType, dyn, isCelIdentifier } from "@triarch/cel";
+import {
+  dns1035Label,
+  dns1123Subdomain,
+  duplicate,
+  type FieldError,
+  forbidden,
+  invalid,
+  type MatchResources,
+  type MutatingAdmissionPolicyBindingSpec,
+  type MutatingAdmissionPolicySpec,
+  type Mutation,
+  notSupported,
+  objectAt,
+  type ParamKind,
+  type ParamRef,
+  pathSegment,
+  qualifiedName,
+  required,
+  textAt,
+  type ValidatingAdmissionPolicy,
+  type ValidatingAdmissionPolicyBindingSpec,
+  type ValidatingAdmissionPolicySpec,
+  type Validation,
+  type Variable,
+} from "@triarch/apimachinery";
 import {
   admissionScope,
   checkAdmissionCel,

@@ -1,6 +1,5 @@
 // Can the API behind an APIService be reached? One without a service is this server's own.
-import type { JsonObject } from "../json.ts";
-import { isObject, listAt, numberAt, objectAt, textAt } from "../meta/mutable.ts";
+import { isObject, type JsonObject, listAt, numberAt, objectAt, textAt } from "@triarch/apimachinery";
 import { accept, type Condition } from "./own-status.ts";
 
 const type = "Available";

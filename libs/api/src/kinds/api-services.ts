@@ -1,10 +1,20 @@
 // APIServices: which server answers for a group version. Without a service it is this one.
-import type { APIService, APIServiceSpec } from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
-import { type FieldError, invalid, notSupported, required } from "../meta/field-error.ts";
-import { objectAt, textAt } from "../meta/mutable.ts";
-import { dns1035Label, dns1123Subdomain, pathSegment, validPort } from "../meta/names.ts";
-import { base64Bytes } from "../protobuf/base64.ts";
+import {
+  type APIService,
+  type APIServiceSpec,
+  base64Bytes,
+  dns1035Label,
+  dns1123Subdomain,
+  type FieldError,
+  invalid,
+  type JsonObject,
+  notSupported,
+  objectAt,
+  pathSegment,
+  required,
+  textAt,
+  validPort,
+} from "@triarch/apimachinery";
 import { checkText, type Errors } from "../validation/basics.ts";
 import { sparse } from "../validation/sparse.ts";
 import { defineStrategy, keepMetadata } from "./generic.ts";

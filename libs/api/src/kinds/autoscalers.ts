@@ -1,17 +1,26 @@
 // HorizontalPodAutoscalers, in both versions: what is judged is always the stored form, autoscaling/v2.
-import type {
-  CrossVersionObjectReference,
-  HorizontalPodAutoscalerSpec,
-  HPAScalingRules,
-  MetricIdentifier,
-  MetricSpec,
-  MetricTarget,
-} from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
-import { type FieldError, forbidden, invalid, notSupported, required } from "../meta/field-error.ts";
-import { childOf, numberAt, objectAt, textAt } from "../meta/mutable.ts";
-import { dns1123Label, pathSegment } from "../meta/names.ts";
-import { isQuantity, parseQuantity } from "../quantity/quantity.ts";
+import {
+  childOf,
+  type CrossVersionObjectReference,
+  dns1123Label,
+  type FieldError,
+  forbidden,
+  type HorizontalPodAutoscalerSpec,
+  type HPAScalingRules,
+  invalid,
+  isQuantity,
+  type JsonObject,
+  type MetricIdentifier,
+  type MetricSpec,
+  type MetricTarget,
+  notSupported,
+  numberAt,
+  objectAt,
+  parseQuantity,
+  pathSegment,
+  required,
+  textAt,
+} from "@triarch/apimachinery";
 import { storedAutoscalerVersion } from "../schema/autoscaler-versions.ts";
 import { convertToVersion } from "../schema/versions.ts";
 import { checkNonNegative, checkText, type Errors } from "../validation/basics.ts";

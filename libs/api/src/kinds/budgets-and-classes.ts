@@ -1,10 +1,24 @@
 // Small kinds that say how pods may be run: disruption budgets, priority classes, runtime classes.
-import type { PodDisruptionBudget, PriorityClass, RuntimeClass, Toleration } from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
-import { duplicate, type FieldError, forbidden, invalid, required } from "../meta/field-error.ts";
-import { numberAt, objectAt, ownField, textAt, typed } from "../meta/mutable.ts";
-import { dns1123Label, pathSegment } from "../meta/names.ts";
-import { validateLabels } from "../meta/object-meta.ts";
+import {
+  dns1123Label,
+  duplicate,
+  type FieldError,
+  forbidden,
+  invalid,
+  type JsonObject,
+  numberAt,
+  objectAt,
+  ownField,
+  pathSegment,
+  type PodDisruptionBudget,
+  type PriorityClass,
+  required,
+  type RuntimeClass,
+  textAt,
+  type Toleration,
+  typed,
+  validateLabels,
+} from "@triarch/apimachinery";
 import {
   checkEnum,
   checkIntOrPercent,

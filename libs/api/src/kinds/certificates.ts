@@ -1,27 +1,29 @@
 // CertificateSigningRequests: who asks is what the server saw, not what the request says; spec and requester never change.
-import type { CertificateSigningRequest, CertificateSigningRequestCondition } from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
 import {
+  carryField,
+  type CertificateSigningRequest,
+  type CertificateSigningRequestCondition,
+  childOf,
+  deepCopy,
+  dns1123Label,
+  dns1123Subdomain,
   duplicate,
   type FieldError,
   forbidden,
   invalid,
-  notSupported,
-  required,
-  tooLong,
-} from "../meta/field-error.ts";
-import {
-  carryField,
-  childOf,
-  deepCopy,
   isObject,
+  type JsonObject,
   listAt,
   type MutableObject,
+  type NameCheck,
+  notSupported,
   objectAt,
+  pathSegment,
+  required,
   textAt,
-} from "../meta/mutable.ts";
-import { dns1123Label, dns1123Subdomain, type NameCheck, pathSegment } from "../meta/names.ts";
-import { timeText } from "../meta/time.ts";
+  timeText,
+  tooLong,
+} from "@triarch/apimachinery";
 import { fieldOrEmptied } from "../structure/emptied.ts";
 import { certificatesProblem, requestProblem } from "../validation/pem.ts";
 import type { Errors } from "../validation/basics.ts";

@@ -1,11 +1,24 @@
 // ConfigMaps, Secrets and ServiceAccounts.
 import { utf8 } from "@triarch/base";
-import type { JsonObject } from "../json.ts";
-import { type FieldError, forbidden, invalid, required, tooLong } from "../meta/field-error.ts";
-import { childOf, deepEqual, isObject, listAt, type MutableObject, objectAt, textAt } from "../meta/mutable.ts";
-import { configMapKey } from "../meta/names.ts";
+import {
+  base64Bytes,
+  base64Text,
+  childOf,
+  configMapKey,
+  deepEqual,
+  type FieldError,
+  forbidden,
+  invalid,
+  isObject,
+  type JsonObject,
+  listAt,
+  type MutableObject,
+  objectAt,
+  required,
+  textAt,
+  tooLong,
+} from "@triarch/apimachinery";
 import { checkText, type Errors, immutable } from "../validation/basics.ts";
-import { base64Bytes, base64Text } from "../protobuf/base64.ts";
 import { readEmbeddedJson } from "../validation/embedded-json.ts";
 import { keyPairProblem } from "../validation/key-pair.ts";
 import { defineStrategy } from "./generic.ts";

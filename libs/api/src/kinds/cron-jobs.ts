@@ -1,11 +1,19 @@
 // CronJobs: a schedule, and the template of the Jobs that are made by it.
-import type { CronJobSpec } from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
+import {
+  type CronJobSpec,
+  type FieldError,
+  invalid,
+  type JsonObject,
+  maxLengthText,
+  notSupported,
+  objectAt,
+  ownField,
+  required,
+  textAt,
+  typed,
+} from "@triarch/apimachinery";
 import { CronError, parseCronSchedule } from "../cron/cron-schedule.ts";
 import { isTimeZone } from "../cron/time-zone.ts";
-import { type FieldError, invalid, notSupported, required } from "../meta/field-error.ts";
-import { objectAt, ownField, textAt, typed } from "../meta/mutable.ts";
-import { maxLengthText } from "../meta/names.ts";
 import { checkEnum, checkNonNegative, type Errors } from "../validation/basics.ts";
 import { validateJobSpec } from "../validation/job-spec.ts";
 import { cronJobWarnings } from "../validation/workload-warnings.ts";

@@ -1,36 +1,35 @@
 // What drivers of container storage write: CSIDrivers, CSINodes, capacities, attachments.
-import type {
-  CSIDriverSpec,
-  CSINodeDriver,
-  CSINodeSpec,
-  CSIStorageCapacity,
-  VolumeAttachment,
-  VolumeAttachmentSpec,
-  VolumeAttachmentStatus,
-} from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
 import {
+  childOf,
+  compareQuantities,
+  type CSIDriverSpec,
+  type CSINodeDriver,
+  type CSINodeSpec,
+  type CSIStorageCapacity,
+  dns1123Subdomain,
   duplicate,
   type FieldError,
   forbidden,
+  generationOf,
   invalid,
-  notSupported,
-  required,
-  tooLong,
-} from "../meta/field-error.ts";
-import {
-  childOf,
   isObject,
+  isQuantity,
+  type JsonObject,
   listAt,
   type MutableObject,
+  notSupported,
   objectAt,
   ownField,
+  parseQuantity,
+  qualifiedName,
+  required,
   semanticEqual,
   textAt,
-} from "../meta/mutable.ts";
-import { dns1123Subdomain, qualifiedName } from "../meta/names.ts";
-import { generationOf } from "../meta/object-meta.ts";
-import { compareQuantities, isQuantity, parseQuantity } from "../quantity/quantity.ts";
+  tooLong,
+  type VolumeAttachment,
+  type VolumeAttachmentSpec,
+  type VolumeAttachmentStatus,
+} from "@triarch/apimachinery";
 import {
   checkEnum,
   checkLabelSelector,

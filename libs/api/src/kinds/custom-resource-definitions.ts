@@ -1,8 +1,19 @@
 // CustomResourceDefinitions: names, versions and what each version says. Schemas: validation/crd-schema.ts.
-import type { CustomResourceDefinition } from "../generated/types.generated.ts";
-import type { JsonObject, JsonValue } from "../json.ts";
-import { type FieldError, invalid, required } from "../meta/field-error.ts";
-import { childOf, deepEqual, isObject, listAt, type MutableObject, objectAt, textAt } from "../meta/mutable.ts";
+import {
+  childOf,
+  type CustomResourceDefinition,
+  deepEqual,
+  type FieldError,
+  invalid,
+  isObject,
+  type JsonObject,
+  type JsonValue,
+  listAt,
+  type MutableObject,
+  objectAt,
+  required,
+  textAt,
+} from "@triarch/apimachinery";
 import { type Errors, immutable } from "../validation/basics.ts";
 import { formatWarnings } from "../validation/crd-formats.ts";
 import { checkDefinitionNames, validateDefinitionSpec } from "../validation/crd-spec.ts";

@@ -1,8 +1,17 @@
 // DaemonSets: a pod on every node that fits.
-import type { DaemonSetSpec } from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
-import { invalid, notSupported, required } from "../meta/field-error.ts";
-import { childOf, type MutableObject, objectAt, semanticEqual, textAt, typed } from "../meta/mutable.ts";
+import {
+  childOf,
+  type DaemonSetSpec,
+  invalid,
+  type JsonObject,
+  type MutableObject,
+  notSupported,
+  objectAt,
+  required,
+  semanticEqual,
+  textAt,
+  typed,
+} from "@triarch/apimachinery";
 import {
   checkIntOrPercent,
   checkNonNegative,

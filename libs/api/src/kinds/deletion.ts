@@ -1,9 +1,18 @@
 // What a delete does to one object. A delete may remove at once, only mark the object (`deletionTimestamp`), shorten
 // the time that an earlier delete gave, or change nothing because the object is already on its way.
-import type { JsonObject } from "../json.ts";
-import { childOf, deepCopy, listAt, type MutableObject, numberAt, objectAt, textAt } from "../meta/mutable.ts";
-import { generationOf } from "../meta/object-meta.ts";
-import { parseTime, timeText } from "../meta/time.ts";
+import {
+  childOf,
+  deepCopy,
+  generationOf,
+  type JsonObject,
+  listAt,
+  type MutableObject,
+  numberAt,
+  objectAt,
+  parseTime,
+  textAt,
+  timeText,
+} from "@triarch/apimachinery";
 import type { KindStrategy } from "./strategy.ts";
 
 export type PropagationPolicy = "Orphan" | "Background" | "Foreground";

@@ -1,10 +1,16 @@
 // Devices: classes of them, claims to them, templates of claims.
-import type { DeviceClassSpec, ResourceV1ResourceClaim } from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
-import { type FieldError, invalid } from "../meta/field-error.ts";
-import { objectAt, semanticEqual } from "../meta/mutable.ts";
-import { declaredSubdomain } from "../meta/names.ts";
-import { validateAnnotations, validateLabels } from "../meta/object-meta.ts";
+import {
+  declaredSubdomain,
+  type DeviceClassSpec,
+  type FieldError,
+  invalid,
+  type JsonObject,
+  objectAt,
+  type ResourceV1ResourceClaim,
+  semanticEqual,
+  validateAnnotations,
+  validateLabels,
+} from "@triarch/apimachinery";
 import { type Errors, immutable } from "../validation/basics.ts";
 import { goStruct } from "../validation/changes.ts";
 import { validateClaimStatus } from "../validation/claim-status.ts";

@@ -1,11 +1,30 @@
 // EndpointSlices: a part of a Service's endpoints, all of one family.
-import type { Endpoint, EndpointSlice } from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
-import { duplicate, type FieldError, invalid, required, tooMany } from "../meta/field-error.ts";
-import { isObject, listAt, type MutableObject, objectAt, semanticEqual, textAt, typed } from "../meta/mutable.ts";
-import { dns1123Label, dns1123Subdomain, labelKey, labelValue, type NameCheck } from "../meta/names.ts";
-import { validateLabels } from "../meta/object-meta.ts";
-import { canonicalIp, ipFamily, validIp } from "../validation/addresses.ts";
+import {
+  canonicalIp,
+  dns1123Label,
+  dns1123Subdomain,
+  duplicate,
+  type Endpoint,
+  type EndpointSlice,
+  type FieldError,
+  invalid,
+  ipFamily,
+  isObject,
+  type JsonObject,
+  labelKey,
+  labelValue,
+  listAt,
+  type MutableObject,
+  type NameCheck,
+  objectAt,
+  required,
+  semanticEqual,
+  textAt,
+  tooMany,
+  typed,
+  validateLabels,
+  validIp,
+} from "@triarch/apimachinery";
 import { checkEnum, checkText, type Errors, immutable } from "../validation/basics.ts";
 import { portProtocols } from "../validation/containers.ts";
 import { checkEndpointIp } from "../validation/stored-addresses.ts";

@@ -1,9 +1,16 @@
 // Endpoints: the addresses behind a service, as one object.
-import type { EndpointAddress, EndpointPort, Endpoints } from "../generated/types.generated.ts";
-import { required } from "../meta/field-error.ts";
-import { semanticEqual, typed } from "../meta/mutable.ts";
-import { dns1123Label, dns1123Subdomain, labelKey } from "../meta/names.ts";
-import { validIp } from "../validation/addresses.ts";
+import {
+  dns1123Label,
+  dns1123Subdomain,
+  type EndpointAddress,
+  type EndpointPort,
+  type Endpoints,
+  labelKey,
+  required,
+  semanticEqual,
+  typed,
+  validIp,
+} from "@triarch/apimachinery";
 import { checkEnum, checkPort, checkText, type Errors } from "../validation/basics.ts";
 import { portProtocols } from "../validation/containers.ts";
 import { checkEndpointIp } from "../validation/stored-addresses.ts";

@@ -1,10 +1,23 @@
 // Events, of both API groups, which store one kind under two forms. The old group's form is written by kubelets of every
 // age, so little is demanded of it; the new one's strict rules hold for events that have a time of their own.
-import type { Event, EventsV1Event } from "../generated/types.generated.ts";
-import type { JsonObject, JsonValue } from "../json.ts";
-import { type FieldError, invalid, required } from "../meta/field-error.ts";
-import { isObject, objectAt, ownField, semanticEqual, textAt, typed } from "../meta/mutable.ts";
-import { dns1123Subdomain, pathSegment, qualifiedName } from "../meta/names.ts";
+import {
+  dns1123Subdomain,
+  type Event,
+  type EventsV1Event,
+  type FieldError,
+  invalid,
+  isObject,
+  type JsonObject,
+  type JsonValue,
+  objectAt,
+  ownField,
+  pathSegment,
+  qualifiedName,
+  required,
+  semanticEqual,
+  textAt,
+  typed,
+} from "@triarch/apimachinery";
 import { checkText, type Errors, immutable } from "../validation/basics.ts";
 import { goStruct } from "../validation/changes.ts";
 import { defineStrategy } from "./generic.ts";

@@ -1,18 +1,28 @@
 // FlowSchemas and PriorityLevelConfigurations: which requests wait where. The two levels that every server needs can't be
 // changed (`exempt`, `catch-all`).
-import type {
-  FlowcontrolV1Subject,
-  FlowSchemaSpec,
-  LimitedPriorityLevelConfiguration,
-  NonResourcePolicyRule,
-  PriorityLevelConfigurationSpec,
-  QueuingConfiguration,
-  ResourcePolicyRule,
-} from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
-import { duplicate, type FieldError, forbidden, invalid, notSupported, required } from "../meta/field-error.ts";
-import { isObject, listAt, objectAt, semanticEqual, textAt } from "../meta/mutable.ts";
-import { dns1123Label, dns1123Subdomain } from "../meta/names.ts";
+import {
+  dns1123Label,
+  dns1123Subdomain,
+  duplicate,
+  type FieldError,
+  type FlowcontrolV1Subject,
+  type FlowSchemaSpec,
+  forbidden,
+  invalid,
+  isObject,
+  type JsonObject,
+  type LimitedPriorityLevelConfiguration,
+  listAt,
+  type NonResourcePolicyRule,
+  notSupported,
+  objectAt,
+  type PriorityLevelConfigurationSpec,
+  type QueuingConfiguration,
+  required,
+  type ResourcePolicyRule,
+  semanticEqual,
+  textAt,
+} from "@triarch/apimachinery";
 import { checkEnum, checkRange, checkText, type Errors } from "../validation/basics.ts";
 import { goStruct } from "../validation/changes.ts";
 import { fixedFlowSchemas, fixedPriorityLevels } from "../validation/fixed-flow-control.ts";

@@ -1,21 +1,25 @@
 // The strategy that most kinds share, with the places where kinds differ as plain rules. A kind's file states its rules
 // and gets a `KindStrategy`.
-import type { JsonObject, JsonValue } from "../json.ts";
-import type { FieldError } from "../meta/field-error.ts";
 import {
   carryField,
   childOf,
   deepCopy,
+  dns1123Subdomain,
+  type FieldError,
+  generationOf,
+  type JsonObject,
+  type JsonValue,
   judging,
+  type MetaPass,
   type MutableObject,
+  type NameCheck,
   objectAt,
   ownField,
   semanticEqual,
   textAt,
-} from "../meta/mutable.ts";
-import type { NameCheck } from "../meta/names.ts";
-import { dns1123Subdomain } from "../meta/names.ts";
-import { generationOf, type MetaPass, validateObjectMeta, validateObjectMetaUpdate } from "../meta/object-meta.ts";
+  validateObjectMeta,
+  validateObjectMetaUpdate,
+} from "@triarch/apimachinery";
 import type { DeletionRequest, KindStrategy, ScaleAccess, WriteContext } from "./strategy.ts";
 
 /** More of them never reach a client: an answer has room for far fewer. */

@@ -1,15 +1,25 @@
 // Ingresses and their classes.
-import type {
-  Ingress,
-  IngressBackend,
-  IngressClass,
-  IngressClassParametersReference,
-  IngressRule,
-} from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
-import { type FieldError, forbidden, invalid, notSupported, required } from "../meta/field-error.ts";
-import { objectAt, ownField, textAt } from "../meta/mutable.ts";
-import { dns1123Label, dns1123Subdomain, pathSegment, portName, regExpText } from "../meta/names.ts";
+import {
+  dns1123Label,
+  dns1123Subdomain,
+  type FieldError,
+  forbidden,
+  type Ingress,
+  type IngressBackend,
+  type IngressClass,
+  type IngressClassParametersReference,
+  type IngressRule,
+  invalid,
+  type JsonObject,
+  notSupported,
+  objectAt,
+  ownField,
+  pathSegment,
+  portName,
+  regExpText,
+  required,
+  textAt,
+} from "@triarch/apimachinery";
 import { checkDomainPrefixedPath, checkPort, checkText, type Errors, immutable } from "../validation/basics.ts";
 import { type Sparse, sparse } from "../validation/sparse.ts";
 import { checkBalancerHost, checkIp, checkNotIp } from "../validation/stored-addresses.ts";

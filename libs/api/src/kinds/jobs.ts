@@ -1,23 +1,29 @@
 // Jobs: pods that run until they are done. A Job's selector is its own uid, written into the pods' labels, so that no two Jobs share pods.
-import type { JobStatus, LabelSelector } from "../generated/types.generated.ts";
-import type { JsonObject, JsonValue } from "../json.ts";
-import { type FieldError, invalid, required } from "../meta/field-error.ts";
 import {
   carryField,
   childOf,
   deepCopy,
+  dns1123Label,
+  type FieldError,
+  invalid,
   isObject,
+  type JobStatus,
+  type JsonObject,
+  type JsonValue,
+  type Labels,
+  type LabelSelector,
+  labelSelectorMatcher,
   listAt,
   type MutableObject,
   numberAt,
   objectAt,
   ownField,
+  required,
+  SelectorError,
   semanticEqual,
   textAt,
   typed,
-} from "../meta/mutable.ts";
-import { dns1123Label } from "../meta/names.ts";
-import { labelSelectorMatcher, type Labels, SelectorError } from "../selectors/label-selector.ts";
+} from "@triarch/apimachinery";
 import { fieldOrEmptied } from "../structure/emptied.ts";
 import { checkLabelSelector, type Errors, immutable } from "../validation/basics.ts";
 import { goStruct } from "../validation/changes.ts";

@@ -1,8 +1,13 @@
 // Leases: who leads, and until when others must wait.
-import type { Lease } from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
-import { invalid } from "../meta/field-error.ts";
-import { type MutableObject, objectAt, textAt, typed } from "../meta/mutable.ts";
+import {
+  invalid,
+  type JsonObject,
+  type Lease,
+  type MutableObject,
+  objectAt,
+  textAt,
+  typed,
+} from "@triarch/apimachinery";
 import { checkNonNegative, type Errors } from "../validation/basics.ts";
 import { defineStrategy } from "./generic.ts";
 import type { KindStrategy } from "./strategy.ts";

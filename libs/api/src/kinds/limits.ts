@@ -1,9 +1,22 @@
 // Limits of a namespace: what one object may ask for (LimitRange), and what all of them together may (ResourceQuota).
-import type { LimitRange, LimitRangeItem, ResourceQuota, ResourceQuotaSpec } from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
-import { duplicate, type FieldError, forbidden, invalid, required } from "../meta/field-error.ts";
-import { childOf, objectAt, textAt, typed } from "../meta/mutable.ts";
-import { type NameCheck, qualifiedName } from "../meta/names.ts";
+import {
+  childOf,
+  duplicate,
+  type FieldError,
+  forbidden,
+  invalid,
+  type JsonObject,
+  type LimitRange,
+  type LimitRangeItem,
+  type NameCheck,
+  objectAt,
+  qualifiedName,
+  required,
+  type ResourceQuota,
+  type ResourceQuotaSpec,
+  textAt,
+  typed,
+} from "@triarch/apimachinery";
 import { fieldOrEmptied } from "../structure/emptied.ts";
 import { checkText, type Errors, immutable } from "../validation/basics.ts";
 import { goStruct } from "../validation/changes.ts";

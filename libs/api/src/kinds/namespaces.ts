@@ -1,9 +1,17 @@
 // Namespaces: everything in them goes before they do.
-import type { JsonObject } from "../json.ts";
-import { type FieldError, invalid } from "../meta/field-error.ts";
-import { carryField, childOf, listAt, type MutableObject, objectAt, textAt } from "../meta/mutable.ts";
-import { dns1123Label } from "../meta/names.ts";
-import { validateFinalizer } from "../meta/object-meta.ts";
+import {
+  carryField,
+  childOf,
+  dns1123Label,
+  type FieldError,
+  invalid,
+  type JsonObject,
+  listAt,
+  type MutableObject,
+  objectAt,
+  textAt,
+  validateFinalizer,
+} from "@triarch/apimachinery";
 import { defineStrategy } from "./generic.ts";
 import type { KindStrategy } from "./strategy.ts";
 

@@ -1,8 +1,17 @@
 // NetworkPolicies: which pods and ranges may talk to which.
-import type { IPBlock, NetworkPolicy, NetworkPolicyPeer, NetworkPolicyPort } from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
-import { forbidden, invalid, notSupported, required } from "../meta/field-error.ts";
-import { cidrContains, looseCidr } from "../validation/addresses.ts";
+import {
+  cidrContains,
+  forbidden,
+  invalid,
+  type IPBlock,
+  type JsonObject,
+  looseCidr,
+  type NetworkPolicy,
+  type NetworkPolicyPeer,
+  type NetworkPolicyPort,
+  notSupported,
+  required,
+} from "@triarch/apimachinery";
 import { checkLabelSelector, checkPort, checkPortOrName, type Errors } from "../validation/basics.ts";
 import { type Sparse, sparse } from "../validation/sparse.ts";
 import { checkCidr, type KnownTexts } from "../validation/stored-addresses.ts";

@@ -1,10 +1,25 @@
 // Nodes: what they have, what keeps pods off them, the addresses of their pods.
-import type { Node } from "../generated/types.generated.ts";
-import type { JsonObject, JsonValue } from "../json.ts";
-import { duplicate, type FieldError, forbidden, invalid, required } from "../meta/field-error.ts";
-import { childOf, listAt, type MutableObject, objectAt, textAt, typed } from "../meta/mutable.ts";
-import { configMapKey, dns1123Label, dns1123Subdomain } from "../meta/names.ts";
-import { cidrFamily, validCidr } from "../validation/addresses.ts";
+import {
+  childOf,
+  cidrFamily,
+  configMapKey,
+  dns1123Label,
+  dns1123Subdomain,
+  duplicate,
+  type FieldError,
+  forbidden,
+  invalid,
+  type JsonObject,
+  type JsonValue,
+  listAt,
+  type MutableObject,
+  type Node,
+  objectAt,
+  required,
+  textAt,
+  typed,
+  validCidr,
+} from "@triarch/apimachinery";
 import { checkPositive, checkText, type Errors } from "../validation/basics.ts";
 import { checkDeclaredFeatures } from "../validation/declared-features.ts";
 import { nodeWarnings } from "../validation/network-warnings.ts";

@@ -1,19 +1,20 @@
 // What the API server itself says in the status of objects that configure it: whether a definition's names are accepted,
 // whether a flow schema's priority level exists. Plans only: who calls them watches the objects and writes what they say.
-import type { JsonObject, JsonValue } from "../json.ts";
 import {
   childOf,
   deepCopy,
   deepCopyValue,
   deepEqual,
   isObject,
+  type JsonObject,
+  type JsonValue,
   listAt,
   type MutableObject,
   objectAt,
   ownField,
   textAt,
-} from "../meta/mutable.ts";
-import { timeText } from "../meta/time.ts";
+  timeText,
+} from "@triarch/apimachinery";
 import { isEstablished } from "./custom-resource-definitions.ts";
 
 export interface Condition {

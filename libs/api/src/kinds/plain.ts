@@ -1,6 +1,5 @@
 // Kinds with nothing special but what this table says: metadata is checked, spec and status are kept apart.
-import { required } from "../meta/field-error.ts";
-import { deepEqual, isObject, numberAt, objectAt, ownField } from "../meta/mutable.ts";
+import { deepEqual, isObject, numberAt, objectAt, ownField, required } from "@triarch/apimachinery";
 import { checkNonNegative, type Errors, immutable } from "../validation/basics.ts";
 import { validatePodTemplate } from "../validation/pod-template.ts";
 import { workloadWarnings } from "../validation/workload-warnings.ts";

@@ -1,21 +1,27 @@
 // What may change in the spec of a pod that exists: images, a sooner end, more tolerations, fewer gates; and while it is
 // gated, narrower choices of nodes. All else is fixed.
-import type { NodeAffinity, NodeSelectorTerm, PodSpec } from "../generated/types.generated.ts";
-import type { JsonObject, JsonValue } from "../json.ts";
-import { type FieldError, forbidden, invalid, required } from "../meta/field-error.ts";
 import {
   carryField,
   childOf,
   deepCopy,
+  type FieldError,
+  forbidden,
+  invalid,
   isObject,
+  type JsonObject,
+  type JsonValue,
   listAt,
   type MutableObject,
+  type NodeAffinity,
+  type NodeSelectorTerm,
   objectAt,
   ownField,
+  type PodSpec,
+  required,
   semanticEqual,
   textAt,
   typed,
-} from "../meta/mutable.ts";
+} from "@triarch/apimachinery";
 import { copyWithEmptied, fieldOrEmptied } from "../structure/emptied.ts";
 import type { Errors } from "../validation/basics.ts";
 import { checkTolerations } from "../validation/scheduling.ts";

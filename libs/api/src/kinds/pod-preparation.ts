@@ -1,18 +1,20 @@
 // What becomes of a pod, and of the template of one, before it is judged: fields whose feature is off go, selectors take up
 // the pod's own labels, old annotations become fields, a gated pod says so.
-import type { AppArmorProfile, PodAffinityTerm, PodSecurityContext } from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
 import {
+  type AppArmorProfile,
   childOf,
   deepCopyValue,
   isObject,
+  type JsonObject,
   listAt,
   type MutableObject,
   objectAt,
+  type PodAffinityTerm,
+  type PodSecurityContext,
   textAt,
+  timeText,
   typed,
-} from "../meta/mutable.ts";
-import { timeText } from "../meta/time.ts";
+} from "@triarch/apimachinery";
 import { appArmorAnnotation, appArmorProfileOf } from "../validation/pod-annotations.ts";
 
 /** Containers that a pod may hold, in the order in which Kubernetes looks at them. */

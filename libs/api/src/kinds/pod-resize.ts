@@ -1,20 +1,21 @@
 // What may change of the resources of a pod that exists: CPU and memory of its containers and of the pod as a whole. They
 // may grow and shrink, but what was asked for stays asked for.
-import type { Container } from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
-import { type FieldError, forbidden } from "../meta/field-error.ts";
 import {
   carryField,
   childOf,
+  type Container,
   deepCopy,
+  type FieldError,
+  forbidden,
   isObject,
+  type JsonObject,
   listAt,
   type MutableObject,
   objectAt,
   semanticEqual,
   textAt,
   typed,
-} from "../meta/mutable.ts";
+} from "@triarch/apimachinery";
 import type { Errors } from "../validation/basics.ts";
 
 export const containerLists = ["containers", "initContainers"] as const;

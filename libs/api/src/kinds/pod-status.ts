@@ -1,18 +1,31 @@
 // What a kubelet, a scheduler or anybody else may write into the status of a pod.
-import type {
-  Container,
-  ContainerStatus,
-  Pod,
-  PodExtendedResourceClaimStatus,
-  PodSpec,
-  PodStatus,
-} from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
-import { duplicate, type FieldError, forbidden, invalid, required } from "../meta/field-error.ts";
-import { carryField, isObject, listAt, type MutableObject, numberAt, textAt, typed } from "../meta/mutable.ts";
-import { dns1123Label, dns1123Subdomain, labelKey } from "../meta/names.ts";
+import {
+  carryField,
+  type Container,
+  type ContainerStatus,
+  dns1123Label,
+  dns1123Subdomain,
+  duplicate,
+  type FieldError,
+  forbidden,
+  invalid,
+  ipFamily,
+  isObject,
+  type JsonObject,
+  labelKey,
+  listAt,
+  type MutableObject,
+  numberAt,
+  type Pod,
+  type PodExtendedResourceClaimStatus,
+  type PodSpec,
+  type PodStatus,
+  required,
+  textAt,
+  typed,
+  validIp,
+} from "@triarch/apimachinery";
 import { fieldOrEmptied } from "../structure/emptied.ts";
-import { ipFamily, validIp } from "../validation/addresses.ts";
 import { checkEnum, checkRange, checkText, type Errors, immutable } from "../validation/basics.ts";
 
 const conditionsOfKubernetes = ["PodScheduled", "Ready", "Initialized"];

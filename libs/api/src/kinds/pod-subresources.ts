@@ -1,22 +1,25 @@
 // What the paths `ephemeralcontainers` and `resize` may change of a running pod, and nothing else: everything else that
 // is sent is put back before it is looked at.
-import type { Pod } from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
-import { type FieldError, forbidden, invalid } from "../meta/field-error.ts";
 import {
   carryField,
   childOf,
   deepCopy,
+  dns1123Subdomain,
+  type FieldError,
+  forbidden,
+  generationOf,
+  invalid,
   isObject,
+  type JsonObject,
   listAt,
   type MutableObject,
   objectAt,
+  type Pod,
   semanticEqual,
   textAt,
   typed,
-} from "../meta/mutable.ts";
-import { dns1123Subdomain } from "../meta/names.ts";
-import { generationOf, validateObjectMetaUpdate } from "../meta/object-meta.ts";
+  validateObjectMetaUpdate,
+} from "@triarch/apimachinery";
 import type { Errors } from "../validation/basics.ts";
 import { structDiff } from "../validation/struct-diff.ts";
 import { containerLists, validateResize } from "./pod-resize.ts";

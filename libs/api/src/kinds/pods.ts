@@ -1,23 +1,26 @@
 // Pods: phase and QoS class at birth, a spec that is nearly immutable, deletion with grace, binding to a node.
-import type { Binding, Container, Pod, PodSpec } from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
-import { type FieldError, forbidden } from "../meta/field-error.ts";
 import {
+  type Binding,
   carryField,
   childOf,
+  type Container,
+  type FieldError,
+  forbidden,
   isObject,
+  type JsonObject,
   listAt,
   type MutableObject,
   objectAt,
   ownField,
+  parseQuantity,
+  type Pod,
+  type PodSpec,
   textAt,
+  timeText,
   typed,
-} from "../meta/mutable.ts";
-import { timeText } from "../meta/time.ts";
-import { parseQuantity } from "../quantity/quantity.ts";
+} from "@triarch/apimachinery";
 import type { Errors } from "../validation/basics.ts";
 import { checkImagePadding } from "../validation/containers.ts";
-import { judgedOnce } from "../validation/good-specs.ts";
 import {
   validatePodAnnotationChange,
   validatePodAnnotations,
@@ -91,11 +94,9 @@ export function validatePod(object: JsonObject): readonly FieldError[] {
   const name = textAt(objectAt(object, "metadata"), "name");
   return [
     ...validatePodAnnotations(object, "metadata.annotations"),
-    ...judgedOnce(spec, name, () => [
-      ...validatePodSpec(spec, "spec", { name }),
-      ...validateTokens(spec),
-      ...validateImages(spec),
-    ]),
+    ...validatePodSpec(spec, "spec", { name }),
+    ...validateTokens(spec),
+    ...validateImages(spec),
   ];
 }
 
@@ -215,3 +216,6 @@ export function containerNames(object: JsonObject): readonly string[] {
   const names = (list: readonly Container[] | undefined): readonly string[] => (list ?? []).map(({ name }) => name);
   return [...names(spec?.initContainers), ...names(spec?.containers)];
 }
+
+/** Admission names a pod's token volume with this prefix and five random characters. */
+export const tokenVolumePrefix = "kube-api-access-";

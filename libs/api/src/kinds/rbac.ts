@@ -1,9 +1,20 @@
 // Roles and their bindings. Names may hold nearly anything: `system:kube-scheduler`.
-import type { ClusterRole, PolicyRule, Role, RoleBinding, Subject } from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
-import { type FieldError, invalid, notSupported, required } from "../meta/field-error.ts";
-import { objectAt, semanticEqual } from "../meta/mutable.ts";
-import { dns1123Subdomain, pathSegment } from "../meta/names.ts";
+import {
+  type ClusterRole,
+  dns1123Subdomain,
+  type FieldError,
+  invalid,
+  type JsonObject,
+  notSupported,
+  objectAt,
+  pathSegment,
+  type PolicyRule,
+  required,
+  type Role,
+  type RoleBinding,
+  semanticEqual,
+  type Subject,
+} from "@triarch/apimachinery";
 import { checkLabelSelector, checkText, type Errors } from "../validation/basics.ts";
 import { goStruct } from "../validation/changes.ts";
 import { type Sparse, sparse } from "../validation/sparse.ts";

@@ -1,10 +1,21 @@
 // ReplicationControllers: the first kind that kept a number of pods running. Its selector is a plain map, and may change.
-import type { Labels } from "../selectors/label-selector.ts";
-import type { JsonObject } from "../json.ts";
-import { type FieldError, invalid, notSupported, required, forbidden } from "../meta/field-error.ts";
-import { carryField, type MutableObject, numberAt, objectAt, textAt, typed } from "../meta/mutable.ts";
-import { declaredSubdomain } from "../meta/names.ts";
-import { labelMapMatcher } from "../selectors/label-selector.ts";
+import {
+  carryField,
+  declaredSubdomain,
+  type FieldError,
+  forbidden,
+  invalid,
+  type JsonObject,
+  labelMapMatcher,
+  type Labels,
+  type MutableObject,
+  notSupported,
+  numberAt,
+  objectAt,
+  required,
+  textAt,
+  typed,
+} from "@triarch/apimachinery";
 import { fieldOrEmptied } from "../structure/emptied.ts";
 import { checkNonNegative, type Errors } from "../validation/basics.ts";
 import { validatePodTemplate } from "../validation/pod-template.ts";

@@ -1,16 +1,20 @@
 // ResourceSlices: the devices that a driver offers, on one node or on those that a selector finds.
-import type {
-  Device,
-  DeviceAttribute,
-  NodeSelectorTerm,
-  ResourcePool,
-  ResourceSliceSpec,
-} from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
-import { invalid, required } from "../meta/field-error.ts";
-import { isObject, listAt, type MutableObject, objectAt } from "../meta/mutable.ts";
-import { dns1123Subdomain } from "../meta/names.ts";
-import { timeText } from "../meta/time.ts";
+import {
+  type Device,
+  type DeviceAttribute,
+  dns1123Subdomain,
+  invalid,
+  isObject,
+  type JsonObject,
+  listAt,
+  type MutableObject,
+  type NodeSelectorTerm,
+  objectAt,
+  required,
+  type ResourcePool,
+  type ResourceSliceSpec,
+  timeText,
+} from "@triarch/apimachinery";
 import { fieldOrEmptied } from "../structure/emptied.ts";
 import { checkText, type Errors } from "../validation/basics.ts";
 import { checkUnchanged, goStruct } from "../validation/changes.ts";

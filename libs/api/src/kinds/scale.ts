@@ -1,10 +1,19 @@
 // The scale subresource of everything that has `spec.replicas`, `status.replicas` and a selector, and what such kinds'
 // statuses have in common.
-import type { LabelSelector } from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
-import { type FieldError, invalid } from "../meta/field-error.ts";
-import { carryField, childOf, type MutableObject, numberAt, objectAt, semanticEqual, typed } from "../meta/mutable.ts";
-import { labelSelectorMatcher } from "../selectors/label-selector.ts";
+import {
+  carryField,
+  childOf,
+  type FieldError,
+  invalid,
+  type JsonObject,
+  type LabelSelector,
+  labelSelectorMatcher,
+  type MutableObject,
+  numberAt,
+  objectAt,
+  semanticEqual,
+  typed,
+} from "@triarch/apimachinery";
 import { checkNonNegative, type Errors, immutable } from "../validation/basics.ts";
 import type { ScaleAccess } from "./strategy.ts";
 

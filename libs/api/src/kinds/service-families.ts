@@ -1,10 +1,20 @@
 // IP families of a Service: what its policy, its addresses and the cluster say together. Kubernetes fills them in before it
 // gives out addresses; what does not fit is all that is said of such a Service.
-import type { ServiceSpec } from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
-import { type FieldError, invalid } from "../meta/field-error.ts";
-import { listAt, type MutableObject, objectAt, ownField, semanticEqual, textAt, typed } from "../meta/mutable.ts";
-import { type IpFamily, looseIpFamily } from "../validation/addresses.ts";
+import {
+  type FieldError,
+  invalid,
+  type IpFamily,
+  type JsonObject,
+  listAt,
+  looseIpFamily,
+  type MutableObject,
+  objectAt,
+  ownField,
+  semanticEqual,
+  type ServiceSpec,
+  textAt,
+  typed,
+} from "@triarch/apimachinery";
 import type { Errors } from "../validation/basics.ts";
 import { checkClusterIps } from "../validation/service-addresses.ts";
 

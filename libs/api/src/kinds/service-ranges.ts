@@ -1,11 +1,24 @@
 // Addresses of services as objects: the ranges they are taken from, and one IPAddress for each that is taken.
-import type { ServiceCIDR } from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
-import { type FieldError, invalid, required } from "../meta/field-error.ts";
-import { isList, listAt, objectAt, ownField, semanticEqual, textAt, typed } from "../meta/mutable.ts";
-import { dns1123Subdomain, pathSegment } from "../meta/names.ts";
+import {
+  canonicalCidr,
+  canonicalIp,
+  cidrFamily,
+  dns1123Subdomain,
+  type FieldError,
+  invalid,
+  isList,
+  type JsonObject,
+  listAt,
+  objectAt,
+  ownField,
+  pathSegment,
+  required,
+  semanticEqual,
+  type ServiceCIDR,
+  textAt,
+  typed,
+} from "@triarch/apimachinery";
 import { fieldOrEmptied } from "../structure/emptied.ts";
-import { canonicalCidr, canonicalIp, cidrFamily } from "../validation/addresses.ts";
 import { checkText, type Errors, immutable } from "../validation/basics.ts";
 import { goStruct } from "../validation/changes.ts";
 import { defineStrategy } from "./generic.ts";

@@ -1,20 +1,22 @@
 // Services. Addresses and ports are allocated by the server between `prepare…` and the store; here is what a Service may
 // ask for, what an update keeps when it says nothing, and what goes when the type changes.
-import type { Service, ServicePort, ServiceSpec } from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
 import {
   carryField,
   childOf,
+  dns1123Label,
   isObject,
+  type JsonObject,
   listAt,
   type MutableObject,
   numberAt,
   objectAt,
   semanticEqual,
+  type Service,
+  type ServicePort,
+  type ServiceSpec,
   textAt,
   typed,
-} from "../meta/mutable.ts";
-import { dns1123Label } from "../meta/names.ts";
+} from "@triarch/apimachinery";
 import {
   isExternallyAccessible,
   validateService,

@@ -1,20 +1,22 @@
 // StatefulSets: pods that have names and volumes of their own and keep them.
-import type { StatefulSetSpec } from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
-import { forbidden, invalid, required } from "../meta/field-error.ts";
 import {
   carryField,
   deepCopy,
+  dns1123Label,
+  forbidden,
+  invalid,
   isObject,
+  type JsonObject,
   listAt,
   type MutableObject,
   objectAt,
   ownField,
+  required,
   semanticEqual,
+  type StatefulSetSpec,
   textAt,
   typed,
-} from "../meta/mutable.ts";
-import { dns1123Label } from "../meta/names.ts";
+} from "@triarch/apimachinery";
 import {
   checkEnum,
   checkIntOrPercent,

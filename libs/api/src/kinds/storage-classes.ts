@@ -1,8 +1,20 @@
 // Classes of storage: StorageClasses and VolumeAttributesClasses. What they promised stays as it was.
-import type { StorageClass, TopologySelectorTerm, VolumeAttributesClass } from "../generated/types.generated.ts";
-import { type FieldError, duplicate, forbidden, invalid, notSupported, required } from "../meta/field-error.ts";
-import { deepEqual, ownField, semanticEqual } from "../meta/mutable.ts";
-import { labelKey, qualifiedName } from "../meta/names.ts";
+import {
+  deepEqual,
+  duplicate,
+  type FieldError,
+  forbidden,
+  invalid,
+  labelKey,
+  notSupported,
+  ownField,
+  qualifiedName,
+  required,
+  semanticEqual,
+  type StorageClass,
+  type TopologySelectorTerm,
+  type VolumeAttributesClass,
+} from "@triarch/apimachinery";
 import { checkEnum, checkText, type Errors } from "../validation/basics.ts";
 import { checkUnchanged } from "../validation/changes.ts";
 import { type Sparse, sparse } from "../validation/sparse.ts";

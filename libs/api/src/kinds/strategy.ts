@@ -1,9 +1,7 @@
 // What is special about a kind, as one value: how its objects are prepared before a write and what makes them invalid.
 // Order of a write: structure check, defaults, `prepare…`, admission, `validate…`, store. Strategies never see nulls or
 // wrong types (the structure check has gone before), hold no state and touch nothing but the object they are given.
-import type { JsonObject } from "../json.ts";
-import type { FieldError } from "../meta/field-error.ts";
-import type { MutableObject } from "../meta/mutable.ts";
+import type { FieldError, JsonObject, MutableObject } from "@triarch/apimachinery";
 
 /** Who writes, as far as objects remember it. */
 export interface Requester {

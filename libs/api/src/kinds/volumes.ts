@@ -1,21 +1,27 @@
 // Persistent volumes and claims for them. What a volume is never changes; a claim may be asked to grow.
-import type { PersistentVolumeClaim, PersistentVolumeClaimSpec } from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
-import { type FieldError, forbidden, invalid, notSupported, required } from "../meta/field-error.ts";
 import {
   carryField,
   childOf,
+  compareQuantities,
+  type FieldError,
+  forbidden,
+  invalid,
+  type JsonObject,
   type MutableObject,
+  notSupported,
   objectAt,
   ownField,
+  parseQuantity,
+  type PersistentVolumeClaim,
+  type PersistentVolumeClaimSpec,
+  qualifiedName,
+  required,
   semanticEqual,
+  storageClassAnnotation,
   textAt,
+  timeText,
   typed,
-} from "../meta/mutable.ts";
-import { qualifiedName } from "../meta/names.ts";
-import { storageClassAnnotation } from "../meta/storage-annotations.ts";
-import { timeText } from "../meta/time.ts";
-import { compareQuantities, parseQuantity } from "../quantity/quantity.ts";
+} from "@triarch/apimachinery";
 import { copyWithEmptied } from "../structure/emptied.ts";
 import { type Errors, immutable } from "../validation/basics.ts";
 import { goStruct } from "../validation/changes.ts";

@@ -1,8 +1,14 @@
 // Configurations of admission webhooks, mutating and validating.
-import type { MutatingWebhook, ValidatingWebhook } from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
-import { duplicate, type FieldError, invalid, required } from "../meta/field-error.ts";
-import { dns1123Subdomain } from "../meta/names.ts";
+import {
+  dns1123Subdomain,
+  duplicate,
+  type FieldError,
+  invalid,
+  type JsonObject,
+  type MutatingWebhook,
+  required,
+  type ValidatingWebhook,
+} from "@triarch/apimachinery";
 import {
   checkFailurePolicy,
   checkMatchConditions,

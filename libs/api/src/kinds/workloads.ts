@@ -1,9 +1,17 @@
 // Deployments and ReplicaSets: a number of equal pods; a selector that fits the template and never changes, a generation
 // that counts changes of the spec, a scale.
-import type { DeploymentSpec } from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
-import { type FieldError, forbidden, invalid, notSupported, required } from "../meta/field-error.ts";
-import { numberAt, objectAt, typed } from "../meta/mutable.ts";
+import {
+  type DeploymentSpec,
+  type FieldError,
+  forbidden,
+  invalid,
+  type JsonObject,
+  notSupported,
+  numberAt,
+  objectAt,
+  required,
+  typed,
+} from "@triarch/apimachinery";
 import {
   checkIntOrPercent,
   checkNonNegative,

@@ -1,7 +1,6 @@
 // JSON of what Go holds in maps: keys come in the order of their bytes.
 import { compareText } from "../apply/path-element.ts";
-import { htmlSafe, type JsonValue } from "../json.ts";
-import { isObject } from "./mutable.ts";
+import { htmlSafe, isObject, type JsonValue } from "@triarch/apimachinery";
 
 /** On one line. Cost: O(size × log keys). */
 export function sortedJson(value: JsonValue | undefined): string {

@@ -6,6 +6,7 @@ const patience = 8;
 /** Then one of so many is looked at. */
 const sampledEvery = 32;
 
+/** @deprecated No longer used by the server; kept because 0.1.0 exported it. */
 export class RecurringTexts<T> {
   readonly #textsMax: number;
   readonly #textLengthMax: number;

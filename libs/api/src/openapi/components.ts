@@ -1,6 +1,6 @@
 // OpenAPI v3 schemas out of the type table.
 import { descriptionOf } from "../descriptions/descriptions.ts";
-import type { JsonObject, JsonValue } from "../json.ts";
+import type { JsonObject, JsonValue } from "@triarch/apimachinery";
 import { zeroOfField } from "../schema/zero-values.ts";
 import type { FieldSchema, ScalarKind, ValueSchema } from "../schema/type-schema.ts";
 import { typeSchema } from "../schema/type-table.ts";

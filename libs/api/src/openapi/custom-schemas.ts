@@ -1,6 +1,5 @@
 // Custom resources in OpenAPI documents: their own schema, with what every object has.
-import type { JsonObject, JsonValue } from "../json.ts";
-import { isList, isObject } from "../meta/mutable.ts";
+import { isList, isObject, type JsonObject, type JsonValue } from "@triarch/apimachinery";
 import type { ResourceInfo } from "../schema/resource-info.ts";
 import { schemaRef } from "./components.ts";
 

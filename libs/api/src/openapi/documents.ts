@@ -2,12 +2,11 @@
 // kept is the number of served group versions. The index carries hashes, so all documents are made for its first answer.
 // OpenAPI v2: one document for all of them, in two forms.
 import { hex } from "@triarch/base";
-import type { JsonObject } from "../json.ts";
+import { type JsonObject, kubernetesVersion } from "@triarch/apimachinery";
 import { contentHash } from "../schema/content-hash.ts";
 import type { ResourceInfo } from "../schema/resource-info.ts";
 import type { RemoteVersion } from "../discovery/remote-versions.ts";
 import { apiVersionOf, resources } from "../schema/resources.ts";
-import { kubernetesVersion } from "../schema/version.ts";
 import { componentSchemas } from "./components.ts";
 import { customSchemas } from "./custom-schemas.ts";
 import { referencedTypes, resourcePaths } from "./operations.ts";

@@ -1,6 +1,6 @@
 // The paths of a resource in OpenAPI v3: what clients look for there is the kind, the action, the query parameters
 // (`fieldValidation` tells kubectl that the server validates) and the content types that PATCH takes.
-import type { JsonObject } from "../json.ts";
+import type { JsonObject } from "@triarch/apimachinery";
 import type { ResourceInfo, SubresourceInfo } from "../schema/resource-info.ts";
 import { typeNameOfKind } from "../schema/type-table.ts";
 import { schemaRef } from "./components.ts";

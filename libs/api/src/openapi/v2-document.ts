@@ -1,7 +1,6 @@
 // OpenAPI v2: one document for everything, for clients that do not know v3. It is the v3 documents said again: schemas
 // become definitions, request bodies become body parameters, content types become `consumes` and `produces`.
-import type { JsonObject, JsonValue } from "../json.ts";
-import { kubernetesVersion } from "../schema/version.ts";
+import { type JsonObject, type JsonValue, kubernetesVersion } from "@triarch/apimachinery";
 
 type Writable = Record<string, JsonValue | undefined>;
 

@@ -3,7 +3,7 @@
 // JSON is a part.
 import protobuf from "protobufjs/minimal.js";
 import type { Writer } from "protobufjs/minimal.js";
-import type { JsonObject, JsonValue } from "../json.ts";
+import type { JsonObject, JsonValue } from "@triarch/apimachinery";
 
 type Write = (writer: Writer, number: number, value: JsonValue) => void;
 type Fields = Readonly<Record<string, readonly [number: number, write: Write]>>;

@@ -1,16 +1,17 @@
 // JSON patch (RFC 6902) over JSON pointers (RFC 6901). Operations are applied in order to a copy; the first that does
 // not fit fails the whole patch. Where Kubernetes is more lenient than the RFC, so are we: `replace` also makes a field that
 // is not there, what is not given is null, and lists can be counted from their end.
-import type { JsonObject, JsonValue } from "../json.ts";
 import {
   deepCopy,
   deepCopyValue,
   deepEqual,
   isObject,
+  type JsonObject,
+  type JsonValue,
   type MutableObject,
   type MutableValue,
   setOwn,
-} from "../meta/mutable.ts";
+} from "@triarch/apimachinery";
 import { inapplicablePatch, jsonTypeName, malformedPatch, tooLargePatch } from "./patch-error.ts";
 
 /** Most operations of one patch; past it the patch is refused with 413. */

@@ -1,6 +1,14 @@
 // JSON merge patch (RFC 7396): objects merge, null removes, anything else replaces.
-import type { JsonObject, JsonValue } from "../json.ts";
-import { deepCopy, isObject, type MutableObject, type MutableValue, ownField, setOwn } from "../meta/mutable.ts";
+import {
+  deepCopy,
+  isObject,
+  type JsonObject,
+  type JsonValue,
+  type MutableObject,
+  type MutableValue,
+  ownField,
+  setOwn,
+} from "@triarch/apimachinery";
 import { jsonTypeName, malformedPatch } from "./patch-error.ts";
 
 /**

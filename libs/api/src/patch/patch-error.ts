@@ -1,14 +1,15 @@
-import type { JsonValue } from "../json.ts";
-import { invalid } from "../meta/field-error.ts";
-import { doubleText, isGoInteger } from "../meta/go-number.ts";
 import {
   badRequest,
+  doubleText,
   type FailureStatus,
+  invalid,
   invalidObject,
+  isGoInteger,
+  type JsonValue,
   requestEntityTooLarge,
   StatusError,
   unprocessable,
-} from "../meta/status.ts";
+} from "@triarch/apimachinery";
 
 /**
  * A patch that can't be read (400), can't be applied to this object (422) or is too large (413). Kubernetes answers some

@@ -1,8 +1,7 @@
 // Order in strategic merge patches. A merged list has two sorts of items: those the patch names, in the patch's order,
 // and those only the stored object has, in its order. The two are woven together: an item of the patch comes first
 // unless the stored list has both and the other way round. So a new item without place stands in front.
-import type { JsonValue } from "../json.ts";
-import { isList, isObject, type MutableValue, ownField } from "../meta/mutable.ts";
+import { isList, isObject, type JsonValue, type MutableValue, ownField } from "@triarch/apimachinery";
 import { goValueText, malformedPatch } from "./patch-error.ts";
 
 /** What identifies an item: the value of its merge key, or the item itself in a list of scalars. */

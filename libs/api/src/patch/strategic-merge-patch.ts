@@ -1,17 +1,18 @@
 // Strategic merge patch: JSON merge patch that knows from the schema which lists are sets of named items and merges them
 // item by item. Directives inside the patch say more: `$patch` (replace, delete), `$retainKeys`,
 // `$setElementOrder/FIELD`, `$deleteFromPrimitiveList/FIELD`.
-import type { JsonObject, JsonValue } from "../json.ts";
 import {
   deepCopy,
   deepCopyValue,
   isList,
   isObject,
+  type JsonObject,
+  type JsonValue,
   type MutableObject,
   type MutableValue,
   ownField,
   setOwn,
-} from "../meta/mutable.ts";
+} from "@triarch/apimachinery";
 import type { FieldSchema, ValueSchema } from "../schema/type-schema.ts";
 import { goValueText, inapplicablePatch, jsonTypeName, malformedPatch } from "./patch-error.ts";
 import { checkSetElementOrder, identity, ItemIndex, orderMerged, valueText, valueTexts } from "./strategic-lists.ts";

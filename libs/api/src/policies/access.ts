@@ -1,6 +1,6 @@
 // `authorizer` in expressions: `authorizer.group('apps').resource('deployments').check('create').allowed()`.
 import type { Requester } from "../kinds/strategy.ts";
-import type { CelReceiver, CelValue } from "../cel/values.ts";
+import type { CelReceiver, CelValue } from "@triarch/cel";
 
 /** What a check asks, as rules of roles see it. */
 export type AccessQuestion =

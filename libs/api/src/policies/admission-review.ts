@@ -1,8 +1,16 @@
 // What a webhook is sent, and what it may answer. Source: kubernetes.io, "Dynamic Admission Control".
-import type { JsonObject, JsonValue } from "../json.ts";
-import { isObject, listAt, numberAt, objectAt, textAt } from "../meta/mutable.ts";
-import { failure, type FailureStatus } from "../meta/status.ts";
-import { base64Bytes } from "../protobuf/base64.ts";
+import {
+  base64Bytes,
+  failure,
+  type FailureStatus,
+  isObject,
+  type JsonObject,
+  type JsonValue,
+  listAt,
+  numberAt,
+  objectAt,
+  textAt,
+} from "@triarch/apimachinery";
 import { parseJson } from "../structure/json-text.ts";
 import type { ResourceInfo } from "../schema/resource-info.ts";
 import { requestDocument } from "./expressions.ts";

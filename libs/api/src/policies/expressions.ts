@@ -1,12 +1,17 @@
 // Expressions of admission with what they may name: `object`, `request`, `params`, `variables` and so on. Several share one
 // budget; a variable is made when it is first asked for and costs whoever asked.
-import { compileCel, type CelProgram } from "../cel/compile.ts";
-import type { CelScope } from "../cel/checker.ts";
-import { evaluateCel } from "../cel/evaluate.ts";
-import { fromJson } from "../cel/json.ts";
-import { type CelMap, type CelValue, failed, isError } from "../cel/values.ts";
-import type { JsonObject } from "../json.ts";
-import { deepCopy, objectAt } from "../meta/mutable.ts";
+import {
+  type CelMap,
+  type CelProgram,
+  type CelScope,
+  type CelValue,
+  compileCel,
+  evaluateCel,
+  failed,
+  fromJson,
+  isError,
+} from "@triarch/cel";
+import { deepCopy, type JsonObject, objectAt } from "@triarch/apimachinery";
 import type { ResourceInfo } from "../schema/resource-info.ts";
 import { authorizerValue, type MayDo, resourceCheck } from "./access.ts";
 import { type AdmissionSubject, objectIn } from "./subject.ts";

@@ -4,11 +4,16 @@ import { configurationErrors, configurationErrorText } from "../apply/configurat
 import { type ApplyType } from "../apply/apply-type.ts";
 import { scopeOf } from "../apply/managed-scope.ts";
 import { mergeConfiguration } from "../apply/merge.ts";
-import { toJson } from "../cel/json.ts";
-import { isError } from "../cel/values.ts";
-import type { MutatingAdmissionPolicy } from "../generated/types.generated.ts";
-import type { JsonObject, JsonValue } from "../json.ts";
-import { isList, isObject, objectAt, textAt } from "../meta/mutable.ts";
+import { isError, toJson } from "@triarch/cel";
+import {
+  isList,
+  isObject,
+  type JsonObject,
+  type JsonValue,
+  type MutatingAdmissionPolicy,
+  objectAt,
+  textAt,
+} from "@triarch/apimachinery";
 import { applyJsonPatch } from "../patch/json-patch.ts";
 import { PatchError } from "../patch/patch-error.ts";
 import type { ResourceInfo } from "../schema/resource-info.ts";

@@ -1,12 +1,16 @@
 // What admission is asked about: rules of policies and webhooks choose by it, expressions and webhooks see it.
-import type { MatchResources, NamedRuleWithOperations } from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
+import {
+  type JsonObject,
+  type Labels,
+  labelSelectorMatcher,
+  type MatchResources,
+  type NamedRuleWithOperations,
+  objectAt,
+} from "@triarch/apimachinery";
 import type { Requester } from "../kinds/strategy.ts";
-import { objectAt } from "../meta/mutable.ts";
 import type { ResourceInfo } from "../schema/resource-info.ts";
 import { apiVersionOf, resources } from "../schema/resources.ts";
 import { convertToVersion } from "../schema/versions.ts";
-import { type Labels, labelSelectorMatcher } from "../selectors/label-selector.ts";
 import type { Sparse } from "../validation/sparse.ts";
 
 export type AdmissionOperation = "CREATE" | "UPDATE" | "DELETE" | "CONNECT";

@@ -1,10 +1,18 @@
 // What the types of the objects that a validating policy names say of its expressions. The policy works all the same: its
 // author reads the findings in its status.
-import { escapedName } from "../cel/names.ts";
-import type { CelScope } from "../cel/checker.ts";
-import { compileCel } from "../cel/compile.ts";
-import { type CelType, dyn, listOf, mapOf, simple, type SimpleKind, structType } from "../cel/types.ts";
-import type { ExpressionWarning, ValidatingAdmissionPolicy } from "../generated/types.generated.ts";
+import {
+  type CelScope,
+  type CelType,
+  compileCel,
+  dyn,
+  escapedName,
+  listOf,
+  mapOf,
+  simple,
+  type SimpleKind,
+  structType,
+} from "@triarch/cel";
+import type { ExpressionWarning, ValidatingAdmissionPolicy } from "@triarch/apimachinery";
 import type { ResourceInfo } from "../schema/resource-info.ts";
 import { findKind } from "../schema/resources.ts";
 import type { ScalarKind, ValueSchema } from "../schema/type-schema.ts";

@@ -1,10 +1,12 @@
 // ValidatingAdmissionPolicies: what a policy says of a request under one binding and one parameter.
-import type { ValidatingAdmissionPolicy, ValidatingAdmissionPolicySpec } from "../generated/types.generated.ts";
-import type { CelType } from "../cel/types.ts";
-import { dyn } from "../cel/types.ts";
-import { type CelValue, isError } from "../cel/values.ts";
-import type { JsonObject } from "../json.ts";
-import { textAt, objectAt } from "../meta/mutable.ts";
+import {
+  type JsonObject,
+  objectAt,
+  textAt,
+  type ValidatingAdmissionPolicy,
+  type ValidatingAdmissionPolicySpec,
+} from "@triarch/apimachinery";
+import { type CelType, type CelValue, dyn, isError } from "@triarch/cel";
 import { admissionScope, type ScopeOptions } from "../validation/admission-cel.ts";
 import { type Sparse, sparse } from "../validation/sparse.ts";
 import {

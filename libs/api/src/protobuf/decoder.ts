@@ -3,11 +3,10 @@
 // JSON inlines (`Volume.volumeSource`) is a nested table over the same slots.
 import type { Reader } from "protobufjs/minimal.js";
 import { assertDefined } from "@triarch/base";
-import type { MutableObject, MutableValue } from "../meta/mutable.ts";
+import { base64Text, type MutableObject, type MutableValue } from "@triarch/apimachinery";
 import type { FieldSchema, ScalarKind, ValueSchema } from "../schema/type-schema.ts";
 import { fieldSchema } from "../schema/type-table.ts";
 import { isOmittedScalar, zeroOfField, zeroOfValue } from "../schema/zero-values.ts";
-import { base64Text } from "./base64.ts";
 import { readAny, readInt64, readIntOrString, readQuantity, readTime } from "./special-values.ts";
 import { nestingDepthMax, ProtobufError, wireBytes, wireFixed64, wireVarint } from "./wire.ts";
 

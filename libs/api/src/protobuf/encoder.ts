@@ -2,10 +2,9 @@
 // behind a pointer always, maps sorted by key. Each type is compiled once into a list of closures; a message that JSON
 // inlines is a nested list over the same document.
 import type { Writer } from "protobufjs/minimal.js";
-import type { JsonObject, JsonValue } from "../json.ts";
+import { base64Bytes, type JsonObject, type JsonValue } from "@triarch/apimachinery";
 import type { FieldSchema, ScalarKind, ValueSchema } from "../schema/type-schema.ts";
 import { fieldSchema } from "../schema/type-table.ts";
-import { base64Bytes } from "./base64.ts";
 import { writeAny, writeIntOrString, writeQuantity, writeTime } from "./special-values.ts";
 import { ProtobufError, wireBytes, wireFixed64, wireVarint } from "./wire.ts";
 

@@ -2,8 +2,7 @@
 // message of the kind. Objects inside lists carry neither apiVersion nor kind, in protobuf as in JSON.
 import { concatBytes, equalBytes } from "@triarch/base";
 import protobuf from "protobufjs/minimal.js";
-import type { JsonObject } from "../json.ts";
-import { type MutableObject, textAt } from "../meta/mutable.ts";
+import { type JsonObject, type MutableObject, textAt } from "@triarch/apimachinery";
 import { typeNameOfKind } from "../schema/type-table.ts";
 import { readMessage } from "./decoder.ts";
 import { writeMessage } from "./encoder.ts";

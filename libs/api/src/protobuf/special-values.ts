@@ -3,9 +3,14 @@
 import { utf8, utf8TextStrict } from "@triarch/base";
 import LongModule from "long";
 import type { Reader, Writer } from "protobufjs/minimal.js";
-import type { JsonValue } from "../json.ts";
-import type { MutableObject, MutableValue } from "../meta/mutable.ts";
-import { microTimeText, parseTime, timeText } from "../meta/time.ts";
+import {
+  type JsonValue,
+  microTimeText,
+  type MutableObject,
+  type MutableValue,
+  parseTime,
+  timeText,
+} from "@triarch/apimachinery";
 import { readMessage } from "./decoder.ts";
 import { writeMessage } from "./encoder.ts";
 import { ProtobufError } from "./wire.ts";

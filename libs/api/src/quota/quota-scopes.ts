@@ -1,13 +1,13 @@
 // Which objects a quota is for: all of the namespace, or only pods of some sort and claims of some class.
-import type {
-  PersistentVolumeClaim,
-  Pod,
-  ResourceQuotaSpec,
-  ScopedResourceSelectorRequirement,
-} from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
+import {
+  type JsonObject,
+  type PersistentVolumeClaim,
+  type Pod,
+  type ResourceQuotaSpec,
+  type ScopedResourceSelectorRequirement,
+  typed,
+} from "@triarch/apimachinery";
 import { qosClass } from "../kinds/pods.ts";
-import { typed } from "../meta/mutable.ts";
 import type { Counted } from "./quota-usage.ts";
 
 type Requirement = Pick<ScopedResourceSelectorRequirement, "scopeName" | "operator" | "values">;

@@ -1,11 +1,19 @@
 // What one object takes of the quotas of its namespace, by the names that quotas have for it. The API server asks before
 // it stores an object, the quota controller when it counts what there is.
-import type { PersistentVolumeClaim, Pod, ResourceV1ResourceClaim, Service } from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
+import {
+  addQuantities,
+  type JsonObject,
+  parseQuantity,
+  parseTime,
+  type PersistentVolumeClaim,
+  type Pod,
+  type Quantity,
+  quantityValue,
+  type ResourceV1ResourceClaim,
+  type Service,
+  typed,
+} from "@triarch/apimachinery";
 import { type Amounts, heldSpec, togetherOf } from "../defaults/pod-resources.ts";
-import { typed } from "../meta/mutable.ts";
-import { parseTime } from "../meta/time.ts";
-import { addQuantities, parseQuantity, type Quantity, quantityValue } from "../quantity/quantity.ts";
 import { isExtendedResource, isNativeResource, type ResourceList } from "../validation/resources.ts";
 
 /** What is counted: objects of a resource, whatever their version. */

@@ -1,7 +1,6 @@
 // Reading and defaulting objects of any resource, whether Kubernetes has its kind or a definition brings it.
 import { applyDefaults } from "../defaults/defaults.ts";
-import type { JsonObject } from "../json.ts";
-import type { MutableObject } from "../meta/mutable.ts";
+import type { JsonObject, MutableObject } from "@triarch/apimachinery";
 import { readFieldAnnotation } from "../structure/field-annotations.ts";
 import { readStructure, type StructureResult } from "../structure/structure.ts";
 import type { ResourceInfo } from "./resource-info.ts";

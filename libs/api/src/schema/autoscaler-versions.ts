@@ -3,12 +3,13 @@
 //
 //   v2: spec.metrics[cpu], spec.metrics[others…], spec.behavior, status.conditions, status.currentMetrics
 //   v1: spec.targetCPUUtilizationPercentage, and the annotations metrics, behavior, conditions, current-metrics
-import type { JsonObject, JsonValue } from "../json.ts";
 import {
   childOf,
   deepCopy,
   isList,
   isObject,
+  type JsonObject,
+  type JsonValue,
   listAt,
   type MutableObject,
   type MutableValue,
@@ -16,7 +17,7 @@ import {
   objectAt,
   ownField,
   textAt,
-} from "../meta/mutable.ts";
+} from "@triarch/apimachinery";
 import { prune } from "../structure/structure.ts";
 
 export const storedAutoscalerVersion = "autoscaling/v2";

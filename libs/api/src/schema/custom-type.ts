@@ -1,9 +1,7 @@
 // What a CustomResourceDefinition says of one version of its kind, in the forms that the schema gives for all others.
 import type { ApplyMap } from "../apply/apply-type.ts";
-import type { WebhookConversion } from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
+import type { JsonObject, MutableObject, WebhookConversion } from "@triarch/apimachinery";
 import type { KindStrategy } from "../kinds/strategy.ts";
-import type { MutableObject } from "../meta/mutable.ts";
 import type { StructureResult } from "../structure/structure.ts";
 import type { KindTable } from "../tables/table.ts";
 import type { ResourceInfo } from "./resource-info.ts";

@@ -1,7 +1,15 @@
 // CustomResourceDefinitions are served as v1. A real cluster's store holds them as v1beta1, where what all versions have
 // in common stands beside the list of versions instead of in each of them.
-import type { JsonObject } from "../json.ts";
-import { childOf, deepCopy, deepCopyValue, isObject, listAt, type MutableObject, objectAt } from "../meta/mutable.ts";
+import {
+  childOf,
+  deepCopy,
+  deepCopyValue,
+  isObject,
+  type JsonObject,
+  listAt,
+  type MutableObject,
+  objectAt,
+} from "@triarch/apimachinery";
 
 export const betaDefinitionVersion = "apiextensions.k8s.io/v1beta1";
 const current = "apiextensions.k8s.io/v1";

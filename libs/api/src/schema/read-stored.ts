@@ -2,7 +2,7 @@
 // what is stored in an older version of its kind is brought into the one that is served.
 import { utf8TextStrict } from "@triarch/base";
 import { applyDefaults } from "../defaults/defaults.ts";
-import { type MutableObject, textAt } from "../meta/mutable.ts";
+import { type MutableObject, textAt } from "@triarch/apimachinery";
 import { decodeProtobuf, isProtobuf, type ProtobufDocument } from "../protobuf/envelope.ts";
 import { betaDefinitionVersion, definitionFromBeta } from "./definition-versions.ts";
 

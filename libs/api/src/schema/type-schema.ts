@@ -1,6 +1,6 @@
 // What the API description says about a type: its fields in declaration order, and for each field what it holds and how
 // patches, server-side apply and the wire formats treat it. Everything else in this package is compiled from this.
-import type { JsonValue } from "../json.ts";
+import type { JsonValue } from "@triarch/apimachinery";
 
 /** JSON scalars by the format that the wire and Go's zero values give them. */
 export type ScalarKind =

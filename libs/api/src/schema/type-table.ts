@@ -4,7 +4,7 @@
 // writes them. Everything derived from the schema starts here.
 import { assert } from "@triarch/base";
 import definitions from "../generated/definitions.json" with { type: "json" };
-import type { JsonValue } from "../json.ts";
+import type { JsonValue } from "@triarch/apimachinery";
 import type { FieldSchema, GroupVersionKind, ListType, ScalarKind, TypeSchema, ValueSchema } from "./type-schema.ts";
 
 interface FieldFacts {

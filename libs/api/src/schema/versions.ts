@@ -1,8 +1,6 @@
 // Resources that two group versions share: one storage, and a conversion. Events differ in names of fields,
 // HorizontalPodAutoscalers in more (autoscaler-versions.ts).
-import type { JsonObject } from "../json.ts";
-import { deepCopyValue, setOwn } from "../meta/mutable.ts";
-import type { MutableObject } from "../meta/mutable.ts";
+import { deepCopyValue, type JsonObject, type MutableObject, setOwn } from "@triarch/apimachinery";
 import { prune } from "../structure/structure.ts";
 import { convertAutoscaler, isAutoscalerVersion, storedAutoscalerVersion } from "./autoscaler-versions.ts";
 import type { ResourceInfo } from "./resource-info.ts";

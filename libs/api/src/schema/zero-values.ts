@@ -1,7 +1,7 @@
 // Kubernetes' JSON is Go's: a struct that is not behind a pointer is always written (`resources: {}`), a field without
 // `omitempty` is written although zero, a time that was never set is `null`. These functions say what an absent field
 // becomes, so that documents from JSON and from protobuf come out alike.
-import type { MutableObject, MutableValue } from "../meta/mutable.ts";
+import type { MutableObject, MutableValue } from "@triarch/apimachinery";
 import type { FieldSchema, ScalarKind, ValueSchema } from "./type-schema.ts";
 import { fieldSchema } from "./type-table.ts";
 

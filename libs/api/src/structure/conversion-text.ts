@@ -1,6 +1,6 @@
 // Kubernetes reads JSON texts and documents that are maps in memory (what a strategic merge patch leaves) by different code,
 // and each has its own words for a value that does not fit.
-import type { JsonValue } from "../json.ts";
+import type { JsonValue } from "@triarch/apimachinery";
 import type { ScalarKind, ValueSchema } from "../schema/type-schema.ts";
 
 const goKinds: Readonly<Record<string, string>> = {

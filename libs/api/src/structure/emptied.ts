@@ -1,8 +1,15 @@
 // Canonical documents have no empty lists, maps and bytes, Go's structs do: where a client wrote `[]`, errors that show the
 // value show `[]`, not `null`, and a default that is for absent lists stays away. So reading notes beside the document what it
 // left out; nothing stored, sent or compared knows of it, and a copy has it only if `copyWithEmptied` made it.
-import type { JsonObject, JsonValue } from "../json.ts";
-import { isObject, type MutableObject, type MutableValue, ownField, setOwn } from "../meta/mutable.ts";
+import {
+  isObject,
+  type JsonObject,
+  type JsonValue,
+  type MutableObject,
+  type MutableValue,
+  ownField,
+  setOwn,
+} from "@triarch/apimachinery";
 
 type Empty = "" | readonly [] | Readonly<Record<string, never>>;
 

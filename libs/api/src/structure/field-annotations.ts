@@ -1,6 +1,6 @@
 // Fields of older versions of a kind that live on as annotations. Kubernetes makes numbers of them again where it reads an
 // object, so that an object with another text there can't be read at all.
-import { childOf, type MutableObject, objectAt, ownField } from "../meta/mutable.ts";
+import { childOf, type MutableObject, objectAt, ownField } from "@triarch/apimachinery";
 import type { Finding } from "./findings.ts";
 
 /** How often the template of a DaemonSet changed. */

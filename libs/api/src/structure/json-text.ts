@@ -1,5 +1,5 @@
 // JSON bodies: bounded in depth, with Go's sentence for what is not JSON, and with duplicate keys where they are asked for.
-import type { MutableValue } from "../meta/mutable.ts";
+import type { MutableValue } from "@triarch/apimachinery";
 import type { Finding } from "./findings.ts";
 import { countMembers, jsonDepthMax, JsonSyntaxError, scanJson } from "./json-scanner.ts";
 

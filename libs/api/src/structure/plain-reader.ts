@@ -8,8 +8,15 @@
  * The text holds names of fields of the schema and numbers only, never anything of a document.
  */
 import { assert } from "@triarch/base";
-import type { JsonObject, JsonValue } from "../json.ts";
-import { deepCopyValue, isObject, type MutableObject, type MutableValue, setOwn } from "../meta/mutable.ts";
+import {
+  deepCopyValue,
+  isObject,
+  type JsonObject,
+  type JsonValue,
+  type MutableObject,
+  type MutableValue,
+  setOwn,
+} from "@triarch/apimachinery";
 import type { FieldSchema, ScalarKind, ValueSchema } from "../schema/type-schema.ts";
 import { fieldSchema } from "../schema/type-table.ts";
 import { isStructScalar, zeroOfField } from "../schema/zero-values.ts";

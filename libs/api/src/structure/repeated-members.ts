@@ -1,6 +1,6 @@
 // Members that are there twice. Go reads the second value into what the first has left: fields of objects and items of
 // lists that it does not name keep what they had.
-import { isObject, type MutableObject, type MutableValue, ownField, setOwn } from "../meta/mutable.ts";
+import { isObject, type MutableObject, type MutableValue, ownField, setOwn } from "@triarch/apimachinery";
 import { eachKey } from "./json-scanner.ts";
 
 /** A key that its object has had before is `mark`, how often, `mark`, and the key. No key of Kubernetes begins so. */

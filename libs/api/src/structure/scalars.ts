@@ -1,8 +1,12 @@
 // Scalars of a JSON document as Go reads and would write them again: quantities in canonical form, times in UTC.
-import type { JsonValue } from "../json.ts";
-import { microTimeText, parseTime, timeText } from "../meta/time.ts";
-import { base64Bytes } from "../protobuf/base64.ts";
-import { canonicalQuantity } from "../quantity/quantity.ts";
+import {
+  base64Bytes,
+  canonicalQuantity,
+  type JsonValue,
+  microTimeText,
+  parseTime,
+  timeText,
+} from "@triarch/apimachinery";
 import type { ScalarKind } from "../schema/type-schema.ts";
 import { hasSixDecimals, microTimeLayout, timeError, timeLayout } from "./go-time.ts";
 

@@ -1,7 +1,7 @@
 // Kubernetes keeps its own kinds as protobuf, where an empty list can't be told from none. Documents drop most empty lists
 // when they are read; where a type always writes its list, `[]` that a client sent comes back as `null`. Few types have such
 // lists (a pod's containers), and only the ways to them are gone.
-import { isObject, type MutableObject, type MutableValue } from "../meta/mutable.ts";
+import { isObject, type MutableObject, type MutableValue } from "@triarch/apimachinery";
 import type { ResourceInfo } from "../schema/resource-info.ts";
 import type { FieldSchema, ValueSchema } from "../schema/type-schema.ts";
 import { fieldSchema } from "../schema/type-table.ts";

@@ -2,9 +2,14 @@
 // value of a wrong type is found, and what remains has the form that writing the struct again would give (see
 // schema/zero-values.ts). Documents with nothing wrong, which are nearly all, go the quick way of plain-reader.ts. For the
 // others each type is compiled once into closures that know where they are.
-import type { JsonObject, JsonValue } from "../json.ts";
-import { deepCopyValue, setOwn } from "../meta/mutable.ts";
-import type { MutableObject, MutableValue } from "../meta/mutable.ts";
+import {
+  deepCopyValue,
+  type JsonObject,
+  type JsonValue,
+  type MutableObject,
+  type MutableValue,
+  setOwn,
+} from "@triarch/apimachinery";
 import type { FieldSchema, ValueSchema } from "../schema/type-schema.ts";
 import { fieldSchema } from "../schema/type-table.ts";
 import { isOmittedScalar, zeroOfField, zeroOfValue } from "../schema/zero-values.ts";

@@ -1,5 +1,5 @@
 // The table of HorizontalPodAutoscalers: what is measured beside what is wanted, for the first metrics.
-import type { HorizontalPodAutoscaler, MetricSpec, MetricStatus } from "../generated/types.generated.ts";
+import type { HorizontalPodAutoscaler, MetricSpec, MetricStatus } from "@triarch/apimachinery";
 import { storedAutoscalerVersion } from "../schema/autoscaler-versions.ts";
 import { convertToVersion } from "../schema/versions.ts";
 import { type Sparse, sparse } from "../validation/sparse.ts";

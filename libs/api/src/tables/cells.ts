@@ -1,9 +1,14 @@
 // Texts that many tables share: ages, labels, lists that are cut short.
-import type { Container, LabelSelector } from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
-import { objectAt, textAt } from "../meta/mutable.ts";
-import { parseTime } from "../meta/time.ts";
-import { labelSelectorMatcher, type Labels } from "../selectors/label-selector.ts";
+import {
+  type Container,
+  type JsonObject,
+  type Labels,
+  type LabelSelector,
+  labelSelectorMatcher,
+  objectAt,
+  parseTime,
+  textAt,
+} from "@triarch/apimachinery";
 
 const secondMs = 1000;
 const listedMax = 3;

@@ -1,17 +1,18 @@
 // Tables of what configures the API server itself: webhooks, policies, flow control, aggregated APIs, certificates.
-import type {
-  APIService,
-  CertificateSigningRequest,
-  FlowSchema,
-  MutatingAdmissionPolicySpec,
-  ParamKind,
-  ParamRef,
-  PriorityLevelConfigurationSpec,
-  ValidatingAdmissionPolicyBindingSpec,
-  ValidatingAdmissionPolicySpec,
-} from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
-import { listAt, objectAt } from "../meta/mutable.ts";
+import {
+  type APIService,
+  type CertificateSigningRequest,
+  type FlowSchema,
+  type JsonObject,
+  listAt,
+  type MutatingAdmissionPolicySpec,
+  objectAt,
+  type ParamKind,
+  type ParamRef,
+  type PriorityLevelConfigurationSpec,
+  type ValidatingAdmissionPolicyBindingSpec,
+  type ValidatingAdmissionPolicySpec,
+} from "@triarch/apimachinery";
 import { type Sparse, sparse } from "../validation/sparse.ts";
 import { ageOf, ageText, nameOf, orNone } from "./cells.ts";
 import { ageColumn, countColumn, type KindTable, nameColumn, textColumn } from "./table.ts";

@@ -1,15 +1,17 @@
 // Tables of namespaces, nodes, configuration, events, leases and the control plane's health.
-import type {
-  ComponentStatus,
-  Event,
-  EventsV1Event,
-  Lease,
-  Namespace,
-  Node,
-  Secret,
-} from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
-import { objectAt, textAt, typed } from "../meta/mutable.ts";
+import {
+  type ComponentStatus,
+  type Event,
+  type EventsV1Event,
+  type JsonObject,
+  type Lease,
+  type Namespace,
+  type Node,
+  objectAt,
+  type Secret,
+  textAt,
+  typed,
+} from "@triarch/apimachinery";
 import { ageOf, nameOf, sinceText } from "./cells.ts";
 import { ageColumn, type KindTable, nameColumn, textColumn, wide } from "./table.ts";
 

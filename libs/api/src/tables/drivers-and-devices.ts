@@ -1,12 +1,12 @@
 // Tables of storage drivers and of devices: what plug-ins on nodes offer, and claims to it.
-import type {
-  CSIDriverSpec,
-  ResourceV1ResourceClaim,
-  ResourceSliceSpec,
-  VolumeAttachment,
-  VolumeAttributesClass,
-} from "../generated/types.generated.ts";
-import { objectAt } from "../meta/mutable.ts";
+import {
+  type CSIDriverSpec,
+  objectAt,
+  type ResourceSliceSpec,
+  type ResourceV1ResourceClaim,
+  type VolumeAttachment,
+  type VolumeAttributesClass,
+} from "@triarch/apimachinery";
 import { sparse } from "../validation/sparse.ts";
 import { ageOf, nameOf, orNone } from "./cells.ts";
 import { ageColumn, flagColumn, type KindTable, nameColumn, textColumn } from "./table.ts";

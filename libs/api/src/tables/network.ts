@@ -1,15 +1,15 @@
 // Tables of Services and of what stands behind them.
-import type {
-  Endpoints,
-  EndpointSlice,
-  Ingress,
-  IngressRule,
-  IPAddress,
-  NetworkPolicy,
-  Service,
-  ServiceCIDR,
-} from "../generated/types.generated.ts";
-import { typed } from "../meta/mutable.ts";
+import {
+  type Endpoints,
+  type EndpointSlice,
+  type Ingress,
+  type IngressRule,
+  type IPAddress,
+  type NetworkPolicy,
+  type Service,
+  type ServiceCIDR,
+  typed,
+} from "@triarch/apimachinery";
 import { ageOf, labelsText, listText, nameOf, orNone, selectorText } from "./cells.ts";
 import { ageColumn, type KindTable, nameColumn, textColumn, wide } from "./table.ts";
 

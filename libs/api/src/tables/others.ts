@@ -1,18 +1,22 @@
 // Tables of the remaining kinds that have columns of their own, and the one for all that have none.
-import type {
-  CSINode,
-  IngressClass,
-  PersistentVolume,
-  PersistentVolumeClaim,
-  PodDisruptionBudget,
-  PriorityClass,
-  RoleBinding,
-  RuntimeClass,
-  StorageClass,
-} from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
-import { objectAt, ownField, textAt, typed } from "../meta/mutable.ts";
-import { defaultStorageAnnotations, storageClassAnnotation } from "../meta/storage-annotations.ts";
+import {
+  type CSINode,
+  defaultStorageAnnotations,
+  type IngressClass,
+  type JsonObject,
+  objectAt,
+  ownField,
+  type PersistentVolume,
+  type PersistentVolumeClaim,
+  type PodDisruptionBudget,
+  type PriorityClass,
+  type RoleBinding,
+  type RuntimeClass,
+  type StorageClass,
+  storageClassAnnotation,
+  textAt,
+  typed,
+} from "@triarch/apimachinery";
 import { ageOf, nameOf, orNone } from "./cells.ts";
 import { ageColumn, countColumn, flagColumn, type KindTable, nameColumn, textColumn, wide } from "./table.ts";
 

@@ -1,9 +1,13 @@
 // The table of pods. STATUS is the most telling thing that can be said about the pod in one word: a waiting or
 // terminated container says more than the phase, a failing init container more than the others.
-import type { Container, ContainerStatus, Pod } from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
-import { typed } from "../meta/mutable.ts";
-import { parseTime } from "../meta/time.ts";
+import {
+  type Container,
+  type ContainerStatus,
+  type JsonObject,
+  parseTime,
+  type Pod,
+  typed,
+} from "@triarch/apimachinery";
 import { ageOf, ageText, holds, nameOf, orNone } from "./cells.ts";
 import { ageColumn, type KindTable, nameColumn, textColumn, wide } from "./table.ts";
 

@@ -1,5 +1,5 @@
 // Which table a resource has.
-import type { ResourceName } from "../meta/status.ts";
+import type { ResourceName } from "@triarch/apimachinery";
 import type { ResourceInfo } from "../schema/resource-info.ts";
 import { horizontalPodAutoscalerTable } from "./autoscalers.ts";
 import {

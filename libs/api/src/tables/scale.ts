@@ -1,5 +1,5 @@
 // The table of a Scale: what was asked for beside what is there.
-import type { Scale } from "../generated/types.generated.ts";
+import type { Scale } from "@triarch/apimachinery";
 import { sparse } from "../validation/sparse.ts";
 import { ageOf, nameOf } from "./cells.ts";
 import { ageColumn, countColumn, type KindTable, nameColumn } from "./table.ts";

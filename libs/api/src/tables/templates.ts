@@ -1,11 +1,11 @@
 // Tables of pod templates and of what keeps them or runs them by a plain map of labels, and of quotas.
-import type {
-  ControllerRevision,
-  PodTemplate,
-  ReplicationController,
-  ResourceQuota,
-} from "../generated/types.generated.ts";
-import { typed } from "../meta/mutable.ts";
+import {
+  type ControllerRevision,
+  type PodTemplate,
+  type ReplicationController,
+  type ResourceQuota,
+  typed,
+} from "@triarch/apimachinery";
 import { ageOf, containersText, imagesText, labelsText, nameOf } from "./cells.ts";
 import { replicaCells } from "./workloads.ts";
 import { ageColumn, countColumn, type KindTable, nameColumn, textColumn, wide } from "./table.ts";

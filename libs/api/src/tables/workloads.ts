@@ -1,8 +1,16 @@
 // Tables of the kinds that make pods.
-import type { CronJob, DaemonSet, Deployment, Job, ReplicaSet, StatefulSet } from "../generated/types.generated.ts";
-import type { JsonObject, JsonValue } from "../json.ts";
-import { typed } from "../meta/mutable.ts";
-import { parseTime } from "../meta/time.ts";
+import {
+  type CronJob,
+  type DaemonSet,
+  type Deployment,
+  type Job,
+  type JsonObject,
+  type JsonValue,
+  parseTime,
+  type ReplicaSet,
+  type StatefulSet,
+  typed,
+} from "@triarch/apimachinery";
 import {
   ageOf,
   ageText,

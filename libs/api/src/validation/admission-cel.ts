@@ -1,9 +1,18 @@
 // What expressions of admission policies and of webhooks' conditions may name, and what they must come to.
-import type { CelScope } from "../cel/checker.ts";
-import { compileCel } from "../cel/compile.ts";
-import { libraryType } from "../cel/signatures.ts";
-import { type CelType, dyn, listOf, mapOf, sameType, simple, structType, typeText } from "../cel/types.ts";
-import { invalid } from "../meta/field-error.ts";
+import {
+  type CelScope,
+  type CelType,
+  compileCel,
+  dyn,
+  libraryType,
+  listOf,
+  mapOf,
+  sameType,
+  simple,
+  structType,
+  typeText,
+} from "@triarch/cel";
+import { invalid } from "@triarch/apimachinery";
 import type { Errors } from "./basics.ts";
 
 const text = simple("string");

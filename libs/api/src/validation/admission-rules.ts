@@ -1,7 +1,16 @@
 // What webhooks and admission policies share: which requests they are about, and conditions in CEL.
-import type { MatchCondition, MatchResources, RuleWithOperations } from "../generated/types.generated.ts";
-import { duplicate, invalid, notSupported, required, tooMany } from "../meta/field-error.ts";
-import { pathSegment, qualifiedName } from "../meta/names.ts";
+import {
+  duplicate,
+  invalid,
+  type MatchCondition,
+  type MatchResources,
+  notSupported,
+  pathSegment,
+  qualifiedName,
+  required,
+  type RuleWithOperations,
+  tooMany,
+} from "@triarch/apimachinery";
 import { checkEnum, checkLabelSelector, checkText, type Errors } from "./basics.ts";
 import { admissionScope, checkAdmissionCel, isBool } from "./admission-cel.ts";
 import type { Sparse } from "./sparse.ts";

@@ -1,18 +1,22 @@
 // Checks that many kinds share: enumerations, numbers, percentages, ports, addresses, selectors.
-import type { LabelSelector } from "../generated/types.generated.ts";
-import type { JsonValue } from "../json.ts";
-import { type FieldError, forbidden, invalid, notSupported, required } from "../meta/field-error.ts";
 import {
   dns1123Subdomain,
+  type FieldError,
+  forbidden,
   httpPath,
+  invalid,
+  type JsonValue,
   labelKey,
+  type LabelSelector,
   labelValue,
   type NameCheck,
+  notSupported,
   percentText,
   portName,
+  required,
+  validateLabels,
   validPort,
-} from "../meta/names.ts";
-import { validateLabels } from "../meta/object-meta.ts";
+} from "@triarch/apimachinery";
 import type { Sparse } from "./sparse.ts";
 
 /** What the checks collect into. */

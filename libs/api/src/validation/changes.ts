@@ -1,16 +1,17 @@
 // What an update may not change, and how such fields are shown.
-import type { JsonObject, JsonValue } from "../json.ts";
 import {
   carryField,
   childOf,
   deepCopy,
   isList,
   isObject,
+  type JsonObject,
+  type JsonValue,
   type MutableObject,
   type MutableValue,
   ownField,
   semanticEqual,
-} from "../meta/mutable.ts";
+} from "@triarch/apimachinery";
 import type { ScalarKind, ValueSchema } from "../schema/type-schema.ts";
 import { fieldSchema } from "../schema/type-table.ts";
 import { copyWithEmptied, fieldOrEmptied } from "../structure/emptied.ts";

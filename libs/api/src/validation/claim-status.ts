@@ -1,18 +1,25 @@
 // The status of a claim to devices: who uses it, which devices it was given, and what drivers say of them.
-import type {
-  AllocatedDeviceStatus,
-  AllocationResult,
-  DeviceRequestAllocationResult,
-  NetworkDeviceData,
-  NodeSelectorTerm,
-  ResourceClaimStatus,
-  ResourceV1ResourceClaim,
-} from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
-import { type FieldError, forbidden, invalid, required, tooLong, tooMany } from "../meta/field-error.ts";
-import { objectAt, ownField, semanticEqual } from "../meta/mutable.ts";
-import { dns1123Label } from "../meta/names.ts";
-import { interfaceAddress } from "./addresses.ts";
+import {
+  type AllocatedDeviceStatus,
+  type AllocationResult,
+  type DeviceRequestAllocationResult,
+  dns1123Label,
+  type FieldError,
+  forbidden,
+  interfaceAddress,
+  invalid,
+  type JsonObject,
+  type NetworkDeviceData,
+  type NodeSelectorTerm,
+  objectAt,
+  ownField,
+  required,
+  type ResourceClaimStatus,
+  type ResourceV1ResourceClaim,
+  semanticEqual,
+  tooLong,
+  tooMany,
+} from "@triarch/apimachinery";
 import { checkEnum, checkText, type Errors, immutable } from "./basics.ts";
 import { goStruct } from "./changes.ts";
 import { checkConditions } from "./conditions.ts";

@@ -1,7 +1,14 @@
 // Conditions of the common form: type, status, reason and when the status changed last.
-import type { Condition } from "../generated/types.generated.ts";
-import { duplicate, invalid, notSupported, required, tooLong } from "../meta/field-error.ts";
-import { labelKey, regExpText } from "../meta/names.ts";
+import {
+  type Condition,
+  duplicate,
+  invalid,
+  labelKey,
+  notSupported,
+  regExpText,
+  required,
+  tooLong,
+} from "@triarch/apimachinery";
 import { checkText, type Errors } from "./basics.ts";
 import type { Sparse } from "./sparse.ts";
 

@@ -1,14 +1,21 @@
 // Containers of a pod: names, images, ports, resources, restart rules. The three roles share most of it.
-import type {
-  Container,
-  ContainerPort,
-  ContainerResizePolicy,
-  ContainerRestartRule,
-  EphemeralContainer,
-} from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
-import { duplicate, forbidden, invalid, notFoundField, notSupported, required, tooMany } from "../meta/field-error.ts";
-import { dns1123Label, portName } from "../meta/names.ts";
+import {
+  type Container,
+  type ContainerPort,
+  type ContainerResizePolicy,
+  type ContainerRestartRule,
+  dns1123Label,
+  duplicate,
+  type EphemeralContainer,
+  forbidden,
+  invalid,
+  type JsonObject,
+  notFoundField,
+  notSupported,
+  portName,
+  required,
+  tooMany,
+} from "@triarch/apimachinery";
 import { checkEnum, checkPort, checkRequiredText, type Errors } from "./basics.ts";
 import { checkEnvironment, checkEnvironmentSources } from "./environment.ts";
 import { checkLifecycle, checkProbe } from "./handlers.ts";

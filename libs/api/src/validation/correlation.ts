@@ -1,7 +1,6 @@
 // Which part of the old object a part of the new one was: fields by their name, items of lists by their keys. What can be
 // followed and did not change may stay as it is, even where it is invalid.
-import type { JsonObject, JsonValue } from "../json.ts";
-import { deepEqual, isList, isObject, ownField } from "../meta/mutable.ts";
+import { deepEqual, isList, isObject, type JsonObject, type JsonValue, ownField } from "@triarch/apimachinery";
 import type { SchemaNode } from "./crd-tree.ts";
 
 export class Correlation {

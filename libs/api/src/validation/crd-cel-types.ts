@@ -1,9 +1,7 @@
 // What rules in CEL see of a custom resource: the types that its schema gives, and how large values can be at most, which
 // decides what a rule may cost. Source: Kubernetes' estimates, which are part of its API.
-import { escapedName } from "../cel/names.ts";
-import type { Size } from "../cel/call-costs.ts";
-import { type CelType, dyn, listOf, mapOf, simple, structType } from "../cel/types.ts";
-import { isList } from "../meta/mutable.ts";
+import { type CelType, dyn, escapedName, listOf, mapOf, simple, type Size, structType } from "@triarch/cel";
+import { isList } from "@triarch/apimachinery";
 import { schemaAt, type SchemaNode } from "./crd-tree.ts";
 
 export interface CelShape {

@@ -1,8 +1,14 @@
 // Defaults in schemas of custom resources must themselves be valid, and hold no field that the schema lacks.
 import { compileRules, judgeDefault } from "../custom/custom-rules.ts";
-import type { JsonObject, JsonValue } from "../json.ts";
-import { type FieldError, invalid, required } from "../meta/field-error.ts";
-import { isList, isObject } from "../meta/mutable.ts";
+import {
+  type FieldError,
+  invalid,
+  isList,
+  isObject,
+  type JsonObject,
+  type JsonValue,
+  required,
+} from "@triarch/apimachinery";
 import type { Errors } from "./basics.ts";
 import { propertiesOf, schemaAt, type SchemaNode } from "./crd-tree.ts";
 import { checkSchemaValue } from "./schema-values.ts";

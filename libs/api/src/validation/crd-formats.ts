@@ -1,6 +1,5 @@
 // `format` in schemas of custom resources: what is not known is passed over when objects are judged, so clients are warned.
-import type { JsonObject } from "../json.ts";
-import { isObject, listAt, objectAt } from "../meta/mutable.ts";
+import { isObject, type JsonObject, listAt, objectAt } from "@triarch/apimachinery";
 import { combinations, propertiesOf, schemaAt, type SchemaNode, schemasAt } from "./crd-tree.ts";
 
 /** Without their hyphens: `date-time` and `datetime` are one. */

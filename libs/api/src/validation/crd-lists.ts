@@ -1,6 +1,5 @@
 // Lists in schemas of custom resources: what `x-kubernetes-list-type` demands of the items.
-import type { JsonValue } from "../json.ts";
-import { forbidden, invalid, notSupported, required } from "../meta/field-error.ts";
+import { forbidden, invalid, type JsonValue, notSupported, required } from "@triarch/apimachinery";
 import type { Errors } from "./basics.ts";
 import { schemaAt, type SchemaNode } from "./crd-tree.ts";
 

@@ -1,10 +1,13 @@
 // Paths into custom resources: columns of tables, the numbers of `scale`, fields for selectors and rules.
-import type {
-  CustomResourceColumnDefinition,
-  CustomResourceSubresourceScale,
-  SelectableField,
-} from "../generated/types.generated.ts";
-import { duplicate, invalid, required, tooMany } from "../meta/field-error.ts";
+import {
+  type CustomResourceColumnDefinition,
+  type CustomResourceSubresourceScale,
+  duplicate,
+  invalid,
+  required,
+  type SelectableField,
+  tooMany,
+} from "@triarch/apimachinery";
 import type { Errors } from "./basics.ts";
 import { schemaAt, type SchemaNode } from "./crd-tree.ts";
 import type { Sparse } from "./sparse.ts";

@@ -1,13 +1,18 @@
 // Rules in CEL on the values of custom resources: their texts, their types, and what they cost at most. What a rule may
 // cost is bounded, alone and together with the others of its schema.
-import { plus, scaled } from "../cel/call-costs.ts";
-import type { CelScope } from "../cel/checker.ts";
-import { type CelProgram, compileCel } from "../cel/compile.ts";
-import { celCost } from "../cel/cost.ts";
-import { optionalOf } from "../cel/types.ts";
-import type { JsonObject } from "../json.ts";
-import { type FieldError, forbidden, invalid, notSupported, required } from "../meta/field-error.ts";
-import { isList, isObject, ownField, textAt } from "../meta/mutable.ts";
+import { celCost, type CelProgram, type CelScope, compileCel, optionalOf, plus, scaled } from "@triarch/cel";
+import {
+  type FieldError,
+  forbidden,
+  invalid,
+  isList,
+  isObject,
+  type JsonObject,
+  notSupported,
+  ownField,
+  required,
+  textAt,
+} from "@triarch/apimachinery";
 import type { Errors } from "./basics.ts";
 import { type CelShape, requestBytesMax, sizeAt } from "./crd-cel-types.ts";
 import { fieldAt } from "./crd-paths.ts";

@@ -1,8 +1,16 @@
 // Schemas of custom resources: OpenAPI v3 as Kubernetes allows it. First the schema must be structural (crd-structural.ts),
 // then its defaults must fit it, then comes what is supported at all, and rules in CEL last: each only makes sense of a
 // schema that is sound otherwise.
-import { type FieldError, forbidden, invalid, notSupported, required } from "../meta/field-error.ts";
-import { isList, isObject, ownField } from "../meta/mutable.ts";
+import {
+  type FieldError,
+  forbidden,
+  invalid,
+  isList,
+  isObject,
+  notSupported,
+  ownField,
+  required,
+} from "@triarch/apimachinery";
 import type { Errors } from "./basics.ts";
 import { celShape } from "./crd-cel-types.ts";
 import { defaultErrors } from "./crd-defaults.ts";

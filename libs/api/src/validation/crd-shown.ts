@@ -1,6 +1,14 @@
 // Versions, schemas and rules of definitions as errors of Kubernetes show them: its internal structs, which have every field.
-import type { JsonObject, JsonValue } from "../json.ts";
-import { isList, isObject, type MutableObject, objectAt, ownField, textAt } from "../meta/mutable.ts";
+import {
+  isList,
+  isObject,
+  type JsonObject,
+  type JsonValue,
+  type MutableObject,
+  objectAt,
+  ownField,
+  textAt,
+} from "@triarch/apimachinery";
 
 type Show = (value: JsonValue | undefined) => JsonValue;
 

@@ -1,15 +1,23 @@
 // What a definition of custom resources says of itself: group, names, versions, conversion.
-import type {
-  CustomResourceConversion,
-  CustomResourceDefinition,
-  CustomResourceDefinitionNames,
-  CustomResourceDefinitionSpec,
-  CustomResourceDefinitionVersion,
-} from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
-import { type FieldError, forbidden, invalid, notSupported, required } from "../meta/field-error.ts";
-import { isObject, listAt, objectAt, semanticEqual } from "../meta/mutable.ts";
-import { dns1035Label, dns1123Subdomain } from "../meta/names.ts";
+import {
+  type CustomResourceConversion,
+  type CustomResourceDefinition,
+  type CustomResourceDefinitionNames,
+  type CustomResourceDefinitionSpec,
+  type CustomResourceDefinitionVersion,
+  dns1035Label,
+  dns1123Subdomain,
+  type FieldError,
+  forbidden,
+  invalid,
+  isObject,
+  type JsonObject,
+  listAt,
+  notSupported,
+  objectAt,
+  required,
+  semanticEqual,
+} from "@triarch/apimachinery";
 import type { Errors } from "./basics.ts";
 import { checkReviewVersions } from "./review-versions.ts";
 import { checkColumns, checkScale, checkSelectable } from "./crd-paths.ts";

@@ -1,11 +1,18 @@
 // Is a schema of custom resources structural? Every field, item and value has a type, and combinations (`allOf`, `not`, …)
 // say nothing about structure. Source: CustomResourceDefinition documentation, "Specifying a structural schema".
-import type { JsonValue } from "../json.ts";
-import { type FieldError, fieldErrorText, forbidden, invalid, required } from "../meta/field-error.ts";
-import { deepEqual, isObject } from "../meta/mutable.ts";
+import {
+  deepEqual,
+  type FieldError,
+  fieldErrorText,
+  forbidden,
+  invalid,
+  isObject,
+  type JsonValue,
+  required,
+} from "@triarch/apimachinery";
 import type { Errors } from "./basics.ts";
 import { combinations, propertiesOf, schemaAt, type SchemaNode, schemasAt } from "./crd-tree.ts";
-import { patternProblem } from "../cel/patterns.ts";
+import { patternProblem } from "@triarch/cel";
 
 type Level = "root" | "item" | "field";
 

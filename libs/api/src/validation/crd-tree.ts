@@ -1,6 +1,5 @@
 // How schemas of custom resources are read: OpenAPI v3 as it stands in the document.
-import type { JsonObject, JsonValue } from "../json.ts";
-import { isList, isObject, ownField } from "../meta/mutable.ts";
+import { isList, isObject, type JsonObject, type JsonValue, ownField } from "@triarch/apimachinery";
 
 export interface SchemaNode extends JsonObject {
   readonly type?: string;

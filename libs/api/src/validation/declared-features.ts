@@ -1,5 +1,5 @@
 // Features that a kubelet says it has, by name: `InPlacePodVerticalScaling` or `Group/feature`, in order.
-import { duplicate, invalid } from "../meta/field-error.ts";
+import { duplicate, invalid } from "@triarch/apimachinery";
 import type { Errors } from "./basics.ts";
 
 const nameRegExp = /^[A-Z][a-zA-Z0-9]*(?:\/[a-zA-Z][a-zA-Z0-9]*)*$/;

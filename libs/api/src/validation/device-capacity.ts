@@ -1,18 +1,18 @@
 // How much of a device's capacity claims may ask for, where several claims share it: certain sizes, or a range in steps.
-import type {
-  CapacityRequestPolicy,
-  CapacityRequestPolicyRange,
-  DeviceCapacity,
-} from "../generated/types.generated.ts";
-import { forbidden, invalid, required } from "../meta/field-error.ts";
 import {
   addQuantities,
+  type CapacityRequestPolicy,
+  type CapacityRequestPolicyRange,
   compareQuantities,
+  type DeviceCapacity,
+  forbidden,
+  invalid,
   parseQuantity,
   type Quantity,
   quantityText,
   quantityValue,
-} from "../quantity/quantity.ts";
+  required,
+} from "@triarch/apimachinery";
 import type { Errors } from "./basics.ts";
 import { checkSet } from "./lists.ts";
 import type { Sparse } from "./sparse.ts";

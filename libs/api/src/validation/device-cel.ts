@@ -1,11 +1,18 @@
 // What expressions that select devices may name, and what they may cost.
-import type { Size } from "../cel/call-costs.ts";
-import type { CelScope } from "../cel/checker.ts";
-import { compileCel } from "../cel/compile.ts";
-import { celCost } from "../cel/cost.ts";
-import { libraryType } from "../cel/signatures.ts";
-import { type CelType, isDynamic, mapOf, simple, structType, typeText } from "../cel/types.ts";
-import { forbidden, invalid } from "../meta/field-error.ts";
+import {
+  celCost,
+  type CelScope,
+  type CelType,
+  compileCel,
+  isDynamic,
+  libraryType,
+  mapOf,
+  simple,
+  type Size,
+  structType,
+  typeText,
+} from "@triarch/cel";
+import { forbidden, invalid } from "@triarch/apimachinery";
 import type { Errors } from "./basics.ts";
 
 const costMax = 1_000_000;

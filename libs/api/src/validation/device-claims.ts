@@ -1,17 +1,23 @@
 // What a claim to devices says: which requests, which devices each takes, how they hang together, what is configured.
-import type {
-  DeviceClaim,
-  DeviceRequest,
-  DeviceSelector,
-  DeviceSubRequest,
-  DeviceToleration,
-  ExactDeviceRequest,
-  OpaqueDeviceConfiguration,
-} from "../generated/types.generated.ts";
-import type { JsonValue } from "../json.ts";
-import { invalid, notSupported, required, tooLong } from "../meta/field-error.ts";
-import { isObject } from "../meta/mutable.ts";
-import { dns1123Label, dns1123Subdomain, labelKey, labelValue } from "../meta/names.ts";
+import {
+  type DeviceClaim,
+  type DeviceRequest,
+  type DeviceSelector,
+  type DeviceSubRequest,
+  type DeviceToleration,
+  dns1123Label,
+  dns1123Subdomain,
+  type ExactDeviceRequest,
+  invalid,
+  isObject,
+  type JsonValue,
+  labelKey,
+  labelValue,
+  notSupported,
+  type OpaqueDeviceConfiguration,
+  required,
+  tooLong,
+} from "@triarch/apimachinery";
 import { checkEnum, checkText, type Errors } from "./basics.ts";
 import { checkDeviceExpression } from "./device-cel.ts";
 import { checkFullAttributeName } from "./device-names.ts";

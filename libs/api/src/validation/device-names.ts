@@ -1,6 +1,5 @@
 // How devices, what they have, and who offers them may be called.
-import { invalid, required, tooLong } from "../meta/field-error.ts";
-import { cIdentifier, dns1123Subdomain } from "../meta/names.ts";
+import { cIdentifier, dns1123Subdomain, invalid, required, tooLong } from "@triarch/apimachinery";
 import { checkText, type Errors } from "./basics.ts";
 import { checkDriverName } from "./volume-sources.ts";
 

@@ -1,5 +1,5 @@
 // JSON inside of texts: values of secrets, annotations. What is wrong with it is said in the words of Go's decoder.
-import type { JsonValue } from "../json.ts";
+import type { JsonValue } from "@triarch/apimachinery";
 import { JsonSyntaxError, scanJson } from "../structure/json-scanner.ts";
 
 export type EmbeddedJson =

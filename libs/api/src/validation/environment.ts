@@ -1,15 +1,21 @@
 // Environment of containers, and the pod fields that the downward API can show.
-import type {
-  EnvFromSource,
-  EnvVar,
-  EnvVarSource,
-  FileKeySelector,
-  ObjectFieldSelector,
-  ResourceFieldSelector,
-} from "../generated/types.generated.ts";
-import { invalid, notSupported, required } from "../meta/field-error.ts";
-import { configMapKey, dns1123Label, dns1123Subdomain, environmentName, qualifiedName } from "../meta/names.ts";
-import { canonicalQuantity } from "../quantity/quantity.ts";
+import {
+  canonicalQuantity,
+  configMapKey,
+  dns1123Label,
+  dns1123Subdomain,
+  type EnvFromSource,
+  environmentName,
+  type EnvVar,
+  type EnvVarSource,
+  type FileKeySelector,
+  invalid,
+  notSupported,
+  type ObjectFieldSelector,
+  qualifiedName,
+  required,
+  type ResourceFieldSelector,
+} from "@triarch/apimachinery";
 import { checkRequiredText, checkText, type Errors } from "./basics.ts";
 
 const anywhere = ["metadata.name", "metadata.namespace", "metadata.uid"];

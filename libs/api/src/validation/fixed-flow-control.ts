@@ -1,5 +1,5 @@
 // The two levels that no server can do without, and the flow schemas that lead there: what administrators may not change.
-import type { JsonObject } from "../json.ts";
+import type { JsonObject } from "@triarch/apimachinery";
 
 const everything: JsonObject = {
   resourceRules: [{ verbs: ["*"], apiGroups: ["*"], resources: ["*"], clusterScope: true, namespaces: ["*"] }],

@@ -1,7 +1,13 @@
 // Probes and lifecycle hooks: what the kubelet does to a container beside running it.
-import type { Lifecycle, LifecycleHandler, Probe } from "../generated/types.generated.ts";
-import { forbidden, invalid, required } from "../meta/field-error.ts";
-import { httpHeaderName } from "../meta/names.ts";
+import {
+  forbidden,
+  httpHeaderName,
+  invalid,
+  type Lifecycle,
+  type LifecycleHandler,
+  type Probe,
+  required,
+} from "@triarch/apimachinery";
 import { checkEnum, checkNonNegative, checkPort, checkPortOrName, type Errors } from "./basics.ts";
 
 type Handler = LifecycleHandler & Pick<Probe, "grpc">;

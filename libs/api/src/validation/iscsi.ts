@@ -1,7 +1,5 @@
 // iSCSI: qualified names of targets and initiators (RFC 3720), portals and logical units.
-import type { JsonObject } from "../json.ts";
-import { invalid, required } from "../meta/field-error.ts";
-import { numberAt, objectAt, ownField, textAt } from "../meta/mutable.ts";
+import { invalid, type JsonObject, numberAt, objectAt, ownField, required, textAt } from "@triarch/apimachinery";
 import type { Errors } from "./basics.ts";
 import { checkLun } from "./volume-sources.ts";
 

@@ -1,8 +1,19 @@
 // The spec of a Job, alone or in the template of a CronJob.
-import type { JobSpec, PodSpec, SuccessPolicy } from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
-import { type FieldError, invalid, notSupported, required, tooLong, tooMany } from "../meta/field-error.ts";
-import { objectAt, textAt, typed } from "../meta/mutable.ts";
+import {
+  type FieldError,
+  invalid,
+  type JobSpec,
+  type JsonObject,
+  notSupported,
+  objectAt,
+  type PodSpec,
+  required,
+  type SuccessPolicy,
+  textAt,
+  tooLong,
+  tooMany,
+  typed,
+} from "@triarch/apimachinery";
 import { checkDomainPrefixedPath, checkEnum, checkNonNegative, type Errors } from "./basics.ts";
 import { goStruct } from "./changes.ts";
 import { countIndexes } from "./job-indexes.ts";

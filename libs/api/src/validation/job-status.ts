@@ -1,10 +1,20 @@
 // What a Job's status may say. Whoever manages the Job writes it, so Kubernetes holds all of them to the same course: a
 // Job that is done stays done, counts do not fall. Most rules are only asked of what changed, for a change of the spec may
 // leave a status that does not fit it for a moment.
-import type { JobSpec, JobStatus } from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
-import { duplicate, type FieldError, invalid, invalidAltogether, required } from "../meta/field-error.ts";
-import { objectAt, ownField, semanticEqual, typed } from "../meta/mutable.ts";
+import {
+  duplicate,
+  type FieldError,
+  invalid,
+  invalidAltogether,
+  type JobSpec,
+  type JobStatus,
+  type JsonObject,
+  objectAt,
+  ownField,
+  required,
+  semanticEqual,
+  typed,
+} from "@triarch/apimachinery";
 import { checkNonNegative, type Errors, immutable } from "./basics.ts";
 import { goStruct } from "./changes.ts";
 import { countIndexes, overlappingIndex } from "./job-indexes.ts";

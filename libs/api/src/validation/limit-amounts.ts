@@ -1,6 +1,5 @@
 // The amounts that one limit of a LimitRange gives for one resource must not contradict each other.
-import { invalid } from "../meta/field-error.ts";
-import { compareQuantities, parseQuantity } from "../quantity/quantity.ts";
+import { compareQuantities, invalid, parseQuantity } from "@triarch/apimachinery";
 import type { Errors } from "./basics.ts";
 import { mayOvercommit } from "./resources.ts";
 

@@ -1,5 +1,5 @@
 // Lists with a most number of items. Of a list that is too long the items are not looked at: that would cost too much.
-import { duplicate, tooMany } from "../meta/field-error.ts";
+import { duplicate, tooMany } from "@triarch/apimachinery";
 import type { Errors } from "./basics.ts";
 
 /** Judges one item, at its path: `spec.devices[2]`. */

@@ -1,6 +1,14 @@
 // Volumes in a container: as folders (`volumeMounts`) and as block devices (`volumeDevices`).
-import type { Container, VolumeDevice, VolumeMount } from "../generated/types.generated.ts";
-import { forbidden, invalid, notFoundField, notSupported, required } from "../meta/field-error.ts";
+import {
+  type Container,
+  forbidden,
+  invalid,
+  notFoundField,
+  notSupported,
+  required,
+  type VolumeDevice,
+  type VolumeMount,
+} from "@triarch/apimachinery";
 import type { Errors } from "./basics.ts";
 import { checkDescendingPath } from "./volume-files.ts";
 import type { KnownVolume } from "./volumes.ts";

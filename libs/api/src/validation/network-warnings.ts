@@ -1,9 +1,18 @@
 // What Services, endpoints, policies and nodes may say although it does nothing or is going out of use: sentences for `Warning`
 // headers, which kubectl prints.
-import type { Endpoints, EndpointSlice, Ingress, NetworkPolicy, Node, Service } from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
-import { typed } from "../meta/mutable.ts";
-import { looseCidr, looseIp, validIp } from "./addresses.ts";
+import {
+  type Endpoints,
+  type EndpointSlice,
+  type Ingress,
+  type JsonObject,
+  looseCidr,
+  looseIp,
+  type NetworkPolicy,
+  type Node,
+  type Service,
+  typed,
+  validIp,
+} from "@triarch/apimachinery";
 import { isHeadless } from "./service-addresses.ts";
 import { type Sparse, sparse } from "./sparse.ts";
 

@@ -1,9 +1,18 @@
 // What keeps pods off a node: taints, and the annotations that stood for them before there were any.
-import type { Taint } from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
-import { invalid, notSupported, required } from "../meta/field-error.ts";
-import { isList, isObject, listAt, objectAt, textAt } from "../meta/mutable.ts";
-import { labelKey, labelValue } from "../meta/names.ts";
+import {
+  invalid,
+  isList,
+  isObject,
+  type JsonObject,
+  labelKey,
+  labelValue,
+  listAt,
+  notSupported,
+  objectAt,
+  required,
+  type Taint,
+  textAt,
+} from "@triarch/apimachinery";
 import { checkText, type Errors } from "./basics.ts";
 import { goStruct } from "./changes.ts";
 import { readEmbeddedJson } from "./embedded-json.ts";

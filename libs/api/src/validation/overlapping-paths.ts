@@ -1,5 +1,5 @@
 // Files of a volume that lie in each other's way: the same path twice, or a file where another needs a folder.
-import type { Volume, VolumeProjection } from "../generated/types.generated.ts";
+import type { Volume, VolumeProjection } from "@triarch/apimachinery";
 import type { Sparse } from "./sparse.ts";
 
 /** A client may send thousands of files: so many of a volume are compared with each other, */

@@ -1,5 +1,5 @@
 // Ports of a pod's containers that get into each other's way: all containers share one address.
-import type { Container, ContainerPort, EphemeralContainer } from "../generated/types.generated.ts";
+import type { Container, ContainerPort, EphemeralContainer } from "@triarch/apimachinery";
 import type { Sparse } from "./sparse.ts";
 
 type Port = Sparse<ContainerPort>;

@@ -1,5 +1,5 @@
 // PEM blocks in byte fields, which are base64 text in JSON, and the outermost shape of the DER inside them.
-import { base64Bytes } from "../protobuf/base64.ts";
+import { base64Bytes } from "@triarch/apimachinery";
 import { type DerElement, elementAt, elementsOf } from "./der.ts";
 
 export interface PemBlock {

@@ -1,9 +1,18 @@
 // The spec of a persistent volume: one source, a capacity, where it can be reached from.
-import type { PersistentVolumeSpec } from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
-import { forbidden, invalid, notSupported, required } from "../meta/field-error.ts";
-import { objectAt, ownField, textAt, typed } from "../meta/mutable.ts";
-import { dns1123Label, dns1123Subdomain } from "../meta/names.ts";
+import {
+  dns1123Label,
+  dns1123Subdomain,
+  forbidden,
+  invalid,
+  type JsonObject,
+  notSupported,
+  objectAt,
+  ownField,
+  type PersistentVolumeSpec,
+  required,
+  textAt,
+  typed,
+} from "@triarch/apimachinery";
 import { fieldOrEmptied } from "../structure/emptied.ts";
 import { checkEnum, checkRequiredText, checkText, type Errors } from "./basics.ts";
 import { checkIscsi, sessionNameText, sessionNameTooLong } from "./iscsi.ts";

@@ -1,8 +1,16 @@
 // Annotations of pods that mean something: what the kubelet or a controller reads is checked, old ways of confining too.
-import type { AppArmorProfile, PodSpec, SeccompProfile } from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
-import { type FieldError, forbidden, invalid } from "../meta/field-error.ts";
-import { objectAt, textAt, typed } from "../meta/mutable.ts";
+import {
+  type AppArmorProfile,
+  type FieldError,
+  forbidden,
+  invalid,
+  type JsonObject,
+  objectAt,
+  type PodSpec,
+  type SeccompProfile,
+  textAt,
+  typed,
+} from "@triarch/apimachinery";
 import type { Errors } from "./basics.ts";
 import { containersOf } from "./pod-os.ts";
 import { checkDescendingPath } from "./volume-files.ts";

@@ -1,8 +1,13 @@
 // Names around a pod: which servers it asks, what it adds to short names, what it knows itself.
-import type { HostAlias, PodSpec } from "../generated/types.generated.ts";
-import { invalid, required } from "../meta/field-error.ts";
-import { dns1123Subdomain, regExpText } from "../meta/names.ts";
-import { validIp } from "./addresses.ts";
+import {
+  dns1123Subdomain,
+  type HostAlias,
+  invalid,
+  type PodSpec,
+  regExpText,
+  required,
+  validIp,
+} from "@triarch/apimachinery";
 import { checkText, type Errors } from "./basics.ts";
 
 const nameserversMax = 3;

@@ -1,7 +1,14 @@
 // A Job's rules for failed pods: by exit codes, or by conditions of the pod.
-import type { JobSpec, PodSpec } from "../generated/types.generated.ts";
-import { invalid, invalidAltogether, notSupported, required, tooMany } from "../meta/field-error.ts";
-import { labelKey } from "../meta/names.ts";
+import {
+  invalid,
+  invalidAltogether,
+  type JobSpec,
+  labelKey,
+  notSupported,
+  type PodSpec,
+  required,
+  tooMany,
+} from "@triarch/apimachinery";
 import { checkText, type Errors } from "./basics.ts";
 
 const actions = ["Count", "FailIndex", "FailJob", "Ignore"];

@@ -1,12 +1,15 @@
 // The operating system a pod is for: what Linux pods and what Windows pods may not have.
-import type {
-  Container,
-  EphemeralContainer,
-  PodSpec,
-  WindowsSecurityContextOptions,
-} from "../generated/types.generated.ts";
-import { forbidden, invalid, notSupported, required } from "../meta/field-error.ts";
-import { dns1123Subdomain } from "../meta/names.ts";
+import {
+  type Container,
+  dns1123Subdomain,
+  type EphemeralContainer,
+  forbidden,
+  invalid,
+  notSupported,
+  type PodSpec,
+  required,
+  type WindowsSecurityContextOptions,
+} from "@triarch/apimachinery";
 import { checkText, type Errors } from "./basics.ts";
 
 const credentialSpecKibMax = 64;

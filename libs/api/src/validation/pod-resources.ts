@@ -1,8 +1,13 @@
 // Resources of a pod as a whole, which its containers share: what they ask for together must fit, and each one's limit.
-import type { PodSpec } from "../generated/types.generated.ts";
+import {
+  compareQuantities,
+  forbidden,
+  invalid,
+  parseQuantity,
+  type PodSpec,
+  quantityText,
+} from "@triarch/apimachinery";
 import { type Amounts, togetherOf } from "../defaults/pod-resources.ts";
-import { forbidden, invalid } from "../meta/field-error.ts";
-import { compareQuantities, parseQuantity, quantityText } from "../quantity/quantity.ts";
 import type { Errors } from "./basics.ts";
 import { checkRequirements, isHugePage, type ResourceList } from "./resources.ts";
 

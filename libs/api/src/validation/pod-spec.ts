@@ -1,18 +1,22 @@
 // The spec of a pod, alone or in a template.
-import type { PodResourceClaim, PodSpec } from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
 import {
+  dns1123Label,
+  dns1123Subdomain,
   duplicate,
   type FieldError,
   forbidden,
   invalid,
+  type JsonObject,
+  labelKey,
+  type NameCheck,
   notFoundField,
+  type PodResourceClaim,
+  type PodSpec,
   required,
   tooLong,
-} from "../meta/field-error.ts";
-import { typed } from "../meta/mutable.ts";
-import { dns1123Label, dns1123Subdomain, labelKey, type NameCheck } from "../meta/names.ts";
-import { validateLabels } from "../meta/object-meta.ts";
+  typed,
+  validateLabels,
+} from "@triarch/apimachinery";
 import { checkEnum, checkRange, checkText, type Errors } from "./basics.ts";
 import { goStruct } from "./changes.ts";
 import { checkContainers, checkEphemeralContainers, checkInitContainers, type ContainerContext } from "./containers.ts";

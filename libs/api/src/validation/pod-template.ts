@@ -1,10 +1,22 @@
 // Pod templates of workloads and the selectors that must fit them.
-import type { LabelSelector, PodSpec } from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
-import { type FieldError, forbidden, invalid, notSupported, required } from "../meta/field-error.ts";
-import { listAt, objectAt, typed } from "../meta/mutable.ts";
-import { validateAnnotations, validateLabels } from "../meta/object-meta.ts";
-import { labelSelectorMatcher, type Labels, SelectorError } from "../selectors/label-selector.ts";
+import {
+  type FieldError,
+  forbidden,
+  invalid,
+  type JsonObject,
+  type Labels,
+  type LabelSelector,
+  labelSelectorMatcher,
+  listAt,
+  notSupported,
+  objectAt,
+  type PodSpec,
+  required,
+  SelectorError,
+  typed,
+  validateAnnotations,
+  validateLabels,
+} from "@triarch/apimachinery";
 import { fieldOrEmptied } from "../structure/emptied.ts";
 import { checkLabelSelector, type Errors } from "./basics.ts";
 import { validatePodAnnotations, validateProfilesAgree } from "./pod-annotations.ts";

@@ -1,9 +1,15 @@
 // What pods, and templates of pods, may say although it does nothing, hides something or is going out of use: sentences for
 // `Warning` headers, which kubectl prints.
-import type { Container, EphemeralContainer, PodAffinity, PodTemplateSpec } from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
-import { objectAt, textAt } from "../meta/mutable.ts";
-import { dns1123Label } from "../meta/names.ts";
+import {
+  type Container,
+  dns1123Label,
+  type EphemeralContainer,
+  type JsonObject,
+  objectAt,
+  type PodAffinity,
+  type PodTemplateSpec,
+  textAt,
+} from "@triarch/apimachinery";
 import { warnOfIp } from "./network-warnings.ts";
 import { overlappingPaths } from "./overlapping-paths.ts";
 import { overlappingPorts } from "./overlapping-ports.ts";

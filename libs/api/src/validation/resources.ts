@@ -1,16 +1,23 @@
 // Names and amounts of resources: what a container may ask for, what a quota may count.
-import type { ResourceRequirements } from "../generated/types.generated.ts";
-import type { JsonValue } from "../json.ts";
-import { duplicate, type FieldError, forbidden, invalid, notSupported, required } from "../meta/field-error.ts";
-import { dns1123Label, type NameCheck, qualifiedName } from "../meta/names.ts";
 import {
   canonicalQuantity,
   compareQuantities,
+  dns1123Label,
+  duplicate,
+  type FieldError,
+  forbidden,
+  invalid,
   isQuantity,
+  type JsonValue,
+  type NameCheck,
+  notSupported,
   parseQuantity,
+  qualifiedName,
   quantityMilliValue,
   quantityValue,
-} from "../quantity/quantity.ts";
+  required,
+  type ResourceRequirements,
+} from "@triarch/apimachinery";
 import { checkText, type Errors } from "./basics.ts";
 
 /** Amounts by the name of the resource. */

@@ -1,6 +1,5 @@
 // Versions of the reviews that webhooks understand.
-import { invalid, required } from "../meta/field-error.ts";
-import { dns1035Label } from "../meta/names.ts";
+import { dns1035Label, invalid, required } from "@triarch/apimachinery";
 import { checkText, type Errors } from "./basics.ts";
 
 /** Versions that this API server can send. */

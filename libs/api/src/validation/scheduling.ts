@@ -1,14 +1,20 @@
 // Where a pod may run: node selectors, affinity, tolerations, spreading; and the taints of nodes, which mirror
 // tolerations.
-import type {
-  Affinity,
-  NodeSelectorTerm,
-  PodAffinityTerm,
-  Toleration,
-  WeightedPodAffinityTerm,
-} from "../generated/types.generated.ts";
-import { forbidden, invalid, notSupported, required } from "../meta/field-error.ts";
-import { dns1123Label, dns1123Subdomain, labelKey, labelValue } from "../meta/names.ts";
+import {
+  type Affinity,
+  dns1123Label,
+  dns1123Subdomain,
+  forbidden,
+  invalid,
+  labelKey,
+  labelValue,
+  type NodeSelectorTerm,
+  notSupported,
+  type PodAffinityTerm,
+  required,
+  type Toleration,
+  type WeightedPodAffinityTerm,
+} from "@triarch/apimachinery";
 import { checkEnum, checkLabelSelector, checkText, type Errors } from "./basics.ts";
 
 const preferred = "preferredDuringSchedulingIgnoredDuringExecution";

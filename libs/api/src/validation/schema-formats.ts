@@ -1,9 +1,6 @@
 // What `format` asks of texts in custom resources. A format that is not known asks nothing.
-import { parseDuration } from "../cel/times.ts";
-import { dns1123Label, dns1123Subdomain } from "../meta/names.ts";
-import { parseTime } from "../meta/time.ts";
-import { cidrFamily, ipFamily } from "./addresses.ts";
-import { readGoUrl } from "./go-url.ts";
+import { parseDuration } from "@triarch/cel";
+import { cidrFamily, dns1123Label, dns1123Subdomain, ipFamily, parseTime, readGoUrl } from "@triarch/apimachinery";
 
 const hex4 = "[0-9a-f]{4}";
 const uuidOf = (version: string, variant = hex4): RegExp =>

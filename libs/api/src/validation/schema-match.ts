@@ -1,7 +1,6 @@
 // Which part of a combination a value fits best: the one of which most could be checked. Kubernetes tells what is wrong with
 // that one alone. Its validator counts the checks that it came to, one more for each that held a type.
-import type { JsonValue } from "../json.ts";
-import { isList, isObject, ownField } from "../meta/mutable.ts";
+import { isList, isObject, type JsonValue, ownField } from "@triarch/apimachinery";
 import { hasKnownFormat } from "./crd-formats.ts";
 import { propertiesOf, schemaAt, type SchemaNode, schemasAt } from "./crd-tree.ts";
 import { isOfType, typesOf } from "./schema-types.ts";

@@ -1,9 +1,6 @@
 // Numbers and texts judged by schemas of custom resources, in the words of Kubernetes' validator of OpenAPI schemas.
-import { matchesPattern, patternProblem } from "../cel/patterns.ts";
-import { characterCount } from "../cel/values.ts";
-import { invalid, tooLong } from "../meta/field-error.ts";
-import { doubleText, isGoInteger } from "../meta/go-number.ts";
-import { numberAt, textAt } from "../meta/mutable.ts";
+import { characterCount, matchesPattern, patternProblem } from "@triarch/cel";
+import { doubleText, invalid, isGoInteger, numberAt, textAt, tooLong } from "@triarch/apimachinery";
 import type { Errors } from "./basics.ts";
 import { hasKnownFormat } from "./crd-formats.ts";
 import type { SchemaNode } from "./crd-tree.ts";

@@ -1,7 +1,5 @@
 // Types in schemas of custom resources.
-import type { JsonValue } from "../json.ts";
-import { isGoInteger } from "../meta/go-number.ts";
-import { isList } from "../meta/mutable.ts";
+import { isGoInteger, isList, type JsonValue } from "@triarch/apimachinery";
 import type { SchemaNode } from "./crd-tree.ts";
 
 /** None: any value will do. */

@@ -1,8 +1,21 @@
 // Values judged by schemas of custom resources, in the words of Kubernetes' validator of OpenAPI schemas.
-import type { JsonObject, JsonValue } from "../json.ts";
-import { type FieldError, fieldErrorText, invalid, notSupported, required, tooMany } from "../meta/field-error.ts";
-import { isGoInteger } from "../meta/go-number.ts";
-import { deepEqual, isList, isObject, numberAt, ownField, textAt } from "../meta/mutable.ts";
+import {
+  deepEqual,
+  type FieldError,
+  fieldErrorText,
+  invalid,
+  isGoInteger,
+  isList,
+  isObject,
+  type JsonObject,
+  type JsonValue,
+  notSupported,
+  numberAt,
+  ownField,
+  required,
+  textAt,
+  tooMany,
+} from "@triarch/apimachinery";
 import type { Errors } from "./basics.ts";
 import { Correlation } from "./correlation.ts";
 import { hasKnownFormat } from "./crd-formats.ts";

@@ -1,13 +1,17 @@
 // As whom and how confined pods and containers run.
-import type {
-  AppArmorProfile,
-  PodSecurityContext,
-  PodSpec,
-  SeccompProfile,
-  SecurityContext,
-} from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
-import { duplicate, invalid, notSupported, required, tooLong } from "../meta/field-error.ts";
+import {
+  type AppArmorProfile,
+  duplicate,
+  invalid,
+  type JsonObject,
+  notSupported,
+  type PodSecurityContext,
+  type PodSpec,
+  required,
+  type SeccompProfile,
+  type SecurityContext,
+  tooLong,
+} from "@triarch/apimachinery";
 import { checkEnum, checkRange, type Errors } from "./basics.ts";
 import { goStruct } from "./changes.ts";
 import { checkWindowsOptions } from "./pod-os.ts";

@@ -1,7 +1,5 @@
 // Cluster addresses of Services and their families: what belongs together, and what an update may add or give back.
-import type { ServiceSpec } from "../generated/types.generated.ts";
-import { duplicate, invalid, required } from "../meta/field-error.ts";
-import { looseIpFamily } from "./addresses.ts";
+import { duplicate, invalid, looseIpFamily, required, type ServiceSpec } from "@triarch/apimachinery";
 import { checkEnum, type Errors } from "./basics.ts";
 import { checkIp, type KnownTexts } from "./stored-addresses.ts";
 

@@ -1,9 +1,21 @@
 // What a Service may ask for: ports, affinity, traffic policies, and what only some types have.
-import type { Service, ServicePort, ServiceSpec, ServiceStatus } from "../generated/types.generated.ts";
-import { duplicate, type FieldError, forbidden, invalid, notSupported, required } from "../meta/field-error.ts";
-import { dns1123Label, dns1123Subdomain, labelKey } from "../meta/names.ts";
-import { validateLabels } from "../meta/object-meta.ts";
-import { validCidr } from "./addresses.ts";
+import {
+  dns1123Label,
+  dns1123Subdomain,
+  duplicate,
+  type FieldError,
+  forbidden,
+  invalid,
+  labelKey,
+  notSupported,
+  required,
+  type Service,
+  type ServicePort,
+  type ServiceSpec,
+  type ServiceStatus,
+  validateLabels,
+  validCidr,
+} from "@triarch/apimachinery";
 import { checkEnum, checkPort, checkPortOrName, checkText, type Errors } from "./basics.ts";
 import { portProtocols } from "./containers.ts";
 import { checkClusterIpChange, checkClusterIps, isHeadless } from "./service-addresses.ts";

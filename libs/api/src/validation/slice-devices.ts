@@ -1,7 +1,20 @@
 // One device of a ResourceSlice: what it is, how much it has, who must keep off it, what it takes of shared counters.
-import type { Counter, Device, DeviceAttribute, DeviceTaint, NodeSelectorTerm } from "../generated/types.generated.ts";
-import { duplicate, invalid, required, tooLong, tooMany } from "../meta/field-error.ts";
-import { dns1123Label, dns1123Subdomain, labelKey, labelValue } from "../meta/names.ts";
+import {
+  type Counter,
+  type Device,
+  type DeviceAttribute,
+  type DeviceTaint,
+  dns1123Label,
+  dns1123Subdomain,
+  duplicate,
+  invalid,
+  labelKey,
+  labelValue,
+  type NodeSelectorTerm,
+  required,
+  tooLong,
+  tooMany,
+} from "@triarch/apimachinery";
 import { checkEnum, checkText, type Errors } from "./basics.ts";
 import { goStruct } from "./changes.ts";
 import { checkCapacity } from "./device-capacity.ts";

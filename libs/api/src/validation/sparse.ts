@@ -1,6 +1,5 @@
 // Objects under validation may lack any field that their type demands: that is what validation finds out.
-import type { JsonObject } from "../json.ts";
-import { typed } from "../meta/mutable.ts";
+import { type JsonObject, typed } from "@triarch/apimachinery";
 
 /** `T` with every field optional, all the way down; maps stay maps. */
 export type Sparse<T> = T extends readonly (infer Item)[]

@@ -1,16 +1,18 @@
 // What volumes, claims and classes of storage may say although it is going out of use or means something else: sentences
 // for `Warning` headers, which kubectl prints.
-import type {
-  CSIDriver,
-  CSIStorageCapacity,
-  PersistentVolume,
-  PersistentVolumeClaim,
-  PersistentVolumeClaimSpec,
-  StorageClass,
-} from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
-import { storageClassAnnotation } from "../meta/storage-annotations.ts";
-import { canonicalQuantity, parseQuantity, quantityMilliValue } from "../quantity/quantity.ts";
+import {
+  canonicalQuantity,
+  type CSIDriver,
+  type CSIStorageCapacity,
+  type JsonObject,
+  parseQuantity,
+  type PersistentVolume,
+  type PersistentVolumeClaim,
+  type PersistentVolumeClaimSpec,
+  quantityMilliValue,
+  type StorageClass,
+  storageClassAnnotation,
+} from "@triarch/apimachinery";
 import { type Sparse, sparse } from "./sparse.ts";
 
 /** Labels of nodes that have a newer name, and since when. */

@@ -1,11 +1,15 @@
 // Claims for storage: alone, in the templates of StatefulSets and in pods.
-import type {
-  PersistentVolumeClaimSpec,
-  TypedLocalObjectReference,
-  TypedObjectReference,
-} from "../generated/types.generated.ts";
-import { forbidden, invalid, notSupported, required } from "../meta/field-error.ts";
-import { dns1123Label, dns1123Subdomain } from "../meta/names.ts";
+import {
+  dns1123Label,
+  dns1123Subdomain,
+  forbidden,
+  invalid,
+  notSupported,
+  type PersistentVolumeClaimSpec,
+  required,
+  type TypedLocalObjectReference,
+  type TypedObjectReference,
+} from "@triarch/apimachinery";
 import { checkEnum, checkLabelSelector, checkText, type Errors } from "./basics.ts";
 import { checkPositiveAmount } from "./resources.ts";
 

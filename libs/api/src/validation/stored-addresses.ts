@@ -1,8 +1,6 @@
 // Addresses and ranges in fields that are older than today's strictness. What such a field holds already stays, however it
 // is written: an update must not fail over what it does not touch.
-import { invalid } from "../meta/field-error.ts";
-import { dns1123Subdomain } from "../meta/names.ts";
-import { looseIp, nonSpecialIp, validCidr, validIp } from "./addresses.ts";
+import { dns1123Subdomain, invalid, looseIp, nonSpecialIp, validCidr, validIp } from "@triarch/apimachinery";
 import { checkText, type Errors } from "./basics.ts";
 
 /** What the stored object holds in fields of the kind; `undefined` for a new object. */

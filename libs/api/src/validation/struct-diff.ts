@@ -1,5 +1,5 @@
 // How a refused change of a whole struct is shown: both forms as Go's JSON, indented by one blank, and what differs.
-import { goJson, type JsonObject } from "../json.ts";
+import { goJson, type JsonObject } from "@triarch/apimachinery";
 import { goStruct } from "./changes.ts";
 import { unifiedDiff } from "./line-diff.ts";
 

@@ -1,6 +1,5 @@
 // How evenly the pods of a workload are spread over zones, nodes or other domains.
-import type { TopologySpreadConstraint } from "../generated/types.generated.ts";
-import { duplicate, invalid, notSupported, required } from "../meta/field-error.ts";
+import { duplicate, invalid, notSupported, required, type TopologySpreadConstraint } from "@triarch/apimachinery";
 import { checkEnum, checkLabelSelector, checkPositive, type Errors } from "./basics.ts";
 import { checkLabelKeys } from "./scheduling.ts";
 

@@ -1,11 +1,13 @@
 // Files in volumes: the paths they may have, keys of ConfigMaps and Secrets, the downward API, projections.
-import type {
-  DownwardAPIVolumeFile,
-  KeyToPath,
-  ProjectedVolumeSource,
-  VolumeProjection,
-} from "../generated/types.generated.ts";
-import { forbidden, invalid, required } from "../meta/field-error.ts";
+import {
+  type DownwardAPIVolumeFile,
+  forbidden,
+  invalid,
+  type KeyToPath,
+  type ProjectedVolumeSource,
+  required,
+  type VolumeProjection,
+} from "@triarch/apimachinery";
 import type { Errors } from "./basics.ts";
 import { checkFieldRef, checkResourceFieldRef, volumeFieldPaths } from "./environment.ts";
 

@@ -1,9 +1,19 @@
 // Sources of volumes that pods and persistent volumes share: disks of clouds, network file systems, folders of the node.
 // A source is read as plain JSON; most of its rules are "this text must be there".
-import type { JsonObject } from "../json.ts";
-import { invalid, notSupported, required, tooLong } from "../meta/field-error.ts";
-import { listAt, numberAt, objectAt, ownField, textAt } from "../meta/mutable.ts";
-import { dns1123Label, dns1123Subdomain } from "../meta/names.ts";
+import {
+  dns1123Label,
+  dns1123Subdomain,
+  invalid,
+  type JsonObject,
+  listAt,
+  notSupported,
+  numberAt,
+  objectAt,
+  ownField,
+  required,
+  textAt,
+  tooLong,
+} from "@triarch/apimachinery";
 import { checkText, type Errors } from "./basics.ts";
 import { checkNoBacksteps } from "./volume-files.ts";
 

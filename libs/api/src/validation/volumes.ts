@@ -1,10 +1,20 @@
 // Volumes of a pod. A volume that is wrong does not count as there: what mounts it is reported too.
-import type { PersistentVolumeClaimTemplate, Volume } from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
-import { duplicate, forbidden, invalid, required } from "../meta/field-error.ts";
-import { objectAt, textAt, typed } from "../meta/mutable.ts";
-import { dns1123Label, dns1123Subdomain } from "../meta/names.ts";
-import { validateAnnotations, validateLabels } from "../meta/object-meta.ts";
+import {
+  dns1123Label,
+  dns1123Subdomain,
+  duplicate,
+  forbidden,
+  invalid,
+  type JsonObject,
+  objectAt,
+  type PersistentVolumeClaimTemplate,
+  required,
+  textAt,
+  typed,
+  validateAnnotations,
+  validateLabels,
+  type Volume,
+} from "@triarch/apimachinery";
 import { checkEnum, checkRequiredText, checkText, type Errors } from "./basics.ts";
 import { checkIscsi, sessionNameText, sessionNameTooLong } from "./iscsi.ts";
 import { checkClaimSpec } from "./storage.ts";

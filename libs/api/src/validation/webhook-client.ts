@@ -1,8 +1,6 @@
 // How the API server reaches a webhook: by URL, or through a service of the cluster.
-import { invalid, required } from "../meta/field-error.ts";
-import { dns1123Subdomain, validPort } from "../meta/names.ts";
+import { dns1123Subdomain, invalid, readGoUrl, required, validPort } from "@triarch/apimachinery";
 import type { Errors } from "./basics.ts";
-import { readGoUrl } from "./go-url.ts";
 
 export interface WebhookClient {
   readonly url?: string;

@@ -1,8 +1,14 @@
 // What kinds that make pods may say although it does nothing or may surprise: sentences for `Warning` headers, which
 // kubectl prints. An update is looked at where it makes a new generation.
-import type { CronJob, Job, JobSpec, StatefulSet } from "../generated/types.generated.ts";
-import type { JsonObject } from "../json.ts";
-import { numberAt, objectAt } from "../meta/mutable.ts";
+import {
+  type CronJob,
+  type Job,
+  type JobSpec,
+  type JsonObject,
+  numberAt,
+  objectAt,
+  type StatefulSet,
+} from "@triarch/apimachinery";
 import { nameWarnings, templateWarnings } from "./pod-warnings.ts";
 import { type Sparse, sparse } from "./sparse.ts";
 import { warnOfClaimSize } from "./storage-warnings.ts";

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { PassThrough } from "node:stream";
 import { text } from "node:stream/consumers";
 import { setTimeout as delay } from "node:timers/promises";
-import type { ContainerRuntime, ContainerStreams } from "@triarch/runtime-hollow";
+import type { ContainerRuntime, ContainerStreams } from "@triarch/cri";
 
 export type Check = (name: string, ok: boolean, detail?: unknown) => void;
 

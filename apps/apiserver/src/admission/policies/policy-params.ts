@@ -7,10 +7,10 @@ import {
   StatusError,
   type ValidatingAdmissionPolicyBindingSpec,
 } from "@triarch/api";
-import { type EncodedObject, type ResourceStore, StorageError } from "../../storage/index.ts";
-import type { Conversions } from "../../registry/conversions.ts";
-import type { CustomResources } from "../../registry/custom-resources.ts";
-import { servedObject, storedResource } from "../../registry/stored-version.ts";
+import { type EncodedObject, type ResourceStore, StorageError } from "@triarch/api-storage";
+import type { Conversions } from "../../resources/conversions.ts";
+import type { CustomResources } from "../../resources/custom-resources.ts";
+import { servedObject, storedResource } from "../../resources/stored-version.ts";
 
 export type ParamRef = NonNullable<ValidatingAdmissionPolicyBindingSpec["paramRef"]>;
 

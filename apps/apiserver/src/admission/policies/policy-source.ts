@@ -13,9 +13,9 @@ import {
 } from "@triarch/api";
 import type { Authorizer } from "@triarch/auth";
 import { assertDefined } from "@triarch/base";
-import type { Conversions } from "../../registry/conversions.ts";
-import type { CustomResources } from "../../registry/custom-resources.ts";
-import type { EncodedObject, ResourceStore } from "../../storage/index.ts";
+import type { Conversions } from "../../resources/conversions.ts";
+import type { CustomResources } from "../../resources/custom-resources.ts";
+import type { EncodedObject, ResourceStore } from "@triarch/api-storage";
 import { configuredObjects } from "../configured.ts";
 import type { NamespaceLookup } from "../namespace-lookup.ts";
 import { configuresAdmission, namespaceOfSubject, type SubjectNamespace } from "../subjects.ts";

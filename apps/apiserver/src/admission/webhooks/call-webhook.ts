@@ -18,7 +18,7 @@ import {
 import type { Authorizer } from "@triarch/auth";
 import type { AdmissionRequest } from "../admission.ts";
 import type { SubjectNamespace } from "../subjects.ts";
-import { type WebhookClient, WebhookCallError } from "./webhook-client.ts";
+import { type WebhookClient, WebhookCallError } from "../../tunnel/webhook-client.ts";
 import type { Hook } from "./webhook-hooks.ts";
 
 const defaultTimeoutSeconds = 10;

@@ -9,7 +9,7 @@ import {
   type ValidatingWebhookConfiguration,
 } from "@triarch/api";
 import { assertDefined } from "@triarch/base";
-import type { EncodedObject, ResourceStore } from "../../storage/index.ts";
+import type { EncodedObject, ResourceStore } from "@triarch/api-storage";
 import { configuredObjects } from "../configured.ts";
 
 /** A validating webhook is one that never patches. */

@@ -10,7 +10,7 @@ import {
   type ReviewAnswer,
   StatusError,
 } from "@triarch/api";
-import type { ResourceStore } from "../../storage/index.ts";
+import type { ResourceStore } from "@triarch/api-storage";
 import type { AdmissionPlugin, AdmissionRequest } from "../admission.ts";
 import { changeWritten } from "../changed-object.ts";
 import type { NamespaceLookup } from "../namespace-lookup.ts";

@@ -12,8 +12,8 @@ import {
   textAt,
 } from "@triarch/api";
 import { nodeNameOf, type PolicyRule, type RequestAttributes, type UserInfo } from "@triarch/auth";
-import type { Answer } from "../../http/answer.ts";
-import { selectedValue } from "../../http/request-info.ts";
+import type { Answer } from "../../request/answer.ts";
+import { selectedValue } from "../../request/request-info.ts";
 import type { ResourceCall } from "../api.ts";
 import { selectorErrors } from "./access-selectors.ts";
 import { handleReview, metadataErrors, refuseInvalid } from "./review.ts";

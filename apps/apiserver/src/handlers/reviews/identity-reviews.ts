@@ -1,7 +1,7 @@
 // authentication.k8s.io: whose is this token, and who am I?
 import { badRequest, childOf, type JsonObject, listAt, StatusError, textAt, timeText } from "@triarch/api";
 import type { UserInfo } from "@triarch/auth";
-import type { Answer } from "../../http/answer.ts";
+import type { Answer } from "../../request/answer.ts";
 import type { ResourceCall } from "../api.ts";
 import { handleReview } from "./review.ts";
 

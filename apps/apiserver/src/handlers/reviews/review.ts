@@ -13,11 +13,11 @@ import {
   StatusError,
   trackCreate,
 } from "@triarch/api";
-import { negotiateWithoutTable } from "../../http/accept.ts";
-import type { Answer } from "../../http/answer.ts";
-import { decodeBody } from "../../http/body.ts";
-import { objectAnswer } from "../../http/encode.ts";
-import { fieldManagerOf, readWriteOptions } from "../../http/write-options.ts";
+import { negotiateWithoutTable } from "../../codec/accept.ts";
+import type { Answer } from "../../request/answer.ts";
+import { decodeBody } from "../../codec/body.ts";
+import { objectAnswer } from "../../codec/encode.ts";
+import { fieldManagerOf, readWriteOptions } from "../../codec/write-options.ts";
 import { checkNamespace } from "../../registry/create.ts";
 import { kindOf, type ResourceCall, viewOptions } from "../api.ts";
 

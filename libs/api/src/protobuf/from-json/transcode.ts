@@ -9,7 +9,7 @@
  */
 import { utf8, utf8Text } from "@triarch/base";
 import protobuf from "protobufjs/minimal.js";
-import type { JsonObject, JsonValue } from "../../json.ts";
+import type { JsonObject, JsonValue } from "@triarch/apimachinery";
 import { writeMessage } from "../encoder.ts";
 import { JsonInput, oddity, signs } from "./json-input.ts";
 import { MemberOrder, writeZeros } from "./member-order.ts";

@@ -1,0 +1,47 @@
+// Tells aggregated API servers whom to believe: certificates of clients, and who stands before them. They read this
+// ConfigMap when they start, and follow it.
+import { deepEqual, objectAt } from "@triarch/api";
+import { resourceOf, tryEnsure } from "./bootstrap.ts";
+import { authenticationConfigMap } from "./roles.ts";
+import type { Registry } from "../registry/registry.ts";
+import { type FrontProxyCredentials, frontProxyName, identityHeaderNames } from "../aggregation/front-proxy.ts";
+
+export interface Trust {
+  /** Who signs the certificates of clients; undefined: they have none. */
+  readonly clientCaPem: string | undefined;
+  readonly frontProxy: FrontProxyCredentials | undefined;
+}
+
+/** Keys of others in it stay. Nothing is written where there is nothing to say. @throws StatusError | StorageError */
+export async function publishTrust(registry: Registry, trust: Trust): Promise<void> {
+  const data = trustData(trust);
+  if (Object.keys(data).length === 0) return;
+  const { namespace, name } = authenticationConfigMap;
+  await tryEnsure(registry, "", "v1", "configmaps", namespace, { metadata: { name }, data });
+  await registry.store.update(resourceOf("", "v1", "configmaps"), authenticationConfigMap, (current) => {
+    const old = current?.object();
+    const known = objectAt(old ?? {}, "data") ?? {};
+    const next = { ...known, ...data };
+    return old === undefined || deepEqual(known, next)
+      ? { kind: "none" }
+      : { kind: "put", object: { ...old, data: next } };
+  });
+}
+
+function trustData({ clientCaPem, frontProxy }: Trust): Record<string, string> {
+  const list = (...texts: readonly string[]): string => JSON.stringify(texts);
+  const { user, uid, group, extraPrefix } = identityHeaderNames;
+  return {
+    ...(clientCaPem === undefined ? {} : { "client-ca-file": clientCaPem }),
+    ...(frontProxy === undefined
+      ? {}
+      : {
+          "requestheader-client-ca-file": frontProxy.caPem,
+          "requestheader-allowed-names": list(frontProxyName),
+          "requestheader-username-headers": list(user),
+          "requestheader-uid-headers": list(uid),
+          "requestheader-group-headers": list(group),
+          "requestheader-extra-headers-prefix": list(extraPrefix),
+        }),
+  };
+}

@@ -1,0 +1,121 @@
+// Whether the API behind each APIService can be reached, and the end of those that were made for a definition.
+import {
+  deepCopy,
+  hasCondition,
+  type JsonObject,
+  localAvailable,
+  objectAt,
+  remoteAvailable,
+  type ResourceInfo,
+  setCondition,
+  silentCondition,
+  type StatusCondition,
+  textAt,
+  unreachableCondition,
+} from "@triarch/api";
+import type { Logger } from "@triarch/telemetry";
+import { readRemoteApi } from "../aggregation/remote-apis.ts";
+import type { Discovered, RemoteDiscovery } from "../aggregation/remote-discovery.ts";
+import { readOrUndefined, resourceOf, serverUser } from "../bootstrap/bootstrap.ts";
+import { deleteObject } from "../registry/delete.ts";
+import { readDeleteOptions } from "../registry/delete-options.ts";
+import type { Registry } from "../registry/registry.ts";
+import type { EncodedObject } from "@triarch/api-storage";
+import { endpointSlicesOf, sliceServiceLabel } from "../tunnel/service-resolver.ts";
+import { isOfDefinition, serves } from "./custom-api-services.ts";
+import { type ObjectKeeper, startObjectKeeper } from "./object-keeper.ts";
+import { ignoreMissing, writeOwn } from "./write-own.ts";
+
+interface Verdict {
+  readonly condition: StatusCondition;
+  /** What it comes from, where the API itself was asked. */
+  readonly answer?: Discovered;
+}
+
+export function apiServiceKeeper(registry: Registry, logger: Logger, discovery: RemoteDiscovery): ObjectKeeper {
+  const { store } = registry;
+  const resource = resourceOf("apiregistration.k8s.io", "v1", "apiservices");
+  const definitions = resourceOf("apiextensions.k8s.io", "v1", "customresourcedefinitions");
+  const slices = resourceOf("discovery.k8s.io", "v1", "endpointslices");
+  const services = resourceOf("", "v1", "services");
+  /** Masters may disagree: each says what came of asking once, not again whenever another one says otherwise. */
+  const said = new WeakSet<Discovered>();
+  const verdictOn = async (apiService: JsonObject): Promise<Verdict | undefined> => {
+    const reference = objectAt(objectAt(apiService, "spec") ?? {}, "service");
+    if (reference === undefined) return { condition: localAvailable };
+    const [namespace, name] = [textAt(reference, "namespace"), textAt(reference, "name")];
+    const service = await readOrUndefined(store, services, namespace, name);
+    const found = service === undefined ? [] : await endpointSlicesOf(store, namespace, name);
+    const unreachable = unreachableCondition(apiService, { service, slices: found });
+    const api = readRemoteApi(apiService);
+    if (unreachable !== undefined || api === undefined) return { condition: unreachable ?? localAvailable };
+    const endpoints = found.map((slice) => [slice["endpoints"], slice["ports"]]);
+    const answer = discovery.look(api, JSON.stringify([apiService["spec"], endpoints]));
+    if (answer === undefined || said.has(answer)) return undefined;
+    const { problem } = answer;
+    return { condition: problem === undefined ? remoteAvailable : silentCondition(problem), answer };
+  };
+  const keeper = startObjectKeeper({
+    store,
+    resource,
+    logger,
+    causes: [
+      { resource: services, concerns: (object, { name, namespace }) => isBehind(object, namespace, name) },
+      { resource: slices, concerns: (object, slice) => isBehind(object, slice.namespace, serviceOf(slice)) },
+      {
+        resource: definitions,
+        concerns: (object, other) => isOfDefinition(object) && groupOf(object) === groupOf(other.object()),
+      },
+    ],
+    keep: async (apiService) => {
+      if (isOfDefinition(apiService) && (await endWithDefinition(registry, resource, definitions, apiService))) {
+        return undefined;
+      }
+      const verdict = await verdictOn(apiService);
+      if (verdict === undefined) return undefined;
+      const { condition, answer } = verdict;
+      if (!hasCondition(apiService, condition)) {
+        await writeOwn(registry, resource, apiService, {
+          produce: (current) => {
+            const next = deepCopy(current);
+            setCondition(next, condition, registry.clock.nowMs());
+            return next;
+          },
+        });
+      }
+      if (answer !== undefined) said.add(answer);
+      return undefined;
+    },
+  });
+  discovery.onDue = (name) => keeper.look(name);
+  return keeper;
+}
+
+/** @returns true when no definition serves it any more: it is gone */
+async function endWithDefinition(
+  registry: Registry,
+  resource: ResourceInfo,
+  definitions: ResourceInfo,
+  apiService: JsonObject,
+): Promise<boolean> {
+  const { items } = await registry.store.list(definitions, {});
+  if (items.some((item) => serves(item.object(), apiService))) return false;
+  const name = textAt(objectAt(apiService, "metadata"), "name");
+  const options = readDeleteOptions(undefined, new URLSearchParams());
+  const request = { resource, namespace: "", name, user: serverUser, options };
+  await deleteObject(registry, request).catch(ignoreMissing);
+  return true;
+}
+
+function isBehind(apiService: JsonObject, namespace: string, name: string): boolean {
+  const reference = objectAt(objectAt(apiService, "spec") ?? {}, "service");
+  return textAt(reference, "name") === name && textAt(reference, "namespace") === namespace;
+}
+
+function serviceOf(slice: EncodedObject): string {
+  return slice.labels()[sliceServiceLabel] ?? "";
+}
+
+function groupOf(object: JsonObject): string {
+  return textAt(objectAt(object, "spec"), "group");
+}

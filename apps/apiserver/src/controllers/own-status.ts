@@ -1,0 +1,195 @@
+// The statuses that the API server itself writes: names of custom resource definitions, flow schemas that dangle, aggregated
+// APIs that can't be reached, the range of service addresses. Fields are owned as Kubernetes' API server owns them.
+import {
+  acceptNames,
+  apiVersionOf,
+  applyConfiguration,
+  cleanupFinalizer,
+  danglingCondition,
+  deepCopy,
+  deepEqual,
+  hasCondition,
+  type JsonObject,
+  listAt,
+  childOf,
+  type MutableObject,
+  objectAt,
+  type ResourceInfo,
+  type StatusCondition,
+  storedCustomResource,
+  textAt,
+  timeText,
+} from "@triarch/api";
+import type { Logger } from "@triarch/telemetry";
+import type { RemoteDiscovery } from "../aggregation/remote-discovery.ts";
+import { readOrUndefined, resourceOf, serverUser } from "../bootstrap/bootstrap.ts";
+import { deleteObject } from "../registry/delete.ts";
+import { readDeleteOptions } from "../registry/delete-options.ts";
+import type { Registry } from "../registry/registry.ts";
+import { storedResource } from "../resources/stored-version.ts";
+import { apiServiceKeeper } from "./api-service-keeper.ts";
+import { registerVersions } from "./custom-api-services.ts";
+import { type ObjectKeeper, startObjectKeeper } from "./object-keeper.ts";
+import { ignoreMissing, writeOwn as write } from "./write-own.ts";
+
+/** Between the mark and the end of a definition, so that all masters have stopped to serve its objects. */
+const definitionLingerMs = 1_000;
+/** Until objects that finalizers hold are looked for again. */
+const remainingObjectsMs = 1_000;
+const noQuery = new URLSearchParams();
+const flowControlManager = "api-priority-and-fairness-config-consumer-v1";
+const serviceRangeManager = "kubernetes-service-cidr-controller";
+
+export interface OwnStatus {
+  close(): Promise<void>;
+}
+
+export interface OwnStatusOptions {
+  readonly registry: Registry;
+  readonly logger: Logger;
+  /** The range of service addresses. */
+  readonly serviceCidr: string;
+  readonly discovery: RemoteDiscovery;
+}
+
+export function keepOwnStatus({ registry, logger, serviceCidr, discovery }: OwnStatusOptions): OwnStatus {
+  const keepers = [
+    definitionKeeper(registry, logger),
+    flowSchemaKeeper(registry, logger),
+    apiServiceKeeper(registry, logger, discovery),
+    serviceRangeKeeper(registry, logger, serviceCidr),
+  ];
+  return { close: async () => void (await Promise.all(keepers.map((keeper) => keeper.close()))) };
+}
+
+function groupOf(object: JsonObject): string {
+  return textAt(objectAt(object, "spec"), "group");
+}
+
+function definitionKeeper(registry: Registry, logger: Logger): ObjectKeeper {
+  const { store } = registry;
+  const resource = resourceOf("apiextensions.k8s.io", "v1", "customresourcedefinitions");
+  return startObjectKeeper({
+    store,
+    resource,
+    logger,
+    // A definition that goes, or gives up names, may let another one have them.
+    causes: [{ resource, concerns: (object, other) => groupOf(object) === groupOf(other.object()) }],
+    keep: async (definition) => {
+      const meta = objectAt(definition, "metadata") ?? {};
+      if (textAt(meta, "deletionTimestamp") !== "") return finishDefinition(registry, resource, definition);
+      const { items } = await store.list(resource, { resourceVersion: "0" });
+      const others = items.map((item) => item.object());
+      const plan = (current: JsonObject): MutableObject => acceptNames(current, others, registry.clock.nowMs());
+      if (!deepEqual(plan(definition), definition)) await write(registry, resource, definition, { produce: plan });
+      else await registerVersions(registry, definition);
+      return undefined;
+    },
+  });
+}
+
+/** Its objects go first; what finalizers hold is waited for. Then it goes, once it has lingered. */
+async function finishDefinition(
+  registry: Registry,
+  resource: ResourceInfo,
+  definition: JsonObject,
+): Promise<number | undefined> {
+  const meta = objectAt(definition, "metadata") ?? {};
+  if (!listAt(meta, "finalizers").includes(cleanupFinalizer)) return undefined;
+  const leftMs = Date.parse(textAt(meta, "deletionTimestamp")) + definitionLingerMs - registry.clock.nowMs();
+  if (leftMs > 0) return leftMs;
+  if ((await deleteObjectsOf(registry, definition)) > 0) return remainingObjectsMs;
+  await write(registry, resource, definition, {
+    target: "raw",
+    produce: (current) => {
+      const next = deepCopy(current);
+      const nextMeta = childOf(next, "metadata");
+      nextMeta["finalizers"] = listAt(nextMeta, "finalizers").filter((one) => one !== cleanupFinalizer) as string[];
+      return next;
+    },
+  });
+  return undefined;
+}
+
+/** @returns how many are still there */
+async function deleteObjectsOf(registry: Registry, definition: JsonObject): Promise<number> {
+  const resource = storedCustomResource(definition);
+  if (resource === undefined) return 0;
+  const stored = storedResource(resource);
+  const { items } = await registry.store.list(stored, {});
+  for (const item of items) {
+    const { namespace, name } = item;
+    if (textAt(objectAt(item.object(), "metadata"), "deletionTimestamp") !== "") continue;
+    const request = { resource, namespace, name, user: serverUser, options: readDeleteOptions(undefined, noQuery) };
+    await deleteObject(registry, request).catch(ignoreMissing);
+  }
+  return items.length === 0 ? 0 : (await registry.store.list(stored, {})).items.length;
+}
+
+function flowSchemaKeeper(registry: Registry, logger: Logger): ObjectKeeper {
+  const { store } = registry;
+  const group = "flowcontrol.apiserver.k8s.io";
+  const resource = resourceOf(group, "v1", "flowschemas");
+  const levels = resourceOf(group, "v1", "prioritylevelconfigurations");
+  const levelOf = (schema: JsonObject): string =>
+    textAt(objectAt(objectAt(schema, "spec") ?? {}, "priorityLevelConfiguration"), "name");
+  return startObjectKeeper({
+    store,
+    resource,
+    logger,
+    causes: [{ resource: levels, concerns: (object, other) => levelOf(object) === other.name }],
+    keep: async (schema) => {
+      const level = await readOrUndefined(store, levels, "", levelOf(schema));
+      const condition = danglingCondition(schema, level !== undefined);
+      if (hasCondition(schema, condition)) return undefined;
+      await applyCondition(registry, resource, schema, condition, flowControlManager);
+      return undefined;
+    },
+  });
+}
+
+/** The range that addresses of services are from is ready from the start; what became of others is for a controller. */
+function serviceRangeKeeper(registry: Registry, logger: Logger, serviceCidr: string): ObjectKeeper {
+  const resource = resourceOf("networking.k8s.io", "v1", "servicecidrs");
+  const condition: StatusCondition = {
+    type: "Ready",
+    status: "True",
+    reason: "",
+    message: "Kubernetes default Service CIDR is ready",
+  };
+  return startObjectKeeper({
+    store: registry.store,
+    resource,
+    logger,
+    keep: async (range) => {
+      const meta = objectAt(range, "metadata");
+      const isOurs = textAt(meta, "name") === "kubernetes" && textAt(meta, "deletionTimestamp") === "";
+      const isDone = listAt(objectAt(range, "status") ?? {}, "conditions").length > 0;
+      if (!isOurs || isDone || !deepEqual(listAt(objectAt(range, "spec") ?? {}, "cidrs"), [serviceCidr]))
+        return undefined;
+      await applyCondition(registry, resource, range, condition, serviceRangeManager);
+      return undefined;
+    },
+  });
+}
+
+/** Writes one condition by server-side apply, as Kubernetes' API server does for some kinds. */
+async function applyCondition(
+  registry: Registry,
+  resource: ResourceInfo,
+  object: JsonObject,
+  { reason, ...condition }: StatusCondition,
+  manager: string,
+): Promise<void> {
+  const name = textAt(objectAt(object, "metadata"), "name");
+  await write(registry, resource, object, {
+    produce: (current) => {
+      const nowMs = registry.clock.nowMs();
+      const said = { ...condition, ...(reason === "" ? {} : { reason }), lastTransitionTime: timeText(nowMs) };
+      const head = { apiVersion: apiVersionOf(resource), kind: resource.kind };
+      const config = { ...head, metadata: { name }, status: { conditions: [said] } };
+      return applyConfiguration({ resource, subresource: "status", manager, nowMs, force: true }, current, config);
+    },
+    applied: true,
+  });
+}

@@ -1,0 +1,160 @@
+// From a raw request to an answer: who asks, may they, what is it. Measures and logs each request once.
+import { randomUUID } from "node:crypto";
+import { failure, internalError, StatusError, unauthorized, type FailureStatus } from "@triarch/api";
+import type { RequestAttributes, UserInfo } from "@triarch/auth";
+import type { Clock } from "@triarch/base";
+import type { Logger } from "@triarch/telemetry";
+import type { Audit, AuditedRequest } from "../audit/audit.ts";
+import type { Fairness, FairRequest } from "../flow-control/fairness.ts";
+import { checkTimeout } from "../flow-control/request-limits.ts";
+import type { Api } from "../handlers/api.ts";
+import type { PathHandler } from "../handlers/paths.ts";
+import { handleResource } from "../handlers/resources.ts";
+import { impersonate } from "../identity/impersonation.ts";
+import { wantedUser } from "../identity/impersonation-headers.ts";
+import { refusedRequest } from "../identity/refusal.ts";
+import { StorageError } from "@triarch/api-storage";
+import type { Answer, ApiRequest } from "../request/answer.ts";
+import { failureAnswer } from "../codec/encode.ts";
+import { expectedStatus, statusOfStorageError } from "../request/failures.ts";
+import type { Handle, Handled, RawRequest } from "../request/raw-request.ts";
+import { indentAnswer, isForPeople } from "../codec/indent-json.ts";
+import type { RequestMetrics } from "./request-metrics.ts";
+import { attributesOf, parseRequestInfo, type RequestInfo } from "../request/request-info.ts";
+
+export interface RequestHandlerOptions {
+  readonly api: Api;
+  readonly paths: PathHandler;
+  /** Who is known waits here for his turn, before it is asked whether he may. */
+  readonly fairness: Pick<Fairness, "run">;
+  /** Undefined: nothing is written down. */
+  readonly audit: Audit | undefined;
+  readonly metrics: RequestMetrics;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+export function requestHandler(options: RequestHandlerOptions): Handle {
+  return async (raw) => {
+    const startedMs = options.clock.monotonicMs();
+    const { pathname, searchParams } = splitUrl(raw.url);
+    const warnings: string[] = [];
+    let info: RequestInfo = { kind: "path", verb: raw.method.toLowerCase(), path: pathname };
+    let user: UserInfo | undefined;
+    let audited: AuditedRequest | undefined;
+    const auditAnnotations = new Map<string, string>();
+    const work = async (): Promise<Answer> => {
+      info = parseRequestInfo(raw.method, pathname, searchParams);
+      const attributes = attributesOf(info, searchParams);
+      checkTimeout(attributes, searchParams);
+      try {
+        user = await authenticate(options, raw);
+      } finally {
+        audited = options.audit?.begin({ raw, info, attributes, user, receivedMs: options.clock.nowMs() });
+      }
+      const wanted = wantedUser(raw.headers, raw.rawHeaders);
+      if (wanted !== undefined) {
+        user = impersonate(options.api.identity.authorizer, user, wanted, attributes);
+        audited?.actsAs(user);
+      }
+      const fair = fairRequest(raw, info, { user, attributes, query: searchParams });
+      return options.fairness.run(fair, () => serve(fair, info).catch(failed));
+    };
+    const serve = async ({ user, attributes }: FairRequest, info: RequestInfo): Promise<Answer> => {
+      await authorize(options, user, attributes);
+      if (opensStreams(attributes, raw)) await authorize(options, user, { ...attributes, verb: "create" });
+      audited?.allowed();
+      const { method, url, headers, body, bodyStream, upgrade, signal } = raw;
+      const request: ApiRequest = {
+        method,
+        url,
+        path: pathname,
+        query: searchParams,
+        headers,
+        body,
+        bodyStream,
+        upgrade,
+        user,
+        info,
+        signal,
+        warnings,
+        auditAnnotations,
+      };
+      return info.kind === "path" ? options.paths(request) : handleResource(options.api, request, info);
+    };
+    const failed = (error: unknown): Answer => failureAnswer(statusOf(error, options, raw), raw.headers.accept);
+    const answer = await work().catch(failed);
+    audited?.answered(answer, auditAnnotations);
+    const elapsedMs = options.clock.monotonicMs() - startedMs;
+    const code = codeOf(answer);
+    options.metrics.observe(info, code, elapsedMs / 1000);
+    options.logger.debug(
+      {
+        id: raw.id,
+        method: raw.method,
+        url: raw.url,
+        code,
+        ms: Math.round(elapsedMs * 10) / 10,
+        user: user?.name ?? "",
+      },
+      "request",
+    );
+    const isRead = isForPeople(searchParams, raw.headers["user-agent"]) && !pathname.startsWith("/openapi/");
+    return { answer: isRead ? indentAnswer(answer) : answer, warnings: [...new Set(warnings)] } satisfies Handled;
+  };
+}
+
+function fairRequest(
+  { body, signal }: RawRequest,
+  info: RequestInfo,
+  asked: Pick<FairRequest, "user" | "attributes" | "query">,
+): FairRequest {
+  return { ...asked, version: info.kind === "path" ? "" : info.version, bodyBytes: body.byteLength, signal };
+}
+
+function codeOf(answer: Answer): number {
+  if (answer.kind === "document") return answer.statusCode;
+  return answer.kind === "upgrade" ? 101 : (answer.statusCode ?? 200);
+}
+
+/** A WebSocket's handshake is always a GET: who may only read must not run commands by it. */
+function opensStreams(attributes: RequestAttributes, { upgrade }: RawRequest): boolean {
+  if (upgrade === undefined || attributes.kind !== "resource") return false;
+  const { apiGroup, resource, subresource, verb } = attributes;
+  if (apiGroup !== "" || resource !== "pods" || verb !== "get") return false;
+  return subresource === "exec" || subresource === "attach" || subresource === "portforward";
+}
+
+async function authenticate({ api }: RequestHandlerOptions, raw: RawRequest): Promise<UserInfo> {
+  const result = await api.identity.authenticator.authenticate({
+    certificate: raw.certificate,
+    authorization: raw.headers.authorization,
+  });
+  if (result.kind === "refused") throw new StatusError(unauthorized());
+  return result.user;
+}
+
+async function authorize({ api }: RequestHandlerOptions, user: UserInfo, attributes: RequestAttributes): Promise<void> {
+  if (api.identity.authorizer.allows(user, attributes)) return;
+  if (await api.identity.allowsAfterSync(user, attributes)) return;
+  throw new StatusError(refusedRequest(user, attributes, api.identity.reasonFor(user, attributes)));
+}
+
+/** What nobody foresaw is a defect of ours: the client gets 500 and a mark to find the log line by. */
+function statusOf(error: unknown, { logger }: RequestHandlerOptions, raw: RawRequest): FailureStatus {
+  const expected = expectedStatus(error);
+  if (expected !== undefined) return expected;
+  if (error instanceof StorageError) {
+    return statusOfStorageError(error, { resource: { group: "", resource: "objects", kind: "Object" }, name: "" });
+  }
+  if (raw.signal().aborted) return failure(499, "ClientClosedRequest", "the client is gone");
+  const mark = randomUUID();
+  logger.error({ id: raw.id, mark, method: raw.method, url: raw.url, error }, "request failed unexpectedly");
+  return internalError(`unexpected failure, see the server's log for ${mark}`);
+}
+
+function splitUrl(url: string): { readonly pathname: string; readonly searchParams: URLSearchParams } {
+  const question = url.indexOf("?");
+  if (question < 0) return { pathname: url, searchParams: new URLSearchParams() };
+  return { pathname: url.slice(0, question), searchParams: new URLSearchParams(url.slice(question + 1)) };
+}

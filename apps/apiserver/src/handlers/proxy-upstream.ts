@@ -1,0 +1,70 @@
+// Where the proxy of a pod, a service or a node leads.
+import { badRequest, isObject, type JsonObject, listAt, numberAt, objectAt, StatusError, textAt } from "@triarch/api";
+import { Agent } from "undici";
+import type { Api, ResourceCall } from "./api.ts";
+import { about } from "../request/failures.ts";
+import { kubeletPort, nodeAddress } from "../kubelet/kubelet-access.ts";
+import { kubeletsOf, nodeNamed } from "./pod-on-node.ts";
+import { hostOf, isPort, isProxyableAddress, type NamedTarget, parseTarget } from "../tunnel/proxy-target.ts";
+import { type Place, servicePlace, type Upstream } from "../tunnel/service-resolver.ts";
+
+const connectTimeoutMs = 10_000;
+/** Until a proxied server begins to answer. */
+const headersTimeoutMs = 5 * 60_000;
+/** To one address; further requests wait. */
+const connectionsPerAddressMax = 128;
+
+/** For pods and services. What listens in a pod has a certificate of its own making, if any: it is not verified. */
+export function proxyAgent(): Agent {
+  return new Agent({
+    connections: connectionsPerAddressMax,
+    headersTimeout: headersTimeoutMs,
+    bodyTimeout: 0,
+    connect: { timeout: connectTimeoutMs, rejectUnauthorized: false },
+  });
+}
+
+/** @throws StatusError 400 | 404 | 503 */
+export async function findUpstream(call: ResourceCall): Promise<Upstream> {
+  const { api, info, resource } = call;
+  const kind = resource.kind.toLowerCase();
+  const target = parseTarget(info.name);
+  if (target === undefined) throw new StatusError(badRequest(`invalid ${kind} request ${JSON.stringify(info.name)}`));
+  if (kind === "node") return nodeUpstream(api, target);
+  const key = { namespace: info.namespace, name: target.name };
+  const found = await about({ resource, name: target.name }, () => api.registry.store.get(resource, key));
+  const place =
+    kind === "pod"
+      ? podPlace(found.object(), target)
+      : await servicePlace({ ...api.registry, namespace: info.namespace }, found.object(), target);
+  return direct(api, target, place);
+}
+
+function direct({ proxyDispatcher }: Api, { scheme }: NamedTarget, { address, port }: Place): Upstream {
+  if (!isProxyableAddress(address)) throw new StatusError(badRequest("address not allowed"));
+  const host = hostOf(address, port ?? (scheme === "https" ? 443 : 80));
+  const tls = { rejectUnauthorized: false };
+  return { origin: `${scheme === "https" ? "https" : "http"}://${host}`, dispatcher: proxyDispatcher, tls };
+}
+
+async function nodeUpstream(api: Api, target: NamedTarget): Promise<Upstream> {
+  const node = await nodeNamed(api, target.name);
+  if (target.port === "" || target.port === String(kubeletPort(node))) {
+    const kubelets = kubeletsOf(api);
+    return { origin: kubelets.urlOf(node), dispatcher: kubelets.dispatcher, tls: kubelets.tls };
+  }
+  if (!isPort(target.port)) throw new StatusError(badRequest(`${JSON.stringify(target.port)} is no port of a node`));
+  return direct(api, target, { address: nodeAddress(node), port: Number(target.port) });
+}
+
+/** A number, the name of a container's port, or the first port that any container names. */
+function podPlace(pod: JsonObject, { port }: NamedTarget): Place {
+  const address = textAt(objectAt(pod, "status"), "podIP");
+  if (isPort(port)) return { address, port: Number(port) };
+  const ports = listAt(objectAt(pod, "spec") ?? {}, "containers")
+    .filter(isObject)
+    .flatMap((container) => listAt(container, "ports").filter(isObject));
+  const found = port === "" ? ports[0] : ports.find((one) => textAt(one, "name") === port);
+  if (found === undefined && port !== "") throw new StatusError(badRequest(`no container has a port named "${port}"`));
+  return { address, port: found === undefined ? undefined : numberAt(found, "containerPort") };
+}

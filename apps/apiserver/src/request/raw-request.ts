@@ -1,0 +1,31 @@
+// What the transport passes to the filter chain, and what it gets back.
+import type { IncomingMessage } from "node:http";
+import type { Readable } from "node:stream";
+import type { CertificateSubject } from "@triarch/auth";
+import type { Answer } from "./answer.ts";
+
+/** A request read whole, before anybody knows who sent it. */
+export interface RawRequest {
+  readonly id: string;
+  readonly method: string;
+  readonly url: string;
+  readonly headers: IncomingMessage["headers"];
+  /** Name, value, name, value: where a header may stand several times. */
+  readonly rawHeaders: readonly string[];
+  readonly body: Uint8Array;
+  readonly certificate: CertificateSubject | "untrusted" | undefined;
+  /** Whoever is at the other end of the connection. Read on arrival: a closed socket no longer says. */
+  readonly remoteAddress: string | undefined;
+  /** As in `ApiRequest`. */
+  readonly bodyStream: Readable | undefined;
+  readonly upgrade: string | undefined;
+  /** Aborted when the client is gone, or when the drain's time is over. */
+  readonly signal: () => AbortSignal;
+}
+
+export interface Handled {
+  readonly answer: Answer;
+  readonly warnings: readonly string[];
+}
+
+export type Handle = (request: RawRequest) => Promise<Handled>;

@@ -1,0 +1,135 @@
+// Custom resources whose definition names a webhook that converts them. Their objects are converted before they are needed, a
+// whole list at once; `servedObject` then finds them in the resource that it is given. All others need nothing of this.
+import {
+  apiVersionOf,
+  ConversionError,
+  conversionReview,
+  type CustomConversion,
+  internalError,
+  type JsonObject,
+  type MutableObject,
+  objectAt,
+  readConverted,
+  type ResourceInfo,
+  StatusError,
+  storageApiVersion,
+  textAt,
+} from "@triarch/api";
+import { assertDefined } from "@triarch/base";
+import { type WebhookClient, WebhookCallError } from "../tunnel/webhook-client.ts";
+import type { EncodedObject } from "@triarch/api-storage";
+import { ConvertedObjects, type Wanted } from "./converted-objects.ts";
+import { convertedKey, storedObject } from "./stored-version.ts";
+
+export interface Conversions {
+  /** As `prepare`, where nobody has to be asked; else undefined. */
+  ready(resource: ResourceInfo, items: readonly (EncodedObject | undefined)[]): ResourceInfo | undefined;
+  /**
+   * Converts what is in another version.
+   * @returns the resource by which `servedObject` shows these items, whatever others convert or forget meanwhile
+   * @throws StatusError 500
+   */
+  prepare(resource: ResourceInfo, items: readonly (EncodedObject | undefined)[]): Promise<ResourceInfo>;
+  /** As `storedObject`. @throws StatusError 500 */
+  toStored(resource: ResourceInfo, object: MutableObject): Promise<MutableObject>;
+}
+
+const timeoutMs = 30_000;
+
+export function conversions(client: Pick<WebhookClient, "post">, newUid: () => string): Conversions {
+  const convert = async (
+    { clientConfig, reviewVersions }: CustomConversion,
+    kind: string,
+    desiredAPIVersion: string,
+    objects: readonly JsonObject[],
+  ): Promise<readonly MutableObject[]> => {
+    try {
+      const request = { uid: newUid(), desiredAPIVersion, objects };
+      const review = conversionReview(reviewVersions, request);
+      return readConverted(await client.post(clientConfig, review, timeoutMs), request);
+    } catch (error) {
+      if (!(error instanceof ConversionError || error instanceof WebhookCallError)) throw error;
+      const what = `conversion webhook for ${textAt(objects[0], "apiVersion")}, Kind=${kind} failed`;
+      throw new StatusError(internalError(`${what}: ${error.message}`), { cause: error });
+    }
+  };
+  /** For as long as the definition stays as it is. */
+  const known = new WeakMap<CustomConversion, ConvertedObjects>();
+  const knownOf = (conversion: CustomConversion): ConvertedObjects => {
+    const made = known.get(conversion) ?? new ConvertedObjects();
+    known.set(conversion, made);
+    return made;
+  };
+  return {
+    ready: (resource, items) => {
+      const other = inOtherVersions(resource, items);
+      if (other === undefined) return resource;
+      const shown = withConverted(resource, other, knownOf(other.conversion));
+      return shown.missing.length === 0 ? shown.resource : undefined;
+    },
+    prepare: async (resource, items) => {
+      const other = inOtherVersions(resource, items);
+      if (other === undefined) return resource;
+      const known = knownOf(other.conversion);
+      const readStored = (object: JsonObject): JsonObject => resource.custom?.readStored(object) ?? object;
+      const { missing, converted, resource: shown } = withConverted(resource, other, known);
+      const made = await known.convert(missing, (objects) =>
+        convert(other.conversion, resource.kind, apiVersionOf(resource), objects.map(readStored)),
+      );
+      missing.forEach(({ key }, i) => converted.set(key, made[i] ?? {}));
+      return shown;
+    },
+    toStored: async (resource, object) => {
+      const conversion = resource.custom?.conversion;
+      const version = storageApiVersion(resource);
+      if (conversion === undefined || version === apiVersionOf(resource)) return storedObject(resource, object);
+      const given = {
+        ...object,
+        kind: resource.kind,
+        apiVersion: apiVersionOf(resource),
+        metadata: { ...objectAt(object, "metadata") },
+      };
+      const [made] = await convert(conversion, resource.kind, version, [given]);
+      return made ?? {};
+    },
+  };
+}
+
+interface Others {
+  readonly conversion: CustomConversion;
+  readonly wanted: readonly Wanted[];
+}
+
+/** @returns undefined where nothing has to be converted */
+function inOtherVersions(resource: ResourceInfo, items: readonly (EncodedObject | undefined)[]): Others | undefined {
+  const conversion = resource.custom?.conversion;
+  if (conversion === undefined) return undefined;
+  const version = apiVersionOf(resource);
+  const wanted: Wanted[] = [];
+  for (const item of items) {
+    const object = item?.object();
+    if (item === undefined || object === undefined || textAt(object, "apiVersion") === version) continue;
+    wanted.push({ key: convertedKey(object), item });
+  }
+  return wanted.length === 0 ? undefined : { conversion, wanted };
+}
+
+interface Shown {
+  /** Shows what is in `converted`. */
+  readonly resource: ResourceInfo;
+  readonly converted: Map<string, JsonObject>;
+  readonly missing: readonly Wanted[];
+}
+
+function withConverted(resource: ResourceInfo, { conversion, wanted }: Others, known: ConvertedObjects): Shown {
+  const converted = new Map<string, JsonObject>();
+  const missing: Wanted[] = [];
+  for (const one of wanted) {
+    const object = known.get(one.key);
+    if (object === undefined) missing.push(one);
+    else converted.set(one.key, object);
+  }
+  const custom = assertDefined(resource.custom, "only custom resources are converted by webhooks");
+  const shown = { ...resource, custom: { ...custom, conversion: { ...conversion, converted } } };
+  return { resource: shown, converted, missing };
+}

@@ -1,0 +1,90 @@
+// Resolves a Service port to a ready endpoint, for proxies, webhooks and aggregated APIs.
+import {
+  findResource,
+  isObject,
+  type JsonObject,
+  listAt,
+  numberAt,
+  objectAt,
+  serviceUnavailable,
+  StatusError,
+  textAt,
+} from "@triarch/api";
+import { assertDefined, type Rng } from "@triarch/base";
+import { about } from "../request/failures.ts";
+import type { ResourceStore } from "@triarch/api-storage";
+import { isPort, type NamedTarget } from "./proxy-target.ts";
+import type { Dispatcher } from "undici";
+import type { UpstreamTls } from "./upstream-upgrade.ts";
+
+export interface Place {
+  readonly address: string;
+  /** Undefined: the scheme's own. */
+  readonly port: number | undefined;
+}
+
+export interface ServiceParts {
+  readonly store: ResourceStore;
+  readonly rng: Rng;
+  readonly namespace: string;
+}
+
+/** One of the ready endpoints, by chance. @throws StatusError 503 */
+export async function servicePlace(
+  parts: ServiceParts,
+  service: JsonObject,
+  { name, port }: NamedTarget,
+): Promise<Place> {
+  const ports = listAt(objectAt(service, "spec") ?? {}, "ports").filter(isObject);
+  let portName = port;
+  if (isPort(port)) {
+    const found = ports.find((one) => numberAt(one, "port") === Number(port));
+    if (found === undefined) {
+      throw new StatusError(serviceUnavailable(`no service port ${port} found for service "${name}"`));
+    }
+    portName = textAt(found, "name");
+  } else if (port === "" && ports.length === 1) portName = textAt(ports[0], "name");
+  const places = (await endpointSlicesOf(parts.store, parts.namespace, name)).flatMap((slice) =>
+    readyPlaces(slice, portName),
+  );
+  const chosen = places[parts.rng.int(Math.max(1, places.length))];
+  if (chosen === undefined) throw new StatusError(serviceUnavailable(`no endpoints available for service "${name}"`));
+  return chosen;
+}
+
+export const sliceServiceLabel = "kubernetes.io/service-name";
+
+export async function endpointSlicesOf(
+  store: ResourceStore,
+  namespace: string,
+  service: string,
+): Promise<readonly JsonObject[]> {
+  const slices = findResource("discovery.k8s.io", "v1", "endpointslices");
+  const labelSelector = {
+    matches: (labels: Readonly<Record<string, string>>) => labels[sliceServiceLabel] === service,
+  };
+  const { items } = await about({ resource: assertDefined(slices, "endpointslices are not served"), name: "" }, () =>
+    store.list(assertDefined(slices, "checked"), { namespace, labelSelector, resourceVersion: "0" }),
+  );
+  return items.map((item) => item.object());
+}
+
+function readyPlaces(slice: JsonObject, portName: string): readonly Place[] {
+  const port = listAt(slice, "ports")
+    .filter(isObject)
+    .find((one) => textAt(one, "name") === portName);
+  if (port === undefined) return [];
+  return listAt(slice, "endpoints")
+    .filter(isObject)
+    .filter((endpoint) => objectAt(endpoint, "conditions")?.["ready"] !== false)
+    .flatMap((endpoint) => listAt(endpoint, "addresses"))
+    .filter((address) => typeof address === "string")
+    .map((address) => ({ address, port: numberAt(port, "port") }));
+}
+
+export interface Upstream {
+  /** `http://10.244.1.5:8080`. */
+  readonly origin: string;
+  readonly dispatcher: Dispatcher;
+  readonly tls: UpstreamTls;
+}

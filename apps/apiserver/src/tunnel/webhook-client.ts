@@ -1,0 +1,115 @@
+// Calls to webhooks: JSON over TLS, to a URL or to one of a service's endpoints. Each certificate authority has its own
+// connections, so that a webhook is never believed for another one's certificate.
+import {
+  findResource,
+  type JsonObject,
+  type JsonValue,
+  type MutatingWebhook,
+  parseJson,
+  StatusError,
+  typed,
+} from "@triarch/api";
+import { assertDefined, type Rng } from "@triarch/base";
+import { Agent, request } from "undici";
+import { type ResourceStore, StorageError } from "@triarch/api-storage";
+import { Agents } from "./agents.ts";
+import { hostOf } from "./proxy-target.ts";
+import { servicePlace } from "./service-resolver.ts";
+
+export type WebhookClientConfig = MutatingWebhook["clientConfig"];
+
+export interface WebhookClient {
+  /** @throws WebhookCallError */
+  post(config: WebhookClientConfig, document: JsonObject, timeoutMs: number): Promise<JsonValue>;
+  close(): Promise<void>;
+}
+
+/** No usable answer; `message` is what clients are told. */
+export class WebhookCallError extends Error {
+  override readonly name = "WebhookCallError";
+}
+
+const connectionsPerAddressMax = 32;
+const answerBytesMax = 3 * 1024 * 1024;
+
+interface Target {
+  readonly origin: string;
+  readonly path: string;
+  /** What the certificate must be for. */
+  readonly host: string;
+}
+
+export function webhookClient(parts: { readonly store: ResourceStore; readonly rng: Rng }): WebhookClient {
+  const agents = new Agents(makeAgent);
+  return {
+    post: async (config, document, timeoutMs) => {
+      const { origin, path, host } = await findTarget(parts, config);
+      const url = `${origin}${path}${path.includes("?") ? "&" : "?"}timeout=${Math.ceil(timeoutMs / 1000)}s`;
+      const shown = `Post "https://${host}${url.slice(origin.length)}"`;
+      try {
+        const { statusCode, body } = await request(url, {
+          method: "POST",
+          dispatcher: agents.get(config.caBundle ?? ""),
+          headers: { host, "content-type": "application/json", accept: "application/json" },
+          body: JSON.stringify(document),
+          signal: AbortSignal.timeout(timeoutMs),
+        });
+        const text = await readText(body);
+        if (statusCode >= 200 && statusCode < 300) return parseJson(text, { findDuplicates: false }).value;
+        throw new WebhookCallError(
+          `the server answered with status ${statusCode}: ${JSON.stringify(text.slice(0, 200))}`,
+        );
+      } catch (error) {
+        if (error instanceof WebhookCallError) throw error;
+        const isLate = error instanceof Error && error.name === "TimeoutError";
+        const why = isLate ? "context deadline exceeded" : error instanceof Error ? error.message : String(error);
+        throw new WebhookCallError(`${shown}: ${why}`, { cause: error });
+      }
+    },
+    close: () => agents.close(),
+  };
+}
+
+function makeAgent(caBundle: string): Agent {
+  const ca = caBundle === "" ? {} : { ca: Buffer.from(caBundle, "base64").toString() };
+  return new Agent({ connections: connectionsPerAddressMax, connect: { ...ca } });
+}
+
+async function readText(body: AsyncIterable<Uint8Array>): Promise<string> {
+  const parts: Uint8Array[] = [];
+  let length = 0;
+  for await (const part of body) {
+    length += part.length;
+    if (length > answerBytesMax) throw new WebhookCallError(`the answer is larger than ${answerBytesMax} bytes`);
+    parts.push(part);
+  }
+  return Buffer.concat(parts).toString();
+}
+
+async function findTarget(
+  parts: { readonly store: ResourceStore; readonly rng: Rng },
+  { url = "", service }: WebhookClientConfig,
+): Promise<Target> {
+  if (service === undefined) {
+    const { origin, host, pathname, search } = new URL(url);
+    return { origin, host, path: pathname + search };
+  }
+  const { namespace = "", name = "", port = 443, path = "" } = service;
+  const services = assertDefined(findResource("", "v1", "services"), "services are not served");
+  try {
+    const found = await parts.store.get(services, { namespace, name }, { resourceVersion: "0" });
+    const place = await servicePlace({ ...parts, namespace }, typed(found.object()), {
+      scheme: "https",
+      name,
+      port: String(port),
+    });
+    const host = `${name}.${namespace}.svc${port === 443 ? "" : `:${port}`}`;
+    return { origin: `https://${hostOf(place.address, place.port ?? port)}`, host, path: path === "" ? "/" : path };
+  } catch (error) {
+    if (error instanceof StorageError && error.failure.code === "notFound") {
+      throw new WebhookCallError(`service "${name}" not found`, { cause: error });
+    }
+    if (error instanceof StatusError) throw new WebhookCallError(error.message, { cause: error });
+    throw error;
+  }
+}

@@ -1,0 +1,66 @@
+export { Base64Error, base64Bytes, base64Text } from "./base64.ts";
+export * from "./generated/types.generated.ts";
+export * from "./json.ts";
+export * from "./meta/field-error.ts";
+export { generateName, randomSuffix } from "./meta/generate-name.ts";
+export { doubleText, isGoInteger } from "./meta/go-number.ts";
+export {
+  carryField,
+  childOf,
+  deepCopy,
+  deepCopyValue,
+  deepEqual,
+  isList,
+  isObject,
+  judging,
+  listAt,
+  numberAt,
+  objectAt,
+  ownField,
+  semanticEqual,
+  setOwn,
+  textAt,
+  type MutableObject,
+  type MutableValue,
+  typed,
+} from "./meta/mutable.ts";
+export * from "./meta/names.ts";
+export * from "./meta/object-meta.ts";
+export { remembered } from "./meta/remembered.ts";
+export * from "./meta/status.ts";
+export { defaultStorageAnnotations, storageClassAnnotation } from "./meta/storage-annotations.ts";
+export { dateOf, daysFromEpoch, microTimeText, parseTime, timeText } from "./meta/time.ts";
+export {
+  canonicalCidr,
+  canonicalIp,
+  cidrContains,
+  cidrFamily,
+  interfaceAddress,
+  ipFamily,
+  ipv6Text,
+  looseCidr,
+  looseIp,
+  looseIpFamily,
+  nonSpecialIp,
+  validCidr,
+  validIp,
+} from "./net/addresses.ts";
+export { readGoUrl } from "./net/go-url.ts";
+export * from "./quantity/quantity.ts";
+export { parseFieldSelector, type FieldMatcher, type FieldRequirement } from "./selectors/field-selector.ts";
+export {
+  SelectorError,
+  everything,
+  labelMapMatcher,
+  labelSelectorMatcher,
+  nothing,
+  parseLabelSelector,
+  type LabelMatcher,
+  type LabelOperator,
+  type LabelRequirement,
+  type Labels,
+} from "./selectors/label-selector.ts";
+export { kubernetesVersion } from "./version.ts";
+export * from "./net/ip.ts";
+export * from "./pods/requests.ts";
+export * from "./pods/tolerations.ts";

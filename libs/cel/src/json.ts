@@ -1,0 +1,117 @@
+// Documents as values of expressions, and back. What a schema says of a field decides what its value is: texts may be times,
+// whole numbers doubles. Objects and lists are read once and when they are first looked at.
+import {
+  base64Bytes,
+  base64Text,
+  isObject,
+  type JsonObject,
+  type JsonValue,
+  type MutableObject,
+  type MutableValue,
+  ownField,
+  quantityText,
+  setOwn,
+} from "@triarch/apimachinery";
+import { unescapedName } from "./names.ts";
+import { countSteps, step, StepsError } from "./steps.ts";
+import { durationText, parseDuration, parseTimestamp, timestampText } from "./times.ts";
+import { type CelType, dyn } from "./types.ts";
+import { type CelMap, type CelValue, failed, isList, isMap, isTagged } from "./values.ts";
+
+/** @param type what the value is known to be; `dyn` where nothing is known */
+export function fromJson(value: JsonValue | undefined, type: CelType = dyn): CelValue {
+  if (value === undefined || value === null) return null;
+  if (Array.isArray(value)) {
+    const items = type.kind === "list" ? type.parameters[0] : dyn;
+    return (value as readonly JsonValue[]).map((item) => fromJson(item, items));
+  }
+  if (isObject(value)) return new DocumentMap(value, type);
+  if (typeof value === "number") {
+    return type.kind !== "double" && Number.isInteger(value) ? BigInt(value) : value;
+  }
+  if (typeof value !== "string") return value as boolean;
+  switch (type.kind) {
+    case "timestamp":
+      return parseTimestamp(value) ?? failed(`Invalid date-time formatted string ${value}`);
+    case "duration":
+      return parseDuration(value) ?? failed(`Invalid duration ${value}`);
+    case "bytes":
+      return base64Bytes(value);
+    default:
+      return value;
+  }
+}
+
+class DocumentMap implements CelMap {
+  readonly kind = "map";
+  readonly document: JsonObject;
+  readonly #type: CelType;
+  readonly #known = new Map<string, CelValue>();
+
+  constructor(document: JsonObject, type: CelType) {
+    this.document = document;
+    this.#type = type;
+  }
+
+  get size(): number {
+    return Object.keys(this.document).length;
+  }
+
+  get(key: CelValue): CelValue | undefined {
+    if (typeof key !== "string") return undefined;
+    const known = this.#known.get(key);
+    if (known !== undefined) return known;
+    const isStruct = this.#type.kind === "struct";
+    const field = ownField(this.document, isStruct ? unescapedName(key) : key);
+    if (field === undefined) return undefined;
+    const type = isStruct ? this.#type.field?.(key) : this.#type.kind === "map" ? this.#type.parameters[1] : dyn;
+    const value = fromJson(field, type);
+    this.#known.set(key, value);
+    return value;
+  }
+
+  keys(): readonly CelValue[] {
+    return Object.keys(this.document);
+  }
+}
+
+/** More than any object that may be stored has. */
+const jsonValuesMax = 2_000_000;
+
+/** `undefined` where a value has no form in JSON, or too large a one. */
+export function toJson(value: CelValue): MutableValue | undefined {
+  try {
+    return countSteps(jsonValuesMax, () => written(value)).value;
+  } catch (error) {
+    if (error instanceof StepsError) return undefined;
+    throw error;
+  }
+}
+
+function written(value: CelValue): MutableValue | undefined {
+  step();
+  if (value === null || typeof value === "string" || typeof value === "boolean" || typeof value === "number") {
+    return value;
+  }
+  if (typeof value === "bigint") return Number(value);
+  if (value instanceof Uint8Array) return base64Text(value);
+  if (isList(value)) {
+    const items = value.map(written);
+    return items.includes(undefined) ? undefined : (items as MutableValue[]);
+  }
+  if (isMap(value)) return objectOf(value);
+  if (isTagged(value, "uint")) return Number(value.value);
+  if (isTagged(value, "timestamp")) return timestampText(value.nanos);
+  if (isTagged(value, "duration")) return durationText(value.nanos);
+  return isTagged(value, "quantity") ? quantityText(value.quantity) : undefined;
+}
+
+function objectOf(map: CelMap): MutableObject | undefined {
+  const object: MutableObject = {};
+  for (const key of map.keys()) {
+    const field = written(map.get(key) ?? null);
+    if (typeof key !== "string" || field === undefined) return undefined;
+    setOwn(object, key, field);
+  }
+  return object;
+}

@@ -1,0 +1,179 @@
+// Values of expressions while they run. What JavaScript has stands for itself: `bigint` is CEL's int, `number` its double,
+// lists are arrays. Errors are values: `false && <error>` is false.
+import type { Quantity } from "@triarch/apimachinery";
+
+export interface CelError {
+  readonly kind: "error";
+  readonly message: string;
+}
+
+export interface CelMap {
+  readonly kind: "map";
+  readonly size: number;
+  get(key: CelValue): CelValue | undefined;
+  keys(): readonly CelValue[];
+}
+
+/** An address as a number; a range has a prefix. */
+export interface CelAddress<K extends "ip" | "cidr" = "ip" | "cidr"> {
+  readonly kind: K;
+  readonly family: 4 | 6;
+  readonly value: bigint;
+  readonly prefix: number;
+}
+
+export interface CelVersion {
+  readonly kind: "semver";
+  readonly numbers: readonly [bigint, bigint, bigint];
+  readonly pre: readonly string[];
+}
+
+/** Something that only functions can ask: an authorizer, a check, a decision. */
+export interface CelReceiver {
+  readonly kind: "receiver";
+  readonly type: string;
+  /** @returns `undefined` where it has no such method */
+  call(name: string, args: readonly CelValue[]): CelValue | undefined;
+}
+
+export type CelValue =
+  | null
+  | boolean
+  | bigint
+  | number
+  | string
+  | Uint8Array
+  | readonly CelValue[]
+  | CelMap
+  | CelError
+  | { readonly kind: "uint"; readonly value: bigint }
+  | { readonly kind: "duration"; readonly nanos: bigint }
+  /** Since 1970, UTC. */
+  | { readonly kind: "timestamp"; readonly nanos: bigint }
+  | { readonly kind: "type"; readonly name: string }
+  /** `value` absent: `optional.none()`. */
+  | { readonly kind: "optional"; readonly value?: CelValue }
+  | { readonly kind: "quantity"; readonly quantity: Quantity }
+  | { readonly kind: "url"; readonly text: string }
+  | { readonly kind: "format"; readonly name: string }
+  | CelAddress<"ip">
+  | CelAddress<"cidr">
+  | CelVersion
+  | CelReceiver;
+
+export function failed(message: string): CelError {
+  return { kind: "error", message };
+}
+
+export const noOverload: CelError = failed("no such overload");
+
+export function isError(value: CelValue | undefined): value is CelError {
+  return isTagged(value, "error");
+}
+
+export function isList(value: CelValue | undefined): value is readonly CelValue[] {
+  return Array.isArray(value);
+}
+
+export function isMap(value: CelValue | undefined): value is CelMap {
+  return isTagged(value, "map");
+}
+
+type Tagged = Extract<CelValue, { readonly kind: string }>;
+
+export function isTagged<K extends Tagged["kind"]>(
+  value: CelValue | undefined,
+  kind: K,
+): value is Extract<Tagged, { readonly kind: K }> {
+  return typeof value === "object" && value !== null && (value as Partial<Tagged>).kind === kind;
+}
+
+/** What `type(x)` calls it; also tells values apart. */
+export function kindOf(value: CelValue | undefined): string {
+  switch (typeof value) {
+    case "boolean":
+      return "bool";
+    case "bigint":
+      return "int";
+    case "number":
+      return "double";
+    case "string":
+      return "string";
+    case "undefined":
+      return "undefined";
+    default:
+      if (value === null) return "null_type";
+      if (Array.isArray(value)) return "list";
+      return value instanceof Uint8Array ? "bytes" : (value as Tagged).kind;
+  }
+}
+
+const typeNames: Readonly<Record<string, string>> = {
+  duration: "google.protobuf.Duration",
+  timestamp: "google.protobuf.Timestamp",
+  optional: "optional_type",
+  quantity: "kubernetes.Quantity",
+  url: "kubernetes.URL",
+  semver: "kubernetes.Semver",
+  format: "kubernetes.NamedFormat",
+  ip: "net.IP",
+  cidr: "net.CIDR",
+};
+
+export function typeNameOf(value: CelValue): string {
+  if (isTagged(value, "receiver")) return value.type;
+  const kind = kindOf(value);
+  return typeNames[kind] ?? kind;
+}
+
+/** Characters, bytes, items or entries; 1 of all else. */
+export function sizeOf(value: CelValue): number {
+  if (typeof value === "string") return characterCount(value);
+  if (isList(value) || value instanceof Uint8Array) return value.length;
+  if (isMap(value)) return value.size;
+  if (isTagged(value, "optional") && value.value !== undefined) return sizeOf(value.value);
+  return 1;
+}
+
+/** Code points. */
+export function characterCount(text: string): number {
+  let count = text.length;
+  for (let i = 0; i < text.length - 1; i++) {
+    const unit = text.charCodeAt(i);
+    if (unit >= 0xd800 && unit < 0xdc00) count--;
+  }
+  return count;
+}
+
+/** A map that an expression made. Keys are booleans, texts and whole numbers, which are equal across their types. */
+export class EntryMap implements CelMap {
+  readonly kind = "map";
+  readonly #entries = new Map<string, readonly [CelValue, CelValue]>();
+
+  get size(): number {
+    return this.#entries.size;
+  }
+
+  /** Only for who makes the map. @returns false: there is one already, or it can be no key */
+  add(key: CelValue, value: CelValue): boolean {
+    const text = keyText(key);
+    if (text === undefined || this.#entries.has(text)) return false;
+    this.#entries.set(text, [key, value]);
+    return true;
+  }
+
+  get(key: CelValue): CelValue | undefined {
+    return this.#entries.get(keyText(key) ?? "")?.[1];
+  }
+
+  keys(): readonly CelValue[] {
+    return Array.from(this.#entries.values(), ([key]) => key);
+  }
+}
+
+function keyText(key: CelValue): string | undefined {
+  const plain = isTagged(key, "uint") ? key.value : key;
+  if (typeof plain === "string") return `s${plain}`;
+  if (typeof plain === "boolean" || typeof plain === "bigint") return String(plain);
+  return typeof plain === "number" && Number.isInteger(plain) ? BigInt(plain).toString() : undefined;
+}

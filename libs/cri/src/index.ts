@@ -1,0 +1,2 @@
+export * from "./container-runtime.ts";
+export { type CommandEnd, type ContainerStreams } from "./container-streams.ts";
