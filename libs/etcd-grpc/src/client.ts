@@ -110,7 +110,7 @@ export function connectEtcd(options: EtcdClientOptions): EtcdClient {
     const signal = AbortSignal.timeout(timeoutMs);
     let answer: Out | undefined;
     for await (const message of call(path, input.encode(request), output, signal)) answer = message;
-    if (answer === undefined) throw new GrpcError(grpcCodes.internal, `${path} answered without a message`);
+    if (answer === undefined) throw new GrpcError(grpcCodes.internal, `${path} responded without a message`);
     return answer;
   }
 
@@ -172,6 +172,6 @@ export function connectEtcd(options: EtcdClientOptions): EtcdClient {
 function abortError(reason: unknown): GrpcError {
   const late = reason instanceof Error && reason.name === "TimeoutError";
   return late
-    ? new GrpcError(grpcCodes.deadlineExceeded, "no answer in time")
-    : new GrpcError(grpcCodes.cancelled, "the caller gave up");
+    ? new GrpcError(grpcCodes.deadlineExceeded, "request timed out")
+    : new GrpcError(grpcCodes.cancelled, "cancelled by the caller");
 }

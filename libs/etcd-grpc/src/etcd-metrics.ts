@@ -24,7 +24,7 @@ export interface EtcdMetrics {
 export function etcdMetrics(server: EtcdServer, registry: Registry, version: string): EtcdMetrics {
   const registers = [registry];
   const handled = new Counter({
-    ...{ name: "grpc_server_handled_total", help: "calls that have ended, by method and status", registers },
+    ...{ name: "grpc_server_handled_total", help: "completed calls, by method and status", registers },
     labelNames: ["grpc_service", "grpc_method", "grpc_code"],
   });
   const duration = new Histogram({
@@ -33,9 +33,9 @@ export function etcdMetrics(server: EtcdServer, registry: Registry, version: str
     buckets: [0.0005, 0.001, 0.002, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 7],
   });
   const counter = (name: string, help: string): Counter => new Counter({ name, help, registers });
-  const healthy = counter("etcd_server_health_success", "looks at /health that found this member well");
-  const unhealthy = counter("etcd_server_health_failures", "looks at /health that did not");
-  const leaderChanges = counter("etcd_server_leader_changes_seen_total", "leaders that this member has seen come");
+  const healthy = counter("etcd_server_health_success", "successful health checks");
+  const unhealthy = counter("etcd_server_health_failures", "failed health checks");
+  const leaderChanges = counter("etcd_server_leader_changes_seen_total", "leader changes seen by this member");
   const received = counter("etcd_network_client_grpc_received_bytes_total", "bytes from clients of this port");
   const sent = counter("etcd_network_client_grpc_sent_bytes_total", "bytes to clients of this port");
   registerGauges(server, registers, version);
@@ -84,12 +84,12 @@ function registerGauges(server: EtcdServer, registers: Registry[], version: stri
   gauge("etcd_mvcc_db_total_size_in_bytes", "size of the database's files", async () => (await server.status()).dbSize);
   gauge(
     "etcd_mvcc_db_total_size_in_use_in_bytes",
-    "of that, what is in use",
+    "size of the database in use",
     async () => (await server.status()).dbSizeInUse,
   );
   gauge(
     "etcd_server_quota_backend_bytes",
-    "database size at which writes are refused",
+    "database size at which writes are rejected",
     async () => (await server.status()).dbSizeQuota,
   );
   const labeled = (name: string, help: string, label: string, value: () => string): void => {

@@ -102,7 +102,9 @@ function secureHttp2(tls: PortTls, logger: Logger): Http2Server {
     allowHTTP1: true,
   });
   followSecureContext(server, context);
-  server.on("tlsClientError", (error: Error) => logger.info({ error: error.message }, "etcd client refused"));
+  server.on("tlsClientError", (error: Error) =>
+    logger.info({ error: error.message }, "rejected etcd client connection"),
+  );
   return server;
 }
 

@@ -10,7 +10,7 @@ import { callOnce, RawCall } from "./raw-call.ts";
 // What a member without data tells whoever asks.
 
 t.setTimeout(60_000);
-const reason = "the database is damaged; waiting for another member's state";
+const reason = "the database is damaged; waiting for a snapshot from a peer";
 const options = { host: "127.0.0.1", port: 0, reason, logger: silentLogger };
 
 t.test("HTTP, gRPC calls and streams: no data, and why", async (t) => {

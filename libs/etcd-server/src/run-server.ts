@@ -75,7 +75,10 @@ export function runServer(options: StoreOptions, identity: Identity, local: Loca
     try {
       await flusher.flush();
     } catch (error) {
-      logger.error({ error: String(error) }, "the last rows were not written; the log still has them");
+      logger.error(
+        { error: String(error) },
+        "final database flush failed; the entries are replayed from the WAL at the next start",
+      );
     }
     await local.database.close();
   };

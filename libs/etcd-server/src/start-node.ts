@@ -37,13 +37,13 @@ export function startNode(
     isRemoved: (id) => membership.isRemoved(id),
     // It tells its client URLs through the log, once it has one.
     hasStarted: (id) => (membership.get(id)?.clientUrls.length ?? 0) > 0,
-    onRemoved: (refusal) => local.removal.noticed(`a peer says: ${refusal}`),
+    onRemoved: (refusal) => local.removal.noticed(`reported by a peer: ${refusal}`),
     listen: options.listenPeer,
     ...(options.peerTls === undefined ? {} : { tls: options.peerTls }),
     ...(options.timing === undefined ? {} : { timing: options.timing }),
     stateMachine: new StoreStateMachine({
       ...{ ...local, logger, memberId },
-      onRemoved: () => local.removal.noticed("its log says so"),
+      onRemoved: () => local.removal.noticed("recorded in its log"),
     }),
     clock: local.clock,
     rng: seededRng(randomInt(2 ** 32)),

@@ -40,7 +40,7 @@ export interface StoreOptions {
   /** Where a member listens now, by name; default: its first peer URL. */
   readonly peerUrlOf?: (name: string) => string | undefined;
   readonly timing?: Partial<RaftTiming>;
-  /** Size of the database's files at which writes are refused. Default 2 GiB. */
+  /** Size of the database's files at which writes are rejected. Default 2 GiB. */
   readonly quotaBytes?: number;
   /** Default: periodic, 5 minutes. */
   readonly autoCompaction?: AutoCompactionPolicy;
@@ -112,7 +112,7 @@ async function takeOtherState(
   const peers = initialMembers
     .filter(({ name }) => name !== options.name)
     .map((member) => ({ id: idOf(member), url: peerUrlOf?.(member.name) ?? member.peerUrls[0] ?? "" }));
-  onWaiting?.(`${mark.reason}; waiting for another member's state`);
+  onWaiting?.(`${mark.reason}; waiting for a snapshot from a peer`);
   await reseed({ dir, mark, memberId, clusterId, peers, peerTls, logger, clock, signal });
 }
 
@@ -147,7 +147,13 @@ function giveUpWhenUntrusted(
   };
   database.watchForDamage((error) => giveUp(error, 0));
   untrusted.then(
-    (index) => giveUp(new Error("this member's data differ from the majority's; it starts again with theirs"), index),
+    (index) =>
+      giveUp(
+        new Error(
+          "this member's data differ from the majority's; it restores from a peer's snapshot at the next start",
+        ),
+        index,
+      ),
     fatal,
   );
 }
@@ -156,7 +162,7 @@ function onceFatal({ logger, onFatal }: StoreOptions): (error: unknown) => void 
   let told = false;
   return (error) => {
     const failure = error instanceof Error ? error : new Error(String(error));
-    logger.error({ error: failure.stack ?? failure.message }, "the store cannot go on");
+    logger.error({ error: failure.stack ?? failure.message }, "fatal store error");
     if (told) return;
     told = true;
     onFatal(failure);

@@ -45,7 +45,7 @@ export async function startDockerEngine(logFolder: string): Promise<string> {
     if (version !== undefined) return version;
     await delay(100);
   }
-  throw new Error(`dockerd did not start (${ended ?? `no answer in ${engineStartMs / 1000} s`}); see ${logFile}`);
+  throw new Error(`dockerd did not start (${ended ?? `no response in ${engineStartMs / 1000} s`}); see ${logFile}`);
 }
 
 /** An engine that was killed leaves its pid behind; should another program have that number now, dockerd would not start. */

@@ -69,7 +69,7 @@ export class RestoreError extends Error {
       failure.code === "missingRevisions"
         ? `no row between revisions ${failure.after} and ${failure.found}`
         : `the row with key ${hex(failure.rowKey)} is no revision of a key`;
-    super(`stored rows: ${what}; take this member's state from another member or a snapshot`, options);
+    super(`stored rows: ${what}; restore this member from a peer or a snapshot`, options);
     this.failure = failure;
   }
 }

@@ -114,7 +114,7 @@ t.test("without a log, or without peers, it is refused in clear words", async (t
   const { cluster, victim } = await clusterWithHistory(t, 200);
   await cluster.stopOne(victim);
   loseState(victim);
-  await t.rejects(reseed(victim, []), /a lone member has nobody to take it from: restore it from a snapshot/);
+  await t.rejects(reseed(victim, []), /a lone member has no peer to recover from: restore it from a snapshot/);
   const noSpace = Object.assign(new Error("no space left on device"), { code: "ENOSPC" });
   await t.rejects(
     reseed(victim, cluster.running, { replace: () => Promise.reject(noSpace) }),

@@ -38,7 +38,7 @@ export function parseAuthToken(text: string, readKey: (file: string) => string):
   try {
     checkJwt(jwt);
   } catch (error) {
-    throw new RangeError(`the keys do not serve for ${algorithm}: ${String(error)}`, { cause: error });
+    throw new RangeError(`the keys are not valid for ${algorithm}: ${String(error)}`, { cause: error });
   }
   return jwt;
 }

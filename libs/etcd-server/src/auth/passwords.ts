@@ -67,7 +67,7 @@ export class Passwords {
       else waiting?.reject(new Error(result.error));
     });
     worker.once("error", (error: unknown) => this.#lost(worker, error));
-    worker.once("exit", (code) => this.#lost(worker, new Error(`the password thread ended with code ${code}`)));
+    worker.once("exit", (code) => this.#lost(worker, new Error(`the password thread exited with code ${code}`)));
     return worker;
   }
 

@@ -162,7 +162,7 @@ class StoreConnection implements StoreClient {
 
   #answer(kind: number, id: number, reader: BatchReader): void {
     const pending = this.#pending.get(id);
-    if (pending === undefined) throw new Error(`bridge: frame ${kind} answers request ${id}, which nobody asked`);
+    if (pending === undefined) throw new Error(`bridge: frame ${kind} responds to unknown request ${id}`);
     if (kind === frame.rows) {
       for (let left = reader.number(); left > 0; left--) pending.rows.push(readRow(reader));
       return;

@@ -20,7 +20,7 @@ export class Removal {
   noticed(how: string): void {
     if (this.#closed || this.#timer !== undefined) return;
     const text =
-      `member ${memberIdText(this.#memberId)} was removed from the cluster (${how}) and serves no more; ` +
+      `member ${memberIdText(this.#memberId)} was removed from the cluster (${how}) and has stopped serving; ` +
       "delete its data directory, and add it as a new member if it is still wanted";
     this.#timer = setTimeout(() => this.#end(new Error(text)), graceMs);
   }

@@ -87,17 +87,20 @@ export class CorruptionMonitor {
     switch (verdict.kind) {
       case "minority":
         for (const memberId of verdict.memberIds) {
-          logger.error({ member: memberIdText(memberId), hashes }, "a member's data differs from the majority's");
+          logger.error(
+            { member: memberIdText(memberId), hashes },
+            "data corruption detected: a member's hash differs from the majority's",
+          );
           await this.#alarm(AlarmAction.activate, memberId);
         }
         return;
       case "tie":
-        logger.error({ hashes }, "members' data differ and none has a majority: the cluster stops serving");
+        logger.error({ hashes }, "data corruption detected: no hash has a majority; the cluster stops serving");
         return this.#alarm(AlarmAction.activate, 0n);
       case "alike":
         for (const { memberId } of state.alarms.list(AlarmType.corrupt)) {
           if (!answers.some((answer) => answer.memberId === memberId)) continue;
-          logger.info({ member: memberIdText(memberId) }, "the member's data agrees with the others' again");
+          logger.info({ member: memberIdText(memberId) }, "member's hash matches the majority's again");
           await this.#alarm(AlarmAction.deactivate, memberId);
         }
         return;
@@ -122,7 +125,7 @@ export class CorruptionMonitor {
         const { hash, compactRevision } = id === own ? await this.#ownHash(revision) : await peerCalls.call(to);
         return { memberId: id, hash, compactRevision };
       } catch (error) {
-        logger.debug({ member: memberIdText(id), error: String(error) }, "no hash from this member");
+        logger.debug({ member: memberIdText(id), error: String(error) }, "failed to fetch member's hash");
         return undefined;
       }
     });

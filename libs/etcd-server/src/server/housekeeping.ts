@@ -114,7 +114,7 @@ export class Housekeeping {
       .then(
         () => ended?.(),
         (error: unknown) => {
-          this.#options.logger.debug({ what, error: String(error) }, "own proposal failed");
+          this.#options.logger.debug({ what, error: String(error) }, "internal proposal failed");
           ended?.(error);
         },
       )

@@ -177,7 +177,7 @@ export class Maintenance {
         await this.#consensus.transferLeadership(target);
         return;
       } catch (error) {
-        this.#logger.warn({ target: memberIdText(target), error: String(error) }, "handing over leadership failed");
+        this.#logger.warn({ target: memberIdText(target), error: String(error) }, "leadership transfer failed");
       }
     }
   }

@@ -78,7 +78,7 @@ export class PeerCalls {
   /** For Raft's driver. @throws Error for a call that nobody serves here */
   async answer(question: Uint8Array): Promise<Uint8Array> {
     const served = this.#answerers.get(question[0] ?? 0);
-    if (served === undefined) throw new Error(`nobody serves peer calls of kind ${question[0] ?? 0}`);
+    if (served === undefined) throw new Error(`no handler for peer calls of kind ${question[0] ?? 0}`);
     const { input, output } = calls[served.name];
     try {
       const response = await served.answer(input.decode(question.subarray(1)) as never);

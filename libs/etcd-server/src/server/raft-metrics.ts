@@ -12,7 +12,7 @@ const logWriteBuckets = [
 export function raftMetrics(registry: Registry): RaftMeasures {
   const heartbeatDelay = new Histogram({
     name: "triarch_raft_heartbeat_delay_seconds",
-    help: "how much later than due a heartbeat of the leader came, at a follower",
+    help: "delay of the leader's heartbeats, measured at a follower",
     buckets: heartbeatDelayBuckets,
     registers: [registry],
   });

@@ -76,7 +76,7 @@ export class StoreStateMachine implements RaftStateMachine {
     const replaced = this.#replace();
     this.#gate.hold(replaced);
     await replaced;
-    this.#logger.info({ index, term }, "took the leader's state in place of the own one");
+    this.#logger.info({ index, term }, "restored store from leader snapshot");
   }
 
   async #replace(): Promise<void> {

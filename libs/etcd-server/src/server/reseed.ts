@@ -48,7 +48,7 @@ export async function reseedNeeded(dir: MemberDataDir): Promise<ReseedMark | und
     try {
       return JSON.parse(await readFile(dir.reseedMark, "utf8")) as ReseedMark;
     } catch {
-      return unmarked("a mark that cannot be read");
+      return unmarked("unreadable reseed marker");
     }
   }
   const lost = existsSync(dir.log) && !existsSync(dir.database) && !existsSync(dir.ready);
@@ -90,7 +90,7 @@ const waitingLineMs = 10_000;
  */
 export async function reseed(options: ReseedOptions): Promise<void> {
   const { mark, logger, clock, timers = systemTimers } = options;
-  logger.warn({ reason: mark.reason }, "the database is not to be trusted: taking another member's state");
+  logger.warn({ reason: mark.reason }, "database is corrupt or missing; requesting a snapshot from a peer");
   const beganAtMs = clock.monotonicMs();
   const line = timers.every(waitingLineMs, () => {
     const waitedSeconds = Math.round((clock.monotonicMs() - beganAtMs) / 1000);
@@ -104,7 +104,7 @@ export async function reseed(options: ReseedOptions): Promise<void> {
 }
 
 const waitingText =
-  "no member has given its state yet, and nothing is served until one does. If all members say this, no database of " +
+  "no peer has sent a snapshot yet, and nothing is served until one does. If all members log this, no database of " +
   "the cluster is left: stop them and restore a snapshot (triarch snapshot restore FILE)";
 
 async function takeState(options: ReseedOptions): Promise<void> {

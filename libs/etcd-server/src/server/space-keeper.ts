@@ -79,11 +79,14 @@ export class SpaceKeeper {
         this.#logger.warn(fields, "the database nears its quota: compact history, delete keys or raise the quota");
         break;
       case "raise":
-        this.#logger.error(fields, "no space: writes that take some are refused; deletes, compaction and reads go on");
+        this.#logger.error(
+          fields,
+          "database space exceeded; raising NOSPACE alarm: only reads, deletes and compaction are served",
+        );
         propose("alarm", { alarm: { ...alarm, action: AlarmAction.activate } });
         break;
       case "clear":
-        this.#logger.info(fields, "there is space again: the alarm is taken back");
+        this.#logger.info(fields, "database is below its quota; disarming NOSPACE alarm");
         propose("alarm", { alarm: { ...alarm, action: AlarmAction.deactivate } });
         break;
       case "fine":

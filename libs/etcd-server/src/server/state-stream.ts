@@ -57,7 +57,7 @@ export async function receiveState(chunks: AsyncIterable<Uint8Array>, level: Lev
       const valueLength = rest.readUInt32BE(offset + 5);
       if (bucketNumber === endMark) {
         if (keyLength * 2 ** 32 + valueLength !== rowCount)
-          throw new Error(`a received state lacks rows: it has ${rowCount}`);
+          throw new Error(`the received snapshot lacks rows: it has ${rowCount}`);
         ended = true;
         offset += rowHeaderBytes;
         break;
@@ -65,7 +65,7 @@ export async function receiveState(chunks: AsyncIterable<Uint8Array>, level: Lev
       const start = offset + rowHeaderBytes;
       if (rest.length < start + keyLength + valueLength) break;
       const bucket = buckets[bucketNumber];
-      if (bucket === undefined) throw new Error(`a received state names bucket ${bucketNumber}, which there is not`);
+      if (bucket === undefined) throw new Error(`the received snapshot names unknown bucket ${bucketNumber}`);
       const key = rest.subarray(start, start + keyLength);
       rows.push({ bucket, key, value: rest.subarray(start + keyLength, start + keyLength + valueLength) });
       rowCount += 1;
@@ -78,7 +78,7 @@ export async function receiveState(chunks: AsyncIterable<Uint8Array>, level: Lev
     rows = [];
     pendingBytes = 0;
   }
-  if (!ended) throw new Error("a received state ends early");
+  if (!ended) throw new Error("the received snapshot ends early");
   await level.write(rows);
 }
 

@@ -28,19 +28,19 @@ export function registerStoreMetrics(
     });
   };
   gauge("database_bytes", "size of the database's files", () => guard.reading?.databaseBytes);
-  gauge("quota_bytes", "size at which writes are refused", () => guard.quotaBytes);
+  gauge("quota_bytes", "size at which writes are rejected", () => guard.quotaBytes);
   gauge("disk_free_bytes", "free space on the database's file system", () => guard.reading?.freeBytes);
   gauge("disk_full", "1 while the file system is below its headroom", () => Number(disk.isFull));
   gauge("disk_slow", "1 while every WAL sync is slow", () => Number(disk.isSlow));
-  gauge("space_warning", "1 from four fifths of the quota on", () => (guard.isWarning ? 1 : 0));
+  gauge("space_warning", "1 while the database is above 80% of its quota", () => (guard.isWarning ? 1 : 0));
   gauge("hash_comparisons", "comparisons of all members' data by this member", () => corruption.rounds);
   gauge("snapshot_scheduled", "1 when snapshots are taken by schedule", () =>
     snapshots.report.schedule === undefined ? 0 : 1,
   );
-  gauge("snapshot_last_success_timestamp_seconds", "when the last good scheduled snapshot was begun", () =>
+  gauge("snapshot_last_success_timestamp_seconds", "when the last good scheduled snapshot started", () =>
     seconds(snapshots.report.last?.goodAtMs),
   );
-  gauge("snapshot_last_attempt_timestamp_seconds", "when the last scheduled snapshot was begun", () =>
+  gauge("snapshot_last_attempt_timestamp_seconds", "when the last scheduled snapshot started", () =>
     seconds(snapshots.report.last?.atMs),
   );
   gauge("snapshot_last_ok", "1: the last scheduled snapshot was saved and verified, 0: it failed", () => {

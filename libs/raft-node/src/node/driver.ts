@@ -123,7 +123,7 @@ export class Driver implements RaftNode {
         onMessages: (messages) => this.#receive(messages),
         onSnapshot: (arrived) => this.#receiveSnapshot(arrived),
         onQuestion: async (from, payload) => {
-          if (options.onQuestion === undefined) throw new RaftNodeError("unreachable", "nobody answers questions here");
+          if (options.onQuestion === undefined) throw new RaftNodeError("unreachable", "no handler for peer requests");
           return options.onQuestion(from, payload);
         },
         onStateWanted: (peer) => this.#readyWork.stateFor(peer, this.#term),
@@ -347,7 +347,7 @@ export class Driver implements RaftNode {
   #turnedAway(why: "removed" | "lostLog", refusal: string): void {
     if (this.#state === "stopped" || this.#toldAway) return;
     this.#toldAway = true;
-    this.#logger.error({ why, refusal }, "the other members will not have this one again");
+    this.#logger.error({ why, refusal }, "member permanently rejected by the cluster");
     if (why === "removed") this.#options.onRemoved?.(refusal);
     else this.#fail(new RaftNodeError("lostLog", refusal));
   }
@@ -364,7 +364,7 @@ export class Driver implements RaftNode {
   #fail(error: unknown): void {
     if (this.#state === "stopped") return;
     const cause = error instanceof Error ? error : new Error(String(error));
-    this.#logger.error({ error: cause.stack ?? cause.message }, "the Raft node cannot go on");
+    this.#logger.error({ error: cause.stack ?? cause.message }, "fatal Raft error");
     this.#halt(new RaftNodeError("stopped", cause.message, { cause }));
     void this.#transport.close();
     this.#options.onFatal(cause);

@@ -28,11 +28,11 @@ export class HandOver {
   async to(to: MemberId, timeoutMs = this.#timeoutMs): Promise<void> {
     const { role, leader, progress } = this.#raw.status();
     if (leader === to) return;
-    if (role !== "leader") throw new RaftNodeError("notLeader", "only the leader hands over");
+    if (role !== "leader") throw new RaftNodeError("notLeader", "only the leader can transfer leadership");
     if (!progress.some((member) => member.id === to && !member.isLearner)) {
-      throw new RaftNodeError("notMember", `${to.toString(16)} is no voting member`);
+      throw new RaftNodeError("notMember", `${to.toString(16)} is not a voting member`);
     }
-    this.#end(new RaftNodeError("timeout", "another hand-over was begun"));
+    this.#end(new RaftNodeError("timeout", "superseded by another leadership transfer"));
     const done = Promise.withResolvers<void>();
     const timer = this.#timers.after(timeoutMs, () => {
       this.#end(new RaftNodeError("timeout", `${to.toString(16)} does not lead after ${timeoutMs} ms`));

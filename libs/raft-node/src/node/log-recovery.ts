@@ -62,8 +62,7 @@ export async function recoverLog(options: LogOptions): Promise<RecoveredLog> {
   }
   const { wal, replay } = await openWal({ ...walOptions, catchUp });
   try {
-    if (replay.repair !== undefined)
-      logger.warn({ ...replay.repair }, "log repaired: a write that a crash cut short was dropped");
+    if (replay.repair !== undefined) logger.warn({ ...replay.repair }, "repaired WAL: truncated a torn write");
     const completed = await completeInstallation(wal, replay, durableIndex);
     requireSameHistory(completed, options);
     // What the state machine has was committed, even if the commit index on disk is older.
@@ -102,7 +101,7 @@ function requireSameHistory(log: Log, { dir, durableIndex, initialMembers }: Log
   if (durableIndex > lastIndex) {
     throw new RaftNodeError(
       "lostLog",
-      `the state in ${dir} is at index ${durableIndex}, but the log ends at ${lastIndex}: they are not of one piece. ` +
+      `the state in ${dir} is at index ${durableIndex}, but the log ends at ${lastIndex}: they do not belong together. ` +
         "Remove this member from the cluster and add it again under a new id.",
     );
   }

@@ -58,21 +58,20 @@ export async function reseedStateMachine(options: ReseedOptions): Promise<LogPos
   if (peers.length === 0) {
     throw new RaftNodeError(
       "stopped",
-      `the state in ${dir} is damaged, and a lone member has nobody to take it from: restore it from a snapshot`,
+      `the state in ${dir} is damaged, and a lone member has no peer to recover from: restore it from a snapshot`,
     );
   }
   const { wal, replay } = await openWal({ disk, metadata: { clusterId, memberId: id } });
   try {
     for (let round = 0; ; round++) {
       for (const peer of peers) {
-        if (signal?.aborted === true)
-          throw new RaftNodeError("stopped", "taking another member's state was called off");
+        if (signal?.aborted === true) throw new RaftNodeError("stopped", "recovery from a peer was cancelled");
         try {
           return await takeFrom(peer, options, replay, (batch) => wal.append(batch));
         } catch (error) {
           if (error instanceof LocalFailure) throw error.cause;
           if (round % roundsPerLine > 0) continue;
-          logger.warn({ peer: peer.id.toString(16), error: String(error) }, "no state from this member yet");
+          logger.warn({ peer: peer.id.toString(16), error: String(error) }, "no snapshot from this peer yet");
         }
       }
       await delay(retryMs, undefined, signal === undefined ? {} : { signal }).catch(() => undefined);
@@ -106,9 +105,9 @@ async function takeFrom(
     if (!leadsTo(replay, meta)) await append({ installing: meta, sync: true }); // I2
     await replace();
   } catch (error) {
-    throw new LocalFailure("the received state could not be put in place", { cause: error });
+    throw new LocalFailure("failed to install the received snapshot", { cause: error });
   }
-  logger.info({ peer: peer.id.toString(16), index: meta.index, term: meta.term }, "took another member's state");
+  logger.info({ peer: peer.id.toString(16), index: meta.index, term: meta.term }, "restored store from peer snapshot");
   return { index: meta.index, term: meta.term };
 }
 

@@ -115,9 +115,9 @@ function decode(payload: Uint8Array): Identity & { version: number; fields: Read
   try {
     parsed = JSON.parse(utf8Text(payload));
   } catch (error) {
-    throw new DecodeError("the handshake is not JSON: a stranger, or another protocol", { cause: error });
+    throw new DecodeError("the handshake is not JSON: the client is not a triarch peer", { cause: error });
   }
-  if (typeof parsed !== "object" || parsed === null) throw new DecodeError("the handshake is no JSON object");
+  if (typeof parsed !== "object" || parsed === null) throw new DecodeError("the handshake is not a JSON object");
   const fields = parsed as Record<string, unknown>;
   const version = typeof fields["version"] === "number" ? fields["version"] : 0;
   return { version, clusterId: idOf(fields["clusterId"]), memberId: idOf(fields["memberId"]), fields };

@@ -153,7 +153,7 @@ export class InboundServer {
   /** @returns the hello of a welcome peer */
   #greet(socket: Socket, received: Frame): Hello | undefined {
     const { own, removed, spoolPath } = this.#options;
-    if (received.type !== frameTypes.hello) throw new DecodeError("the first frame is no hello");
+    if (received.type !== frameTypes.hello) throw new DecodeError("the first frame is not a hello");
     const hello = decodeHello(received.bytes.subarray(received.start, received.end));
     let refusal = refusalOf(hello, own, removed);
     const lostLog = refusal === "" && hello.fresh === true && this.#options.hasStarted(hello.memberId);
@@ -161,7 +161,7 @@ export class InboundServer {
     if (refusal === "" && hello.kind === "snapshot" && this.#spool !== undefined)
       refusal = "another snapshot is arriving";
     if (refusal === "" && hello.kind === "state" && this.#serving !== undefined)
-      refusal = "another state is being sent";
+      refusal = "another snapshot is being sent";
     const answer = frame(
       frameTypes.answer,
       encodeAnswer({
@@ -191,10 +191,10 @@ export class InboundServer {
     const fields = { peer: peer.toString(16) };
     try {
       const { message, state } = onStateWanted(peer);
-      logger.info({ ...fields, index: state.index }, "sending the own state to a member that lost its");
+      logger.info({ ...fields, index: state.index }, "sending snapshot to recovering member");
       await serveState(socket, message, state.chunks);
     } catch (error) {
-      logger.warn({ ...fields, error: String(error) }, "the state was not sent");
+      logger.warn({ ...fields, error: String(error) }, "failed to send snapshot to recovering member");
       socket.destroy();
     } finally {
       this.#serving = undefined;

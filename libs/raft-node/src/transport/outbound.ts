@@ -99,7 +99,7 @@ export class OutboundConnection {
   /** To be called every `pingIntervalMs`: a peer that has gone silent behind a standing connection is noticed here. */
   endIfSilent(): void {
     const silentMs = this.#options.clock.monotonicMs() - this.#heardMs;
-    if (silentMs > transportLimits.silenceMaxMs) this.reset(`no answer for ${transportLimits.silenceMaxMs} ms`);
+    if (silentMs > transportLimits.silenceMaxMs) this.reset(`no response for ${transportLimits.silenceMaxMs} ms`);
   }
 
   /** The peer was heard from: no need to wait any longer before the next attempt. */
@@ -135,7 +135,7 @@ export class OutboundConnection {
     } catch (error) {
       return this.#backOff(`${url} cannot be dialed: ${String(error)}`);
     }
-    const timer = setTimeout(() => socket.destroy(new Error("no answer in time")), transportLimits.dialTimeoutMs);
+    const timer = setTimeout(() => socket.destroy(new Error("request timed out")), transportLimits.dialTimeoutMs);
     this.#state = { kind: "dialing", socket, timer };
     this.#listen(socket, url, timer);
   }
@@ -179,7 +179,7 @@ export class OutboundConnection {
     const { own, peer } = this.#options;
     this.#refusal = answer.refusal;
     if (answer.refusal === "" && (answer.clusterId !== own.clusterId || answer.memberId !== peer)) {
-      this.#refusal = `another member answers there: ${answer.memberId.toString(16)} of cluster ${answer.clusterId.toString(16)}`;
+      this.#refusal = `a different member is at that address: ${answer.memberId.toString(16)} of cluster ${answer.clusterId.toString(16)}`;
     }
     if (this.#refusal === "" && negotiateVersion(answer) === undefined) this.#refusal = versionSkewMessage(answer);
     if (this.#refusal === "" && answer.fresh === true && this.#options.hasStarted(peer))
@@ -194,7 +194,7 @@ export class OutboundConnection {
     clearTimeout(this.#state.timer);
     this.#state = { kind: "open", socket, openedMs: this.#options.clock.monotonicMs() };
     this.#queuedFrames = 0;
-    if (this.#lastTrouble !== "") this.#log("info", "connected to peer again");
+    if (this.#lastTrouble !== "") this.#log("info", "reconnected to peer");
     this.#lastTrouble = "";
     this.#options.onOpen();
   }

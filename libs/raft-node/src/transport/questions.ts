@@ -41,7 +41,7 @@ export class Questions {
   }): Promise<Uint8Array> {
     const { peer, payload, timeoutMs, send } = request;
     const unreachable = (text: string): Promise<never> => Promise.reject(new RaftNodeError("unreachable", text));
-    if (this.#asked.size >= transportLimits.questionsMax) return unreachable("too many questions wait for a reply");
+    if (this.#asked.size >= transportLimits.questionsMax) return unreachable("too many peer requests in flight");
     const id = (this.#lastId = (this.#lastId + 1) >>> 0);
     const question = new Uint8Array(idBytes + payload.length);
     new DataView(question.buffer).setUint32(0, id);
@@ -60,7 +60,7 @@ export class Questions {
     if (asked?.peer !== peer) return;
     this.#asked.delete(id);
     if (frame[idBytes] === outcomes.answered) asked.resolve(frame.slice(idBytes + 1));
-    else asked.reject(new RaftNodeError("unreachable", `member ${peer.toString(16)} could not answer`));
+    else asked.reject(new RaftNodeError("unreachable", `member ${peer.toString(16)} failed to handle the request`));
   }
 
   /** To be called now and then. */
@@ -103,7 +103,7 @@ export class Replies {
   }
 
   asked(question: Uint8Array): void {
-    if (question.length < idBytes) throw new DecodeError("a question without an id");
+    if (question.length < idBytes) throw new DecodeError("a peer request without an id");
     const id = question.slice(0, idBytes);
     if (this.#underWay >= transportLimits.questionsMax) return this.#reply(id, outcomes.failed, new Uint8Array(0));
     this.#underWay += 1;

@@ -81,7 +81,7 @@ class SnapshotConnection {
     this.taken.catch(() => undefined);
     const reader = new FrameReader();
     socket.setTimeout(transportLimits.snapshotStallMs, () => socket.destroy(new Error("no progress")));
-    const abort = (): void => void socket.destroy(new Error("the sender stops"));
+    const abort = (): void => void socket.destroy(new Error("the sender is shutting down"));
     signal.addEventListener("abort", abort, { once: true });
     socket.on("data", (chunk: Uint8Array) => {
       try {

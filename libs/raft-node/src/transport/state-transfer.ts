@@ -72,7 +72,7 @@ export async function fetchState(options: {
     if (refusal !== "") throw new Error(`refused: ${refusal}`);
     const bytes = await take(frames, frameTypes.message);
     const { snapshot } = decodeMessage(bytes, 0, bytes.length);
-    if (snapshot === undefined) throw new DecodeError("the state does not say what it is");
+    if (snapshot === undefined) throw new DecodeError("the snapshot has no metadata");
     const { index, term, confState } = snapshot;
     return { meta: { index, term, confState }, chunks: chunksOf(frames), close: () => socket.destroy() };
   } catch (error) {

@@ -98,7 +98,7 @@ export class Transport {
       for (const { control, bulk } of this.#peers.values()) {
         control.endIfSilent();
         // What silences one connection silences both; the bulk's own answers may wait behind data.
-        if (!control.isOpen) bulk.reset("the control connection is gone");
+        if (!control.isOpen) bulk.reset("control connection lost");
         control.ping();
         bulk.ping();
       }
