@@ -5,10 +5,12 @@
 //           with --only "check perf" what etcdctl measures itself, loads m and l, a minute each
 //   api     creates, gets, lists, watches, memory and start of whole masters, each beside its aim; creates and gets
 //           also beside three kube-apiservers, if that program and etcd are on the PATH
+//   footprint  start time and idle memory of the default cluster, beside the checkout named by --baseline DIR
 // Each figure is a median of the rounds. Machines are shared and noisy: compare only within one run.
 import { parseArgs } from "node:util";
 import { benchApi } from "./api/bench-api.ts";
 import { benchEtcd } from "./etcd/bench-etcd.ts";
+import { benchFootprint } from "./footprint.ts";
 import { benchRaft } from "./raft/bench-raft.ts";
 
 const { values, positionals } = parseArgs({
@@ -17,6 +19,7 @@ const { values, positionals } = parseArgs({
     rounds: { type: "string", default: "5" },
     seconds: { type: "string", default: "3" },
     only: { type: "string" },
+    baseline: { type: "string" },
     faults: { type: "string", default: "1" },
     busy: { type: "string", default: "30" },
     json: { type: "boolean", default: false },
@@ -35,6 +38,7 @@ const options = {
 const benchmarks: Readonly<Record<string, () => Promise<string>>> = {
   raft: () => benchRaft(options),
   etcd: () => benchEtcd(options),
+  footprint: () => benchFootprint({ ...options, baseline: values.baseline }),
   api: () => benchApi(options),
 };
 

@@ -40,7 +40,7 @@ export async function bundle(top: string): Promise<string[]> {
   } satisfies BuildOptions;
   const results = await Promise.all([
     build({ ...programs, entryPoints: programEntries }),
-    build({ ...programs, entryPoints: commandEntries }),
+    build({ ...programs, entryPoints: commandEntries, define: { ...programs.define, "import.meta.main": "false" } }),
     build({ ...common, target: "node18", entryPoints: { testing: testingEntry } }),
   ]);
   const files = results.flatMap((result) => result.outputFiles);

@@ -13,10 +13,7 @@ export const programEntries: Readonly<Record<string, string>> = {
   "port-relay": "libs/runtime-docker/src/port-relay.ts",
 };
 
-/**
- * These import programs as libraries, so they are bundled separately: a module that two entries share moves into a
- * chunk, where `import.meta.main` is false.
- */
+/** These import programs as libraries, so they are bundled separately, with `import.meta.main` false. */
 export const commandEntries: Readonly<Record<string, string>> = {
   cli: "apps/triarch/src/main.ts",
   "test-server": "apps/triarch/src/testing/test-server.ts",

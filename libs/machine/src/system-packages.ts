@@ -28,6 +28,8 @@ export const workerPackages: readonly SystemPackage[] = [
 /** What the tests need beside it. */
 export const testPackages: readonly SystemPackage[] = [
   { name: "etcd-client", purpose: "etcdctl, unmodified", present: () => hasCommand("etcdctl") },
+  { name: "docker-registry", purpose: "image pulls", present: () => hasCommand("docker-registry") },
+  { name: "chromium", purpose: "drill reports", present: () => hasCommand("chromium") },
   { name: "etcd-server", purpose: "a real etcd to compare with", present: () => hasCommand("etcd") },
 ];
 

@@ -1,0 +1,10 @@
+#!/bin/sh
+# An input of the cached test targets: what decides, outside the repository, which tests run and what they run against.
+id -u
+uname -srm
+for program in etcd etcdctl iptables dockerd docker-registry chromium micromamba kubectl; do
+  path=$(command -v "$program") && ls -lL "$path"
+done
+[ -S /var/run/docker.sock ] && echo docker
+[ -n "$RECORDED_DIR" ] && find "$RECORDED_DIR" -type f -exec cksum {} +
+exit 0
