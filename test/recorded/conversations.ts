@@ -1,11 +1,7 @@
 // Recorded conversations with a real kube-apiserver, where a checkout of them lies beside the repository. Each is sent to
 // a server of ours in its order; later requests use values of earlier answers of the same group.
-import { existsSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { recordedBytes } from "@triarch/test-support";
 import type { JsonObject, JsonValue } from "@triarch/api";
-
-export const recordedFolder = join(import.meta.dirname, "../../../shared/kubernetes/recorded");
-export const recordedMissing = existsSync(recordedFolder) ? false : "no recorded answers beside the repository";
 
 export interface RecordedRequest {
   readonly method: string;
@@ -53,7 +49,8 @@ export interface GivenAnswer {
 export type Send = (request: SentRequest) => Promise<GivenAnswer>;
 
 export function readConversations(groupPrefix = ""): readonly Exchange[] {
-  return readFileSync(join(recordedFolder, "conversations.jsonl"), "utf8")
+  return recordedBytes("conversations.jsonl")
+    .toString()
     .split("\n")
     .filter((line) => line !== "")
     .map((line) => JSON.parse(line) as Exchange)

@@ -1,5 +1,6 @@
 // A real cluster moves in: the snapshot of its store is restored, and each object that its API server served is served as
 // it was, uid and resourceVersion included.
+import { recordedFile } from "@triarch/test-support";
 import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -8,7 +9,6 @@ import { isObject, type JsonObject, listAt, objectAt } from "@triarch/api";
 import { adminToken, standaloneMaster, startApiServer } from "@triarch/apiserver";
 import { restoreIntoDataDir } from "@triarch/etcd-server";
 import { request } from "undici";
-import { recordedFolder, recordedMissing } from "./conversations.ts";
 
 const token = "sesame";
 /** Objects that are not served as they were, by the start of their path. */
@@ -22,14 +22,14 @@ interface Served {
   readonly object: JsonObject;
 }
 
-t.test("a real cluster moves in", { skip: recordedMissing, timeout: 55_000 }, async (t) => {
+t.test("a real cluster moves in", { timeout: 55_000 }, async (t) => {
   const dataDir = await mkdtemp(join(tmpdir(), "moved-cluster-"));
   t.teardown(() => rm(dataDir, { recursive: true, force: true }));
   const options = await standaloneMaster({
     ...{ dataDir, port: 0, token, secure: false, serviceCidr: "10.96.0.0/16", logLevels: "silent" },
   });
   await restoreIntoDataDir({
-    file: join(recordedFolder, "cluster/snapshot.db"),
+    file: recordedFile("cluster/snapshot.db"),
     dataDir: options.dataDir,
     members: options.initialCluster.map(({ name, peerUrl }) => ({ name, peerUrls: [peerUrl] })),
     clusterToken: options.clusterToken,
@@ -43,7 +43,7 @@ t.test("a real cluster moves in", { skip: recordedMissing, timeout: 55_000 }, as
     return (await answer.body.json().catch(() => ({}))) as JsonObject;
   };
 
-  const lines = (await readFile(join(recordedFolder, "cluster/objects.jsonl"), "utf8")).split("\n");
+  const lines = (await readFile(recordedFile("cluster/objects.jsonl"), "utf8")).split("\n");
   const objects = lines.filter((line) => line !== "").map((line) => JSON.parse(line) as Served);
   t.ok(objects.length > 200);
   const expected = objects.filter(({ path }) => !notServed.some((one) => path.startsWith(one.path)));

@@ -2,7 +2,6 @@
 // differences with its reason, and what stands there still differs.
 import t from "tap";
 import { judgeAll } from "./allowed.ts";
-import { recordedMissing } from "./conversations.ts";
 import { replayAll, tableText } from "./replay-all.ts";
 
 t.setTimeout(500_000);
@@ -10,7 +9,7 @@ t.setTimeout(500_000);
 /** Lines of either list that are shown. */
 const shownMax = 40;
 
-t.test("recorded conversations are answered alike", { skip: recordedMissing }, async (t) => {
+t.test("recorded conversations are answered alike", async (t) => {
   const result = await replayAll();
   for (const line of tableText(result)) t.comment(line);
   const { unexpected, gone, countByReason } = judgeAll(result.differences, "");

@@ -1,6 +1,6 @@
 // What the API server writes by itself into objects that configure it, and what it has to say about them at the start.
-import { existsSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { recordedFile } from "@triarch/test-support";
+import { readFileSync } from "node:fs";
 import t from "tap";
 import { isObject, type JsonObject, listAt, objectAt, textAt } from "@triarch/api";
 import { flowSchemas, priorityLevels } from "../src/bootstrap/flow-control.ts";
@@ -171,7 +171,7 @@ t.test("a request for a certificate says who asks, and is approved by another do
   t.match((await call("PUT", `${requests}/mine/approval`, denied)).body, { code: 422, message: /may not remove/ });
 });
 
-const recorded = join(import.meta.dirname, "../../../../shared/kubernetes/recorded/cluster/objects.jsonl");
+const recorded = recordedFile("cluster/objects.jsonl");
 
 t.test("every cluster begins with Kubernetes' levels and schemas", async (t) => {
   const server = await startTestServer();
@@ -187,7 +187,7 @@ t.test("every cluster begins with Kubernetes' levels and schemas", async (t) => 
 
 const nameOf = (object: JsonObject): string => textAt(objectAt(object, "metadata"), "name");
 
-t.test("the levels and schemas are those that a real server made", { skip: !existsSync(recorded) }, async (t) => {
+t.test("the levels and schemas are those that a real server made", async (t) => {
   const server = await startTestServer();
   t.teardown(() => server.close());
   const objects = readFileSync(recorded, "utf8")

@@ -1,7 +1,16 @@
 import t from "tap";
-import { applyDefaults, childOf, deepCopy, deepEqual, prune, typeNameOfKind } from "@triarch/api";
-import type { JsonObject, JsonValue, MutableObject } from "@triarch/api";
-import { exchanges, recordedMissing } from "./recorded.ts";
+import {
+  applyDefaults,
+  childOf,
+  deepCopy,
+  deepEqual,
+  type JsonObject,
+  type JsonValue,
+  type MutableObject,
+  prune,
+  typeNameOfKind,
+} from "@triarch/api";
+import { exchanges } from "./recorded.ts";
 
 function defaulted(object: JsonObject): MutableObject {
   const { apiVersion, kind } = object as { apiVersion: string; kind: string };
@@ -170,7 +179,7 @@ const addedByOthers: Readonly<Record<string, readonly string[]>> = {
 };
 const unserved = /^(MutatingWebhook|ValidatingAdmission|CustomResource|APIService|FlowSchema|PriorityLevel)/;
 
-t.test("recorded creations: given plus defaults is what the server answered", { skip: recordedMissing }, async (t) => {
+t.test("recorded creations: given plus defaults is what the server answered", async (t) => {
   let judged = 0;
   for (const { group, step, request, response } of exchanges("life/")) {
     if (step !== "create" || response.status !== 201) continue;

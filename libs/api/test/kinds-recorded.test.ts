@@ -1,6 +1,5 @@
 // Validation against what a real API server answered: each object with one field removed, emptied or changed.
 import t from "tap";
-import { recordedMissing } from "./recorded.ts";
 import { byGroup, compareMutations } from "./recorded-writes.ts";
 
 /** Objects of all served kinds are recorded; every answer must be ours. */
@@ -17,7 +16,7 @@ const allowed: Readonly<Record<string, readonly RegExp[]>> = {
 };
 
 for (const prefix of ["invalid-create/", "invalid-update/"]) {
-  t.test(`${prefix} answers as recorded`, { skip: recordedMissing }, async (t) => {
+  t.test(`${prefix} answers as recorded`, async (t) => {
     let [compared, equal, kinds] = [0, 0, 0];
     for (const [group, list] of byGroup(prefix)) {
       const kind = group.slice(prefix.length);

@@ -15,7 +15,7 @@ import {
   tableFor,
   typeSchema,
 } from "@triarch/api";
-import { type Exchange, mutated, recordedMissing } from "./recorded.ts";
+import { type Exchange, mutated } from "./recorded.ts";
 import { byGroup, restore, type Target, targetOf } from "./recorded-writes.ts";
 import { create, nowMs, update } from "./strategy-server.ts";
 
@@ -38,7 +38,7 @@ const allowed: Readonly<Record<string, readonly RegExp[]>> = {
   "csr-basic": [/^create \.spec\./],
 };
 
-t.test("objects live as recorded", { skip: recordedMissing }, async (t) => {
+t.test("objects live as recorded", async (t) => {
   let [compared, equal] = [0, 0];
   for (const [group, list] of byGroup("life/")) {
     const kind = group.slice("life/".length);

@@ -8,11 +8,11 @@ import {
   PatchError,
   typeSchema,
 } from "@triarch/api";
-import { exchanges, recordedMissing } from "./recorded.ts";
+import { exchanges } from "./recorded.ts";
 import { restore, targetOf } from "./recorded-writes.ts";
 import { create, update } from "./strategy-server.ts";
 
-t.test("a Deployment is patched as recorded", { skip: recordedMissing }, async (t) => {
+t.test("a Deployment is patched as recorded", async (t) => {
   let stored: JsonObject = {};
   let steps = 0;
   for (const { step, request, response } of exchanges("flow/strategic-merge-deployment")) {

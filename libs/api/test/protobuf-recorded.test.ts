@@ -14,8 +14,8 @@ import {
 } from "@triarch/api";
 import { equalBytes, utf8 } from "@triarch/base";
 import { rareKinds } from "./rare-kinds.ts";
-import { clusterObjects, clusterSnapshot, exchanges, recordedMissing } from "./recorded.ts";
-t.test("every served kind round-trips", { skip: recordedMissing }, async (t) => {
+import { clusterObjects, clusterSnapshot, exchanges } from "./recorded.ts";
+t.test("every served kind round-trips", async (t) => {
   const seen = new Set<string>();
   const created = exchanges("life/")
     .filter((exchange) => exchange.step === "create" && exchange.response.status === 201)
@@ -37,7 +37,7 @@ t.test("every served kind round-trips", { skip: recordedMissing }, async (t) => 
 
 t.test(
   "a real store's bytes: decoded as its server showed them, encoded to the same bytes",
-  { skip: recordedMissing },
+
   async (t) => {
     const served = new Map(clusterObjects().map((object) => [keyOf(object), object]));
     let same = 0;

@@ -3,18 +3,19 @@ import fc from "fast-check";
 import {
   checkStructure,
   decodingErrorText,
-  jsonDepthMax,
-  JsonSyntaxError,
   foldRepeated,
   inTextOrder,
+  jsonDepthMax,
+  type JsonObject,
+  JsonSyntaxError,
+  type JsonValue,
   parseJson,
   prune,
   readStructure,
   typeNameOfKind,
 } from "@triarch/api";
-import type { JsonObject, JsonValue } from "@triarch/api";
 import { scanJson } from "../src/structure/json-scanner.ts";
-import { exchanges, mutated, recordedMissing } from "./recorded.ts";
+import { exchanges, mutated } from "./recorded.ts";
 
 const pod = "io.k8s.api.core.v1.Pod";
 const textOf = (typeName: string, object: JsonObject, strict = true): string | undefined =>
@@ -236,7 +237,7 @@ t.test("the scanner accepts exactly what JSON.parse accepts", async (t) => {
   t.pass("2000 texts");
 });
 
-t.test("recorded errors of form come out word for word", { skip: recordedMissing }, async (t) => {
+t.test("recorded errors of form come out word for word", async (t) => {
   const bases = new Map<string, JsonValue | undefined>();
   let judged = 0;
   const different: string[] = [];

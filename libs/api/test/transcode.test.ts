@@ -15,7 +15,7 @@ import {
   typeNameOfKind,
 } from "@triarch/api";
 import { randomObject } from "./random-object.ts";
-import { clusterObjects, exchanges, recordedMissing } from "./recorded.ts";
+import { clusterObjects, exchanges } from "./recorded.ts";
 import { rareKinds } from "./rare-kinds.ts";
 
 const seed = Number(process.env["SEED"] ?? 20_261_219);
@@ -48,7 +48,7 @@ t.test("random objects of every kind, in any order of their members", async (t) 
   }
 });
 
-t.test("objects of a real cluster", { skip: recordedMissing }, async (t) => {
+t.test("objects of a real cluster", async (t) => {
   const created = exchanges("life/")
     .filter((exchange) => exchange.response.status === 201)
     .map((exchange) => exchange.response.body as JsonObject);

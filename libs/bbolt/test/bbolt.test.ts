@@ -1,5 +1,6 @@
+import { recordedFile } from "@triarch/test-support";
 import { createHash } from "node:crypto";
-import { existsSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -121,10 +122,9 @@ t.test("etcdctl accepts our file and prints the same status", etcdctl, async (t)
   t.match(theirs, { hash: ours.hash, revision: ours.revision, totalKey: ours.totalKeys });
 });
 
-const recorded = new URL("../../../../shared/kubernetes/recorded/cluster/snapshot.db", import.meta.url);
-const present = existsSync(recorded) ? {} : { skip: "the recorded snapshot of a real cluster is not there" };
+const recorded = recordedFile("cluster/snapshot.db");
 
-t.test("a real cluster's snapshot is read whole", present, async (t) => {
+t.test("a real cluster's snapshot is read whole", async (t) => {
   const status = await snapshotStatus(bytesSource(readFileSync(recorded)), createHash("sha256"));
   t.ok(status.revision > 250 && status.totalKeys > 257, JSON.stringify(status));
 });

@@ -1,6 +1,7 @@
 // Files that were changed by somebody who knows the format: header and checksums are made right again after each change,
 // so that the reader's own checks are what stands in the way. Wanted: all rows, or a `BboltError`; and never more work
 // than the file is long.
+import { recordedFile } from "@triarch/test-support";
 import { execFileSync, spawn } from "node:child_process";
 import { createHash, randomInt } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
@@ -149,8 +150,8 @@ t.test("our own files, changed", async (t) => {
   await fuzz(t, "ours", file);
 });
 
-const recorded = join(import.meta.dirname, "../../../../shared/kubernetes/recorded/cluster/snapshot.db");
-t.test("a real cluster's file, changed", { skip: existsSync(recorded) ? false : "no recorded snapshot" }, async (t) => {
+const recorded = recordedFile("cluster/snapshot.db");
+t.test("a real cluster's file, changed", async (t) => {
   await fuzz(t, "recorded", readFileSync(recorded));
 });
 

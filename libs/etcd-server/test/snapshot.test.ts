@@ -1,3 +1,4 @@
+import { recordedFile } from "@triarch/test-support";
 import { execFileSync } from "node:child_process";
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -106,8 +107,8 @@ t.test("etcdctl accepts the file", { skip: existsSync(etcdctl) ? false : "etcdct
   t.ok(readdirSync(join(restored, "member", "snap")).includes("db"));
 });
 
-const recorded = join(import.meta.dirname, "../../../../shared/kubernetes/recorded/cluster/snapshot.db");
-t.test("a real cluster's snapshot", { skip: existsSync(recorded) ? false : "no recorded snapshot" }, async (t) => {
+const recorded = recordedFile("cluster/snapshot.db");
+t.test("a real cluster's snapshot", async (t) => {
   const dataDir = t.testdir({});
   const result = await restoreIntoDataDir({ file: recorded, dataDir, members, clusterToken: "two" });
   const store = await open(dataDir, "two");

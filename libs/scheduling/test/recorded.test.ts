@@ -1,13 +1,13 @@
 // Decisions recorded from a real kube-scheduler, one scenario a line: the node chosen must be one of the highest total,
 // scores and messages equal. Preemption is absent, so its scenarios are counted as waiting.
-import { existsSync, readFileSync } from "node:fs";
+import { recordedFile } from "@triarch/test-support";
+import { readFileSync } from "node:fs";
 import t from "tap";
 import type { Node, Pod, Service } from "@triarch/apimachinery";
 import { seededRng } from "@triarch/base";
 import { buildSnapshot, schedule } from "@triarch/scheduling";
 
-const recorded = new URL("../../../../shared/kubernetes/recorded/scheduler.jsonl", import.meta.url);
-const present = existsSync(recorded) ? {} : { skip: "the recorded decisions of a real kube-scheduler are not there" };
+const recorded = recordedFile("scheduler.jsonl");
 
 interface Scenario {
   readonly scenario: number;
@@ -33,7 +33,7 @@ function admitted(pod: Pod): Pod {
   return never && pod.spec !== undefined ? { ...pod, spec: { ...pod.spec, preemptionPolicy: "Never" } } : pod;
 }
 
-t.test("700 recorded decisions", present, async (t) => {
+t.test("700 recorded decisions", async (t) => {
   const scenarios = readFileSync(recorded, "utf8")
     .trim()
     .split("\n")

@@ -117,6 +117,8 @@ export class EtcdCluster {
     const members = places.map(({ id, client, peer }) => {
       const command = [
         ...["etcd", "--name", `e${id}`, "--data-dir", join(dir, String(id)), "--initial-cluster", initial],
+        // The same timing as ours; etcd's defaults are twice as long.
+        ...["--election-timeout", "500", "--heartbeat-interval", "50"],
         ...["--listen-client-urls", client, "--advertise-client-urls", client],
         ...["--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer],
       ];
