@@ -1,2 +1,4 @@
-export { runLeaderElection } from "./leader-election.ts";
+export { leaderElectionDefaults, runLeaderElection } from "./leader-election.ts";
 export type { LeaderElectionOptions } from "./leader-election.ts";
+export { releaseLeaseOfExitedProcess } from "./release.ts";
+export type { ExitedProcess } from "./release.ts";

@@ -1,13 +1,15 @@
+import { EventEmitter, on } from "node:events";
 import t from "tap";
 import { seededRng, systemClock } from "@triarch/base";
 import type { Lease } from "@triarch/apimachinery";
 import { ApiError, TransportError, type KubeClient } from "@triarch/client";
-import { runLeaderElection } from "@triarch/leader-election";
+import { releaseLeaseOfExitedProcess, runLeaderElection } from "@triarch/leader-election";
 
 /** One Lease with optimistic concurrency, as an API server keeps it. */
 function leaseStore() {
   let lease: Lease | undefined;
   let version = 0;
+  const changes = new EventEmitter();
   const cut = new Set<string>();
   /** Their requests neither end nor fail, as with a client that tries again and again. */
   const unanswered = new Set<string>();
@@ -19,9 +21,14 @@ function leaseStore() {
     const keep = (object: Lease): Lease => {
       version += 1;
       lease = { ...object, metadata: { ...object.metadata, resourceVersion: String(version) } };
+      changes.emit("change");
       return lease;
     };
     return {
+      async *watch(_: unknown, { signal }: { signal: AbortSignal }) {
+        const events = on(changes, "change", { signal });
+        while ((await events.next()).done !== true) yield { type: "MODIFIED", object: lease };
+      },
       get: async () => {
         await check();
         if (lease === undefined) throw new ApiError(404, { message: "no lease" });
@@ -49,7 +56,13 @@ function leaseStore() {
   };
 }
 
-function candidate(store: ReturnType<typeof leaseStore>, identity: string, leading: Set<string>, seed: number) {
+function candidate(
+  store: ReturnType<typeof leaseStore>,
+  identity: string,
+  leading: Set<string>,
+  seed: number,
+  timeScale = 1,
+) {
   const stop = new AbortController();
   const started = Promise.withResolvers<void>();
   const ended = runLeaderElection(
@@ -59,9 +72,9 @@ function candidate(store: ReturnType<typeof leaseStore>, identity: string, leadi
       identity,
       clock: systemClock,
       rng: seededRng(seed),
-      leaseDurationMs: 1_000,
-      renewDeadlineMs: 300,
-      retryPeriodMs: 20,
+      leaseDurationMs: 1_000 * timeScale,
+      renewDeadlineMs: 700 * timeScale,
+      retryPeriodMs: 20 * timeScale,
       lead: async (signal) => {
         leading.add(identity);
         started.resolve();
@@ -147,4 +160,19 @@ t.test("one that hears of its win when the lease is another's already does not l
   await other.started;
   answer.resolve();
   t.equal(await Promise.race([first.started.then(() => "leads"), askedAgain.promise.then(() => "asks")]), "asks");
+});
+
+t.test("a supervisor releases only the exited holder's Lease, and a standby takes it without polling", async (t) => {
+  const store = leaseStore();
+  const hours = 1_000_000;
+  const first = candidate(store, "master-1_uuid", new Set(), 1, hours);
+  await first.started;
+  const second = candidate(store, "master-2_uuid", new Set(), 2, hours);
+  t.teardown(() => [first, second].forEach(({ stop }) => stop.abort()));
+  const exited = { client: store.clientOf("supervisor"), name: "test", identity: "master-1", pid: process.pid };
+  t.notOk(await releaseLeaseOfExitedProcess({ ...exited, pid: process.pid + 1 }), "another run on the same host");
+  t.notOk(await releaseLeaseOfExitedProcess({ ...exited, identity: "master-2" }), "the same pid on another host");
+  t.ok(await releaseLeaseOfExitedProcess(exited));
+  await second.started;
+  t.equal(store.holder(), "master-2_uuid");
 });

@@ -1,0 +1,121 @@
+import type { Lease } from "@triarch/api";
+import { ApiError, resourceRefs } from "@triarch/client";
+import type { LeaderElectionOptions } from "./leader-election.ts";
+import { holderProcessAnnotation, releaseLease } from "./release.ts";
+
+type LeaseRecordOptions = LeaderElectionOptions & { readonly leaseDurationMs: number };
+
+/** The Lease as last seen, and when it was last seen to change. */
+export class LeaseRecord {
+  readonly #options: LeaseRecordOptions;
+  #lease: Lease | undefined;
+  #changedAtMs = 0;
+  #writtenAtMs = -Infinity;
+  #reported: string | undefined;
+
+  constructor(options: LeaseRecordOptions) {
+    this.#options = options;
+  }
+
+  /** When the last successful write was sent. No other candidate can have seen it earlier. */
+  get writtenAtMs(): number {
+    return this.#writtenAtMs;
+  }
+
+  get heldByOther(): boolean {
+    const holder = this.#lease?.spec?.holderIdentity ?? "";
+    return holder !== "" && holder !== this.#options.identity;
+  }
+
+  /** One attempt; false when another candidate holds the Lease or the request failed. */
+  async tryAcquireOrRenew(): Promise<boolean> {
+    try {
+      return await this.#attempt();
+    } catch (error) {
+      if (!(error instanceof ApiError) || error.code !== 409) {
+        this.#options.logger?.error(
+          { lease: this.#options.name, error: String(error) },
+          "failed to acquire or renew lease",
+        );
+      }
+      return false;
+    }
+  }
+
+  /** Releases the Lease if this candidate holds it. A failure is logged: the Lease then expires by itself. */
+  async release(): Promise<void> {
+    const { identity, name, logger } = this.#options;
+    try {
+      await releaseLease(this.#options, (lease) => lease.spec?.holderIdentity === identity);
+    } catch (error) {
+      logger?.warn({ lease: name, error: String(error) }, "failed to release lease; it will expire");
+    }
+  }
+
+  async #attempt(): Promise<boolean> {
+    const { client, identity } = this.#options;
+    const key = { namespace: this.#options.namespace ?? "kube-system", name: this.#options.name };
+    const durationMs = this.#options.leaseDurationMs;
+    const leaseDurationSeconds = Math.max(1, Math.ceil(durationMs / 1_000));
+    const now = this.#now();
+    const annotations = { [holderProcessAnnotation]: `${identity}/${process.pid}` };
+    let current: Lease;
+    try {
+      current = await client.get<Lease>(resourceRefs.leases, key);
+    } catch (error) {
+      if (!(error instanceof ApiError) || error.code !== 404) throw error;
+      // The holder of a deleted Lease still believes that it leads.
+      if (this.#validForOther()) return false;
+      const spec = {
+        holderIdentity: identity,
+        leaseDurationSeconds,
+        acquireTime: now,
+        renewTime: now,
+        leaseTransitions: 0,
+      };
+      await this.#write(() => client.create<Lease>(resourceRefs.leases, { metadata: { ...key, annotations }, spec }));
+      return true;
+    }
+    if (current.metadata?.resourceVersion !== this.#lease?.metadata?.resourceVersion) this.#observe(current);
+    if (this.#validForOther()) return false;
+    const own = current.spec?.holderIdentity === identity;
+    const spec = {
+      ...current.spec,
+      holderIdentity: identity,
+      leaseDurationSeconds,
+      renewTime: now,
+      acquireTime: own ? (current.spec?.acquireTime ?? now) : now,
+      leaseTransitions: (current.spec?.leaseTransitions ?? 0) + (own ? 0 : 1),
+    };
+    const metadata = { ...current.metadata, annotations: { ...current.metadata?.annotations, ...annotations } };
+    await this.#write(() => client.update<Lease>(resourceRefs.leases, { ...current, metadata, spec }));
+    return true;
+  }
+
+  #validForOther(): boolean {
+    const seconds = this.#lease?.spec?.leaseDurationSeconds;
+    const durationMs = seconds === undefined ? this.#options.leaseDurationMs : seconds * 1_000;
+    return this.heldByOther && this.#options.clock.monotonicMs() - this.#changedAtMs < durationMs;
+  }
+
+  async #write(send: () => Promise<Lease>): Promise<void> {
+    const sentAtMs = this.#options.clock.monotonicMs();
+    this.#observe(await send());
+    this.#writtenAtMs = sentAtMs;
+  }
+
+  #observe(lease: Lease): void {
+    this.#lease = lease;
+    this.#changedAtMs = this.#options.clock.monotonicMs();
+    const holder = lease.spec?.holderIdentity ?? "";
+    if (holder !== "" && holder !== this.#reported) {
+      this.#reported = holder;
+      this.#options.onNewLeader?.(holder);
+    }
+  }
+
+  /** MicroTime. */
+  #now(): string {
+    return new Date(this.#options.clock.nowMs()).toISOString().replace("Z", "000Z");
+  }
+}
