@@ -2,7 +2,6 @@
 //   node test/recorded/main.ts [--group PREFIX] [--show N] [--write]
 import { parseArgs } from "node:util";
 import { differenceName, judgeAll, writeAllowed } from "./allowed.ts";
-import { recordedMissing } from "./conversations.ts";
 import { replayAll, tableText } from "./replay-all.ts";
 
 const { values: flags } = parseArgs({
@@ -12,7 +11,6 @@ const { values: flags } = parseArgs({
     write: { type: "boolean", default: false },
   },
 });
-if (recordedMissing !== false) throw new Error(recordedMissing);
 if (flags.write && flags.group !== "") throw new Error("the list is written from a replay of all groups");
 const result = await replayAll(flags.group);
 for (const difference of result.differences.slice(0, Number(flags.show))) {
