@@ -48,7 +48,7 @@ function onHollowRuntime(cluster: TestCluster): void {
         (one) => one.name === name && one.state === "running" && one.pid !== killed && one.restarts > 0,
       ),
     );
-    t.match(await cluster.readText("logs/supervisor.log"), `${name} ended (signal SIGKILL); starting it again`);
+    t.match(await cluster.readText("logs/supervisor.log"), `${name} exited (signal SIGKILL); restarting`);
   });
 
   badRequests(t, cluster);

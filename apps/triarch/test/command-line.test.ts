@@ -132,7 +132,7 @@ t.test("a process that dies is started again, a held one is not, a stopped one i
   process.kill(first, "SIGKILL");
   await until(() => one.status.state === "running" && one.status.pid !== first);
   t.equal(one.status.restarts, 1);
-  t.match(said, [/sleeper ended \(signal SIGKILL\); starting it again in 0\.2 s/]);
+  t.match(said, [/sleeper exited \(signal SIGKILL\); restarting in 0\.2 s/]);
   one.hold();
   const second = one.status.pid ?? 0;
   t.ok(isRunning({ name: "s", pid: second, startTime: processStartTime(second) ?? "" }));

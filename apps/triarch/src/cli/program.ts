@@ -24,9 +24,9 @@ export function buildProgram(): Command {
   registerDrillCommands(program);
   registerRelayCommands(program);
   program.command("supervise <plan>", { hidden: true }).action(async (plan: string) => {
-    const { runSupervisor } = await import("../supervisor/supervisor.ts");
+    const { runLocalSupervisor } = await import("../supervisor/local-supervisor.ts");
     releaseSignals();
-    await runSupervisor(plan);
+    await runLocalSupervisor(plan);
   });
   return program;
 }

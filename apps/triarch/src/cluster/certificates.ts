@@ -1,194 +1,103 @@
-// Every identity of a local cluster. Four authorities: the cluster's own (API clients and servers), one for clients of
-// the etcd port, one for the links between masters, so that no Kubernetes identity opens the store; and one for the masters
-// as aggregated API servers know them, since whoever has such a certificate may say that he is anybody.
-import { mkdir, writeFile } from "node:fs/promises";
-import { join } from "node:path";
+// Issues and renews the certificates of a machine that has the CA keys, and writes the files that embed them.
+import { readFile } from "node:fs/promises";
+import { parseDurationMs } from "@triarch/base";
+import { renderKubeconfig } from "@triarch/client";
 import {
+  dayMs,
   ensureCa,
   ensureCertificate,
   ensureSigningKey,
   keyPairPaths,
+  readKeyPair,
+  readOptionalFile,
+  writePrivateFile,
   type KeyPair,
-  type KeyPairPaths,
 } from "@triarch/pki";
-import { renderKubeconfig } from "@triarch/client";
-import { advertisedApiPort, networks, type ClusterPaths, type ClusterSpec } from "./cluster-spec.ts";
+import { CommandFailure } from "../errors.ts";
+import { setting, type Settings } from "../settings/settings.ts";
+import type { ClusterPaths } from "./cluster-spec.ts";
+import { caNames, identitiesOf, kubeconfigOf } from "./identities.ts";
+import type { Topology } from "./topology.ts";
 
 const caDays = 3_650;
-const leafDays = 365;
 
-export interface ClusterFiles {
-  readonly clusterCa: string;
-  readonly etcdCa: string;
-  readonly peerCa: string;
-  readonly etcdClient: KeyPairPaths;
-  readonly kubeletClient: KeyPairPaths;
-  /** What masters are to aggregated API servers. */
-  readonly frontProxyClient: KeyPairPaths;
-  readonly frontProxyCa: string;
-  /** Signs the tokens of service accounts. */
-  readonly serviceAccountKey: string;
-  /** By master name. */
-  readonly serving: ReadonlyMap<string, KeyPairPaths>;
-  readonly etcdServing: ReadonlyMap<string, KeyPairPaths>;
-  readonly peer: ReadonlyMap<string, KeyPairPaths>;
-  /** By worker name. */
-  readonly kubeletServing: ReadonlyMap<string, KeyPairPaths>;
-  readonly adminKubeconfig: string;
-  readonly schedulerKubeconfig: string;
-  readonly controllerManagerKubeconfig: string;
-  readonly hostProxyKubeconfig: string;
-  readonly kubeletKubeconfig: ReadonlyMap<string, string>;
-  readonly proxyKubeconfig: ReadonlyMap<string, string>;
+/** Issues the certificates that are missing or due (with `force`, every leaf), then updates the kubeconfigs. */
+export async function ensureCredentials(topology: Topology, nowMs: number, { force = false } = {}): Promise<void> {
+  const { paths, settings } = topology;
+  const validity = { nowMs, validityDays: certificateLifetimeMs(settings) / dayMs };
+  await ensureSigningKey(paths.pki, "sa");
+  await Promise.all(
+    caNames.map(async (name) => {
+      const ca = await ensureCa(paths.pki, name, { commonName: `triarch-${name}`, nowMs, validityDays: caDays });
+      const leaves = identitiesOf(topology).filter((identity) => identity.ca === name);
+      await Promise.all(
+        leaves.map((leaf) => ensureCertificate(paths.pki, leaf.name, ca, { ...leaf, ...validity }, { force })),
+      );
+    }),
+  );
+  await writeKubeconfigs(topology);
+  await writeIfChanged(paths.etcdEnv, etcdEnvironment(topology));
 }
 
-/** Makes what is missing and writes the kubeconfigs; what exists is kept. */
-export async function ensureClusterFiles(spec: ClusterSpec, paths: ClusterPaths, nowMs: number): Promise<ClusterFiles> {
-  const folder = paths.pki;
-  await mkdir(paths.config, { recursive: true });
-  const ca = (name: string, commonName: string): Promise<KeyPair> =>
-    ensureCa(folder, name, { commonName, nowMs, validityDays: caDays });
-  const clusterCa = await ca("ca", "triarch-ca");
-  const etcdCa = await ca("etcd-ca", "triarch-etcd-ca");
-  const peerCa = await ca("peer-ca", "triarch-peer-ca");
-  const frontProxyCa = await ca("front-proxy-ca", "triarch-front-proxy-ca");
-  const issue = async (
-    name: string,
-    authority: KeyPair,
-    request: Omit<Parameters<typeof ensureCertificate>[3], "nowMs" | "validityDays">,
-  ): Promise<KeyPair> => ensureCertificate(folder, name, authority, { ...request, nowMs, validityDays: leafDays });
-
-  const serving = new Map<string, KeyPairPaths>();
-  const etcdServing = new Map<string, KeyPairPaths>();
-  const peer = new Map<string, KeyPairPaths>();
-  const serviceNames = [
-    "kubernetes",
-    "kubernetes.default",
-    "kubernetes.default.svc",
-    "kubernetes.default.svc.cluster.local",
-  ];
-  for (const master of spec.masters) {
-    const ips = ["127.0.0.1", ...(master.advertiseIp === undefined ? [] : [master.advertiseIp])];
-    await issue(`${master.name}-apiserver`, clusterCa, {
-      commonName: "kube-apiserver",
-      dnsNames: ["localhost", ...serviceNames],
-      ipAddresses: [...ips, networks.apiServiceIp],
-      usages: ["server"],
-    });
-    serving.set(master.name, keyPairPaths(folder, `${master.name}-apiserver`));
-    await issue(`${master.name}-etcd`, etcdCa, {
-      commonName: master.name,
-      dnsNames: ["localhost"],
-      ipAddresses: ips,
-      usages: ["server"],
-    });
-    etcdServing.set(master.name, keyPairPaths(folder, `${master.name}-etcd`));
-    await issue(`${master.name}-peer`, peerCa, {
-      commonName: master.name,
-      dnsNames: ["localhost"],
-      ipAddresses: ips,
-      usages: ["server", "client"],
-    });
-    peer.set(master.name, keyPairPaths(folder, `${master.name}-peer`));
-  }
-  await ensureSigningKey(folder, "sa");
-  await issue("etcd-client", etcdCa, { commonName: "root", usages: ["client"] });
-  await issue("kubelet-client", clusterCa, {
-    commonName: "kube-apiserver-kubelet-client",
-    organizations: ["system:masters"],
-    usages: ["client"],
-  });
-
-  await issue("front-proxy-client", frontProxyCa, { commonName: "front-proxy-client", usages: ["client"] });
-
-  const local = spec.masters.map((master) => `https://127.0.0.1:${master.apiPort}`);
-  const advertised = spec.masters.map((master) =>
-    master.advertiseIp === undefined
-      ? `https://127.0.0.1:${master.apiPort}`
-      : `https://${master.advertiseIp}:${advertisedApiPort}`,
+/** Updates each kubeconfig with the current certificate and servers. Running components reload the files. */
+export async function writeKubeconfigs(topology: Topology): Promise<void> {
+  const { paths, urls } = topology;
+  const caPem = await readFile(keyPairPaths(paths.pki, "ca").certificateFile, "utf8");
+  await Promise.all(
+    identitiesOf(topology).map(async ({ name, commonName, kubeconfig }) => {
+      if (kubeconfig === undefined) return;
+      const servers = urls[kubeconfig];
+      const server = name === "admin" ? urls.kubectl : (servers[0] ?? "");
+      const pair = await requireKeyPair(paths, name);
+      await writeIfChanged(
+        kubeconfigOf(paths, name),
+        kubeconfigText({ user: commonName, server, servers, caPem }, pair),
+      );
+    }),
   );
-  const kubeconfig = async (
-    file: string,
-    certificateName: string,
-    identity: { readonly commonName: string; readonly organizations?: readonly string[] },
-    servers: readonly string[],
-    server: string,
-  ): Promise<string> => {
-    const client = await issue(certificateName, clusterCa, { ...identity, usages: ["client"] });
-    const text = renderKubeconfig({ cluster: "triarch", user: identity.commonName }, server, {
-      servers,
-      caPem: clusterCa.certificatePem,
-      clientCertificatePem: client.certificatePem,
-      clientKeyPem: client.keyPem,
-      insecureSkipTlsVerify: false,
-    });
-    await writeFile(file, text, { mode: 0o600 });
-    return file;
-  };
-  const component = (
-    name: string,
-    identity: { commonName: string; organizations?: string[] },
-    servers: readonly string[],
-  ) => kubeconfig(join(paths.config, `${name}.kubeconfig`), name, identity, servers, servers[0] ?? "");
+}
 
-  const kubeletServing = new Map<string, KeyPairPaths>();
-  const kubeletKubeconfig = new Map<string, string>();
-  const proxyKubeconfig = new Map<string, string>();
-  for (const worker of spec.workers) {
-    await issue(`${worker.name}-kubelet-server`, clusterCa, {
-      commonName: `system:node:${worker.name}`,
-      dnsNames: [worker.name],
-      ipAddresses: [worker.ip],
-      usages: ["server"],
-    });
-    kubeletServing.set(worker.name, keyPairPaths(folder, `${worker.name}-kubelet-server`));
-    const node = { commonName: `system:node:${worker.name}`, organizations: ["system:nodes"] };
-    kubeletKubeconfig.set(worker.name, await component(`${worker.name}-kubelet`, node, advertised));
-    proxyKubeconfig.set(
-      worker.name,
-      await component(`${worker.name}-proxy`, { commonName: "system:kube-proxy" }, advertised),
-    );
-  }
-  await writeFile(paths.etcdEnv, etcdEnvironment(spec, folder), { mode: 0o600 });
-  return {
-    clusterCa: keyPairPaths(folder, "ca").certificateFile,
-    etcdCa: keyPairPaths(folder, "etcd-ca").certificateFile,
-    peerCa: keyPairPaths(folder, "peer-ca").certificateFile,
-    etcdClient: keyPairPaths(folder, "etcd-client"),
-    kubeletClient: keyPairPaths(folder, "kubelet-client"),
-    frontProxyClient: keyPairPaths(folder, "front-proxy-client"),
-    frontProxyCa: keyPairPaths(folder, "front-proxy-ca").certificateFile,
-    serviceAccountKey: keyPairPaths(folder, "sa").keyFile,
-    serving,
-    etcdServing,
-    peer,
-    kubeletServing,
-    adminKubeconfig: await kubeconfig(
-      paths.kubeconfig,
-      "admin",
-      { commonName: "kubernetes-admin", organizations: ["system:masters"] },
-      local,
-      `https://127.0.0.1:${spec.balancedPort}`,
-    ),
-    schedulerKubeconfig: await component("scheduler", { commonName: "system:kube-scheduler" }, local),
-    controllerManagerKubeconfig: await component(
-      "controller-manager",
-      { commonName: "system:kube-controller-manager" },
-      local,
-    ),
-    hostProxyKubeconfig: await component("host-proxy", { commonName: "system:kube-proxy" }, local),
-    kubeletKubeconfig,
-    proxyKubeconfig,
-  };
+/** A self-contained kubeconfig for a client certificate. */
+export function kubeconfigText(
+  { user, server, servers, caPem }: { user: string; server: string; servers: readonly string[]; caPem: string },
+  pair: KeyPair,
+): string {
+  return renderKubeconfig({ cluster: "triarch", user }, server, {
+    servers,
+    caPem,
+    clientCertificatePem: pair.certificatePem,
+    clientKeyPem: pair.keyPem,
+    insecureSkipTlsVerify: false,
+  });
+}
+
+/** @throws CommandFailure when the pki folder lacks the key pair */
+export async function requireKeyPair(paths: ClusterPaths, name: string): Promise<KeyPair> {
+  const files = keyPairPaths(paths.pki, name);
+  const pair = await readKeyPair(files);
+  if (pair !== undefined) return pair;
+  throw new CommandFailure(`${files.certificateFile} is missing`, {
+    remedy: "restore it from another server or a backup",
+  });
+}
+
+/** The lifetime of leaf certificates. */
+export function certificateLifetimeMs(settings: Settings): number {
+  return parseDurationMs(setting(settings, "certificate-lifetime")) ?? 365 * dayMs;
+}
+
+/** Writes a private file durably, unless it already has this content. */
+export async function writeIfChanged(file: string, content: string): Promise<void> {
+  if ((await readOptionalFile(file)) !== content) await writePrivateFile(file, content);
 }
 
 /** The variables that etcdctl reads, to be sourced by a shell. */
-function etcdEnvironment(spec: ClusterSpec, pkiFolder: string): string {
-  const client = keyPairPaths(pkiFolder, "etcd-client");
+function etcdEnvironment({ paths, urls }: Topology): string {
+  const client = keyPairPaths(paths.pki, "etcd-client");
   const variables = {
     ETCDCTL_API: "3",
-    ETCDCTL_ENDPOINTS: spec.masters.map((master) => `https://127.0.0.1:${master.etcdPort}`).join(","),
-    ETCDCTL_CACERT: keyPairPaths(pkiFolder, "etcd-ca").certificateFile,
+    ETCDCTL_ENDPOINTS: urls.etcd.join(","),
+    ETCDCTL_CACERT: keyPairPaths(paths.pki, "etcd-ca").certificateFile,
     ETCDCTL_CERT: client.certificateFile,
     ETCDCTL_KEY: client.keyFile,
   };

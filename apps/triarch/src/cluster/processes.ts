@@ -1,212 +1,86 @@
-// The processes of a local cluster: what runs, with which arguments. One place knows how programs are called.
-import { writeFile } from "node:fs/promises";
+// The processes of a topology.
 import { join } from "node:path";
 import { stringify } from "yaml";
-import { namespaceName } from "../network/host-network.ts";
-import { ownProgram, programCommand } from "../programs.ts";
+import { programCommand } from "../programs.ts";
+import { setting, settingList } from "../settings/settings.ts";
 import type { ProcessSpec } from "../supervisor/process-spec.ts";
-import type { ClusterFiles } from "./certificates.ts";
+import { writeIfChanged } from "./certificates.ts";
+import type { ClusterPaths } from "./cluster-spec.ts";
 import {
-  advertisedApiPort,
-  etcdUrlOf,
-  networks,
-  peerUrlOf,
-  slotOf,
-  type ClusterPaths,
-  type ClusterSpec,
-  type MasterSpec,
-  type WorkerSpec,
-} from "./cluster-spec.ts";
+  controllerManagerFlags,
+  flagArguments,
+  hostProxyFlags,
+  kubeletFlags,
+  proxyFlags,
+  schedulerFlags,
+  type Flags,
+} from "./component-flags.ts";
+import { masterConfig } from "./master-config.ts";
+import type { ComponentPlan, MasterPlan, Topology, WorkerPlan } from "./topology.ts";
 
-export async function clusterProcesses(
-  spec: ClusterSpec,
-  paths: ClusterPaths,
-  files: ClusterFiles,
-  options: { readonly logLevel: string },
+export { processNamesOf } from "./local-topology.ts";
+
+/** Writes the masters' configuration files and returns every process to run. */
+export async function prepareProcesses(
+  base: Topology,
+  logLevel = setting(base.settings, "log-level"),
 ): Promise<readonly ProcessSpec[]> {
-  const log = ["--log-level", options.logLevel];
-  const masters = await Promise.all(spec.masters.map((master) => masterProcess(spec, master, paths, files, log)));
-  const control = spec.masters.flatMap((master): ProcessSpec[] => [
-    {
-      name: schedulerName(spec, master),
-      group: "control",
-      command: [
-        ...programCommand("scheduler"),
-        ...["--kubeconfig", files.schedulerKubeconfig, "--identity", schedulerName(spec, master)],
-        ...["--health-port", String(master.schedulerHealthPort)],
-        ...log,
-      ],
-    },
-    {
-      name: controllerManagerName(spec, master),
-      group: "control",
-      command: [
-        ...programCommand("controller-manager"),
-        ...["--kubeconfig", files.controllerManagerKubeconfig],
-        ...["--identity", controllerManagerName(spec, master)],
-        ...["--health-port", String(master.controllerManagerHealthPort), "--root-ca-file", files.clusterCa],
-        `--cluster-signing-cert-file=${files.clusterCa}`,
-        `--cluster-signing-key-file=${join(paths.pki, "ca.key")}`,
-        `--service-account-private-key-file=${files.serviceAccountKey}`,
-        ...["--cluster-cidr", networks.podCidr],
-        ...log,
-      ],
-    },
-  ]);
-  const balancer: ProcessSpec = {
-    name: "balancer",
-    group: "balancer",
-    command: [
-      ...ownProgram(),
-      "relay",
-      ...["--listen", `127.0.0.1:${spec.balancedPort}`, "--kubeconfig", files.adminKubeconfig],
-      ...["--health-port", String(spec.balancerHealthPort)],
-    ],
-  };
-  const workers = spec.workers.flatMap((worker) => workerProcesses(spec, worker, paths, files, log));
-  return [balancer, ...masters, ...control, ...workers, ...hostProxy(spec, files, log)];
+  const topology = { ...base, settings: { ...base.settings, "log-level": logLevel } };
+  const { masters, workers, hostProxy } = topology;
+  return [
+    ...(await Promise.all(masters.map((master) => masterProcess(topology, master)))),
+    ...masters.flatMap((master) => electedProcesses(topology, master)),
+    ...workers.flatMap((worker) => workerProcesses(topology, worker)),
+    ...(hostProxy === undefined ? [] : [component(topology, "kube-proxy", hostProxy, hostProxyFlags(topology))]),
+  ];
 }
 
+/** The generated configuration file of a master. */
 export function configFileOf(paths: ClusterPaths, master: string): string {
   return join(paths.config, `${master}.yaml`);
 }
 
-/** The processes that come and go with a master. */
-export function processNamesOf(spec: ClusterSpec, master: MasterSpec): readonly string[] {
-  return [master.name, schedulerName(spec, master), controllerManagerName(spec, master)];
+async function masterProcess(topology: Topology, master: MasterPlan): Promise<ProcessSpec> {
+  const config = configFileOf(topology.paths, master.name);
+  await writeIfChanged(config, stringify(masterConfig(topology, master)));
+  const args = flagArguments({ config, "log-level": topology.settings["log-level"] });
+  return { name: master.process, group: "master", command: [...programCommand("apiserver"), ...args] };
 }
 
-function schedulerName(spec: ClusterSpec, master: MasterSpec): string {
-  return `scheduler-${slotOf(spec, master) + 1}`;
-}
-
-function controllerManagerName(spec: ClusterSpec, master: MasterSpec): string {
-  return `controller-manager-${slotOf(spec, master) + 1}`;
-}
-
-async function masterProcess(
-  spec: ClusterSpec,
-  master: MasterSpec,
-  paths: ClusterPaths,
-  files: ClusterFiles,
-  log: readonly string[],
-): Promise<ProcessSpec> {
-  const pair = (map: ReadonlyMap<string, { certificateFile: string; keyFile: string }>) => {
-    const found = map.get(master.name);
-    return { certFile: found?.certificateFile ?? "", keyFile: found?.keyFile ?? "" };
-  };
-  const advertised = master.advertiseIp === undefined ? [] : [`${master.advertiseIp}:${advertisedApiPort}`];
-  const config = {
-    name: master.name,
-    dataDir: paths.member(master.name),
-    clusterToken: spec.clusterId,
-    initialCluster: Object.fromEntries(
-      spec.masters.map((one) => [
-        one.name,
-        {
-          peerUrl: peerUrlOf(one),
-          clientUrl: etcdUrlOf(one),
-          ...(one.memberId === undefined ? {} : { id: one.memberId }),
-        },
-      ]),
-    ),
-    ...(spec.storeId === undefined ? {} : { clusterId: spec.storeId }),
-    ...(master.joined === true ? { join: "existing" } : {}),
-    api: {
-      listen: [`127.0.0.1:${master.apiPort}`, ...advertised],
-      ...(master.advertiseIp === undefined ? {} : { advertise: advertised[0] }),
-      ...pair(files.serving),
-      clientCaFile: files.clusterCa,
-    },
-    serviceAccounts: { keyFile: files.serviceAccountKey },
-    kubeletClient: {
-      certFile: files.kubeletClient.certificateFile,
-      keyFile: files.kubeletClient.keyFile,
-      caFile: files.clusterCa,
-    },
-    frontProxy: {
-      certFile: files.frontProxyClient.certificateFile,
-      keyFile: files.frontProxyClient.keyFile,
-      caFile: files.frontProxyCa,
-    },
-    etcd: { listen: `127.0.0.1:${master.etcdPort}`, ...pair(files.etcdServing), clientCaFile: files.etcdCa },
-    peer: { listen: `127.0.0.1:${master.peerPort}`, ...pair(files.peer), caFile: files.peerCa },
-    serviceCidr: networks.serviceCidr,
-  };
-  const configFile = configFileOf(paths, master.name);
-  await writeFile(configFile, stringify(config), { mode: 0o600 });
-  return {
-    name: master.name,
-    group: "master",
-    command: [...programCommand("apiserver"), "--config", configFile, ...log],
-  };
-}
-
-function workerProcesses(
-  spec: ClusterSpec,
-  worker: WorkerSpec,
-  paths: ClusterPaths,
-  files: ClusterFiles,
-  log: readonly string[],
-): ProcessSpec[] {
-  const docker = spec.runtime === "docker";
-  const inNode = docker ? ["nsenter", `--net=/run/netns/${namespaceName(spec.clusterId, worker.name)}`] : [];
-  const serving = files.kubeletServing.get(worker.name);
-  const kubelet: ProcessSpec = {
-    name: `${worker.name}-kubelet`,
-    group: "node",
-    command: nonEmpty([
-      ...inNode,
-      ...programCommand("kubelet"),
-      ...["--node-name", worker.name, "--node-ip", worker.ip, "--port", String(worker.kubeletPort)],
-      ...["--kubeconfig", files.kubeletKubeconfig.get(worker.name) ?? "", "--data-dir", paths.member(worker.name)],
-      ...["--runtime", spec.runtime, "--cluster-id", spec.clusterId, "--health-port", String(worker.kubeletHealthPort)],
-      ...[
-        "--tls-cert",
-        serving?.certificateFile ?? "",
-        "--tls-key",
-        serving?.keyFile ?? "",
-        "--client-ca",
-        files.clusterCa,
-      ],
-      ...log,
-    ]),
-  };
-  if (!docker) return [kubelet];
+function electedProcesses(topology: Topology, { scheduler, controllerManager }: MasterPlan): ProcessSpec[] {
+  const elected = (
+    program: "scheduler" | "controller-manager",
+    plan: MasterPlan["scheduler"],
+    flags: Flags,
+  ): ProcessSpec => ({
+    ...component(topology, program, plan, flags),
+    group: "control",
+    lease: { name: `kube-${program}`, identity: plan.identity },
+  });
   return [
-    kubelet,
-    {
-      name: `${worker.name}-proxy`,
-      group: "node",
-      command: nonEmpty([
-        ...inNode,
-        ...programCommand("kube-proxy"),
-        ...["--kubeconfig", files.proxyKubeconfig.get(worker.name) ?? "", "--node-name", worker.name, "--node-routes"],
-        ...["--cluster-cidr", networks.podCidr, "--health-port", String(worker.proxyHealthPort)],
-        ...log,
-      ]),
-    },
+    elected("scheduler", scheduler, schedulerFlags(topology)),
+    elected("controller-manager", controllerManager, controllerManagerFlags(topology)),
   ];
 }
 
-/** Makes Services and pods reachable from the machine itself. */
-function hostProxy(spec: ClusterSpec, files: ClusterFiles, log: readonly string[]): ProcessSpec[] {
-  if (spec.runtime !== "docker") return [];
-  return [
-    {
-      name: "host-proxy",
-      group: "node",
-      command: [
-        ...programCommand("kube-proxy"),
-        ...["--kubeconfig", files.hostProxyKubeconfig, "--node-name", "host", "--host", "--node-routes"],
-        ...["--cluster-cidr", networks.podCidr, "--health-port", String(spec.hostProxyHealthPort)],
-        ...log,
-      ],
-    },
-  ];
+function workerProcesses(topology: Topology, worker: WorkerPlan): ProcessSpec[] {
+  const processes = [component(topology, "kubelet", worker.kubelet, kubeletFlags(topology, worker))];
+  if (topology.runtime === "docker")
+    processes.push(component(topology, "kube-proxy", worker.proxy, proxyFlags(topology, worker)));
+  const [file, ...args] = worker.enter;
+  return file === undefined
+    ? processes
+    : processes.map(({ name, group, command }) => ({ name, group, command: [file, ...args, ...command] }));
 }
 
-function nonEmpty(command: readonly string[]): readonly [string, ...string[]] {
-  const [file = "", ...args] = command;
-  return [file, ...args];
+function component(
+  { settings }: Topology,
+  program: "scheduler" | "controller-manager" | "kubelet" | "kube-proxy",
+  plan: ComponentPlan,
+  flags: Flags,
+): ProcessSpec {
+  const extra =
+    program === "kube-proxy" ? [] : settingList(settings, `${program}-arg`).map((arg) => arg.replace(/^-*/, "--"));
+  const args = flagArguments({ ...flags, "health-port": plan.healthPort, "log-level": settings["log-level"] });
+  return { name: plan.process, group: "node", command: [...programCommand(program), ...args, ...extra] };
 }

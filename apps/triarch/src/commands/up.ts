@@ -1,7 +1,7 @@
 import colours from "picocolors";
 import { seededRng, systemClock } from "@triarch/base";
 import { kubeClientFromFile, type BalancedKubeClient } from "@triarch/client";
-import { ensureClusterFiles } from "../cluster/certificates.ts";
+import { ensureCredentials } from "../cluster/certificates.ts";
 import {
   clusterPaths,
   hostPorts,
@@ -15,8 +15,8 @@ import {
 import { applyExample, askExample, exampleState } from "../cluster/example.ts";
 import { prepareMachine } from "../cluster/machine.ts";
 import { requireFreePorts } from "../cluster/ports.ts";
-import { clusterProcesses } from "../cluster/processes.ts";
-import { ownProgram } from "../programs.ts";
+import { localTopology } from "../cluster/local-topology.ts";
+import { prepareProcesses } from "../cluster/processes.ts";
 import { takeDown } from "../cluster/take-down.ts";
 import { waitFor } from "../cluster/wait.ts";
 import { CommandFailure } from "../errors.ts";
@@ -68,9 +68,8 @@ export async function upCommand(options: UpOptions, signal: AbortSignal): Promis
   if (runtime === "docker") await requireNoOtherNetwork(spec);
   if (known === undefined) await writeClusterSpec(paths, spec);
 
-  const files = await progress.step("Certificates and configuration", () =>
-    ensureClusterFiles(spec, paths, systemClock.nowMs()),
-  );
+  const topology = localTopology(spec, paths);
+  await progress.step("Certificates and configuration", () => ensureCredentials(topology, systemClock.nowMs()));
   if (runtime === "docker") {
     await progress.step(
       "Node networks",
@@ -81,10 +80,8 @@ export async function upCommand(options: UpOptions, signal: AbortSignal): Promis
       () => `bridge ${bridgeName(spec.clusterId)}, ${spec.workers.length} network namespaces`,
     );
   }
-  const processes = await clusterProcesses(spec, paths, files, { logLevel: options.logLevel });
+  const processes = await prepareProcesses(topology, options.logLevel);
   const handle = await startSupervisor(paths, processes, {
-    clusterId: spec.clusterId,
-    program: ownProgram(),
     onLine: (line) => progress.note(line),
   });
   try {

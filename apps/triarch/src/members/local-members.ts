@@ -8,7 +8,7 @@ import { rename, rm } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
 import { systemClock } from "@triarch/base";
 import { runCommand } from "@triarch/machine";
-import { ensureClusterFiles } from "../cluster/certificates.ts";
+import { localTopology } from "../cluster/local-topology.ts";
 import {
   limits,
   masterInSlot,
@@ -21,7 +21,7 @@ import {
   type MasterSpec,
 } from "../cluster/cluster-spec.ts";
 import { requireFreePorts } from "../cluster/ports.ts";
-import { clusterProcesses, configFileOf, processNamesOf } from "../cluster/processes.ts";
+import { prepareProcesses, configFileOf, processNamesOf } from "../cluster/processes.ts";
 import { waitFor } from "../cluster/wait.ts";
 import { CommandFailure } from "../errors.ts";
 import { bridgeName } from "../network/host-network.ts";
@@ -179,18 +179,13 @@ async function startMaster(cluster: LocalCluster, master: MasterSpec): Promise<v
   });
 }
 
-/**
- * Brings files in line with the spec, starts those of the named processes that the supervisor does not have, and the
- * balancer anew: it reads the masters' addresses once.
- */
+/** Updates credentials, the balancer and configuration files, and starts the named processes that are missing. */
 async function prepare({ spec, paths, logLevel }: LocalCluster, names: readonly string[] = []): Promise<void> {
-  const files = await ensureClusterFiles(spec, paths, systemClock.nowMs());
-  const processes = await clusterProcesses(spec, paths, files, { logLevel });
   const supervisor = new SupervisorClient(paths);
+  await supervisor.refresh();
+  const processes = await prepareProcesses(localTopology(spec, paths), logLevel);
   const running = new Set((await supervisor.status())?.map(({ name }) => name));
   for (const one of processes) if (names.includes(one.name) && !running.has(one.name)) await supervisor.add(one);
-  await supervisor.order("stop", "balancer");
-  await supervisor.order("start", "balancer");
 }
 
 async function catchUp({ access, paths, progress, signal }: LocalCluster, master: MasterSpec): Promise<void> {

@@ -1,8 +1,8 @@
 // One supervised process: runs it, writes its output to its log, starts it again with back-off when it dies.
-import { spawn, type ChildProcess } from "node:child_process";
-import { closeSync, existsSync, openSync, renameSync, statSync } from "node:fs";
+import { randomBytes } from "node:crypto";
 import { join } from "node:path";
-import type { ProcessSpec, ProcessStatus } from "./process-spec.ts";
+import { launch, type Run } from "./launch.ts";
+import type { LeaseCandidate, ProcessSpec, ProcessStatus } from "./process-spec.ts";
 
 /** Restart delay: doubles from first to maximum; back to first after the process ran for `stableMs`. */
 const backoffFirstMs = 200;
@@ -10,27 +10,35 @@ const backoffMaxMs = 10_000;
 const stableMs = 20_000;
 /** A process that does not end this long after SIGTERM is killed. */
 const stopTimeoutMs = 15_000;
-/** A log that is larger at a start is moved to `.1`, whose predecessor goes. */
-const logBytesMax = 64 * 1024 * 1024;
+
+export interface ProcessHooks {
+  say(line: string): void;
+  changed(): void;
+  /** A run of a leader election candidate has exited. */
+  candidateExited?(lease: LeaseCandidate): void;
+}
 
 export class SupervisedProcess {
   readonly spec: ProcessSpec;
   readonly logFile: string;
-  readonly #say: (line: string) => void;
-  readonly #changed: () => void;
-  #child: ChildProcess | undefined;
+  readonly #hooks: ProcessHooks;
+  #child: Run | undefined;
   #state: ProcessStatus["state"] = "stopped";
   #restarts = 0;
   #lastExit: string | undefined;
   #backoffMs = backoffFirstMs;
   #timer: NodeJS.Timeout | undefined;
-  #wanted = false;
+  #wanted: boolean | undefined;
 
-  constructor(spec: ProcessSpec, logFolder: string, hooks: { say(line: string): void; changed(): void }) {
+  constructor(spec: ProcessSpec, logFolder: string, hooks: ProcessHooks) {
     this.spec = spec;
     this.logFile = join(logFolder, `${spec.name}.log`);
-    this.#say = (line) => hooks.say(line);
-    this.#changed = () => hooks.changed();
+    this.#hooks = hooks;
+  }
+
+  /** It has never been started, held or stopped. */
+  get isPending(): boolean {
+    return this.#wanted === undefined;
   }
 
   get status(): ProcessStatus {
@@ -49,24 +57,24 @@ export class SupervisedProcess {
     this.#wanted = true;
     clearTimeout(this.#timer);
     if (this.#child !== undefined) return;
-    if (existsSync(this.logFile) && statSync(this.logFile).size > logBytesMax)
-      renameSync(this.logFile, `${this.logFile}.1`);
-    const log = openSync(this.logFile, "a");
-    const [file, ...args] = this.spec.command;
+    const { spec } = this;
+    const lease = spec.lease && { ...spec.lease, identity: `${spec.lease.identity}_${randomBytes(4).toString("hex")}` };
     const startedAt = performance.now();
-    const child = spawn(file, args, {
-      stdio: ["ignore", log, log],
-      env: { ...process.env, ...this.spec.env },
-      detached: true, // a Ctrl-C of the terminal is the supervisor's to handle, in order
-    });
-    closeSync(log);
-    this.#child = child;
+    this.#child = launch(
+      lease === undefined ? spec : { ...spec, command: [...spec.command, "--identity", lease.identity] },
+      this.logFile,
+    );
     this.#state = "running";
-    child.once("error", (error) => this.#ended(`could not start: ${error.message}`, startedAt));
-    child.once("exit", (code, signal) => {
-      this.#ended(signal === null ? `exit code ${code ?? "?"}` : `signal ${signal}`, startedAt);
+    void this.#child.exited.then((how) => {
+      if (lease !== undefined) this.#hooks.candidateExited?.(lease);
+      this.#ended(how, startedAt);
     });
-    this.#changed();
+    this.#hooks.changed();
+  }
+
+  /** Ends the current run at once, as a crash would. */
+  kill(): void {
+    this.#child?.kill();
   }
 
   /** Kept down until `start`: when it dies it is not started again. */
@@ -74,7 +82,7 @@ export class SupervisedProcess {
     this.#wanted = false;
     clearTimeout(this.#timer);
     if (this.#child === undefined) this.#state = "held";
-    this.#changed();
+    this.#hooks.changed();
   }
 
   /** SIGTERM, then SIGKILL; resolves when it is gone. */
@@ -86,18 +94,13 @@ export class SupervisedProcess {
       this.#state = "stopped";
       return;
     }
-    await new Promise<void>((resolve) => {
-      const kill = setTimeout(() => {
-        this.#say(`${this.spec.name} did not end in ${stopTimeoutMs / 1000} s, killing it`);
-        child.kill("SIGKILL");
-      }, stopTimeoutMs);
-      child.once("exit", () => {
-        clearTimeout(kill);
-        resolve();
-      });
-      child.kill("SIGCONT"); // a paused process cannot end
-      child.kill("SIGTERM");
-    });
+    const timer = setTimeout(() => {
+      this.#hooks.say(`${this.spec.name} did not exit within ${stopTimeoutMs / 1000} s; killing it`);
+      child.kill();
+    }, stopTimeoutMs);
+    child.requestStop();
+    await child.exited;
+    clearTimeout(timer);
     this.#state = "stopped";
   }
 
@@ -107,7 +110,7 @@ export class SupervisedProcess {
     this.#lastExit = how;
     if (!this.#wanted) {
       this.#state = this.#state === "stopped" ? "stopped" : "held";
-      this.#changed();
+      this.#hooks.changed();
       return;
     }
     if (performance.now() - startedAt > stableMs) this.#backoffMs = backoffFirstMs;
@@ -115,8 +118,8 @@ export class SupervisedProcess {
     this.#backoffMs = Math.min(backoffMaxMs, waitMs * 2);
     this.#state = "backoff";
     this.#restarts += 1;
-    this.#say(`${this.spec.name} ended (${how}); starting it again in ${waitMs / 1000} s; log: ${this.logFile}`);
+    this.#hooks.say(`${this.spec.name} exited (${how}); restarting in ${waitMs / 1000} s; log: ${this.logFile}`);
     this.#timer = setTimeout(() => this.start(), waitMs);
-    this.#changed();
+    this.#hooks.changed();
   }
 }

@@ -1,3 +1,15 @@
+import { createHash } from "node:crypto";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { ClusterPaths } from "../cluster/cluster-spec.ts";
+import type { RunningProcess } from "./running-process.ts";
+
+/** A Lease in kube-system, and the prefix of a candidate's holder identity. */
+export interface LeaseCandidate {
+  readonly name: string;
+  readonly identity: string;
+}
+
 /** A process of the cluster that the supervisor keeps running. */
 export interface ProcessSpec {
   /** Unique in the cluster; names the log file too. */
@@ -6,6 +18,10 @@ export interface ProcessSpec {
   readonly env?: Readonly<Record<string, string>>;
   /** What it is, for grouping: processes of one group stop together, groups in the order of `stopOrder`. */
   readonly group: "balancer" | "master" | "control" | "node";
+  /** The Lease that the supervisor releases if this process exits while holding it. */
+  readonly lease?: LeaseCandidate;
+  /** Runs as a thread of the supervisor, which saves the memory of a Node process. */
+  readonly thread?: boolean;
 }
 
 export const stopOrder: readonly ProcessSpec["group"][] = ["node", "control", "master", "balancer"];
@@ -13,7 +29,7 @@ export const stopOrder: readonly ProcessSpec["group"][] = ["node", "control", "m
 export interface ProcessStatus {
   readonly name: string;
   readonly group: ProcessSpec["group"];
-  /** Undefined while it does not run. */
+  /** Undefined while it is not running, and for a thread. */
   readonly pid: number | undefined;
   readonly state: "running" | "backoff" | "held" | "stopped";
   readonly restarts: number;
@@ -23,9 +39,26 @@ export interface ProcessStatus {
 
 /** What the supervisor is given at its start, as a file. */
 export interface SupervisorPlan {
-  readonly clusterId: string;
+  readonly dataDir: string;
   readonly processes: readonly ProcessSpec[];
-  readonly logFolder: string;
-  readonly socket: string;
-  readonly stateFile: string;
+}
+
+/** The content of run/processes.json. */
+export interface SupervisorState {
+  readonly supervisor: RunningProcess;
+  readonly processes: readonly RunningProcess[];
+}
+
+/** The kernel limits the path of a unix socket to 108 bytes. */
+const socketPathBytesMax = 100;
+
+/** The supervisor's files in a data directory. */
+export function supervisorFiles(paths: ClusterPaths) {
+  const inside = join(paths.run, "supervisor.sock");
+  const short = join(tmpdir(), `triarch-${createHash("sha256").update(paths.root).digest("hex").slice(0, 16)}.sock`);
+  return {
+    plan: join(paths.run, "plan.json"),
+    state: join(paths.run, "processes.json"),
+    socket: Buffer.byteLength(inside) > socketPathBytesMax ? short : inside,
+  };
 }

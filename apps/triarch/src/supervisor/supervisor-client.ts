@@ -1,30 +1,20 @@
 import { spawn } from "node:child_process";
 import { mkdir, open, readFile, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { createHash } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
-import { Client } from "undici";
 import type { ClusterPaths } from "../cluster/cluster-spec.ts";
 import { CommandFailure } from "../errors.ts";
-import type { ProcessSpec, ProcessStatus, SupervisorPlan } from "./process-spec.ts";
+import { requestJson } from "../http-json.ts";
+import { ownProgram } from "../programs.ts";
+import {
+  supervisorFiles,
+  type ProcessSpec,
+  type ProcessStatus,
+  type SupervisorPlan,
+  type SupervisorState,
+} from "./process-spec.ts";
 import { isRunning, type RunningProcess } from "./running-process.ts";
-import type { SupervisorState } from "./supervisor.ts";
 
-/** Longest path of a unix socket (the kernel's limit is 108 bytes with the end). */
-const socketPathMax = 100;
-
-function supervisorFiles(paths: ClusterPaths) {
-  const inside = join(paths.run, "supervisor.sock");
-  const short = join(tmpdir(), `triarch-${createHash("sha256").update(paths.root).digest("hex").slice(0, 16)}.sock`);
-  return {
-    plan: join(paths.run, "plan.json"),
-    state: join(paths.run, "processes.json"),
-    socket: inside.length > socketPathMax ? short : inside,
-  };
-}
-
-/** Orders for the supervisor of one data directory. */
+/** Controls the supervisor of one data directory. */
 export class SupervisorClient {
   readonly #paths: ClusterPaths;
 
@@ -35,33 +25,38 @@ export class SupervisorClient {
   /** @returns undefined when no supervisor answers */
   async status(): Promise<readonly ProcessStatus[] | undefined> {
     try {
-      return (await this.#ask("GET", "/status")) as readonly ProcessStatus[];
+      return (await this.#request("GET", "/status")) as readonly ProcessStatus[];
     } catch {
       return undefined;
     }
   }
 
   /** `remove`: stop it and forget it. */
-  async order(order: "hold" | "start" | "stop" | "remove", name: string): Promise<void> {
-    await this.#ask("POST", `/${order}/${name}`);
+  async order(order: "hold" | "start" | "stop" | "kill" | "remove", name: string): Promise<void> {
+    await this.#request("POST", `/${order}/${name}`);
   }
 
   /** Another process from now on; the next `up` has to know of it by itself. */
   async add(process: ProcessSpec): Promise<void> {
-    await this.#ask("POST", "/add", process);
+    await this.#request("POST", "/add", process);
   }
 
-  /** Asks for an orderly end and waits for it; then ends whatever is left. */
+  /** Resolves when certificates, kubeconfigs and the balancer match the current members. `rotate` reissues every leaf. */
+  async refresh({ rotate = false } = {}): Promise<void> {
+    await this.#request("POST", rotate ? "/rotate" : "/refresh");
+  }
+
+  /** Requests a graceful shutdown and waits for it, then kills what is left. */
   async shutDown(timeoutMs = 60_000): Promise<void> {
-    const left = await this.#leftOver();
+    const left = await this.liveProcesses();
     try {
-      await this.#ask("POST", "/shutdown");
+      await this.#request("POST", "/shutdown");
       await this.#waitGone(left, timeoutMs);
     } catch {
-      // Nobody answers: end the processes ourselves.
+      // The supervisor is gone, so its processes are signalled directly.
     }
     const running = left.filter(isRunning);
-    for (const one of running) signal(one, "SIGTERM");
+    for (const child of running) for (const name of ["SIGCONT", "SIGTERM"] as const) signal(child, name);
     await this.#waitGone(running, 15_000);
     for (const one of running.filter(isRunning)) signal(one, "SIGKILL");
     await this.#waitGone(running, 5_000);
@@ -72,8 +67,8 @@ export class SupervisorClient {
     while (all.some(isRunning) && performance.now() < deadline) await delay(50);
   }
 
-  /** The supervisor and its processes as the state file has them. */
-  async #leftOver(): Promise<RunningProcess[]> {
+  /** The recorded processes that are still running, whether or not the supervisor is. */
+  async liveProcesses(): Promise<RunningProcess[]> {
     try {
       const state = JSON.parse(await readFile(supervisorFiles(this.#paths).state, "utf8")) as SupervisorState;
       return [state.supervisor, ...state.processes].filter(isRunning);
@@ -84,22 +79,17 @@ export class SupervisorClient {
 
   /** Whether anything of an earlier run still lives. */
   async hasLeftOvers(): Promise<boolean> {
-    return (await this.#leftOver()).length > 0;
+    return (await this.liveProcesses()).length > 0;
   }
 
-  async #ask(method: "GET" | "POST", path: string, body?: object): Promise<unknown> {
-    const client = new Client("http://supervisor", { socketPath: supervisorFiles(this.#paths).socket });
-    try {
-      const sent = body === undefined ? {} : { body: JSON.stringify(body) };
-      const answer = await client.request({ method, path, ...sent, headersTimeout: 30_000 });
-      const answered: unknown = await answer.body.json();
-      if (answer.statusCode >= 300) {
-        throw new CommandFailure(`the supervisor refused ${path}: ${JSON.stringify(answered)}`);
-      }
-      return answered;
-    } finally {
-      await client.destroy();
-    }
+  async #request(method: "GET" | "POST", path: string, body?: object): Promise<unknown> {
+    const socketPath = supervisorFiles(this.#paths).socket;
+    return requestJson(`http://supervisor${path}`, {
+      socketPath,
+      method,
+      body,
+      timeoutMs: method === "GET" ? 10_000 : 60_000,
+    });
   }
 }
 
@@ -110,25 +100,16 @@ export async function startSupervisor(
   paths: ClusterPaths,
   processes: readonly ProcessSpec[],
   options: {
-    readonly clusterId: string;
-    /** How to run this program again, to be followed by `supervise PLAN`. */
-    readonly program: readonly [string, ...string[]];
     readonly onLine: (line: string) => void;
   },
 ): Promise<SupervisorHandle> {
   const files = supervisorFiles(paths);
   await mkdir(paths.run, { recursive: true });
   await mkdir(paths.logs, { recursive: true });
-  const plan: SupervisorPlan = {
-    clusterId: options.clusterId,
-    processes,
-    logFolder: paths.logs,
-    socket: files.socket,
-    stateFile: files.state,
-  };
-  await writeFile(files.plan, JSON.stringify(plan, undefined, 2));
-  const log = await open(paths.log("supervisor"), "a");
-  const [file, ...args] = options.program;
+  const plan: SupervisorPlan = { dataDir: paths.root, processes };
+  await writeFile(files.plan, JSON.stringify(plan, undefined, 2), { mode: 0o600 });
+  const log = await open(paths.log("supervisor"), "a", 0o600);
+  const [file, ...args] = ownProgram();
   const child = spawn(file, [...args, "supervise", files.plan], {
     detached: true,
     stdio: ["ignore", log.fd, log.fd, "ipc"],
@@ -139,7 +120,7 @@ export async function startSupervisor(
     child.once("error", reject);
     child.once("exit", (code) => {
       reject(
-        new CommandFailure(`the supervisor ended at once (code ${code ?? "?"})`, {
+        new CommandFailure(`the supervisor exited during start-up (code ${code ?? "?"})`, {
           remedy: `see ${paths.log("supervisor")}`,
         }),
       );

@@ -1,134 +1,156 @@
-// The process that keeps a local cluster's processes running. Started by `triarch up`; takes orders over a unix socket;
-// leaves pids and start times in a file, so that `triarch down` can end what a killed supervisor left behind.
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
-import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
-import { createRegistry, Gauge } from "@triarch/telemetry";
+// Keeps the processes of one data directory running. It records their pids and start times in a file, so that other
+// commands find the processes of a supervisor that was killed.
+import { renameSync, rmSync, writeFileSync } from "node:fs";
+import type { Server } from "node:http";
+import { setTimeout as delay } from "node:timers/promises";
+import { ensurePrivateDirectory } from "@triarch/pki";
+import type { ClusterPaths } from "../cluster/cluster-spec.ts";
+import type { Topology } from "../cluster/topology.ts";
+import { messageOf } from "../errors.ts";
+import { HttpFailure } from "../http-json.ts";
+import { setting } from "../settings/settings.ts";
+import { isApiReady, releaseLease } from "./api-calls.ts";
 import { SupervisedProcess } from "./child-process.ts";
-import { processStartTime, type RunningProcess } from "./running-process.ts";
-import { stopOrder, type ProcessSpec, type SupervisorPlan } from "./process-spec.ts";
+import { serveControlSocket } from "./control-socket.ts";
+import { rotateLog } from "./log-rotation.ts";
+import { stopOrder, supervisorFiles, type ProcessSpec, type SupervisorState } from "./process-spec.ts";
+import { processStartTime } from "./running-process.ts";
 
-export interface SupervisorState {
-  readonly supervisor: RunningProcess;
-  readonly processes: readonly RunningProcess[];
+/** The other components start when the API is ready, or after this time. */
+const mastersFirstMs = 15_000;
+const logCheckIntervalMs = 5_000;
+const refreshIntervalMaxMs = 10_000;
+
+export interface SupervisorOptions {
+  readonly topology: Topology;
+  readonly certificateLifetimeMs: number;
+  readonly say: (line: string) => void;
+  /** Updates certificates, kubeconfigs and endpoints. Calls never overlap. @returns the current topology */
+  readonly refresh: (options: { readonly rotate: boolean }) => Promise<Topology>;
 }
 
-/** Runs until it is told to stop, by the socket, a signal, or the end of the process that started it. */
-export async function runSupervisor(planFile: string): Promise<void> {
-  const plan = JSON.parse(readFileSync(planFile, "utf8")) as SupervisorPlan;
-  const finished = Promise.withResolvers<void>();
-  const say = (line: string): void => {
-    console.error(`${new Date().toISOString()} ${line}`);
-    if (process.connected) process.send?.({ line });
-  };
-  const processes = new Map<string, SupervisedProcess>();
-  const writeState = (): void => {
-    const running = [...processes.values()].flatMap(({ status }) =>
-      status.pid === undefined
-        ? []
-        : [{ name: status.name, pid: status.pid, startTime: processStartTime(status.pid) ?? "" }],
+export class Supervisor {
+  readonly processes = new Map<string, SupervisedProcess>();
+  readonly paths: ClusterPaths;
+  readonly #options: SupervisorOptions;
+  readonly #stopping = new AbortController();
+  readonly #stopped = Promise.withResolvers<void>();
+  #topology: Topology;
+  #socket: Server | undefined;
+  #refreshing: Promise<unknown> = Promise.resolve();
+
+  constructor(options: SupervisorOptions) {
+    this.#options = options;
+    this.#topology = options.topology;
+    this.paths = options.topology.paths;
+  }
+
+  get topology(): Topology {
+    return this.#topology;
+  }
+
+  /** Aborts when the shutdown begins. */
+  get signal(): AbortSignal {
+    return this.#stopping.signal;
+  }
+
+  /** Resolves when every process has exited. */
+  get stopped(): Promise<void> {
+    return this.#stopped.promise;
+  }
+
+  /** Opens the control socket and starts the masters; the other processes follow in the background. */
+  async start(specs: readonly ProcessSpec[]): Promise<void> {
+    await Promise.all([this.paths.run, this.paths.logs].map((folder) => ensurePrivateDirectory(folder)));
+    const children = specs.map((spec) => this.add(spec));
+    this.#socket = await serveControlSocket(this);
+    const masters = children.filter((child) => child.spec.group === "master");
+    for (const master of masters) master.start();
+    void this.#startAfterApi(children, masters.length > 0 ? mastersFirstMs : 0);
+    const refreshIntervalMs = Math.min(refreshIntervalMaxMs, this.#options.certificateLifetimeMs / 20);
+    void this.#repeat("refresh certificates and endpoints", refreshIntervalMs, () => this.refresh());
+    void this.#repeat("rotate logs", logCheckIntervalMs, () => this.#rotateLogs());
+  }
+
+  /** Registers a process without starting it. */
+  add(spec: ProcessSpec): SupervisedProcess {
+    if (this.processes.has(spec.name)) throw new HttpFailure(409, `process ${spec.name} already exists`);
+    const { say } = this.#options;
+    const child = new SupervisedProcess(spec, this.paths.logs, {
+      say,
+      changed: () => this.#writeState(),
+      candidateExited: (lease) => {
+        if (this.signal.aborted) return;
+        releaseLease(this.#topology, lease, this.signal).then(
+          (released) => released && say(`released Lease ${lease.name}, which ${spec.name} held`),
+          (error: unknown) => say(`cannot release Lease ${lease.name}; it will expire: ${messageOf(error)}`),
+        );
+      },
+    });
+    this.processes.set(spec.name, child);
+    return child;
+  }
+
+  /** Resolves when a refresh that began after this call has finished. */
+  refresh(rotate = false): Promise<void> {
+    const next = this.#refreshing.then(async () => {
+      if (!this.signal.aborted) this.#topology = await this.#options.refresh({ rotate });
+    });
+    this.#refreshing = next.catch(() => undefined);
+    return next;
+  }
+
+  /** Stops workers, then control components, then masters. */
+  async stop(reason: string): Promise<void> {
+    if (this.signal.aborted) return this.stopped;
+    this.#stopping.abort();
+    this.#options.say(`stopping: ${reason}`);
+    for (const group of stopOrder) {
+      const children = [...this.processes.values()].filter((child) => child.spec.group === group);
+      await Promise.all(children.map((child) => child.stop()));
+    }
+    await this.#refreshing;
+    this.#socket?.close().closeAllConnections();
+    rmSync(supervisorFiles(this.paths).state, { force: true });
+    this.#stopped.resolve();
+  }
+
+  async #startAfterApi(children: readonly SupervisedProcess[], waitMs: number): Promise<void> {
+    const deadlineMs = performance.now() + waitMs;
+    while (performance.now() < deadlineMs && !this.signal.aborted && !(await isApiReady(this.#topology)))
+      await delay(100);
+    if (!this.signal.aborted) for (const child of children) if (child.isPending) child.start();
+  }
+
+  /** Runs `task` until shutdown. A failure that repeats is logged once. */
+  async #repeat(action: string, intervalMs: number, task: () => Promise<void>): Promise<void> {
+    let lastFailure: string | undefined;
+    while (await delay(intervalMs, true, { signal: this.signal }).catch(() => false)) {
+      const failure = await task().then(() => undefined, messageOf);
+      if (failure !== undefined && failure !== lastFailure && !this.signal.aborted)
+        this.#options.say(`cannot ${action}; retrying: ${failure}`);
+      lastFailure = failure;
+    }
+  }
+
+  async #rotateLogs(): Promise<void> {
+    const sizeBytesMax = Number(setting(this.#topology.settings, "log-max-size")) * 1024 * 1024;
+    for (const name of ["supervisor", ...this.processes.keys()]) await rotateLog(this.paths.log(name), sizeBytesMax);
+  }
+
+  #writeState(): void {
+    const running = (name: string, pid: number) => ({ name, pid, startTime: processStartTime(pid) ?? "" });
+    const processes = [...this.processes.values()].flatMap(({ status: { name, pid } }) =>
+      pid === undefined ? [] : [running(name, pid)],
     );
-    const own = { name: "supervisor", pid: process.pid, startTime: processStartTime(process.pid) ?? "" };
-    const state: SupervisorState = { supervisor: own, processes: running };
-    writeFileSync(plan.stateFile, JSON.stringify(state));
-  };
-  for (const spec of plan.processes) {
-    processes.set(spec.name, new SupervisedProcess(spec, plan.logFolder, { say, changed: writeState }));
-  }
-
-  let stopping: Promise<void> | undefined;
-  const stop = (why: string): Promise<void> => {
-    stopping ??= (async () => {
-      say(`stopping everything: ${why}`);
-      for (const group of stopOrder) {
-        await Promise.all([...processes.values()].filter((one) => one.spec.group === group).map((one) => one.stop()));
-      }
-      server.close();
-      server.closeAllConnections();
-      rmSync(plan.socket, { force: true });
-      rmSync(plan.stateFile, { force: true });
-      if (process.connected) process.disconnect?.(); // the channel would keep this process alive
-      finished.resolve();
-    })();
-    return stopping;
-  };
-
-  const registry = createRegistry("supervisor");
-  new Gauge({
-    name: "supervisor_process_restarts",
-    help: "restarts since the supervisor started",
-    labelNames: ["process"],
-    registers: [registry],
-    collect() {
-      for (const one of processes.values()) this.set({ process: one.spec.name }, one.status.restarts);
-    },
-  });
-  const server = createServer((request, response) => {
-    void answer(request, response).catch((error: unknown) => response.writeHead(500).end(String(error)));
-  });
-  const orders: Readonly<Record<string, (one: SupervisedProcess) => unknown>> = {
-    hold: (one) => one.hold(),
-    start: (one) => one.start(),
-    stop: (one) => one.stop(),
-    remove: (one) => one.stop(),
-  };
-  async function answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const [, order = "", name = ""] = (request.url ?? "").split("/");
-    const json = (code: number, body: unknown): void => {
-      response.writeHead(code, { "content-type": "application/json" }).end(JSON.stringify(body));
-    };
-    if (order === "livez" || order === "readyz") return void response.end("ok");
-    if (order === "metrics")
-      return void response.setHeader("content-type", registry.contentType).end(await registry.metrics());
-    if (order === "status")
-      return json(
-        200,
-        [...processes.values()].map((one) => one.status),
-      );
-    if (order === "shutdown") {
-      json(202, {});
-      return stop("asked to");
+    const state: SupervisorState = { supervisor: running("supervisor", process.pid), processes };
+    const file = supervisorFiles(this.paths).state;
+    try {
+      writeFileSync(`${file}.new`, JSON.stringify(state), { mode: 0o600 });
+      renameSync(`${file}.new`, file);
+    } catch (error) {
+      // The supervisor must survive a full disk: it restarts the master when space returns.
+      this.#options.say(`cannot write ${file}: ${messageOf(error)}`);
     }
-    if (order === "add" && request.method === "POST") {
-      const spec = (await jsonOf(request)) as ProcessSpec;
-      if (processes.has(spec.name)) return json(409, { message: `there is a process ${spec.name}` });
-      const added = new SupervisedProcess(spec, plan.logFolder, { say, changed: writeState });
-      processes.set(spec.name, added);
-      added.start();
-      return json(200, added.status);
-    }
-    const carryOut = orders[order];
-    const one = processes.get(name);
-    if (carryOut === undefined || one === undefined) return json(404, { message: `no order "${order}" for "${name}"` });
-    await carryOut(one);
-    if (order === "remove") processes.delete(name);
-    writeState();
-    json(200, one.status);
   }
-
-  rmSync(plan.socket, { force: true });
-  await new Promise<void>((resolve, reject) => {
-    server.once("error", reject);
-    server.listen(plan.socket, resolve);
-  });
-  process.on("SIGTERM", () => void stop("SIGTERM"));
-  process.on("SIGINT", () => void stop("SIGINT"));
-  // The program that started it may end without it only after it said so.
-  let onItsOwn = false;
-  process.on("message", (message: { readonly detach?: boolean }) => {
-    onItsOwn ||= message.detach === true;
-    if (onItsOwn) process.disconnect?.();
-  });
-  process.once("disconnect", () => {
-    if (!onItsOwn) void stop("the program that started it is gone");
-  });
-  writeState();
-  for (const one of processes.values()) one.start();
-  if (process.connected) process.send?.({ ready: true });
-  await finished.promise;
-}
-
-async function jsonOf(request: IncomingMessage): Promise<unknown> {
-  const chunks: Buffer[] = [];
-  for await (const chunk of request) chunks.push(chunk as Buffer);
-  return JSON.parse(Buffer.concat(chunks).toString("utf8"));
 }

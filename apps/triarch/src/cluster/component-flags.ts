@@ -1,0 +1,80 @@
+// The flags of each component, for `up`, `server` and `agent` alike. Undefined and empty values are left out.
+import { join } from "node:path";
+import { setting, settingList } from "../settings/settings.ts";
+import { kubeconfigOf } from "./identities.ts";
+import type { Topology, WorkerPlan } from "./topology.ts";
+
+export type Flags = Readonly<Record<string, string | number | boolean | readonly string[] | undefined>>;
+
+/** Flags as arguments; a list becomes one comma-separated value. */
+export function flagArguments(flags: Flags): string[] {
+  return Object.entries(flags).flatMap(([name, value]) => {
+    if (value === undefined || value === false || String(value) === "") return [];
+    return value === true ? [`--${name}`] : [`--${name}`, String(value)];
+  });
+}
+
+export function schedulerFlags({ paths }: Topology): Flags {
+  return { kubeconfig: kubeconfigOf(paths, "scheduler") };
+}
+
+export function controllerManagerFlags({ paths, settings }: Topology): Flags {
+  return {
+    kubeconfig: kubeconfigOf(paths, "controller-manager"),
+    "root-ca-file": join(paths.pki, "ca.crt"),
+    "cluster-signing-cert-file": join(paths.pki, "ca.crt"),
+    "cluster-signing-key-file": join(paths.pki, "ca.key"),
+    "service-account-private-key-file": join(paths.pki, "sa.key"),
+    "cluster-cidr": setting(settings, "cluster-cidr"),
+    "node-cidr-mask-size-ipv4": settings["node-cidr-mask-size"],
+    "load-balancer-pool": settings["load-balancer-pool"],
+    ...(settings.timing === "fast" ? { "node-monitor-grace-period": 5, "node-eviction-rate": 10 } : {}),
+  };
+}
+
+export function kubeletFlags({ paths, settings, runtime, clusterId }: Topology, worker: WorkerPlan): Flags {
+  const zone = settingList(settings, "zone").map((name) => `topology.kubernetes.io/zone=${name}`);
+  return {
+    kubeconfig: kubeconfigOf(paths, `${worker.name}-kubelet`),
+    "node-name": worker.name,
+    "node-ip": worker.ip,
+    port: worker.kubeletPort,
+    "data-dir": worker.dataDir,
+    runtime,
+    "cluster-id": clusterId,
+    "tls-cert": join(paths.pki, `${worker.name}-kubelet-server.crt`),
+    "tls-key": join(paths.pki, `${worker.name}-kubelet-server.key`),
+    "client-ca": join(paths.pki, "ca.crt"),
+    "cluster-domain": setting(settings, "cluster-domain"),
+    "resolv-conf": settings["resolv-conf"],
+    "node-labels": [...zone, ...settingList(settings, "node-label")],
+    "register-with-taints": settings["node-taint"],
+    ...(settings.timing === "fast" ? { "lease-period": 1 } : {}),
+  };
+}
+
+export function proxyFlags(topology: Topology, worker: WorkerPlan): Flags {
+  return {
+    ...routingFlags(topology),
+    kubeconfig: kubeconfigOf(topology.paths, `${worker.name}-proxy`),
+    "node-name": worker.name,
+    "resolv-conf": topology.settings["resolv-conf"],
+  };
+}
+
+export function hostProxyFlags(topology: Topology): Flags {
+  return {
+    ...routingFlags(topology),
+    kubeconfig: kubeconfigOf(topology.paths, "host-proxy"),
+    "node-name": "host",
+    host: true,
+  };
+}
+
+function routingFlags({ settings }: Topology): Flags {
+  return {
+    "node-routes": true,
+    "cluster-cidr": setting(settings, "cluster-cidr"),
+    "pod-routing": settings["pod-routing"],
+  };
+}

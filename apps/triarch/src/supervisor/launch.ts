@@ -1,0 +1,71 @@
+// Starts one run of a component, as a child process or as a thread of the supervisor.
+import { spawn } from "node:child_process";
+import { closeSync, openSync } from "node:fs";
+import { Worker } from "node:worker_threads";
+import type { ProcessSpec } from "./process-spec.ts";
+
+export interface Run {
+  /** Undefined for a thread. */
+  readonly pid: number | undefined;
+  /** Resolves with a description of the exit. */
+  readonly exited: Promise<string>;
+  requestStop(): void;
+  kill(): void;
+}
+
+/** Output is appended to `logFile`, or goes to the supervisor's standard error if the file cannot be opened. */
+export function launch(spec: ProcessSpec, logFile: string): Run {
+  const start = spec.thread === true ? startThread : startProcess;
+  let log: number;
+  try {
+    log = openSync(logFile, "a", 0o600);
+  } catch {
+    return start(spec, process.stderr.fd);
+  }
+  const run = start(spec, log);
+  return { ...run, exited: run.exited.finally(() => closeSync(log)) };
+}
+
+function startProcess({ command: [file, ...args], env }: ProcessSpec, log: number): Run {
+  // Detached, so that Ctrl-C reaches only the supervisor, which stops the processes in order.
+  const child = spawn(file, args, { stdio: ["ignore", log, log], env: { ...process.env, ...env }, detached: true });
+  return {
+    pid: child.pid,
+    exited: new Promise((resolve) => {
+      child.once("error", (error) => resolve(`could not start: ${error.message}`));
+      child.once("exit", (code, signal) => resolve(signal === null ? `exit code ${code}` : `signal ${signal}`));
+    }),
+    requestStop: () => {
+      child.kill("SIGCONT"); // A paused process cannot handle SIGTERM.
+      child.kill("SIGTERM");
+    },
+    kill: () => void child.kill("SIGKILL"),
+  };
+}
+
+/** Threads receive no signals, so a message from the supervisor is delivered as SIGTERM. */
+const stopOnMessage = `import { parentPort } from "node:worker_threads";
+parentPort.once("message", () => process.emit("SIGTERM") || process.exit(0)).unref();`;
+
+function startThread({ command, env, name }: ProcessSpec, log: number): Run {
+  const [script = "", ...argv] = command.slice(command.findIndex((word, i) => i > 0 && !word.startsWith("-")));
+  const worker = new Worker(script, {
+    name,
+    argv,
+    env: { ...process.env, ...env, TRIARCH_LOG_FD: String(log) },
+    execArgv: [
+      "--disable-warning=ExperimentalWarning",
+      "--import",
+      `data:text/javascript,${encodeURIComponent(stopOnMessage)}`,
+    ],
+    resourceLimits: { maxYoungGenerationSizeMb: 12 },
+  });
+  let failure: string | undefined;
+  worker.on("error", (error) => (failure = String(error)));
+  return {
+    pid: undefined,
+    exited: new Promise((resolve) => worker.once("exit", (code) => resolve(failure ?? `exit code ${code}`))),
+    requestStop: () => worker.postMessage("stop"),
+    kill: () => void worker.terminate(),
+  };
+}
