@@ -1,12 +1,13 @@
 import { Option, type Command } from "commander";
 import { lazy } from "./action.ts";
 import { dataDir, json, port, shape } from "./options.ts";
+import { addSettingFlags } from "./setting-flags.ts";
 
 /** Registers `up`, `down` and `status`. */
 export function registerLocalCommands(program: Command): void {
-  program
+  const up = program
     .command("up")
-    .description("start a local cluster, or bring back the one in the data directory")
+    .description("start a local cluster, or restart the one in the data directory")
     .addOption(dataDir())
     .option("--masters <n>", "masters: 1, 3, 5 or 7 (default 3)", shape("masters"))
     .option("--workers <n>", "workers (default 2)", shape("workers"))
@@ -17,21 +18,22 @@ export function registerLocalCommands(program: Command): void {
     .option("--detach", "return when the cluster is up")
     .option("--no-system-packages", "do not install system packages")
     .option("--no-example", "do not apply the example")
-    .option("--log-level <levels>", "info, or info,raft=debug", "info")
+    .option("--log-level <levels>", "log level, optionally per component: info,raft=debug", "info")
     .action(lazy(async () => (await import("../commands/up.ts")).upCommand));
+  addSettingFlags(up, "up");
 
   program
     .command("down")
     .description("stop the cluster")
     .addOption(dataDir())
-    .option("--delete-data", "and delete its data directory")
+    .option("--delete-data", "also delete its data directory")
     .action(lazy(async () => (await import("../commands/down.ts")).downCommand));
 
   program
     .command("status")
-    .description("members, leader, lag, elected components and nodes")
+    .description("show members, leader, lag, elected components and nodes")
     .addOption(dataDir())
     .addOption(json())
-    .option("--watch", "again every second")
+    .option("--watch", "refresh every second")
     .action(lazy(async () => (await import("../commands/status.ts")).statusCommand));
 }

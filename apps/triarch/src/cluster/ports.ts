@@ -1,24 +1,23 @@
-import { createServer } from "node:net";
+import { once } from "node:events";
+import { connect, createServer } from "node:net";
 import { CommandFailure } from "../errors.ts";
 import { isCode } from "./cluster-spec.ts";
 
-/** @throws CommandFailure naming every port that somebody else holds; nothing stays open */
+/** @throws CommandFailure naming every loopback port that is in use */
 export async function requireFreePorts(ports: readonly number[]): Promise<void> {
   const busy = (await Promise.all(ports.map(async (port) => ((await isFree(port)) ? [] : [port])))).flat();
   if (busy.length === 0) return;
   const many = busy.length > 1;
   throw new CommandFailure(`port${many ? "s" : ""} ${busy.join(", ")} on 127.0.0.1 ${many ? "are" : "is"} in use`, {
-    remedy: "stop what listens there, or choose other ports with --base-port; nothing was changed",
+    remedy: "stop the program that listens there, or choose other ports with --base-port; nothing was changed",
   });
 }
 
-async function isFree(port: number): Promise<boolean> {
-  const server = createServer();
+/** Whether this process could listen on the port. @throws Error if `host` is not an address of this machine */
+export async function isFree(port: number, host = "127.0.0.1"): Promise<boolean> {
+  const server = createServer((socket) => socket.destroy());
   try {
-    await new Promise<void>((resolve, reject) => {
-      server.once("error", reject);
-      server.listen(port, "127.0.0.1", resolve);
-    });
+    await once(server.listen(port, host), "listening");
     return true;
   } catch (error) {
     if (isCode(error, "EADDRINUSE") || isCode(error, "EACCES")) return false;
@@ -26,4 +25,15 @@ async function isFree(port: number): Promise<boolean> {
   } finally {
     server.close();
   }
+}
+
+/** Whether the URL's port accepts a TCP connection within two seconds. */
+export async function isListening({ hostname, port }: URL): Promise<boolean> {
+  const socket = connect({ host: hostname.replace(/^\[|\]$/g, ""), port: Number(port || 443) });
+  const connected = await once(socket, "connect", { signal: AbortSignal.timeout(2_000) }).then(
+    () => true,
+    () => false,
+  );
+  socket.destroy();
+  return connected;
 }

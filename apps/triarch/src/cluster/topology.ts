@@ -1,6 +1,7 @@
 // What runs on this machine. A local cluster, a server and an agent are all described this way, and certificates,
 // configuration and processes are derived from the description alone.
-import ipaddr from "ipaddr.js";
+import { formatIp, parseIpRange } from "@triarch/apimachinery";
+import { assertDefined } from "@triarch/base";
 import type { StoreIdentity } from "../host/host-spec.ts";
 import { setting, type Settings } from "../settings/settings.ts";
 import type { ClusterPaths, Runtime } from "./cluster-spec.ts";
@@ -55,7 +56,9 @@ export interface Topology {
 
 /** An address of the primary Service range: offset 1 is the API, offset 10 is DNS. The range has at least 16 addresses. */
 export function serviceAddress(settings: Settings, offset: 1 | 10): string {
-  const [network] = ipaddr.parseCIDR(setting(settings, "service-cidr").split(",")[0] ?? "");
-  const bytes = network.toByteArray();
-  return ipaddr.fromByteArray(bytes.with(-1, (bytes.at(-1) ?? 0) + offset)).toString();
+  const range = assertDefined(
+    parseIpRange(setting(settings, "service-cidr").split(",")[0] ?? ""),
+    "service-cidr is valid",
+  );
+  return formatIp(range.family, range.first + BigInt(offset));
 }

@@ -6,7 +6,6 @@ import {
   clusterPaths,
   hostPorts,
   newClusterSpec,
-  readClusterSpec,
   writeClusterSpec,
   type ClusterPaths,
   type ClusterSpec,
@@ -22,6 +21,9 @@ import { waitFor } from "../cluster/wait.ts";
 import { CommandFailure } from "../errors.ts";
 import { bridgeName, bridgesPresent, setUpNetwork, tearDownNetwork } from "../network/host-network.ts";
 import { terminalProgress, type Progress } from "../output/progress.ts";
+import { mergeSettings, settingsFromFlags } from "../settings/parse-settings.ts";
+import { settingsOf } from "../settings/settings.ts";
+import { requireDataDirectory } from "../data-dir/data-directory.ts";
 import { collectStatus, memberStatuses } from "../status/collect.ts";
 import { startSupervisor, SupervisorClient } from "../supervisor/supervisor-client.ts";
 
@@ -43,7 +45,9 @@ const stepTimeoutMs = 90_000;
 export async function upCommand(options: UpOptions, signal: AbortSignal): Promise<number> {
   const progress = terminalProgress();
   const paths = clusterPaths(options.dataDir);
-  const known = await readClusterSpec(paths);
+  const directory = await requireDataDirectory(options.dataDir, ["local", "empty"]);
+  const known = directory.kind === "local" ? directory.spec : undefined;
+  const settings = mergeSettings(known && (known.settings ?? {}), settingsFromFlags(options, settingsOf("up")));
   if (known !== undefined) requireSameShape(known, options);
   const supervisor = new SupervisorClient(paths);
   if ((await supervisor.status()) !== undefined) {
@@ -63,10 +67,10 @@ export async function upCommand(options: UpOptions, signal: AbortSignal): Promis
       `the cluster in ${paths.root} has the ${known.runtime} runtime, which this machine does not offer now`,
     );
   }
-  const spec = known ?? newClusterSpec({ ...defaults, ...definedShape(options), runtime });
+  const spec = { ...(known ?? newClusterSpec({ ...defaults, ...definedShape(options), runtime })), settings };
   await requireFreePorts(hostPorts(spec));
   if (runtime === "docker") await requireNoOtherNetwork(spec);
-  if (known === undefined) await writeClusterSpec(paths, spec);
+  await writeClusterSpec(paths, spec);
 
   const topology = localTopology(spec, paths);
   await progress.step("Certificates and configuration", () => ensureCredentials(topology, systemClock.nowMs()));
