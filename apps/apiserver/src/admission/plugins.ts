@@ -36,6 +36,7 @@ export interface PluginOptions {
   /** Makes a namespace's default account; undefined: the controller manager does. */
   readonly makeDefault: ((namespace: string) => Promise<void>) | undefined;
   readonly webhooks: WebhookClient;
+  readonly defaultTolerationSeconds?: number | undefined;
   readonly newUid: () => string;
   readonly customResources: CustomResources;
   readonly conversions: Conversions;
@@ -55,7 +56,7 @@ export function admissionPlugins(options: PluginOptions): readonly AdmissionPlug
     taintNewNodes,
     podSecurity(store, namespaces),
     priority(store),
-    defaultTolerations,
+    defaultTolerations(options.defaultTolerationSeconds),
     defaultStorageClass(store),
     storageProtection,
     claimResize(store),

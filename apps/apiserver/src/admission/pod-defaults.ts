@@ -16,22 +16,21 @@ import { readFresh } from "../identity/bound-objects.ts";
 import type { ResourceStore } from "@triarch/api-storage";
 import { type AdmissionPlugin, type AdmissionRequest, isCore, refused } from "./admission.ts";
 
-/** Seconds a pod stays on a node that is not ready or not reachable. */
-const nodeTolerationSeconds = 300;
 const toleratedTaints = ["node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"];
 
-export const defaultTolerations: AdmissionPlugin = {
+/** @param seconds how long a pod stays on a node that is not ready or unreachable */
+export const defaultTolerations = (seconds = 300): AdmissionPlugin => ({
   name: "DefaultTolerationSeconds",
   admitCreate: (request) => {
-    if (isCore(request, "pods")) addTolerations(request.object);
+    if (isCore(request, "pods")) addTolerations(request.object, seconds);
   },
   // An update that takes them away gets them back.
   admitUpdate: (request, next) => {
-    if (isCore(request, "pods")) addTolerations(next);
+    if (isCore(request, "pods")) addTolerations(next, seconds);
   },
-};
+});
 
-function addTolerations(pod: MutableObject): void {
+function addTolerations(pod: MutableObject, tolerationSeconds: number): void {
   const spec = childOf(pod, "spec");
   const given = listAt(spec, "tolerations").filter(isObject);
   const added = toleratedTaints.filter((key) => !given.some((toleration) => tolerates(toleration, key)));
@@ -42,7 +41,7 @@ function addTolerations(pod: MutableObject): void {
       key,
       operator: "Exists",
       effect: "NoExecute",
-      tolerationSeconds: nodeTolerationSeconds,
+      tolerationSeconds,
     })),
   ];
 }

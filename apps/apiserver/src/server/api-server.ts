@@ -71,6 +71,7 @@ export interface ServeApiOptions extends SecurityOptions {
   readonly serviceCidr: string;
   /** Seats of all priority levels. Default: 600. */
   readonly seatsTotal?: number | undefined;
+  readonly defaultTolerationSeconds?: number | undefined;
   /** Undefined: no audit log. */
   readonly audit?: AuditOptions | undefined;
   readonly logger: Logger;
@@ -246,7 +247,9 @@ class RunningApiServer implements ApiServer {
     const converting = conversions(webhooks, newUid);
     const known = { store, rng, clock, authorizer, roles, newUid, customResources };
     const parts = { ...known, makeDefault, webhooks, conversions: converting };
-    const admission = admissionChain(admissionPlugins(parts));
+    const admission = admissionChain(
+      admissionPlugins({ ...parts, defaultTolerationSeconds: this.#options.defaultTolerationSeconds }),
+    );
     const services = serviceAllocator(clusterIps({ store, cidr, clock, rng, newUid }), nodePorts({ store, rng }));
     const registry = {
       store,

@@ -24,6 +24,7 @@ export interface MasterOptions extends StoreThreadOptions, SecurityOptions {
   readonly serviceCidr: string;
   /** Seats of all priority levels. Default: 600. */
   readonly seatsTotal?: number | undefined;
+  readonly defaultTolerationSeconds?: number | undefined;
   readonly audit?: AuditOptions | undefined;
 }
 
