@@ -3,7 +3,7 @@ import { systemClock } from "@triarch/base";
 import { memoryStore } from "@triarch/etcd-server";
 import { recordedLines } from "@triarch/test-support";
 import { autoUpdateAnnotation, defaultRbacObjects, type RbacObject } from "../src/bootstrap/roles.ts";
-import { StorageError } from "../src/storage/index.ts";
+import { StorageError } from "@triarch/api-storage";
 import { startTestServer } from "./support/test-server.ts";
 
 const roles = "/apis/rbac.authorization.k8s.io/v1/clusterroles";

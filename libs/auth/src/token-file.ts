@@ -14,7 +14,7 @@ export function parseTokenFile(text: string, fileName: string): StaticToken[] {
     const [token = "", name = "", uid = "", groups = ""] = fieldsOf(line, where);
     if (token === "") throw new Error(`${where}: the token is empty; write token,user,uid[,"group1,group2"]`);
     if (name === "") throw new Error(`${where}: the user name is missing; write token,user,uid[,"group1,group2"]`);
-    if (seen.has(token)) throw new Error(`${where}: this token was given before; each must be its own`);
+    if (seen.has(token)) throw new Error(`${where}: this token was given before; tokens must be unique`);
     seen.add(token);
     const names = groups.split(",").map((group) => group.trim());
     tokens.push({ token, user: { name, uid, groups: names.filter((group) => group !== "") } });

@@ -1,4 +1,4 @@
-/** Who asks. Names and groups are Kubernetes' own (`system:masters`, `system:node:NAME`). */
+/** An authenticated user. Names and groups are Kubernetes' own (`system:masters`, `system:node:NAME`). */
 export interface UserInfo {
   readonly name: string;
   /** Empty when the credential carries none. */

@@ -39,7 +39,7 @@ export function endpointsReconciler(options: EndpointsOptions): EndpointsReconci
   const tick = (): void => {
     running = reconcile()
       .catch((error: unknown) =>
-        logger.warn({ error: String(error) }, "endpoints of the kubernetes service not written"),
+        logger.warn({ error: String(error) }, "cannot update the endpoints of the kubernetes Service"),
       )
       .finally(() => {
         if (!stopped) timer = setTimeout(tick, periodMs);

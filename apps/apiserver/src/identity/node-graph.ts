@@ -1,15 +1,18 @@
 // Relates objects to nodes for the Node authorizer. It reads the watch caches directly, so it has no state to go stale.
-import { objectAt, type PersistentVolume, type Pod, textAt, typed } from "@triarch/api";
+import { findResource, objectAt, type PersistentVolume, type Pod, textAt, typed } from "@triarch/api";
 import type { NodeGraph } from "@triarch/auth";
-import { resourceOf } from "../bootstrap/bootstrap.ts";
+import { assertDefined } from "@triarch/base";
 import { type EncodedObject, type ResourceStore, StorageError } from "@triarch/api-storage";
 import { podDependencies } from "./pod-dependencies.ts";
 
+const served = (group: string, plural: string) =>
+  assertDefined(findResource(group, "v1", plural), `${plural} are not served`);
+
 /** Cost: one comparison per pod in the object's namespace. Only the node's own pods are decoded, once per version. */
 export function nodeGraph(store: Pick<ResourceStore, "peek" | "peekAll">): NodeGraph {
-  const pods = resourceOf("", "v1", "pods");
-  const volumes = resourceOf("", "v1", "persistentvolumes");
-  const attachments = resourceOf("storage.k8s.io", "v1", "volumeattachments");
+  const pods = served("", "pods");
+  const volumes = served("", "persistentvolumes");
+  const attachments = served("storage.k8s.io", "volumeattachments");
   const dependencies = new WeakMap<EncodedObject, ReadonlySet<string>>();
 
   const usedByPod: NodeGraph = (nodeName, { resource, namespace, name }) =>

@@ -137,7 +137,7 @@ class RunningApiServer implements ApiServer {
         return info === undefined ? {} : strategyFor(info).fieldsForSelector(object);
       },
       onTrouble: (resource, failure) =>
-        options.logger.warn({ resource: resource.resource, failure }, "a resource can't be followed in the store"),
+        options.logger.warn({ resource: resource.resource, failure }, "cannot watch a resource in the store"),
     });
   }
 
@@ -320,7 +320,7 @@ class RunningApiServer implements ApiServer {
 
   async #handOver(): Promise<void> {
     await this.#options.store.handOverLeadership().catch((error: unknown) => {
-      this.#options.logger.warn({ error: String(error) }, "leadership was not handed over");
+      this.#options.logger.warn({ error: String(error) }, "leadership transfer failed");
     });
   }
 }

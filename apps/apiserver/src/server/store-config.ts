@@ -49,7 +49,7 @@ export function readStoreTuning(value: unknown, file: string, at: (path: string)
   const text = (given: Section, path: string): string | undefined => {
     const found = given[path.slice(path.lastIndexOf(".") + 1)];
     if (found === undefined) return undefined;
-    return typeof found === "string" || typeof found === "number" ? String(found) : fail(path, "must be a text");
+    return typeof found === "string" || typeof found === "number" ? String(found) : fail(path, "must be a string");
   };
   const count = (given: Section, path: string): number | undefined => {
     const found = given[path.slice(path.lastIndexOf(".") + 1)];

@@ -88,7 +88,7 @@ export async function startStoreWorker(options: StoreThreadOptions): Promise<Sto
       if (report.kind !== "started") resolve(new Error(report.message));
     });
     worker.once("exit", (code) => {
-      if (!stopping) resolve(new Error(`the store thread ended with code ${code}`));
+      if (!stopping) resolve(new Error(`the store thread exited with code ${code}`));
     });
   });
   const report = await Promise.race([firstReport(worker), failed]);

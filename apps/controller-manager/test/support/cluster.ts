@@ -6,6 +6,7 @@ import type { Node } from "@triarch/apimachinery";
 import { createLogger, createRegistry } from "@triarch/telemetry";
 import { controllers } from "../../src/all-controllers.ts";
 import { SharedInformers, type ControllerContext } from "../../src/controller.ts";
+import type { CredentialFlags } from "../../src/credentials/options.ts";
 import { runNodeAgent } from "./node-agent.ts";
 
 const managerToken = "manager";
@@ -23,6 +24,7 @@ export interface TestCluster {
 }
 
 export interface TestClusterOptions {
+  readonly credentials?: CredentialFlags;
   readonly dataDir: string;
   /** Called before the informers start: ask there for those the test reads. */
   readonly prepare: (informers: SharedInformers) => void;
@@ -78,7 +80,7 @@ export async function startCluster(options: TestClusterOptions): Promise<TestClu
     rng,
     logger,
     registry: createRegistry("test"),
-    options: { clusterCidr: "10.244.0.0/16", rootCa, nodeMonitorGracePeriodMs },
+    options: { credentials: options.credentials ?? {}, clusterCidr: "10.244.0.0/16", rootCa, nodeMonitorGracePeriodMs },
   };
   const running = controllers.map((make) => make(context));
   const silentNodes = new Set<string>();
