@@ -11,7 +11,7 @@ import { nodeIpamController } from "./controllers/node-ipam.ts";
 import { nodeLifecycleController } from "./controllers/node-lifecycle.ts";
 import { podGarbageCollector } from "./controllers/pod-garbage-collector.ts";
 import { policyStatusController } from "./controllers/policy-status.ts";
-import { replicaSetController } from "./controllers/replica-set.ts";
+import { replicaSetController, replicationController } from "./controllers/replica-set.ts";
 import { resourceQuotaController } from "./controllers/resource-quota.ts";
 import { roleAggregationController } from "./controllers/role-aggregation.ts";
 import { rootCaController } from "./controllers/root-ca.ts";
@@ -21,6 +21,8 @@ import {
   volumeAttributesClassProtectionController,
   volumeProtectionController,
 } from "./controllers/storage-protection.ts";
+import { daemonSetController } from "./controllers/daemon-set.ts";
+import { statefulSetController } from "./controllers/stateful-set.ts";
 import { taintEvictionController } from "./controllers/taint-eviction.ts";
 import { csrApprovingController, csrCleanerController, csrSigningController } from "./credentials/csr-controllers.ts";
 import { serviceAccountTokenController, tokenCleanerController } from "./credentials/token-controllers.ts";
@@ -28,6 +30,9 @@ import { serviceAccountTokenController, tokenCleanerController } from "./credent
 export const controllers: readonly ControllerFactory[] = [
   deploymentController,
   replicaSetController,
+statefulSetController,
+daemonSetController,
+replicationController,
   endpointSliceController,
   endpointSliceMirroringController,
   nodeIpamController,

@@ -1,109 +1,88 @@
-// kube-controller-manager: several run, one leads.
-import { randomUUID } from "node:crypto";
+// kube-controller-manager: one runs on each master, and the holder of the Lease runs the controllers.
 import { readFile } from "node:fs/promises";
-import { Command, CommanderError } from "commander";
-import { seededRng, systemClock } from "@triarch/base";
-import { createEventRecorder, kubeClientFromFile } from "@triarch/client";
-import { runLeaderElection } from "@triarch/leader-election";
-import { createLogger, createRegistry, startHealthServer } from "@triarch/telemetry";
-import { controllers } from "./all-controllers.ts";
-import { SharedInformers, type ControllerContext } from "./controller.ts";
+import { InvalidArgumentError, Option } from "commander";
+import {
+  addLeaderElectionFlags,
+  booleanFlag,
+  componentCommand,
+  durationFlag,
+  runComponent,
+  runElected,
+  type ComponentFlags,
+  type LeaderElectionFlags,
+} from "@triarch/component";
+import type { EvictionLimits } from "@triarch/reconcile";
+import type { ControllerOptions } from "./controller.ts";
 import { addCredentialFlags, type CredentialFlags, validateCredentialFlags } from "./credentials/options.ts";
+import type { Manager } from "./manager.ts";
 
-interface Options extends CredentialFlags {
+interface Flags extends ComponentFlags, LeaderElectionFlags, EvictionLimits, CredentialFlags {
   readonly kubeconfig: string;
-  readonly identity?: string;
-  readonly healthPort: string;
   readonly clusterCidr: string;
   readonly rootCaFile?: string;
-  readonly nodeMonitorGracePeriod: string;
-  readonly logLevel: string;
+  readonly nodeMonitorGracePeriod: number;
+  readonly horizontalPodAutoscalerSyncPeriod: number;
+  readonly horizontalPodAutoscalerDownscaleStabilization: number;
+  readonly defaultStorageClass: boolean;
 }
 
-const command = new Command("kube-controller-manager")
-  .description("brings the cluster to the state that its objects ask for")
-  .requiredOption("--kubeconfig <file>", "how to reach the API")
-  .option("--identity <name>", "name in the leader election; a random part is added")
-  .option("--health-port <port>", "port of /metrics, /livez and /readyz on 127.0.0.1", "10257")
-  .option("--cluster-cidr <cidr>", "network of all pods", "10.244.0.0/16")
-  .option("--root-ca-file <file>", "certificate authority that pods may trust")
-  .option("--node-monitor-grace-period <seconds>", "a silent node is Unknown after this time", "40")
-  .option("--log-level <levels>", "info, or info,component=debug", "info")
-  .exitOverride();
+function numberFlag(value: string): number {
+  if (!/^\d*\.?\d+$/.test(value)) throw new InvalidArgumentError("Use a non-negative number, such as 0.5.");
+  return Number(value);
+}
+
+/** A number without a unit means seconds. */
+function duration(flag: string, description: string, byDefault: string): Option {
+  const parse = (value: string): number => durationFlag(Number(value) > 0 ? `${Number(value)}s` : value);
+  return new Option(`${flag} <duration>`, description).argParser(parse).default(parse(byDefault), byDefault);
+}
+
+const command = componentCommand({
+  name: "kube-controller-manager",
+  description: "runs the controllers that reconcile the cluster with its desired state",
+  healthPort: 10_257,
+})
+  .requiredOption("--kubeconfig <file>", "kubeconfig with the API servers and credentials")
+  .option("--cluster-cidr <cidr>", "address range of pods", "10.244.0.0/16")
+  .option("--root-ca-file <file>", "CA bundle to publish in every namespace")
+  .addOption(duration("--node-monitor-grace-period", "time without a heartbeat until a node is Unknown", "40s"))
+  .option("--node-eviction-rate <rate>", "failed nodes per second to evict pods from, per zone", numberFlag, 0.1)
+  .option("--secondary-node-eviction-rate <rate>", "eviction rate in a large unhealthy zone", numberFlag, 0.01)
+  .option("--large-cluster-size-threshold <nodes>", "unhealthy zones up to this size stop evicting", numberFlag, 50)
+  .option("--unhealthy-zone-threshold <fraction>", "share of failed nodes in an unhealthy zone", numberFlag, 0.55)
+  .addOption(duration("--horizontal-pod-autoscaler-sync-period", "interval between autoscaler evaluations", "15s"))
+  .addOption(duration("--horizontal-pod-autoscaler-downscale-stabilization", "default scale-down window", "5m"))
+  .option("--default-storage-class [boolean]", "create the local-path class if no class exists", booleanFlag, true);
 addCredentialFlags(command);
 
-async function run(options: Options): Promise<void> {
-  const logger = createLogger({ component: "kube-controller-manager", levels: options.logLevel });
-  const stop = new AbortController();
-  process.once("SIGTERM", () => stop.abort()).once("SIGINT", () => stop.abort());
-  const graceSeconds = Number(options.nodeMonitorGracePeriod);
-  if (!(graceSeconds > 0))
-    throw new Error(`--node-monitor-grace-period takes seconds above 0, not "${options.nodeMonitorGracePeriod}"`);
-  const rootCa = options.rootCaFile === undefined ? undefined : await readFile(options.rootCaFile, "utf8");
-  await validateCredentialFlags(options);
-  const registry = createRegistry("kube-controller-manager");
-  const rng = seededRng(process.pid);
-  const clock = systemClock;
-  const client = await kubeClientFromFile(options.kubeconfig, { clock, rng, userAgent: "kube-controller-manager" });
-  let informers: SharedInformers | undefined;
-  const health = await startHealthServer({
-    host: "127.0.0.1",
-    port: Number(options.healthPort),
-    registry,
-    readyz: [
-      { name: "informer-sync", check: () => (informers?.synced === false ? "informers are not synced" : undefined) },
-    ],
-  });
-  try {
-    const outcome = await runLeaderElection(
-      {
-        client,
-        name: "kube-controller-manager",
-        identity: `${options.identity ?? "kube-controller-manager"}_${randomUUID()}`,
-        clock,
-        rng,
-        logger,
-        lead: async (signal) => {
-          const shared = new SharedInformers({ client, clock, rng, logger });
-          informers = shared;
-          const context: ControllerContext = {
-            client,
-            informers: shared,
-            recorder: (component) => createEventRecorder({ client, component, clock, rng }),
-            clock,
-            rng,
-            logger,
-            registry,
-            options: {
-              credentials: options,
-              clusterCidr: options.clusterCidr,
-              rootCa,
-              nodeMonitorGracePeriodMs: graceSeconds * 1_000,
-            },
-          };
-          const running = controllers.map((make) => make(context));
-          await shared.start(signal);
-          logger.info({ controllers: running.map((one) => one.name) }, "controllers started");
-          await Promise.all(running.map((one) => one.run(signal)));
-        },
-      },
-      stop.signal,
-    );
-    // What a former leader holds in memory may be stale: the next try starts with a clean process.
-    if (outcome === "lost") process.exitCode = 1;
-  } finally {
-    await health.close();
-    await client.close();
-  }
+async function controllerOptions(flags: Flags): Promise<ControllerOptions> {
+  await validateCredentialFlags(flags);
+  return {
+    credentials: flags,
+    clusterCidr: flags.clusterCidr,
+    rootCa: flags.rootCaFile === undefined ? undefined : await readFile(flags.rootCaFile, "utf8"),
+    nodeMonitorGracePeriodMs: flags.nodeMonitorGracePeriod,
+    evictionLimits: flags,
+    autoscalerSyncPeriodMs: flags.horizontalPodAutoscalerSyncPeriod,
+    autoscalerDownscaleStabilizationMs: flags.horizontalPodAutoscalerDownscaleStabilization,
+    defaultStorageClass: flags.defaultStorageClass,
+  };
 }
 
-try {
-  await run(command.parse().opts<Options>());
-} catch (error) {
-  if (error instanceof CommanderError) {
-    process.exitCode = error.exitCode === 0 ? 0 : 2;
-  } else {
-    process.stderr.write(`kube-controller-manager: ${error instanceof Error ? error.message : String(error)}\n`);
-    process.exitCode = 1;
-  }
-}
+await runComponent<Flags>(addLeaderElectionFlags(command), async (flags, component) => {
+  const options = await controllerOptions(flags);
+  const client = await component.connect(flags.kubeconfig);
+  let manager: Manager | undefined;
+  await component.serveHealth([
+    {
+      name: "informer-sync",
+      check: () => (manager?.informers.synced === false ? "informers are not synced" : undefined),
+    },
+  ]);
+  await runElected(component, client, flags, async (signal) => {
+    // Loaded only now, to keep a standby small.
+    const { createManager } = await import("./manager.ts");
+    manager = createManager({ ...component, client, options });
+    await manager.run(signal);
+  });
+});

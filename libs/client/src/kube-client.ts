@@ -53,6 +53,7 @@ export function createKubeClient(options: KubeClientOptions): BalancedKubeClient
       readonly query?: URLSearchParams;
       readonly body?: unknown;
       readonly contentType?: string;
+      readonly headers?: Readonly<Record<string, string>>;
       readonly idempotent: boolean;
       readonly signal?: AbortSignal | undefined;
     },
@@ -60,7 +61,8 @@ export function createKubeClient(options: KubeClientOptions): BalancedKubeClient
     const answer = await http.request({
       method,
       path: withQuery(path, parts.query),
-      headers: parts.body === undefined ? {} : { "content-type": parts.contentType ?? "application/json" },
+      headers:
+        parts.body === undefined ? { ...parts.headers } : { "content-type": parts.contentType ?? "application/json" },
       idempotent: parts.idempotent,
       ...(parts.body === undefined ? {} : { body: JSON.stringify(parts.body) }),
       ...(parts.signal === undefined ? {} : { signal: parts.signal }),
@@ -85,6 +87,7 @@ export function createKubeClient(options: KubeClientOptions): BalancedKubeClient
     async list<T extends KubeObject>(ref: ResourceRef, listOptions: ListOptions = {}): Promise<ObjectList<T>> {
       return ask("GET", resourcePath(ref, { namespace: listOptions.namespace }), {
         query: listQuery(listOptions),
+        headers: acceptHeader(listOptions, "PartialObjectMetadataList"),
         idempotent: true,
         signal: listOptions.signal,
       });
@@ -145,6 +148,7 @@ export function createKubeClient(options: KubeClientOptions): BalancedKubeClient
       const answer = await http.open({
         method: "GET",
         path: withQuery(resourcePath(ref, { namespace: watchOptions.namespace }), query),
+        headers: acceptHeader(watchOptions, "PartialObjectMetadata"),
         ...(watchOptions.signal === undefined ? {} : { signal: watchOptions.signal }),
       });
       if (answer.statusCode !== 200) {
@@ -184,6 +188,10 @@ class UnexpectedAnswer extends Error {
 
 function withQuery(path: string, query: URLSearchParams | undefined): string {
   return query === undefined || query.size === 0 ? path : `${path}?${query.toString()}`;
+}
+
+function acceptHeader({ metadataOnly }: ListOptions, kind: string): Record<string, string> {
+  return metadataOnly === true ? { accept: `application/json;as=${kind};g=meta.k8s.io;v=v1,application/json` } : {};
 }
 
 function listQuery(options: ListOptions): URLSearchParams {

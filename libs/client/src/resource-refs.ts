@@ -8,6 +8,8 @@ function ref(group: string, version: string, resource: string, kind: string, nam
 export const resourceRefs = {
   clusterRoles: ref("rbac.authorization.k8s.io", "v1", "clusterroles", "ClusterRole", false),
   configMaps: ref("", "v1", "configmaps", "ConfigMap"),
+  controllerRevisions: ref("apps", "v1", "controllerrevisions", "ControllerRevision"),
+  cronJobs: ref("batch", "v1", "cronjobs", "CronJob"),
   customResourceDefinitions: ref(
     "apiextensions.k8s.io",
     "v1",
@@ -20,6 +22,7 @@ export const resourceRefs = {
   endpoints: ref("", "v1", "endpoints", "Endpoints"),
   endpointSlices: ref("discovery.k8s.io", "v1", "endpointslices", "EndpointSlice"),
   events: ref("", "v1", "events", "Event"),
+  horizontalPodAutoscalers: ref("autoscaling", "v2", "horizontalpodautoscalers", "HorizontalPodAutoscaler"),
   ipAddresses: ref("networking.k8s.io", "v1", "ipaddresses", "IPAddress", false),
   jobs: ref("batch", "v1", "jobs", "Job"),
   leases: ref("coordination.k8s.io", "v1", "leases", "Lease"),
@@ -36,6 +39,7 @@ export const resourceRefs = {
   serviceAccounts: ref("", "v1", "serviceaccounts", "ServiceAccount"),
   services: ref("", "v1", "services", "Service"),
   statefulSets: ref("apps", "v1", "statefulsets", "StatefulSet"),
+  storageClasses: ref("storage.k8s.io", "v1", "storageclasses", "StorageClass", false),
   validatingAdmissionPolicies: ref(
     "admissionregistration.k8s.io",
     "v1",

@@ -71,6 +71,8 @@ export interface ListOptions {
   readonly resourceVersion?: string;
   readonly limit?: number;
   readonly continue?: string;
+  /** Requests PartialObjectMetadata instead of whole objects. */
+  readonly metadataOnly?: boolean;
   readonly signal?: AbortSignal;
 }
 

@@ -5,3 +5,6 @@ export type { IndexFunction } from "./indexer.ts";
 export { namespaceIndex } from "./types.ts";
 export type * from "./types.ts";
 export { createWorkQueue, runWorkers } from "./workqueue.ts";
+export type { WorkQueueOptions } from "./workqueue.ts";
+export { workQueueMetrics } from "./workqueue-metrics.ts";
+export type { WorkQueueMetrics } from "./workqueue-metrics.ts";

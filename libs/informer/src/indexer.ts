@@ -18,11 +18,24 @@ export function splitKey(key: string): { readonly namespace?: string; readonly n
 /** Objects by key, with secondary indexes that are kept at each change. */
 export class Indexer<T extends KubeObject> implements Lister<T> {
   readonly #objects = new Map<string, T>();
-  readonly #indexes = new Map<string, { readonly of: IndexFunction<T>; readonly keys: Map<string, Set<string>> }>();
+  readonly #indexes = new Map<string, { readonly of: IndexFunction<T>; readonly keys: KeysByValue }>();
 
   constructor(indexers: Readonly<Record<string, IndexFunction<T>>> = {}) {
     const all = { [namespaceIndex]: (object: T) => [object.metadata?.namespace ?? ""], ...indexers };
-    for (const [name, of] of Object.entries(all)) this.#indexes.set(name, { of, keys: new Map() });
+    for (const [name, of] of Object.entries(all)) this.addIndex(name, of);
+  }
+
+  /** Adds an index and fills it from the cached objects. Does nothing if the name is already registered. */
+  addIndex(name: string, of: IndexFunction<T>): void {
+    if (this.#indexes.has(name)) return;
+    const keys: KeysByValue = new Map();
+    for (const [key, object] of this.#objects) link(keys, of(object), key);
+    this.#indexes.set(name, { of, keys });
+  }
+
+  /** The length of `byIndex(index, value)`, in constant time. */
+  count(index: string, value: string): number {
+    return this.#indexes.get(index)?.keys.get(value)?.size ?? 0;
   }
 
   get(key: string): T | undefined {
@@ -46,14 +59,13 @@ export class Indexer<T extends KubeObject> implements Lister<T> {
   /** @returns what was there before */
   set(key: string, object: T): T | undefined {
     const previous = this.#objects.get(key);
-    if (previous !== undefined) this.#unindex(key, previous);
     this.#objects.set(key, object);
     for (const { of, keys } of this.#indexes.values()) {
-      for (const value of of(object)) {
-        const members = keys.get(value);
-        if (members === undefined) keys.set(value, new Set([key]));
-        else members.add(key);
-      }
+      const before = previous === undefined ? [] : of(previous);
+      const after = of(object);
+      if (before.length === after.length && before.every((value, i) => value === after[i])) continue;
+      unlink(keys, before, key);
+      link(keys, after, key);
     }
     return previous;
   }
@@ -61,18 +73,22 @@ export class Indexer<T extends KubeObject> implements Lister<T> {
   delete(key: string): T | undefined {
     const previous = this.#objects.get(key);
     if (previous === undefined) return undefined;
-    this.#unindex(key, previous);
+    for (const { of, keys } of this.#indexes.values()) unlink(keys, of(previous), key);
     this.#objects.delete(key);
     return previous;
   }
+}
 
-  #unindex(key: string, object: T): void {
-    for (const { of, keys } of this.#indexes.values()) {
-      for (const value of of(object)) {
-        const members = keys.get(value);
-        members?.delete(key);
-        if (members?.size === 0) keys.delete(value);
-      }
-    }
+type KeysByValue = Map<string, Set<string>>;
+
+function link(keys: KeysByValue, values: readonly string[], key: string): void {
+  for (const value of values) keys.set(value, (keys.get(value) ?? new Set<string>()).add(key));
+}
+
+function unlink(keys: KeysByValue, values: readonly string[], key: string): void {
+  for (const value of values) {
+    const members = keys.get(value);
+    members?.delete(key);
+    if (members?.size === 0) keys.delete(value);
   }
 }

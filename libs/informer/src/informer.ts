@@ -1,8 +1,7 @@
-// The reflector and the informer around it: list, then watch from the list's revision; after any break watch again, on
-// whatever master answers, from the last revision seen. Only when that revision is gone (410) everything is listed anew,
-// and the difference to what was known is told as events.
+// The reflector and the informer around it: list, then watch from the list's revision. A broken watch resumes from the
+// last revision seen, on any master. If that revision is unusable, the informer relists and emits the difference.
 import { setTimeout as delay } from "node:timers/promises";
-import type { Clock, Rng } from "@triarch/base";
+import { systemTimers, type Clock, type Rng, type Timers } from "@triarch/base";
 import {
   ApiError,
   type KubeClient,
@@ -10,10 +9,11 @@ import {
   type ListOptions,
   type ObjectList,
   type ResourceRef,
+  type WatchEvent,
 } from "@triarch/client";
 import type { Logger } from "@triarch/telemetry";
 import { Indexer, objectKey, type IndexFunction } from "./indexer.ts";
-import type { Informer, InformerEvent, Lister } from "./types.ts";
+import type { InformerEvent, SharedInformer } from "./types.ts";
 
 /** Objects per page of the list. */
 const pageSize = 500;
@@ -22,25 +22,33 @@ const backoffFirstMs = 50;
 const backoffMaxMs = 10_000;
 /** A watch is asked to end after this time, up to twice as long. */
 const watchSeconds = 300;
+/** A watch that outlives its timeout by this much is treated as a half-open connection. */
+const watchOverdueSeconds = 30;
+/** Consecutive watches that the server may reject before the informer relists. */
+const rejectionsMax = 3;
 
 export interface InformerOptions<T extends KubeObject> {
   readonly client: KubeClient;
   readonly ref: ResourceRef;
   readonly clock: Clock;
   readonly rng: Rng;
-  readonly select?: Pick<ListOptions, "namespace" | "labelSelector" | "fieldSelector">;
+  readonly select?: Pick<ListOptions, "namespace" | "labelSelector" | "fieldSelector" | "metadataOnly">;
   readonly indexers?: Readonly<Record<string, IndexFunction<T>>>;
   readonly logger?: Logger;
+  /** Applied before an object is cached, for example to drop unused fields. */
+  readonly transform?: (object: T) => T;
+  /** Drives the deadline of each watch. */
+  readonly timers?: Timers;
 }
 
-export function createInformer<T extends KubeObject>(options: InformerOptions<T>): Informer<T> {
+export function createInformer<T extends KubeObject>(options: InformerOptions<T>): SharedInformer<T> {
   return new ReflectedInformer(options);
 }
 
-class ReflectedInformer<T extends KubeObject> implements Informer<T> {
+class ReflectedInformer<T extends KubeObject> implements SharedInformer<T> {
   readonly #options: InformerOptions<T>;
   readonly #indexer: Indexer<T>;
-  readonly #handlers: ((event: InformerEvent<T>) => void)[] = [];
+  #handlers: ((event: InformerEvent<T>) => void)[] = [];
   #synced = false;
   /** Where the next watch starts; undefined: list first. */
   #resourceVersion: string | undefined;
@@ -50,7 +58,11 @@ class ReflectedInformer<T extends KubeObject> implements Informer<T> {
     this.#indexer = new Indexer(options.indexers);
   }
 
-  get lister(): Lister<T> {
+  get resourceVersion(): string | undefined {
+    return this.#resourceVersion;
+  }
+
+  get lister(): Indexer<T> {
     return this.#indexer;
   }
 
@@ -58,40 +70,59 @@ class ReflectedInformer<T extends KubeObject> implements Informer<T> {
     return this.#synced;
   }
 
-  onChange(handler: (event: InformerEvent<T>) => void): void {
-    this.#handlers.push(handler);
-    for (const object of this.#indexer.list()) handler({ type: "added", object });
+  onChange(handler: (event: InformerEvent<T>) => void, signal?: AbortSignal): void {
+    if (signal?.aborted === true) return;
+    this.#handlers = [...this.#handlers, handler];
+    signal?.addEventListener("abort", () => (this.#handlers = this.#handlers.filter((other) => other !== handler)));
+    for (const object of this.#indexer.list()) this.#deliver(handler, { type: "added", object });
   }
 
   start(signal: AbortSignal): Promise<void> {
     return new Promise((resolve, reject) => {
-      signal.addEventListener("abort", () => reject(new Error("stopped before the first list")), { once: true });
+      const onAbort = (): void => reject(new DOMException("stopped before the first list", "AbortError"));
+      if (signal.aborted) onAbort();
+      signal.addEventListener("abort", onAbort, { once: true });
       this.#run(signal, resolve).catch(reject);
     });
   }
 
   async #run(signal: AbortSignal, onSynced: () => void): Promise<void> {
-    const { rng, ref, logger } = this.#options;
+    const { rng, clock } = this.#options;
     let backoffMs = backoffFirstMs;
+    let rejections = 0;
     while (!signal.aborted) {
+      let watchedFrom: string | undefined;
+      let failure: unknown;
+      const startedMs = clock.monotonicMs();
       try {
         if (this.#resourceVersion === undefined) {
           await this.#list(signal);
           this.#synced = true;
           onSynced();
         }
-        const seen = this.#resourceVersion;
+        watchedFrom = this.#resourceVersion;
         await this.#watch(signal);
-        if (this.#resourceVersion !== seen) backoffMs = backoffFirstMs;
       } catch (error) {
-        if (signal.aborted) return;
-        if (isExpired(error)) this.#resourceVersion = undefined;
-        logger?.debug({ resource: ref.resource, error: String(error) }, "watch broke, going on");
+        failure = error;
       }
       if (signal.aborted) return;
+      const wasHealthy =
+        watchedFrom !== undefined &&
+        (this.#resourceVersion !== watchedFrom || clock.monotonicMs() - startedMs > backoffMaxMs);
+      if (wasHealthy) backoffMs = backoffFirstMs;
+      rejections = !wasHealthy && failure instanceof ApiError && failure.code !== 429 ? rejections + 1 : 0;
+      if (isExpired(failure) || rejections >= rejectionsMax) this.#resourceVersion = undefined;
+      if (failure !== undefined) this.#logFailure(watchedFrom === undefined ? "list" : "watch", failure, wasHealthy);
       await delay(backoffMs * (0.5 + rng.next()), undefined, { signal }).catch(() => undefined);
       backoffMs = Math.min(backoffMaxMs, backoffMs * 2);
     }
+  }
+
+  /** Compaction and the loss of a working connection are routine; anything else needs an operator's attention. */
+  #logFailure(verb: string, error: unknown, wasHealthy: boolean): void {
+    const { logger, ref } = this.#options;
+    const routine = isExpired(error) || (wasHealthy && !(error instanceof ApiError));
+    logger?.[routine ? "info" : "warn"]({ resource: ref.resource, error: String(error) }, `${verb} failed, retrying`);
   }
 
   async #list(signal: AbortSignal): Promise<void> {
@@ -106,7 +137,7 @@ class ReflectedInformer<T extends KubeObject> implements Informer<T> {
         signal,
         ...(next === undefined ? {} : { continue: next }),
       });
-      for (const object of page.items) found.set(objectKey(object), object);
+      for (const object of page.items) found.set(objectKey(object), this.#transform(object));
       next = page.metadata.continue === "" ? undefined : page.metadata.continue;
     } while (next !== undefined);
     for (const key of [...this.#indexer.keys()]) if (!found.has(key)) this.#remove(key);
@@ -116,18 +147,37 @@ class ReflectedInformer<T extends KubeObject> implements Informer<T> {
 
   /** Returns when the server ends the watch as planned. */
   async #watch(signal: AbortSignal): Promise<void> {
-    const { client, ref, select, rng } = this.#options;
-    const events = client.watch<T>(ref, {
-      ...select,
-      resourceVersion: this.#resourceVersion ?? "0",
-      timeoutSeconds: watchSeconds + rng.int(watchSeconds),
-      signal,
-    });
+    const { client, ref, select, rng, timers = systemTimers } = this.#options;
+    signal.throwIfAborted();
+    const timeoutSeconds = watchSeconds + rng.int(watchSeconds);
+    const stop = new AbortController();
+    const deadline = timers.after((timeoutSeconds + watchOverdueSeconds) * 1_000, () =>
+      stop.abort(new Error("the server did not end the watch at its timeout")),
+    );
+    const onAbort = (): void => {
+      deadline.cancel();
+      stop.abort(signal.reason);
+    };
+    signal.addEventListener("abort", onAbort);
+    try {
+      const resourceVersion = this.#resourceVersion ?? "0";
+      await this.#consume(client.watch<T>(ref, { ...select, resourceVersion, timeoutSeconds, signal: stop.signal }));
+    } finally {
+      deadline.cancel();
+      signal.removeEventListener("abort", onAbort);
+    }
+  }
+
+  #transform(object: T): T {
+    return this.#options.transform?.(object) ?? object;
+  }
+
+  async #consume(events: AsyncIterable<WatchEvent<T>>): Promise<void> {
     for await (const event of events) {
       switch (event.type) {
         case "ADDED":
         case "MODIFIED":
-          this.#put(objectKey(event.object), event.object);
+          this.#put(objectKey(event.object), this.#transform(event.object));
           break;
         case "DELETED":
           this.#remove(objectKey(event.object), event.object);
@@ -162,7 +212,18 @@ class ReflectedInformer<T extends KubeObject> implements Informer<T> {
   }
 
   #emit(event: InformerEvent<T>): void {
-    for (const handler of this.#handlers) handler(event);
+    for (const handler of this.#handlers) this.#deliver(handler, event);
+  }
+
+  #deliver(handler: (event: InformerEvent<T>) => void, event: InformerEvent<T>): void {
+    try {
+      handler(event);
+    } catch (error) {
+      const { logger, ref } = this.#options;
+      const details = { resource: ref.resource, key: objectKey(event.object), err: error };
+      if (logger === undefined) process.emitWarning(`${ref.resource} event handler failed: ${String(error)}`);
+      else logger.error(details, "event handler failed");
+    }
   }
 }
 

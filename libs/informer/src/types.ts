@@ -14,6 +14,18 @@ export interface Informer<T extends KubeObject> {
   readonly hasSynced: boolean;
 }
 
+/** An informer that several consumers can extend while it runs. */
+export interface SharedInformer<T extends KubeObject> extends Informer<T> {
+  readonly lister: Lister<T> & {
+    addIndex(name: string, of: (object: T) => readonly string[]): void;
+    count(index: string, value: string): number;
+  };
+  /** Replays the cached objects as `added` first. The handler is removed when `signal` aborts. */
+  onChange(handler: (event: InformerEvent<T>) => void, signal?: AbortSignal): void;
+  /** The cache reflects every change up to this version. Undefined while a list is outstanding. */
+  readonly resourceVersion: string | undefined;
+}
+
 export interface Lister<T extends KubeObject> {
   /** `key` is `namespace/name`, or `name` for cluster-scoped resources. */
   get(key: string): T | undefined;

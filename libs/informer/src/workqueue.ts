@@ -1,31 +1,44 @@
+import { systemClock, systemTimers, type Clock, type Timer, type Timers } from "@triarch/base";
+import type { WorkQueueMetrics } from "./workqueue-metrics.ts";
 import type { WorkQueue } from "./types.ts";
 
 /** Back-off of `addRateLimited`: doubling per failure of the key. */
 const retryFirstMs = 5;
 const retryMaxMs = 1_000_000;
 
+/** By default a queue uses real time and records no metrics. */
+export interface WorkQueueOptions {
+  readonly clock?: Clock;
+  readonly timers?: Timers;
+  readonly metrics?: WorkQueueMetrics;
+}
+
 /**
  * Invariants: a key waits at most once; it is never with two workers at a time; added while worked on, it comes again.
  * Unbounded by nature: its keys are bounded by the objects they name.
  */
-export function createWorkQueue(): WorkQueue {
-  const waiting = new Set<string>();
-  const active = new Set<string>();
+export function createWorkQueue(options: WorkQueueOptions = {}): WorkQueue {
+  const { clock = systemClock, metrics } = options;
+  // Both map a key to the time at which it entered that state.
+  const waiting = new Map<string, number>();
+  const active = new Map<string, number>();
+  const secondsSince = (atMs = clock.monotonicMs()): number => (clock.monotonicMs() - atMs) / 1_000;
   const again = new Set<string>();
   const failures = new Map<string, number>();
-  const timers = new Map<string, { readonly timer: NodeJS.Timeout; readonly atMs: number }>();
+  const timers = new Map<string, { readonly timer: Timer; readonly atMs: number }>();
   const takers: ((key: string | undefined) => void)[] = [];
   let stopped = false;
 
   function hand(): void {
     while (takers.length > 0) {
-      const [key] = waiting;
+      const [key] = waiting.keys();
       if (key === undefined) {
         if (stopped) for (const taker of takers.splice(0)) taker(undefined);
         return;
       }
+      metrics?.started(secondsSince(waiting.get(key)));
       waiting.delete(key);
-      active.add(key);
+      active.set(key, clock.monotonicMs());
       takers.shift()?.(key);
     }
   }
@@ -34,27 +47,28 @@ export function createWorkQueue(): WorkQueue {
     add(key) {
       if (stopped) return;
       if (active.has(key)) again.add(key);
-      else waiting.add(key);
+      else if (!waiting.has(key)) {
+        waiting.set(key, clock.monotonicMs());
+        metrics?.added();
+      }
       hand();
     },
     addAfter(key, delayMs) {
       if (stopped) return;
-      const atMs = performance.now() + delayMs;
+      const atMs = clock.monotonicMs() + delayMs;
       const known = timers.get(key);
       if (known !== undefined && known.atMs <= atMs) return; // an earlier one is on its way
-      if (known !== undefined) clearTimeout(known.timer);
-      const timer = setTimeout(
-        () => {
-          timers.delete(key);
-          queue.add(key);
-        },
-        Math.min(delayMs, 2 ** 31 - 1),
-      );
+      known?.timer.cancel();
+      const timer = (options.timers ?? systemTimers).after(Math.min(Math.max(0, delayMs), 2 ** 31 - 1), () => {
+        timers.delete(key);
+        queue.add(key);
+      });
       timers.set(key, { timer, atMs });
     },
     addRateLimited(key) {
       const count = failures.get(key) ?? 0;
       failures.set(key, count + 1);
+      metrics?.retried();
       queue.addAfter(key, Math.min(retryMaxMs, retryFirstMs * 2 ** Math.min(count, 30)));
     },
     forget(key) {
@@ -67,6 +81,7 @@ export function createWorkQueue(): WorkQueue {
       });
     },
     done(key) {
+      metrics?.finished(secondsSince(active.get(key)));
       active.delete(key);
       if (again.delete(key)) queue.add(key);
     },
@@ -75,7 +90,7 @@ export function createWorkQueue(): WorkQueue {
     },
     shutDown() {
       stopped = true;
-      for (const { timer } of timers.values()) clearTimeout(timer);
+      for (const { timer } of timers.values()) timer.cancel();
       timers.clear();
       hand();
     },

@@ -1,6 +1,7 @@
 // What a Deployment is made of: its ReplicaSets, their revisions, and the numbers of a roll-out.
 import { type Deployment, labelSelectorMatcher, type PodTemplateSpec, type ReplicaSet } from "@triarch/apimachinery";
-import { controllerOf, isBeingDeleted, nameHash, shareOf, stableJson, timeMs } from "./objects.ts";
+import { controllerOf, isBeingDeleted, nameHash, shareOf, stableJson } from "./objects.ts";
+import { byCreation } from "./workload.ts";
 
 export const hashLabel = "pod-template-hash";
 export const revisionAnnotation = "deployment.kubernetes.io/revision";
@@ -40,12 +41,7 @@ export function claimSets(deployment: Deployment, sets: readonly ReplicaSet[]): 
       adopt.push(set);
     }
   }
-  return { mine: [...mine].sort(byAge), adopt, release };
-}
-
-function byAge(left: ReplicaSet, right: ReplicaSet): number {
-  const age = timeMs(left.metadata?.creationTimestamp) - timeMs(right.metadata?.creationTimestamp);
-  return age !== 0 ? age : (left.metadata?.name ?? "") < (right.metadata?.name ?? "") ? -1 : 1;
+  return { mine: [...mine].sort(byCreation), adopt, release };
 }
 
 /** The ReplicaSet with the Deployment's own template: the oldest, should there be several. */
@@ -65,8 +61,20 @@ export function templateHash(deployment: Deployment): string {
   return nameHash(templateText(deployment.spec?.template) + (collisions === 0 ? "" : String(collisions)));
 }
 
-export function revisionOf(object: Deployment | ReplicaSet): number {
-  return Number(object.metadata?.annotations?.[revisionAnnotation] ?? 0) || 0;
+/** Revisions are int64, beyond the precision of a number. */
+export function revisionOf(object: Deployment | ReplicaSet): bigint {
+  const revision = object.metadata?.annotations?.[revisionAnnotation] ?? "";
+  return /^\d{1,19}$/.test(revision) ? BigInt(revision) : 0n;
+}
+
+export function highestRevision(sets: readonly ReplicaSet[]): bigint {
+  return sets.map(revisionOf).reduce((highest, revision) => (revision > highest ? revision : highest), 0n);
+}
+
+/** Whether the set may still have more active pods than `spec.replicas`. New pods wait, or they would exceed the surge. */
+export function isShrinking(set: ReplicaSet): boolean {
+  const { replicas = 0, observedGeneration = 0 } = set.status ?? {};
+  return !isBeingDeleted(set) && (replicas > replicasOf(set) || observedGeneration < (set.metadata?.generation ?? 0));
 }
 
 export function replicasOf(set: ReplicaSet): number {

@@ -6,7 +6,7 @@ import {
   copiedAnnotations,
   desiredAnnotation,
   findNewSet,
-  hashLabel,
+  hashLabel,highestRevision,isShrinking,
   replicasOf,
   revisionAnnotation,
   revisionHistoryAnnotation,
@@ -53,7 +53,7 @@ export interface Now {
   readonly text: string;
 }
 
-/** @param sets all ReplicaSets of the namespace */
+/** @param sets the ReplicaSets that the Deployment controls or may adopt */
 export function planDeployment(deployment: Deployment, sets: readonly ReplicaSet[], now: Now): DeploymentPlan {
   const { mine, adopt, release } = claimSets(deployment, sets);
   const claims: DeploymentAction[] = [
@@ -85,6 +85,7 @@ function rollingRound(
   newSet: ReplicaSet | undefined,
   old: readonly ReplicaSet[],
 ): readonly DeploymentAction[] {
+  if (old.some(isShrinking)) return [];
   const prepared = [...revisionActions(deployment, newSet, old)];
   const upTo = sizeOfNewSet(deployment, newSet, old);
   if (newSet === undefined) return [...prepared, { kind: "create", set: makeSet(deployment, old, upTo) }];
@@ -102,7 +103,7 @@ function recreateRound(
 ): readonly DeploymentAction[] {
   const down = old.filter((set) => replicasOf(set) > 0).map((set) => scale(deployment, set, 0));
   if (down.length > 0) return down;
-  if (totalOf(old, "replicas") + totalOf(old, "terminatingReplicas") > 0) return [];
+  if (old.some(isShrinking) || totalOf(old, "terminatingReplicas") > 0) return [];
   const prepared = revisionActions(deployment, newSet, old);
   const wanted = deployment.spec?.replicas ?? 1;
   if (newSet === undefined) return [...prepared, { kind: "create", set: makeSet(deployment, old, wanted) }];
@@ -239,8 +240,8 @@ function revisionActions(
   newSet: ReplicaSet | undefined,
   old: readonly ReplicaSet[],
 ): readonly DeploymentAction[] {
-  const highest = Math.max(0, ...old.map(revisionOf));
-  const revision = newSet !== undefined && revisionOf(newSet) > highest ? revisionOf(newSet) : highest + 1;
+  const highest = highestRevision(old);
+  const revision = newSet !== undefined && revisionOf(newSet) > highest ? revisionOf(newSet) : highest + 1n;
   const actions: DeploymentAction[] = [];
   if (newSet !== undefined) {
     const present = newSet.metadata?.annotations ?? {};
@@ -272,7 +273,7 @@ function makeSet(deployment: Deployment, old: readonly ReplicaSet[], replicas: n
   const template = spec?.template;
   const labels = { ...template?.metadata?.labels, [hashLabel]: hash };
   const selector = { ...spec?.selector, matchLabels: { ...spec?.selector.matchLabels, [hashLabel]: hash } };
-  const revision = Math.max(0, ...old.map(revisionOf)) + 1;
+  const revision = highestRevision(old) + 1n;
   return {
     metadata: {
       name: `${metadata?.name ?? ""}-${hash}`,
@@ -324,7 +325,7 @@ function cleanUp(
   const surplus = candidates.length - limit;
   if (surplus <= 0) return [];
   return [...candidates]
-    .sort((left, right) => revisionOf(left) - revisionOf(right))
+    .sort((left, right) => Number(revisionOf(left) - revisionOf(right)))
     .slice(0, surplus)
     .filter(
       (set) =>

@@ -10,6 +10,7 @@ import {
   readySinceMs,
   timeMs,
 } from "./objects.ts";
+import { untilAvailableMs } from "./workload.ts";
 
 /** Pods made or removed in one round; the rest follows in the next. */
 export const burstReplicasMax = 500;
@@ -25,7 +26,7 @@ export interface ReplicaSetPlan {
 }
 
 /**
- * @param pods all pods of the set's namespace
+ * @param pods the pods that the set controls or may adopt
  * @param failure what the last round could not do, for the ReplicaFailure condition
  */
 export function planReplicaSet(
@@ -55,16 +56,13 @@ export function planReplicaSet(
   const wanted = set.spec?.replicas ?? 1;
   const missing = deleting ? 0 : wanted - active.length;
   const remove = missing < 0 ? rankForDeletion(active, pods).slice(0, Math.min(-missing, burstReplicasMax)) : [];
-  const minReady = set.spec?.minReadySeconds ?? 0;
-  const waiting = active.filter((pod) => isReady(pod) && !isAvailable(pod, minReady, now.ms));
-  const soonest = Math.min(...waiting.map((pod) => (readySinceMs(pod) ?? now.ms) + minReady * 1_000 - now.ms));
   return {
     adopt,
     release,
     createCount: Math.min(Math.max(0, missing), burstReplicasMax),
     remove,
     status: statusOf(set, active, mine, now, failure),
-    againAfterMs: waiting.length > 0 ? Math.max(100, soonest) : undefined,
+    againAfterMs: untilAvailableMs(active, set.spec?.minReadySeconds ?? 0, now.ms),
   };
 }
 
@@ -114,7 +112,7 @@ function statusOf(
 const phaseRank: Readonly<Record<string, number>> = { Pending: 0, Unknown: 1, Running: 2 };
 
 /** Those to go first are first: not placed, not running, not ready, cheap, crowded, young. */
-function rankForDeletion(candidates: readonly Pod[], all: readonly Pod[]): readonly Pod[] {
+export function rankForDeletion(candidates: readonly Pod[], all: readonly Pod[]): readonly Pod[] {
   const crowd = new Map<string, number>();
   const owner = controllerOf(candidates[0] ?? {})?.uid;
   for (const pod of all) {

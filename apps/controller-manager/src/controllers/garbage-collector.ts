@@ -136,7 +136,7 @@ export function garbageCollector(context: ControllerContext): Controller {
 
   function monitor(name: string, ref: ResourceRef, signal: AbortSignal): void {
     const stop = new AbortController();
-    const informer = informers.open<KubeObject>(ref, AbortSignal.any([signal, stop.signal]));
+    const informer = informers.open(ref, AbortSignal.any([signal, stop.signal]));
     monitored.set(name, { ref, stop, synced: () => informer.hasSynced });
     informer.onChange((event) => {
       if (!stop.signal.aborted) onEvent(name, ref, event);

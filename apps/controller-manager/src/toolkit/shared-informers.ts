@@ -1,0 +1,140 @@
+// One informer per resource for all controllers, and the indexes that keep a reconcile from scanning a namespace.
+import { setMaxListeners } from "node:events";
+import { labelSelectorMatcher, type LabelSelector, type Pod } from "@triarch/api";
+import type { KubeObject, ResourceRef } from "@triarch/client";
+import { createInformer, type IndexFunction, type InformerOptions, type SharedInformer } from "@triarch/informer";
+import { controllerOf } from "@triarch/reconcile";
+
+/** Name of the index by the uid of an object's controller. */
+export const controllerIndex = "controller";
+
+/** Name of the index by the node that a pod is bound to. */
+export const nodeIndex = "node";
+
+type Dependencies = Required<Pick<InformerOptions<KubeObject>, "client" | "clock" | "rng" | "logger">>;
+
+/** Cached objects have no `managedFields`; an update that omits the field leaves it unchanged. */
+export class SharedInformers {
+  readonly #dependencies: Dependencies;
+  readonly #informers = new Map<string, SharedInformer<KubeObject>>();
+  readonly #syncs = new Map<string, Promise<void>>();
+  #requested = new Set<string>();
+
+  constructor(dependencies: Dependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  /** Request each resource once before `start`. All have the indexes `namespace` and `controller`; pods also `node`. */
+  get<T extends KubeObject>(ref: ResourceRef): SharedInformer<T> {
+    const key = keyOf(ref);
+    const informer = this.#informers.get(key) ?? this.#create(ref, false);
+    this.#informers.set(key, informer);
+    this.#requested.add(key);
+    return informer as unknown as SharedInformer<T>;
+  }
+
+  /** After `start`: the shared informer if there is one, otherwise a metadata-only informer that stops with `signal`. */
+  open(ref: ResourceRef, signal: AbortSignal): SharedInformer<KubeObject> {
+    const shared = this.#informers.get(keyOf(ref));
+    if (shared !== undefined) return shared;
+    const informer = this.#create(ref, true);
+    informer.start(signal).catch((error: unknown) => {
+      if (!signal.aborted) this.#dependencies.logger.error({ resource: ref.resource, err: error }, "informer stopped");
+    });
+    return informer;
+  }
+
+  /** Registers an index and returns its lookup. Controllers that use the same name share the index. */
+  index<T extends KubeObject>(ref: ResourceRef, name: string, of: IndexFunction<T>): (value: string) => readonly T[] {
+    const { lister } = this.get<T>(ref);
+    lister.addIndex(name, of);
+    return (value) => lister.byIndex(name, value);
+  }
+
+  /** The objects of a namespace that match, found through the selector's rarest `matchLabels` entry. */
+  select<T extends KubeObject>(
+    ref: ResourceRef,
+    namespace: string,
+    selector: LabelSelector | undefined,
+    scope: keyof typeof labelIndexes = "labels",
+  ): readonly T[] {
+    const { lister } = this.get<T>(ref);
+    lister.addIndex(scope, labelIndexes[scope]);
+    const rarest = labelKeys(namespace, selector?.matchLabels).reduce((best, key) =>
+      lister.count(scope, key) < lister.count(scope, best) ? key : best,
+    );
+    const matcher = labelSelectorMatcher(selector);
+    return lister.byIndex(scope, rarest).filter((object) => matcher.matches(object.metadata?.labels));
+  }
+
+  /** The reverse of `select`: returns a lookup of the objects of `ref` whose selector matches a given object. */
+  selecting<T extends KubeObject>(
+    ref: ResourceRef,
+    selectorOf: (object: T) => LabelSelector | undefined,
+  ): (target: KubeObject) => readonly T[] {
+    const lookup = this.index<T>(ref, "selecting", (object) =>
+      labelKeys(object.metadata?.namespace, selectorOf(object)?.matchLabels).slice(-1),
+    );
+    return (target) =>
+      labelIndexes
+        .labels(target)
+        .flatMap(lookup)
+        .filter((object) => labelSelectorMatcher(selectorOf(object)).matches(target.metadata?.labels));
+  }
+
+  /** Runs `build`. After `start`, `synced` waits for only those informers that `build` requested. */
+  track<T>(build: () => T): { readonly built: T; readonly synced: () => Promise<unknown> } {
+    this.#requested = new Set();
+    const built = build();
+    const keys = [...this.#requested];
+    return { built, synced: () => Promise.all(keys.flatMap((key) => this.#syncs.get(key) ?? [])) };
+  }
+
+  async start(signal: AbortSignal): Promise<void> {
+    setMaxListeners(0, signal);
+    for (const [key, informer] of this.#informers) this.#syncs.set(key, informer.start(signal));
+    await Promise.all(this.#syncs.values());
+  }
+
+  get synced(): boolean {
+    return this.#informers.values().every((informer) => informer.hasSynced);
+  }
+
+  #create(ref: ResourceRef, metadataOnly: boolean): SharedInformer<KubeObject> {
+    const indexers: Record<string, IndexFunction<KubeObject>> = {
+      [controllerIndex]: (object) => indexValue(controllerOf(object)?.uid),
+    };
+    if (ref.resource === "pods") indexers[nodeIndex] = (pod: Pod) => indexValue(pod.spec?.nodeName);
+    const transform = metadataOnly ? identityAndOwners : withoutManagedFields;
+    return createInformer({ ...this.#dependencies, ref, indexers, select: { metadataOnly }, transform });
+  }
+}
+
+/** The result of an index function for an optional field. */
+export function indexValue(value: string | undefined): readonly string[] {
+  return value === undefined || value === "" ? [] : [value];
+}
+
+const labelIndexes = {
+  labels: ({ metadata }: KubeObject): string[] => labelKeys(metadata?.namespace, metadata?.labels),
+  orphans: (object: KubeObject): string[] => (controllerOf(object) === undefined ? labelIndexes.labels(object) : []),
+};
+
+function labelKeys(namespace = "", labels: Readonly<Record<string, string>> = {}): string[] {
+  return [namespace, ...Object.entries(labels).map(([key, value]) => `${namespace}/${key}=${value}`)];
+}
+
+function withoutManagedFields(object: KubeObject): KubeObject {
+  const { managedFields: _managedFields, ...metadata } = object.metadata ?? {};
+  return { ...object, metadata };
+}
+
+/** Annotations are dropped too: `kubectl apply` keeps a copy of the whole object in one. */
+function identityAndOwners(object: KubeObject): KubeObject {
+  const { managedFields: _managedFields, annotations: _annotations, ...metadata } = object.metadata ?? {};
+  return { metadata };
+}
+
+function keyOf(ref: ResourceRef): string {
+  return `${ref.group}/${ref.resource}`;
+}
