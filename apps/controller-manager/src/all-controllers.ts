@@ -23,6 +23,8 @@ import {
 } from "./controllers/storage-protection.ts";
 import { daemonSetController } from "./controllers/daemon-set.ts";
 import { statefulSetController } from "./controllers/stateful-set.ts";
+import { jobController, jobOrphanController, jobTtlController } from "./controllers/job.ts";
+import { cronJobController } from "./controllers/cron-job.ts";
 import { taintEvictionController } from "./controllers/taint-eviction.ts";
 import { csrApprovingController, csrCleanerController, csrSigningController } from "./credentials/csr-controllers.ts";
 import { serviceAccountTokenController, tokenCleanerController } from "./credentials/token-controllers.ts";
@@ -30,9 +32,13 @@ import { serviceAccountTokenController, tokenCleanerController } from "./credent
 export const controllers: readonly ControllerFactory[] = [
   deploymentController,
   replicaSetController,
-statefulSetController,
-daemonSetController,
-replicationController,
+  cronJobController,
+  jobController,
+  jobOrphanController,
+  jobTtlController,
+  statefulSetController,
+  daemonSetController,
+  replicationController,
   endpointSliceController,
   endpointSliceMirroringController,
   nodeIpamController,

@@ -1,5 +1,5 @@
 // What all controllers share: their context, and a workqueue with workers.
-import type { ObjectReference } from "@triarch/api";
+import type { ObjectReference } from "@triarch/apimachinery";
 import type { Clock, Rng, Timers } from "@triarch/base";
 import type { EventRecorder, KubeClient, KubeObject } from "@triarch/client";
 import { createWorkQueue, runWorkers, workQueueMetrics, type WorkQueue } from "@triarch/informer";

@@ -105,6 +105,10 @@ export type { AdmissionOperation, AdmissionSubject, MatchCriteria } from "./poli
 
 // Selectors and quantities.
 
+// Cron schedules.
+export { CronError, parseCronSchedule } from "./cron/cron-schedule.ts";
+export type { CronFields, CronSchedule } from "./cron/cron-schedule.ts";
+
 // Quotas.
 export { hasDeadline, isInScopes } from "./quota/quota-scopes.ts";
 export { isQuotaOf, quotaUsage, unstatedAmounts } from "./quota/quota-usage.ts";

@@ -1,6 +1,14 @@
 // The pods of a DaemonSet, and the nodes on which they belong.
-import { labelMapMatcher, type DaemonSet, type Node, type NodeSelectorRequirement, type NodeSelectorTerm, type Pod, type Toleration } from "@triarch/api";
-import { tolerates } from "@triarch/scheduling";
+import {
+  labelMapMatcher,
+  tolerates,
+  type DaemonSet,
+  type Node,
+  type NodeSelectorRequirement,
+  type NodeSelectorTerm,
+  type Pod,
+  type Toleration,
+} from "@triarch/apimachinery";
 import { revisionLabel } from "./history.ts";
 import { taintKeys } from "./node-health.ts";
 import { nameOf, podFromTemplate } from "./workload.ts";
@@ -17,7 +25,9 @@ export function daemonPlacement(set: DaemonSet): (node: Node) => Placement {
   return (node) => {
     if ((spec?.nodeName || nameOf(node)) !== nameOf(node) || !selector.matches(node.metadata?.labels)) return "remove";
     if (terms?.some((term) => matchesTerm(term, node)) === false) return "remove";
-    const effects = (node.spec?.taints ?? []).filter((taint) => !tolerates(tolerations, taint)).map((taint) => taint.effect);
+    const effects = (node.spec?.taints ?? [])
+      .filter((taint) => !tolerates(tolerations, taint))
+      .map((taint) => taint.effect);
     if (effects.includes("NoExecute")) return "remove";
     return effects.includes("NoSchedule") ? "keep" : "run";
   };
@@ -27,9 +37,16 @@ export function daemonPlacement(set: DaemonSet): (node: Node) => Placement {
 export function daemonPod(set: DaemonSet, hash: string, nodeName: string): Pod {
   const { metadata, spec } = podFromTemplate(set, set.spec?.template);
   const generation = set.metadata?.annotations?.["deprecated.daemonset.template.generation"];
-  const labels = { ...metadata.labels, [revisionLabel]: hash, ...(generation === undefined ? {} : { "pod-template-generation": generation }) };
+  const labels = {
+    ...metadata.labels,
+    [revisionLabel]: hash,
+    ...(generation === undefined ? {} : { "pod-template-generation": generation }),
+  };
   const nodeSelectorTerms = [{ matchFields: [{ key: "metadata.name", operator: "In", values: [nodeName] }] }];
-  const nodeAffinity = { ...spec.affinity?.nodeAffinity, requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms } };
+  const nodeAffinity = {
+    ...spec.affinity?.nodeAffinity,
+    requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms },
+  };
   return {
     metadata: { ...metadata, labels },
     spec: { ...spec, affinity: { ...spec.affinity, nodeAffinity }, tolerations: daemonTolerations(set) },
@@ -51,7 +68,8 @@ function daemonTolerations(set: DaemonSet): readonly Toleration[] {
     ...[notReady, unreachable].map((key) => ({ key, operator: "Exists", effect: "NoExecute" })),
     ...noSchedule.map((key) => ({ key, operator: "Exists", effect: "NoSchedule" })),
   ];
-  const isReplaced = (own: Toleration): boolean => automatic.some(({ key, effect }) => own.key === key && own.effect === effect);
+  const isReplaced = (own: Toleration): boolean =>
+    automatic.some(({ key, effect }) => own.key === key && own.effect === effect);
   return [...(spec?.tolerations ?? []).filter((own) => !isReplaced(own)), ...automatic];
 }
 

@@ -1,5 +1,5 @@
 // DaemonSet: one pod on each eligible node. Placement is repaired first; a rolling update advances on the other nodes.
-import type { DaemonSet, DaemonSetStatus, Node, Pod } from "@triarch/api";
+import type { DaemonSet, DaemonSetStatus, Node, Pod } from "@triarch/apimachinery";
 import { daemonPlacement, targetNodeOf, type Placement } from "./daemon-pods.ts";
 import { revisionLabel } from "./history.ts";
 import { isActive, isAvailable, isBeingDeleted, isReady, shareOf } from "./objects.ts";
@@ -37,22 +37,31 @@ interface Changes {
 type Availability = (pod: Pod | undefined) => boolean;
 
 /** @param observed the set's own pods, all nodes, and the hash of the current revision */
-export function planDaemonSet(set: DaemonSet, observed: { readonly pods: readonly Pod[]; readonly nodes: readonly Node[]; readonly hash: string }, nowMs: number): DaemonSetPlan {
+export function planDaemonSet(
+  set: DaemonSet,
+  observed: { readonly pods: readonly Pod[]; readonly nodes: readonly Node[]; readonly hash: string },
+  nowMs: number,
+): DaemonSetPlan {
   const { minReadySeconds = 0, updateStrategy } = set.spec ?? {};
   const rolls = updateStrategy?.type !== "OnDelete";
   const { maxSurge = 0, maxUnavailable = 1 } = updateStrategy?.rollingUpdate ?? {};
   const surges = rolls && shareOf(maxSurge, 1, Math.ceil) > 0;
   const available: Availability = (pod) => pod !== undefined && isAvailable(pod, minReadySeconds, nowMs);
   const isCurrent = (pod: Pod): boolean => pod.metadata?.labels?.[revisionLabel] === observed.hash;
-  const byNode = Map.groupBy(observed.pods.filter((pod) => !(hasEnded(pod) && isBeingDeleted(pod))), targetNodeOf);
+  const byNode = Map.groupBy(
+    observed.pods.filter((pod) => !(hasEnded(pod) && isBeingDeleted(pod))),
+    targetNodeOf,
+  );
   const placementOf = daemonPlacement(set);
-  const slots = observed.nodes.map((node): Slot => {
-    const [nodeName, placement] = [nameOf(node), placementOf(node)];
-    const pods = (byNode.get(nodeName) ?? []).sort(byCreation);
-    byNode.delete(nodeName);
-    const kept = placement === "remove" ? [] : pods.filter(isActive).slice(0, surges ? undefined : 1);
-    return { nodeName, placement, pods, current: kept.find(isCurrent), old: kept.find((pod) => !isCurrent(pod)) };
-  }).sort((left, right) => (left.nodeName < right.nodeName ? -1 : 1));
+  const slots = observed.nodes
+    .map((node): Slot => {
+      const [nodeName, placement] = [nameOf(node), placementOf(node)];
+      const pods = (byNode.get(nodeName) ?? []).sort(byCreation);
+      byNode.delete(nodeName);
+      const kept = placement === "remove" ? [] : pods.filter(isActive).slice(0, surges ? undefined : 1);
+      return { nodeName, placement, pods, current: kept.find(isCurrent), old: kept.find((pod) => !isCurrent(pod)) };
+    })
+    .sort((left, right) => (left.nodeName < right.nodeName ? -1 : 1));
   const wanted = slots.filter((slot) => slot.placement === "run");
   const changes: Changes = {
     createOn: wanted.filter((slot) => slot.pods.length === 0).map((slot) => slot.nodeName),
@@ -95,7 +104,12 @@ function surge(slots: readonly Slot[], budget: number, available: Availability, 
   }
 }
 
-function statusOf(set: DaemonSet, slots: readonly Slot[], available: Availability, isCurrent: (pod: Pod) => boolean): DaemonSetStatus {
+function statusOf(
+  set: DaemonSet,
+  slots: readonly Slot[],
+  available: Availability,
+  isCurrent: (pod: Pod) => boolean,
+): DaemonSetStatus {
   const wanted = slots.filter((slot) => slot.placement === "run");
   const scheduled = wanted.flatMap((slot) => slot.pods.slice(0, 1));
   const numberAvailable = scheduled.filter(available).length;

@@ -1,6 +1,6 @@
 // ControllerRevisions: the template history of a DaemonSet or StatefulSet. Each holds the strategic merge patch that
 // restores its template, which is what `kubectl rollout undo` sends.
-import type { ControllerRevision, JsonObject, PodTemplateSpec } from "@triarch/api";
+import type { ControllerRevision, JsonObject, PodTemplateSpec } from "@triarch/apimachinery";
 import { nameHash, stableJson, type Owned } from "./objects.ts";
 import { byCreation, compact, nameOf } from "./workload.ts";
 
@@ -15,14 +15,20 @@ export interface Revisioned extends Owned {
 }
 
 /** The revision of the owner's present template. A rollback renumbers an old revision instead of copying it. */
-export function planRevision(owner: Revisioned, history: readonly ControllerRevision[], hashLabel: string): { readonly kind: "keep" | "renumber" | "create"; readonly revision: ControllerRevision } {
+export function planRevision(
+  owner: Revisioned,
+  history: readonly ControllerRevision[],
+  hashLabel: string,
+): { readonly kind: "keep" | "renumber" | "create"; readonly revision: ControllerRevision } {
   // Keys are sorted because clients compare the patch byte for byte with their own.
   const patch = stableJson({ spec: { template: { ...owner.spec?.template, $patch: "replace" } } });
   const sorted = history.toSorted(byRevision);
   const next = (sorted.at(-1)?.revision ?? 0) + 1;
   const equal = sorted.findLast((revision) => stableJson(revision.data) === patch);
   if (equal !== undefined) {
-    return equal === sorted.at(-1) ? { kind: "keep", revision: equal } : { kind: "renumber", revision: { ...equal, revision: next } };
+    return equal === sorted.at(-1)
+      ? { kind: "keep", revision: equal }
+      : { kind: "renumber", revision: { ...equal, revision: next } };
   }
   const hash = nameHash(`${patch}${owner.status?.collisionCount ?? 0}`);
   const revision: ControllerRevision = {
@@ -39,7 +45,10 @@ export function planRevision(owner: Revisioned, history: readonly ControllerRevi
 }
 
 /** The oldest of the `unused` revisions, beyond `revisionHistoryLimit`. */
-export function expiredRevisions(owner: Revisioned, unused: readonly ControllerRevision[]): readonly ControllerRevision[] {
+export function expiredRevisions(
+  owner: Revisioned,
+  unused: readonly ControllerRevision[],
+): readonly ControllerRevision[] {
   const limit = owner.spec?.revisionHistoryLimit ?? 10;
   return limit < 0 ? [] : unused.toSorted(byRevision).slice(0, Math.max(0, unused.length - limit));
 }

@@ -1,6 +1,6 @@
 // Zone-aware eviction limits. When most nodes of a zone fail together, a partition is likelier than that many crashes,
 // so evictions slow down or stop.
-import type { Node } from "@triarch/api";
+import type { Node } from "@triarch/apimachinery";
 
 /** kube-controller-manager's flags of the same names. Rates are nodes per second, per zone. */
 export interface EvictionLimits {

@@ -1,5 +1,11 @@
 // The identity of a StatefulSet's pods: ordinal, name, host name and claims.
-import type { ControllerRevision, OwnerReference, PersistentVolumeClaim, Pod, StatefulSet } from "@triarch/api";
+import type {
+  ControllerRevision,
+  OwnerReference,
+  PersistentVolumeClaim,
+  Pod,
+  StatefulSet,
+} from "@triarch/apimachinery";
 import { revisionLabel, templateOfRevision } from "./history.ts";
 import { controllerOf, stableJson } from "./objects.ts";
 import { compact, controllerReference, nameOf, podFromTemplate, uidOf } from "./workload.ts";
@@ -18,7 +24,10 @@ export function isCondemned(set: StatefulSet, pod: Pod): boolean {
 
 /** The labels by which a Service selects a single pod. */
 export function identityLabels(set: StatefulSet, ordinal: number): Readonly<Record<string, string>> {
-  return { "statefulset.kubernetes.io/pod-name": `${nameOf(set)}-${ordinal}`, "apps.kubernetes.io/pod-index": String(ordinal) };
+  return {
+    "statefulset.kubernetes.io/pod-name": `${nameOf(set)}-${ordinal}`,
+    "apps.kubernetes.io/pod-index": String(ordinal),
+  };
 }
 
 /** The name is fixed, so the API server rejects a second pod for the ordinal whatever a cache shows. */
@@ -31,7 +40,10 @@ export function statefulPod(set: StatefulSet, ordinal: number, revision: Control
     ...(spec.volumes ?? []).filter((volume) => !claimed.includes(volume.name)),
   ];
   const labels = { ...metadata.labels, ...identityLabels(set, ordinal), [revisionLabel]: nameOf(revision) };
-  return { metadata: { ...metadata, name, labels }, spec: compact({ ...spec, hostname: name, subdomain: set.spec?.serviceName, volumes }) };
+  return {
+    metadata: { ...metadata, name, labels },
+    spec: compact({ ...spec, hostname: name, subdomain: set.spec?.serviceName, volumes }),
+  };
 }
 
 /** The claims that a pod of the set needs. */
@@ -51,7 +63,11 @@ export function statefulClaims(set: StatefulSet, pod: Pod): readonly PersistentV
  * Expresses the retention policy as owner references, which the garbage collector then enforces.
  * @returns undefined if they are already right. A claim with another controller is never taken over.
  */
-export function planClaimOwners(set: StatefulSet, pod: Pod, claim: PersistentVolumeClaim): readonly OwnerReference[] | undefined {
+export function planClaimOwners(
+  set: StatefulSet,
+  pod: Pod,
+  claim: PersistentVolumeClaim,
+): readonly OwnerReference[] | undefined {
   const { whenDeleted, whenScaled } = set.spec?.persistentVolumeClaimRetentionPolicy ?? {};
   const present = claim.metadata?.ownerReferences ?? [];
   const owners = present.filter(({ uid }) => uid !== uidOf(set) && uid !== uidOf(pod));

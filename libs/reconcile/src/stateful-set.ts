@@ -1,6 +1,6 @@
 // StatefulSet: create in ascending order, scale down and update in descending order. OrderedReady takes one step at a
 // time and waits for availability; Parallel waits only during an update.
-import type { ControllerRevision, Pod, StatefulSet, StatefulSetStatus } from "@triarch/api";
+import type { ControllerRevision, Pod, StatefulSet, StatefulSetStatus } from "@triarch/apimachinery";
 import { revisionLabel } from "./history.ts";
 import { isAvailable, isBeingDeleted, isReady, shareOf } from "./objects.ts";
 import { hasEnded } from "./pod-garbage.ts";
@@ -26,9 +26,15 @@ type Steps = Pick<StatefulSetPlan, "create" | "remove">;
 type Health = (pod: Pod) => boolean;
 
 /** @param pods the set's own pods */
-export function planStatefulSet(set: StatefulSet, pods: readonly Pod[], revisions: StatefulRevisions, nowMs: number): StatefulSetPlan {
+export function planStatefulSet(
+  set: StatefulSet,
+  pods: readonly Pod[],
+  revisions: StatefulRevisions,
+  nowMs: number,
+): StatefulSetPlan {
   const minReadySeconds = set.spec?.minReadySeconds ?? 0;
-  const healthy: Health = (pod) => pod.status?.phase === "Running" && !isBeingDeleted(pod) && isAvailable(pod, minReadySeconds, nowMs);
+  const healthy: Health = (pod) =>
+    pod.status?.phase === "Running" && !isBeingDeleted(pod) && isAvailable(pod, minReadySeconds, nowMs);
   const { create, remove } = steps(set, pods, revisions, healthy);
   return {
     create,
@@ -47,14 +53,16 @@ function steps(set: StatefulSet, pods: readonly Pod[], revisions: StatefulRevisi
   for (let position = 0; position < replicas && create.length < burstReplicasMax; position++) {
     const ordinal = (ordinals?.start ?? 0) + position;
     const pod = byOrdinal.get(ordinal);
-    if (pod === undefined) create.push(statefulPod(set, ordinal, ordinal < firstUpdated(set) ? revisions.current : revisions.update));
+    if (pod === undefined)
+      create.push(statefulPod(set, ordinal, ordinal < firstUpdated(set) ? revisions.current : revisions.update));
     else if (hasEnded(pod)) remove.push(pod);
     if (ordered && (pod === undefined || !healthy(pod))) return { create, remove };
   }
   const descending = [...byOrdinal].sort(([left], [right]) => right - left).map(([, pod]) => pod);
   const condemned = descending.filter((pod) => isCondemned(set, pod));
   const [highest, ...lower] = condemned;
-  if (ordered && highest !== undefined) return { create, remove: healthy(highest) || lower.every(healthy) ? [highest] : [] };
+  if (ordered && highest !== undefined)
+    return { create, remove: healthy(highest) || lower.every(healthy) ? [highest] : [] };
   const members = descending.filter((pod) => !isCondemned(set, pod));
   return { create, remove: [...remove, ...condemned, ...toUpdate(set, members, revisions.update, healthy)] };
 }
@@ -83,7 +91,12 @@ function isAt(pod: Pod, revision: ControllerRevision): boolean {
   return !isBeingDeleted(pod) && pod.metadata?.labels?.[revisionLabel] === nameOf(revision);
 }
 
-function statusOf(set: StatefulSet, pods: readonly Pod[], revisions: StatefulRevisions, nowMs: number): StatefulSetStatus {
+function statusOf(
+  set: StatefulSet,
+  pods: readonly Pod[],
+  revisions: StatefulRevisions,
+  nowMs: number,
+): StatefulSetStatus {
   const { replicas = 1, minReadySeconds = 0 } = set.spec ?? {};
   const ready = pods.filter((pod) => pod.status?.phase === "Running" && isReady(pod));
   const updated = pods.filter((pod) => isAt(pod, revisions.update));

@@ -1,5 +1,5 @@
 // Building blocks of the workload plans.
-import type { OwnerReference, Pod, PodTemplateSpec } from "@triarch/api";
+import type { OwnerReference, Pod, PodTemplateSpec } from "@triarch/apimachinery";
 import { isReady, readySinceMs, timeMs, type Owned } from "./objects.ts";
 
 /** An Event that a plan wants recorded on its object. */
@@ -38,10 +38,19 @@ export function controllerReference(owner: Owned, apiVersion: string, kind: stri
 }
 
 /** A pod of `owner` with a generated name. The caller that creates it adds the owner reference. */
-export function podFromTemplate(owner: Owned, template: PodTemplateSpec | undefined): Required<Pick<Pod, "metadata" | "spec">> {
+export function podFromTemplate(
+  owner: Owned,
+  template: PodTemplateSpec | undefined,
+): Required<Pick<Pod, "metadata" | "spec">> {
   const { labels, annotations, finalizers } = template?.metadata ?? {};
   return {
-    metadata: compact({ generateName: `${nameOf(owner)}-`, namespace: owner.metadata?.namespace, labels, annotations, finalizers }),
+    metadata: compact({
+      generateName: `${nameOf(owner)}-`,
+      namespace: owner.metadata?.namespace,
+      labels,
+      annotations,
+      finalizers,
+    }),
     spec: template?.spec ?? { containers: [] },
   };
 }

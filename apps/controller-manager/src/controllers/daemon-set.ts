@@ -1,7 +1,16 @@
-import type { ControllerRevision, DaemonSet, Node, Pod } from "@triarch/api";
+import type { ControllerRevision, DaemonSet, Node, Pod } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
 import { objectKey } from "@triarch/informer";
-import { daemonPod, isBeingDeleted, planDaemonSet, revisionLabel, soonest, stableJson, targetNodeOf, uidOf } from "@triarch/reconcile";
+import {
+  daemonPod,
+  isBeingDeleted,
+  planDaemonSet,
+  revisionLabel,
+  soonest,
+  stableJson,
+  targetNodeOf,
+  uidOf,
+} from "@triarch/reconcile";
 import type { Controller, ControllerContext } from "../controller.ts";
 import { settleAll } from "../toolkit/errors.ts";
 import { pruneRevisions, recordRevision } from "../toolkit/history-control.ts";
@@ -33,12 +42,19 @@ export function daemonSetController(context: ControllerContext): Controller {
     const ended = plan.ended.filter((_, i) => waitsMs[i] === 0);
     for (const pod of ended) recordEnded(control, pod);
     await settleAll([
-      createPods(control, plan.createOn.map((nodeName) => daemonPod(set, hash, nodeName))),
+      createPods(
+        control,
+        plan.createOn.map((nodeName) => daemonPod(set, hash, nodeName)),
+      ),
       deletePods(control, [...plan.remove, ...ended]),
       control.updateStatus(plan.status),
     ]);
     const used = new Set([hash, ...pods.map(hashOf)]);
-    await pruneRevisions(control, set, history.filter((entry) => !used.has(hashOf(entry))));
+    await pruneRevisions(
+      control,
+      set,
+      history.filter((entry) => !used.has(hashOf(entry))),
+    );
     return soonest([plan.againAfterMs, ...waitsMs]);
   }
 
@@ -61,7 +77,8 @@ export function daemonSetController(context: ControllerContext): Controller {
   });
   nodes.onChange((event) => {
     if (event.type === "updated" && placementInputs(event.previous) === placementInputs(event.object)) return;
-    for (const set of informers.get(resourceRefs.daemonSets).lister.list()) controller.queue.addAfter(objectKey(set), nodeBatchMs);
+    for (const set of informers.get(resourceRefs.daemonSets).lister.list())
+      controller.queue.addAfter(objectKey(set), nodeBatchMs);
   });
   return controller;
 }
@@ -76,6 +93,7 @@ function placementInputs(node: Node): string {
 
 function recordEnded(control: OwnerControl, pod: Pod): void {
   const subject = `daemon pod ${objectKey(pod)} on node ${targetNodeOf(pod)}`;
-  if (pod.status?.phase === "Failed") control.event("Warning", "FailedDaemonPod", `Found failed ${subject}, will try to kill it`);
+  if (pod.status?.phase === "Failed")
+    control.event("Warning", "FailedDaemonPod", `Found failed ${subject}, will try to kill it`);
   else control.event("Normal", "SucceededDaemonPod", `Found succeeded ${subject}, will try to delete it`);
 }

@@ -1,4 +1,4 @@
-import type { Deployment, ReplicaSet } from "@triarch/api";
+import type { Deployment, ReplicaSet } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
 import { objectKey } from "@triarch/informer";
 import { nameOf, planDeployment, revisionAnnotation, type DeploymentAction } from "@triarch/reconcile";
@@ -35,7 +35,11 @@ export function deploymentController(context: ControllerContext): Controller {
 }
 
 /** @param written the newer versions of the sets that earlier actions of this plan changed */
-async function apply(control: OwnerControl, action: DeploymentAction, written: Map<ReplicaSet, ReplicaSet>): Promise<void> {
+async function apply(
+  control: OwnerControl,
+  action: DeploymentAction,
+  written: Map<ReplicaSet, ReplicaSet>,
+): Promise<void> {
   if (action.kind === "create") await createSet(control, action.set);
   if (action.kind === "remove") await control.delete(ref, action.set);
   if (action.kind !== "scale" && action.kind !== "annotate") return;
@@ -52,7 +56,11 @@ async function createSet(control: OwnerControl, set: ReplicaSet): Promise<void> 
     recordScaling(control, { set, from: 0, to: set.spec?.replicas ?? 0 });
   } catch (error) {
     if (!hasCode(error, 409) && !isNamespaceTerminating(error)) {
-      control.event("Warning", "ReplicaSetCreateError", `Failed to create new replica set "${nameOf(set)}": ${messageOf(error)}`);
+      control.event(
+        "Warning",
+        "ReplicaSetCreateError",
+        `Failed to create new replica set "${nameOf(set)}": ${messageOf(error)}`,
+      );
     }
     throw error;
   }
@@ -60,5 +68,9 @@ async function createSet(control: OwnerControl, set: ReplicaSet): Promise<void> 
 
 function recordScaling(control: OwnerControl, { set, from, to }: { set: ReplicaSet; from: number; to: number }): void {
   if (from === to) return;
-  control.event("Normal", "ScalingReplicaSet", `Scaled ${to > from ? "up" : "down"} replica set ${nameOf(set)} from ${from} to ${to}`);
+  control.event(
+    "Normal",
+    "ScalingReplicaSet",
+    `Scaled ${to > from ? "up" : "down"} replica set ${nameOf(set)} from ${from} to ${to}`,
+  );
 }

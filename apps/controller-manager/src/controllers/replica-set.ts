@@ -1,5 +1,5 @@
 // ReplicaSets and ReplicationControllers, which differ only in the form of their selector and status.
-import type { Pod, ReplicaSet, ReplicaSetStatus, ReplicationController } from "@triarch/api";
+import type { Pod, ReplicaSet, ReplicaSetStatus, ReplicationController } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
 import { planReplicaSet, podFromTemplate, type Now } from "@triarch/reconcile";
 import { nowOf, type Controller, type ControllerContext } from "../controller.ts";
@@ -15,7 +15,8 @@ export function replicaSetController(context: ControllerContext): Controller {
     ref: resourceRefs.replicaSets,
     dependents: [resourceRefs.pods],
     selectorOf: (set) => set.spec?.selector,
-    reconcile: (set, control) => replicate(set, control, nowOf(context.clock), (status) => control.updateStatus(status)),
+    reconcile: (set, control) =>
+      replicate(set, control, nowOf(context.clock), (status) => control.updateStatus(status)),
   });
 }
 
@@ -29,12 +30,19 @@ export function replicationController(context: ControllerContext): Controller {
     selectorOf,
     reconcile(owner, control) {
       const set = { ...owner, spec: { ...owner.spec, selector: selectorOf(owner) } };
-      return replicate(set, control, nowOf(context.clock), (status) => control.updateStatus({ ...status, terminatingReplicas: undefined }));
+      return replicate(set, control, nowOf(context.clock), (status) =>
+        control.updateStatus({ ...status, terminatingReplicas: undefined }),
+      );
     },
   });
 }
 
-async function replicate(set: ReplicaSet, control: OwnerControl, now: Now, writeStatus: (status: ReplicaSetStatus) => Promise<void>): Promise<number | undefined> {
+async function replicate(
+  set: ReplicaSet,
+  control: OwnerControl,
+  now: Now,
+  writeStatus: (status: ReplicaSetStatus) => Promise<void>,
+): Promise<number | undefined> {
   const pods = await control.claim<Pod>(resourceRefs.pods, set.spec?.selector);
   const plan = planReplicaSet(set, pods, now);
   try {

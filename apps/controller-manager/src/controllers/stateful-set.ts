@@ -1,7 +1,18 @@
-import type { ControllerRevision, PersistentVolumeClaim, Pod, StatefulSet } from "@triarch/api";
+import type { ControllerRevision, PersistentVolumeClaim, Pod, StatefulSet } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
 import { objectKey, type Lister } from "@triarch/informer";
-import { controllerOf, identityLabels, isBeingDeleted, isCondemned, nameOf, ordinalOf, planClaimOwners, planStatefulSet, revisionLabel, statefulClaims } from "@triarch/reconcile";
+import {
+  controllerOf,
+  identityLabels,
+  isBeingDeleted,
+  isCondemned,
+  nameOf,
+  ordinalOf,
+  planClaimOwners,
+  planStatefulSet,
+  revisionLabel,
+  statefulClaims,
+} from "@triarch/reconcile";
 import type { Controller, ControllerContext } from "../controller.ts";
 import { messageOf, settleAll } from "../toolkit/errors.ts";
 import { pruneRevisions, recordRevision } from "../toolkit/history-control.ts";
@@ -37,14 +48,28 @@ export function statefulSetController(context: ControllerContext): Controller {
       slowStart(plan.create, (pod) => recorded(round, "Create", pod, createPod(round, pod))),
       inBatches(plan.remove, (pod) => recorded(round, "Delete", pod, control.delete(podRef, pod))),
     ]);
-    const used = new Set([nameOf(current), nameOf(update), ...pods.map((pod) => pod.metadata?.labels?.[revisionLabel])]);
-    await pruneRevisions(control, set, history.filter((revision) => !used.has(nameOf(revision))));
+    const used = new Set([
+      nameOf(current),
+      nameOf(update),
+      ...pods.map((pod) => pod.metadata?.labels?.[revisionLabel]),
+    ]);
+    await pruneRevisions(
+      control,
+      set,
+      history.filter((revision) => !used.has(nameOf(revision))),
+    );
     return plan.againAfterMs;
   }
 
   const ref = resourceRefs.statefulSets;
   const selectorOf = (set: StatefulSet) => set.spec?.selector;
-  const controller = ownerController(context, { name: "statefulset", ref, dependents: [podRef, revisionRef], selectorOf, reconcile });
+  const controller = ownerController(context, {
+    name: "statefulset",
+    ref,
+    dependents: [podRef, revisionRef],
+    selectorOf,
+    reconcile,
+  });
   // A pod or claim of any owner may have been blocking a name that a set needs.
   const setsOf = context.informers.selecting(ref, selectorOf);
   for (const blocker of [podRef, claimRef]) {
@@ -60,7 +85,8 @@ async function createPod(round: Round, pod: Pod): Promise<void> {
     const claim = round.claims.get(objectKey(wanted));
     if (claim === undefined) await createClaim(round, pod, wanted);
     // A claim that the ordinal's previous pod owns is about to be collected.
-    else if (isBeingDeleted(claim) || isOwnedByPod(claim, pod)) throw new Error(`pvc ${nameOf(claim)} is being deleted`);
+    else if (isBeingDeleted(claim) || isOwnedByPod(claim, pod))
+      throw new Error(`pvc ${nameOf(claim)} is being deleted`);
   }
   await round.control.create(podRef, pod);
 }
@@ -73,7 +99,11 @@ function isOwnedByPod(claim: PersistentVolumeClaim, pod: Pod): boolean {
 async function createClaim({ set, control }: Round, pod: Pod, claim: PersistentVolumeClaim): Promise<void> {
   const ownerReferences = planClaimOwners(set, pod, claim) ?? claim.metadata?.ownerReferences ?? [];
   await control.create(claimRef, { ...claim, metadata: { ...claim.metadata, ownerReferences } });
-  control.event("Normal", "SuccessfulCreate", `Create Claim ${nameOf(claim)} Pod ${nameOf(pod)} in StatefulSet ${nameOf(set)} success`);
+  control.event(
+    "Normal",
+    "SuccessfulCreate",
+    `Create Claim ${nameOf(claim)} Pod ${nameOf(pod)} in StatefulSet ${nameOf(set)} success`,
+  );
 }
 
 /** Restores an existing pod's identity labels, its missing claims, and the owners of its claims. */

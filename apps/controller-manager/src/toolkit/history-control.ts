@@ -1,5 +1,5 @@
 // Stores and prunes the ControllerRevisions of a DaemonSet or StatefulSet.
-import type { ControllerRevision } from "@triarch/api";
+import type { ControllerRevision } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
 import { objectKey } from "@triarch/informer";
 import { expiredRevisions, isBeingDeleted, planRevision, type Revisioned } from "@triarch/reconcile";
@@ -9,7 +9,11 @@ import { StaleOwner, type OwnerControl } from "./owner-control.ts";
 const ref = resourceRefs.controllerRevisions;
 
 /** Returns the revision of the owner's template, after making it the newest in `history`. */
-export async function recordRevision(context: ControllerContext, control: OwnerControl, { owner, history, hashLabel }: { owner: Revisioned; history: readonly ControllerRevision[]; hashLabel: string }): Promise<ControllerRevision> {
+export async function recordRevision(
+  context: ControllerContext,
+  control: OwnerControl,
+  { owner, history, hashLabel }: { owner: Revisioned; history: readonly ControllerRevision[]; hashLabel: string },
+): Promise<ControllerRevision> {
   const { kind, revision } = planRevision(owner, history, hashLabel);
   if (kind === "keep" || isBeingDeleted(owner)) return revision;
   if (kind === "renumber") return control.patch(ref, revision, { revision: revision.revision });
@@ -20,6 +24,10 @@ export async function recordRevision(context: ControllerContext, control: OwnerC
 }
 
 /** Deletes the `unused` revisions beyond the owner's history limit. */
-export async function pruneRevisions(control: OwnerControl, owner: Revisioned, unused: readonly ControllerRevision[]): Promise<void> {
+export async function pruneRevisions(
+  control: OwnerControl,
+  owner: Revisioned,
+  unused: readonly ControllerRevision[],
+): Promise<void> {
   for (const revision of expiredRevisions(owner, unused)) await control.delete(ref, revision);
 }

@@ -1,5 +1,5 @@
 // What a reconcile does on behalf of one owner: claim, create, patch and delete dependents, write status, record events.
-import { labelSelectorMatcher, type LabelSelector } from "@triarch/api";
+import { labelSelectorMatcher, type LabelSelector } from "@triarch/apimachinery";
 import { apiVersionOf, type EventRecorder, type KubeObject, type ResourceRef } from "@triarch/client";
 import { objectKey, splitKey } from "@triarch/informer";
 import { controllerReference, isBeingDeleted, stableJson, uidOf, type PlannedEvent } from "@triarch/reconcile";
@@ -48,18 +48,34 @@ export class OwnerControl {
   }
 
   /** Adopts matching orphans, releases dependents that no longer match, and returns what the owner then controls. */
-  async claim<T extends KubeObject>(ref: ResourceRef, selector: LabelSelector | undefined, rules: { readonly isMember?: (object: T) => boolean; readonly finalizers?: readonly string[] } = {}): Promise<readonly T[]> {
+  async claim<T extends KubeObject>(
+    ref: ResourceRef,
+    selector: LabelSelector | undefined,
+    rules: { readonly isMember?: (object: T) => boolean; readonly finalizers?: readonly string[] } = {},
+  ): Promise<readonly T[]> {
     const matcher = labelSelectorMatcher(selector);
-    const matches = (object: T): boolean => matcher.matches(object.metadata?.labels) && rules.isMember?.(object) !== false;
-    const { kept = [], released = [] } = Object.groupBy(this.owned<T>(ref), (object) => matches(object) ? "kept" : "released");
+    const matches = (object: T): boolean =>
+      matcher.matches(object.metadata?.labels) && rules.isMember?.(object) !== false;
+    const { kept = [], released = [] } = Object.groupBy(this.owned<T>(ref), (object) =>
+      matches(object) ? "kept" : "released",
+    );
     if (isBeingDeleted(this.#owner)) return kept;
-    const orphans = this.#scope.context.informers.select<T>(ref, this.#owner.metadata?.namespace ?? "", selector, "orphans");
+    const orphans = this.#scope.context.informers.select<T>(
+      ref,
+      this.#owner.metadata?.namespace ?? "",
+      selector,
+      "orphans",
+    );
     for (const object of released) {
       await this.patch(ref, object, { metadata: { ownerReferences: [{ $patch: "delete", uid: uidOf(this.#owner) }] } });
     }
     for (const orphan of orphans.filter((object) => matches(object) && !isBeingDeleted(object))) {
       await this.confirmOwner();
-      kept.push(await this.patch(ref, orphan, { metadata: { ownerReferences: [this.#reference], finalizers: rules.finalizers } }));
+      kept.push(
+        await this.patch(ref, orphan, {
+          metadata: { ownerReferences: [this.#reference], finalizers: rules.finalizers },
+        }),
+      );
     }
     return kept;
   }
@@ -88,12 +104,19 @@ export class OwnerControl {
   /** A strategic merge patch that cannot hit a successor of the same name. */
   async patch<T extends KubeObject>(ref: ResourceRef, object: T, patch: Patch): Promise<T> {
     const guarded = { ...patch, metadata: { ...patch.metadata, uid: uidOf(object) } };
-    return this.#scope.barrier.track(ref, object, this.#client.patch<T>(ref, splitKey(objectKey(object)), guarded, { type: "strategic" }));
+    return this.#scope.barrier.track(
+      ref,
+      object,
+      this.#client.patch<T>(ref, splitKey(objectKey(object)), guarded, { type: "strategic" }),
+    );
   }
 
   /** Succeeds if the object is already gone. */
   async delete(ref: ResourceRef, object: KubeObject): Promise<void> {
-    const request = this.#client.delete(ref, splitKey(objectKey(object)), { preconditions: { uid: uidOf(object) }, propagationPolicy: "Background" });
+    const request = this.#client.delete(ref, splitKey(objectKey(object)), {
+      preconditions: { uid: uidOf(object) },
+      propagationPolicy: "Background",
+    });
     await this.#scope.barrier.track(ref, object, request).catch(ignore(404, 409));
   }
 
@@ -102,7 +125,11 @@ export class OwnerControl {
     const { ref, barrier } = this.#scope;
     const { metadata } = this.#owner;
     if (annotations === undefined && stableJson(status) === stableJson(this.#owner.status ?? {})) return;
-    const next = { ...this.#owner, metadata: { ...metadata, annotations: { ...metadata?.annotations, ...annotations } }, status };
+    const next = {
+      ...this.#owner,
+      metadata: { ...metadata, annotations: { ...metadata?.annotations, ...annotations } },
+      status,
+    };
     this.#owner = await barrier.track(ref, next, this.#client.update(ref, next, { subresource: "status" }));
   }
 

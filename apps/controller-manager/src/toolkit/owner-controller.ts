@@ -1,5 +1,5 @@
 // The loop of every workload controller: route events to the owner's key, wait for the write barrier, reconcile.
-import type { LabelSelector } from "@triarch/api";
+import type { LabelSelector } from "@triarch/apimachinery";
 import type { KubeObject, ResourceRef } from "@triarch/client";
 import { objectKey, type InformerEvent } from "@triarch/informer";
 import { controllerOf } from "@triarch/reconcile";
@@ -26,7 +26,10 @@ export interface Workload<T extends Owner> {
 }
 
 /** `reconcile` always sees the effects of its previous run for the same owner. */
-export function ownerController<T extends Owner>(context: ControllerContext, workload: Workload<T>): ReturnType<typeof queueController> {
+export function ownerController<T extends Owner>(
+  context: ControllerContext,
+  workload: Workload<T>,
+): ReturnType<typeof queueController> {
   const { informers } = context;
   const { name, ref, selectorOf } = workload;
   const owners = informers.get<T>(ref);
@@ -41,9 +44,11 @@ export function ownerController<T extends Owner>(context: ControllerContext, wor
     if (owner === undefined) return;
     const barrier = new WriteBarrier(context);
     barriers.set(key, barrier);
-    return workload.reconcile(owner, new OwnerControl(owner, { context, ref, recorder, barrier, signal })).catch((error: unknown) => {
-      if (!(error instanceof StaleOwner)) throw error;
-    });
+    return workload
+      .reconcile(owner, new OwnerControl(owner, { context, ref, recorder, barrier, signal }))
+      .catch((error: unknown) => {
+        if (!(error instanceof StaleOwner)) throw error;
+      });
   }
 
   function route(event: InformerEvent<KubeObject>, dependentCount: (uid: string) => number): void {
@@ -61,7 +66,8 @@ export function ownerController<T extends Owner>(context: ControllerContext, wor
   const controller = queueController(context, name, { concurrency: 16, reconcile });
   owners.onChange((event) => {
     const key = objectKey(event.object);
-    const statusOnly = event.type === "updated" && event.previous.metadata?.generation === event.object.metadata?.generation;
+    const statusOnly =
+      event.type === "updated" && event.previous.metadata?.generation === event.object.metadata?.generation;
     // Without the delay, each status write of a busy owner would trigger the next.
     if (statusOnly) controller.queue.addAfter(key, barrierPollMs);
     else controller.queue.add(key);

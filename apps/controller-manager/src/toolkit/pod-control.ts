@@ -1,5 +1,5 @@
 // Creates and deletes pods in batches, with the events that Kubernetes records.
-import type { Pod } from "@triarch/api";
+import type { Pod } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
 import { nameOf } from "@triarch/reconcile";
 import { isNamespaceTerminating, messageOf, settleAll } from "./errors.ts";
@@ -8,7 +8,11 @@ import type { OwnerControl } from "./owner-control.ts";
 const batchMax = 64;
 
 /** Batches double from `firstBatch` and stop at a failure, so an exhausted quota costs one request, not hundreds. */
-export async function slowStart<T>(items: readonly T[], act: (item: T) => Promise<unknown>, firstBatch = 1): Promise<void> {
+export async function slowStart<T>(
+  items: readonly T[],
+  act: (item: T) => Promise<unknown>,
+  firstBatch = 1,
+): Promise<void> {
   for (let done = 0, size = firstBatch; done < items.length; done += size, size = Math.min(batchMax, size * 2)) {
     await settleAll(items.slice(done, done + size).map(act));
   }
@@ -26,7 +30,8 @@ export function createPods(control: OwnerControl, pods: readonly Pod[]): Promise
       const created = await control.create(resourceRefs.pods, pod);
       control.event("Normal", "SuccessfulCreate", `Created pod: ${nameOf(created)}`);
     } catch (error) {
-      if (!isNamespaceTerminating(error)) control.event("Warning", "FailedCreate", `Error creating: ${messageOf(error)}`);
+      if (!isNamespaceTerminating(error))
+        control.event("Warning", "FailedCreate", `Error creating: ${messageOf(error)}`);
       throw error;
     }
   });

@@ -1,6 +1,6 @@
 // One informer per resource for all controllers, and the indexes that keep a reconcile from scanning a namespace.
 import { setMaxListeners } from "node:events";
-import { labelSelectorMatcher, type LabelSelector, type Pod } from "@triarch/api";
+import { labelSelectorMatcher, type LabelSelector, type Pod } from "@triarch/apimachinery";
 import type { KubeObject, ResourceRef } from "@triarch/client";
 import { createInformer, type IndexFunction, type InformerOptions, type SharedInformer } from "@triarch/informer";
 import { controllerOf } from "@triarch/reconcile";

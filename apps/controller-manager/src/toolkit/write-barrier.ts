@@ -1,6 +1,6 @@
 // Read-your-writes for a controller. A plan made from a cache that lacks the previous plan's writes would repeat them,
 // so the next reconcile waits until the caches have reached the revisions of those writes.
-import { labelMapMatcher } from "@triarch/api";
+import { labelMapMatcher } from "@triarch/apimachinery";
 import type { KubeObject, ResourceRef } from "@triarch/client";
 import { objectKey } from "@triarch/informer";
 import { isBeingDeleted, uidOf } from "@triarch/reconcile";
