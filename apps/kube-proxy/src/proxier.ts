@@ -1,146 +1,179 @@
-// Keeps the kernel's rules equal to what Services and EndpointSlices ask for: coalesces changes, applies the whole plan,
-// repairs what others took away at each full interval, tries again with back-off when the kernel refuses.
-import { createHash } from "node:crypto";
-import { setTimeout as delay } from "node:timers/promises";
-import type { EndpointSlice, Node, Service } from "@triarch/apimachinery";
-import { syncNodeRoutes } from "@triarch/cni";
-import type { Lister } from "@triarch/informer";
-import { applyRules } from "@triarch/iptables";
-import { planRules, type RulesConfig, type RulesPlan } from "@triarch/service-rules";
-import { Counter, Gauge, Histogram, type Logger, type Registry } from "@triarch/telemetry";
-import type { HealthCheckServers } from "./health-checks.ts";
-import { jumps, ownsChain } from "./jumps.ts";
+// The iptables rules of one IP family. Only Services that changed are planned, and only chains that changed are written.
+import { hash } from "node:crypto";
+import type { Service } from "@triarch/apimachinery";
+import type { Component } from "@triarch/component";
+import { objectKey } from "@triarch/informer";
+import { RuleSet, type IpFamily, type Section, type TableText } from "@triarch/iptables";
+import {
+  familyOf,
+  planBaseRules,
+  planServiceRules,
+  type RulesConfig,
+  type RulesPlan,
+  type UdpFrontend,
+} from "@triarch/service-rules";
+import { internalIps, onNodeChange, podCidrsOf, serviceKeyOf, type ClusterInformers } from "./cluster-state.ts";
+import { clearStaleFlows } from "./conntrack.ts";
+import type { ProxyFlags } from "./flags.ts";
+import type { ProxyMetrics } from "./metrics.ts";
+import { allJumps, nodeRules } from "./node-rules.ts";
+import { markerChain, type Ownership } from "./ownership.ts";
+import { SyncLoop } from "./sync-loop.ts";
+import { planSysctls, writeSysctls, type Sysctls } from "./sysctls.ts";
 
-/** Changes within this time are one sync. */
-const minSyncPeriodMs = 50;
-/** Without changes, rules and routes are looked at this often. */
-const fullSyncPeriodMs = 30_000;
-const retryFirstMs = 200;
-const retryMaxMs = 10_000;
+/** With more Services, per-endpoint rules are written without comments, which makes them faster to load. */
+const commentedServicesMax = 500;
 
 export interface ProxierOptions {
-  readonly services: Lister<Service>;
-  readonly endpointSlices: Lister<EndpointSlice>;
-  readonly nodes: Lister<Node>;
-  readonly nodeName: string;
-  readonly clusterCidr: string;
-  readonly nodeRoutes: boolean;
-  readonly healthChecks: HealthCheckServers;
-  readonly logger: Logger;
-  readonly registry: Registry;
+  readonly family: IpFamily;
+  readonly flags: ProxyFlags;
+  readonly informers: ClusterInformers;
+  readonly ownership: Ownership;
+  readonly component: Component;
+  readonly metrics: ProxyMetrics;
 }
 
 export class Proxier {
+  readonly family: IpFamily;
+  readonly loop: SyncLoop;
+  /** Whether the kernel has working rules: those of an earlier process, or of a successful last sync. */
+  isHealthy: boolean;
   readonly #options: ProxierOptions;
-  readonly #durations: Histogram;
-  readonly #failures: Counter;
-  readonly #rules: Gauge;
-  #dirty = true;
-  #wake: () => void = () => undefined;
-  #synced = false;
+  readonly #rules: RuleSet;
+  readonly #changed = new Set<string>();
+  /** By Service: its current frontends, and the former ones whose flows have not been cleared yet. */
+  readonly #udpFrontends = new Map<string, readonly UdpFrontend[]>();
+  readonly #formerFrontends = new Map<string, readonly UdpFrontend[]>();
+  #configKey = "";
+  #pendingSysctls: Sysctls | undefined;
 
   constructor(options: ProxierOptions) {
-    this.#options = options;
-    const registers = [options.registry];
-    this.#durations = new Histogram({
-      name: "kubeproxy_sync_proxy_rules_duration_seconds",
-      help: "time to bring the kernel's rules up to date",
-      buckets: [0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 5],
-      registers,
+    const { family, flags, informers, ownership } = (this.#options = options);
+    this.family = family;
+    this.isHealthy = ownership.filterChains.has("TRIARCH-INPUT");
+    this.#rules = new RuleSet({ family, jumps: allJumps(ownership.prefix), owns: ownership.owns });
+    this.loop = new SyncLoop(`${family} rules`, flags.syncPeriod, (periodic) => this.#sync(periodic));
+    const changed = (key: string): void => {
+      this.#changed.add(key);
+      this.loop.request();
+    };
+    informers.services.onChange(({ object }) => changed(objectKey(object)));
+    informers.slices.onChange((event) => {
+      changed(serviceKeyOf(event.object));
+      if (event.type === "updated") changed(serviceKeyOf(event.previous));
     });
-    this.#failures = new Counter({
-      name: "kubeproxy_sync_proxy_rules_failures_total",
-      help: "syncs that the kernel or a command refused",
-      registers,
-    });
-    this.#rules = new Gauge({
-      name: "kubeproxy_rules",
-      help: "rules of the last plan",
-      labelNames: ["table"],
-      registers,
-    });
+    onNodeChange(informers.nodes, this.loop.request);
   }
 
-  get synced(): boolean {
-    return this.#synced;
+  /** Adds or replaces rules that are not those of a Service. */
+  setSection(name: string, section: Section): void {
+    this.#rules.set(name, section);
+    this.loop.request();
   }
 
-  /** Something changed; a sync follows soon. */
-  changed(): void {
-    this.#dirty = true;
-    this.#wake();
-  }
-
-  async run(signal: AbortSignal): Promise<void> {
-    let retryMs = retryFirstMs;
-    while (!signal.aborted) {
-      this.#dirty = false;
-      let waitMs = fullSyncPeriodMs;
-      const end = this.#durations.startTimer();
-      try {
-        await this.#sync();
-        this.#synced = true;
-        retryMs = retryFirstMs;
-      } catch (error) {
-        this.#failures.inc();
-        this.#options.logger.error(
-          { error: error instanceof Error ? error.message : String(error), againInMs: retryMs },
-          "sync failed",
-        );
-        waitMs = retryMs;
-        retryMs = Math.min(retryMaxMs, retryMs * 2);
-      } finally {
-        end();
+  async #sync(periodic: boolean): Promise<void> {
+    const { family, flags, ownership, metrics, component } = this.#options;
+    const observe = metrics.syncDuration.startTimer();
+    try {
+      if (this.#pendingSysctls === undefined) {
+        const { wanted, record } = await planSysctls(family, ownership, flags, component.logger);
+        this.#rules.set("sysctls", record);
+        this.#pendingSysctls = wanted;
       }
-      await delay(minSyncPeriodMs, undefined, { signal }).catch(() => undefined);
-      await this.#waitForChange(waitMs, signal);
+      const config = this.#planNode();
+      for (const key of this.#changed) this.#planService(key, config);
+      this.#changed.clear();
+      const commands = await (periodic ? this.#rules.repair() : this.#rules.commit());
+      await writeSysctls(this.#pendingSysctls);
+      this.#pendingSysctls = new Map();
+      if (commands > 0) observe();
+      metrics.commands.inc(commands);
+      this.isHealthy = true;
+    } catch (error) {
+      metrics.failures.inc();
+      this.isHealthy = false;
+      throw error;
     }
+    for (const table of ["nat", "filter"] as const)
+      metrics.rules.set({ table, ip_family: family }, this.#rules.ruleCount(table));
+    await this.#clearFlows();
   }
 
-  async #sync(): Promise<void> {
-    const { services, endpointSlices, nodes, nodeName, logger } = this.#options;
-    const plan = planRules(
-      { services: services.list(), endpointSlices: endpointSlices.list() },
-      this.#config(),
-      (bytes) => createHash("sha256").update(bytes).digest(),
-    );
-    await applyRules({ tables: { nat: plan.nat, filter: plan.filter }, jumps, owns: ownsChain });
-    this.#report(plan);
-    this.#options.healthChecks.update(plan.healthChecks);
-    if (this.#options.nodeRoutes) {
-      const routes = await syncNodeRoutes(nodes.list(), nodeName);
-      if (routes.replace.length + routes.remove.length > 0) logger.info(routes, "node routes changed");
-    }
-  }
-
-  #report(plan: RulesPlan): void {
-    for (const table of ["nat", "filter"] as const) this.#rules.set({ table }, plan[table].rules.length);
-  }
-
-  #config(): RulesConfig {
-    const node = this.#options.nodes.get(this.#options.nodeName);
-    return {
-      family: "IPv4",
-      nodeName: this.#options.nodeName,
+  /** Plans the rules that depend on this node, and marks every Service if their inputs have changed. */
+  #planNode(): RulesConfig {
+    const { family, flags, informers, ownership } = this.#options;
+    const node = informers.nodes.lister.get(flags.nodeName);
+    const config: RulesConfig = {
+      family,
+      nodeName: flags.nodeName,
       zone: node?.metadata?.labels?.["topology.kubernetes.io/zone"],
-      nodeIps: (node?.status?.addresses ?? []).filter((one) => one.type === "InternalIP").map((one) => one.address),
-      detector: { kind: "cidr", cidr: this.#options.clusterCidr },
+      nodeIps: internalIps(node),
+      detector: { kind: "cidr", cidr: flags.clusterCidr.find((cidr) => familyOf(cidr) === family) ?? "" },
       masqueradeAll: false,
       masqueradeBit: 14,
-      localhostNodePorts: true,
+      localhostNodePorts: !flags.host,
       nodePortAddresses: [],
       accounting: false,
     };
+    const services = informers.services.lister.list();
+    if (JSON.stringify(config) !== this.#configKey)
+      for (const service of services) this.#changed.add(objectKey(service));
+    this.#configKey = JSON.stringify(config);
+    const { nat, filter } = planBaseRules(config);
+    // "~" sorts after every Service. A host that is not a node keeps its own forwarding policy.
+    this.#rules.set("~base", this.#renamed({ nat, filter: flags.host ? { ...filter, rules: [] } : filter }));
+    this.#rules.set("~node", nodeRules(flags, family, podCidrsOf(node)));
+    const marker = { chains: ownership.prefix === "KUBE-" ? [markerChain] : [], rules: [] };
+    this.#rules.set("marker", { nat: marker, filter: marker });
+    return { ...config, endpointComments: services.length <= commentedServicesMax };
   }
 
-  async #waitForChange(timeoutMs: number, signal: AbortSignal): Promise<void> {
-    if (this.#dirty || signal.aborted) return;
-    const { promise, resolve } = Promise.withResolvers<void>();
-    this.#wake = resolve;
-    const timer = setTimeout(resolve, timeoutMs);
-    signal.addEventListener("abort", () => resolve(), { once: true });
-    await promise;
-    clearTimeout(timer);
-    this.#wake = () => undefined;
+  #planService(key: string, config: RulesConfig): void {
+    const { informers, flags } = this.#options;
+    const service = informers.services.lister.get(key);
+    const state = {
+      services: service === undefined ? [] : [flags.host ? asSeenFromHost(service) : service],
+      endpointSlices: informers.slices.lister.byIndex("service", key),
+    };
+    const plan = planServiceRules(state, config, (bytes) => hash("sha256", bytes, "buffer"));
+    this.#rules.set(key, this.#renamed(plan));
+    const former = this.#udpFrontends.get(key) ?? [];
+    if (former.length + plan.udpFrontends.length > 0 && !this.#formerFrontends.has(key))
+      this.#formerFrontends.set(key, former);
+    if (plan.udpFrontends.length === 0) this.#udpFrontends.delete(key);
+    else this.#udpFrontends.set(key, plan.udpFrontends);
   }
+
+  async #clearFlows(): Promise<void> {
+    const former = [...this.#formerFrontends.values()].flat().map((frontend) => ({ ...frontend, endpoints: [] }));
+    const current = [...this.#formerFrontends.keys()].flatMap((key) => this.#udpFrontends.get(key) ?? []);
+    this.#formerFrontends.clear();
+    await clearStaleFlows(this.family, [...former, ...current]).catch((error: unknown) => {
+      this.#options.component.logger.error(
+        { error: String(error) },
+        "failed to clear stale UDP flows: is conntrack installed?",
+      );
+    });
+  }
+
+  #renamed(plan: Pick<RulesPlan, "nat" | "filter">): Section {
+    const { prefix } = this.#options.ownership;
+    if (prefix === "KUBE-") return plan;
+    const rename = (text: string): string => text.replaceAll("KUBE-", prefix);
+    const table = ({ chains, rules }: TableText): TableText => ({
+      chains: chains.map(rename),
+      rules: rules.map(rename),
+    });
+    return { nat: table(plan.nat), filter: table(plan.filter) };
+  }
+}
+
+/** A host that is not a node opens no node ports, has no local endpoints, and is an outside client of load balancers. */
+function asSeenFromHost(service: Service): Service {
+  const ports = (service.spec?.ports ?? []).map((port) => ({ ...port, nodePort: 0 }));
+  return {
+    ...service,
+    spec: { ...service.spec, ports, externalTrafficPolicy: "Cluster", internalTrafficPolicy: "Cluster" },
+    status: {},
+  };
 }

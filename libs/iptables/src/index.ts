@@ -1,2 +1,5 @@
-export { applyRules, IptablesError, removeRules, saveTable } from "./iptables.ts";
-export type { Jump, TableName, TableText } from "./iptables.ts";
+export { IptablesError, readChains, saveTable } from "./commands.ts";
+export type { IpFamily, TableName, TableText } from "./commands.ts";
+export { applyRules, removeRules, RuleSet } from "./rule-set.ts";
+export type { RuleSetOptions, Section } from "./rule-set.ts";
+export type { Jump } from "./table-state.ts";

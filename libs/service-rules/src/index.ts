@@ -1,5 +1,10 @@
 export { containsAddress } from "@triarch/apimachinery";
 export type { Sha256Of } from "./chain-names.ts";
-export { planRules } from "./plan-rules.ts";
-export type { LocalDetector, RulesConfig, RulesPlan, ServiceState, TablePlan } from "./plan-rules.ts";
+export { planRules, planServiceRules } from "./plan-rules.ts";
+export type { LocalDetector, RulesConfig, RulesPlan, ServiceRulesPlan, ServiceState, TablePlan } from "./plan-rules.ts";
 export type { IpFamily } from "./service-ports.ts";
+export { planBaseRules } from "./base-rules.ts";
+export { hostCidr, networkCidr } from "./rule.ts";
+export { familyOf } from "./service-ports.ts";
+export { staleUdpFlows } from "./udp-flows.ts";
+export type { UdpFlow, UdpFrontend } from "./udp-flows.ts";

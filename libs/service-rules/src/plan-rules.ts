@@ -1,4 +1,5 @@
 // Services and endpoints to iptables rules: what kube-proxy's iptables mode programs, chain for chain.
+import { planBaseRules } from "./base-rules.ts";
 import { chainNames, type ChainNames, type Sha256Of } from "./chain-names.ts";
 import { containsAddress, type EndpointSlice, type Service } from "@triarch/apimachinery";
 import {
@@ -10,6 +11,7 @@ import {
 } from "./endpoints.ts";
 import { hostCidr, randomMatch, rule, type RuleParts } from "./rule.ts";
 import { isExternallyAccessible, servicePorts, type IpFamily, type ServicePort } from "./service-ports.ts";
+import { udpFrontendsOf, type UdpFrontend } from "./udp-flows.ts";
 
 /** How traffic of pods of this node is told from other traffic. */
 export type LocalDetector =
@@ -33,6 +35,8 @@ export interface RulesConfig {
   readonly nodePortAddresses: readonly string[];
   /** The kernel has the accounting match (nfnetlink_acct) that upstream counts dropped packets with. */
   readonly accounting: boolean;
+  /** Whether per-endpoint rules have comments. Default: up to 1,000 endpoints. */
+  readonly endpointComments?: boolean;
 }
 
 export interface TablePlan {
@@ -48,6 +52,10 @@ export interface RulesPlan {
   readonly healthChecks: ReadonlyMap<number, { readonly service: string; readonly localEndpoints: number }>;
 }
 
+export interface ServiceRulesPlan extends RulesPlan {
+  readonly udpFrontends: readonly UdpFrontend[];
+}
+
 export interface ServiceState {
   readonly services: readonly Service[];
   readonly endpointSlices: readonly EndpointSlice[];
@@ -56,28 +64,37 @@ export interface ServiceState {
 /** Past this many endpoints rules to endpoints carry no comments, to keep the tables small. */
 const commentedEndpointsMax = 1_000;
 
-/** Pure; the same input gives the same text. Cost: linear in ports and endpoints. */
+/** The complete rule set. The same input gives the same text. Cost: linear in ports and endpoints. */
 export function planRules(state: ServiceState, config: RulesConfig, sha256: Sha256Of): RulesPlan {
+  const services = planServiceRules(state, config, sha256);
+  const base = planBaseRules(config);
+  const merge = (table: "nat" | "filter"): TablePlan => ({
+    chains: [...new Set([...services[table].chains, ...base[table].chains])].sort(),
+    rules: [...services[table].rules, ...base[table].rules],
+  });
+  return { nat: merge("nat"), filter: merge("filter"), healthChecks: services.healthChecks };
+}
+
+/** The rules of the given Services alone, which must precede those of `planBaseRules`. */
+export function planServiceRules(state: ServiceState, config: RulesConfig, sha256: Sha256Of): ServiceRulesPlan {
   const table = endpointTable(state.endpointSlices, config.family, config.nodeName);
   const ports = servicePorts(state.services, config.family);
   const total = ports.reduce((sum, port) => sum + endpointsOf(table, port).length, 0);
-  const plan = new Plan(config, total <= commentedEndpointsMax);
+  const plan = new Plan(config, config.endpointComments ?? total <= commentedEndpointsMax);
+  const udpFrontends: UdpFrontend[] = [];
   for (const port of ports) {
     const endpoints = endpointsOf(table, port);
-    plan.addPort(
-      port,
-      endpoints,
-      categorizeEndpoints(endpoints, port, { name: config.nodeName, zone: config.zone }),
-      chainNames(port, sha256),
-    );
+    const categorized = categorizeEndpoints(endpoints, port, { name: config.nodeName, zone: config.zone });
+    plan.addPort(port, endpoints, categorized, chainNames(port, sha256));
+    udpFrontends.push(...udpFrontendsOf(port, endpoints));
   }
-  return plan.finish();
+  return { ...plan.finish(), udpFrontends };
 }
 
 class Plan {
   readonly #config: RulesConfig;
   readonly #commented: boolean;
-  readonly #natChains = new Set(["KUBE-MARK-MASQ", "KUBE-NODEPORTS", "KUBE-POSTROUTING", "KUBE-SERVICES"]);
+  readonly #natChains = new Set<string>();
   readonly #nat: string[] = [];
   readonly #filter: string[] = [];
   readonly #healthChecks = new Map<number, { service: string; localEndpoints: number }>();
@@ -265,57 +282,11 @@ class Plan {
   }
 
   finish(): RulesPlan {
-    const { family, masqueradeBit, localhostNodePorts, accounting } = this.#config;
-    const mark = `0x${(2 ** masqueradeBit).toString(16)}`;
-    const nat = [
-      `-A KUBE-MARK-MASQ -j MARK --set-xmark ${mark}/${mark}`,
-      `-A KUBE-POSTROUTING -m mark ! --mark ${mark}/${mark} -j RETURN`,
-      `-A KUBE-POSTROUTING -j MARK --set-xmark ${mark}/0x0`,
-      '-A KUBE-POSTROUTING -m comment --comment "kubernetes service traffic requiring SNAT" -j MASQUERADE --random-fully',
-      ...this.#nat,
-      ...this.#nodePortJumps(),
-    ];
-    const forward = "kubernetes forwarding rules";
-    const firewall =
-      family === "IPv4" && localhostNodePorts
-        ? [
-            '-A KUBE-FIREWALL ! -s 127.0.0.0/8 -d 127.0.0.0/8 -m comment --comment "block incoming localnet connections" -m conntrack ! --ctstate RELATED,ESTABLISHED,DNAT -j DROP',
-          ]
-        : [];
-    const invalid = accounting
-      ? "-A KUBE-FORWARD -m conntrack --ctstate INVALID -m nfacct --nfacct-name  ct_state_invalid_dropped_pkts -j DROP"
-      : "-A KUBE-FORWARD -m conntrack --ctstate INVALID -j DROP";
-    const filter = [
-      ...this.#filter,
-      ...firewall,
-      invalid,
-      `-A KUBE-FORWARD -m comment --comment "${forward}" -m mark --mark ${mark}/${mark} -j ACCEPT`,
-      '-A KUBE-FORWARD -m comment --comment "kubernetes forwarding conntrack rule" -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT',
-    ];
-    const filterChains = [
-      "KUBE-EXTERNAL-SERVICES",
-      "KUBE-FIREWALL",
-      "KUBE-FORWARD",
-      "KUBE-NODEPORTS",
-      "KUBE-PROXY-FIREWALL",
-      "KUBE-SERVICES",
-    ];
     return {
-      nat: { chains: [...this.#natChains].sort(), rules: nat },
-      filter: { chains: filterChains, rules: filter },
+      nat: { chains: [...this.#natChains].sort(), rules: this.#nat },
+      filter: { chains: [], rules: this.#filter },
       healthChecks: this.#healthChecks,
     };
-  }
-
-  #nodePortJumps(): readonly string[] {
-    const { family, nodePortAddresses, localhostNodePorts } = this.#config;
-    const comment = "kubernetes service nodeports; NOTE: this must be the last rule in this chain";
-    const jump = { chain: "KUBE-SERVICES", comment, target: "KUBE-NODEPORTS" };
-    if (nodePortAddresses.length > 0)
-      return nodePortAddresses.map((ip) => rule({ ...jump, destination: hostCidr(ip) }));
-    const matches = ["-m addrtype --dst-type LOCAL"];
-    const loopback = family === "IPv6" ? "! ::1/128" : localhostNodePorts ? undefined : "! 127.0.0.0/8";
-    return [rule({ ...jump, destination: loopback, matches })];
   }
 
   #isLocal(): Partial<RuleParts> | undefined {

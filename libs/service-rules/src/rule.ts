@@ -1,5 +1,7 @@
 // One iptables rule in the form and order that iptables-save prints and iptables-restore takes.
 
+import { formatIp, parseIpRange } from "@triarch/apimachinery";
+
 export interface RuleParts {
   readonly chain: string;
   /** `10.0.0.0/8`, or `! 10.0.0.0/8`. */
@@ -49,4 +51,10 @@ export function hostCidr(ip: string): string {
 export function randomMatch(left: number): string {
   const units = Math.round(Number((1 / left).toFixed(10)) * 2 ** 31);
   return `-m statistic --mode random --probability ${(units / 2 ** 31).toFixed(11)}`;
+}
+
+/** A CIDR as the kernel prints it, without host bits; undefined if it is malformed. */
+export function networkCidr(cidr: string): string | undefined {
+  const range = cidr.includes("/") ? parseIpRange(cidr) : undefined;
+  return range && `${formatIp(range.family, range.first)}/${range.prefixLength}`;
 }

@@ -1,0 +1,108 @@
+// Serves cluster DNS on this node. The DNS address is local on every node, so a query never leaves the pod's own node.
+// A Service with that cluster IP and port 53, such as that of an installed CoreDNS, takes over through its NAT rules.
+import { readFile } from "node:fs/promises";
+import { containsAddress } from "@triarch/apimachinery";
+import { decodeText } from "@triarch/base";
+import { linkWithAddress, listLinks } from "@triarch/cni";
+import {
+  Forwarder,
+  parseNameServers,
+  resolveQuestion,
+  startDnsServer,
+  type DnsServer,
+  type NameServer,
+  type ResolverOptions,
+  type ZoneSource,
+} from "@triarch/dns";
+import { namespaceIndex, objectKey } from "@triarch/informer";
+import type { Section } from "@triarch/iptables";
+import { familyOf, hostCidr } from "@triarch/service-rules";
+import { holdAddresses } from "./addresses.ts";
+import { serviceKeyOf, type ClusterView } from "./cluster-state.ts";
+import type { ProxyContext } from "./context.ts";
+import type { ProxyFlags } from "./flags.ts";
+import { SyncLoop } from "./sync-loop.ts";
+
+/** Used, behind a NAT rule, on a host whose own name server listens on port 53 of all addresses. */
+const fallbackPort = 10053;
+
+/** The loop starts the servers, and then follows changes of the upstream servers. It does not need the API. */
+export function clusterDnsLoop(context: ProxyContext): SyncLoop {
+  const { flags, component, resources } = context;
+  let upstreams: readonly NameServer[] = [];
+  const forwarder = new Forwarder({ servers: () => upstreams, clock: component.clock });
+  const zone: ResolverOptions = {
+    domain: flags.clusterDomain,
+    serverIps: flags.clusterDns,
+    source: zoneSource(context.view),
+    isLoaded: () => context.view() !== undefined,
+    isClusterAddress: (ip) => [...flags.clusterCidr, ...flags.serviceCidr].some((cidr) => containsAddress(cidr, ip)),
+    forward: (question) => forwarder.resolve(question),
+    rng: component.rng,
+  };
+  const unserved = new Set(flags.clusterDns);
+  return new SyncLoop("cluster DNS", flags.syncPeriod, async () => {
+    const links = await listLinks();
+    const missing = flags.clusterDns.filter((ip) => linkWithAddress(links, ip) === undefined);
+    await holdAddresses(
+      missing.map((ip) => ({ ip, device: "lo" })),
+      "forever",
+    );
+    for (const ip of unserved) {
+      const server = await listen(ip, zone, context);
+      resources.defer(() => server.close());
+      unserved.delete(ip);
+      context.setSection(familyOf(ip), `dns ${ip}`, dnsRules(ip, server.port));
+    }
+    upstreams = await upstreamServers(flags);
+  });
+}
+
+async function listen(host: string, zone: ResolverOptions, { component, metrics }: ProxyContext): Promise<DnsServer> {
+  const start = (port: number): Promise<DnsServer> =>
+    startDnsServer({
+      host,
+      port,
+      resolve: async (question) => {
+        const resolution = await resolveQuestion(zone, question);
+        metrics.dnsResponses.inc({ rcode: resolution.rcode });
+        return resolution;
+      },
+      onError: (error) => component.logger.debug({ error: String(error) }, "failed to respond to a DNS query"),
+    });
+  return start(53).catch((error: NodeJS.ErrnoException) =>
+    error.code === "EADDRINUSE" ? start(fallbackPort) : Promise.reject(error),
+  );
+}
+
+function dnsRules(ip: string, port: number): Section {
+  const matches = ["udp", "tcp"].map((protocol) => `-d ${hostCidr(ip)} -p ${protocol} -m ${protocol} --dport`);
+  const target = `DNAT --to-destination ${familyOf(ip) === "IPv6" ? `[${ip}]` : ip}:${port}`;
+  return {
+    nat: { chains: [], rules: port === 53 ? [] : matches.map((match) => `-A TRIARCH-DNS ${match} 53 -j ${target}`) },
+    filter: { chains: [], rules: matches.map((match) => `-A TRIARCH-INPUT ${match} ${port} -j ACCEPT`) },
+  };
+}
+
+/** The process shares the host's loopback interface, so the stub of systemd-resolved is a valid upstream. */
+async function upstreamServers({ dnsUpstream, resolvConf, clusterDns }: ProxyFlags): Promise<NameServer[]> {
+  if (dnsUpstream.length > 0) return dnsUpstream.map((host) => ({ host, port: 53 }));
+  const bytes = await readFile(resolvConf).catch((error: NodeJS.ErrnoException) => {
+    // An offline host may have no resolv.conf.
+    if (error.code === "ENOENT" && ["", "/etc/resolv.conf"].includes(resolvConf)) return new Uint8Array();
+    throw new Error(`cannot read --resolv-conf: ${error.message}`);
+  });
+  return parseNameServers(decodeText(bytes)).filter(({ host }) => !clusterDns.includes(host));
+}
+
+function zoneSource(view: () => ClusterView | undefined): ZoneSource {
+  return {
+    service: (key) => view()?.services.get(key),
+    slicesOf: (key) => view()?.slices.byIndex("service", key) ?? [],
+    hasServicesIn: (namespace) => (view()?.services.byIndex(namespaceIndex, namespace).length ?? 0) > 0,
+    servicesAt: (ip) => [
+      ...(view()?.services.byIndex("ip", ip).map(objectKey) ?? []),
+      ...(view()?.slices.byIndex("ip", ip).map(serviceKeyOf) ?? []),
+    ],
+  };
+}

@@ -1,0 +1,68 @@
+// The Services, EndpointSlices and Nodes that every part of kube-proxy reads.
+import type { EndpointSlice, Node, Service } from "@triarch/apimachinery";
+import { resourceRefs, type KubeClient } from "@triarch/client";
+import type { Component } from "@triarch/component";
+import { createInformer, type Informer, type Lister } from "@triarch/informer";
+import { isPlainIp } from "./flags.ts";
+
+export interface ClusterInformers {
+  readonly services: Informer<Service>;
+  readonly slices: Informer<EndpointSlice>;
+  readonly nodes: Informer<Node>;
+}
+
+export interface ClusterView {
+  readonly services: Lister<Service>;
+  readonly slices: Lister<EndpointSlice>;
+  readonly nodes: Lister<Node>;
+}
+
+export const serviceIndexes = {
+  ip: (service: Service) => service.spec?.clusterIPs ?? [],
+  type: (service: Service) => [service.spec?.type ?? "ClusterIP"],
+};
+
+export const sliceIndexes = {
+  service: (slice: EndpointSlice) => [serviceKeyOf(slice)],
+  ip: (slice: EndpointSlice) => (slice.endpoints ?? []).flatMap((endpoint) => endpoint.addresses),
+};
+
+/** The informers, not yet started. */
+export function clusterInformers(client: KubeClient, { clock, rng, logger }: Component): ClusterInformers {
+  const common = { client, clock, rng, logger };
+  return {
+    services: createInformer<Service>({ ...common, ref: resourceRefs.services, indexers: serviceIndexes }),
+    slices: createInformer<EndpointSlice>({ ...common, ref: resourceRefs.endpointSlices, indexers: sliceIndexes }),
+    nodes: createInformer<Node>({ ...common, ref: resourceRefs.nodes }),
+  };
+}
+
+/** `namespace/name` of the Service that a slice belongs to. */
+export function serviceKeyOf({ metadata }: EndpointSlice): string {
+  return `${metadata?.namespace ?? ""}/${metadata?.labels?.["kubernetes.io/service-name"] ?? ""}`;
+}
+
+/** The API does not validate node addresses, so anything that is not an IP address is skipped. */
+export function internalIps(node: Node | undefined): string[] {
+  const addresses = node?.status?.addresses ?? [];
+  return addresses
+    .filter(({ type, address }) => type === "InternalIP" && isPlainIp(address))
+    .map(({ address }) => address);
+}
+
+export function podCidrsOf(node: Node | undefined): readonly string[] {
+  return node?.spec?.podCIDRs ?? (node?.spec?.podCIDR === undefined ? [] : [node.spec.podCIDR]);
+}
+
+export function isReady(node: Node): boolean {
+  return node.status?.conditions?.some(({ type, status }) => type === "Ready" && status === "True") === true;
+}
+
+/** Calls the handler for changes of nodes other than heartbeats. */
+export function onNodeChange(nodes: Informer<Node>, handler: (node: Node) => void): void {
+  const facts = (node: Node): string =>
+    JSON.stringify([node.metadata?.labels, podCidrsOf(node), internalIps(node), isReady(node)]);
+  nodes.onChange((event) => {
+    if (event.type !== "updated" || facts(event.object) !== facts(event.previous)) handler(event.object);
+  });
+}

@@ -1,0 +1,86 @@
+// The command line of kube-proxy.
+import { isIP } from "node:net";
+import { InvalidArgumentError, Option, type Command } from "commander";
+import type { RoutingMode } from "@triarch/cni";
+import { booleanFlag, componentCommand, durationFlag, portFlag, type ComponentFlags } from "@triarch/component";
+import { networkCidr, familyOf } from "@triarch/service-rules";
+
+export interface ProxyFlags extends ComponentFlags {
+  readonly kubeconfig?: string;
+  readonly nodeName: string;
+  readonly nodeIp: readonly string[];
+  readonly clusterCidr: readonly string[];
+  readonly serviceCidr: readonly string[];
+  readonly clusterDns: readonly string[];
+  readonly clusterDomain: string;
+  readonly resolvConf: string;
+  readonly dnsUpstream: readonly string[];
+  readonly nodeRoutes: boolean;
+  readonly podRouting: RoutingMode;
+  readonly tunnelPeer: readonly string[];
+  readonly networkPolicy: boolean;
+  readonly healthzPort: number;
+  /** Milliseconds. */
+  readonly syncPeriod: number;
+  readonly stateDir?: string;
+  readonly host: boolean;
+  readonly cleanup: boolean;
+}
+
+/** Declares the flags of `ProxyFlags`. */
+export function proxyCommand(): Command {
+  const description = "Implements Services, pod routing, cluster DNS and NetworkPolicy in this network namespace";
+  return componentCommand({ name: "kube-proxy", description, healthPort: 10249 })
+    .option("--kubeconfig <file>", "kubeconfig for the API servers")
+    .option("--node-name <name>", "name of this node", "")
+    .option("--node-ip <ips>", "addresses of this host; by default the Node's InternalIPs", ipsFlag, [])
+    .option("--cluster-cidr <cidrs>", "pod range, or one per IP family", cidrsFlag, ["10.244.0.0/16"])
+    .option("--service-cidr <cidrs>", "Service range, or one per IP family", cidrsFlag, [])
+    .option("--cluster-dns <ips>", "serve cluster DNS at these addresses", ipsFlag, [])
+    .option("--cluster-domain <domain>", "DNS domain of the cluster", domainFlag, "cluster.local")
+    .option("--resolv-conf <file>", "file that lists the upstream name servers", "/etc/resolv.conf")
+    .option("--dns-upstream <ips>", "upstream name servers, instead of those in --resolv-conf", ipsFlag, [])
+    .option("--node-routes", "route to the pods of other nodes and masquerade pod egress", false)
+    .addOption(
+      new Option("--pod-routing <mode>", "auto uses VXLAN only between subnets")
+        .choices(["auto", "vxlan", "direct"])
+        .default("auto"),
+    )
+    .option("--tunnel-peer <ips>", "hosts other than nodes and masters that reach pods over VXLAN", ipsFlag, [])
+    .option("--network-policy [boolean]", "enforce NetworkPolicy", booleanFlag, true)
+    .option("--healthz-port <port>", "port of /healthz on all addresses; the same on every node", portFlag, 10256)
+    .addOption(
+      new Option("--sync-period <duration>", "minimum interval of checks for outside changes to rules and routes")
+        .argParser(durationFlag)
+        .default(10_000, "10s"),
+    )
+    .option("--state-dir <dir>", "cache here what DNS needs to restart while the API servers are down")
+    .option("--host", "this host is not a node: provide access to pods and Services only", false)
+    .option("--cleanup", "remove all rules, routes and addresses, restore sysctls, and exit", false);
+}
+
+function ipsFlag(value: string): string[] {
+  const ips = value === "" ? [] : value.split(",").map((ip) => ip.trim());
+  if (!ips.every(isPlainIp)) throw new InvalidArgumentError("Use IP addresses separated by commas.");
+  return ips;
+}
+
+function cidrsFlag(value: string): string[] {
+  const cidrs = value.split(",").flatMap((cidr) => networkCidr(cidr.trim()) ?? []);
+  if (new Set(cidrs.map(familyOf)).size !== value.split(",").length) {
+    throw new InvalidArgumentError("Use one CIDR per IP family, such as 10.244.0.0/16,fd00:10:244::/56.");
+  }
+  return cidrs;
+}
+
+function domainFlag(value: string): string {
+  const domain = value.toLowerCase().replace(/\.$/, "");
+  if (!/^[a-z0-9-]{1,63}(\.[a-z0-9-]{1,63})*$/.test(domain))
+    throw new InvalidArgumentError("Use a DNS name, such as cluster.local.");
+  return domain;
+}
+
+/** An IP address without a zone, and so safe to put into a command. */
+export function isPlainIp(text: string): boolean {
+  return isIP(text) !== 0 && !text.includes("%");
+}

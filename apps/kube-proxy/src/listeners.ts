@@ -1,0 +1,97 @@
+// The TCP ports that kube-proxy itself serves for Services. A port that is busy is retried.
+import { once } from "node:events";
+import { createServer as createHttpServer } from "node:http";
+import { connect, createServer, type Server, type Socket } from "node:net";
+import { pipeline } from "node:stream";
+import type { Service } from "@triarch/apimachinery";
+import { objectKey } from "@triarch/informer";
+import type { ProxyContext } from "./context.ts";
+import { SyncLoop } from "./sync-loop.ts";
+
+const connectionsMax = 1024;
+
+interface Listener {
+  readonly port: number;
+  /** The server is replaced when this changes. */
+  readonly identity: string;
+  readonly create: () => Server;
+}
+
+/** On a node: /healthz and the health check node ports. On another host: TCP node ports, on 127.0.0.1 only. */
+export function listenersLoop(context: ProxyContext): SyncLoop {
+  const { flags, informers, resources } = context;
+  const running = new Map<string, () => void>();
+  resources.defer(() => running.forEach((close) => close()));
+  const loop = new SyncLoop("listeners", flags.syncPeriod, async () => {
+    const services = ["NodePort", "LoadBalancer"].flatMap(
+      (type) => context.view()?.services.byIndex("type", type) ?? [],
+    );
+    const listeners = flags.host
+      ? services.flatMap(loopbackNodePorts)
+      : [healthz(context), ...services.flatMap((service) => healthCheck(service, context))];
+    const wanted = new Map(listeners.map((listener) => [`${listener.port} ${listener.identity}`, listener]));
+    for (const [key, close] of running) if (!wanted.has(key) && running.delete(key)) close();
+    const errors: string[] = [];
+    for (const [key, listener] of wanted) {
+      if (running.has(key)) continue;
+      await listen(listener, flags.host ? "127.0.0.1" : undefined).then(
+        (close) => running.set(key, close),
+        (error: Error) => errors.push(error.message),
+      );
+    }
+    if (errors.length > 0) throw new Error(errors.join("; "));
+  });
+  informers.services.onChange(loop.request);
+  return loop;
+}
+
+async function listen({ port, create }: Listener, host: string | undefined): Promise<() => void> {
+  const sockets = new Set<Socket>();
+  const server = create().on("connection", (socket) => sockets.add(socket.once("close", () => sockets.delete(socket))));
+  server.maxConnections = connectionsMax;
+  await once(server.listen(port, host), "listening");
+  return () => {
+    server.close();
+    for (const socket of sockets) socket.destroy();
+  };
+}
+
+function healthz({ flags, isHealthy }: ProxyContext): Listener {
+  const create = (): Server =>
+    createHttpServer((_request, response) => {
+      response.writeHead(isHealthy() ? 200 : 503, { "content-type": "application/json" });
+      response.end(JSON.stringify({ healthy: isHealthy() }));
+    });
+  return { port: flags.healthzPort, identity: "healthz", create };
+}
+
+/** Responds with 200 while this node has a ready endpoint of the Service, and with 503 otherwise. */
+function healthCheck(service: Service, { flags, view, isHealthy }: ProxyContext): Listener[] {
+  const { namespace, name } = service.metadata ?? {};
+  const port = service.spec?.healthCheckNodePort ?? 0;
+  const create = (): Server =>
+    createHttpServer((_request, response) => {
+      const local = (view()?.slices.byIndex("service", objectKey(service)) ?? [])
+        .flatMap((slice) => slice.endpoints ?? [])
+        .filter(({ nodeName, conditions }) => nodeName === flags.nodeName && conditions?.ready !== false);
+      const localEndpoints = new Set(local.map(({ targetRef, addresses }) => targetRef?.uid ?? addresses[0])).size;
+      response.writeHead(localEndpoints > 0 && isHealthy() ? 200 : 503, {
+        "content-type": "application/json",
+        "x-load-balancing-endpoint-weight": localEndpoints,
+      });
+      response.end(JSON.stringify({ service: { namespace, name }, localEndpoints, serviceProxyHealthy: isHealthy() }));
+    });
+  return port === 0 ? [] : [{ port, identity: objectKey(service), create }];
+}
+
+/** Relayed in user space, because NAT from 127.0.0.1 would need route_localnet on the host. */
+function loopbackNodePorts({ spec }: Service): Listener[] {
+  return (spec?.ports ?? []).flatMap(({ port, nodePort, protocol }) => {
+    const host = spec?.clusterIP;
+    if (host === undefined || nodePort === undefined || protocol !== "TCP") return [];
+    const options = { allowHalfOpen: true, noDelay: true };
+    const relay = (client: Socket): void =>
+      void pipeline(client, connect({ ...options, host, port }), client, () => client.destroy());
+    return [{ port: nodePort, identity: `${host} ${port}`, create: () => createServer(options, relay) }];
+  });
+}

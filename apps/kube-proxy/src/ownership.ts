@@ -1,0 +1,44 @@
+// Which chains are ours. Kubernetes' kube-proxy uses the same KUBE-* names, so beside another cluster, and on a host
+// that is not a node, the Service chains are named TRI-* instead. TRIARCH-* chains are always ours.
+import { ownRoutes } from "@triarch/cni";
+import { readChains, type IpFamily } from "@triarch/iptables";
+import { ownsChain } from "./jumps.ts";
+
+/** An empty chain in both tables that marks the KUBE-* chains as ours. */
+export const markerChain = "TRIARCH-OWNS-KUBE";
+
+export interface Ownership {
+  readonly prefix: "KUBE-" | "TRI-";
+  readonly owns: (chain: string) => boolean;
+  /** The rules are those of version 0.1.0, which did not record the sysctls that it changed. */
+  readonly isLegacy: boolean;
+  readonly filterChains: ReadonlyMap<string, readonly string[]>;
+}
+
+/** Inspects the kernel's tables. */
+export async function detectOwnership(family: IpFamily, isHost: boolean): Promise<Ownership> {
+  const [nat, filterChains] = await Promise.all([readChains("nat", family), readChains("filter", family)]);
+  const chains = [...nat.keys(), ...filterChains.keys()];
+  const hasUpstreamProxy = chains.includes("KUBE-PROXY-CANARY");
+  const isLegacy =
+    !hasUpstreamProxy &&
+    !chains.some((chain) => chain.startsWith("TRIARCH-")) &&
+    filterChains.has("KUBE-PROXY-FIREWALL") &&
+    filterChains.get("KUBE-FORWARD")?.length === 3 &&
+    (!isHost || (await ownRoutes(family)).length > 0);
+  const isUnclaimed = !isHost && !chains.some(ownsChain);
+  const ownsKube = !hasUpstreamProxy && (isLegacy || isUnclaimed || chains.includes(markerChain));
+  return {
+    prefix: ownsKube && !isHost ? "KUBE-" : "TRI-",
+    owns: (chain) =>
+      chain.startsWith("TRI-")
+        ? ownsChain(chain.replace("TRI-", "KUBE-"))
+        : isNodeChain(chain) || (ownsKube && ownsChain(chain)),
+    isLegacy,
+    filterChains,
+  };
+}
+
+function isNodeChain(chain: string): boolean {
+  return /^TRIARCH-(OWNS-KUBE|SYSCTLS|DNS|INPUT|FORWARD|POSTROUTING|POLICY|NP-\w+)$/.test(chain);
+}

@@ -1,0 +1,70 @@
+// Wires the parts of kube-proxy. When it stops, rules and routes stay in the kernel and traffic keeps flowing.
+import type { Component } from "@triarch/component";
+import { familyOf } from "@triarch/service-rules";
+import { cleanUp } from "./cleanup.ts";
+import { clusterDnsLoop } from "./cluster-dns.ts";
+import { clusterInformers } from "./cluster-state.ts";
+import type { ProxyContext } from "./context.ts";
+import type { ProxyFlags } from "./flags.ts";
+import { listenersLoop } from "./listeners.ts";
+import { proxyMetrics } from "./metrics.ts";
+import { detectOwnership } from "./ownership.ts";
+import { podRoutingLoop } from "./pod-routing.ts";
+import { Proxier } from "./proxier.ts";
+import { loadStateCache, runStateCache } from "./state-cache.ts";
+
+/** Runs until the component is stopped. */
+export async function runProxy(given: ProxyFlags, component: Component): Promise<void> {
+  if (given.cleanup) return cleanUp(given.host);
+  if (given.kubeconfig === undefined) throw new Error("--kubeconfig is required");
+  const flags = given.host ? { ...given, nodeName: "" } : given;
+  const client = await component.connect(given.kubeconfig);
+  const informers = clusterInformers(client, component);
+  const { services, slices, nodes } = informers;
+  const metrics = proxyMetrics(component.registry);
+  const proxiers: Proxier[] = [];
+  for (const family of flags.clusterCidr.map(familyOf)) {
+    const ownership = await detectOwnership(family, flags.host);
+    proxiers.push(new Proxier({ family, flags, informers, ownership, component, metrics }));
+  }
+  const rulesProblem = (): string | undefined => proxiers.find(({ loop }) => loop.problem !== undefined)?.loop.problem;
+  let view = flags.stateDir === undefined ? undefined : await loadStateCache(flags.stateDir, component);
+  let synced = false;
+  using resources = new DisposableStack();
+  const context: ProxyContext = {
+    flags,
+    component,
+    client,
+    informers,
+    metrics,
+    resources,
+    view: () => view,
+    setSection: (family, name, section) =>
+      proxiers.find((proxier) => proxier.family === family)?.setSection(name, section),
+    isHealthy: () => proxiers.every((proxier) => proxier.isHealthy),
+  };
+  const dns = flags.clusterDns.length === 0 ? undefined : clusterDnsLoop(context);
+  await component.serveHealth([
+    { name: "informer-sync", check: () => (synced ? undefined : "informers are not synced") },
+    { name: "rules", check: rulesProblem },
+    { name: "dns", check: () => dns?.problem },
+  ]);
+
+  // These work from the cache while the API servers are unreachable.
+  const earlyLoops = [listenersLoop(context), ...(dns === undefined ? [] : [dns])];
+  const running = earlyLoops.map((loop) => loop.run(component));
+  try {
+    await Promise.all([services, slices, nodes].map((informer) => informer.start(component.signal)));
+    view = { services: services.lister, slices: slices.lister, nodes: nodes.lister };
+    for (const loop of earlyLoops) loop.request();
+    synced = true;
+    component.logger.info({ node: flags.nodeName }, "informers synced");
+    const loops = proxiers.map(({ loop }) => loop);
+    if (flags.nodeRoutes || flags.serviceCidr.length > 0) loops.push(podRoutingLoop(flags, informers));
+    running.push(...loops.map((loop) => loop.run(component)));
+    if (flags.stateDir !== undefined) running.push(runStateCache(flags.stateDir, informers, component));
+  } catch (error) {
+    if (!component.signal.aborted) throw error;
+  }
+  await Promise.all(running);
+}

@@ -1,0 +1,60 @@
+import { setTimeout as delay } from "node:timers/promises";
+import type { Component } from "@triarch/component";
+
+const retryFirstMs = 200;
+const retryMaxMs = 10_000;
+/** Changes within this time after a sync are handled together. */
+const pauseMs = 20;
+/** Periodic runs are spaced out to take at most this share of the time, up to the maximum period. */
+const periodicShareMax = 0.03;
+const periodMaxMs = 60_000;
+
+/** Runs a sync function on request and periodically, one call at a time, with back-off after failures. */
+export class SyncLoop {
+  readonly #name: string;
+  readonly #periodMs: number;
+  readonly #sync: (periodic: boolean) => Promise<void>;
+  #requested = new AbortController();
+  /** Undefined after a successful sync. */
+  problem: string | undefined = "not synced yet";
+
+  constructor(name: string, periodMs: number, sync: (periodic: boolean) => Promise<void>) {
+    this.#name = name;
+    this.#periodMs = periodMs;
+    this.#sync = sync;
+  }
+
+  readonly request = (): void => this.#requested.abort("requested");
+
+  /** Returns when the component is stopped. */
+  async run({ signal, clock, logger }: Pick<Component, "signal" | "clock" | "logger">): Promise<void> {
+    signal.addEventListener("abort", this.request, { once: true });
+    let retryMs = retryFirstMs;
+    let dueAtMs = 0;
+    while (!signal.aborted) {
+      this.#requested = new AbortController();
+      const startedAtMs = clock.monotonicMs();
+      const periodic = startedAtMs >= dueAtMs;
+      try {
+        await this.#sync(periodic);
+        this.problem = undefined;
+        retryMs = retryFirstMs;
+        const spacedMs =
+          dueAtMs === 0 ? 0 : Math.min(periodMaxMs, (clock.monotonicMs() - startedAtMs) / periodicShareMax);
+        if (periodic) dueAtMs = clock.monotonicMs() + Math.max(this.#periodMs, spacedMs);
+      } catch (error) {
+        this.problem = error instanceof Error ? error.message : String(error);
+        logger.error({ error: this.problem, retryMs }, `failed to sync ${this.#name}`);
+        dueAtMs = clock.monotonicMs() + retryMs;
+        retryMs = Math.min(retryMaxMs, retryMs * 2);
+      }
+      await sleep(pauseMs, signal);
+      await sleep(Math.max(0, dueAtMs - clock.monotonicMs()) + 2, this.#requested.signal);
+    }
+  }
+}
+
+/** Resolves after the delay, or as soon as the signal aborts. */
+export function sleep(delayMs: number, signal: AbortSignal): Promise<void> {
+  return delay(delayMs, undefined, { signal }).catch(() => undefined);
+}

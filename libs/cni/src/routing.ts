@@ -1,0 +1,100 @@
+// Applies a routing plan with `ip` and `bridge`, changing only what differs from the kernel's state.
+import { runCommand, tryCommand } from "@triarch/machine";
+import type { IpFamily } from "@triarch/apimachinery";
+import { listLinks, queryIp, type Link } from "./links.ts";
+import { routeProtocol } from "./node-routes.ts";
+import {
+  planRouting,
+  tunnelName,
+  tunnelPort,
+  type Route,
+  type RoutingInput,
+  type RoutingPlan,
+} from "./routing-plan.ts";
+
+type Tunnel = NonNullable<RoutingPlan["tunnel"]>;
+
+const tunnelId = 98;
+
+/** @returns what could not be done; everything else is applied */
+export async function syncRouting(input: RoutingInput): Promise<string[]> {
+  const links = await listLinks();
+  const { tunnel, routes, problems } = planRouting(input, links);
+  const device = links.find((link) => link.name === tunnelName);
+  const failures = await batch("ip", deviceCommands(tunnel, device, input.families));
+  if (tunnel !== undefined && failures.length === 0) failures.push(...(await syncTunnelPeers(tunnel, input.families)));
+  const present = await Promise.all(input.families.map(ownRoutes));
+  failures.push(...(await batch("ip", difference("route", present.flat().map(routeText), routes.map(routeText)))));
+  return [...problems, ...failures];
+}
+
+/** The routes that carry our protocol number. */
+export function ownRoutes(family: IpFamily): Promise<readonly Route[]> {
+  return queryIp<Route>(family === "IPv4" ? "-4" : "-6", "route", "show", "table", "all", "proto", `${routeProtocol}`);
+}
+
+function routeText({ dst, gateway, dev, metric = 0 }: Route): string {
+  // 1024 is the default of IPv6, which the kernel reports although it was not asked for.
+  const priority = metric === 1024 ? 0 : metric;
+  return `${dst} ${gateway === undefined ? "" : `via ${gateway} `}dev ${dev} proto ${routeProtocol} metric ${priority}`;
+}
+
+function deviceCommands(tunnel: Tunnel | undefined, device: Link | undefined, families: readonly IpFamily[]): string[] {
+  const remove = device === undefined ? [] : [`link del ${tunnelName}`];
+  if (tunnel === undefined) return remove;
+  const { own, mtu } = tunnel;
+  const addresses = families.map((family) => own.addresses[family]);
+  if (device?.mtu === mtu && addresses.every((ip) => device.addresses.some((address) => address.ip === ip))) {
+    return [`link set ${tunnelName} up`];
+  }
+  return [
+    ...remove,
+    `link add ${tunnelName} address ${own.mac} mtu ${mtu} up type vxlan id ${tunnelId} local ${own.ip} dstport ${tunnelPort} nolearning`,
+    ...addresses.map((ip) => `address add ${ip} dev ${tunnelName}${ip.includes(":") ? " nodad" : ""}`),
+  ];
+}
+
+async function syncTunnelPeers({ peers }: Tunnel, families: readonly IpFamily[]): Promise<string[]> {
+  const neighbour = (ip: string, mac: string): string => `${ip} lladdr ${mac} dev ${tunnelName} nud permanent`;
+  const forwarding = (mac: string, ip: string): string => `${mac} dev ${tunnelName} dst ${ip}`;
+  const neighbours = await queryIp<{ dst: string; lladdr: string }>(
+    "neigh",
+    "show",
+    "dev",
+    tunnelName,
+    "nud",
+    "permanent",
+  );
+  const entries = (await runCommand("bridge", ["fdb", "show", "dev", tunnelName])).matchAll(/^(\S+) dst (\S+)/gm);
+  const neighbourEdits = difference(
+    "neigh",
+    neighbours.map(({ dst, lladdr }) => neighbour(dst, lladdr)),
+    peers.flatMap(({ addresses, mac }) => families.map((family) => neighbour(addresses[family], mac))),
+  );
+  const forwardingEdits = difference(
+    "fdb",
+    [...entries].map(([, mac = "", ip = ""]) => forwarding(mac, ip)),
+    peers.map(({ mac, ip }) => forwarding(mac, ip)),
+  );
+  return [...(await batch("ip", neighbourEdits)), ...(await batch("bridge", forwardingEdits))];
+}
+
+/** Uses `add`, not `replace`, for routes: another program's route to the same range is reported and left in place. */
+function difference(object: "route" | "neigh" | "fdb", present: string[], wanted: string[]): string[] {
+  const [before, after] = [new Set(present), new Set(wanted)];
+  return [
+    ...[...before.difference(after)].map((entry) => `${object} del ${entry}`),
+    ...[...after.difference(before)].map((entry) => `${object} ${object === "route" ? "add" : "replace"} ${entry}`),
+  ];
+}
+
+/** Runs all commands, also after one fails, and returns the errors. */
+async function batch(program: "ip" | "bridge", commands: readonly string[]): Promise<string[]> {
+  if (commands.length === 0) return [];
+  const { exitCode, stderr } = await tryCommand(program, ["-force", "-batch", "-"], {
+    input: `${commands.join("\n")}\n`,
+  });
+  return exitCode === 0
+    ? []
+    : [stderr.trim().replace(/-:(\d+)/g, (_, line) => `(${program} ${commands[Number(line) - 1]})`)];
+}

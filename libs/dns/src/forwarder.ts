@@ -1,0 +1,81 @@
+// Resolves names outside the cluster through upstream servers, with a cache.
+import packet, { type Answer, type Question } from "dns-packet";
+import type { Clock } from "@triarch/base";
+import { rcodes, type Resolution } from "./message.ts";
+import { exchange, type NameServer } from "./upstream.ts";
+
+/** The oldest entry is evicted beyond this number. Larger responses are not cached. */
+const cacheEntriesMax = 4096;
+const cacheEntryBytesMax = 4096;
+const ttlSecondsMax = 30;
+/** Further distinct queries get SERVFAIL. */
+const inFlightMax = 512;
+const serversTriedMax = 3;
+
+export interface ForwarderOptions {
+  readonly servers: () => readonly NameServer[];
+  readonly clock: Pick<Clock, "nowMs">;
+  /** Per server; default 2 s. */
+  readonly timeoutMs?: number;
+}
+
+/** Identical concurrent queries share one exchange, which also ends a forwarding loop. */
+export class Forwarder {
+  readonly #options: ForwarderOptions;
+  readonly #cache = new Map<string, { readonly resolution: Resolution; readonly expiresAtMs: number }>();
+  readonly #inFlight = new Map<string, Promise<Resolution>>();
+  /** Index of the server that responded last, which is tried first. */
+  #preferred = 0;
+
+  constructor(options: ForwarderOptions) {
+    this.#options = options;
+  }
+
+  /** `question.name` must be lower case. Failures are reported as SERVFAIL. */
+  async resolve(question: Question): Promise<Resolution> {
+    const key = `${question.type} ${question.name}`;
+    const cached = this.#cache.get(key);
+    const ttl = Math.ceil(((cached?.expiresAtMs ?? 0) - this.#options.clock.nowMs()) / 1000);
+    if (cached !== undefined && ttl > 0 && ttl <= ttlSecondsMax) return withTtl(cached.resolution, ttl);
+    let pending = this.#inFlight.get(key);
+    if (pending === undefined) {
+      if (this.#inFlight.size >= inFlightMax) return { rcode: rcodes.servFail };
+      pending = this.#query(key, question).finally(() => this.#inFlight.delete(key));
+      this.#inFlight.set(key, pending);
+    }
+    return pending;
+  }
+
+  async #query(key: string, question: Question): Promise<Resolution> {
+    const servers = [...this.#options.servers().slice(0, serversTriedMax).entries()];
+    for (const [index, server] of [...servers.slice(this.#preferred), ...servers.slice(0, this.#preferred)]) {
+      const timeout = AbortSignal.timeout(this.#options.timeoutMs ?? 2000);
+      const resolution = await exchange(server, question, timeout).catch(() => undefined);
+      if (resolution?.rcode !== rcodes.noError && resolution?.rcode !== rcodes.nxDomain) continue;
+      this.#preferred = index;
+      return this.#store(key, resolution);
+    }
+    return { rcode: rcodes.servFail };
+  }
+
+  #store(key: string, resolution: Resolution): Resolution {
+    const records = [...(resolution.answers ?? []), ...(resolution.authorities ?? [])];
+    const ttl = records.length === 0 ? 0 : Math.min(ttlSecondsMax, ...records.map(ttlOf));
+    this.#cache.delete(key);
+    if (ttl > 0 && packet.encodingLength({ answers: records }) <= cacheEntryBytesMax) {
+      if (this.#cache.size >= cacheEntriesMax) this.#cache.delete(this.#cache.keys().next().value ?? "");
+      this.#cache.set(key, { resolution, expiresAtMs: this.#options.clock.nowMs() + ttl * 1000 });
+    }
+    return withTtl(resolution, ttl);
+  }
+}
+
+function ttlOf(record: Answer): number {
+  if (record.type === "OPT") return 0;
+  return Math.min(record.ttl ?? 0, record.type === "SOA" ? (record.data.minimum ?? 0) : Infinity);
+}
+
+function withTtl({ rcode, answers, authorities }: Resolution, ttl: number): Resolution {
+  const limit = (record: Answer): Answer => (record.type === "OPT" ? record : { ...record, ttl });
+  return { rcode, answers: answers?.map(limit), authorities: authorities?.map(limit) };
+}

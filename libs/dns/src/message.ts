@@ -1,0 +1,81 @@
+// DNS messages on the wire: response codes, size limits and TCP framing.
+import packet, { type Answer, type DecodedPacket, type OptAnswer, type Packet } from "dns-packet";
+
+export const rcodes = { noError: 0, formErr: 1, servFail: 2, nxDomain: 3, notImp: 4, refused: 5 } as const;
+export const opcodeMask = 0x7800;
+/** The largest UDP payload that avoids fragmentation on common paths. */
+const udpBytesMax = 1232;
+
+/** The outcome of a lookup, independent of the transport. */
+export interface Resolution {
+  readonly rcode: number;
+  readonly authoritative?: boolean;
+  readonly answers?: readonly Answer[] | undefined;
+  readonly authorities?: readonly Answer[] | undefined;
+  readonly additionals?: readonly Answer[];
+}
+
+/** The EDNS(0) record that advertises our UDP size. */
+export const ednsRecord: OptAnswer = {
+  type: "OPT",
+  name: ".",
+  udpPayloadSize: udpBytesMax,
+  extendedRcode: 0,
+  ednsVersion: 0,
+  flags: 0,
+  flag_do: false,
+  options: [],
+};
+
+/** @returns undefined for bytes that are not a DNS message */
+export function decodeMessage(bytes: Buffer): DecodedPacket | undefined {
+  try {
+    return packet.decode(bytes);
+  } catch {
+    return undefined;
+  }
+}
+
+/** Encodes a response. One that exceeds the client's limit holds the answers that fit and has the TC flag. */
+export function encodeResponse(query: Packet, resolution: Resolution, transport: "udp" | "tcp"): Buffer {
+  const edns = query.additionals?.find((record) => record.type === "OPT");
+  const bytesMax = transport === "tcp" ? 65_535 : Math.min(udpBytesMax, Math.max(512, edns?.udpPayloadSize ?? 0));
+  const echoed = (query.flags ?? 0) & (opcodeMask | packet.RECURSION_DESIRED);
+  const authority = resolution.authoritative === true ? packet.AUTHORITATIVE_ANSWER : 0;
+  const response = {
+    type: "response" as const,
+    id: query.id,
+    flags: echoed | authority | packet.RECURSION_AVAILABLE | resolution.rcode,
+    questions: query.questions?.slice(0, 1),
+    answers: [] as Answer[],
+    authorities: [] as Answer[],
+    additionals: (edns === undefined ? [] : [ednsRecord]) as Answer[],
+  };
+  let size = packet.encodingLength(response);
+  for (const section of ["answers", "authorities", "additionals"] as const) {
+    for (const record of resolution[section] ?? []) {
+      size += packet.encodingLength({ answers: [record] }) - packet.encodingLength({});
+      if (size <= bytesMax) response[section].push(record);
+      else if (section === "answers") response.flags |= packet.TRUNCATED_RESPONSE;
+    }
+  }
+  return packet.encode(response);
+}
+
+/** Adds the length prefix of DNS over TCP. */
+export function frame(message: Buffer): Buffer {
+  return Buffer.concat([Buffer.from([message.length >> 8, message.length & 0xff]), message]);
+}
+
+/** Splits a TCP stream into messages. */
+export async function* readFrames(stream: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  let pending = Buffer.alloc(0);
+  for await (const chunk of stream) {
+    pending = Buffer.concat([pending, chunk]);
+    while (pending.length >= 2 && pending.length >= 2 + pending.readUInt16BE(0)) {
+      const end = 2 + pending.readUInt16BE(0);
+      yield pending.subarray(2, end);
+      pending = pending.subarray(end);
+    }
+  }
+}

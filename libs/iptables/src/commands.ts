@@ -1,0 +1,71 @@
+// iptables-save and iptables-restore in the current network namespace. A restore is one transaction per table.
+import { execFile } from "node:child_process";
+import { promisify } from "node:util";
+import { CommandError, commandPath, tryCommand } from "@triarch/machine";
+
+export type TableName = "nat" | "filter";
+export type IpFamily = "IPv4" | "IPv6";
+
+export const tableNames = ["nat", "filter"] as const;
+
+const programs = { IPv4: "iptables", IPv6: "ip6tables" } as const;
+const lockWaitSeconds = 10;
+const commandTimeoutMs = 300_000;
+const savedBytesMax = 500 * 1024 * 1024;
+
+/** iptables rejected a line, or is not installed. */
+export class IptablesError extends Error {
+  override readonly name = "IptablesError";
+}
+
+/** The lines of one table as iptables-save prints them. */
+export async function saveTable(table: TableName, family: IpFamily = "IPv4"): Promise<readonly string[]> {
+  // Not `runCommand`, which would truncate the output of a large table.
+  const { stdout } = await promisify(execFile)(`${programs[family]}-save`, ["-t", table], {
+    env: { ...process.env, PATH: commandPath() },
+    timeout: commandTimeoutMs,
+    maxBuffer: savedBytesMax,
+  }).catch((error: Error) => {
+    throw new IptablesError(`cannot read table ${table}; install iptables and run as root: ${error.message}`);
+  });
+  return stdout.split("\n");
+}
+
+/** The rules of every chain of a table. */
+export async function readChains(table: TableName, family: IpFamily): Promise<Map<string, string[]>> {
+  const lines = await saveTable(table, family);
+  return groupByChain({
+    chains: lines.filter((line) => line.startsWith(":")).map((line) => line.slice(1, line.indexOf(" "))),
+    rules: lines.filter((line) => line.startsWith("-A ")),
+  });
+}
+
+/** Chains, and rules in the form `-A CHAIN ...`. */
+export interface TableText {
+  readonly chains: readonly string[];
+  readonly rules: readonly string[];
+}
+
+/** The rules of each declared or used chain, in order. */
+export function groupByChain({ chains, rules }: TableText): Map<string, string[]> {
+  const grouped = new Map<string, string[]>(chains.map((chain) => [chain, []]));
+  for (const rule of rules) {
+    const chain = rule.split(" ", 2)[1] ?? "";
+    if (grouped.get(chain)?.push(rule) === undefined) grouped.set(chain, [rule]);
+  }
+  return grouped;
+}
+
+/** Runs iptables-restore without flushing other chains. @throws IptablesError with the rejected line */
+export async function restore(lines: readonly string[], family: IpFamily): Promise<void> {
+  if (lines.length === 0) return;
+  const program = `${programs[family]}-restore`;
+  const result = await tryCommand(program, ["--noflush", "-w", String(lockWaitSeconds)], {
+    input: `${lines.join("\n")}\n`,
+    timeoutMs: commandTimeoutMs,
+  });
+  if (result.exitCode === 0) return;
+  const cause = new CommandError(`${program} --noflush`, result);
+  const line = lines[Number(/line:? (\d+)/.exec(result.stderr)?.[1] ?? 0) - 1];
+  throw new IptablesError(line === undefined ? cause.message : `${cause.message}\nrejected line: ${line}`, { cause });
+}

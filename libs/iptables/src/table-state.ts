@@ -1,0 +1,113 @@
+// The desired chains of one table, and what must be written to make the kernel match them. No I/O.
+import { crc32 } from "node:zlib";
+import { groupByChain, type TableName, type TableText } from "./commands.ts";
+
+/** A jump from a built-in chain into ours. `rule` is as iptables-save prints it, without `-A CHAIN`. */
+export interface Jump {
+  readonly table: TableName;
+  readonly chain: string;
+  readonly rule: string;
+}
+
+export class TableState {
+  /** Rules by chain and section. Most chains belong to one section; dispatch chains collect rules from many. */
+  readonly #chains = new Map<string, Map<string, string>>();
+  readonly #chainsOfSection = new Map<string, readonly string[]>();
+  /** The kernel normalises rules, so each chain is compared with its first reading after our last write. */
+  readonly #checksums = new Map<string, number>();
+  readonly #dirty = new Set<string>();
+  #jumpEdits: string[] = [];
+  ruleCount = 0;
+
+  /** Replaces the rules of a section, and marks the chains that this changes. */
+  set(section: string, text: TableText = { chains: [], rules: [] }): void {
+    const grouped = groupByChain(text);
+    for (const chain of this.#chainsOfSection.get(section) ?? []) {
+      if (!grouped.has(chain)) this.#setPart(chain, section, undefined);
+    }
+    for (const [chain, rules] of grouped) this.#setPart(chain, section, rules.join("\n"));
+    if (grouped.size === 0) this.#chainsOfSection.delete(section);
+    else this.#chainsOfSection.set(section, [...grouped.keys()]);
+  }
+
+  /** Marks everything that differs from the kernel's chains. `trusted` is false if their origin is unknown. */
+  compare(
+    kernel: ReadonlyMap<string, readonly string[]>,
+    owner: { jumps: readonly Jump[]; owns: (chain: string) => boolean },
+    trusted: boolean,
+  ): void {
+    for (const chain of this.#chains.keys()) {
+      const present = kernel.get(chain);
+      if (present === undefined || !this.#isIntact(chain, present, trusted)) this.#dirty.add(chain);
+    }
+    this.#jumpEdits = [];
+    for (const chain of new Set([...kernel.keys(), ...owner.jumps.map((jump) => jump.chain)])) {
+      if (this.#chains.has(chain)) continue;
+      if (owner.owns(chain)) this.#dirty.add(chain);
+      else this.#compareJumps(chain, kernel.get(chain) ?? [], owner.jumps, owner.owns);
+    }
+  }
+
+  /** The iptables-restore commands for all marked chains, which are then considered written. */
+  takeEdits(): string[] {
+    const chains = [...this.#dirty].sort();
+    this.#dirty.clear();
+    for (const chain of chains) this.#checksums.delete(chain);
+    return [
+      ...chains.map((chain) => `:${chain} - [0:0]`),
+      ...chains.flatMap((chain) => this.#rulesOf(chain)),
+      ...this.#jumpEdits.splice(0),
+      ...chains.filter((chain) => !this.#chains.has(chain)).map((chain) => `-X ${chain}`),
+    ];
+  }
+
+  #setPart(chain: string, section: string, text: string | undefined): void {
+    const parts = this.#chains.get(chain) ?? new Map<string, string>();
+    if (parts.get(section) === text) return;
+    this.ruleCount += linesOf(text).length - linesOf(parts.get(section)).length;
+    if (text === undefined) parts.delete(section);
+    else parts.set(section, text);
+    if (parts.size === 0) this.#chains.delete(chain);
+    else this.#chains.set(chain, parts);
+    this.#dirty.add(chain);
+  }
+
+  #isIntact(chain: string, present: readonly string[], trusted: boolean): boolean {
+    const text = present.join("\n");
+    const known = this.#checksums.get(chain);
+    if (trusted && known !== undefined) return known === crc32(text);
+    this.#checksums.set(chain, crc32(text));
+    const wanted = this.#rulesOf(chain);
+    if (trusted) return wanted.length === present.length;
+    if (wanted.join("\n") !== text) return false;
+    // A restarted process does not rewrite what is already right.
+    this.#dirty.delete(chain);
+    return true;
+  }
+
+  #compareJumps(
+    chain: string,
+    rules: readonly string[],
+    jumps: readonly Jump[],
+    owns: (chain: string) => boolean,
+  ): void {
+    const wanted = jumps.filter((jump) => jump.chain === chain).map((jump) => `-A ${chain} ${jump.rule}`);
+    const present = rules.filter((rule) => {
+      const target = / -j (\S+)$/.exec(rule)?.[1] ?? "";
+      // Other programs may jump to our chains, as portmap can to KUBE-MARK-MASQ, for as long as those exist.
+      return wanted.includes(rule) || (owns(target) && !this.#chains.has(target));
+    });
+    if (present.join("\n") === wanted.join("\n")) return;
+    for (const rule of present) this.#jumpEdits.push(rule.replace("-A", "-D"));
+    for (const rule of wanted.toReversed()) this.#jumpEdits.push(rule.replace("-A", "-I"));
+  }
+
+  #rulesOf(chain: string): string[] {
+    const parts = this.#chains.get(chain);
+    return [...(parts?.keys() ?? [])].sort().flatMap((section) => linesOf(parts?.get(section)));
+  }
+}
+
+function linesOf(text = ""): string[] {
+  return text === "" ? [] : text.split("\n");
+}
