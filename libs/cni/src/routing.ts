@@ -83,8 +83,10 @@ async function syncTunnelPeers({ peers }: Tunnel, families: readonly IpFamily[])
 function difference(object: "route" | "neigh" | "fdb", present: string[], wanted: string[]): string[] {
   const [before, after] = [new Set(present), new Set(wanted)];
   return [
-    ...[...before.difference(after)].map((entry) => `${object} del ${entry}`),
-    ...[...after.difference(before)].map((entry) => `${object} ${object === "route" ? "add" : "replace"} ${entry}`),
+    ...[...before].filter((entry) => !after.has(entry)).map((entry) => `${object} del ${entry}`),
+    ...[...after]
+      .filter((entry) => !before.has(entry))
+      .map((entry) => `${object} ${object === "route" ? "add" : "replace"} ${entry}`),
   ];
 }
 
