@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { setting, settingList } from "../settings/settings.ts";
 import { kubeconfigOf } from "./identities.ts";
-import type { Topology, WorkerPlan } from "./topology.ts";
+import { serviceAddress, type Topology, type WorkerPlan } from "./topology.ts";
 
 export type Flags = Readonly<Record<string, string | number | boolean | readonly string[] | undefined>>;
 
@@ -45,6 +45,7 @@ export function kubeletFlags({ paths, settings, runtime, clusterId }: Topology, 
     "tls-cert": join(paths.pki, `${worker.name}-kubelet-server.crt`),
     "tls-key": join(paths.pki, `${worker.name}-kubelet-server.key`),
     "client-ca": join(paths.pki, "ca.crt"),
+    "cluster-dns": serviceAddress(settings, 10),
     "cluster-domain": setting(settings, "cluster-domain"),
     "resolv-conf": settings["resolv-conf"],
     "node-labels": [...zone, ...settingList(settings, "node-label")],
@@ -58,7 +59,12 @@ export function proxyFlags(topology: Topology, worker: WorkerPlan): Flags {
     ...routingFlags(topology),
     kubeconfig: kubeconfigOf(topology.paths, `${worker.name}-proxy`),
     "node-name": worker.name,
-    "resolv-conf": topology.settings["resolv-conf"],
+    "node-ip": worker.ip,
+    "state-dir": join(worker.dataDir, "proxy"),
+    "cluster-dns": serviceAddress(topology.settings, 10),
+    // A worker in its own network namespace cannot reach a resolver on the host's loopback interface.
+    "dns-upstream": topology.hostProxy?.ip,
+    "tunnel-peer": topology.hostProxy?.ip,
   };
 }
 
@@ -68,6 +74,8 @@ export function hostProxyFlags(topology: Topology): Flags {
     kubeconfig: kubeconfigOf(topology.paths, "host-proxy"),
     "node-name": "host",
     host: true,
+    "node-ip": topology.hostProxy?.ip,
+    "cluster-dns": topology.workers.length > 0 ? topology.hostProxy?.ip : undefined,
   };
 }
 
@@ -75,6 +83,9 @@ function routingFlags({ settings }: Topology): Flags {
   return {
     "node-routes": true,
     "cluster-cidr": setting(settings, "cluster-cidr"),
+    "service-cidr": setting(settings, "service-cidr"),
+    "cluster-domain": setting(settings, "cluster-domain"),
+    "resolv-conf": settings["resolv-conf"],
     "pod-routing": settings["pod-routing"],
   };
 }

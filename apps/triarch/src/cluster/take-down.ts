@@ -25,6 +25,6 @@ export async function takeDown(spec: ClusterSpec): Promise<void> {
     );
   }
   const [file, ...args] = programCommand("kube-proxy");
-  await tryCommand(file, [...args, "--cleanup"], { timeoutMs: 30_000 });
+  await tryCommand(file, [...args, "--cleanup", "--host"], { timeoutMs: 30_000 });
   await tearDownNetwork(spec);
 }

@@ -1,0 +1,14 @@
+// Runs in a node's network namespace and attaches pods as the kubelet does. Arguments: STATE_DIR NODE_IP CIDRS POD...
+import { PodNetwork } from "@triarch/cni";
+
+const [stateDir = "", nodeIp, cidrs = "", ...pods] = process.argv.slice(2);
+const network = new PodNetwork({ stateDir, nodeIp });
+for (const pod of pods) {
+  await network.add(cidrs.split(","), {
+    containerId: pod,
+    netns: `/run/netns/${pod}`,
+    podNamespace: "default",
+    podName: pod,
+    portMappings: [],
+  });
+}

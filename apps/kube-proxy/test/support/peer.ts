@@ -1,0 +1,44 @@
+// Runs in a pod's or host's network namespace. It reports its name and the client's address on TCP and UDP port 8080 and
+// on TCP port 9090, and acts as a client when the test sends it a request.
+import { createSocket } from "node:dgram";
+import { Resolver } from "node:dns/promises";
+import { once } from "node:events";
+import { connect, createServer } from "node:net";
+import { text } from "node:stream/consumers";
+
+export type PeerRequest =
+  | { readonly kind: "tcp" | "udp"; readonly host: string; readonly port: number }
+  | { readonly kind: "dns"; readonly server: string; readonly name: string };
+
+const timeoutMs = 1000;
+const greeting = (client = ""): string => `${process.argv[2]} from ${client.replace("::ffff:", "")}`;
+// One source port for all requests, so that they belong to one conntrack flow.
+const udpClient = createSocket("udp4");
+
+async function perform(request: PeerRequest): Promise<string> {
+  const signal = AbortSignal.timeout(timeoutMs);
+  if (request.kind === "dns") {
+    const resolver = new Resolver({ timeout: timeoutMs, tries: 1 });
+    resolver.setServers([request.server]);
+    return (await resolver.resolve4(request.name)).join();
+  }
+  if (request.kind === "tcp") return (await text(connect({ ...request, signal }))).trim();
+  udpClient.send("?", request.port, request.host);
+  return String((await once(udpClient, "message", { signal }))[0]);
+}
+
+for (const port of [8080, 9090]) {
+  // The padding fills several packets, which a wrong MTU would drop.
+  createServer((socket) => socket.on("error", () => undefined).end(greeting(socket.remoteAddress).padEnd(8000))).listen(
+    port,
+  );
+}
+const udpServer = createSocket("udp4", (_, { address, port }) => udpServer.send(greeting(address), port, address)).bind(
+  8080,
+);
+process.on("disconnect", () => process.exit());
+process.on("message", (request: PeerRequest) => {
+  void perform(request)
+    .catch((error: NodeJS.ErrnoException) => (error.name === "AbortError" ? "timeout" : error.code))
+    .then((result) => process.send?.(result));
+});
