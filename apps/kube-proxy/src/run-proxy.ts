@@ -1,6 +1,7 @@
 // Wires the parts of kube-proxy. When it stops, rules and routes stay in the kernel and traffic keeps flowing.
 import type { Component } from "@triarch/component";
 import { familyOf } from "@triarch/service-rules";
+import { Announcer } from "./announcer.ts";
 import { cleanUp } from "./cleanup.ts";
 import { clusterDnsLoop } from "./cluster-dns.ts";
 import { clusterInformers } from "./cluster-state.ts";
@@ -8,6 +9,7 @@ import type { ProxyContext } from "./context.ts";
 import type { ProxyFlags } from "./flags.ts";
 import { listenersLoop } from "./listeners.ts";
 import { proxyMetrics } from "./metrics.ts";
+import { inheritedPolicies, networkPolicyLoop, policySection } from "./network-policies.ts";
 import { detectOwnership } from "./ownership.ts";
 import { podRoutingLoop } from "./pod-routing.ts";
 import { Proxier } from "./proxier.ts";
@@ -17,7 +19,7 @@ import { loadStateCache, runStateCache } from "./state-cache.ts";
 export async function runProxy(given: ProxyFlags, component: Component): Promise<void> {
   if (given.cleanup) return cleanUp(given.host);
   if (given.kubeconfig === undefined) throw new Error("--kubeconfig is required");
-  const flags = given.host ? { ...given, nodeName: "" } : given;
+  const flags = given.host ? { ...given, nodeName: "", networkPolicy: false } : given;
   const client = await component.connect(given.kubeconfig);
   const informers = clusterInformers(client, component);
   const { services, slices, nodes } = informers;
@@ -25,7 +27,9 @@ export async function runProxy(given: ProxyFlags, component: Component): Promise
   const proxiers: Proxier[] = [];
   for (const family of flags.clusterCidr.map(familyOf)) {
     const ownership = await detectOwnership(family, flags.host);
-    proxiers.push(new Proxier({ family, flags, informers, ownership, component, metrics }));
+    const proxier = new Proxier({ family, flags, informers, ownership, component, metrics });
+    if (flags.networkPolicy) proxier.setSection(policySection, inheritedPolicies(ownership));
+    proxiers.push(proxier);
   }
   const rulesProblem = (): string | undefined => proxiers.find(({ loop }) => loop.problem !== undefined)?.loop.problem;
   let view = flags.stateDir === undefined ? undefined : await loadStateCache(flags.stateDir, component);
@@ -52,6 +56,7 @@ export async function runProxy(given: ProxyFlags, component: Component): Promise
 
   // These work from the cache while the API servers are unreachable.
   const earlyLoops = [listenersLoop(context), ...(dns === undefined ? [] : [dns])];
+  if (!flags.host) earlyLoops.push(new Announcer(context).loop);
   const running = earlyLoops.map((loop) => loop.run(component));
   try {
     await Promise.all([services, slices, nodes].map((informer) => informer.start(component.signal)));
@@ -61,6 +66,7 @@ export async function runProxy(given: ProxyFlags, component: Component): Promise
     component.logger.info({ node: flags.nodeName }, "informers synced");
     const loops = proxiers.map(({ loop }) => loop);
     if (flags.nodeRoutes || flags.serviceCidr.length > 0) loops.push(podRoutingLoop(flags, informers));
+    if (flags.networkPolicy) loops.push(networkPolicyLoop(context));
     running.push(...loops.map((loop) => loop.run(component)));
     if (flags.stateDir !== undefined) running.push(runStateCache(flags.stateDir, informers, component));
   } catch (error) {

@@ -13,12 +13,19 @@ const periodMaxMs = 60_000;
 export class SyncLoop {
   readonly #name: string;
   readonly #periodMs: number;
+  readonly #periodMaxMs: number;
   readonly #sync: (periodic: boolean) => Promise<void>;
   #requested = new AbortController();
   /** Undefined after a successful sync. */
   problem: string | undefined = "not synced yet";
 
-  constructor(name: string, periodMs: number, sync: (periodic: boolean) => Promise<void>) {
+  constructor(
+    name: string,
+    periodMs: number,
+    sync: (periodic: boolean) => Promise<void>,
+    { fixedPeriod = false } = {},
+  ) {
+    this.#periodMaxMs = fixedPeriod ? periodMs : periodMaxMs;
     this.#name = name;
     this.#periodMs = periodMs;
     this.#sync = sync;
@@ -40,9 +47,10 @@ export class SyncLoop {
         this.problem = undefined;
         retryMs = retryFirstMs;
         const spacedMs =
-          dueAtMs === 0 ? 0 : Math.min(periodMaxMs, (clock.monotonicMs() - startedAtMs) / periodicShareMax);
+          dueAtMs === 0 ? 0 : Math.min(this.#periodMaxMs, (clock.monotonicMs() - startedAtMs) / periodicShareMax);
         if (periodic) dueAtMs = clock.monotonicMs() + Math.max(this.#periodMs, spacedMs);
       } catch (error) {
+        if (signal.aborted) return;
         this.problem = error instanceof Error ? error.message : String(error);
         logger.error({ error: this.problem, retryMs }, `failed to sync ${this.#name}`);
         dueAtMs = clock.monotonicMs() + retryMs;

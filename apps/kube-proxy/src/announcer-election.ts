@@ -1,0 +1,51 @@
+// Which node announces a load balancer address. Every node computes the same ranking by rendezvous hashing, and
+// announces the address if all nodes ranked above it are down. The API servers take no part in a failover.
+import { hash } from "node:crypto";
+import type { Node, Service } from "@triarch/apimachinery";
+import { objectKey } from "@triarch/informer";
+import { internalIps, isReady, type ClusterView } from "./cluster-state.ts";
+import { isPlainIp } from "./flags.ts";
+
+/** Set by our Service controller. Addresses that another implementation assigned are not ours to announce. */
+const assignedCondition = "triarch.dev/LoadBalancerAddress";
+const excludeLabel = "node.kubernetes.io/exclude-from-external-load-balancers";
+/** Nodes ranked lower do not probe. They move up when a node above them becomes NotReady. */
+const candidatesMax = 3;
+
+export interface Candidacy {
+  readonly ip: string;
+  /** Addresses of the nodes ranked above this one. */
+  readonly superiors: readonly string[];
+}
+
+/** The addresses that this node may have to announce. Each network segment elects its own announcer. */
+export function candidacies(view: ClusterView, nodeName: string, isNeighbour: (ip: string) => boolean): Candidacy[] {
+  const nodes = view.nodes
+    .list()
+    .filter((node) => node.metadata?.labels?.[excludeLabel] === undefined && internalIps(node).some(isNeighbour));
+  return view.services.byIndex("type", "LoadBalancer").flatMap((service) =>
+    assignedIps(service).flatMap((ip) => {
+      const ranked = eligibleNodes(view, service, nodes)
+        .map((node) => ({ node, rank: `${isReady(node) ? 0 : 1}${hash("sha256", `${objectKey(node)} ${ip}`)}` }))
+        .sort((left, right) => (left.rank < right.rank ? -1 : 1))
+        .slice(0, candidatesMax);
+      const own = ranked.findIndex(({ node }) => objectKey(node) === nodeName);
+      return own === -1
+        ? []
+        : [{ ip, superiors: ranked.slice(0, own).flatMap(({ node }) => internalIps(node).find(isNeighbour) ?? []) }];
+    }),
+  );
+}
+
+function assignedIps({ status }: Service): string[] {
+  if (status?.conditions?.find(({ type }) => type === assignedCondition)?.status !== "True") return [];
+  return (status.loadBalancer?.ingress ?? []).flatMap(({ ip }) => ip ?? []).filter(isPlainIp);
+}
+
+function eligibleNodes(view: ClusterView, service: Service, nodes: readonly Node[]): readonly Node[] {
+  if (service.spec?.externalTrafficPolicy !== "Local") return nodes;
+  const endpoints = view.slices.byIndex("service", objectKey(service)).flatMap((slice) => slice.endpoints ?? []);
+  const serving = endpoints.filter(({ conditions }) => conditions?.ready !== false || conditions.serving === true);
+  const names = new Set(serving.map(({ nodeName }) => nodeName));
+  return nodes.filter((node) => names.has(objectKey(node)));
+}

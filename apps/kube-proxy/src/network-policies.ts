@@ -1,0 +1,78 @@
+// Enforces NetworkPolicy for this node's pods. Pods and namespaces are watched only once a policy exists.
+import { hash } from "node:crypto";
+import type { Namespace, NetworkPolicy, Pod } from "@triarch/apimachinery";
+import { resourceRefs } from "@triarch/client";
+import { createInformer, namespaceIndex } from "@triarch/informer";
+import type { Section } from "@triarch/iptables";
+import { planPolicies, policyChain, policyChainPrefix } from "@triarch/network-policy";
+import { familyOf } from "@triarch/service-rules";
+import { onNodeChange, podCidrsOf } from "./cluster-state.ts";
+import type { ProxyContext } from "./context.ts";
+import type { Ownership } from "./ownership.ts";
+import { SyncLoop } from "./sync-loop.ts";
+
+export const policySection = "policies";
+
+const ref = {
+  group: "networking.k8s.io",
+  version: "v1",
+  resource: "networkpolicies",
+  kind: "NetworkPolicy",
+  namespaced: true,
+};
+const resyncPeriodMs = 600_000;
+
+/** The rules of an earlier process. They stay in force until policies and pods have been listed. */
+export function inheritedPolicies({ filterChains }: Ownership): Section {
+  const chains = [...filterChains.keys()].filter(
+    (chain) => chain === policyChain || chain.startsWith(policyChainPrefix),
+  );
+  return { filter: { chains, rules: chains.flatMap((chain) => filterChains.get(chain) ?? []) } };
+}
+
+/** The loop starts its own informers. */
+export function networkPolicyLoop({ flags, component, client, informers, setSection }: ProxyContext): SyncLoop {
+  const { clock, rng, logger, signal } = component;
+  const common = { client, clock, rng, logger };
+  const policies = createInformer<NetworkPolicy>({ ...common, ref });
+  const namespaces = createInformer<Namespace>({ ...common, ref: resourceRefs.namespaces });
+  const pods = createInformer<Pod>({
+    ...common,
+    ref: resourceRefs.pods,
+    indexers: { node: (pod) => [pod.spec?.nodeName ?? ""] },
+  });
+  const loop = new SyncLoop("network policies", resyncPeriodMs, async () => {
+    if (!policies.hasSynced) await policies.start(signal);
+    if (!pods.hasSynced && policies.lister.list().length > 0)
+      await Promise.all([pods.start(signal), namespaces.start(signal)]);
+    for (const family of flags.clusterCidr.map(familyOf)) {
+      const inFamily = (address: string): boolean => familyOf(address) === family;
+      const filter = planPolicies(
+        {
+          family,
+          namespaces: namespaces.lister.list(),
+          podsIn: (namespace) => pods.lister.byIndex(namespaceIndex, namespace),
+          policiesIn: (namespace) => policies.lister.byIndex(namespaceIndex, namespace),
+        },
+        {
+          pods: pods.lister.byIndex("node", flags.nodeName),
+          podCidr: podCidrsOf(informers.nodes.lister.get(flags.nodeName)).find(inFamily),
+          dnsIps: flags.clusterDns.filter(inFamily),
+          digest: (text) => hash("sha256", text),
+        },
+      );
+      setSection(family, policySection, { filter });
+    }
+  });
+  policies.onChange(loop.request);
+  namespaces.onChange(loop.request);
+  onNodeChange(informers.nodes, loop.request);
+  pods.onChange((event) => {
+    if (event.type !== "updated" || podFacts(event.object) !== podFacts(event.previous)) loop.request();
+  });
+  return loop;
+}
+
+function podFacts({ metadata, spec, status }: Pod): string {
+  return JSON.stringify([metadata?.labels, spec?.nodeName, status?.podIP, status?.podIPs, status?.phase]);
+}

@@ -1,0 +1,149 @@
+// Real kube-proxy processes, CNI plugins and iptables on the hosts of lab-cluster.ts. Started by node-network.test.ts.
+import { mkdtemp, readFile, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import t, { type Test } from "tap";
+import type { NetworkPolicy, NetworkPolicySpec } from "@triarch/apimachinery";
+import { resourceRefs } from "@triarch/client";
+import { addNode, addService, hostIps, setEndpoint, startLabApi, startProxy } from "./lab-cluster.ts";
+import { eventually, kill, Peer, proxyProgram, shell, type Probe } from "./lab.ts";
+
+const slow = { timeout: 300_000 };
+t.setTimeout(600_000);
+const folder = await mkdtemp(join(tmpdir(), "node-network-"));
+const { client, close } = await startLabApi(folder);
+await Promise.all([
+  addNode(client, folder, "n1", ["a", "b"]),
+  addNode(client, folder, "n2", []),
+  addNode(client, folder, "n3", ["c"]),
+]);
+await setEndpoint(client, "kubernetes", hostIps.master);
+await addService(client, "web", { type: "LoadBalancer", clusterIP: "10.96.0.80" });
+await setEndpoint(client, "web", "10.244.3.2");
+
+const hostState = (host: string): Promise<string> =>
+  shell(
+    host,
+    `(iptables-save; ip6tables-save) | grep -E '^-A|^:(KUBE|TRI)' | sort; ip route; ip -6 route; ip -4 -br addr; cd /proc/sys/net
+    cat ipv4/ip_forward ipv4/conf/all/route_localnet ipv6/conf/all/forwarding ipv6/conf/eth0/accept_ra`,
+  );
+const foreignRules =
+  "iptables -t nat -N KUBE-SERVICES; iptables -t nat -A KUBE-SERVICES -d 10.43.0.1 -j RETURN; iptables -t nat -A OUTPUT -j KUBE-SERVICES";
+for (const host of ["master", "n2"]) await shell(host, foreignRules);
+const before = { master: await hostState("master"), n2: await hostState("n2") };
+
+const proxies = new Map((["n1", "n2", "n3", "master"] as const).map((name) => [name, startProxy(folder, name)]));
+const peers = [new Peer("a"), new Peer("b"), new Peer("c"), new Peer("master"), new Peer("outside")] as const;
+const [a, b, c, master, outside] = peers;
+t.teardown(async () => {
+  await Promise.all([...proxies.values(), ...peers.map((peer) => peer.process)].map(kill));
+  await rm(folder, { recursive: true });
+});
+
+async function expect(t: Test, what: string, probe: Probe, expected: string): Promise<void> {
+  t.match(await eventually(probe, expected), expected, what);
+}
+
+await t.test("pods, Services and DNS", slow, async (t) => {
+  await expect(t, "across subnets, with the pod's own address", a.tcp("10.244.3.2"), "c from 10.244.1.2");
+  await expect(t, "over IPv6", a.tcp("fd00:244:0:3::2"), "c from fd00:244:0:1::2");
+  await expect(t, "egress is masqueraded", c.tcp(hostIps.outside), `outside from ${hostIps.n3}`);
+  await expect(t, "cluster IP", a.tcp("10.96.0.80", 80), "c from 10.244.1.2");
+  await expect(t, "hairpin", c.tcp("10.96.0.80", 80), "c from");
+  await expect(t, "node port", outside.tcp(hostIps.n2, 30080), "c from");
+  await expect(t, "DNS", a.dns("web.default.svc.cluster.local"), "10.96.0.80");
+});
+
+await t.test("a master without a worker", slow, async (t) => {
+  await expect(t, "routes directly in its subnet", master.tcp("10.244.1.2"), `a from ${hostIps.master}`);
+  await expect(t, "reaches a Service in another subnet", master.tcp("10.96.0.80", 80), "c from");
+  await expect(t, "has node ports on loopback", master.tcp("127.0.0.1", 30080), "c from");
+  t.equal(await outside.tcp(hostIps.master, 30080)(), "ECONNREFUSED", "but not for other hosts");
+});
+
+await t.test("a UDP flow follows an endpoint change", slow, async (t) => {
+  await expect(t, "before", a.udp("10.96.0.80", 80), "c from");
+  await setEndpoint(client, "web", "10.244.1.3");
+  await expect(t, "after, on the same bridge", a.udp("10.96.0.80", 80), "b from");
+  await setEndpoint(client, "web", "10.244.3.2");
+});
+
+await t.test("outside changes are repaired", slow, async (t) => {
+  await shell("n1", "iptables -t nat -F; iptables -F; ip link del triarch-vx");
+  await expect(t, "rules and tunnel", a.tcp("10.96.0.80", 80), "c from");
+});
+
+await t.test("NetworkPolicy", slow, async (t) => {
+  const ref = {
+    group: "networking.k8s.io",
+    version: "v1",
+    resource: "networkpolicies",
+    kind: "NetworkPolicy",
+    namespaced: true,
+  };
+  const select = (app: string) => ({ podSelector: { matchLabels: { app } } });
+  const create = (name: string, spec: NetworkPolicySpec) =>
+    client.create<NetworkPolicy>(ref, { metadata: { namespace: "default", name }, spec });
+  await create("ingress", { ...select("b"), ingress: [{ from: [select("c")], ports: [{ port: "http" }] }] });
+  await expect(t, "a pod on the same node is blocked", a.tcp("10.244.1.3"), "timeout");
+  await expect(t, "the selected peer is allowed", c.tcp("10.244.1.3"), "b from");
+  await expect(t, "over IPv6 too", c.tcp("fd00:244:0:1::3"), "b from");
+  await expect(t, "but not on another port", c.tcp("fd00:244:0:1::3", 9090), "timeout");
+  await expect(t, "replies pass", b.tcp("10.244.1.2"), "a from");
+  const to = [{ ipBlock: { cidr: "10.0.0.0/8", except: ["10.244.3.0/24"] } }];
+  const dns = { to: [select("kube-dns")], ports: [{ protocol: "UDP", port: 53 }] };
+  await create("egress", {
+    ...select("b"),
+    policyTypes: ["Egress"],
+    egress: [{ to, ports: [{ port: 8000, endPort: 8100 }] }, dns],
+  });
+  await expect(t, "an exception applies behind a Service", b.tcp("10.96.0.80", 80), "timeout");
+  await expect(t, "the block is allowed", b.tcp(hostIps.outside), "outside from");
+  await expect(t, "DNS is allowed", b.dns("web.default.svc.cluster.local"), "10.96.0.80");
+  await client.delete(ref, { namespace: "default", name: "ingress" });
+  await expect(t, "a deleted policy no longer applies", a.tcp("10.244.1.3"), "b from");
+});
+
+const address = "10.1.1.200";
+await t.test("a load balancer address", slow, async (t) => {
+  const condition = {
+    type: "triarch.dev/LoadBalancerAddress",
+    status: "True",
+    reason: "Assigned",
+    message: "",
+    lastTransitionTime: "2026-01-01T00:00:00Z",
+  };
+  const status = { conditions: [condition], loadBalancer: { ingress: [{ ip: address }] } };
+  await client.patch(
+    resourceRefs.services,
+    { namespace: "default", name: "web" },
+    { status },
+    { type: "merge", subresource: "status" },
+  );
+  await expect(t, "is reachable from outside", outside.tcp(address, 80), "c from");
+  await expect(t, "does not expose the node", outside.tcp(address, 10256), "ECONNREFUSED");
+  for (const node of ["n1", "n2", "n3"]) {
+    await eventually(
+      async () => String((await readFile(join(folder, node, "objects.json"), "utf8")).includes(address)),
+      "true",
+    );
+  }
+});
+
+await close();
+await t.test("with the API server down", slow, async (t) => {
+  await kill(proxies.get("n3"));
+  proxies.set("n3", startProxy(folder, "n3"));
+  const holder = (await shell("n1", "ip addr")).includes(address) ? "n1" : "n2";
+  await shell(holder, `ip link set eth0 arp off; ip neigh flush all`);
+  await expect(t, "the address moves off a dead node", outside.tcp(address, 80), "c from");
+  await expect(t, "a restarted kube-proxy serves DNS", c.dns("web.default.svc.cluster.local"), "10.96.0.80");
+});
+
+await t.test("cleanup leaves the host as it was, with another cluster's chains", slow, async (t) => {
+  await Promise.all([...proxies.values()].map(kill));
+  for (const host of ["master", "n2"] as const) {
+    await shell(host, `'${process.execPath}' '${proxyProgram}' --cleanup`);
+    t.equal(await hostState(host), before[host], host);
+  }
+});
