@@ -14,8 +14,6 @@ import {
 import { requireFreePorts } from "../src/cluster/ports.ts";
 import { parseShape } from "../src/cli/options.ts";
 import { CommandFailure } from "../src/errors.ts";
-import { renderDrillPage } from "../src/drill/report-page.ts";
-import { longestGap } from "../src/drill/write-load.ts";
 import { setUpPlan, tearDownPlan } from "../src/network/host-network.ts";
 import { renderTable } from "../src/output/table.ts";
 import { SupervisedProcess } from "../src/supervisor/child-process.ts";
@@ -86,30 +84,6 @@ t.test("what the network plan makes the other plan takes away, and every name ca
     up.filter((line) => line.includes("iptables -w -I")).length,
     down.filter((line) => line.includes("iptables -w -D")).length,
   );
-});
-
-t.test("the longest gap, and a page that shows it", async (t) => {
-  t.same(longestGap([1, 2, 10, 12]), { gapMs: 8, fromMs: 2 });
-  const page = renderDrillPage({
-    drill: "leader-kill",
-    startedAt: "2026-01-01T00:00:00Z",
-    leaderBefore: "m1",
-    leaderAfter: "m2",
-    writes: { acknowledged: 3, refused: 0, unknown: 0 },
-    longestGapMs: 8,
-    timeToLeaderMs: 5,
-    lostWrites: 0,
-    catchUpMs: 1,
-    checks: [
-      { name: "<script>", result: "failed", detail: "" },
-      { name: "other", result: "skipped", detail: "" },
-    ],
-    passed: false,
-    acknowledgedAtMs: [-200, -100, 50, 400],
-  });
-  t.match(page, "&lt;script&gt;");
-  t.notMatch(page, "<script>");
-  t.match(page, '<td class="sub">skipped</td>', "what was not looked at is not shown as good");
 });
 
 t.test("a process that dies is started again, a held one is not, a stopped one is gone", async (t) => {

@@ -50,7 +50,7 @@ t.test("what is wrong is named", async (t) => {
     ["jwt,sign-method=HS256,pub-key=rsa.pub", /priv-key is missing/],
     ["jwt,sign-method=RS256,key=rsa.pub", /"key=rsa.pub" is not NAME=VALUE/],
     ["jwt,sign-method=RS256,pub-key=none", /the key file none can't be read: .*no such file/],
-    ["jwt,sign-method=RS256,priv-key=ed.key", /do not serve for RS256: .*needs rsa/],
+    ["jwt,sign-method=RS256,priv-key=ed.key", /are not valid for RS256: .*needs rsa/],
     ["jwt,sign-method=RS256,pub-key=other.pub,priv-key=rsa.key", /the public key is not that of the private key/],
     ["jwt,sign-method=RS256,priv-key=rsa.key,ttl=soon", /ttl "soon"/],
   ] as const) {

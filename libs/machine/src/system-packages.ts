@@ -29,6 +29,7 @@ export const workerPackages: readonly SystemPackage[] = [
 export const testPackages: readonly SystemPackage[] = [
   { name: "etcd-client", purpose: "etcdctl, unmodified", present: () => hasCommand("etcdctl") },
   { name: "docker-registry", purpose: "image pulls", present: () => hasCommand("docker-registry") },
+  { name: "strace", purpose: "disk faults in drills", present: () => hasCommand("strace") },
   { name: "chromium", purpose: "drill reports", present: () => hasCommand("chromium") },
   { name: "etcd-server", purpose: "a real etcd to compare with", present: () => hasCommand("etcd") },
 ];

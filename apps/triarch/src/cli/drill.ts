@@ -7,13 +7,19 @@ export function registerDrillCommands(program: Command): void {
   const drill = program.command("drill").description("failover drills with measured results");
   drill
     .command("list")
-    .description("the drills there are")
+    .description("list the drills and what they need")
     .action(lazy(async () => (await import("../commands/drill.ts")).drillListCommand));
   drill
     .command("run <name>")
-    .description("run a drill on the running cluster; exit code 1 when a check fails")
+    .description("run a drill, or `all`, on the running cluster; exit code 1 when a check fails")
     .addOption(dataDir())
     .addOption(json())
     .option("--report <file>", "write an HTML report")
+    .option("--junit <file>", "write a JUnit report")
+    .option("--thresholds <file>", "fail when a measurement exceeds its limit in this YAML file")
+    .option("--hold <duration>", "minimum duration of the fault", "3s")
     .action(lazy(async () => (await import("../commands/drill.ts")).drillRunCommand));
+  program
+    .command("hold-fault <data-dir> <request>", { hidden: true })
+    .action(lazy(async () => (await import("../faults/fault-holder.ts")).holdFaultCommand));
 }

@@ -1,8 +1,16 @@
-import { writeFile } from "node:fs/promises";
-import { clusterPaths, requireClusterSpec } from "../cluster/cluster-spec.ts";
-import { leaderKillDrill, type DrillReport } from "../drill/leader-kill.ts";
+// `triarch drill list` and `triarch drill run`.
+import { appendFile, writeFile } from "node:fs/promises";
+import { parseDurationMs, systemClock } from "@triarch/base";
+import { openAdminAccess } from "../data-dir/admin-access.ts";
+import { runDrill } from "../drill/engine.ts";
+import { evaluate } from "../drill/evaluate.ts";
+import { localMachine } from "../drill/machines.ts";
 import { renderDrillPage } from "../drill/report-page.ts";
-import { CommandFailure } from "../errors.ts";
+import { renderJUnit, renderSummary, renderTerminal } from "../drill/report-text.ts";
+import type { DrillReport } from "../drill/report.ts";
+import { scenarios } from "../drill/scenarios.ts";
+import { readThresholds } from "../drill/thresholds.ts";
+import { CommandFailure, messageOf } from "../errors.ts";
 import { terminalProgress } from "../output/progress.ts";
 import { renderTable } from "../output/table.ts";
 
@@ -10,47 +18,69 @@ export interface DrillOptions {
   readonly dataDir: string;
   readonly output?: "json";
   readonly report?: string;
+  readonly junit?: string;
+  readonly thresholds?: string;
+  readonly hold: string;
 }
 
-const drills = [
-  ["leader-kill", "kill -9 the leading master under a write load; measure the pause, count lost writes"],
-] as const;
-
 export function drillListCommand(): number {
-  console.log(renderTable(["DRILL", "WHAT IT DOES"], drills));
+  console.log(
+    renderTable(
+      ["DRILL", "WHAT IT DOES", "NEEDS"],
+      scenarios.map(({ name, description, needs }) => [name, description, needs.join(", ")]),
+    ),
+  );
   return 0;
 }
 
-/** @returns 0 when every check passed, 1 when one did not (a lost write among them) */
+/** @returns 0 if a drill passed and none failed, otherwise 1 */
 export async function drillRunCommand(name: string, options: DrillOptions, signal: AbortSignal): Promise<number> {
-  if (!drills.some(([known]) => known === name)) {
+  const chosen = scenarios.filter((scenario) => name === "all" || scenario.name === name);
+  if (chosen.length === 0)
     throw new CommandFailure(`there is no drill "${name}"`, { remedy: "see `triarch drill list`", exitCode: 2 });
+  const holdMs = parseDurationMs(options.hold) ?? Infinity;
+  if (holdMs > 120_000)
+    throw new CommandFailure(`--hold ${options.hold}: use a duration of at most 2m, such as 30s`, { exitCode: 2 });
+  const limits =
+    options.thresholds === undefined
+      ? {}
+      : await readThresholds(
+          options.thresholds,
+          scenarios.map((scenario) => scenario.name),
+        );
+  const access = await openAdminAccess(options.dataDir);
+  const machines = localMachine(access.directory.paths);
+  await machines.pids(); // fails if the cluster is not running
+  for (const file of [options.report, options.junit]) if (file !== undefined) await checkWritable(file);
+
+  const reports: DrillReport[] = [];
+  for (const scenario of chosen) {
+    const evidence = await runDrill(scenario, {
+      access,
+      machines,
+      holdMs,
+      signal,
+      clock: systemClock,
+      progress: terminalProgress(),
+    });
+    const report = evaluate(scenario, evidence, { ...limits["default"], ...limits[scenario.name] });
+    reports.push(report);
+    if (options.report !== undefined) await writeFile(options.report, renderDrillPage(reports));
+    if (options.junit !== undefined) await writeFile(options.junit, renderJUnit(reports));
+    if (options.output !== "json") console.log(renderTerminal(report));
+    if (signal.aborted) break;
   }
-  const paths = clusterPaths(options.dataDir);
-  const spec = await requireClusterSpec(paths);
-  const report = await leaderKillDrill(spec, paths, terminalProgress(), signal);
-  if (options.report !== undefined) await writeFile(options.report, renderDrillPage(report));
-  console.log(options.output === "json" ? JSON.stringify(report, undefined, 2) : renderReport(report));
-  return report.passed ? 0 : 1;
+  if (options.output === "json") console.log(JSON.stringify(name === "all" ? reports : reports[0], undefined, 2));
+  else if (name === "all") console.log(renderSummary(reports));
+  const results = reports.map((report) => report.result);
+  return results.includes("passed") && !results.includes("failed") && !signal.aborted ? 0 : 1;
 }
 
-function renderReport(report: DrillReport): string {
-  const { writes } = report;
-  const figures = renderTable(
-    ["MEASURED", "VALUE"],
-    [
-      ["leader", `${report.leaderBefore}, then ${report.leaderAfter}`],
-      ["longest gap between acknowledged writes", `${report.longestGapMs} ms`],
-      ["time to a new leader", `${report.timeToLeaderMs} ms`],
-      ["acknowledged writes", String(writes.acknowledged)],
-      ["refused / of unknown outcome", `${writes.refused} / ${writes.unknown}`],
-      ["lost writes", String(report.lostWrites)],
-      ["killed master caught up in", `${report.catchUpMs} ms`],
-    ],
-  );
-  const checks = renderTable(
-    ["CHECK", "RESULT", "DETAIL"],
-    report.checks.map((one) => [one.name, one.result === "failed" ? "FAILED" : one.result, one.detail]),
-  );
-  return `\n${figures}\n\n${checks}`;
+async function checkWritable(file: string): Promise<void> {
+  await appendFile(file, "").catch((cause: unknown) => {
+    throw new CommandFailure(`cannot write the report: ${messageOf(cause)}`, {
+      remedy: "choose another path; no fault was injected",
+      cause,
+    });
+  });
 }

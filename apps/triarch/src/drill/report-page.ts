@@ -1,80 +1,71 @@
-// A drill's report as one HTML file without scripts: the figures, the checks, and acknowledged writes over time.
-import type { DrillReport } from "./leader-kill.ts";
+// Drill reports as one HTML page, without scripts or external resources.
+import { renderChart } from "./report-chart.ts";
+import { escapeMarkup } from "./report-text.ts";
+import { figureRows, type DrillCheck, type DrillReport } from "./report.ts";
 
-const chart = { width: 860, height: 220, bucketMs: 100, left: 50, bottom: 24 } as const;
+const colours = {
+  leader: "#1f6feb",
+  follower: "#a8c7f5",
+  learner: "#a371f7",
+  "no-leader": "#e3b341",
+  unreachable: "#57606a",
+  fault: "#cf222e",
+  recovery: "#2da44e",
+  write: "#bc4c00",
+  read: "#1b7c83",
+};
 
-const resultClasses = { passed: "ok", failed: "bad", skipped: "sub" } as const;
+const style = `
+body { font: 14px/1.45 system-ui, sans-serif; color: #1f2328; background: #fff; max-width: 980px; margin: 24px auto; padding: 0 16px }
+h1, h2 { margin-bottom: 0 } section { margin-top: 28px } p { color: #57606a; margin: 4px 0 12px } a { color: inherit }
+.tables { display: grid; grid-template-columns: repeat(auto-fit, minmax(320px, 1fr)); gap: 32px; align-items: start }
+table { border-collapse: collapse } th, td { text-align: left; vertical-align: top; padding: 3px 14px 3px 0; border-bottom: 1px solid #d8dee4 }
+small { display: block; overflow-wrap: anywhere } .passed { color: #1a7f37 } .failed { color: #cf222e } .skipped { color: #6e7781 }
+text { font-size: 12px; fill: #424a53 } rect { fill: var(--c) } .during { fill: #fff1f0 } .grid { stroke: #0002 }
+.series { fill: none; stroke: var(--c); stroke-width: 1.5 } i { display: inline-block; width: 10px; height: 10px; margin: 0 4px 0 12px; background: var(--c) }
+${Object.entries(colours)
+  .map(([name, colour]) => `.${name} { --c: ${colour} }`)
+  .join(" ")}`;
 
-export function renderDrillPage(report: DrillReport): string {
-  const rows = [
-    ["Longest gap between acknowledged writes", `${report.longestGapMs} ms`],
-    ["Time to a new leader", `${report.timeToLeaderMs} ms`],
-    ["Acknowledged writes", String(report.writes.acknowledged)],
-    ["Lost writes", String(report.lostWrites)],
-    ["Killed master caught up in", `${report.catchUpMs} ms`],
-  ];
-  const cells = rows
-    .map(([name, value]) => `<tr><th>${escape(name ?? "")}</th><td>${escape(value ?? "")}</td></tr>`)
-    .join("\n");
-  const checks = report.checks
-    .map(
-      (one) =>
-        `<tr><th>${escape(one.name)}</th><td class="${resultClasses[one.result]}">${one.result}</td><td>${escape(one.detail)}</td></tr>`,
-    )
-    .join("\n");
+export function renderDrillPage(reports: readonly DrillReport[]): string {
+  const { id = "", members = [] } = reports[0]?.cluster ?? {};
+  const overview = reports.map(({ drill, result, longestGapMs }) => [
+    `<a href="#${drill}">${drill}</a>`,
+    badge(result),
+    String(longestGapMs ?? ""),
+  ]);
   return `<!doctype html>
-<html lang="en"><head><meta charset="utf-8"><title>Drill: ${escape(report.drill)}</title>
-<style>
-body { font: 15px/1.5 system-ui, sans-serif; max-width: 920px; margin: 2rem auto; padding: 0 1rem; color: #1b1f24; }
-h1 { font-size: 1.5rem; margin-bottom: 0; } .sub { color: #59636e; margin-top: 0; }
-table { border-collapse: collapse; margin: 1rem 0; } th { text-align: left; font-weight: 500; padding: .3rem 2rem .3rem 0; }
-td { padding: .3rem 1rem .3rem 0; font-variant-numeric: tabular-nums; } .ok { color: #1a7f37; } .bad { color: #cf222e; font-weight: 700; }
-svg text { font: 11px system-ui, sans-serif; fill: #59636e; }
-</style></head><body>
-<h1>${escape(report.drill)}: ${report.passed ? '<span class="ok">passed</span>' : '<span class="bad">failed</span>'}</h1>
-<p class="sub">${escape(report.startedAt)}; ${escape(report.leaderBefore)} was killed, ${escape(report.leaderAfter)} took over</p>
-<table>${cells}</table>
-<h2>Acknowledged writes per second</h2>
-${renderChart(report.acknowledgedAtMs)}
-<h2>Checks</h2>
-<table>${checks}</table>
-</body></html>
+<html lang="en"><meta charset="utf-8"><meta name="viewport" content="width=device-width">
+<title>triarch drill report</title><style>${style}</style>
+<h1>Drill report</h1><p>${escapeMarkup(`Cluster ${id}, members ${members.join(", ")}`)}</p>
+${reports.length > 1 ? table(["Drill", "Result", "Longest write gap, ms"], overview) : ""}
+${reports.map(section).join("\n")}
+</html>
 `;
 }
 
-function renderChart(timesMs: readonly number[]): string {
-  const first = Math.floor((timesMs[0] ?? 0) / chart.bucketMs);
-  const last = Math.floor((timesMs.at(-1) ?? 0) / chart.bucketMs);
-  const counts = new Array<number>(last - first + 1).fill(0);
-  for (const at of timesMs)
-    counts[Math.floor(at / chart.bucketMs) - first] = (counts[Math.floor(at / chart.bucketMs) - first] ?? 0) + 1;
-  const perSecond = 1_000 / chart.bucketMs;
-  const top = Math.max(1, ...counts);
-  const plotWidth = chart.width - chart.left;
-  const plotHeight = chart.height - chart.bottom;
-  const x = (bucket: number): number => chart.left + ((bucket - first) / counts.length) * plotWidth;
-  const bars = counts
-    .map((count, i) => {
-      const height = (count / top) * (plotHeight - 10);
-      return `<rect x="${x(first + i).toFixed(1)}" y="${(plotHeight - height).toFixed(1)}" width="${(plotWidth / counts.length).toFixed(2)}" height="${height.toFixed(1)}" fill="#54aeff"/>`;
-    })
-    .join("");
-  const seconds = Array.from(
-    { length: Math.floor((last - first) / perSecond) + 1 },
-    (_, i) => Math.ceil(first / perSecond) + i,
-  );
-  const labels = seconds
-    .map((s) => `<text x="${x(s * perSecond).toFixed(1)}" y="${chart.height - 6}">${s} s</text>`)
-    .join("");
-  const kill = x(0).toFixed(1);
-  return `<svg viewBox="0 0 ${chart.width} ${chart.height}" role="img" aria-label="Acknowledged writes per second over time">
-<line x1="${chart.left}" x2="${chart.width}" y1="${plotHeight}" y2="${plotHeight}" stroke="#d1d9e0"/>
-<text x="0" y="14">${top * perSecond}/s</text><text x="0" y="${plotHeight}">0</text>
-${bars}
-<line x1="${kill}" x2="${kill}" y1="0" y2="${plotHeight}" stroke="#cf222e" stroke-dasharray="4 3"/><text x="${kill}" y="10" dx="4">kill -9</text>
-${labels}</svg>`;
+function section(report: DrillReport): string {
+  const legend = Object.keys(colours)
+    .map((name) => `<i class="${name}"></i>${name.replace("-", " ")}`)
+    .join(" ");
+  const checks = report.checks.map(({ name, result, detail }) => [
+    `${escapeMarkup(name)}<small class="${result}">${escapeMarkup(detail)}</small>`,
+    badge(result),
+  ]);
+  const chart = renderChart(report);
+  return `<section id="${report.drill}"><h2>${report.drill} ${badge(report.result)}</h2>
+<p>${escapeMarkup(report.description)} · ${report.startedAt} · ${report.writes.acknowledged} acknowledged writes</p>
+${chart === "" ? "" : `${chart}<p>${legend}</p>`}
+<div class="tables">${table(["Check", "Result"], checks)}${table(["Measured", "Value", "Threshold"], figureRows(report))}</div></section>`;
 }
 
-function escape(text: string): string {
-  return text.replaceAll("&", "&amp;").replaceAll("<", "&lt;").replaceAll(">", "&gt;").replaceAll('"', "&quot;");
+function badge(result: DrillCheck["result"]): string {
+  return `<b class="${result}">${result}</b>`;
+}
+
+/** @param rows cells as markup */
+function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
+  const row = (tag: string, cells: readonly string[]): string =>
+    `<tr>${cells.map((cell) => `<${tag}>${cell}</${tag}>`).join("")}</tr>`;
+  return rows.length === 0 ? "" : `<table>${row("th", head)}${rows.map((cells) => row("td", cells)).join("")}</table>`;
 }

@@ -1,0 +1,124 @@
+// Turns a drill's evidence into checks and a report. Pure.
+import { checkKeys } from "@triarch/linearizability";
+import { failed, figuresOf, intervalsOf, succeeded, type Evidence } from "./evidence.ts";
+import {
+  figureLabels,
+  type DrillCheck,
+  type DrillReport,
+  type Figure,
+  type Figures,
+  type Thresholds,
+} from "./report.ts";
+import type { Scenario } from "./scenario.ts";
+
+export function evaluate(scenario: Scenario, evidence: Evidence, thresholds: Thresholds): DrillReport {
+  const { writes = [], roles = [], faults, history, skipped, startedAtMs } = evidence;
+  const originMs = faults[0]?.atMs ?? startedAtMs;
+  const figures = figuresOf(evidence);
+  const linearizability = history === undefined ? null : checkKeys(history).kind;
+  const checks: DrillCheck[] =
+    skipped === undefined
+      ? [
+          ...guarantees(evidence, figures, linearizability),
+          ...expectations(scenario, evidence),
+          ...thresholdChecks(figures, thresholds),
+        ]
+      : [{ name: "requirements are met", result: "skipped", detail: skipped }];
+  const result =
+    skipped !== undefined ? "skipped" : checks.some((check) => check.result === "failed") ? "failed" : "passed";
+  const count = (outcome: string): number => writes.filter((write) => write.outcome === outcome).length;
+  return {
+    drill: scenario.name,
+    description: scenario.description,
+    cluster: evidence.cluster,
+    startedAt: new Date(startedAtMs).toISOString(),
+    durationMs: evidence.endedAtMs - startedAtMs,
+    result,
+    passed: result === "passed",
+    leaderBefore: evidence.leaderBefore ?? "",
+    leaderAfter: evidence.leaderAfter ?? "",
+    writes: { acknowledged: count("ok"), refused: count("rejected"), unknown: count("unknown") },
+    ...figures,
+    linearizability,
+    thresholds,
+    checks,
+    roles: roles.map((change) => ({ ...change, atMs: change.atMs - originMs })),
+    faults: faults.map((fault) => ({ ...fault, atMs: fault.atMs - originMs, healedAtMs: fault.healedAtMs - originMs })),
+    intervals: intervalsOf(evidence, originMs),
+    acknowledgedAtMs: writes.filter(succeeded).map(({ endMs }) => endMs - originMs),
+  };
+}
+
+/** What must hold under every fault. */
+function guarantees(
+  evidence: Evidence,
+  figures: Figures,
+  linearizability: DrillReport["linearizability"],
+): DrillCheck[] {
+  const zero = (name: string, figure: Figure): DrillCheck =>
+    check(
+      name,
+      figures[figure] === null
+        ? undefined
+        : figures[figure] === 0
+          ? []
+          : [`${figureLabels[figure]}: ${figures[figure]}`],
+    );
+  return [
+    check("every step completed", evidence.errors),
+    zero("no acknowledged write is lost", "lostWrites"),
+    zero("no write is duplicated", "duplicatedWrites"),
+    zero("the watch has no gap", "watchGaps"),
+    check(
+      "the history is linearizable",
+      linearizability === null ? undefined : linearizability === "linearizable" ? [] : [linearizability],
+    ),
+    check("workers carried on", evidence.disturbedPods),
+  ];
+}
+
+/** What depends on the scenario and on the cluster. */
+function expectations(
+  { outage, seamless }: Scenario,
+  { writes, reads = [], service, faults, restarted }: Evidence,
+): DrillCheck[] {
+  const errorsOf = (samples: typeof writes): string[] | undefined =>
+    samples?.filter(failed).map(({ error = "" }) => error);
+  const fromMs = Math.max(...faults.map((fault) => fault.atMs));
+  const untilMs = Math.min(...faults.map((fault) => fault.healedAtMs));
+  const duringFault =
+    faults.length === 0
+      ? undefined
+      : writes?.filter((write) => succeeded(write) && write.startMs > fromMs && write.endMs < untilMs);
+  return [
+    outage
+      ? check(
+          "no write is acknowledged without a quorum",
+          duringFault?.map(({ id }) => `write ${id}`),
+        )
+      : check("no healthy component restarted", restarted),
+    ...(seamless ? [check("no API request failed", errorsOf(writes?.concat(reads)))] : []),
+    ...(service ? [check("no Service request failed", errorsOf(service))] : []),
+  ];
+}
+
+function thresholdChecks(figures: Figures, thresholds: Thresholds): DrillCheck[] {
+  return (Object.entries(thresholds) as [Figure, number][]).map(([figure, limit]) => {
+    const value = figures[figure];
+    return check(
+      `${figure} is at most ${limit}`,
+      value === null ? undefined : value <= limit ? [] : [`measured ${value}`],
+    );
+  });
+}
+
+/** @param problems undefined if the drill did not get that far */
+function check(name: string, problems: readonly string[] | undefined): DrillCheck {
+  if (problems === undefined) return { name, result: "skipped", detail: "not measured" };
+  const more = problems.length > 3 ? [`and ${problems.length - 3} more`] : [];
+  return {
+    name,
+    result: problems.length === 0 ? "passed" : "failed",
+    detail: [...problems.slice(0, 3), ...more].join("; "),
+  };
+}

@@ -1,0 +1,97 @@
+// What a drill observed, and the figures derived from it. Pure.
+import type { KeyOperation } from "@triarch/linearizability";
+import type { StoredWrite } from "./api-load.ts";
+import type { DrillReport, FaultSpan, Figures, Interval, RoleChange } from "./report.ts";
+import type { Sample } from "./traffic.ts";
+
+/** Filled in as the drill proceeds; what it did not reach is absent. Times are wall-clock. */
+export interface Evidence {
+  readonly cluster: DrillReport["cluster"];
+  readonly startedAtMs: number;
+  readonly faults: FaultSpan[];
+  /** Steps that failed. */
+  readonly errors: string[];
+  endedAtMs: number;
+  skipped?: string | undefined;
+  leaderBefore?: string;
+  leaderAfter?: string;
+  roles?: readonly RoleChange[];
+  writes?: readonly Sample[];
+  reads?: readonly Sample[];
+  service?: readonly Sample[];
+  history?: readonly KeyOperation[];
+  watched?: readonly StoredWrite[];
+  stored?: readonly StoredWrite[];
+  timeToLeaderMs?: number;
+  controllersActMs?: number;
+  catchUpMs?: number;
+  /** Processes and pods that restarted although no fault was aimed at them. */
+  restarted?: readonly string[];
+  disturbedPods?: readonly string[];
+}
+
+export const succeeded = (sample: Sample): boolean => sample.outcome === "ok";
+export const failed = (sample: Sample): boolean => sample.outcome !== "ok";
+
+export function figuresOf(evidence: Evidence): Figures {
+  const { writes = [], reads = [], stored, watched = [] } = evidence;
+  const storedIds = new Set(stored?.map(({ id }) => id));
+  const round = (value: number | undefined): number | null => (value === undefined ? null : Math.round(value));
+  return {
+    longestGapMs: longestGap(writes),
+    longestReadGapMs: longestGap(reads),
+    writeP50Ms: percentile(writes, 0.5),
+    writeP99Ms: percentile(writes, 0.99),
+    readP50Ms: percentile(reads, 0.5),
+    readP99Ms: percentile(reads, 0.99),
+    timeToLeaderMs: round(evidence.timeToLeaderMs),
+    controllersActMs: round(evidence.controllersActMs),
+    catchUpMs: round(evidence.catchUpMs),
+    failedRequests: evidence.writes?.concat(reads).filter(failed).length ?? null,
+    unknownWrites: evidence.writes?.filter(({ outcome }) => outcome === "unknown").length ?? null,
+    lostWrites: stored ? writes.filter((write) => succeeded(write) && !storedIds.has(write.id)).length : null,
+    duplicatedWrites: stored ? stored.length - storedIds.size : null,
+    watchGaps: stored ? watchGaps(stored, watched) : null,
+    componentRestarts: evidence.restarted?.length ?? null,
+    failedServiceRequests: evidence.service?.filter(failed).length ?? null,
+  };
+}
+
+/** The longest time without a success, from the first response to the last. */
+function longestGap(samples: readonly Sample[]): number | null {
+  const times = samples
+    .filter((sample, i) => succeeded(sample) || i === 0 || i === samples.length - 1)
+    .map(({ endMs }) => endMs);
+  return times.length === 0 ? null : times.reduce((gap, time, i) => Math.max(gap, time - (times[i - 1] ?? time)), 0);
+}
+
+function percentile(samples: readonly Sample[], share: number): number | null {
+  const latencies = samples
+    .filter(succeeded)
+    .map(({ startMs, endMs }) => endMs - startMs)
+    .sort((a, b) => a - b);
+  return latencies[Math.ceil(share * latencies.length) - 1] ?? null;
+}
+
+/** Events that are missing, repeated or out of order. */
+function watchGaps(stored: readonly StoredWrite[], watched: readonly StoredWrite[]): number {
+  const seen = new Set(watched.map(({ revision }) => revision));
+  const disordered = watched.filter(({ revision }, i) => revision <= (watched[i - 1]?.revision ?? 0));
+  return stored.filter(({ revision }) => !seen.has(revision)).length + disordered.length;
+}
+
+const intervalMs = 100;
+
+export function intervalsOf({ writes = [], reads = [], service = [] }: Evidence, originMs: number): Interval[] {
+  const group = (samples: readonly Sample[]): Map<number, Sample[]> =>
+    Map.groupBy(samples, ({ startMs }) => Math.floor((startMs - originMs) / intervalMs) * intervalMs);
+  const [writesAt, readsAt] = [group(writes), group(reads)];
+  return [...group([...writes, ...reads, ...service])]
+    .sort(([a], [b]) => a - b)
+    .map(([atMs, all]) => ({
+      atMs,
+      writeMs: percentile(writesAt.get(atMs) ?? [], 1),
+      readMs: percentile(readsAt.get(atMs) ?? [], 1),
+      errors: all.filter(failed).length,
+    }));
+}

@@ -1,0 +1,29 @@
+// Faults that a drill injects into one supervised process.
+
+export type Fault =
+  /** SIGKILL or SIGTERM, with no restart until the fault is healed; or SIGSTOP. */
+  | { readonly kind: "kill" | "stop" | "hang" }
+  /** Writes and syncs fail with ENOSPC, or each sync is delayed. */
+  | { readonly kind: "disk-full" | "disk-slow" }
+  | NetworkFault;
+
+export interface NetworkFault {
+  readonly kind: "drop-packets";
+  /** Packets that arrive at this port of the process. */
+  readonly listenPort?: number;
+  /** Packets that the process sends to these ports. */
+  readonly remotePorts: readonly number[];
+  readonly probability: number;
+}
+
+export interface FaultRequest {
+  readonly process: string;
+  readonly fault: Fault;
+}
+
+/** A fault that is in effect. */
+export interface ActiveFault {
+  /** Wall-clock time at which it took effect. */
+  readonly atMs: number;
+  readonly heal: () => Promise<void>;
+}
