@@ -1,0 +1,70 @@
+# Prometheus alert rules. They expect the etcd ports to be scraped as job "etcd".
+groups:
+  - name: triarch
+    rules:
+      - alert: etcdMemberDown
+        expr: up{job="etcd"} == 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} is unreachable. Run `triarch status`."
+      - alert: etcdInsufficientMembers
+        expr: sum(up{job="etcd"}) <= count(up{job="etcd"}) / 2
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: "Quorum is lost. Start the missing masters."
+      - alert: etcdNoLeader
+        expr: etcd_server_has_leader == 0
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has no leader. Check its peer connections."
+      - alert: etcdHighNumberOfLeaderChanges
+        expr: increase(etcd_server_leader_changes_seen_total[15m]) > 3
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Leadership is unstable. Check CPU, disk and network of the masters."
+      - alert: etcdHighFsyncDurations
+        expr: histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket[5m])) > 0.1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "WAL syncs of {{ $labels.instance }} are slow. Check its disk."
+      - alert: etcdDatabaseQuotaLowSpace
+        expr: etcd_mvcc_db_total_size_in_bytes / etcd_server_quota_backend_bytes > 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The database is above 80% of its quota. Delete objects or raise the quota."
+      - alert: TriarchDiskFull
+        expr: triarch_store_disk_full == 1
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: "Free space on the file system of {{ $labels.instance }}."
+      - alert: TriarchSnapshotFailing
+        expr: triarch_store_snapshot_last_ok == 0 and triarch_store_snapshot_last_attempt_timestamp_seconds > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The last scheduled snapshot failed. Run `triarch snapshot schedule` for the cause."
+      - alert: TriarchCertificateExpiring
+        expr: triarch_certificate_expiration_timestamp_seconds - time() < 14 * 86400
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "A certificate of {{ $labels.instance }} expires within 14 days. Run `triarch certs check`."
+      - alert: KubeAPIErrorsHigh
+        expr: sum(rate(apiserver_request_total{code=~"5.."}[5m])) / sum(rate(apiserver_request_total[5m])) > 0.05
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "More than 5% of API requests fail."
+      - alert: KubeComponentHasNoLeader
+        expr: sum by (name) (leader_election_master_status) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "No {{ $labels.name }} holds its Lease."
