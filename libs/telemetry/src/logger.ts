@@ -1,3 +1,4 @@
+import { isMainThread } from "node:worker_threads";
 import { pino, type DestinationStream } from "pino";
 
 /**
@@ -56,8 +57,13 @@ export function createLogger(options: LoggerOptions): Logger {
       timestamp: pino.stdTimeFunctions.isoTime,
       formatters: { level: (label) => ({ level: label }) },
     },
-    options.destination ?? pino.destination({ fd: 2, sync: true }),
+    options.destination ?? pino.destination({ fd: logFd(), sync: true }),
   );
+}
+
+/** A component that runs as a thread of the supervisor is given its own log file. */
+function logFd(): number {
+  return isMainThread ? 2 : Number(process.env["TRIARCH_LOG_FD"] ?? 2);
 }
 
 /** For tests and for libraries whose caller passed none. */

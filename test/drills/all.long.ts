@@ -1,0 +1,20 @@
+// Every drill, on a cluster with containers.
+import t from "tap";
+import type { DrillReport } from "../../apps/triarch/src/drill/report.ts";
+import { TestCluster } from "../support/cluster.ts";
+import { needs, needsContainers } from "../support/requirements.ts";
+
+t.test("drill run all", { skip: await needs(needsContainers()) }, async (t) => {
+  const cluster = await TestCluster.create({ runtime: "docker", basePort: 19_600 });
+  t.teardown(() => cluster.destroy());
+  await cluster.up(["--timing", "fast"]);
+  const { stdout, exitCode } = await cluster.triarch(["drill", "run", "all", "-o", "json"], { timeoutMs: 1_800_000 });
+  for (const { drill, checks } of JSON.parse(stdout) as DrillReport[]) {
+    t.strictSame(
+      checks.filter(({ result }) => result !== "passed"),
+      [],
+      drill,
+    );
+  }
+  t.equal(exitCode, 0);
+});
