@@ -6,6 +6,7 @@ import { endpointSliceMirroringController } from "./controllers/endpoint-slice-m
 import { endpointSliceController } from "./controllers/endpoint-slices.ts";
 import { endpointsController } from "./controllers/endpoints.ts";
 import { garbageCollector } from "./controllers/garbage-collector.ts";
+import { loadBalancerController } from "./controllers/load-balancer.ts";
 import { namespaceController } from "./controllers/namespace.ts";
 import { nodeIpamController } from "./controllers/node-ipam.ts";
 import { nodeLifecycleController } from "./controllers/node-lifecycle.ts";
@@ -42,6 +43,7 @@ export const controllers: readonly ControllerFactory[] = [
   endpointSliceController,
   endpointSliceMirroringController,
   nodeIpamController,
+  loadBalancerController,
   endpointsController,
   namespaceController,
   serviceAccountController,

@@ -6,6 +6,7 @@ import { createWorkQueue, runWorkers, workQueueMetrics, type WorkQueue } from "@
 import type { EvictionLimits, Now } from "@triarch/reconcile";
 import { Counter, type Logger, type Registry } from "@triarch/telemetry";
 import type { CredentialFlags } from "./credentials/options.ts";
+import type { NetworkFlags } from "./network-flags.ts";
 import { hasCode, isNamespaceTerminating, messageOf } from "./toolkit/errors.ts";
 import type { SharedInformers } from "./toolkit/shared-informers.ts";
 
@@ -26,6 +27,7 @@ export interface ControllerContext {
 
 export interface ControllerOptions {
   readonly credentials?: CredentialFlags;
+  readonly network?: NetworkFlags;
   readonly clusterCidr: string;
   /** PEM of the cluster's certificate authority, for pods; undefined: not published. */
   readonly rootCa: string | undefined;

@@ -15,8 +15,9 @@ import type { EvictionLimits } from "@triarch/reconcile";
 import type { ControllerOptions } from "./controller.ts";
 import { addCredentialFlags, type CredentialFlags, validateCredentialFlags } from "./credentials/options.ts";
 import type { Manager } from "./manager.ts";
+import { addNetworkFlags, podRanges, type NetworkFlags } from "./network-flags.ts";
 
-interface Flags extends ComponentFlags, LeaderElectionFlags, EvictionLimits, CredentialFlags {
+interface Flags extends ComponentFlags, LeaderElectionFlags, EvictionLimits, CredentialFlags, NetworkFlags {
   readonly kubeconfig: string;
   readonly clusterCidr: string;
   readonly rootCaFile?: string;
@@ -43,7 +44,7 @@ const command = componentCommand({
   healthPort: 10_257,
 })
   .requiredOption("--kubeconfig <file>", "kubeconfig with the API servers and credentials")
-  .option("--cluster-cidr <cidr>", "address range of pods", "10.244.0.0/16")
+  .option("--cluster-cidr <cidr>", "address range of pods, or one per IP family", "10.244.0.0/16")
   .option("--root-ca-file <file>", "CA bundle to publish in every namespace")
   .addOption(duration("--node-monitor-grace-period", "time without a heartbeat until a node is Unknown", "40s"))
   .option("--node-eviction-rate <rate>", "failed nodes per second to evict pods from, per zone", numberFlag, 0.1)
@@ -54,11 +55,14 @@ const command = componentCommand({
   .addOption(duration("--horizontal-pod-autoscaler-downscale-stabilization", "default scale-down window", "5m"))
   .option("--default-storage-class [boolean]", "create the local-path class if no class exists", booleanFlag, true);
 addCredentialFlags(command);
+addNetworkFlags(command);
 
 async function controllerOptions(flags: Flags): Promise<ControllerOptions> {
   await validateCredentialFlags(flags);
+  podRanges(flags.clusterCidr, flags);
   return {
     credentials: flags,
+    network: flags,
     clusterCidr: flags.clusterCidr,
     rootCa: flags.rootCaFile === undefined ? undefined : await readFile(flags.rootCaFile, "utf8"),
     nodeMonitorGracePeriodMs: flags.nodeMonitorGracePeriod,

@@ -1,31 +1,56 @@
-// Which Services a change of a pod concerns.
-import type { Pod, Service } from "@triarch/apimachinery";
-import { namespaceIndex, objectKey, type InformerEvent, type Lister } from "@triarch/informer";
-import { stableJson } from "@triarch/reconcile";
+// Indexed lookups between Services and the pods that they select.
+import type { EndpointSlice, Pod, Service } from "@triarch/apimachinery";
+import { resourceRefs } from "@triarch/client";
+import { objectKey } from "@triarch/informer";
+import { serviceNameLabel, stableJson } from "@triarch/reconcile";
+import type { ControllerContext } from "./controller.ts";
 
-/** Keys of the Services that select the pod, or did before the change. */
-export function servicesSelecting(services: Lister<Service>, event: InformerEvent<Pod>): readonly string[] {
-  const versions = event.type === "updated" ? [event.object, event.previous] : [event.object];
-  return services
-    .byIndex(namespaceIndex, event.object.metadata?.namespace ?? "")
-    .filter((service) => {
-      const selector = Object.entries(service.spec?.selector ?? {});
-      const selects = (pod: Pod): boolean =>
-        selector.every(([label, value]) => pod.metadata?.labels?.[label] === value);
-      return selector.length > 0 && versions.some(selects);
-    })
-    .map(objectKey);
+export interface ServicePods {
+  podsOf(service: Service): readonly Pod[];
+  /** The keys of the Services that select a pod. */
+  servicesOf(pod: Pod): readonly string[];
 }
 
-/** What of a pod an endpoint shows: a change elsewhere concerns no Service. */
-export function podEndpointFacts(pod: Pod): string {
-  const ready = pod.status?.conditions?.find((one) => one.type === "Ready")?.status;
+/** Also calls `enqueue` for each Service whose endpoints a change of a pod may affect. */
+export function watchServicePods({ informers }: ControllerContext, enqueue: (key: string) => void): ServicePods {
+  const selecting = informers.selecting<Service>(
+    resourceRefs.services,
+    ({ spec }) => spec?.selector && { matchLabels: spec.selector },
+  );
+  const servicesOf = (pod: Pod): string[] => selecting(pod).map(objectKey);
+  informers.get<Pod>(resourceRefs.pods).onChange((event) => {
+    const keys = (event.type === "updated" ? [event.object, event.previous] : [event.object]).flatMap(servicesOf);
+    if (
+      keys.length === 0 ||
+      (event.type === "updated" && endpointFacts(event.object) === endpointFacts(event.previous))
+    )
+      return;
+    for (const key of keys) enqueue(key);
+  });
+  const podsOf = ({ metadata, spec }: Service): readonly Pod[] =>
+    spec?.selector === undefined
+      ? []
+      : informers.select<Pod>(resourceRefs.pods, metadata?.namespace ?? "", { matchLabels: spec.selector });
+  return { podsOf, servicesOf };
+}
+
+/** Returns a lookup of the slices that are labelled for a Service, by its key. */
+export function indexSlices({ informers }: ControllerContext): (key: string) => readonly EndpointSlice[] {
+  return informers.index<EndpointSlice>(resourceRefs.endpointSlices, "service", ({ metadata }) => [
+    `${metadata?.namespace}/${metadata?.labels?.[serviceNameLabel] ?? ""}`,
+  ]);
+}
+
+/** The fields of a pod that its endpoints depend on. */
+function endpointFacts({ metadata, spec, status }: Pod): string {
+  const ready = status?.conditions?.find(({ type }) => type === "Ready")?.status;
   return stableJson([
-    pod.metadata?.labels,
-    pod.metadata?.deletionTimestamp,
-    pod.status?.podIP,
-    pod.status?.phase,
+    metadata?.labels,
+    metadata?.deletionTimestamp,
+    status?.podIP,
+    status?.podIPs,
+    status?.phase,
     ready,
-    pod.spec?.nodeName,
+    spec?.nodeName,
   ]);
 }

@@ -64,3 +64,4 @@ export { kubernetesVersion } from "./version.ts";
 export * from "./net/ip.ts";
 export * from "./pods/requests.ts";
 export * from "./pods/tolerations.ts";
+export { parseAddressPool, type AddressSpan } from "./net/address-pool.ts";

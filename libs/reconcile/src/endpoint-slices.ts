@@ -17,6 +17,7 @@ export const managedByLabel = "endpointslice.kubernetes.io/managed-by";
 const headlessLabel = "service.kubernetes.io/headless";
 const zoneLabel = "topology.kubernetes.io/zone";
 
+type NodeLookup = Pick<ReadonlyMap<string, Node>, "get">;
 type Endpoint = NonNullable<EndpointSlice["endpoints"]>[number];
 type SlicePort = NonNullable<EndpointSlice["ports"]>[number];
 
@@ -33,7 +34,7 @@ export interface EndpointSlicePlan {
 export function planEndpointSlices(
   service: Service,
   pods: readonly Pod[],
-  nodes: ReadonlyMap<string, Node>,
+  nodes: NodeLookup,
   slices: readonly EndpointSlice[],
 ): EndpointSlicePlan {
   const selector = service.spec?.selector ?? {};
@@ -41,15 +42,50 @@ export function planEndpointSlices(
     return { create: [], update: [], remove: [] };
   }
   const matcher = labelMapMatcher(selector);
+  const selected = pods.filter((pod) => matcher.matches(pod.metadata?.labels) && isIncluded(pod));
+  const families = service.spec?.ipFamilies ?? ["IPv4"];
+  const plans = families.map((family) =>
+    planFamily(
+      service,
+      family,
+      selected,
+      nodes,
+      slices.filter((slice) => slice.addressType === family),
+    ),
+  );
+  return {
+    create: plans.flatMap((plan) => plan.create),
+    update: plans.flatMap((plan) => plan.update),
+    remove: [
+      ...plans.flatMap((plan) => plan.remove),
+      ...slices.filter((slice) => !families.includes(slice.addressType)),
+    ],
+  };
+}
+
+/** The pod's address in an IP family. */
+export function podAddress({ status }: Pod, family = "IPv4"): string | undefined {
+  const ips = [status?.podIP ?? "", ...(status?.podIPs ?? []).map(({ ip }) => ip)];
+  return ips.find((ip) => ip !== "" && ip.includes(":") === (family === "IPv6"));
+}
+
+function planFamily(
+  service: Service,
+  family: string,
+  pods: readonly Pod[],
+  nodes: NodeLookup,
+  slices: readonly EndpointSlice[],
+): EndpointSlicePlan {
   // Pods whose containers name their ports differently need slices of their own.
   const groups = new Map<string, { readonly ports: readonly SlicePort[]; readonly endpoints: Endpoint[] }>();
   for (const pod of pods) {
-    if (!matcher.matches(pod.metadata?.labels) || !isIncluded(pod)) continue;
+    const ip = podAddress(pod, family);
+    if (ip === undefined) continue;
     const ports = slicePorts(service, pod);
     const key = stableJson(ports);
     const group = groups.get(key) ?? { ports, endpoints: [] };
     groups.set(key, group);
-    group.endpoints.push(endpointOf(service, pod, nodes));
+    group.endpoints.push(withHints(service, endpointOf(service, pod, ip, nodes)));
   }
   // A Service without endpoints keeps one empty slice, so that others see that it is looked after.
   if (groups.size === 0) groups.set("", { ports: [], endpoints: [] });
@@ -65,7 +101,7 @@ export function planEndpointSlices(
       present.length > 0 || groups.size > 1 ? present : slices.filter((slice) => !kept.has(slice)).slice(0, 1);
     for (const { slice, endpoints } of spread(group.endpoints, usable)) {
       if (slice === undefined) {
-        create.push(newSlice(service, labels, group.ports, endpoints));
+        create.push(newSlice(service, family, labels, group.ports, endpoints));
         continue;
       }
       kept.add(slice);
@@ -73,7 +109,7 @@ export function planEndpointSlices(
         ...slice,
         endpoints,
         ports: group.ports,
-        metadata: { ...slice.metadata, labels: { ...slice.metadata?.labels, ...labels } },
+        metadata: { ...slice.metadata, labels },
       };
       if (sliceText(next) !== sliceText(slice)) update.push(next);
     }
@@ -117,7 +153,7 @@ function isIncluded(pod: Pod): boolean {
   return !ended && (pod.status?.podIP ?? "") !== "";
 }
 
-function endpointOf(service: Service, pod: Pod, nodes: ReadonlyMap<string, Node>): Endpoint {
+function endpointOf(service: Service, pod: Pod, ip: string, nodes: NodeLookup): Endpoint {
   const serving = isReady(pod);
   const terminating = isTerminating(pod);
   const published = service.spec?.publishNotReadyAddresses === true;
@@ -127,7 +163,7 @@ function endpointOf(service: Service, pod: Pod, nodes: ReadonlyMap<string, Node>
   const hostname = pod.spec?.hostname;
   const named = hostname !== undefined && hostname !== "" && pod.spec?.subdomain === service.metadata?.name;
   return {
-    addresses: [pod.status?.podIP ?? ""],
+    addresses: [ip],
     conditions: { ready: published || (serving && !terminating), serving, terminating },
     ...(named ? { hostname } : {}),
     ...(nodeName === undefined ? {} : { nodeName }),
@@ -139,6 +175,18 @@ function endpointOf(service: Service, pod: Pod, nodes: ReadonlyMap<string, Node>
     },
     ...(zone === undefined ? {} : { zone }),
   };
+}
+
+/** Implements `spec.trafficDistribution`: a ready endpoint is hinted for its own zone, and for its own node if asked. */
+function withHints(service: Service, endpoint: Endpoint): Endpoint {
+  const distribution = service.spec?.trafficDistribution;
+  if (distribution === undefined || endpoint.conditions?.ready !== true) return endpoint;
+  const { zone, nodeName } = endpoint;
+  const hints = {
+    ...(zone === undefined ? {} : { forZones: [{ name: zone }] }),
+    ...(distribution === "PreferSameNode" && nodeName !== undefined ? { forNodes: [{ name: nodeName }] } : {}),
+  };
+  return Object.keys(hints).length === 0 ? endpoint : { ...endpoint, hints };
 }
 
 function slicePorts(service: Service, pod: Pod): readonly SlicePort[] {
@@ -184,6 +232,7 @@ function sliceLabels(service: Service): Readonly<Record<string, string>> {
 
 function newSlice(
   service: Service,
+  addressType: string,
   labels: Readonly<Record<string, string>>,
   ports: readonly SlicePort[],
   endpoints: readonly Endpoint[],
@@ -196,7 +245,7 @@ function newSlice(
       labels,
       ownerReferences: [{ apiVersion: "v1", kind: "Service", name, uid, controller: true, blockOwnerDeletion: true }],
     },
-    addressType: "IPv4",
+    addressType,
     endpoints,
     ports,
   };

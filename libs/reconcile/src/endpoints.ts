@@ -1,7 +1,7 @@
 // The old picture of a Service's endpoints: one Endpoints object of its name. EndpointSlices say more; clients that were
 // written before them read this.
 import { type Endpoints, labelMapMatcher, type Pod, type Service } from "@triarch/apimachinery";
-import { targetPort } from "./endpoint-slices.ts";
+import { podAddress, targetPort } from "./endpoint-slices.ts";
 import { isBeingDeleted, isReady, stableJson } from "./objects.ts";
 
 /** Addresses in one Endpoints object; past it the rest is left out, and an annotation says so. */
@@ -46,7 +46,7 @@ export function planEndpoints(service: Service, pods: readonly Pod[], present: E
 function isIncluded(service: Service, pod: Pod): boolean {
   const ended = pod.status?.phase === "Succeeded" || pod.status?.phase === "Failed";
   const leaving = isBeingDeleted(pod) && !publishesNotReady(service);
-  return !ended && !leaving && (pod.status?.podIP ?? "") !== "";
+  return !ended && !leaving && podAddress(pod, service.spec?.ipFamilies?.[0]) !== undefined;
 }
 
 function publishesNotReady(service: Service): boolean {
@@ -112,7 +112,7 @@ function addressOf(service: Service, pod: Pod): Address {
   const { namespace = "", name = "", uid = "" } = pod.metadata ?? {};
   const { nodeName, hostname = "", subdomain } = pod.spec ?? {};
   return {
-    ip: pod.status?.podIP ?? "",
+    ip: podAddress(pod, service.spec?.ipFamilies?.[0]) ?? "",
     ...(hostname !== "" && subdomain === service.metadata?.name ? { hostname } : {}),
     ...(nodeName === undefined ? {} : { nodeName }),
     targetRef: { kind: "Pod", namespace, name, uid },

@@ -9,7 +9,8 @@ export {
   targetPort,
 } from "./endpoint-slices.ts";
 export type { EndpointSlicePlan } from "./endpoint-slices.ts";
-export { choosePodCidr } from "./node-ipam.ts";
+export { ingressIps, planLoadBalancer } from "./load-balancer.ts";
+export { choosePodCidr, freeSubnet, podRangesOf } from "./node-ipam.ts";
 export type { PodCidrChoice } from "./node-ipam.ts";
 export { controllerOf, isActive, isBeingDeleted, isReady, stableJson, timeMs } from "./objects.ts";
 export { planReplicaSet } from "./replica-set.ts";

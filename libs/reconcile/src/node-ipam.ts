@@ -1,22 +1,41 @@
-// A pod network for each node: the first free /24 of the cluster's network.
-import { type Node, parseIpRange, subnetsOf } from "@triarch/apimachinery";
+// Pod ranges for nodes: the first free subnet of the cluster's range in each IP family.
+import { formatIp, parseIpRange, type IpFamily, type IpRange, type Node } from "@triarch/apimachinery";
 
-/** Size of a node's pod network, in bits of prefix. */
-export const nodeMaskBits = 24;
+/** Prefix lengths of a node's pod ranges. */
+export type NodeMaskSizes = Readonly<Record<IpFamily, number>>;
+
+export const defaultNodeMaskSizes: NodeMaskSizes = { IPv4: 24, IPv6: 64 };
 
 export type PodCidrChoice =
   | { readonly kind: "assign"; readonly podCidr: string }
   | { readonly kind: "done" }
-  /** Every network is taken. */
+  /** Every subnet is taken. */
   | { readonly kind: "exhausted" };
 
-/** @param clusterCidr IPv4, for example `10.244.0.0/16` */
+/** Chooses a subnet of the default size from a single range, such as `10.244.0.0/16`. */
 export function choosePodCidr(node: Node, nodes: readonly Node[], clusterCidr: string): PodCidrChoice {
   if (node.spec?.podCIDR !== undefined) return { kind: "done" };
-  const taken = new Set(nodes.flatMap((one) => (one.spec?.podCIDR === undefined ? [] : [one.spec.podCIDR])));
   const range = parseIpRange(clusterCidr);
-  for (const podCidr of range === undefined ? [] : subnetsOf(range, nodeMaskBits)) {
-    if (!taken.has(podCidr)) return { kind: "assign", podCidr };
+  const podCidr = range && freeSubnet(range, defaultNodeMaskSizes[range.family], nodes.flatMap(podRangesOf));
+  return podCidr === undefined ? { kind: "exhausted" } : { kind: "assign", podCidr };
+}
+
+/** The ranges that are assigned to a node. */
+export function podRangesOf({ spec }: Node): IpRange[] {
+  return (spec?.podCIDRs ?? [spec?.podCIDR ?? ""]).flatMap((cidr) => parseIpRange(cidr) ?? []);
+}
+
+/** The first subnet that overlaps none of `taken`, whose sizes may differ after a change of the mask size. */
+export function freeSubnet(range: IpRange, maskSize: number, taken: readonly IpRange[]): string | undefined {
+  const size = range.size >> BigInt(maskSize - range.prefixLength);
+  const sorted = taken
+    .filter(({ family }) => family === range.family)
+    .sort((left, right) => (left.first < right.first ? -1 : 1));
+  let first = range.first;
+  for (const used of sorted) {
+    if (used.first >= first + size) break;
+    const end = used.first + used.size;
+    if (end > first) first = ((end + size - 1n) / size) * size;
   }
-  return { kind: "exhausted" };
+  return first + size > range.first + range.size ? undefined : `${formatIp(range.family, first)}/${maskSize}`;
 }

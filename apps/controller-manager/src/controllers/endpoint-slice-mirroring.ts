@@ -1,6 +1,6 @@
 import type { Endpoints, EndpointSlice, Service } from "@triarch/apimachinery";
 import { ApiError, resourceRefs } from "@triarch/client";
-import { namespaceIndex, objectKey, splitKey } from "@triarch/informer";
+import { objectKey, splitKey } from "@triarch/informer";
 import {
   managedByLabel,
   mirroredSlices,
@@ -9,6 +9,7 @@ import {
   serviceNameLabel,
 } from "@triarch/reconcile";
 import { queueController, type Controller, type ControllerContext } from "../controller.ts";
+import { indexSlices } from "../service-pods.ts";
 import { WrittenVersions } from "../written-versions.ts";
 
 export function endpointSliceMirroringController(context: ControllerContext): Controller {
@@ -16,6 +17,7 @@ export function endpointSliceMirroringController(context: ControllerContext): Co
   const services = informers.get<Service>(resourceRefs.services);
   const endpoints = informers.get<Endpoints>(resourceRefs.endpoints);
   const slices = informers.get<EndpointSlice>(resourceRefs.endpointSlices);
+  const slicesOf = indexSlices(context);
   const written = new WrittenVersions(slices);
 
   async function reconcile(key: string): Promise<number | void> {
@@ -24,7 +26,7 @@ export function endpointSliceMirroringController(context: ControllerContext): Co
     const source = endpoints.lister.get(key);
     const waitMs = written.waitMs(key);
     if (waitMs !== undefined) return waitMs;
-    const present = mirroredSlices(name, slices.lister.byIndex(namespaceIndex, namespace));
+    const present = mirroredSlices(name, slicesOf(`${namespace}/${name}`));
     const plan = planMirroredSlices(service, source, present);
     for (const slice of plan.create) written.remember(key, await client.create(resourceRefs.endpointSlices, slice));
     for (const slice of plan.update) written.remember(key, await client.update(resourceRefs.endpointSlices, slice));

@@ -1,6 +1,6 @@
 import type { EndpointSlice, Node, Pod, Service } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
-import { namespaceIndex, objectKey, splitKey } from "@triarch/informer";
+import { objectKey, splitKey } from "@triarch/informer";
 import {
   managedByLabel,
   managedByValue,
@@ -8,9 +8,9 @@ import {
   planEndpointSlices,
   serviceNameLabel,
 } from "@triarch/reconcile";
-import { queueController, type Controller, type ControllerContext } from "../controller.ts";
+import { nodeIndex, queueController, type Controller, type ControllerContext } from "../controller.ts";
 import { ForeignChanges } from "../foreign-changes.ts";
-import { podEndpointFacts, servicesSelecting } from "../service-pods.ts";
+import { indexSlices, watchServicePods } from "../service-pods.ts";
 import { WrittenVersions } from "../written-versions.ts";
 
 export function endpointSliceController(context: ControllerContext): Controller {
@@ -19,6 +19,7 @@ export function endpointSliceController(context: ControllerContext): Controller 
   const pods = informers.get<Pod>(resourceRefs.pods);
   const nodes = informers.get<Node>(resourceRefs.nodes);
   const slices = informers.get<EndpointSlice>(resourceRefs.endpointSlices);
+  const slicesOf = indexSlices(context);
   const written = new WrittenVersions(slices);
 
   async function reconcile(key: string): Promise<number | void> {
@@ -27,12 +28,10 @@ export function endpointSliceController(context: ControllerContext): Controller 
       written.forget(key);
       return;
     }
-    const namespace = service.metadata?.namespace ?? "";
     const waitMs = written.waitMs(key);
     if (waitMs !== undefined) return waitMs;
-    const present = managedSlices(service, slices.lister.byIndex(namespaceIndex, namespace));
-    const byName = new Map(nodes.lister.list().map((node) => [node.metadata?.name ?? "", node]));
-    const plan = planEndpointSlices(service, pods.lister.byIndex(namespaceIndex, namespace), byName, present);
+    const present = managedSlices(service, slicesOf(key));
+    const plan = planEndpointSlices(service, selection.podsOf(service), nodes.lister, present);
     const wrote = (slice: EndpointSlice): void => {
       written.remember(key, slice);
       foreign.wrote(slice);
@@ -62,9 +61,16 @@ export function endpointSliceController(context: ControllerContext): Controller 
     },
   );
   services.onChange((event) => controller.queue.add(objectKey(event.object)));
-  pods.onChange((event) => {
-    if (event.type === "updated" && podEndpointFacts(event.object) === podEndpointFacts(event.previous)) return;
-    for (const key of servicesSelecting(services.lister, event)) controller.queue.add(key);
+  const selection = watchServicePods(context, (key) => controller.queue.add(key));
+  nodes.onChange((event) => {
+    if (zoneOf(event.object) === (event.type === "updated" ? zoneOf(event.previous) : undefined)) return;
+    for (const pod of pods.lister.byIndex(nodeIndex, objectKey(event.object))) {
+      for (const key of selection.servicesOf(pod)) controller.queue.add(key);
+    }
   });
   return controller;
+}
+
+function zoneOf(node: Node): string | undefined {
+  return node.metadata?.labels?.["topology.kubernetes.io/zone"];
 }

@@ -1,9 +1,9 @@
-import type { Endpoints, Pod, Service } from "@triarch/apimachinery";
+import type { Endpoints, Service } from "@triarch/apimachinery";
 import { ApiError, resourceRefs } from "@triarch/client";
-import { namespaceIndex, objectKey, splitKey } from "@triarch/informer";
+import { objectKey, splitKey } from "@triarch/informer";
 import { planEndpoints } from "@triarch/reconcile";
 import { queueController, type Controller, type ControllerContext } from "../controller.ts";
-import { podEndpointFacts, servicesSelecting } from "../service-pods.ts";
+import { watchServicePods } from "../service-pods.ts";
 
 /** Older leader elections keep their record in an Endpoints object that belongs to no Service. */
 const leaderAnnotation = "control-plane.alpha.kubernetes.io/leader";
@@ -11,7 +11,6 @@ const leaderAnnotation = "control-plane.alpha.kubernetes.io/leader";
 export function endpointsController(context: ControllerContext): Controller {
   const { client, informers } = context;
   const services = informers.get<Service>(resourceRefs.services);
-  const pods = informers.get<Pod>(resourceRefs.pods);
   const endpoints = informers.get<Endpoints>(resourceRefs.endpoints);
 
   async function reconcile(key: string): Promise<void> {
@@ -22,11 +21,7 @@ export function endpointsController(context: ControllerContext): Controller {
       if (present !== undefined) await remove(present);
       return;
     }
-    const plan = planEndpoints(
-      service,
-      pods.lister.byIndex(namespaceIndex, service.metadata?.namespace ?? ""),
-      present,
-    );
+    const plan = planEndpoints(service, selection.podsOf(service), present);
     if (plan.kind === "create") await client.create(resourceRefs.endpoints, plan.endpoints);
     if (plan.kind === "update") await client.update(resourceRefs.endpoints, plan.endpoints);
   }
@@ -46,14 +41,11 @@ export function endpointsController(context: ControllerContext): Controller {
     const key = objectKey(event.object);
     if (services.lister.get(key) !== undefined) controller.queue.add(key);
   });
-  pods.onChange((event) => {
-    if (event.type === "updated" && podEndpointFacts(event.object) === podEndpointFacts(event.previous)) return;
-    for (const key of servicesSelecting(services.lister, event)) controller.queue.add(key);
-  });
+  const selection = watchServicePods(context, (key) => controller.queue.add(key));
   return {
     name: controller.name,
     run: (signal) => {
-      // What a Service left behind while nobody looked.
+      // Services may have been deleted while no controller was running.
       for (const one of endpoints.lister.list()) {
         if (one.metadata?.annotations?.[leaderAnnotation] === undefined) controller.queue.add(objectKey(one));
       }

@@ -1,46 +1,51 @@
-import type { Node } from "@triarch/apimachinery";
+import { formatIp, parseIpRange, type IpRange, type Node } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
-import { objectKey, splitKey } from "@triarch/informer";
-import { choosePodCidr } from "@triarch/reconcile";
+import { objectKey } from "@triarch/informer";
+import { freeSubnet, podRangesOf } from "@triarch/reconcile";
 import { queueController, referenceTo, type Controller, type ControllerContext } from "../controller.ts";
+import { podRanges } from "../network-flags.ts";
 
-/** One worker: two nodes must not choose at the same time. */
+/** Assigns each node a pod range per IP family. */
 export function nodeIpamController(context: ControllerContext): Controller {
   const { client, informers, options } = context;
   const nodes = informers.get<Node>(resourceRefs.nodes);
   const recorder = context.recorder("cidrAllocator");
-  /** Given away, but not shown by the informer yet. */
-  const given = new Map<string, Node>();
+  const ranges = podRanges(options.clusterCidr, options.network);
+  /** By node name. A range is reserved before it is written, so a write with an unknown outcome cannot cause a duplicate. */
+  const allocated = new Map<string, readonly IpRange[]>();
+  const waiting = new Set<string>();
 
-  const controller = queueController(context, "node-ipam", {
-    concurrency: 1,
-    async reconcile(key) {
-      const node = nodes.lister.get(key);
-      if (node === undefined) return;
-      const known = nodes.lister.list().map((one) => given.get(one.metadata?.uid ?? "") ?? one);
-      const choice = choosePodCidr(given.get(node.metadata?.uid ?? "") ?? node, known, options.clusterCidr);
-      if (choice.kind === "exhausted") {
-        recorder.event(
-          referenceTo(node, "v1", "Node"),
-          "Warning",
-          "CIDRNotAvailable",
-          `no pod network is left in ${options.clusterCidr}`,
-        );
-      }
-      if (choice.kind !== "assign") return;
-      const { podCidr } = choice;
-      const patch = { spec: { podCIDR: podCidr, podCIDRs: [podCidr] } };
-      given.set(
-        node.metadata?.uid ?? "",
-        await client.patch<Node>(resourceRefs.nodes, splitKey(key), patch, { type: "strategic" }),
-      );
-      context.logger.info({ node: key, podCidr }, "pod network assigned");
-    },
-  });
+  function allocate(): IpRange[] {
+    const taken = [...allocated.values()].flat();
+    return ranges.flatMap(({ range, maskSize }) => parseIpRange(freeSubnet(range, maskSize, taken) ?? "") ?? []);
+  }
+
+  async function reconcile(name: string): Promise<void> {
+    waiting.delete(name);
+    const node = nodes.lister.get(name);
+    if (node === undefined || node.spec?.podCIDR !== undefined) return;
+    const chosen = allocated.get(name) ?? allocate();
+    if (chosen.length < ranges.length) {
+      waiting.add(name);
+      const message = `no pod range is left in ${options.clusterCidr}: delete a node or extend --cluster-cidr`;
+      return recorder.event(referenceTo(node, "v1", "Node"), "Warning", "CIDRNotAvailable", message);
+    }
+    allocated.set(name, chosen);
+    const podCIDRs = chosen.map(({ family, first, prefixLength }) => `${formatIp(family, first)}/${prefixLength}`);
+    const patch = { metadata: { uid: node.metadata?.uid ?? "" }, spec: { podCIDR: podCIDRs[0] ?? "", podCIDRs } };
+    await client.patch(resourceRefs.nodes, { name }, patch, { type: "merge" });
+    context.logger.info({ node: name, podCIDRs }, "assigned pod ranges");
+  }
+
+  const controller = queueController(context, "node-ipam", { concurrency: 5, reconcile });
   nodes.onChange((event) => {
-    if (event.type === "deleted" || event.object.spec?.podCIDR !== undefined)
-      given.delete(event.object.metadata?.uid ?? "");
-    controller.queue.add(objectKey(event.object));
+    const name = objectKey(event.object);
+    if (event.type === "deleted") {
+      allocated.delete(name);
+      for (const other of waiting) controller.queue.add(other);
+    } else if (event.object.spec?.podCIDR === undefined) controller.queue.add(name);
+    else if (event.type === "added" || event.previous.spec?.podCIDR === undefined)
+      allocated.set(name, podRangesOf(event.object));
   });
   return controller;
 }

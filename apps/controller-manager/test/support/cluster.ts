@@ -25,6 +25,7 @@ export interface TestCluster {
 
 export interface TestClusterOptions {
   readonly credentials?: CredentialFlags;
+  readonly network?: Pick<ControllerContext["options"], "clusterCidr" | "network">;
   readonly dataDir: string;
   /** Called before the informers start: ask there for those the test reads. */
   readonly prepare: (informers: SharedInformers) => void;
@@ -80,7 +81,13 @@ export async function startCluster(options: TestClusterOptions): Promise<TestClu
     rng,
     logger,
     registry: createRegistry("test"),
-    options: { credentials: options.credentials ?? {}, clusterCidr: "10.244.0.0/16", rootCa, nodeMonitorGracePeriodMs },
+    options: {
+      credentials: options.credentials ?? {},
+      clusterCidr: "10.244.0.0/16",
+      rootCa,
+      nodeMonitorGracePeriodMs,
+      ...options.network,
+    },
   };
   const running = controllers.map((make) => make(context));
   const silentNodes = new Set<string>();

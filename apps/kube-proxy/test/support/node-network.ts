@@ -5,6 +5,7 @@ import { join } from "node:path";
 import t, { type Test } from "tap";
 import type { NetworkPolicy, NetworkPolicySpec } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
+import { runCommand } from "@triarch/machine";
 import { addNode, addService, hostIps, setEndpoint, startLabApi, startProxy } from "./lab-cluster.ts";
 import { eventually, kill, Peer, proxyProgram, shell, type Probe } from "./lab.ts";
 
@@ -130,12 +131,12 @@ await t.test("a load balancer address", slow, async (t) => {
   }
 });
 
-await close();
 await t.test("with the API server down", slow, async (t) => {
+  await close();
   await kill(proxies.get("n3"));
   proxies.set("n3", startProxy(folder, "n3"));
   const holder = (await shell("n1", "ip addr")).includes(address) ? "n1" : "n2";
-  await shell(holder, `ip link set eth0 arp off; ip neigh flush all`);
+  await runCommand("ip", ["link", "set", "dev", `v${holder}`, "nomaster"]);
   await expect(t, "the address moves off a dead node", outside.tcp(address, 80), "c from");
   await expect(t, "a restarted kube-proxy serves DNS", c.dns("web.default.svc.cluster.local"), "10.96.0.80");
 });

@@ -18,7 +18,11 @@ export function localTopology(spec: ClusterSpec, paths: ClusterPaths): Topology 
     clusterId: spec.clusterId,
     runtime: spec.runtime,
     paths,
-    settings: { "snapshot-interval": "0", ...spec.settings },
+    settings: {
+      "snapshot-interval": "0",
+      "load-balancer-pool": `${networks.nodePrefix}.200-${networks.nodePrefix}.250`,
+      ...spec.settings,
+    },
     masters: spec.masters.map((master) => masterPlan(spec, paths, master)),
     workers: spec.workers.map(({ name, ip, kubeletPort, kubeletHealthPort, proxyHealthPort }) => ({
       name,

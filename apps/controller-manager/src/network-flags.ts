@@ -1,0 +1,54 @@
+// The flags of the node IPAM and load balancer controllers.
+import { InvalidArgumentError, type Command } from "commander";
+import { parseAddressPool, parseIpRange, type AddressSpan, type IpRange } from "@triarch/apimachinery";
+
+export interface NetworkFlags {
+  readonly nodeCidrMaskSize?: number;
+  readonly nodeCidrMaskSizeIpv4?: number;
+  readonly nodeCidrMaskSizeIpv6?: number;
+  readonly loadBalancerPool?: readonly AddressSpan[];
+}
+
+/** Declares the flags of `NetworkFlags`. */
+export function addNetworkFlags(command: Command): void {
+  command
+    .option("--node-cidr-mask-size <bits>", "prefix length of a node's pod range in the first IP family", bitsFlag)
+    .option("--node-cidr-mask-size-ipv4 <bits>", "prefix length of a node's IPv4 pod range (default: 24)", bitsFlag)
+    .option("--node-cidr-mask-size-ipv6 <bits>", "prefix length of a node's IPv6 pod range (default: 64)", bitsFlag)
+    .option(
+      "--load-balancer-pool <ranges>",
+      "addresses for LoadBalancer Services: CIDRs, FIRST-LAST ranges, or none",
+      poolFlag,
+    );
+}
+
+/** The cluster's pod range and the size of a node's subnet, per IP family. @throws Error if they do not fit together */
+export function podRanges(clusterCidr: string, flags: NetworkFlags = {}): { range: IpRange; maskSize: number }[] {
+  const ranges = clusterCidr.split(",").flatMap((cidr) => parseIpRange(cidr.trim()) ?? []);
+  if (new Set(ranges.map(({ family }) => family)).size !== clusterCidr.split(",").length) {
+    throw new Error(`invalid --cluster-cidr "${clusterCidr}": use one CIDR per IP family, such as 10.244.0.0/16`);
+  }
+  return ranges.map((range, i) => {
+    const general = i === 0 ? flags.nodeCidrMaskSize : undefined;
+    const [maskSize, max] =
+      range.family === "IPv4"
+        ? [flags.nodeCidrMaskSizeIpv4 ?? general ?? 24, 30]
+        : [flags.nodeCidrMaskSizeIpv6 ?? general ?? 64, 126];
+    if (maskSize >= range.prefixLength && maskSize <= max) return { range, maskSize };
+    throw new Error(
+      `node CIDR mask size ${maskSize} does not fit --cluster-cidr ${clusterCidr}: set --node-cidr-mask-size-${range.family.toLowerCase()} between ${range.prefixLength} and ${max}`,
+    );
+  });
+}
+
+function bitsFlag(value: string): number {
+  if (!/^\d{1,3}$/.test(value)) throw new InvalidArgumentError("Use a prefix length, such as 24.");
+  return Number(value);
+}
+
+function poolFlag(value: string): AddressSpan[] {
+  const pool = value === "none" ? [] : parseAddressPool(value);
+  if (pool === undefined)
+    throw new InvalidArgumentError("Use CIDRs or ranges separated by commas, such as 192.0.2.200-192.0.2.250.");
+  return pool;
+}

@@ -1,0 +1,78 @@
+// The node IPAM and load balancer controllers, on a real API server.
+import { setTimeout as delay } from "node:timers/promises";
+import t from "tap";
+import { parseAddressPool, type Node, type Service, type ServiceSpec } from "@triarch/apimachinery";
+import { resourceRefs } from "@triarch/client";
+import { ingressIps } from "@triarch/reconcile";
+import { podRanges } from "../src/network-flags.ts";
+import { nodeNames, startCluster } from "./support/cluster.ts";
+
+async function until<T>(read: () => Promise<T>, isDone: (value: T) => boolean): Promise<T> {
+  const deadline = AbortSignal.timeout(60_000);
+  for (;;) {
+    const value = await read();
+    if (isDone(value) || deadline.aborted) return value;
+    await delay(25);
+  }
+}
+
+t.setTimeout(240_000);
+t.test("addresses are assigned once, and reused after release", { timeout: 240_000 }, async (t) => {
+  const network = { nodeCidrMaskSize: 26, loadBalancerPool: parseAddressPool("192.0.2.10-192.0.2.11") ?? [] };
+  const cluster = await startCluster({
+    dataDir: t.testdir(),
+    prepare: () => undefined,
+    network: { clusterCidr: "10.244.0.0/24,fd00::/56", network },
+  });
+  t.teardown(() => cluster.close());
+  const { client } = cluster;
+  const rangesOf = (name: string) =>
+    until(
+      async () => (await client.get<Node>(resourceRefs.nodes, { name })).spec?.podCIDRs ?? [],
+      (cidrs) => cidrs.length > 0,
+    );
+  t.equal(new Set((await Promise.all(nodeNames.map(rangesOf))).flat()).size, 6);
+  await client.create(resourceRefs.nodes, { metadata: { name: "n4" } });
+  t.same(await rangesOf("n4"), ["10.244.0.192/26", "fd00:0:0:3::/64"]);
+  await client.create(resourceRefs.nodes, { metadata: { name: "n5" } });
+  await client.delete(resourceRefs.nodes, { name: "n4" });
+  t.same(await rangesOf("n5"), ["10.244.0.192/26", "fd00:0:0:3::/64"]);
+
+  const key = (name: string) => ({ namespace: "default", name });
+  const create = (name: string, spec: ServiceSpec = {}) =>
+    client.create<Service>(resourceRefs.services, {
+      metadata: key(name),
+      spec: { type: "LoadBalancer", ports: [{ port: 80 }], ...spec },
+    });
+  const settled = (name: string, state: string | undefined) =>
+    until(
+      () => client.get<Service>(resourceRefs.services, key(name)),
+      ({ status }) => status?.conditions?.[0]?.status === state,
+    );
+  await create("other-class", { loadBalancerClass: "example.com/other" });
+  await create("fixed", { loadBalancerIP: "192.0.2.11" });
+  await create("first");
+  await create("late");
+  t.same(ingressIps(await settled("fixed", "True")), ["192.0.2.11"]);
+  t.same(ingressIps(await settled("first", "True")), ["192.0.2.10"]);
+  t.match((await settled("late", "False")).status?.conditions, [{ message: /no free IPv4 address/ }]);
+  await client.patch(resourceRefs.services, key("first"), { spec: { type: "NodePort" } }, { type: "merge" });
+  t.same(ingressIps(await settled("late", "True")), ["192.0.2.10"]);
+  t.same(ingressIps(await settled("first", undefined)), []);
+  t.same(ingressIps(await settled("other-class", undefined)), []);
+});
+
+t.test("invalid ranges are rejected", async (t) => {
+  t.throws(() => podRanges("10.0.0.0/8,10.1.0.0/16"), /one CIDR per IP family/);
+  t.throws(() => podRanges("10.0.0.0/25"), /between 25 and 30/);
+  for (const pool of [
+    "",
+    "10.0.0.9-10.0.0.1",
+    "10.0.0.1-fd00::1",
+    "10.0.0.1-20",
+    "10.0.0.0/33",
+    "10.0.0.0/24-10.0.1.1",
+  ]) {
+    t.equal(parseAddressPool(pool), undefined, pool);
+  }
+});
