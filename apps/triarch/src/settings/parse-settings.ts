@@ -1,6 +1,6 @@
 // Validates settings from flags and configuration files, and merges them with the stored ones.
 import { resolve } from "node:path";
-import { addressBits, formatIp, isIpv4, isIpv6, parseIpRange } from "@triarch/apimachinery";
+import { addressBits, formatIp, isIpv4, isIpv6, parseAddressPool, parseIpRange } from "@triarch/apimachinery";
 import { parseDurationMs } from "@triarch/base";
 import { parseLogLevels } from "@triarch/telemetry";
 import { CommandFailure } from "../errors.ts";
@@ -29,6 +29,10 @@ const formats: { readonly [Type in SettingType]?: readonly [expected: string, is
   port: ["a port from 1 to 65534", (value) => isCount(value) && Number(value) < 65_535],
   count: ["a positive integer", isCount],
   cidrs: ["a network of at least 16 addresses such as 10.96.0.0/16, or one of each IP family", isCidrList],
+  pool: [
+    "CIDRs or ranges such as 192.0.2.200-192.0.2.250, or none",
+    (value) => value === "none" || parseAddressPool(value) !== undefined,
+  ],
   duration: ["a duration such as 90s, 12h or 30d", (value) => value === "0" || (parseDurationMs(value) ?? -1) >= 0],
   boolean: ["true or false", (value) => value === "true" || value === "false"],
   pairs: ["KEY=VALUE", (value) => /^[^=\s]+=/.test(value)],

@@ -6,6 +6,7 @@ export type SettingType =
   | "port"
   | "count"
   | "cidrs"
+  | "pool"
   | "duration"
   | "file"
   | "string"
@@ -80,7 +81,7 @@ export const settingTable = {
     fixed,
     local,
   }),
-  "load-balancer-pool": cluster("string", "addresses for LoadBalancer Services, CIDR or FIRST-LAST, comma-separated", {
+  "load-balancer-pool": cluster("pool", "addresses for LoadBalancer Services, CIDR or FIRST-LAST, comma-separated", {
     local,
   }),
   "pod-routing": cluster("string", "routing between nodes (default: auto)", {
