@@ -121,7 +121,7 @@ t.test("without a log, or without peers, it is refused in clear words", async (t
     noSpace,
     "a failure of the own disk ends it",
   );
-  await t.rejects(reseed(victim, cluster.running, { signal: AbortSignal.abort() }), /called off/);
+  await t.rejects(reseed(victim, cluster.running, { signal: AbortSignal.abort() }), /cancelled/);
   rmSync(join(victim.dir, "wal"), { recursive: true });
   await t.rejects(reseed(victim, cluster.running), /lostLog/);
 });
