@@ -29,6 +29,7 @@ const apiServerFolders = [
   "controllers",
   "handlers",
   "bootstrap",
+  "resource-metrics",
   "aggregation",
   "codec",
   "registry",

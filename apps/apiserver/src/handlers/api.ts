@@ -3,6 +3,7 @@ import { apiVersionOf, type ResourceInfo, StatusError } from "@triarch/api";
 import type { Logger } from "@triarch/telemetry";
 import type { Dispatcher } from "undici";
 import type { RemoteApis } from "../aggregation/remote-apis.ts";
+import type { MetricsApi } from "../resource-metrics/metrics-api.ts";
 import type { ApiRequest } from "../request/answer.ts";
 import type { ExpectedKind } from "../codec/body.ts";
 import type { ViewOptions } from "../codec/encode.ts";
@@ -19,6 +20,8 @@ export interface Api {
   /** Undefined: this server has no client certificate for kubelets, so logs can't be read. */
   readonly kubelets: KubeletAccess | undefined;
   readonly remoteApis: RemoteApis;
+  /** Undefined on a server that cannot reach kubelets. */
+  readonly metricsApi?: MetricsApi | undefined;
   /** Connections to pods and services that are proxied. */
   readonly proxyDispatcher: Dispatcher;
   readonly logger: Logger;

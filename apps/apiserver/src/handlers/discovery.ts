@@ -14,6 +14,7 @@ import {
 } from "@triarch/api";
 import { forward } from "../aggregation/forward.ts";
 import type { RemoteApis } from "../aggregation/remote-apis.ts";
+import type { MetricsApi } from "../resource-metrics/metrics-api.ts";
 import { parseAccept } from "../codec/accept.ts";
 import type { CustomResources } from "../resources/custom-resources.ts";
 import { type Answer, type ApiRequest, type DocumentAnswer, jsonAnswer, jsonType } from "../request/answer.ts";
@@ -37,20 +38,23 @@ export interface DiscoveryParts {
   readonly serverAddress: () => string;
   readonly customResources: Pick<CustomResources, "all">;
   readonly remoteApis: RemoteApis;
+  /** Undefined on a server that cannot reach kubelets. */
+  readonly metricsApi?: MetricsApi | undefined;
 }
 
 /** @param path below `/api` or `/apis`. @returns undefined for what is not there */
 export async function discoveryAnswer(
   path: string,
   request: ApiRequest,
-  { serverAddress, customResources, remoteApis }: DiscoveryParts,
+  { serverAddress, customResources, remoteApis, metricsApi }: DiscoveryParts,
 ): Promise<Answer | undefined> {
   const [root, group = "", version, ...rest] = path.split("/").slice(1);
   if (rest.length > 0) return undefined;
   const elsewhere = root === "api" || version === undefined ? undefined : await remoteApis.find(group, version);
   if (elsewhere !== undefined) return forward(remoteApis, elsewhere, request);
+  if (root === "apis" && metricsApi?.serves({ group, version }) === true) return metricsApi.resourceList();
   const added = root === "api" ? [] : await customResources.all();
-  const remote = root === "api" ? [] : await remoteApis.versions();
+  const remote = root === "api" ? [] : await remoteApis.versions().then((all) => metricsApi?.addTo(all) ?? all);
   if (group === "") {
     const top = root === "api" ? "api" : "apis";
     const aggregated = aggregatedVersionOf(request.headers.accept);

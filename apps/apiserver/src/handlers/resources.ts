@@ -111,6 +111,7 @@ export async function handleResource(api: Api, request: ApiRequest, info: Resour
   const builtIn = findResource(info.group, info.version, info.resource);
   const remote = builtIn === undefined ? await api.remoteApis.find(info.group, info.version) : undefined;
   if (remote !== undefined) return forward(api.remoteApis, remote, request);
+  if (api.metricsApi?.serves(info) === true) return api.metricsApi.handle(request, info);
   const resource = builtIn ?? (await api.registry.customResources.find(info.group, info.version, info.resource));
   const isElsewhere = resource?.custom !== undefined && isOtherScope(resource, info);
   if (isElsewhere || (resource === undefined && !groupVersions.has(`${info.group}/${info.version}`))) {

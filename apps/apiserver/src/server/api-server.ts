@@ -17,6 +17,7 @@ import { Audit, type AuditOptions } from "../audit/audit.ts";
 import type { FrontProxyCredentials } from "../aggregation/front-proxy.ts";
 import { publishTrust } from "../bootstrap/publish-trust.ts";
 import { type RemoteApis, remoteApis } from "../aggregation/remote-apis.ts";
+import { MetricsApi } from "../resource-metrics/metrics-api.ts";
 import { bootstrap, furnishNamespace } from "../bootstrap/bootstrap.ts";
 import { type EndpointsReconciler, endpointsReconciler, writeEndpoints } from "../bootstrap/kubernetes-endpoints.ts";
 import { masterLeases } from "../bootstrap/master-leases.ts";
@@ -167,7 +168,9 @@ class RunningApiServer implements ApiServer {
     });
     this.#remoteApis = remote;
     const tunnels = { kubelets: this.#kubelets, proxyDispatcher: this.#proxyDispatcher, remoteApis: remote };
-    const api = { registry, identity, logger, ...tunnels };
+    const metricsApi =
+      this.#kubelets && new MetricsApi(this.#store, { kubelets: this.#kubelets, clock: this.#clock, logger });
+    const api = { registry, identity, logger, metricsApi, ...tunnels };
     const fairness = new Fairness({
       ...{ store: this.#store, clock: this.#clock, timers: systemTimers, metrics: this.#options.metrics },
       ...{ seatsTotal: this.#options.seatsTotal, hashSeed: randomBytes(4).readUInt32LE() },
@@ -191,6 +194,7 @@ class RunningApiServer implements ApiServer {
           buildDate: new Date(0).toISOString().replace(".000", ""),
           customResources: registry.customResources,
           remoteApis: remote,
+          metricsApi,
         }),
         fairness,
         audit: this.#audit,
