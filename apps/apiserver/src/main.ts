@@ -34,7 +34,7 @@ function parseFlags(argv: readonly string[]): Flags {
     .addOption(new Option("--standalone", "an API server alone on a one-member store").conflicts("config"))
     .option("--port <port>", "standalone: port on 127.0.0.1", parsePort, 6443)
     .option("--token <token>", "standalone: bearer token of the administrator")
-    .option("--data-dir <dir>", "standalone: where it keeps its data", ".triarch-api")
+    .option("--data-dir <dir>", "standalone: data directory", ".triarch-api")
     .option("--plain-http", "standalone: HTTP without TLS")
     .option("--service-cidr <cidr>", "standalone: addresses of Services", "10.96.0.0/16")
     .option("--history <duration>", "standalone: how long past states are kept (default: 5m)", parseHistory)
@@ -68,7 +68,7 @@ function parseLevels(text: string): string {
 async function optionsOf(flags: Flags): Promise<MasterOptions> {
   const { logLevel: logLevels, port, token, dataDir, plainHttp, serviceCidr, history: historyMs } = flags;
   if (flags.config !== undefined) return { ...(await readConfig(flags.config)), logLevels };
-  if (flags.standalone !== true) throw new UsageError("say --config FILE, or --standalone");
+  if (flags.standalone !== true) throw new UsageError("specify --config FILE or --standalone");
   return standaloneMaster({ dataDir, port, token, secure: plainHttp !== true, serviceCidr, historyMs, logLevels });
 }
 

@@ -42,12 +42,12 @@ async function run(): Promise<() => Promise<void>> {
     onWaiting: (reason) => {
       if (options.etcd === undefined || waiting !== undefined) return;
       const { listen } = options.etcd;
-      waiting = startWaitingPort({ ...listen, tls, logger, reason });
+      waiting = startWaitingPort({ ...listen, tls, logger, reason: `${reason}; waiting to start` });
       waiting.catch((error: unknown) =>
-        logger.warn({ error: String(error) }, "nobody can be told that this member waits"),
+        logger.warn({ error: String(error) }, "failed to open the etcd port while waiting to start"),
       );
     },
-    onFatal: (error) => report({ kind: "fatal", message: `the store can't go on: ${error.message}` }),
+    onFatal: (error) => report({ kind: "fatal", message: `fatal store error: ${error.message}` }),
   });
   await waiting?.then((told) => told.close()).catch(() => undefined); // said above
   const served = serveStore(port, store.server);

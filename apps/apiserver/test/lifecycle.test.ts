@@ -101,7 +101,7 @@ t.test("wrong calls: one line, and an exit code that says whose mistake it is", 
   await new Promise((resolve) => blocker.once("listening", resolve));
   const port = String((blocker.address() as AddressInfo).port);
   const cases: readonly [readonly string[], number, RegExp][] = [
-    [[], 2, /say --config FILE, or --standalone/],
+    [[], 2, /specify --config FILE or --standalone/],
     [["--standalone", "--port", "x"], 2, /a port from 0 to 65535/],
     [["--config", join(folder, "none.yaml")], 1, /can't read .*none\.yaml: ENOENT/],
     [["--config", config], 2, /m1\.yaml: listen is not known/],

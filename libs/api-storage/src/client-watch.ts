@@ -114,7 +114,7 @@ export class ClientWatch {
     try {
       return this.#sink.event(event);
     } catch (error) {
-      const message = `an event can't be shown: ${error instanceof Error ? error.message : String(error)}`;
+      const message = `cannot encode a watch event: ${error instanceof Error ? error.message : String(error)}`;
       const shown = error instanceof StorageError ? error : new StorageError({ code: "unavailable", message });
       this.end({ kind: "failed", error: shown });
       return false;

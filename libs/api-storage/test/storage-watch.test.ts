@@ -420,7 +420,7 @@ t.test("a sink that throws loses its own watch, the others go on", async (t) => 
   };
   const r1 = await put(resources, "a");
   const r2 = await put(resources, "b");
-  const message = "an event can't be shown: no such column";
+  const message = "cannot encode a watch event: no such column";
   t.match(await broken.finished(), { kind: "failed", error: { failure: { code: "unavailable", message } } });
   t.strictSame(other.lines, [`ADDED ns/a@${r1}`, `ADDED ns/b@${r2}`]);
   await close();

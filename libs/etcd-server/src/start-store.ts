@@ -112,7 +112,7 @@ async function takeOtherState(
   const peers = initialMembers
     .filter(({ name }) => name !== options.name)
     .map((member) => ({ id: idOf(member), url: peerUrlOf?.(member.name) ?? member.peerUrls[0] ?? "" }));
-  onWaiting?.(`${mark.reason}; waiting for a snapshot from a peer`);
+  onWaiting?.(mark.reason);
   await reseed({ dir, mark, memberId, clusterId, peers, peerTls, logger, clock, signal });
 }
 

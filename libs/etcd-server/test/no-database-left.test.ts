@@ -36,7 +36,7 @@ t.test("when every database is gone all members say so and wait, until one has i
   t.strictSame(waiting, Array(3).fill("there is a log and no database"));
 
   callOff.abort();
-  await t.rejects(Promise.resolve(starts[0]?.started), /called off/);
+  await t.rejects(Promise.resolve(starts[0]?.started), /cancelled/);
   renameSync(`${database("m1")}.aside`, database("m1"));
   await cluster.startMember("m1");
   await Promise.all(starts.slice(1).map(({ started }) => started));
@@ -78,8 +78,8 @@ t.test("a member that waits says every ten seconds what people can do", async (t
   tick();
   const [fields, text] = lines[0] ?? [];
   t.match(fields, { reason: "there is a log and no database", waitedSeconds: 10 });
-  t.match(text, /no member has given its state yet.*If all members say this.*triarch snapshot restore/);
+  t.match(text, /no peer has sent a snapshot yet.*If all members log this.*triarch snapshot restore/);
   callOff.abort();
-  await t.rejects(waiting, /called off/);
+  await t.rejects(waiting, /cancelled/);
   t.equal(isCancelled, true);
 });

@@ -23,7 +23,7 @@ export interface AdmissionRequest {
   readonly dryRun?: boolean;
   /** Texts for `Warning` headers; plug-ins add theirs. */
   readonly warnings?: string[];
-  /** Absent: nobody writes them down. */
+  /** Absent: they are not audited. */
   readonly auditAnnotations?: Map<string, string>;
 }
 

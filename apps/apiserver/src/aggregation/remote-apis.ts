@@ -16,7 +16,7 @@ import type { ResourceStore } from "@triarch/api-storage";
 import { Agents } from "../tunnel/agents.ts";
 import { hostOf } from "../tunnel/proxy-target.ts";
 import type { Upstream } from "../tunnel/service-resolver.ts";
-import { servicePlace } from "../tunnel/service-resolver.ts";
+import { resolveService } from "../tunnel/service-resolver.ts";
 import type { FrontProxyCredentials } from "./front-proxy.ts";
 import { RemoteDiscovery } from "./remote-discovery.ts";
 
@@ -100,7 +100,7 @@ export function remoteApis({ store, rng, frontProxy, timers }: RemoteApisOptions
     const { namespace, name, port } = api.service;
     const service = store.peek(services, { namespace, name })?.object() ?? {};
     const target = { scheme: "https", name, port: String(port) } as const;
-    const place = await servicePlace({ store, rng, namespace }, service, target);
+    const place = await resolveService({ store, rng, namespace }, service, target);
     const tls = tlsOf(api);
     return {
       origin: `https://${hostOf(place.address, place.port ?? port)}`,

@@ -124,7 +124,7 @@ export class RemoteDiscovery {
     const text = await textOf(answer.body);
     if (answer.statusCode !== 200) throw new Error(`${failing}: bad status from ${url}: ${answer.statusCode}`);
     const rows = text === undefined ? undefined : readResourceList(parsed(text));
-    if (rows === undefined) throw new Error(`${failing}: that is no APIResourceList`);
+    if (rows === undefined) throw new Error(`${failing}: the response is not an APIResourceList`);
     return rows;
   }
 }

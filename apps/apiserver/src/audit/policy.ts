@@ -96,7 +96,7 @@ function readRule(reader: PolicyReader, rule: Section, path: string) {
   });
   const [namespaces, urls] = [reader.texts(rule, path, "namespaces"), reader.texts(rule, path, "nonResourceURLs")];
   if (urls.length > 0 && resources.length + namespaces.length > 0) {
-    reader.fail(`${path}nonResourceURLs`, "can't stand beside resources or namespaces; write two rules");
+    reader.fail(`${path}nonResourceURLs`, "cannot be combined with resources or namespaces; write two rules");
   }
   const wrongUrl = urls.find((url) => url !== "*" && !/^\/[^*]*\*?$/.test(url));
   if (wrongUrl !== undefined) {
@@ -190,7 +190,7 @@ class PolicyReader {
     const value = given[key] ?? [];
     const list: readonly unknown[] = Array.isArray(value) ? value : [value];
     const isTexts = (all: readonly unknown[]): all is readonly string[] => all.every((one) => typeof one === "string");
-    return isTexts(list) ? list : this.fail(path + key, "must be texts");
+    return isTexts(list) ? list : this.fail(path + key, "must be strings");
   }
 
   oneOf<T extends string>(given: Section, path: string, key: string, known: readonly T[]): readonly T[] {

@@ -1,4 +1,4 @@
-// Picks the form of an answer from an Accept header: JSON, YAML or protobuf, plain or as one of the two views that every
+// Picks the form of a response from an Accept header: JSON, YAML or protobuf, plain or as one of the two views that every
 // resource has.
 import { failure, remembered, type ResourceInfo, StatusError } from "@triarch/api";
 
@@ -48,7 +48,7 @@ function isCustomForm({ encoding, view }: Form): boolean {
   return encoding !== "protobuf" || view.kind !== "plain";
 }
 
-/** As `negotiate`, for what has no table: a review is an answer, not an object among others. @throws StatusError 406 */
+/** As `negotiate`, for what has no table: a review is a response, not an object among others. @throws StatusError 406 */
 export function negotiateWithoutTable(accept: string | undefined): Form {
   return choose(accept, ({ view }) => view.kind !== "table") ?? refuse(representations);
 }
@@ -61,7 +61,7 @@ export function negotiateWatch(accept: string | undefined, resource: Negotiated)
   return found ?? refuseCustom(choose(accept, isCustomForm) === undefined ? documentTypes : watchRepresentations);
 }
 
-/** What a Status leaves in: no form of it is refused, where nothing fits it is JSON. */
+/** What a Status leaves in: no form of it is rejected, where nothing fits it is JSON. */
 export function negotiateStatus(accept: string | undefined): Encoding {
   return choose(accept, ({ view }) => view.kind === "plain")?.encoding ?? "json";
 }
@@ -71,7 +71,7 @@ function choose(accept: string | undefined, isServed: (form: Form) => boolean): 
   return formsOf(accept).find(isServed);
 }
 
-/** Headers that are remembered: clients have one or two each, and most have the same. */
+/** Headers that are cached: clients have one or two each, and most have the same. */
 const headersMax = 200;
 const headerLengthMax = 512;
 
@@ -84,7 +84,7 @@ const formsOf = remembered(
   headerLengthMax,
 );
 
-/** A view that the answer has no form of: metadata of one object where there is a list, or the other way round. */
+/** A view that the response has no form of: metadata of one object where there is a list, or the other way round. */
 export function refuseView(view: "PartialObjectMetadata" | "PartialObjectMetadataList", typeName: string): never {
   const what = view === "PartialObjectMetadata" ? "is a list" : "is not a list";
   const message = `you requested ${view}, but the requested object ${what} (${typeName})`;

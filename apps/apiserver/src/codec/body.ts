@@ -69,7 +69,7 @@ export function bodyEncoding(request: ApiRequest): BodyEncoding {
 }
 
 /**
- * Reads the body as `expected`. Kind and version may be absent, but for custom resources; others are refused.
+ * Reads the body as `expected`. Kind and version may be absent, but for custom resources; others are rejected.
  * @throws StatusError 400 | 415
  */
 export function decodeBody(request: ApiRequest, expected: ExpectedKind, validation: FieldValidation): MutableObject {

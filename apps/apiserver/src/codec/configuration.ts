@@ -6,7 +6,7 @@ import { readYaml, YamlError, type YamlText } from "./yaml.ts";
 
 export interface Configuration {
   readonly config: JsonObject;
-  /** What a strict reader would refuse: a key that is there twice. The last one counts. */
+  /** What a strict reader would reject: a key that is there twice. The last one counts. */
   readonly problem: string | undefined;
 }
 

@@ -1,5 +1,5 @@
 // What a document of a custom resource says of itself. No type stands behind these, so Kubernetes takes them by their word:
-// the kind must be there, and a wrong one is judged like any other field.
+// the kind must be there, and a wrong one is validated like any other field.
 import {
   badRequest,
   type FieldError,

@@ -1,4 +1,4 @@
-// Objects and lists as bytes of an answer. JSON copies what the cache holds; the other forms are made when asked for.
+// Objects and lists as bytes of a response. JSON copies what the cache holds; the other forms are encoded on demand.
 import {
   encodeProtobuf,
   type FailureStatus,
@@ -147,7 +147,7 @@ function* mapped(objects: Iterable<JsonObject>, change: (object: JsonObject) => 
   for (const object of objects) yield change(object);
 }
 
-/** Decoded for this answer alone: a long list would push all else out of the cache of decoded objects. */
+/** Decoded for this response alone: a long list would push all else out of the cache of decoded objects. */
 function* decodedItems(resource: ResourceInfo, { items }: ListResult): Generator<JsonObject> {
   for (const item of items) yield servedObject(resource, JSON.parse(utf8Text(item.json())) as JsonObject);
 }

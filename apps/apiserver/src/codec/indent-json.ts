@@ -1,5 +1,5 @@
-// JSON for people: who reads with curl, wget or a browser gets an indented document, as from kube-apiserver, and so does who
-// asks for it (`?pretty=1`). Bytes go through one by one, so that a list of any length is still made while it leaves.
+// Pretty-printing: curl, wget and browsers get indented JSON, as from kube-apiserver, and so does a client that
+// requests it (`?pretty=1`). Bytes go through one by one, so that a list of any length is still made while it leaves.
 import type { Answer, DocumentAnswer } from "../request/answer.ts";
 
 const peoplesPrograms = /^(curl|Wget|Mozilla\/5\.0)/;

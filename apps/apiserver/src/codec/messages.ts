@@ -1,5 +1,5 @@
 // Objects as protobuf messages without envelope: those of stored objects are made once and shared, the others are made
-// for one answer.
+// for one response.
 import {
   apiVersionOf,
   firstField,
@@ -16,7 +16,7 @@ import type { Form } from "./accept.ts";
 
 const metadataKind = "PartialObjectMetadata";
 
-/** Asked twice in a list: first for its length, then for itself. */
+/** Called twice in a list: first for its length, then for itself. */
 export interface MessageItem {
   messageBytes(): number;
   message(): Uint8Array;

@@ -1,5 +1,5 @@
 // Memory of a long body's parts, used again as soon as a part has left. Without it 50 MB of list are 200 new buffers
-// outside of the heap, which the garbage collector has to look for. Nobody has to give a part back: one that was lost on
+// outside of the heap, which the garbage collector has to look for. Returning a part is optional: one that was lost on
 // the way (its client has gone) is collected as usual.
 
 /** A part is about this large, or one item. */
@@ -25,7 +25,7 @@ export function joined(pieces: readonly Uint8Array[], sizeBytes: number): Uint8A
   return buffer.subarray(0, at);
 }
 
-/** The part has been taken over by the operating system or was copied: nobody looks at it any more. */
+/** The part has been taken over by the operating system or was copied: it can be reused. */
 export function giveBack(part: Uint8Array): void {
   if (part.buffer.byteLength !== bufferBytes || spare.length >= spareBuffersMax) return;
   spare.push(Buffer.from(part.buffer as ArrayBuffer));

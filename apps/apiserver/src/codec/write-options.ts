@@ -33,7 +33,7 @@ export function fieldManagerOf({ query, headers }: Pick<ApiRequest, "query" | "h
   return named === "" ? managerOfAgent(headers["user-agent"] ?? "") : named;
 }
 
-/** Agents that are remembered: each client writes under one, again and again. */
+/** Agents that are cached: each client writes under one, again and again. */
 const agentsMax = 1_000;
 const agentLengthMax = 256;
 

@@ -6,7 +6,7 @@ import { goNumber } from "./go-number.ts";
 
 /** Aliases that one YAML body may resolve; past it 400. */
 export const aliasesMax = 100;
-/** Repeated keys that are told; the rest is not looked for. */
+/** The maximum number of duplicate keys reported. */
 const repeatedKeysMax = 64;
 
 export interface YamlText {

@@ -1,4 +1,4 @@
-// From a raw request to an answer: who asks, may they, what is it. Measures and logs each request once.
+// The filter chain: authentication, audit, impersonation, flow control, authorization. Measures and logs each request once.
 import { randomUUID } from "node:crypto";
 import { failure, internalError, StatusError, unauthorized, type FailureStatus } from "@triarch/api";
 import type { RequestAttributes, UserInfo } from "@triarch/auth";
@@ -25,9 +25,9 @@ import { attributesOf, parseRequestInfo, type RequestInfo } from "../request/req
 export interface RequestHandlerOptions {
   readonly api: Api;
   readonly paths: PathHandler;
-  /** Who is known waits here for his turn, before it is asked whether he may. */
+  /** Priority and fairness runs after authentication and before authorization. */
   readonly fairness: Pick<Fairness, "run">;
-  /** Undefined: nothing is written down. */
+  /** Undefined: auditing is off. */
   readonly audit: Audit | undefined;
   readonly metrics: RequestMetrics;
   readonly clock: Clock;
@@ -117,7 +117,7 @@ function codeOf(answer: Answer): number {
   return answer.kind === "upgrade" ? 101 : (answer.statusCode ?? 200);
 }
 
-/** A WebSocket's handshake is always a GET: who may only read must not run commands by it. */
+/** A WebSocket's handshake is always a GET: read permission alone must not allow running commands. */
 function opensStreams(attributes: RequestAttributes, { upgrade }: RawRequest): boolean {
   if (upgrade === undefined || attributes.kind !== "resource") return false;
   const { apiGroup, resource, subresource, verb } = attributes;
@@ -140,7 +140,7 @@ async function authorize({ api }: RequestHandlerOptions, user: UserInfo, attribu
   throw new StatusError(refusedRequest(user, attributes, api.identity.reasonFor(user, attributes)));
 }
 
-/** What nobody foresaw is a defect of ours: the client gets 500 and a mark to find the log line by. */
+/** An unexpected error is a bug: the client gets 500 and an id that identifies the log line. */
 function statusOf(error: unknown, { logger }: RequestHandlerOptions, raw: RawRequest): FailureStatus {
   const expected = expectedStatus(error);
   if (expected !== undefined) return expected;

@@ -8,7 +8,7 @@ export interface RequestMetrics {
 }
 
 /**
- * Sets of labels, of failed requests and of served ones each. Any client can make up names, and is refused before anybody
+ * Sets of labels, of failed requests and of served ones each. Any client can make up names, and is rejected before anybody
  * looks whether they exist; past the bound new ones are counted by verb and code alone.
  */
 export const labelSetsMax = { failed: 500, served: 5_000 } as const;
@@ -26,7 +26,7 @@ export function requestMetrics(registry: Registry): RequestMetrics {
   });
   const duration = new Histogram({
     name: "apiserver_request_duration_seconds",
-    help: "Time from a request read to its answer ready",
+    help: "Time from reading a request until its response is ready",
     labelNames: [...labelNames],
     buckets: [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30],
     registers: [registry],

@@ -46,7 +46,7 @@ function flowMetrics(registry: Registry, controller: FlowController): void {
   );
   new Counter({
     name: nameOf("rejected_requests_total"),
-    help: "Requests that were refused, by reason",
+    help: "Requests that were rejected, by reason",
     labelNames: [...flowLabels, "reason"],
     registers: [registry],
     collect() {

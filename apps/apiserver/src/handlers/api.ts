@@ -43,7 +43,7 @@ export function viewOptions({ api, request }: ResourceCall): ViewOptions {
   return { nowMs: api.registry.clock.nowMs(), includeObject: request.query.get("includeObject") ?? "" };
 }
 
-/** For an update that makes what is not there: who may change objects may not always make them. @throws StatusError 403 */
+/** An update that creates the object also needs permission to create. @throws StatusError 403 */
 export function checkMayCreate({ api, request, info, resource }: ResourceCall): void {
   const { namespace, name, subresource } = info;
   const what = { apiGroup: resource.group, resource: resource.resource, subresource, namespace, name };

@@ -1,7 +1,7 @@
 // pods/eviction: a delete that disruption budgets may refuse.
 import { badRequest, forbiddenRequest, isObject, type JsonObject, objectAt, StatusError, textAt } from "@triarch/api";
 import { nodeNameOf } from "@triarch/auth";
-import { about } from "../request/failures.ts";
+import { withStatusErrors } from "../request/failures.ts";
 import { type Answer, jsonAnswer } from "../request/answer.ts";
 import { decodeBody, type ExpectedKind } from "../codec/body.ts";
 import { readWriteOptions } from "../codec/write-options.ts";
@@ -25,7 +25,7 @@ export async function handleEviction(call: ResourceCall): Promise<Answer> {
   checkName(eviction, name);
   const given = readDeleteOptions(objectAt(eviction, "deleteOptions") ?? {}, request.query);
   const options = { ...given, dryRun: dryRun || given.dryRun };
-  const pod = await about({ resource, name }, () => api.registry.store.get(resource, { namespace, name }));
+  const pod = await withStatusErrors({ resource, name }, () => api.registry.store.get(resource, { namespace, name }));
   const object = pod.object();
   checkNode(call, object);
   if (countsAsDisruption(object)) {

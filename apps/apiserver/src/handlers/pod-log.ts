@@ -15,7 +15,7 @@ import {
 } from "@triarch/api";
 import { assertDefined, utf8Text } from "@triarch/base";
 import type { Readable } from "node:stream";
-import { about } from "../request/failures.ts";
+import { withStatusErrors } from "../request/failures.ts";
 import { type Answer, type StreamSink, textAnswer } from "../request/answer.ts";
 import type { ResourceCall } from "./api.ts";
 
@@ -26,7 +26,7 @@ const errorTextBytesMax = 4096;
 export async function handleLog(call: ResourceCall): Promise<Answer> {
   const { api, request, info, resource } = call;
   const store = api.registry.store;
-  const pod = await about({ resource, name: info.name }, () =>
+  const pod = await withStatusErrors({ resource, name: info.name }, () =>
     store.get(resource, { namespace: info.namespace, name: info.name }),
   );
   const container = containerOf(pod.object(), info.name, request.query.get("container") ?? "");
@@ -38,7 +38,7 @@ export async function handleLog(call: ResourceCall): Promise<Answer> {
     );
   }
   const nodes = assertDefined(findResource("", "v1", "nodes"), "nodes are not served");
-  const node = await about({ resource: nodes, name: nodeName }, () =>
+  const node = await withStatusErrors({ resource: nodes, name: nodeName }, () =>
     store.get(nodes, { namespace: "", name: nodeName }),
   );
   const query = new URLSearchParams();

@@ -9,14 +9,14 @@ import {
   textAt,
 } from "@triarch/api";
 import { assertDefined } from "@triarch/base";
-import { about } from "../request/failures.ts";
+import { withStatusErrors } from "../request/failures.ts";
 import type { Api, ResourceCall } from "./api.ts";
 import type { KubeletAccess } from "../kubelet/kubelet-access.ts";
 
 /** @throws StatusError 404 */
 export async function podOf({ api, info, resource }: ResourceCall): Promise<JsonObject> {
   const { namespace, name } = info;
-  const pod = await about({ resource, name }, () => api.registry.store.get(resource, { namespace, name }));
+  const pod = await withStatusErrors({ resource, name }, () => api.registry.store.get(resource, { namespace, name }));
   return pod.object();
 }
 
@@ -31,7 +31,9 @@ export async function nodeOfPod(api: Api, pod: JsonObject): Promise<JsonObject> 
 /** @throws StatusError 404 */
 export async function nodeNamed(api: Api, name: string): Promise<JsonObject> {
   const nodes = assertDefined(findResource("", "v1", "nodes"), "nodes are not served");
-  const node = await about({ resource: nodes, name }, () => api.registry.store.get(nodes, { namespace: "", name }));
+  const node = await withStatusErrors({ resource: nodes, name }, () =>
+    api.registry.store.get(nodes, { namespace: "", name }),
+  );
   return node.object();
 }
 

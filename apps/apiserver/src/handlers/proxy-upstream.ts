@@ -2,11 +2,11 @@
 import { badRequest, isObject, type JsonObject, listAt, numberAt, objectAt, StatusError, textAt } from "@triarch/api";
 import { Agent } from "undici";
 import type { Api, ResourceCall } from "./api.ts";
-import { about } from "../request/failures.ts";
+import { withStatusErrors } from "../request/failures.ts";
 import { kubeletPort, nodeAddress } from "../kubelet/kubelet-access.ts";
 import { kubeletsOf, nodeNamed } from "./pod-on-node.ts";
 import { hostOf, isPort, isProxyableAddress, type NamedTarget, parseTarget } from "../tunnel/proxy-target.ts";
-import { type Place, servicePlace, type Upstream } from "../tunnel/service-resolver.ts";
+import { type Endpoint, resolveService, type Upstream } from "../tunnel/service-resolver.ts";
 
 const connectTimeoutMs = 10_000;
 /** Until a proxied server begins to answer. */
@@ -32,15 +32,15 @@ export async function findUpstream(call: ResourceCall): Promise<Upstream> {
   if (target === undefined) throw new StatusError(badRequest(`invalid ${kind} request ${JSON.stringify(info.name)}`));
   if (kind === "node") return nodeUpstream(api, target);
   const key = { namespace: info.namespace, name: target.name };
-  const found = await about({ resource, name: target.name }, () => api.registry.store.get(resource, key));
+  const found = await withStatusErrors({ resource, name: target.name }, () => api.registry.store.get(resource, key));
   const place =
     kind === "pod"
-      ? podPlace(found.object(), target)
-      : await servicePlace({ ...api.registry, namespace: info.namespace }, found.object(), target);
+      ? podEndpoint(found.object(), target)
+      : await resolveService({ ...api.registry, namespace: info.namespace }, found.object(), target);
   return direct(api, target, place);
 }
 
-function direct({ proxyDispatcher }: Api, { scheme }: NamedTarget, { address, port }: Place): Upstream {
+function direct({ proxyDispatcher }: Api, { scheme }: NamedTarget, { address, port }: Endpoint): Upstream {
   if (!isProxyableAddress(address)) throw new StatusError(badRequest("address not allowed"));
   const host = hostOf(address, port ?? (scheme === "https" ? 443 : 80));
   const tls = { rejectUnauthorized: false };
@@ -58,7 +58,7 @@ async function nodeUpstream(api: Api, target: NamedTarget): Promise<Upstream> {
 }
 
 /** A number, the name of a container's port, or the first port that any container names. */
-function podPlace(pod: JsonObject, { port }: NamedTarget): Place {
+function podEndpoint(pod: JsonObject, { port }: NamedTarget): Endpoint {
   const address = textAt(objectAt(pod, "status"), "podIP");
   if (isPort(port)) return { address, port: Number(port) };
   const ports = listAt(objectAt(pod, "spec") ?? {}, "containers")

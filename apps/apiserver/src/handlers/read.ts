@@ -1,6 +1,6 @@
 // get and list.
 import { badRequest, StatusError } from "@triarch/api";
-import { about } from "../request/failures.ts";
+import { withStatusErrors } from "../request/failures.ts";
 import { negotiate } from "../codec/accept.ts";
 import type { Answer } from "../request/answer.ts";
 import { listAnswer, storedAnswer } from "../codec/encode.ts";
@@ -17,7 +17,7 @@ export async function handleGet(call: ResourceCall): Promise<Answer> {
   }
   const key = { namespace: info.namespace, name: info.name };
   const resourceVersion = request.query.get("resourceVersion") ?? "";
-  const object = await about({ resource, name: info.name }, () =>
+  const object = await withStatusErrors({ resource, name: info.name }, () =>
     api.registry.store.get(storedResource(resource), key, { resourceVersion }),
   );
   const shown = await api.registry.conversions.prepare(resource, [object]);
@@ -28,7 +28,7 @@ export async function handleList(call: ResourceCall): Promise<Answer> {
   const { api, request, info, resource } = call;
   const form = negotiate(request.headers.accept, resource);
   const options = readListOptions(resource, request.query, "list");
-  const list = await about({ resource, name: "" }, () =>
+  const list = await withStatusErrors({ resource, name: "" }, () =>
     api.registry.store.list(storedResource(resource), { namespace: info.namespace, ...options }),
   );
   const shown = await api.registry.conversions.prepare(resource, list.items);

@@ -97,7 +97,7 @@ function confined(rules: SubresourceRules): Readonly<Record<string, Handler>> {
   };
 }
 
-/** Kinds that are going out of use: whoever asks for them is told so. */
+/** Deprecated kinds: requests for them get a warning. */
 const deprecations: Readonly<Record<string, string>> = {
   "/componentstatuses": "v1 ComponentStatus is deprecated in v1.19+",
   "/endpoints": "v1 Endpoints is deprecated in v1.33+; use discovery.k8s.io/v1 EndpointSlice",
@@ -134,7 +134,7 @@ function isOtherScope({ namespaced }: ResourceInfo, { namespace, verb }: Resourc
   return namespaced ? namespace === "" && !spanningVerbs.has(verb) : namespace !== "";
 }
 
-/** No route stands before these: the verb alone decides, and who writes an object without naming it hears so. */
+/** No route stands before these: the verb alone decides, and a write without a name is rejected. */
 function customHandler({ verb, name }: ResourceRequest): Handler {
   if (name === "" && (verb === "update" || verb === "patch")) {
     throw new StatusError(badRequest("name must be provided"));

@@ -25,7 +25,7 @@ import {
   textAt,
   trackUpdate,
 } from "@triarch/api";
-import { about } from "../request/failures.ts";
+import { withStatusErrors } from "../request/failures.ts";
 import { negotiate } from "../codec/accept.ts";
 import type { Answer } from "../request/answer.ts";
 import { decodeBody, type ExpectedKind } from "../codec/body.ts";
@@ -80,7 +80,7 @@ export async function handleScale(call: ResourceCall): Promise<Answer> {
 
 async function readScale(call: ResourceCall): Promise<JsonObject> {
   const { api, info, resource } = call;
-  const object = await about({ resource, name: info.name }, () =>
+  const object = await withStatusErrors({ resource, name: info.name }, () =>
     api.registry.store.get(storedResource(resource), { namespace: info.namespace, name: info.name }),
   );
   const access = accessOf(call);

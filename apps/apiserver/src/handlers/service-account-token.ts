@@ -27,7 +27,7 @@ import { negotiate } from "../codec/accept.ts";
 import type { Answer } from "../request/answer.ts";
 import { decodeBody, type ExpectedKind } from "../codec/body.ts";
 import { objectAnswer } from "../codec/encode.ts";
-import { about } from "../request/failures.ts";
+import { withStatusErrors } from "../request/failures.ts";
 import { fieldManagerOf, readWriteOptions } from "../codec/write-options.ts";
 import { boundResource, readFresh } from "../identity/bound-objects.ts";
 import { checkNamespace } from "../registry/create.ts";
@@ -63,7 +63,7 @@ export async function handleServiceAccountToken(call: ResourceCall): Promise<Ans
   const nowMs = api.registry.clock.nowMs();
   const manager = fieldManagerOf(request);
   trackCreate({ resource: tokenRequestResource, subresource: "token", manager, nowMs }, review);
-  const account = await about({ resource, name: info.name }, () =>
+  const account = await withStatusErrors({ resource, name: info.name }, () =>
     api.registry.store.get(resource, { namespace: info.namespace, name: info.name }),
   );
   const accountMeta = objectAt(account.object(), "metadata") ?? {};

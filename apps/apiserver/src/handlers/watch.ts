@@ -164,7 +164,7 @@ function viewed(call: ResourceCall, { view }: Form, object: JsonObject, columns:
   const metadata = objectAt(object, "metadata") ?? {};
   const version = metadata["resourceVersion"] ?? "";
   const options = viewOptions(call);
-  // Who wants no objects still has to see where the state ends.
+  // A client that wants no objects still has to see where the state ends.
   const endsState = objectAt(metadata, "annotations")?.["k8s.io/initial-events-end"] === "true";
   return tableOf(call.resource, [object], {
     ...options,

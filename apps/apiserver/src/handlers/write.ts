@@ -10,7 +10,7 @@ import {
   textAt,
   type ResourceInfo,
 } from "@triarch/api";
-import { about } from "../request/failures.ts";
+import { withStatusErrors } from "../request/failures.ts";
 import { negotiate } from "../codec/accept.ts";
 import type { Answer, ApiRequest } from "../request/answer.ts";
 import { decodeBody, type ExpectedKind } from "../codec/body.ts";
@@ -120,7 +120,7 @@ export async function handleDeleteCollection(call: ResourceCall): Promise<Answer
   const selection = readListOptions(resource, request.query, "deletecollection");
   const options = deleteOptionsOf(request);
   warnOfOrphans(call, options);
-  const list = await about({ resource, name: "" }, () =>
+  const list = await withStatusErrors({ resource, name: "" }, () =>
     api.registry.store.list(storedResource(resource), { namespace: info.namespace, ...selection }),
   );
   const { user, warnings } = request;

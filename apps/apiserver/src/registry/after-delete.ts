@@ -6,7 +6,7 @@ import type { Registry } from "./registry.ts";
 import { storedResource } from "../resources/stored-version.ts";
 import { hooksFor } from "./kind-hooks.ts";
 
-/** A service gives back its addresses and ports, and takes its Endpoints along: another one of its name begins anew. */
+/** A service gives back its addresses and ports, and takes its Endpoints along: another one of its name begins again. */
 export async function afterDelete(registry: Registry, resource: ResourceInfo, object: JsonObject): Promise<void> {
   if (resource.group !== "" || resource.resource !== "services") return;
   const endpoints = assertDefined(findResource("", "v1", "endpoints"), "endpoints are not served");

@@ -21,7 +21,7 @@ import {
 } from "@triarch/api";
 import { StorageError, type EncodedObject } from "@triarch/api-storage";
 import type { Allocation } from "../services/service-allocator.ts";
-import { about, statusOfStorageError } from "../request/failures.ts";
+import { withStatusErrors, statusOfStorageError } from "../request/failures.ts";
 import { hooksFor, noAllocation } from "./kind-hooks.ts";
 import { dropRepeatedOwners } from "./owner-references.ts";
 import { dropServerFields, type Registry, type WriteRequest } from "./registry.ts";
@@ -35,7 +35,7 @@ export interface CreateRequest extends WriteRequest {
   readonly object: MutableObject;
   /** The one in the path; absent where the object alone says it. */
   readonly name?: string;
-  /** Throws when whoever may change objects may not make this one. */
+  /** Throws if the user may update objects but not create this one. */
   readonly mayCreate?: () => void;
 }
 
@@ -45,7 +45,7 @@ export async function createObject(registry: Registry, request: CreateRequest): 
   const meta = childOf(object, "metadata");
   checkNamespace(meta, request.namespace);
   const version = textAt(meta, "resourceVersion");
-  await about({ resource, name: textAt(meta, "name") }, () => admitCreate(registry, request));
+  await withStatusErrors({ resource, name: textAt(meta, "name") }, () => admitCreate(registry, request));
   const admitted = childOf(object, "metadata");
   const generated = textAt(admitted, "name") === "" && textAt(admitted, "generateName") !== "";
   for (let attempt = 1; ; attempt++) {
@@ -96,12 +96,12 @@ export async function prepareCreate(registry: Registry, request: CreateRequest):
   return prepareNamed(registry, request);
 }
 
-/** Once for a request, however many names are tried: those who change objects see `generateName`, and may give a name. */
+/** Once for a request, however many names are tried: mutating plugins see `generateName`, and may give a name. */
 async function admitCreate(registry: Registry, request: CreateRequest): Promise<void> {
   const { resource, object, warnings, fieldManager: manager, subresource } = request;
   const meta = childOf(object, "metadata");
   dropServerFields(meta);
-  // Nobody becomes their owner.
+  // No field manager owns these.
   for (const key of ["deletionTimestamp", "deletionGracePeriodSeconds"]) delete meta[key];
   defaultObject(resource, object);
   dropRepeatedOwners(meta, warnings);
@@ -111,7 +111,7 @@ async function admitCreate(registry: Registry, request: CreateRequest): Promise<
     throw new StatusError(forbiddenRequest(resource, textAt(meta, "name"), why));
   }
   await registry.admission.admitCreate(request);
-  // Whoever changed the object, it is stored where the client may write.
+  // Admission must not move the object to a name or namespace that was not authorized.
   const { namespace, name } = request;
   const admitted = childOf(object, "metadata");
   if (name === undefined) checkNamespace(admitted, namespace);

@@ -21,7 +21,7 @@ export interface DeleteOptions {
   readonly gracePeriodSeconds: number | undefined;
   /** Undefined: the object's own finalizers decide. */
   readonly propagation: Propagation | undefined;
-  /** The old way to say it; who says false hears with 202 that the object is still there. */
+  /** The deprecated form; with false, the response is 202 while the object still exists. */
   readonly orphanDependents: boolean | undefined;
   readonly preconditions: Preconditions;
   readonly dryRun: boolean;
@@ -30,7 +30,7 @@ export interface DeleteOptions {
 const propagations: readonly string[] = ["Foreground", "Background", "Orphan", "nil"];
 
 /**
- * As in Kubernetes, the query counts for nothing where there is a body; but for `dryRun`: whoever asks for one, wherever,
+ * As in Kubernetes, the query counts for nothing where there is a body; but for `dryRun`: a client that requests one in either place
  * does not mean to lose the object.
  * @throws StatusError 422
  */

@@ -19,7 +19,7 @@ import {
   textAt,
 } from "@triarch/api";
 import type { UserInfo } from "@triarch/auth";
-import { about } from "../request/failures.ts";
+import { withStatusErrors } from "../request/failures.ts";
 import type { Change, EncodedObject } from "@triarch/api-storage";
 import { afterDelete } from "./after-delete.ts";
 import type { DeleteOptions } from "./delete-options.ts";
@@ -57,7 +57,7 @@ export async function deleteObject(registry: Registry, request: DeleteRequest): 
     throw new StatusError(forbiddenRequest(resource, name, "this namespace may not be deleted"));
   }
   const checksPreconditions = ownPreconditions.has(`${resource.group}/${resource.resource}`);
-  return about({ resource, name }, async () => {
+  return withStatusErrors({ resource, name }, async () => {
     let last: JsonObject | undefined;
     const decide = async (current: EncodedObject | undefined): Promise<Change> => {
       if (current === undefined) return { kind: "none" };

@@ -19,7 +19,7 @@ import {
   unexplained,
 } from "@triarch/api";
 import { assertDefined } from "@triarch/base";
-import { about } from "../request/failures.ts";
+import { withStatusErrors } from "../request/failures.ts";
 import type { SelectorValues } from "@triarch/api-storage";
 import type { Registry } from "./registry.ts";
 
@@ -48,12 +48,14 @@ export async function takeDisruption(registry: Registry, pod: JsonObject, dryRun
   const meta = objectAt(pod, "metadata") ?? {};
   const namespace = textAt(meta, "namespace");
   const labels = (objectAt(meta, "labels") ?? {}) as SelectorValues;
-  const { items } = await about({ resource: budgets, name: "" }, () => registry.store.list(budgets, { namespace }));
+  const { items } = await withStatusErrors({ resource: budgets, name: "" }, () =>
+    registry.store.list(budgets, { namespace }),
+  );
   const [budget, ...others] = items.filter((item) => selects(item.object(), labels));
   if (budget === undefined) return;
   if (others.length > 0) throw new StatusError(severalBudgets());
   if (mayGoUnhealthy(budget.object(), pod)) return;
-  await about({ resource: budgets, name: budget.name }, () =>
+  await withStatusErrors({ resource: budgets, name: budget.name }, () =>
     registry.store.update(
       budgets,
       { namespace, name: budget.name },
@@ -72,7 +74,7 @@ function selects(budget: JsonObject, labels: SelectorValues): boolean {
   return selector !== undefined && labelSelectorMatcher(selector).matches(labels);
 }
 
-/** A pod that serves nobody may go, where the budget says so or where enough others serve. */
+/** An unready pod may be evicted if the budget's policy allows it or enough other pods are healthy. */
 function mayGoUnhealthy(budget: JsonObject, pod: JsonObject): boolean {
   if (isReady(pod)) return false;
   const policy = textAt(objectAt(budget, "spec"), "unhealthyPodEvictionPolicy");

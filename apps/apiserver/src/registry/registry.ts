@@ -1,4 +1,4 @@
-// What every write needs: where objects live, who looks at them before they do, and where time and chance come from.
+// What every write needs: storage, admission, a clock and a random source.
 import type { JsonObject, MutableObject, ResourceInfo } from "@triarch/api";
 import type { UserInfo } from "@triarch/auth";
 import type { Clock, Rng } from "@triarch/base";
@@ -20,7 +20,7 @@ export interface Registry {
   readonly conversions: Conversions;
 }
 
-/** Who writes what, as far as every kind of write knows it. */
+/** The parts common to all write requests. */
 export interface WriteRequest {
   readonly resource: ResourceInfo;
   /** Empty for cluster-scoped resources. */
@@ -29,14 +29,14 @@ export interface WriteRequest {
   /** Empty: the object itself is written. */
   readonly subresource: string;
   /**
-   * Who becomes the owner of the fields that the write changes. Undefined: the object comes with its managed fields as
+   * The manager of the fields that the write changes. Undefined: the object comes with its managed fields as
    * they shall be.
    */
   readonly fieldManager: string | undefined;
   readonly dryRun: boolean;
   /** Texts for `Warning` headers. */
   readonly warnings: string[];
-  /** Absent: nobody writes them down. */
+  /** Absent: they are not audited. */
   readonly auditAnnotations?: Map<string, string>;
 }
 

@@ -23,7 +23,7 @@ import {
   trackUpdate,
 } from "@triarch/api";
 import type { Allocation } from "../services/service-allocator.ts";
-import { about } from "../request/failures.ts";
+import { withStatusErrors } from "../request/failures.ts";
 import { type Change, type EncodedObject, storeKey } from "@triarch/api-storage";
 import { hooksFor } from "./kind-hooks.ts";
 import { afterDelete } from "./after-delete.ts";
@@ -38,13 +38,13 @@ export interface UpdateRequest extends WriteRequest {
   readonly name: string;
   /**
    * Which part is written: `status` keeps everything else, `main` keeps status. Rules are those of another
-   * path, which says itself what may change. `raw` is for the server's own changes that the kind's rules would refuse
+   * path, which says itself what may change. `raw` is for the server's own changes that the kind's rules would reject
    * (binding a pod).
    */
   readonly target: UpdateTarget;
   /** May this request make the object when it is absent? */
   readonly createIfAbsent: boolean;
-  /** Throws when whoever may change objects may not make this one; asked when there is none. */
+  /** Called when the object does not exist. Throws unless the user may create it. */
   readonly mayCreate?: () => void;
   /** False: a uid that differs is a change, which is invalid; else it names another object, which is a conflict. */
   readonly uidIsPrecondition?: false;
@@ -56,7 +56,7 @@ export interface UpdateRequest extends WriteRequest {
 export async function updateObject(registry: Registry, request: UpdateRequest): Promise<WriteResult> {
   const { resource, namespace, name, dryRun } = request;
   const key = { namespace, name };
-  return about({ resource, name }, async () => {
+  return withStatusErrors({ resource, name }, async () => {
     const update = new Update(registry, request);
     try {
       const { object, outcome } = await registry.store.update(

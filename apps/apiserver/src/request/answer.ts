@@ -54,19 +54,19 @@ export interface StreamAnswer {
   /** Default: 200. */
   readonly statusCode?: number;
   readonly headers?: Readonly<Record<string, string | string[]>>;
-  /** Starts the source. Called once, after the head of the answer is on its way. */
+  /** Starts the source. Called once, after the head of the response is on its way. */
   run(sink: StreamSink): void;
 }
 
 export interface StreamSink {
   /** @returns false when the client's buffer is full: no more until `drained` was called */
   write(chunk: Uint8Array): boolean;
-  /** One handler: called each time there is room again. */
+  /** One handler: called on each drain. */
   onDrained(handler: () => void): void;
   end(): void;
   /** The source says once that everything has been sent that was there when it began; only watches say it. */
   onStarted?: () => void;
-  /** Breaks the connection, so that the client sees that the answer is not whole. */
+  /** Breaks the connection, so that the client sees that the response is not whole. */
   abort(): void;
   /** The client is gone or the server stops. */
   readonly signal: AbortSignal;
@@ -77,7 +77,7 @@ export interface UpgradeAnswer {
   readonly kind: "upgrade";
   /** Of upstream's 101: name, value, name, value. */
   readonly rawHeaders: readonly string[];
-  /** Called once, after the head of the answer has been written. */
+  /** Called once, after the head of the response has been written. */
   run(client: TunnelEnd, signal: AbortSignal): void;
   /** Instead of `run`, when the client has gone meanwhile. */
   giveUp(): void;

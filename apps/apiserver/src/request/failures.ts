@@ -1,4 +1,4 @@
-// Every failure ends here and leaves as a Status.
+// Maps errors to Status responses.
 import {
   alreadyExists,
   badRequest,
@@ -65,8 +65,8 @@ function storedKind({ group, kind }: Subject["resource"]): KindName {
   return { group: kind === "Event" ? "" : group, kind };
 }
 
-/** Runs `work`; what storage refuses becomes a `StatusError` about `subject`. */
-export async function about<T>(subject: Subject, work: () => Promise<T>): Promise<T> {
+/** Runs `work`; what storage rejects becomes a `StatusError` about `subject`. */
+export async function withStatusErrors<T>(subject: Subject, work: () => Promise<T>): Promise<T> {
   try {
     return await work();
   } catch (error) {
@@ -76,7 +76,7 @@ export async function about<T>(subject: Subject, work: () => Promise<T>): Promis
   }
 }
 
-/** The Status to answer with; undefined for what nobody foresaw. */
+/** The Status to respond with; undefined for an unexpected error. */
 export function expectedStatus(error: unknown): FailureStatus | undefined {
   if (error instanceof StatusError) return error.status;
   if (error instanceof SelectorError) return badRequest(error.message);

@@ -4,7 +4,7 @@ import type { Readable } from "node:stream";
 import type { CertificateSubject } from "@triarch/auth";
 import type { Answer } from "./answer.ts";
 
-/** A request read whole, before anybody knows who sent it. */
+/** A fully read request, before authentication. */
 export interface RawRequest {
   readonly id: string;
   readonly method: string;
@@ -14,7 +14,7 @@ export interface RawRequest {
   readonly rawHeaders: readonly string[];
   readonly body: Uint8Array;
   readonly certificate: CertificateSubject | "untrusted" | undefined;
-  /** Whoever is at the other end of the connection. Read on arrival: a closed socket no longer says. */
+  /** The peer's address, read on arrival because a closed socket no longer has it. */
   readonly remoteAddress: string | undefined;
   /** As in `ApiRequest`. */
   readonly bodyStream: Readable | undefined;

@@ -1,9 +1,9 @@
-// What a method and a path ask for, before anybody knows whether it exists.
+// Parses method and path into verb and resource, without checking that the resource exists.
 //
 //   /api/v1/namespaces/NS/pods/NAME/log      core group, subresource log
 //   /apis/apps/v1/deployments                all namespaces
 //   /api/v1/namespaces/NS/finalize           a namespace's own subresource
-//   /api/v1/watch/namespaces/NS/pods/NAME    a watch as it was asked for before `?watch=true`
+//   /api/v1/watch/namespaces/NS/pods/NAME    the legacy form of `?watch=true`
 //   /readyz                                  not a resource
 import type { RequestAttributes } from "@triarch/auth";
 
@@ -88,7 +88,7 @@ export function isTrue(value: string | null): boolean {
   return value !== null && value !== "0" && value.toLowerCase() !== "false";
 }
 
-/** What authorisation looks at. A collection narrowed to one name counts as that object. */
+/** What authorization looks at. A collection narrowed to one name counts as that object. */
 export function attributesOf(info: RequestInfo, query: URLSearchParams): RequestAttributes {
   if (info.kind === "path") return info;
   const { verb, group, resource, subresource, namespace } = info;

@@ -91,7 +91,7 @@ export interface ApiServer {
 export const stopTimeoutMs = 10_000;
 /**
  * Between "not ready" and the first refusal, so that clients that look at `/readyz` (ours do every 500 ms) have moved on.
- * It ends early when nobody is connected.
+ * It ends early when no client is connected.
  */
 const drainLingerMs = 1_500;
 /** What the start itself reads: their caches are loaded before anything is served. */

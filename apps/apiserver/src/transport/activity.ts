@@ -49,7 +49,7 @@ export class Activity {
     });
   }
 
-  /** Those who wait look again. */
+  /** Wakes the waiters. */
   changed(): void {
     for (const check of this.#waiters) check();
   }

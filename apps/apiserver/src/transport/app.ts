@@ -23,7 +23,7 @@ const keepAliveTimeoutMs = 90_000;
 /** Requests of one HTTP/2 session at once; more wait in the client. */
 const concurrentStreamsMax = 250;
 /**
- * What the streams of one HTTP/2 session may hold together; past it new ones are refused (ENHANCE_YOUR_CALM). Each may
+ * What the streams of one HTTP/2 session may hold together; past it new ones are rejected (ENHANCE_YOUR_CALM). Each may
  * have one part of a list waiting for its client, and some of that again in the session's own buffers.
  */
 const sessionMemoryMegabytesMax = 128;
@@ -84,7 +84,7 @@ export function transportStatus(error: Error & { readonly statusCode?: number })
   return code < 500 ? failure(code, "BadRequest", error.message) : failure(500, "InternalError", error.message);
 }
 
-/** What all warnings of an answer may have in characters; past it each is cut, and the last are left out. */
+/** What all warnings of a response may have in characters; past it each is cut, and the last are left out. */
 const warningsLengthMax = 4096;
 const cutWarningLength = 256;
 

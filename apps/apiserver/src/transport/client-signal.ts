@@ -1,18 +1,18 @@
-/** What tells that the client's side of a request is over: the answer of HTTP, or the socket of an upgrade. */
+/** What signals that the client has disconnected: the HTTP response, or the socket of an upgrade. */
 export interface ClosingSource {
   readonly destroyed?: boolean;
   readonly stream?: { readonly destroyed: boolean };
   once(event: "close", listener: () => void): unknown;
 }
 
-/** An answer over HTTP/2 does not say of itself that it is over, whatever its type says: its stream does. */
+/** A response over HTTP/2 does not say of itself that it is over, whatever its type says: its stream does. */
 export function isOver(source: ClosingSource): boolean {
   return source.destroyed === true || source.stream?.destroyed === true;
 }
 
 /**
- * "The client is gone, or the server cuts what is left", as a signal that is made when somebody asks for it: most
- * requests are over before anybody does, and a signal costs more than the rest of a small request.
+ * "The client is gone, or the server cuts what is left", as a signal that is created on first use: most
+ * requests finish without using it, and a signal costs more than the rest of a small request.
  */
 export class ClientSignal {
   readonly #source: ClosingSource;

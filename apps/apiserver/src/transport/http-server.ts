@@ -1,7 +1,7 @@
 // The HTTP front: fastify on one TLS port (HTTP/2 and HTTP/1.1 by ALPN) or plain HTTP on loopback. It reads a request
-// whole, gives it to the handler and writes the answer; everything Kubernetes stands behind `Handle`.
+// whole, gives it to the handler and writes the response; everything Kubernetes stands behind `Handle`.
 //
-// Life: serving -> draining (new answers ask the client to go elsewhere; running ones go on) -> closed. A stream ends
+// Life: serving -> draining (new responses ask the client to go elsewhere; running ones continue) -> closed. A stream ends
 // when its source ends it or the drain's time is over.
 import type { ServerResponse } from "node:http";
 import type { Http2SecureServer, ServerHttp2Session } from "node:http2";
@@ -35,7 +35,7 @@ export interface HttpServerOptions {
 
 export interface HttpServer {
   readonly addresses: readonly ListenAddress[];
-  /** Resolves when nobody is connected, or after `withinMs`. */
+  /** Resolves when no client is connected, or after `withinMs`. */
   connectionsEnded(withinMs: number): Promise<void>;
   /** From now on answers carry `Connection: close`, HTTP/2 sessions get GOAWAY, and nothing new is accepted. */
   drain(): Promise<void>;
@@ -46,7 +46,7 @@ export interface HttpServer {
 }
 
 /**
- * Requests in the server at once, streams not counted; past it 429 with `Retry-After`, whoever asks. A last resort: flow
+ * Requests in the server at once, streams not counted; past it 429 with `Retry-After`, for every client. A last resort: flow
  * control lets at most `requestsWaitingMax` wait, so that a flood never gets this far.
  */
 export const requestsInFlightMax = 8_000;
@@ -166,13 +166,13 @@ class HttpFront implements HttpServer {
     }
   }
 
-  /** An answer that HTTP can't say, as one with a code or a header that there is not. Nobody else would end the request. */
+  /** Ends a request whose response is invalid HTTP, such as one with a bad status code or header. */
   #giveUp(reply: FastifyReply, error: unknown): void {
-    this.#options.logger.error({ id: reply.request.id, error: String(error) }, "an answer could not be sent");
+    this.#options.logger.error({ id: reply.request.id, error: String(error) }, "failed to send a response");
     const response = reply.raw;
     if (response.headersSent) return void response.destroy();
     for (const name of response.getHeaderNames()) response.removeHeader(name);
-    this.#send(reply, statusAnswer(internalError("the answer could not be sent")), []);
+    this.#send(reply, statusAnswer(internalError("failed to send the response")), []);
   }
 
   #send(reply: FastifyReply, answer: DocumentAnswer, warnings: readonly string[], headOnly = false): void {
@@ -214,7 +214,7 @@ class HttpFront implements HttpServer {
     const sent = isCompressed ? sendCompressed(response, all) : sendParts(response, all);
     sent.catch((error: unknown) => {
       if (this.#cut.signal.aborted) return;
-      this.#options.logger.error({ error: String(error) }, "a list could not be sent whole");
+      this.#options.logger.error({ error: String(error) }, "list response was interrupted");
     });
   }
 
@@ -236,7 +236,7 @@ class HttpFront implements HttpServer {
     this.#run(answer, responseSink(response, signal.get()));
   }
 
-  /** The answer is known before the WebSocket opens: what is no stream is refused in plain HTTP, so clients can fall back. */
+  /** The response is known before the WebSocket opens: what is no stream is rejected in plain HTTP, so clients can fall back. */
   async #beforeUpgrade(request: FastifyRequest, reply: FastifyReply): Promise<void> {
     if (request.method !== "GET") return;
     const signal = new ClientSignal(request.raw.socket, this.#cut.signal);

@@ -8,16 +8,16 @@ export interface ListenAddress {
 }
 
 export interface Listeners {
-  /** In the order asked for, with the ports that were taken. */
+  /** In the configured order, with the ports that were bound. */
   readonly addresses: readonly ListenAddress[];
   /** No new connections; those that are open stay. */
   stop(): Promise<void>;
-  /** Resolves when nobody is connected, or after `withinMs`. */
+  /** Resolves when no client is connected, or after `withinMs`. */
   connectionsEnded(withinMs: number): Promise<void>;
   destroyConnections(): void;
 }
 
-/** A client that says nothing for so long is asked by the operating system whether it is still there. */
+/** Idle time before TCP keep-alive probes start. */
 const keepAliveMs = 30_000;
 
 /** @throws Error naming the address: the port is taken, or the address is not this machine's */
@@ -88,7 +88,7 @@ function bindProblem(error: NodeJS.ErrnoException, host: string, port: number): 
   const where = `${host}:${port}`;
   if (error.code === "EADDRINUSE")
     return `port ${where} is in use by another process; choose another or stop that process`;
-  if (error.code === "EADDRNOTAVAIL") return `${where} is no address of this machine; choose one that is`;
-  if (error.code === "EACCES") return `${where} needs more rights than this process has; choose a port above 1023`;
+  if (error.code === "EADDRNOTAVAIL") return `${where} is not an address of this machine; choose one that is`;
+  if (error.code === "EACCES") return `${where} needs more privileges than this process has; choose a port above 1023`;
   return `can't listen on ${where}: ${error.message}`;
 }

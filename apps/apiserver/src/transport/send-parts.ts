@@ -1,4 +1,4 @@
-// A body that is made while it leaves: the next part is made when the client has room for it.
+// A streamed body: the next part is encoded when the socket has drained.
 import type { ServerResponse } from "node:http";
 import { pipeline, Readable } from "node:stream";
 import { setImmediate as nextTurn } from "node:timers/promises";
@@ -26,9 +26,9 @@ export function withFirst(parts: Iterable<Uint8Array>): PartsAhead {
 }
 
 /**
- * Sends all parts and ends the answer. A client that goes ends it quietly.
+ * Sends all parts and ends the response. A client that goes ends it quietly.
  *
- * @throws what making a part throws; the connection is broken then, for the answer is not whole
+ * @throws what making a part throws; the connection is broken then, for the response is not whole
  */
 export async function sendParts(response: ServerResponse, parts: Iterable<Uint8Array>): Promise<void> {
   const room = new Room(response);
@@ -45,7 +45,7 @@ export async function sendParts(response: ServerResponse, parts: Iterable<Uint8A
   }
 }
 
-/** Whether there is room in an answer, and anybody to read it. */
+/** Whether a response is writable and its client still connected. */
 class Room {
   isGone: boolean;
   #wake: () => void = () => undefined;
@@ -60,7 +60,7 @@ class Room {
     response.on("error", () => response.destroy());
   }
 
-  /** @returns when there is room again, or nobody */
+  /** @returns when the socket has drained or closed */
   wait(): Promise<void> {
     if (this.isGone) return Promise.resolve();
     return new Promise((resolve) => (this.#wake = resolve));

@@ -4,14 +4,14 @@ import type { WebSocket } from "ws";
 import type { StreamSink } from "../request/answer.ts";
 import { isOver } from "./client-signal.ts";
 
-/** Bytes a WebSocket may hold for a slow client before the source is asked to wait. */
+/** Bytes a WebSocket may hold for a slow client before the source is paused. */
 const webSocketBufferBytesMax = 1024 * 1024;
-/** How often a full WebSocket buffer is looked at; `ws` tells of each write, not of a drained socket. */
+/** How often a full WebSocket buffer is polled; `ws` has no drain event. */
 const webSocketDrainCheckMs = 20;
 
-/** A sink over an answer whose head is written. The signal is aborted when the client goes. */
+/** A sink over a response whose head is written. The signal is aborted when the client goes. */
 export function responseSink(response: ServerResponse, signal: AbortSignal): StreamSink {
-  // A client that goes in the middle of a write is no failure of ours; the signal tells the source.
+  // A disconnect during a write is not an error; the signal notifies the source.
   response.on("error", () => response.destroy());
   return {
     signal,

@@ -1,4 +1,4 @@
-// The connections of one server that became tunnels: each is asked for like any other request, and answered with an
+// The connections of one server that became tunnels: each begins as an ordinary request, and answered with an
 // upgrade or with an ordinary document. They belong to no drain: a tunnel can't move, so a stop cuts it.
 import { randomUUID } from "node:crypto";
 import type { IncomingMessage } from "node:http";
@@ -37,8 +37,8 @@ export class Tunnels {
     this.#open += 1;
     socket.once("close", () => (this.#open -= 1));
     this.#answer(request, client).catch((error: unknown) => {
-      this.#options.logger.error({ url: request.url, error: String(error) }, "a tunnel could not be made");
-      if (!socket.destroyed) writeDocument(socket, statusAnswer(internalError("the tunnel could not be made")));
+      this.#options.logger.error({ url: request.url, error: String(error) }, "a tunnel could not be opened");
+      if (!socket.destroyed) writeDocument(socket, statusAnswer(internalError("the tunnel could not be opened")));
     });
   }
 

@@ -2,7 +2,7 @@
 // - a tunnel to a kubelet or a pod (exec, attach, portforward, proxy) or to another API server (subresources of its own),
 //   whatever protocol is spoken inside;
 // - a WebSocket of our own for watches and logs, which goes to the listeners that were there;
-// - a refusal in plain HTTP, so that clients fall back, where a WebSocket library would answer in words that nobody
+// - a rejection in plain HTTP, so that clients fall back, where a WebSocket library would answer in words that nobody
 //   understands.
 import { STATUS_CODES, type IncomingMessage } from "node:http";
 import type { Socket } from "node:net";

@@ -11,13 +11,13 @@ import {
   textAt,
 } from "@triarch/api";
 import { assertDefined, type Rng } from "@triarch/base";
-import { about } from "../request/failures.ts";
+import { withStatusErrors } from "../request/failures.ts";
 import type { ResourceStore } from "@triarch/api-storage";
 import { isPort, type NamedTarget } from "./proxy-target.ts";
 import type { Dispatcher } from "undici";
 import type { UpstreamTls } from "./upstream-upgrade.ts";
 
-export interface Place {
+export interface Endpoint {
   readonly address: string;
   /** Undefined: the scheme's own. */
   readonly port: number | undefined;
@@ -30,11 +30,11 @@ export interface ServiceParts {
 }
 
 /** One of the ready endpoints, by chance. @throws StatusError 503 */
-export async function servicePlace(
+export async function resolveService(
   parts: ServiceParts,
   service: JsonObject,
   { name, port }: NamedTarget,
-): Promise<Place> {
+): Promise<Endpoint> {
   const ports = listAt(objectAt(service, "spec") ?? {}, "ports").filter(isObject);
   let portName = port;
   if (isPort(port)) {
@@ -45,7 +45,7 @@ export async function servicePlace(
     portName = textAt(found, "name");
   } else if (port === "" && ports.length === 1) portName = textAt(ports[0], "name");
   const places = (await endpointSlicesOf(parts.store, parts.namespace, name)).flatMap((slice) =>
-    readyPlaces(slice, portName),
+    readyEndpoints(slice, portName),
   );
   const chosen = places[parts.rng.int(Math.max(1, places.length))];
   if (chosen === undefined) throw new StatusError(serviceUnavailable(`no endpoints available for service "${name}"`));
@@ -63,13 +63,14 @@ export async function endpointSlicesOf(
   const labelSelector = {
     matches: (labels: Readonly<Record<string, string>>) => labels[sliceServiceLabel] === service,
   };
-  const { items } = await about({ resource: assertDefined(slices, "endpointslices are not served"), name: "" }, () =>
-    store.list(assertDefined(slices, "checked"), { namespace, labelSelector, resourceVersion: "0" }),
+  const { items } = await withStatusErrors(
+    { resource: assertDefined(slices, "endpointslices are not served"), name: "" },
+    () => store.list(assertDefined(slices, "checked"), { namespace, labelSelector, resourceVersion: "0" }),
   );
   return items.map((item) => item.object());
 }
 
-function readyPlaces(slice: JsonObject, portName: string): readonly Place[] {
+function readyEndpoints(slice: JsonObject, portName: string): readonly Endpoint[] {
   const port = listAt(slice, "ports")
     .filter(isObject)
     .find((one) => textAt(one, "name") === portName);

@@ -39,7 +39,7 @@ export async function requestUpgrade({ url, method, headers, tls, signal }: Upgr
   const asked = request(url, { method, headers, agent: false, ...tls });
   const giveUp = (): void => void asked.destroy(new Error("the client is gone"));
   const timer = setTimeout(() => {
-    asked.destroy(new Error(`no answer within ${upgradeTimeoutMs / 1000} s`));
+    asked.destroy(new Error(`no response within ${upgradeTimeoutMs / 1000} s`));
   }, upgradeTimeoutMs);
   signal.addEventListener("abort", giveUp, { once: true });
   try {

@@ -14,7 +14,7 @@ import { Agent, request } from "undici";
 import { type ResourceStore, StorageError } from "@triarch/api-storage";
 import { Agents } from "./agents.ts";
 import { hostOf } from "./proxy-target.ts";
-import { servicePlace } from "./service-resolver.ts";
+import { resolveService } from "./service-resolver.ts";
 
 export type WebhookClientConfig = MutatingWebhook["clientConfig"];
 
@@ -80,7 +80,7 @@ async function readText(body: AsyncIterable<Uint8Array>): Promise<string> {
   let length = 0;
   for await (const part of body) {
     length += part.length;
-    if (length > answerBytesMax) throw new WebhookCallError(`the answer is larger than ${answerBytesMax} bytes`);
+    if (length > answerBytesMax) throw new WebhookCallError(`the response is larger than ${answerBytesMax} bytes`);
     parts.push(part);
   }
   return Buffer.concat(parts).toString();
@@ -98,7 +98,7 @@ async function findTarget(
   const services = assertDefined(findResource("", "v1", "services"), "services are not served");
   try {
     const found = await parts.store.get(services, { namespace, name }, { resourceVersion: "0" });
-    const place = await servicePlace({ ...parts, namespace }, typed(found.object()), {
+    const place = await resolveService({ ...parts, namespace }, typed(found.object()), {
       scheme: "https",
       name,
       port: String(port),
