@@ -26,6 +26,10 @@ import { daemonSetController } from "./controllers/daemon-set.ts";
 import { statefulSetController } from "./controllers/stateful-set.ts";
 import { jobController, jobOrphanController, jobTtlController } from "./controllers/job.ts";
 import { cronJobController } from "./controllers/cron-job.ts";
+import { autoscalerController } from "./controllers/autoscaler.ts";
+import { volumeBinder } from "./controllers/volume-binder.ts";
+import { localPathProvisioner } from "./controllers/local-path.ts";
+import { ephemeralVolumeController } from "./controllers/ephemeral-volume.ts";
 import { taintEvictionController } from "./controllers/taint-eviction.ts";
 import { csrApprovingController, csrCleanerController, csrSigningController } from "./credentials/csr-controllers.ts";
 import { serviceAccountTokenController, tokenCleanerController } from "./credentials/token-controllers.ts";
@@ -33,6 +37,10 @@ import { serviceAccountTokenController, tokenCleanerController } from "./credent
 export const controllers: readonly ControllerFactory[] = [
   deploymentController,
   replicaSetController,
+  ephemeralVolumeController,
+  localPathProvisioner,
+  volumeBinder,
+  autoscalerController,
   cronJobController,
   jobController,
   jobOrphanController,

@@ -69,3 +69,8 @@ export * from "./index-set.ts";
 export { finishedCondition, ttlLeftMs } from "./job-outcome.ts";
 export { isTracked, jobTrackingFinalizer } from "./job-pods.ts";
 export type { JobBackoff } from "./job-tally.ts";
+export * from "./volume-matching.ts";
+export * from "./volume-binding.ts";
+export * from "./local-path.ts";
+export * from "./autoscaler-replicas.ts";
+export * from "./autoscaler-behavior.ts";

@@ -87,9 +87,15 @@ export function planNodeHealth(
  * The taints that the node's conditions ask for, with everybody else's left as they are.
  *
  * @param mayEvict false: NoExecute taints that are not there yet wait
+ * @param cancelEviction true: NoExecute taints that are already there are removed
  * @returns undefined when they are right already
  */
-export function planNodeTaints(node: Node, mayEvict: boolean, now: Now): readonly Taint[] | undefined {
+export function planNodeTaints(
+  node: Node,
+  mayEvict: boolean,
+  now: Now,
+  cancelEviction = false,
+): readonly Taint[] | undefined {
   const present = node.spec?.taints ?? [];
   const readiness = nodeReadiness(node);
   const readyKey =
@@ -100,7 +106,7 @@ export function planNodeTaints(node: Node, mayEvict: boolean, now: Now): readonl
     const key = pressureTaints[type];
     if (key !== undefined && status === "True") schedule.add(key);
   }
-  const executed = present.some((one) => one.effect === "NoExecute" && executeKeys.has(one.key));
+  const executed = !cancelEviction && present.some((one) => one.effect === "NoExecute" && executeKeys.has(one.key));
   const execute = new Set<string>(readyKey === undefined || !(mayEvict || executed) ? [] : [readyKey]);
 
   const isOurs = (taint: Taint): boolean =>

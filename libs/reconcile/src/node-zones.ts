@@ -36,3 +36,12 @@ export function zoneEvictionRate(
   if (!partlyDisrupted) return limits.nodeEvictionRate;
   return size > limits.largeClusterSizeThreshold ? limits.secondaryNodeEvictionRate : 0;
 }
+
+/** The beta OS and architecture labels that differ from their stable forms; undefined if none does. */
+export function legacyLabels(node: Node): Readonly<Record<string, string | undefined>> | undefined {
+  const labels = node.metadata?.labels ?? {};
+  const outdated = ["kubernetes.io/os", "kubernetes.io/arch"].filter(
+    (key) => key in labels && labels[`beta.${key}`] !== labels[key],
+  );
+  return outdated.length === 0 ? undefined : Object.fromEntries(outdated.map((key) => [`beta.${key}`, labels[key]]));
+}

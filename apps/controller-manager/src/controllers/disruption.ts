@@ -1,9 +1,10 @@
 // Keeps the status of PodDisruptionBudgets, by which the API server allows or refuses evictions.
 import type { LabelSelector, Pod, PodDisruptionBudget } from "@triarch/apimachinery";
 import { resourceRefs, type ResourceRef } from "@triarch/client";
-import { namespaceIndex, objectKey, type Lister } from "@triarch/informer";
+import { objectKey, type Lister } from "@triarch/informer";
 import {
   asksControllers,
+  controllerOf,
   disruptionFailure,
   expectedPodCount,
   planDisruption,
@@ -12,6 +13,7 @@ import {
   type Scalable,
 } from "@triarch/reconcile";
 import { nowOf, queueController, referenceTo, type Controller, type ControllerContext } from "../controller.ts";
+import { Scales } from "../toolkit/scales.ts";
 
 /** Kinds of controllers that say how many pods there should be. */
 const scalable: readonly ResourceRef[] = [
@@ -28,6 +30,11 @@ export function disruptionController(context: ControllerContext): Controller {
   const makers = new Map<string, Lister<Scalable>>(
     scalable.map((ref) => [ref.kind, informers.get<Scalable>(ref).lister]),
   );
+  const budgetsOf = informers.selecting<PodDisruptionBudget>(
+    resourceRefs.podDisruptionBudgets,
+    (budget) => budget.spec?.selector,
+  );
+  const scales = new Scales(context);
   const recorder = context.recorder("controllermanager");
 
   async function reconcile(key: string): Promise<number | void> {
@@ -35,11 +42,12 @@ export function disruptionController(context: ControllerContext): Controller {
     if (budget === undefined) return;
     const say = (type: "Normal" | "Warning", reason: string, message: string): void =>
       recorder.event(referenceTo(budget, "policy/v1", "PodDisruptionBudget"), type, reason, message);
-    const own = podsOfBudget(budget, pods.lister.byIndex(namespaceIndex, budget.metadata?.namespace ?? ""));
+    const own = podsOfBudget(
+      budget,
+      informers.select<Pod>(resourceRefs.pods, budget.metadata?.namespace ?? "", budget.spec?.selector),
+    );
     if (own.length === 0) say("Normal", "NoPods", "No matching pods found");
-    const expected = asksControllers(budget)
-      ? expectedPodCount(own, (kind, maker) => makers.get(kind)?.get(maker))
-      : own.length;
+    const expected = asksControllers(budget) ? await countExpected(budget.metadata?.namespace ?? "", own) : own.length;
     if (typeof expected === "string") {
       const message = `Failed to calculate the number of expected pods: ${expected}`;
       say("Warning", "CalculateExpectedPodCountFailed", message);
@@ -56,6 +64,17 @@ export function disruptionController(context: ControllerContext): Controller {
     return plan.againAfterMs;
   }
 
+  /** Controllers of other kinds are read through their scale subresource. */
+  async function countExpected(namespace: string, selected: readonly Pod[]): Promise<number | string> {
+    const custom = new Map<string, Scalable | undefined>();
+    for (const owner of selected.flatMap((pod) => controllerOf(pod) ?? [])) {
+      const key = `${owner.kind}/${namespace}/${owner.name}`;
+      if (!makers.has(owner.kind) && !custom.has(key))
+        custom.set(key, await scales.get(namespace, owner).catch(() => undefined));
+    }
+    return expectedPodCount(selected, (kind, key) => makers.get(kind)?.get(key) ?? custom.get(`${kind}/${key}`));
+  }
+
   /** With the budget's version: the API server takes evictions off the same status. */
   async function write(budget: PodDisruptionBudget, status: PodDisruptionBudget["status"]): Promise<void> {
     if (stableJson(status) === stableJson(budget.status)) return;
@@ -66,9 +85,7 @@ export function disruptionController(context: ControllerContext): Controller {
   budgets.onChange(({ object }) => controller.queue.add(objectKey(object)));
   pods.onChange((event) => {
     const changed = event.type === "updated" ? [event.previous, event.object] : [event.object];
-    for (const budget of budgets.lister.byIndex(namespaceIndex, event.object.metadata?.namespace ?? "")) {
-      if (podsOfBudget(budget, changed).length > 0) controller.queue.add(objectKey(budget));
-    }
+    for (const budget of changed.flatMap(budgetsOf)) controller.queue.add(objectKey(budget));
   });
   return controller;
 }

@@ -2,7 +2,10 @@ import type { Lease, Node, Pod } from "@triarch/apimachinery";
 import { ApiError, resourceRefs } from "@triarch/client";
 import { objectKey, splitKey } from "@triarch/informer";
 import {
-  isDisrupted,
+  defaultEvictionLimits,
+  legacyLabels,
+  zoneEvictionRate,
+  zoneOf,
   nodeReadiness,
   notReadyConditions,
   planNodeHealth,
@@ -17,10 +20,12 @@ import {
   type Controller,
   type ControllerContext,
 } from "../controller.ts";
+import { ignore } from "../toolkit/errors.ts";
 
 const leaseNamespace = "kube-node-lease";
-/** NoExecute taints are given no faster: a failure that takes node after node is seen before all pods are sent off. */
-const evictionIntervalMs = 10_000;
+const excludeLabel = "node.kubernetes.io/exclude-disruption";
+/** Counts nodes under `ready`, `ready:ZONE` and `not-ready:ZONE`. */
+const healthIndex = "health";
 /** Nodes are looked at this often even when nothing changes. */
 const resyncMs = 5_000;
 
@@ -31,7 +36,7 @@ interface Heartbeat {
   readonly atMs: number;
 }
 
-/** One worker: how many nodes are silent decides what is done to each. */
+/** Marks nodes without a heartbeat Unknown, and taints unhealthy nodes at a limited rate per zone. */
 export function nodeLifecycleController(context: ControllerContext): Controller {
   const { client, informers, clock, options, logger } = context;
   const nodes = informers.get<Node>(resourceRefs.nodes);
@@ -41,27 +46,40 @@ export function nodeLifecycleController(context: ControllerContext): Controller 
   const heartbeats = new Map<string, Heartbeat>();
   /** Nodes that were ready when last looked at. */
   const wasReady = new Set<string>();
-  let nextEvictionMs = 0;
+  const lastEvictionMs = new Map<string, number>();
+  /** When every node was last seen down. The others get a grace period to follow the first one back. */
+  let outageMs = -Infinity;
+  nodes.lister.addIndex(healthIndex, (node) => {
+    if (node.metadata?.labels?.[excludeLabel] !== undefined) return [];
+    return nodeReadiness(node) === "True" ? ["ready", `ready:${zoneOf(node)}`] : [`not-ready:${zoneOf(node)}`];
+  });
 
   async function reconcile(name: string): Promise<number | void> {
-    const seen = nodes.lister.get(name);
-    if (seen === undefined) {
+    const node = nodes.lister.get(name);
+    if (node === undefined) {
       heartbeats.delete(name);
       wasReady.delete(name);
       return;
     }
     const nowMs = clock.monotonicMs();
-    const silentMs = nowMs - heartbeat(name, seen, nowMs);
-    const health = planNodeHealth(seen, silentMs, { graceMs: options.nodeMonitorGracePeriodMs }, nowOf(clock));
-    let node = seen;
+    const silentMs = nowMs - heartbeat(name, node, nowMs);
+    const health = planNodeHealth(node, silentMs, { graceMs: options.nodeMonitorGracePeriodMs }, nowOf(clock));
     if (health.kind === "silent") {
-      logger.warn({ node: name, silentMs: Math.round(silentMs) }, "node is silent");
-      const next = { ...seen, status: { ...seen.status, conditions: health.conditions } };
-      node = await client.update<Node>(resourceRefs.nodes, next, { subresource: "status" });
+      const cachedRenewTime = leases.lister.get(`${leaseNamespace}/${name}`)?.spec?.renewTime;
+      // A stalled watch looks like a silent node, so the Lease is confirmed past the cache.
+      const lease = await client
+        .get<Lease>(resourceRefs.leases, { namespace: leaseNamespace, name })
+        .catch(ignore(404));
+      const renewTime = lease?.spec?.renewTime;
+      if (renewTime !== cachedRenewTime) return resyncMs;
+      logger.warn({ node: name, silentMs: Math.round(silentMs) }, "node stopped sending heartbeats");
+      const next = { ...node, status: { ...node.status, conditions: health.conditions } };
+      await client.update<Node>(resourceRefs.nodes, next, { subresource: "status" });
+      return resyncMs;
     }
-    await followReadiness(name, node);
     const waitMs = await taint(name, node, nowMs);
-    return Math.min(resyncMs, waitMs, health.kind === "alive" ? health.againAfterMs : resyncMs);
+    await followReadiness(name, node);
+    return Math.min(resyncMs, waitMs, health.againAfterMs);
   }
 
   /** @returns when the node was last heard of */
@@ -112,26 +130,31 @@ export function nodeLifecycleController(context: ControllerContext): Controller 
 
   /** @returns milliseconds after which a taint that had to wait may be given */
   async function taint(name: string, node: Node, nowMs: number): Promise<number> {
-    const cluster = nodes.lister.list().map((one) => (one.metadata?.name === name ? node : one));
-    const allowed = !isDisrupted(cluster);
-    const mayEvict = allowed && nowMs >= nextEvictionMs;
-    const taints = planNodeTaints(node, mayEvict, nowOf(clock));
-    if (taints !== undefined) {
-      const { uid, resourceVersion } = node.metadata ?? {};
-      const evicts = taints.some((one) => one.effect === "NoExecute" && !node.spec?.taints?.includes(one));
-      await client.patch(
-        resourceRefs.nodes,
-        { name },
-        { metadata: { uid, resourceVersion }, spec: { taints: taints.length === 0 ? null : taints } },
-        { type: "merge" },
-      );
-      if (evicts) nextEvictionMs = nowMs + evictionIntervalMs;
+    const zone = zoneOf(node);
+    const count = (value: string): number => nodes.lister.count(healthIndex, value);
+    const health = { ready: count(`ready:${zone}`), notReady: count(`not-ready:${zone}`) };
+    // If no node is ready, the fault is probably on the control plane's side, and evictions are called off.
+    const outage = count("ready") === 0 && health.notReady > 0;
+    if (outage && nodeReadiness(node) === "Unknown") outageMs = nowMs;
+    const rate = outage ? 0 : zoneEvictionRate(health, options.evictionLimits ?? defaultEvictionLimits);
+    const previousMs = lastEvictionMs.get(zone) ?? -Infinity;
+    const dueMs =
+      rate === 0 ? Infinity : Math.max(previousMs + 1_000 / rate, outageMs + options.nodeMonitorGracePeriodMs);
+    const taints = planNodeTaints(node, nowMs >= dueMs, nowOf(clock), outage);
+    const labels = legacyLabels(node);
+    if (taints !== undefined || labels !== undefined) {
+      const evicts = taints?.some((added) => added.effect === "NoExecute" && !node.spec?.taints?.includes(added));
+      if (evicts) lastEvictionMs.set(zone, nowMs);
+      const patch = { metadata: { resourceVersion: node.metadata?.resourceVersion, labels }, spec: { taints } };
+      await client.patch(resourceRefs.nodes, { name }, patch, { type: "merge" }).catch((error: unknown) => {
+        if (evicts) lastEvictionMs.set(zone, previousMs);
+        throw error;
+      });
     }
-    const isBad = nodeReadiness(node) !== "True";
-    return isBad && allowed && !mayEvict ? nextEvictionMs - nowMs : Infinity;
+    return nodeReadiness(node) !== "True" && dueMs > nowMs ? dueMs - nowMs : Infinity;
   }
 
-  const controller = queueController(context, "node-lifecycle", { concurrency: 1, reconcile });
+  const controller = queueController(context, "node-lifecycle", { concurrency: 8, reconcile });
   nodes.onChange((event) => controller.queue.add(event.object.metadata?.name ?? ""));
   leases.onChange((event) => {
     const { namespace, name = "" } = event.object.metadata ?? {};

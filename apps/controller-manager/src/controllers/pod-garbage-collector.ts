@@ -1,8 +1,15 @@
-import type { Node, Pod } from "@triarch/apimachinery";
+import type { Node, Pod, PodCondition } from "@triarch/apimachinery";
 import { ApiError, resourceRefs } from "@triarch/client";
 import { objectKey, splitKey } from "@triarch/informer";
-import { disruptionConditions, hasEnded, planPodGarbage } from "@triarch/reconcile";
-import { nowOf, queueController, type Controller, type ControllerContext } from "../controller.ts";
+import {
+  disruptionConditions,
+  hasEnded,
+  isBeingDeleted,
+  nameOf,
+  nodeReadiness,
+  planPodGarbage,
+} from "@triarch/reconcile";
+import { nodeIndex, nowOf, queueController, type Controller, type ControllerContext } from "../controller.ts";
 
 /** Between two rounds. */
 const roundMs = 20_000;
@@ -21,14 +28,18 @@ export function podGarbageCollector(context: ControllerContext): Controller {
   async function round(): Promise<number> {
     const known = new Map(nodes.lister.list().map((node) => [node.metadata?.name ?? "", node]));
     const plan = planPodGarbage(pods.lister.list(), known);
-    for (const pod of [...plan.terminated, ...plan.unplaced]) await forceDelete(pod);
+    const stranded = [...known.values()]
+      .filter(isOutOfService)
+      .flatMap((node) => pods.lister.byIndex(nodeIndex, nameOf(node)))
+      .filter(isBeingDeleted);
+    for (const pod of [...plan.terminated, ...plan.unplaced, ...stranded]) await failAndDelete(pod);
     for (const name of missing.keys()) if (!plan.orphaned.has(name)) missing.delete(name);
     for (const [name, orphans] of plan.orphaned) {
       const sinceMs = missing.get(name) ?? clock.monotonicMs();
       missing.set(name, sinceMs);
       if (clock.monotonicMs() - sinceMs < quarantineMs || (await exists(name))) continue;
-      logger.info({ node: name, pods: orphans.length }, "pods of a node that is gone are deleted");
-      for (const pod of orphans) await removeOrphan(pod);
+      logger.info({ node: name, pods: orphans.length }, "deleting the pods of a deleted node");
+      for (const pod of orphans) await failAndDelete(pod, disruptionConditions(pod, reason, nowOf(clock)));
     }
     return roundMs;
   }
@@ -43,10 +54,9 @@ export function podGarbageCollector(context: ControllerContext): Controller {
     }
   }
 
-  /** Whoever counts the pod must see that it ended before it is gone. */
-  async function removeOrphan(pod: Pod): Promise<void> {
+  /** A Job counts a pod only once its phase is terminal. */
+  async function failAndDelete(pod: Pod, conditions?: readonly PodCondition[]): Promise<void> {
     if (!hasEnded(pod)) {
-      const conditions = disruptionConditions(pod, reason, nowOf(clock));
       const patch = { metadata: { uid: pod.metadata?.uid }, status: { phase: "Failed", conditions } };
       try {
         await client.patch(resourceRefs.pods, splitKey(objectKey(pod)), patch, {
@@ -72,6 +82,14 @@ export function podGarbageCollector(context: ControllerContext): Controller {
   const controller = queueController(context, "pod-garbage-collector", { concurrency: 1, reconcile: round });
   controller.queue.add(everything);
   return controller;
+}
+
+/** An operator sets this taint to confirm that the machine is off, which lets StatefulSet pods move. */
+function isOutOfService(node: Node): boolean {
+  return (
+    nodeReadiness(node) !== "True" &&
+    (node.spec?.taints ?? []).some(({ key }) => key === "node.kubernetes.io/out-of-service")
+  );
 }
 
 /** It is gone, or another has its name. */

@@ -71,6 +71,8 @@ export function taintEvictionController(context: ControllerContext): Controller 
 
   const controller = queueController(context, "taint-eviction", { concurrency: 8, reconcile });
   pods.onChange((event) => {
+    const node = nodes.lister.get(event.object.spec?.nodeName ?? "");
+    if (noExecuteTaints(node).length === 0 && !waiting.has(objectKey(event.object))) return;
     if (event.type === "updated" && podFacts(event.object) === podFacts(event.previous)) return;
     controller.queue.add(objectKey(event.object));
   });

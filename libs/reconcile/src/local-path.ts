@@ -1,0 +1,81 @@
+// Local-path volumes: a directory on the node that the scheduler selected. The kubelet creates it at the first mount.
+// When the volume is released, the kubelet removes the data and reports that on its Node; only then is the volume deleted.
+import type { Node, PersistentVolume, PersistentVolumeClaim, StorageClass } from "@triarch/apimachinery";
+import { claimReference, volumeAnnotation, volumeAnnotations } from "./volume-matching.ts";
+import { nameOf, uidOf } from "./workload.ts";
+
+const provisioner = "triarch.dev/local-path";
+const reclaimedAnnotation = "triarch.dev/reclaimed-volumes";
+const hostnameLabel = "kubernetes.io/hostname";
+
+/** The default StorageClass of a new cluster. */
+export const localPathClass: StorageClass = {
+  metadata: { name: "local-path", annotations: { "storageclass.kubernetes.io/is-default-class": "true" } },
+  provisioner,
+  reclaimPolicy: "Delete",
+  volumeBindingMode: "WaitForFirstConsumer",
+};
+
+/** Whether the binder has handed this claim to the local-path provisioner. */
+export function needsLocalPath(claim: PersistentVolumeClaim): boolean {
+  return (
+    !claim.spec?.volumeName &&
+    claim.metadata?.deletionTimestamp === undefined &&
+    volumeAnnotation(claim, "provisioner") === provisioner
+  );
+}
+
+/** What the claim or its class asks for that a directory cannot provide. */
+export function unsupportedByLocalPath(claim: PersistentVolumeClaim, storageClass: StorageClass): string | undefined {
+  const { spec = {} } = claim;
+  if (volumeAnnotation(claim, "selectedNode") === undefined)
+    return "volumeBindingMode Immediate; use WaitForFirstConsumer";
+  if (spec.volumeMode === "Block") return "volumeMode Block; use Filesystem";
+  const shared = spec.accessModes?.find((mode) => mode.endsWith("Many"));
+  if (shared !== undefined) return `access mode ${shared}; use ReadWriteOnce`;
+  const field =
+    (["selector", "dataSource", "dataSourceRef", "volumeAttributesClassName"] as const).find((name) => spec[name]) ??
+    (["parameters", "mountOptions"] as const).find((name) => storageClass[name]);
+  return field === undefined ? undefined : `${field}; remove the field`;
+}
+
+/** The name derives from the claim's uid, so a repeated attempt cannot create a second volume. */
+export function localPathVolume(
+  claim: PersistentVolumeClaim,
+  storageClass: StorageClass,
+  node: Node,
+): PersistentVolume {
+  const name = `pvc-${uidOf(claim)}`;
+  const values = [node.metadata?.labels?.[hostnameLabel] ?? nameOf(node)];
+  return {
+    metadata: {
+      name,
+      annotations: { [volumeAnnotations.provisionedBy]: provisioner, [volumeAnnotations.selectedNode]: nameOf(node) },
+    },
+    spec: {
+      accessModes: claim.spec?.accessModes ?? [],
+      capacity: { storage: claim.spec?.resources?.requests?.["storage"] ?? "0" },
+      claimRef: claimReference(claim),
+      hostPath: { path: `/var/lib/triarch/local-path/${name}`, type: "DirectoryOrCreate" },
+      nodeAffinity: {
+        required: { nodeSelectorTerms: [{ matchExpressions: [{ key: hostnameLabel, operator: "In", values }] }] },
+      },
+      persistentVolumeReclaimPolicy: storageClass.reclaimPolicy ?? "Delete",
+      storageClassName: nameOf(storageClass),
+    },
+  };
+}
+
+/** The node that has to remove this volume's data; undefined if the volume is not due for deletion. */
+export function reclaimingNode(volume: PersistentVolume): string | undefined {
+  const due =
+    volumeAnnotation(volume, "provisionedBy") === provisioner &&
+    volume.status?.phase === "Released" &&
+    volume.spec?.persistentVolumeReclaimPolicy === "Delete";
+  return due ? volumeAnnotation(volume, "selectedNode") : undefined;
+}
+
+/** Whether the node's kubelet has removed the volume's data. */
+export function hasReclaimed(node: Node, volume: PersistentVolume): boolean {
+  return node.metadata?.annotations?.[reclaimedAnnotation]?.split(",").includes(nameOf(volume)) === true;
+}
