@@ -1,23 +1,76 @@
-import type { Command } from "commander";
+import { Option, type Command } from "commander";
 import { lazy } from "./action.ts";
-import { port } from "./options.ts";
+import { dataDir, duration, json, port } from "./options.ts";
+import { addSettingFlags } from "./setting-flags.ts";
 
-/** Registers `server` and `api`. */
+const roles = {
+  server: "run a control plane host: API server, store, scheduler and controller manager",
+  agent: "run a worker host: kubelet and kube-proxy",
+} as const;
+
+/** Registers the commands that set up and run hosts. */
 export function registerHostCommands(program: Command): void {
-  program
-    .command("server")
-    .description("one master, from a configuration file: for real machines")
-    .requiredOption("--config <file>", "the master's configuration (YAML), see docs/operating.md")
-    .option("--log-level <levels>", "info, or info,raft=debug", "info")
-    .action(lazy(async () => (await import("../commands/server.ts")).serverCommand));
+  hostCommand(program, "server").action(lazy(async () => (await import("../commands/server.ts")).serverCommand));
+  hostCommand(program, "agent").action(lazy(async () => (await import("../commands/server.ts")).agentCommand));
+  registerTokenCommands(program.command("token").description("manage join tokens"));
+  registerApiCommand(program);
+}
 
+function hostCommand(parent: Command, role: keyof typeof roles): Command {
+  const command = parent.command(role).description(roles[role]);
+  if (role === "server") {
+    command
+      .option("--cluster-init", "create a cluster, unless the data directory already has one")
+      .option("--rejoin", "set the store aside and join as a new member, after a restore, recovery or removal");
+  }
+  command
+    .option("--join <url>", "API address of any server, such as https://192.0.2.10:6443")
+    .option("--token <token>", "join token, needed only for the first start (default: $TRIARCH_TOKEN)")
+    .option("--token-file <file>", "read the join token from a file")
+    .option("--config <file>", "YAML file whose keys are these flags' names")
+    .option(
+      "--data-dir <dir>",
+      "data directory (default: $TRIARCH_DATA_DIR, /var/lib/triarch for root, else .triarch)",
+    );
+  return addSettingFlags(command, role);
+}
+
+function registerTokenCommands(token: Command): void {
+  token
+    .command("create")
+    .description("print a join token on stdout and the join command on stderr")
+    .addOption(dataDir())
+    .addOption(
+      new Option("--role <role>", "what the token may join; a server token grants full control")
+        .choices(Object.keys(roles))
+        .default("agent"),
+    )
+    .addOption(
+      new Option("--ttl <duration>", "lifetime; 0 never expires").argParser(duration).default(duration("1h"), "1h"),
+    )
+    .option("--description <text>", "note shown by `token list`")
+    .action(lazy(async () => (await import("../commands/token.ts")).tokenCreateCommand));
+  token
+    .command("list")
+    .description("list join tokens")
+    .addOption(dataDir())
+    .addOption(json())
+    .action(lazy(async () => (await import("../commands/token.ts")).tokenListCommand));
+  token
+    .command("delete <id>")
+    .description("revoke a join token")
+    .addOption(dataDir())
+    .action(lazy(async () => (await import("../commands/token.ts")).tokenDeleteCommand));
+}
+
+function registerApiCommand(program: Command): void {
   program
     .command("api")
-    .description("an API server alone on a one-member store: for tests of operators and clients")
+    .description("run a standalone API server, for testing operators and clients")
     .option("--port <port>", "port on 127.0.0.1", port, 6443)
     .requiredOption("--token <token>", "bearer token of the administrator")
-    .option("--data-dir <dir>", "where it keeps its data", ".triarch-api")
+    .option("--data-dir <dir>", "data directory", ".triarch-api")
     .option("--plain-http", "HTTP without TLS")
-    .option("--history <duration>", "how long past states are kept for watches and pages (default: 5m)")
+    .option("--history <duration>", "how long revisions are kept for watches and paginated lists (default: 5m)")
     .action(lazy(async () => (await import("../commands/api.ts")).apiCommand));
 }

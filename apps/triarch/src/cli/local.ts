@@ -1,4 +1,5 @@
 import { Option, type Command } from "commander";
+import { localDataDir } from "../data-dir/defaults.ts";
 import { lazy } from "./action.ts";
 import { dataDir, json, port, shape } from "./options.ts";
 import { addSettingFlags } from "./setting-flags.ts";
@@ -8,7 +9,7 @@ export function registerLocalCommands(program: Command): void {
   const up = program
     .command("up")
     .description("start a local cluster, or restart the one in the data directory")
-    .addOption(dataDir())
+    .addOption(dataDir().default(localDataDir))
     .option("--masters <n>", "masters: 1, 3, 5 or 7 (default 3)", shape("masters"))
     .option("--workers <n>", "workers (default 2)", shape("workers"))
     .addOption(
@@ -24,8 +25,8 @@ export function registerLocalCommands(program: Command): void {
 
   program
     .command("down")
-    .description("stop the cluster")
-    .addOption(dataDir())
+    .description("stop the local cluster, or the server or agent in --data-dir, and remove its containers")
+    .addOption(dataDir().default(localDataDir))
     .option("--delete-data", "also delete its data directory")
     .action(lazy(async () => (await import("../commands/down.ts")).downCommand));
 

@@ -1,5 +1,7 @@
 // Options and value parsers that several command groups share.
 import { InvalidArgumentError, Option } from "commander";
+import { parseDurationMs } from "@triarch/base";
+import { defaultDataDir } from "../data-dir/defaults.ts";
 import { limits } from "../cluster/cluster-spec.ts";
 import { CommandFailure } from "../errors.ts";
 
@@ -15,7 +17,14 @@ export function count(text: string): number {
   return value;
 }
 
-export const dataDir = (): Option => new Option("--data-dir <dir>", "where the cluster lives").default(".triarch");
+/** A duration in milliseconds; 0 is allowed. */
+export function duration(text: string): number {
+  const durationMs = text === "0" ? 0 : (parseDurationMs(text) ?? -1);
+  if (durationMs < 0) throw new InvalidArgumentError("Use a duration such as 90s, 12h or 30d.");
+  return durationMs;
+}
+
+export const dataDir = (): Option => new Option("--data-dir <dir>", "data directory").default(defaultDataDir());
 export const keyFile = (): Option => new Option("--key-file <file>", "the key of an encrypted snapshot");
 export const json = (): Option => new Option("-o, --output <format>", "output format").choices(["json"]);
 export const shape = (name: "masters" | "workers") => (text: string) => parseShape(text, name);

@@ -35,7 +35,7 @@ export function localTopology(spec: ClusterSpec, paths: ClusterPaths): Topology 
       proxy: { process: `${name}-proxy`, healthPort: proxyHealthPort },
     })),
     hostProxy: docker
-      ? { process: "host-proxy", healthPort: spec.hostProxyHealthPort, ip: `${networks.nodePrefix}.1` }
+      ? { process: "host-proxy", thread: true, healthPort: spec.hostProxyHealthPort, ip: `${networks.nodePrefix}.1` }
       : undefined,
     urls: {
       kubectl: `https://127.0.0.1:${spec.balancedPort}`,

@@ -82,5 +82,10 @@ function component(
   const extra =
     program === "kube-proxy" ? [] : settingList(settings, `${program}-arg`).map((arg) => arg.replace(/^-*/, "--"));
   const args = flagArguments({ ...flags, "health-port": plan.healthPort, "log-level": settings["log-level"] });
-  return { name: plan.process, group: "node", command: [...programCommand(program), ...args, ...extra] };
+  return {
+    name: plan.process,
+    group: "node",
+    thread: plan.thread === true,
+    command: [...programCommand(program), ...args, ...extra],
+  };
 }

@@ -10,6 +10,8 @@ import type { ClusterPaths, Runtime } from "./cluster-spec.ts";
 export interface ComponentPlan {
   readonly process: string;
   readonly healthPort: number;
+  /** Runs as a thread of the supervisor. */
+  readonly thread?: boolean;
 }
 
 export interface MasterPlan {

@@ -3,10 +3,12 @@ import { readFile } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
 import { CommandFailure, messageOf } from "../errors.ts";
 import type { Step } from "../output/progress.ts";
+import type { ProcessStatus } from "../supervisor/process-spec.ts";
 import { SupervisorClient } from "../supervisor/supervisor-client.ts";
 import type { ClusterPaths } from "./cluster-spec.ts";
 
 const lookIntervalMs = 100;
+const earlyExitsMax = 4;
 const logTailLines = 6;
 
 export interface WaitOptions {
@@ -38,25 +40,40 @@ export async function waitFor<T>(
       missing = messageOf(error);
     }
     options.step.detail(missing);
+    await requireNoCrashLoop(await concernedProcesses(options));
     await delay(lookIntervalMs, undefined, { signal: options.signal }).catch(() => undefined);
   }
   throw await failureOf(options, missing);
 }
 
+/** @throws CommandFailure with the end of the log of a process that keeps exiting at start-up */
+export async function requireNoCrashLoop(statuses: readonly ProcessStatus[]): Promise<void> {
+  const failing = statuses.find(({ state, earlyExits = 0 }) => state === "backoff" && earlyExits >= earlyExitsMax);
+  if (failing === undefined) return;
+  const lines = new Set(await logTail(failing.logFile));
+  throw new CommandFailure(
+    [`${failing.name} keeps exiting (${failing.lastExit}); the end of ${failing.logFile}:`, ...lines].join("\n  "),
+  );
+}
+
+async function concernedProcesses({ paths, processes }: WaitOptions): Promise<readonly ProcessStatus[]> {
+  const statuses = (await new SupervisorClient(paths).status()) ?? [];
+  return statuses.filter(({ name }) => processes.some((prefix) => name.startsWith(prefix)));
+}
+
 async function failureOf(options: WaitOptions, missing: string): Promise<CommandFailure> {
-  const statuses = (await new SupervisorClient(options.paths).status()) ?? [];
-  const concerned = statuses.filter((one) => options.processes.some((name) => one.name.startsWith(name)));
+  const concerned = await concernedProcesses(options);
   const worst =
     concerned.find((one) => one.state !== "running") ?? concerned.find((one) => one.restarts > 0) ?? concerned[0];
-  const lines = [`not done after ${options.timeoutMs / 1000} s: ${missing}`];
+  const lines = [`timed out after ${options.timeoutMs / 1000} s: ${missing}`];
   for (const one of concerned.filter((each) => each.state !== "running" || each.restarts > 0)) {
-    lines.push(`${one.name}: ${one.state}, restarted ${one.restarts} times, last end: ${one.lastExit ?? "-"}`);
+    lines.push(`${one.name}: ${one.state}, restarted ${one.restarts} times, last exit: ${one.lastExit ?? "-"}`);
   }
   if (worst !== undefined) {
     lines.push(`the end of ${worst.logFile}:`, ...(await logTail(worst.logFile)).map((line) => `  ${line}`));
   }
   return new CommandFailure(lines.join("\n"), {
-    remedy: `read the logs in ${options.paths.logs}; \`triarch down\` takes everything away`,
+    remedy: `read the logs in ${options.paths.logs}`,
   });
 }
 

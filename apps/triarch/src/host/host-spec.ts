@@ -48,6 +48,8 @@ export interface HostSpec {
   readonly store?: StoreIdentity | undefined;
   /** The first join has not finished; the next start resumes it. */
   readonly joining?: true | undefined;
+  /** The member has been added and still has to be promoted. */
+  readonly learner?: true | undefined;
 }
 
 /** The files and folders of a server or an agent. */
@@ -109,5 +111,10 @@ export function ownEndpoint({
 export function asFirstServer(spec: Omit<HostSpec, "servers">, clusterToken: string): HostSpec {
   const own = ownEndpoint(spec);
   const members = [{ name: own.name, peerUrl: own.peerUrl, clientUrl: own.etcdUrl }];
-  return { ...spec, servers: [own], store: { clusterToken, members }, joining: undefined };
+  return { ...spec, servers: [own], store: { clusterToken, members }, joining: undefined, learner: undefined };
+}
+
+/** The host of a URL, without the brackets of an IPv6 address. */
+export function addressOf(url: string): string {
+  return new URL(url).hostname.replace(/^\[|\]$/g, "");
 }

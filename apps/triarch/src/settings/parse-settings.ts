@@ -1,4 +1,5 @@
 // Validates settings from flags and configuration files, and merges them with the stored ones.
+import { access, constants } from "node:fs/promises";
 import { resolve } from "node:path";
 import { addressBits, formatIp, isIpv4, isIpv6, parseAddressPool, parseIpRange } from "@triarch/apimachinery";
 import { parseDurationMs } from "@triarch/base";
@@ -7,6 +8,7 @@ import { CommandFailure } from "../errors.ts";
 import {
   isList,
   setting,
+  settingList,
   settingNames,
   settingTable,
   type SettingName,
@@ -151,4 +153,17 @@ function isLogLevel(value: string): boolean {
 /** A failure with exit code 2. */
 export function usageError(message: string, remedy = "see --help"): CommandFailure {
   return new CommandFailure(message, { remedy, exitCode: 2 });
+}
+
+/** @throws CommandFailure when a setting names a file that cannot be read */
+export async function requireFiles(settings: Settings): Promise<void> {
+  for (const name of settingNames.filter((key) => settingTable[key].type.startsWith("file"))) {
+    for (const file of settingList(settings, name)) {
+      await access(file, constants.R_OK).catch(() => {
+        throw new CommandFailure(`--${name}: cannot read ${file}`, {
+          remedy: `correct the path, or clear the setting with --${name} ""`,
+        });
+      });
+    }
+  }
 }

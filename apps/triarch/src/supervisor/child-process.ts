@@ -26,7 +26,7 @@ export class SupervisedProcess {
   #state: ProcessStatus["state"] = "stopped";
   #restarts = 0;
   #lastExit: string | undefined;
-  #backoffMs = backoffFirstMs;
+  #earlyExits = 0;
   #timer: NodeJS.Timeout | undefined;
   #wanted: boolean | undefined;
 
@@ -48,6 +48,7 @@ export class SupervisedProcess {
       pid: this.#child?.pid,
       state: this.#state,
       restarts: this.#restarts,
+      earlyExits: this.#earlyExits,
       lastExit: this.#lastExit,
       logFile: this.logFile,
     };
@@ -113,9 +114,8 @@ export class SupervisedProcess {
       this.#hooks.changed();
       return;
     }
-    if (performance.now() - startedAt > stableMs) this.#backoffMs = backoffFirstMs;
-    const waitMs = this.#backoffMs;
-    this.#backoffMs = Math.min(backoffMaxMs, waitMs * 2);
+    this.#earlyExits = performance.now() - startedAt > stableMs ? 0 : this.#earlyExits + 1;
+    const waitMs = Math.min(backoffMaxMs, backoffFirstMs * 2 ** Math.max(0, this.#earlyExits - 1));
     this.#state = "backoff";
     this.#restarts += 1;
     this.#hooks.say(`${this.spec.name} exited (${how}); restarting in ${waitMs / 1000} s; log: ${this.logFile}`);

@@ -33,6 +33,8 @@ export interface ProcessStatus {
   readonly pid: number | undefined;
   readonly state: "running" | "backoff" | "held" | "stopped";
   readonly restarts: number;
+  /** Consecutive runs that exited soon after their start. */
+  readonly earlyExits?: number;
   readonly lastExit: string | undefined;
   readonly logFile: string;
 }

@@ -19,7 +19,7 @@ import { processStartTime } from "./running-process.ts";
 /** The other components start when the API is ready, or after this time. */
 const mastersFirstMs = 15_000;
 const logCheckIntervalMs = 5_000;
-const refreshIntervalMaxMs = 10_000;
+const refreshIntervalMaxMs = 3_000;
 
 export interface SupervisorOptions {
   readonly topology: Topology;

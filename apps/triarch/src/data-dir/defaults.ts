@@ -1,0 +1,17 @@
+import { existsSync } from "node:fs";
+
+export const localDataDir = ".triarch";
+const systemDataDir = "/var/lib/triarch";
+
+/** Where `server` and `agent` keep their data without --data-dir. */
+export function defaultHostDataDir(): string {
+  return process.env["TRIARCH_DATA_DIR"] || (process.getuid?.() === 0 ? systemDataDir : localDataDir);
+}
+
+/** The cluster that other commands use without --data-dir: a local one in the working directory, else this host's. */
+export function defaultDataDir(): string {
+  return (
+    process.env["TRIARCH_DATA_DIR"] ||
+    (!existsSync(localDataDir) && existsSync(systemDataDir) ? systemDataDir : localDataDir)
+  );
+}

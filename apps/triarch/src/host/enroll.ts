@@ -1,0 +1,164 @@
+// Turns a command's options into a data directory that is ready to run: a new cluster, a join, or a restart.
+// Everything that can be checked is checked before the cluster or the directory changes.
+import { randomBytes } from "node:crypto";
+import { existsSync } from "node:fs";
+import { rename } from "node:fs/promises";
+import { hostname } from "node:os";
+import { basename, join } from "node:path";
+import { writePrivateFile } from "@triarch/pki";
+import { requireDataDirectory } from "../data-dir/data-directory.ts";
+import { CommandFailure, messageOf } from "../errors.ts";
+import { callServer, discoverCa, whenAvailable } from "../join/join-client.ts";
+import type { JoinRequest, JoinResponse } from "../join/protocol.ts";
+import { isDnsName, mergeSettings, requireFiles, usageError } from "../settings/parse-settings.ts";
+import { isList, setting, settingNames, settingTable, type Settings } from "../settings/settings.ts";
+import { SupervisorClient } from "../supervisor/supervisor-client.ts";
+import { checkPorts, checkSystem, detectAddress, requirePassed } from "./checks.ts";
+import type { HostOptions } from "./host-options.ts";
+import { asFirstServer, hostPaths, writeHostSpec, type HostPaths, type HostSpec } from "./host-spec.ts";
+import type { HostOutline } from "./host-topology.ts";
+import { Host } from "./host.ts";
+import type { HostContext } from "./run-host.ts";
+
+/** How long a first join waits for the server that --join names. */
+const contactTimeoutMs = 15_000;
+
+/** @throws CommandFailure that names the cause and the remedy */
+export async function enroll(options: HostOptions, context: HostContext): Promise<Host> {
+  const directory = await requireDataDirectory(options.dataDir, [options.role, "empty"]);
+  const paths = hostPaths(options.dataDir);
+  if (directory.kind !== "empty") return reopen(new Host(paths, directory.spec, options.joinUrl), options, context);
+  if (options.joinUrl !== undefined) return joinCluster(paths, options.joinUrl, options, context);
+  if (!options.clusterInit) {
+    const first = options.role === "server" ? "--cluster-init on the first server, or " : "";
+    throw usageError(`there is no ${options.role} in ${paths.root} yet`, `pass ${first}--join URL --token TOKEN`);
+  }
+  const outline = await outlineOf({ ...options, settings: mergeSettings(undefined, options.settings) });
+  await preflight(outline, paths, context);
+  const clusterId = randomBytes(3).toString("hex");
+  const spec = asFirstServer({ formatVersion: 1, ...outline, clusterId }, clusterId);
+  await writeHostSpec(paths, spec);
+  return new Host(paths, spec);
+}
+
+/** The name and address of a new host, given or detected. */
+export async function outlineOf({ role, settings }: Pick<HostOptions, "role" | "settings">): Promise<HostOutline> {
+  const name = setting(settings, "name") || hostname().toLowerCase();
+  if (!isDnsName(name)) throw usageError(`the host name "${name}" is not a valid node name`, "pass --name");
+  const given = [setting(settings, "advertise-address"), setting(settings, "bind-address")];
+  const address = given.find((ip) => !["", "0.0.0.0", "::"].includes(ip)) ?? (await detectAddress());
+  return { role, name, address, settings };
+}
+
+async function preflight(outline: HostOutline, paths: HostPaths, { say }: HostContext): Promise<void> {
+  await requireFiles(outline.settings);
+  const checks = [...(await checkPorts(outline)), ...(await checkSystem(outline, paths.root))];
+  requirePassed(checks);
+  for (const { result, detail, remedy } of checks) if (result === "warning") say(`warning: ${detail}; ${remedy}`);
+}
+
+async function joinCluster(
+  paths: HostPaths,
+  apiUrl: string,
+  options: HostOptions,
+  context: HostContext,
+): Promise<Host> {
+  const token = await options.readToken();
+  if (token === undefined)
+    throw usageError(
+      "--join needs --token",
+      `create one on a server with \`triarch token create --role ${options.role}\``,
+    );
+  const { role, name, address } = await outlineOf(options);
+  const patience = { ...context, timeoutMs: contactTimeoutMs };
+  const server = { apiUrl, caPem: await whenAvailable(patience, () => discoverCa(apiUrl, token.caPin)) };
+  const secret = randomBytes(32).toString("hex");
+  const request: JoinRequest = { role, name, address, secret, token: token.bootstrap.token };
+  const response = await whenAvailable(patience, () => callServer<JoinResponse>(server, "join", request));
+  try {
+    const own = Object.entries(options.settings).filter(([key]) =>
+      settingNames.some((known) => known === key && settingTable[known].scope !== "cluster"),
+    );
+    const settings = mergeSettings({ ...response.settings, ...Object.fromEntries(own) }, options.settings);
+    await preflight({ role, name, address, settings }, paths, context);
+    const { clusterId, servers } = response;
+    const spec: HostSpec = { formatVersion: 1, role, name, address, clusterId, settings, servers, joining: true };
+    await writeHostSpec(paths, spec);
+    const host = new Host(paths, spec, apiUrl);
+    await host.update({ settings: { ...(await storeFiles(paths, response)), ...settings } });
+    await writePrivateFile(paths.secret, secret); // Last: it marks the files as complete.
+    return host;
+  } catch (error) {
+    await callServer(server, "abort", { name, secret }).catch(() => undefined); // The reservation also expires.
+    throw error;
+  }
+}
+
+/** @returns the settings that name the copied files */
+async function storeFiles(paths: HostPaths, { pki, files }: JoinResponse): Promise<Settings> {
+  for (const [name, content] of Object.entries(pki)) await writePrivateFile(join(paths.pki, basename(name)), content);
+  const settings: Record<string, string | readonly string[]> = {};
+  for (const name of settingNames.filter((key) => key in files)) {
+    const copies = (files[name] ?? []).map((content, i) => ({
+      content,
+      file: join(paths.pki, isList(name) ? `${name}-${i}` : name),
+    }));
+    for (const { file, content } of copies) await writePrivateFile(file, Buffer.from(content, "base64"));
+    settings[name] = isList(name) ? copies.map(({ file }) => file) : join(paths.pki, name);
+  }
+  return settings;
+}
+
+async function reopen(host: Host, options: HostOptions, context: HostContext): Promise<Host> {
+  const { paths, spec } = host;
+  if (spec.joining === true && !existsSync(paths.secret)) {
+    throw new CommandFailure("a previous join was interrupted before it stored its credentials", {
+      remedy: `delete ${paths.root} and join again`,
+    });
+  }
+  const settings = mergeSettings(
+    { ...spec.settings, name: spec.name, "advertise-address": spec.address },
+    options.settings,
+  );
+  const supervisor = new SupervisorClient(paths);
+  if ((await supervisor.status()) !== undefined)
+    throw new CommandFailure(`the ${spec.role} in ${paths.root} is already running`, { remedy: "stop it first" });
+  if (await supervisor.hasLeftOvers()) {
+    context.say("stopping the processes that a killed supervisor left running");
+    await supervisor.shutDown();
+  }
+  await preflight({ ...spec, settings }, paths, context);
+  if (JSON.stringify(settings) !== JSON.stringify(spec.settings)) await host.update({ settings });
+  if (options.rejoin) await setStoreAside(host, context);
+  if (spec.role === "agent" && options.joinUrl !== undefined) {
+    await registerAgain(host, options).catch((error: unknown) =>
+      context.say(`continuing with the stored credentials: ${messageOf(error)}`),
+    );
+  }
+  return host;
+}
+
+/** A restore may have dropped the agent's record. With its record intact, this changes nothing. */
+async function registerAgain(host: Host, options: HostOptions): Promise<void> {
+  const token = await options.readToken();
+  if (token === undefined) return;
+  await host.call("join", { role: "agent", address: host.spec.address, token: token.bootstrap.token });
+  host.mustConfirm = true;
+}
+
+/** Prepares a server to join as a new, empty member, after a restore, a recovery or its removal. */
+async function setStoreAside(host: Host, context: HostContext): Promise<void> {
+  const { paths, spec } = host;
+  const servers = await whenAvailable({ ...context, timeoutMs: contactTimeoutMs }, () => host.fetchServers());
+  if (servers.some(({ name }) => name === spec.name)) {
+    return context.say(
+      `--rejoin has no effect: ${spec.name} is a member; to discard its store, run \`triarch member remove ${spec.name}\` first`,
+    );
+  }
+  if (existsSync(paths.store)) {
+    const kept = `${paths.store}.before-rejoin-${new Date().toISOString().replaceAll(/[:.]/g, "-")}`;
+    await rename(paths.store, kept);
+    context.say(`the previous store is kept in ${kept}`);
+  }
+  await host.update({ servers, store: undefined, learner: undefined, joining: undefined });
+}
