@@ -17,7 +17,11 @@ export function registerHostCommands(program: Command): void {
 }
 
 function hostCommand(parent: Command, role: keyof typeof roles): Command {
-  const command = parent.command(role).description(roles[role]);
+  return addHostFlags(parent.command(role).description(roles[role]), role);
+}
+
+/** Adds every flag of `server` or `agent`. */
+export function addHostFlags(command: Command, role: keyof typeof roles): Command {
   if (role === "server") {
     command
       .option("--cluster-init", "create a cluster, unless the data directory already has one")

@@ -1,6 +1,7 @@
 import { Command } from "commander";
 import { releaseSignals } from "./action.ts";
 import { registerDrillCommands } from "./drill.ts";
+import { registerHostAdminCommands } from "./host-admin.ts";
 import { registerHostCommands } from "./host.ts";
 import { registerLocalCommands } from "./local.ts";
 import { registerMemberCommands } from "./member.ts";
@@ -18,6 +19,7 @@ export function buildProgram(): Command {
 
   registerLocalCommands(program);
   registerHostCommands(program);
+  registerHostAdminCommands(program);
   registerSnapshotCommands(program);
   registerMemberCommands(program);
   registerWalCommands(program);

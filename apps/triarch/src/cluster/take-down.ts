@@ -1,30 +1,40 @@
 import { dockerClient, dockerVersion, tryCommand } from "@triarch/machine";
 import { tearDownNetwork } from "../network/host-network.ts";
 import { programCommand } from "../programs.ts";
-import type { ClusterSpec } from "./cluster-spec.ts";
+import type { ClusterPaths, ClusterSpec } from "./cluster-spec.ts";
+import { flagArguments } from "./component-flags.ts";
+import { localTopology } from "./local-topology.ts";
+import type { Topology } from "./topology.ts";
 
-/** Label on every container that a cluster's kubelets make. */
-const clusterLabel = "triarch.dev/cluster";
-
-/** Takes away what processes leave on the machine by design: containers, iptables rules, namespaces, the bridge. */
-export async function takeDown(spec: ClusterSpec): Promise<void> {
+/** Removes what a stopped local cluster leaves on the machine: containers, iptables rules, namespaces and the bridge. */
+export async function takeDown(spec: ClusterSpec, paths: ClusterPaths): Promise<void> {
   if (spec.runtime !== "docker") return;
-  const docker = dockerClient();
-  if ((await dockerVersion(docker)) !== undefined) {
-    const containers = await docker.listContainers({
-      all: true,
-      filters: { label: [`${clusterLabel}=${spec.clusterId}`] },
-    });
-    await Promise.all(
-      containers.map((one) =>
-        docker
-          .getContainer(one.Id)
-          .remove({ force: true, v: true })
-          .catch(() => undefined),
-      ),
-    );
-  }
-  const [file, ...args] = programCommand("kube-proxy");
-  await tryCommand(file, [...args, "--cleanup", "--host"], { timeoutMs: 30_000 });
+  await cleanUpNodes(localTopology(spec, paths));
   await tearDownNetwork(spec);
+}
+
+/** Removes the containers, mounts, rules and routes of this machine's stopped nodes. */
+export async function cleanUpNodes({ runtime, clusterId, workers, hostProxy }: Topology): Promise<void> {
+  if (runtime !== "docker") return;
+  await Promise.all(
+    workers.map(async ({ name, dataDir, enter }) => {
+      const flags = flagArguments({ "data-dir": dataDir, "cluster-id": clusterId, "node-name": name });
+      await run([...enter, ...programCommand("kubelet"), "cleanup", ...flags]);
+      await removeContainers([`triarch.dev/cluster=${clusterId}`, `triarch.dev/node=${name}`]);
+      if (enter.length === 0) await run([...programCommand("kube-proxy"), "--cleanup"]);
+    }),
+  );
+  if (hostProxy !== undefined) await run([...programCommand("kube-proxy"), "--cleanup", "--host"]);
+}
+
+/** Covers the case that the kubelet's own cleanup cannot run, because a reboot removed its namespace. */
+async function removeContainers(label: string[]): Promise<void> {
+  const docker = dockerClient();
+  if ((await dockerVersion(docker)) === undefined) return;
+  const containers = await docker.listContainers({ all: true, filters: { label } });
+  await Promise.allSettled(containers.map(({ Id }) => docker.getContainer(Id).remove({ force: true, v: true })));
+}
+
+async function run([file = "", ...args]: readonly string[]): Promise<void> {
+  await tryCommand(file, args, { timeoutMs: 90_000 });
 }

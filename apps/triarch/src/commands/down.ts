@@ -1,6 +1,7 @@
 import { rm } from "node:fs/promises";
-import { clusterPaths, requireClusterSpec } from "../cluster/cluster-spec.ts";
-import { takeDown } from "../cluster/take-down.ts";
+import { requireDataDirectory } from "../data-dir/data-directory.ts";
+import { topologyOf } from "../data-dir/topology-of.ts";
+import { cleanUpNodes, takeDown } from "../cluster/take-down.ts";
 import { terminalProgress } from "../output/progress.ts";
 import { SupervisorClient } from "../supervisor/supervisor-client.ts";
 
@@ -11,10 +12,12 @@ export interface DownOptions {
 
 export async function downCommand(options: DownOptions): Promise<number> {
   const progress = terminalProgress();
-  const paths = clusterPaths(options.dataDir);
-  const spec = await requireClusterSpec(paths);
+  const directory = await requireDataDirectory(options.dataDir, ["local", "server", "agent"]);
+  const { kind, spec, paths } = directory;
   await progress.step("Stopping processes", () => new SupervisorClient(paths).shutDown());
-  await progress.step("Removing containers and networks", () => takeDown(spec));
+  await progress.step("Removing containers and networks", () =>
+    kind === "local" ? takeDown(spec, paths) : cleanUpNodes(topologyOf(directory)),
+  );
   if (options.deleteData === true) {
     await progress.step(
       "Deleting data",
@@ -22,7 +25,7 @@ export async function downCommand(options: DownOptions): Promise<number> {
       () => paths.root,
     );
   } else {
-    console.log(`The data stays in ${paths.root}; \`triarch up\` brings the cluster back.`);
+    console.log(`The data stays in ${paths.root}; \`triarch ${kind === "local" ? "up" : kind}\` starts it again.`);
   }
   return 0;
 }

@@ -1,9 +1,11 @@
-// Who belongs to the cluster: `triarch member list|add|promote|remove|replace` and `triarch move-leader`.
+// `triarch member list|add|promote|remove|replace` and `triarch move-leader`.
 import { stringify } from "yaml";
-import { clusterPaths, readClusterSpec, requireClusterSpec, type MasterSpec } from "../cluster/cluster-spec.ts";
+import type { MasterSpec } from "../cluster/cluster-spec.ts";
+import { requireDataDirectory } from "../data-dir/data-directory.ts";
 import { CommandFailure } from "../errors.ts";
 import { findMember, MemberAccess, type AccessOptions, type ClusterView, type MemberView } from "../members/access.ts";
 import { addLocalMember, removeLocalMember, replaceLocalMember, type LocalCluster } from "../members/local-members.ts";
+import { removeServer } from "../members/server-members.ts";
 import { terminalProgress } from "../output/progress.ts";
 import { renderTable } from "../output/table.ts";
 
@@ -51,16 +53,25 @@ export async function memberRemoveCommand(
   options: MemberRemoveOptions,
   signal: AbortSignal,
 ): Promise<number> {
-  const local = options.endpoints === undefined ? await localCluster(options, signal) : undefined;
+  const directory = await directoryOf(options);
+  if (directory?.kind !== "local" && options.deleteData === true) {
+    throw new CommandFailure("--delete-data applies only to a local cluster", {
+      remedy: "run `triarch down --delete-data` on the removed host",
+      exitCode: 2,
+    });
+  }
+  const local = directory?.kind === "local" ? await localCluster(options, signal) : undefined;
   const access = local?.access ?? (await MemberAccess.open(options));
   const master = local?.spec.masters.find((one) => one.name === nameOrId || one.memberId === nameOrId);
   if (local !== undefined && master !== undefined) {
     await removeLocalMember(local, master, { deleteData: options.deleteData === true });
+  } else if (directory?.kind === "server") {
+    await removeServer(directory, access, findMember(await access.view(), nameOrId));
   } else {
     const { id } = findMember(await access.view(), nameOrId);
     await access.ask((client) => client.memberRemove(id));
   }
-  // A removed master's port is gone: whoever is left knows.
+  // The endpoints are read again, without the removed master.
   print(await (await MemberAccess.open(options)).view(), options.output);
   return 0;
 }
@@ -82,7 +93,8 @@ export async function moveLeaderCommand(nameOrId: string | undefined, options: M
   const access = await MemberAccess.open(options);
   const view = await access.view();
   const leader = view.members.find(({ role }) => role === "leader");
-  if (leader === undefined) throw new CommandFailure("no member leads now", { remedy: "see `triarch member list`" });
+  if (leader === undefined)
+    throw new CommandFailure("the cluster has no leader", { remedy: "see `triarch member list`" });
   const target = nameOrId === undefined ? furthestFollower(view) : findMember(view, nameOrId);
   if (target.role === "learner" || target.role === "unstarted") {
     throw new CommandFailure(`${target.name} does not vote, so it cannot lead`, { remedy: "promote it first" });
@@ -103,7 +115,7 @@ export async function moveLeaderCommand(nameOrId: string | undefined, options: M
 function furthestFollower({ members }: ClusterView): MemberView {
   const followers = members.filter(({ role }) => role === "follower");
   const [best] = followers.sort((left, right) => (left.lag ?? 0) - (right.lag ?? 0));
-  if (best === undefined) throw new CommandFailure("there is no other voting member that answers");
+  if (best === undefined) throw new CommandFailure("no other voting member is reachable");
   return best;
 }
 
@@ -119,7 +131,7 @@ async function addElsewhere(name: string, options: MemberAddOptions): Promise<nu
   const { member } = await access.ask((client) => client.memberAdd({ peerUrls: [peerUrl], isLearner: true }));
   const { clusterId, members } = await access.view();
   const id = member?.id ?? 0n;
-  const spec = options.endpoints === undefined ? await readClusterSpec(clusterPaths(options.dataDir)) : undefined;
+  const spec = (await directoryOf(options))?.spec;
   const initialCluster = Object.fromEntries(
     members.map((one) => [
       one.id === id ? name : one.name,
@@ -152,6 +164,10 @@ async function addElsewhere(name: string, options: MemberAddOptions): Promise<nu
   return 0;
 }
 
+async function directoryOf({ endpoints, dataDir }: AccessOptions) {
+  return endpoints === undefined ? requireDataDirectory(dataDir, ["local", "server"]) : undefined;
+}
+
 async function localCluster(
   options: AccessOptions & { readonly logLevel: string },
   signal: AbortSignal,
@@ -162,8 +178,14 @@ async function localCluster(
       exitCode: 2,
     });
   }
-  const paths = clusterPaths(options.dataDir);
-  const spec = await requireClusterSpec(paths);
+  const { kind, spec, paths } = await requireDataDirectory(options.dataDir, ["local", "server"]);
+  if (kind === "server") {
+    throw new CommandFailure("a server joins from its own machine", {
+      remedy:
+        "run `triarch member remove NAME` for a lost server, then `triarch token create --role server` and the command that it prints",
+      exitCode: 2,
+    });
+  }
   const access = await MemberAccess.open(options);
   return { spec, paths, access, progress: terminalProgress(), signal, logLevel: options.logLevel };
 }

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 import colours from "picocolors";
-import { clusterPaths, requireClusterSpec } from "../cluster/cluster-spec.ts";
+import { requireDataDirectory } from "../data-dir/data-directory.ts";
 import { renderTable } from "../output/table.ts";
 import { collectStatus, type ClusterStatus } from "../status/collect.ts";
 import { snapshotLine } from "../status/snapshots.ts";
@@ -11,18 +11,21 @@ export interface StatusOptions {
   readonly watch?: boolean;
 }
 
-/** Time between looks with `--watch`. */
+/** Refresh interval of `--watch`. */
 const watchIntervalMs = 1_000;
 
 export async function statusCommand(options: StatusOptions, signal: AbortSignal): Promise<number> {
-  const paths = clusterPaths(options.dataDir);
-  const spec = await requireClusterSpec(paths);
   for (;;) {
+    const { kind, spec, paths } = await requireDataDirectory(options.dataDir, ["local", "server", "agent"]);
     const status = await collectStatus(spec, paths);
     const text = options.output === "json" ? JSON.stringify(status, undefined, 2) : renderStatus(status);
     if (options.watch === true && process.stdout.isTTY) process.stdout.write("\u001b[H\u001b[2J");
     console.log(text);
-    if (options.watch !== true || signal.aborted) return status.members.some((one) => one.role === "leader") ? 0 : 1;
+    const isUp =
+      kind === "agent"
+        ? status.processes.length > 0 && status.nodes[0]?.ready
+        : status.members.some(({ role }) => role === "leader");
+    if (options.watch !== true || signal.aborted) return isUp ? 0 : 1;
     await delay(watchIntervalMs, undefined, { signal }).catch(() => undefined);
     if (signal.aborted) return 0;
   }
@@ -53,7 +56,7 @@ export function renderStatus(status: ClusterStatus): string {
     ]),
   );
   const nodes = renderTable(
-    ["NODE", "STATUS", "ADDRESS", "PODS", "RUNTIME"],
+    ["NODE", "STATUS", "ADDRESS", "POD CIDR", "RUNTIME"],
     status.nodes.map((one) => [
       one.name,
       one.ready ? colours.green("Ready") : colours.red("NotReady"),
@@ -62,7 +65,8 @@ export function renderStatus(status: ClusterStatus): string {
       one.runtime,
     ]),
   );
-  const parts = [`cluster ${status.clusterId}, runtime ${status.runtime}`, members];
+  const parts = [`cluster ${status.clusterId}, runtime ${status.runtime}`];
+  if (status.members.length > 0) parts.push(members);
   if (status.components.length > 0) parts.push(components);
   if (status.nodes.length > 0) parts.push(nodes);
   const snapshots = status.snapshots === undefined ? undefined : snapshotLine(status.snapshots, Date.now());

@@ -21,10 +21,10 @@ import { waitFor } from "../cluster/wait.ts";
 import { CommandFailure } from "../errors.ts";
 import { bridgeName, bridgesPresent, setUpNetwork, tearDownNetwork } from "../network/host-network.ts";
 import { terminalProgress, type Progress } from "../output/progress.ts";
-import { mergeSettings, settingsFromFlags } from "../settings/parse-settings.ts";
+import { mergeSettings, requireFiles, settingsFromFlags } from "../settings/parse-settings.ts";
 import { settingsOf } from "../settings/settings.ts";
 import { requireDataDirectory } from "../data-dir/data-directory.ts";
-import { collectStatus, memberStatuses } from "../status/collect.ts";
+import { componentsAndNodes, memberStatuses } from "../status/collect.ts";
 import { startSupervisor, SupervisorClient } from "../supervisor/supervisor-client.ts";
 
 export interface UpOptions {
@@ -51,12 +51,19 @@ export async function upCommand(options: UpOptions, signal: AbortSignal): Promis
   if (known !== undefined) requireSameShape(known, options);
   const supervisor = new SupervisorClient(paths);
   if ((await supervisor.status()) !== undefined) {
+    if (JSON.stringify(settings) !== JSON.stringify(known?.settings ?? {})) {
+      throw new CommandFailure("the cluster is running with other settings", {
+        remedy: "run `triarch down`, then repeat this command",
+      });
+    }
     console.log(
-      `This cluster is running already. See \`triarch status\`, end it with \`triarch down\`.\n\n${nextSteps(paths)}`,
+      `This cluster is running already. See \`triarch status\`, stop it with \`triarch down\`.\n\n${nextSteps(paths)}`,
     );
     return 0;
   }
-  if (await supervisor.hasLeftOvers()) await supervisor.shutDown();
+  await requireFiles(settings);
+  if (await supervisor.hasLeftOvers())
+    await progress.step("Stopping unsupervised processes", () => supervisor.shutDown());
 
   const runtime = await prepareMachine(
     { wanted: options.runtime ?? known?.runtime, systemPackages: options.systemPackages, paths },
@@ -64,7 +71,7 @@ export async function upCommand(options: UpOptions, signal: AbortSignal): Promis
   );
   if (known !== undefined && known.runtime !== runtime) {
     throw new CommandFailure(
-      `the cluster in ${paths.root} has the ${known.runtime} runtime, which this machine does not offer now`,
+      `the cluster in ${paths.root} has the ${known.runtime} runtime, which this machine cannot run now`,
     );
   }
   const spec = { ...(known ?? newClusterSpec({ ...defaults, ...definedShape(options), runtime })), settings };
@@ -91,9 +98,9 @@ export async function upCommand(options: UpOptions, signal: AbortSignal): Promis
   try {
     await bringUp(spec, paths, options, progress, signal);
   } catch (error) {
-    progress.note("taking everything down again; the data stays");
+    progress.note("stopping the cluster; the data stays");
     await handle.stop();
-    await takeDown(spec);
+    await takeDown(spec, paths);
     if (signal.aborted) return 130;
     throw error;
   }
@@ -109,7 +116,7 @@ export async function upCommand(options: UpOptions, signal: AbortSignal): Promis
   ]);
   await progress.step("Stopping", async () => {
     await handle.stop();
-    await takeDown(spec);
+    await takeDown(spec, paths);
   });
   return 0;
 }
@@ -160,13 +167,13 @@ async function bringUp(
       "Scheduler and controller manager",
       (step) =>
         waitFor(wait(step, ["scheduler", "controller-manager"]), async () => {
-          const { components } = await collectStatus(spec, paths);
+          const { components } = await componentsAndNodes(client);
           // What a former run left in the store does not count.
           const without = components.filter((one) => !isFresh(one.renewedAt, startedAtMs)).map((one) => one.name);
           if (components.length === 0) return { missing: "waiting for the API" };
           return without.length > 0 ? { missing: `${without.join(", ")} has no leader` } : { done: components };
         }),
-      (components) => components.map((one) => `${one.holder} leads`).join(", "),
+      (components) => components.map((one) => `${one.holder.split("_")[0]} leads`).join(", "),
     );
     await progress.step(
       `${spec.workers.length} workers`,
@@ -177,7 +184,7 @@ async function bringUp(
             spec.workers.map((one) => one.name),
           ),
           async () => {
-            const { nodes } = await collectStatus(spec, paths);
+            const { nodes } = await componentsAndNodes(client);
             const ready = nodes.filter((node) => node.ready && isFresh(node.renewedAt, startedAtMs));
             return ready.length < spec.workers.length
               ? { missing: `${ready.length} of ${spec.workers.length} ready` }
@@ -216,7 +223,7 @@ async function startExample(
     (state) => `${state.available} replicas available`,
   );
   if (spec.runtime !== "docker") {
-    progress.note("hollow containers serve nothing: the example's Service is not asked");
+    progress.note("hollow containers serve nothing: the example's Service is not tested");
     return;
   }
   await progress.step(
@@ -235,10 +242,10 @@ function nextSteps(paths: ClusterPaths): string {
     [`export KUBECONFIG=${paths.kubeconfig}`, ""],
     ["kubectl get nodes,pods,services -o wide", "the cluster"],
     ["kubectl scale deployment hello --replicas 6", "work for the scheduler"],
-    ["npx triarch status", "members, leader, nodes"],
-    ["npx triarch drill run leader-kill", "kill the leading master under load, measured"],
-    [`. ${paths.etcdEnv} && etcdctl endpoint status -w table`, "the store beneath"],
-    ["npx triarch down", "stop everything (--delete-data: and forget it)"],
+    ["triarch status", "members, leader, nodes"],
+    ["triarch drill run leader-kill", "kill the leading master under load, measured"],
+    [`. ${paths.etcdEnv} && etcdctl endpoint status -w table`, "the store"],
+    ["triarch down", "stop everything (--delete-data: also delete the data)"],
   ] as const;
   const shown = lines.map(([command, what]) =>
     `  ${command.padEnd(46)} ${what === "" ? "" : colours.dim(`# ${what}`)}`.trimEnd(),
@@ -279,7 +286,7 @@ async function requireNoOtherNetwork(spec: ClusterSpec): Promise<void> {
   throw new CommandFailure(
     `another triarch cluster with containers (${others.join(", ")}) uses this machine's node network`,
     {
-      remedy: "only one at a time: end it with `triarch down` and its --data-dir, or use --runtime hollow",
+      remedy: "only one at a time: stop it with `triarch down` and its --data-dir, or use --runtime hollow",
     },
   );
 }

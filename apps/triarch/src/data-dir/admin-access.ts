@@ -47,9 +47,9 @@ export function connectWith(
 }
 
 /** Every master, as reached from this machine. */
-export function serversOf(directory: SupervisedDirectory): readonly ServerEndpoint[] {
-  if (directory.kind !== "local") return directory.spec.servers;
-  return directory.spec.masters.map((master) => ({
+export function serversOf({ spec }: Pick<SupervisedDirectory, "spec">): readonly ServerEndpoint[] {
+  if ("role" in spec) return spec.servers;
+  return spec.masters.map((master) => ({
     name: master.name,
     apiUrl: `https://127.0.0.1:${master.apiPort}`,
     etcdUrl: etcdUrlOf(master),

@@ -1,34 +1,22 @@
-// What `triarch status` shows: each member's own words over the etcd port, the holders of the leader elections and the
-// nodes over the API. A part that does not answer is shown as such; nothing here waits longer than two seconds.
-import { readFile } from "node:fs/promises";
+// Collects what `triarch status` shows: processes from the supervisor, members from the etcd ports, and Lease holders and
+// nodes from the API. A part that does not respond within two seconds is reported as a problem.
 import type { Lease, Node } from "@triarch/apimachinery";
-import { seededRng, systemClock } from "@triarch/base";
-import { kubeClientFromFile, resourceRefs } from "@triarch/client";
+import { resourceRefs, type KubeClient } from "@triarch/client";
 import { connectEtcd } from "@triarch/etcd-grpc";
-import { keyPairPaths } from "@triarch/pki";
-import { join } from "node:path";
-import type { ClusterPaths, ClusterSpec, MasterSpec } from "../cluster/cluster-spec.ts";
+import { certificateStates } from "../cluster/certificate-states.ts";
+import type { ClusterPaths, ClusterSpec } from "../cluster/cluster-spec.ts";
+import { kubeconfigOf } from "../cluster/identities.ts";
+import type { Topology } from "../cluster/topology.ts";
+import { connectWith, etcdTls, serversOf } from "../data-dir/admin-access.ts";
+import { topologyOf } from "../data-dir/topology-of.ts";
 import { messageOf } from "../errors.ts";
-import { SupervisorClient } from "../supervisor/supervisor-client.ts";
-import { readSchedule, type ScheduleReport } from "./snapshots.ts";
+import type { HostSpec } from "../host/host-spec.ts";
 import type { ProcessStatus } from "../supervisor/process-spec.ts";
+import { SupervisorClient } from "../supervisor/supervisor-client.ts";
+import { memberProblems, queryMembers, responseTimeoutMs, type MemberStatus } from "./members.ts";
+import type { ScheduleReport } from "./snapshots.ts";
 
-const answerTimeoutMs = 2_000;
-
-export interface MemberStatus {
-  readonly name: string;
-  /** Hex, as etcdctl shows it; empty while unreachable. */
-  readonly id: string;
-  readonly pid: number | null;
-  readonly role: "leader" | "follower" | "learner" | "unreachable";
-  readonly term: number;
-  readonly revision: number;
-  readonly appliedIndex: number;
-  /** Entries behind the member that is furthest. */
-  readonly lag: number;
-  readonly apiUrl: string;
-  readonly etcdUrl: string;
-}
+export { etcdTls, type MemberStatus };
 
 export interface ClusterStatus {
   readonly clusterId: string;
@@ -45,30 +33,67 @@ export interface ClusterStatus {
     readonly renewedAt: string;
   }[];
   readonly processes: readonly Pick<ProcessStatus, "name" | "pid" | "state" | "restarts">[];
-  /** Undefined: nobody could be asked. */
+  /** Undefined: no member responded. */
   readonly snapshots: ScheduleReport | undefined;
-  /** What could not be asked, and why. */
+  /** What is wrong, with the remedy. */
   readonly problems: readonly string[];
 }
 
-export async function collectStatus(spec: ClusterSpec, paths: ClusterPaths): Promise<ClusterStatus> {
+/** An agent's status has only its processes and its own node. */
+export async function collectStatus(spec: ClusterSpec | HostSpec, paths: ClusterPaths): Promise<ClusterStatus> {
   const problems: string[] = [];
-  const processes = (await new SupervisorClient(paths).status()) ?? [];
-  if (processes.length === 0)
-    problems.push("no supervisor answers: the cluster is not running (start it with `triarch up`)");
-  const members = await memberStatuses(spec, paths, processes, problems);
-  const { components, nodes } = await apiStatus(paths, members, problems);
-  const snapshots = await snapshotStatus(paths, members, problems);
+  const topology = topologyOf({ spec, paths });
+  const processes = await processStatuses(paths, "role" in spec ? spec.role : "up", problems);
+  const isAgent = topology.masters.length === 0;
+  const isStopped = processes.length === 0 && !("role" in spec);
+  const members = isAgent ? [] : await memberStatuses(spec, paths, processes, isStopped ? [] : problems);
+  const hasLeader = members.some(({ role }) => role === "leader");
+  const [{ components = [], nodes = [] } = {}, snapshots] = await Promise.all([
+    isAgent || hasLeader ? apiStatus(topology, problems) : undefined,
+    snapshotStatus(paths, members, problems),
+  ]);
+  problems.push(...(await certificateProblems(topology, Date.now())));
   return {
     clusterId: spec.clusterId,
-    runtime: spec.runtime,
+    runtime: topology.runtime,
     members,
     components,
     nodes,
-    processes: processes.map(({ name, pid, state, restarts }) => ({ name, pid, state, restarts })),
+    processes,
     snapshots,
     problems,
   };
+}
+
+async function processStatuses(
+  paths: ClusterPaths,
+  command: string,
+  problems: string[],
+): Promise<ClusterStatus["processes"]> {
+  const supervisor = new SupervisorClient(paths);
+  const supervised = await supervisor.status();
+  if (supervised !== undefined) {
+    for (const { name, state, lastExit, logFile } of supervised)
+      if (state === "backoff") problems.push(`${name} exited (${lastExit}); see ${logFile}`);
+    return supervised.map(({ name, pid, state, restarts }) => ({ name, pid, state, restarts }));
+  }
+  const orphans = await supervisor.liveProcesses();
+  problems.push(
+    orphans.length === 0
+      ? `triarch is not running in ${paths.root}; start it with \`triarch ${command}\``
+      : `the supervisor is gone, and ${orphans.length} processes are still running unsupervised; \`triarch ${command}\` restarts them and \`triarch down\` stops them`,
+  );
+  return orphans.map(({ name, pid }) => ({ name, pid, state: "running", restarts: 0 }));
+}
+
+async function certificateProblems(topology: Topology, nowMs: number): Promise<readonly string[]> {
+  const graceMs = 60_000;
+  const overdue = (await certificateStates(topology, nowMs)).filter(
+    ({ state, renewsAtMs }) => state === "expired" || (state === "due" && nowMs > renewsAtMs + graceMs),
+  );
+  return overdue.length === 0
+    ? []
+    : [`${overdue.length} certificates are expired or overdue for renewal; see \`triarch certs check\``];
 }
 
 async function snapshotStatus(
@@ -76,10 +101,11 @@ async function snapshotStatus(
   members: readonly MemberStatus[],
   problems: string[],
 ): Promise<ScheduleReport | undefined> {
-  const member = members.find(({ role }) => role === "leader" || role === "follower");
+  const member = members.find(({ role }) => role === "leader");
   if (member === undefined) return undefined;
-  const client = connectEtcd({ url: member.etcdUrl, tls: await etcdTls(paths), timeoutMs: answerTimeoutMs });
+  const client = connectEtcd({ url: member.etcdUrl, tls: await etcdTls(paths), timeoutMs: responseTimeoutMs });
   try {
+    const { readSchedule } = await import("./snapshots.ts");
     return await readSchedule(client);
   } catch (error) {
     problems.push(`the snapshot schedule cannot be read: ${messageOf(error)}`);
@@ -89,112 +115,77 @@ async function snapshotStatus(
   }
 }
 
-export async function etcdTls(paths: ClusterPaths): Promise<{ caPem: string; certificatePem: string; keyPem: string }> {
-  const client = keyPairPaths(paths.pki, "etcd-client");
-  const [caPem, certificatePem, keyPem] = await Promise.all([
-    readFile(join(paths.pki, "etcd-ca.crt"), "utf8"),
-    readFile(client.certificateFile, "utf8"),
-    readFile(client.keyFile, "utf8"),
-  ]);
-  return { caPem, certificatePem, keyPem };
-}
-
+/** Queries the members and appends what is wrong with them to `problems`. */
 export async function memberStatuses(
-  spec: ClusterSpec,
+  spec: ClusterSpec | HostSpec,
   paths: ClusterPaths,
-  processes: readonly ProcessStatus[],
+  processes: ClusterStatus["processes"],
   problems: string[],
 ): Promise<readonly MemberStatus[]> {
-  const tls = await etcdTls(paths);
-  const asked = await Promise.all(
-    spec.masters.map(async (master) => {
-      const pid = processes.find((one) => one.name === master.name)?.pid ?? null;
-      const url = `https://127.0.0.1:${master.etcdPort}`;
-      const client = connectEtcd({ url, tls, timeoutMs: answerTimeoutMs });
-      try {
-        return { master, pid, answer: await client.status() };
-      } catch (error) {
-        problems.push(`${master.name} does not answer: ${messageOf(error)}`);
-        return { master, pid, answer: undefined };
-      } finally {
-        await client.close();
-      }
-    }),
+  const { masters } = topologyOf({ spec, paths });
+  const pidOf = (member: string): number | undefined => {
+    const master = masters.find(({ name }) => name === member);
+    return processes.find(({ name }) => name === master?.process)?.pid;
+  };
+  const members = await queryMembers(serversOf({ spec }), await etcdTls(paths), pidOf);
+  problems.push(...memberProblems(members));
+  return members;
+}
+
+type ApiStatus = Pick<ClusterStatus, "components" | "nodes">;
+
+async function apiStatus({ paths, masters, workers }: Topology, problems: string[]): Promise<ApiStatus | undefined> {
+  const name = masters.length === 0 ? workers[0]?.name : undefined;
+  const client = await connectWith(
+    kubeconfigOf(paths, name === undefined ? "admin" : `${name}-kubelet`),
+    "triarch-status",
+    responseTimeoutMs,
   );
-  const furthest = Math.max(0, ...asked.map(({ answer }) => answer?.raftIndex ?? 0));
-  return asked.map(({ master, pid, answer }) => {
-    const urls = memberUrls(master);
-    if (answer === undefined) {
-      return {
-        name: master.name,
-        id: "",
-        pid,
-        role: "unreachable",
-        term: 0,
-        revision: 0,
-        appliedIndex: 0,
-        lag: 0,
-        ...urls,
-      };
-    }
-    const memberId = answer.header?.memberId ?? 0n;
-    const role = answer.isLearner ? "learner" : answer.leader === memberId ? "leader" : "follower";
-    return {
-      name: master.name,
-      id: memberId.toString(16),
-      pid,
-      role,
-      term: answer.raftTerm,
-      revision: answer.header?.revision ?? 0,
-      appliedIndex: answer.raftAppliedIndex,
-      lag: Math.max(0, furthest - answer.raftAppliedIndex),
-      ...urls,
-    };
-  });
-}
-
-function memberUrls(master: MasterSpec): { apiUrl: string; etcdUrl: string } {
-  return { apiUrl: `https://127.0.0.1:${master.apiPort}`, etcdUrl: `https://127.0.0.1:${master.etcdPort}` };
-}
-
-async function apiStatus(
-  paths: ClusterPaths,
-  members: readonly MemberStatus[],
-  problems: string[],
-): Promise<Pick<ClusterStatus, "components" | "nodes">> {
-  if (members.every((member) => member.role === "unreachable")) return { components: [], nodes: [] };
-  const client = await kubeClientFromFile(paths.kubeconfig, {
-    clock: systemClock,
-    rng: seededRng(process.pid),
-    userAgent: "triarch-status",
-    requestTimeoutMs: answerTimeoutMs,
-  });
   try {
-    const [leases, nodeLeases, nodes] = await Promise.all([
-      client.list<Lease>(resourceRefs.leases, { namespace: "kube-system" }),
-      client.list<Lease>(resourceRefs.leases, { namespace: "kube-node-lease" }),
-      client.list<Node>(resourceRefs.nodes),
+    if (name === undefined) return await componentsAndNodes(client);
+    const [node, lease] = await Promise.all([
+      client.get<Node>(resourceRefs.nodes, { name }),
+      client.get<Lease>(resourceRefs.leases, { namespace: "kube-node-lease", name }),
     ]);
-    const renewed = new Map(nodeLeases.items.map((one) => [one.metadata?.name, one.spec?.renewTime ?? ""]));
-    const elected = ["kube-scheduler", "kube-controller-manager"];
-    return {
-      components: elected.map((name) => {
-        const lease = leases.items.find((one) => one.metadata?.name === name);
-        return { name, holder: lease?.spec?.holderIdentity ?? "", renewedAt: lease?.spec?.renewTime ?? "" };
-      }),
-      nodes: nodes.items.map((node) => ({
-        name: node.metadata?.name ?? "",
-        ready: node.status?.conditions?.some((one) => one.type === "Ready" && one.status === "True") ?? false,
-        internalIp: node.status?.addresses?.find((one) => one.type === "InternalIP")?.address ?? "",
-        podCidr: node.spec?.podCIDR ?? "",
-        runtime: node.status?.nodeInfo?.containerRuntimeVersion ?? "",
-        renewedAt: renewed.get(node.metadata?.name) ?? "",
-      })),
-    };
+    return { components: [], nodes: [nodeStatus(node, lease)] };
   } catch (error) {
-    problems.push(`the API does not answer: ${messageOf(error)}`);
-    return { components: [], nodes: [] };
+    problems.push(`cannot read from the API: ${messageOf(error)}`);
+    return undefined;
   } finally {
     await client.close();
   }
+}
+
+/** The holders of the components' Leases, and every node. */
+export async function componentsAndNodes(client: KubeClient): Promise<ApiStatus> {
+  const leasesIn = async (namespace: string) =>
+    new Map(
+      (await client.list<Lease>(resourceRefs.leases, { namespace })).items.map((lease) => [
+        lease.metadata?.name,
+        lease,
+      ]),
+    );
+  const [leases, nodeLeases, nodes] = await Promise.all([
+    leasesIn("kube-system"),
+    leasesIn("kube-node-lease"),
+    client.list<Node>(resourceRefs.nodes),
+  ]);
+  return {
+    components: ["kube-scheduler", "kube-controller-manager"].map((name) => {
+      const spec = leases.get(name)?.spec;
+      return { name, holder: spec?.holderIdentity ?? "", renewedAt: spec?.renewTime ?? "" };
+    }),
+    nodes: nodes.items.map((node) => nodeStatus(node, nodeLeases.get(node.metadata?.name))),
+  };
+}
+
+function nodeStatus({ metadata, spec, status }: Node, lease: Lease | undefined): ClusterStatus["nodes"][number] {
+  return {
+    name: metadata?.name ?? "",
+    ready: status?.conditions?.find(({ type }) => type === "Ready")?.status === "True",
+    internalIp: status?.addresses?.find(({ type }) => type === "InternalIP")?.address ?? "",
+    podCidr: spec?.podCIDR ?? "",
+    runtime: status?.nodeInfo?.containerRuntimeVersion ?? "",
+    renewedAt: lease?.spec?.renewTime ?? "",
+  };
 }

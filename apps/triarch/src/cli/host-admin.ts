@@ -1,0 +1,62 @@
+import { Argument, Option, type Command } from "commander";
+import { settingTable } from "../settings/settings.ts";
+import { lazy } from "./action.ts";
+import { addHostFlags } from "./host.ts";
+import { dataDir, duration, json } from "./options.ts";
+import { collect, flagSyntax } from "./setting-flags.ts";
+
+/** Registers `kubeconfig`, `certs`, `doctor` and `service`. */
+export function registerHostAdminCommands(program: Command): void {
+  program
+    .command("kubeconfig")
+    .description("print a kubeconfig with a new client certificate")
+    .addOption(dataDir())
+    .option("--user <name>", "user name (default: an administrator)")
+    .option("--group <name>", "group of the user (repeatable)", collect)
+    .addOption(
+      new Option("--ttl <duration>", "lifetime of the certificate")
+        .argParser(duration)
+        .default(duration("365d"), "365d"),
+    )
+    .option("--server <url>", "API address to use, such as a load balancer's")
+    .action(lazy(async () => (await import("../commands/certs.ts")).kubeconfigCommand));
+
+  const certs = program.command("certs").description("inspect and replace this machine's certificates");
+  const subcommand = (name: string, description: string): Command =>
+    certs.command(name).description(description).addOption(dataDir()).addOption(json());
+  subcommand("check", "list expiry dates; exit code 1 if a certificate cannot be used").action(
+    lazy(async () => (await import("../commands/certs.ts")).certsCheckCommand),
+  );
+  subcommand("rotate", "replace all leaf certificates and keys, without a restart").action(
+    lazy(async () => (await import("../commands/certs.ts")).certsRotateCommand),
+  );
+
+  const doctor = program
+    .command("doctor")
+    .description("check this host; the role and settings apply to a host that has not joined yet")
+    .addOption(dataDir())
+    .addOption(json())
+    .addOption(
+      new Option("--role <role>", "intended role (default: a server with a worker)").choices(["server", "agent"]),
+    )
+    .action(lazy(async () => (await import("../commands/doctor.ts")).doctorCommand));
+  for (const name of ["name", "bind-address", "advertise-address", "port", "runtime"] as const)
+    doctor.option(flagSyntax(name), settingTable[name].description);
+
+  registerServiceCommands(program.command("service").description("manage the systemd unit of a server or an agent"));
+}
+
+function registerServiceCommands(service: Command): void {
+  const subcommand = (name: string, description: string): Command =>
+    service
+      .command(name)
+      .description(description)
+      .addArgument(new Argument("[role]", "default: the role that this host has").choices(["server", "agent"]))
+      .option("--unit-dir <dir>", "only change the unit file in this folder, without calling systemctl");
+  const install = subcommand("install", "write, enable and start the unit; takes the flags of `server` or `agent`");
+  addHostFlags(install.option("--dry-run", "print the unit and change nothing"), "server");
+  install.action(lazy(async () => (await import("../commands/service.ts")).serviceInstallCommand));
+  subcommand("uninstall", "stop and remove the unit; the data stays").action(
+    lazy(async () => (await import("../commands/service.ts")).serviceUninstallCommand),
+  );
+}

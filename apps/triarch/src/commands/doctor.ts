@@ -1,0 +1,110 @@
+// `triarch doctor`: checks a host before it joins, or diagnoses one that has.
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
+import { publicKeyPin } from "@triarch/pki";
+import { certificateStates } from "../cluster/certificate-states.ts";
+import { isListening } from "../cluster/ports.ts";
+import { requireDataDirectory, type DirectoryOf, type SupervisedDirectory } from "../data-dir/data-directory.ts";
+import { topologyOf } from "../data-dir/topology-of.ts";
+import { CommandFailure, messageOf } from "../errors.ts";
+import { advisory, check, checkPorts, checkSystem, type Check } from "../host/checks.ts";
+import { outlineOf } from "../host/enroll.ts";
+import type { HostRole } from "../host/host-spec.ts";
+import { discoverCa } from "../join/join-client.ts";
+import { renderTable } from "../output/table.ts";
+import { settingsFromFlags } from "../settings/parse-settings.ts";
+import { settingNames } from "../settings/settings.ts";
+import { SupervisorClient } from "../supervisor/supervisor-client.ts";
+
+interface DoctorOptions {
+  readonly dataDir: string;
+  readonly role?: HostRole;
+  readonly output?: "json";
+}
+
+/** @returns 1 if a check failed */
+export async function doctorCommand(options: DoctorOptions): Promise<number> {
+  const directory = await requireDataDirectory(options.dataDir, ["local", "server", "agent", "empty"]);
+  const checks =
+    directory.kind === "empty" ? await checkNewHost(options, directory.paths.root) : await checkInstalled(directory);
+  const rows = checks.map(({ name, result, detail, remedy }) => [
+    name,
+    result,
+    remedy === undefined ? detail : `${detail}; ${remedy}`,
+  ]);
+  console.log(
+    options.output === "json"
+      ? JSON.stringify({ checks }, undefined, 2)
+      : renderTable(["CHECK", "RESULT", "DETAIL"], rows),
+  );
+  return checks.some(({ result }) => result === "failed") ? 1 : 0;
+}
+
+async function checkNewHost(options: DoctorOptions, root: string): Promise<readonly Check[]> {
+  const settings = { worker: String(options.role === undefined), ...settingsFromFlags(options, settingNames) };
+  const outline = await outlineOf({ role: options.role ?? "server", settings });
+  const identity: Check = { name: "name and address", result: "ok", detail: `${outline.name}, ${outline.address}` };
+  return [identity, ...(await checkPorts(outline)), ...(await checkSystem(outline, root))];
+}
+
+async function checkInstalled(directory: SupervisedDirectory): Promise<readonly Check[]> {
+  const topology = topologyOf(directory);
+  const { root } = directory.paths;
+  const processes = await new SupervisorClient(directory.paths).status();
+  const unusable = (await certificateStates(topology, Date.now())).filter(
+    ({ state }) => state !== "valid" && state !== "due",
+  );
+  const checks = [
+    advisory(
+      check(
+        "supervisor",
+        processes !== undefined,
+        "not running",
+        `start it with \`triarch ${directory.kind === "local" ? "up" : directory.kind}\``,
+      ),
+    ),
+    ...(processes ?? []).map(({ name, state, logFile }) =>
+      check(name, state === "running", `its state is ${state}`, `see ${logFile}`),
+    ),
+    check(
+      "certificates",
+      unusable.length === 0,
+      unusable.map(({ name, state }) => `${name} is ${state}`).join(", "),
+      "run `triarch certs rotate`",
+    ),
+  ];
+  if (directory.kind === "local") {
+    const settings = { ...topology.settings, runtime: topology.runtime };
+    return [...checks, ...(await checkSystem({ role: "agent", name: "local", address: "127.0.0.1", settings }, root))];
+  }
+  const ports = processes === undefined ? await checkPorts(directory.spec) : [];
+  return [...checks, ...ports, ...(await checkSystem(directory.spec, root)), ...(await checkServers(directory))];
+}
+
+/** Each other server has the same CA, a clock that agrees, and open ports. */
+async function checkServers({ spec, paths }: DirectoryOf<"server" | "agent">): Promise<readonly Check[]> {
+  const others = spec.servers.filter(({ name }) => name !== spec.name);
+  return Promise.all(
+    others.map(async ({ name, apiUrl, etcdUrl, peerUrl }) => {
+      try {
+        await discoverCa(apiUrl, publicKeyPin(await readFile(join(paths.pki, "ca.crt"), "utf8")));
+      } catch (error) {
+        return check(
+          `server ${name}`,
+          false,
+          messageOf(error),
+          (error instanceof CommandFailure && error.remedy) || "check the pki folder",
+        );
+      }
+      const closed: string[] = [];
+      for (const url of spec.role === "server" ? [apiUrl, etcdUrl, peerUrl] : [apiUrl])
+        if (!(await isListening(new URL(url)))) closed.push(url);
+      return check(
+        `server ${name}`,
+        closed.length === 0,
+        `cannot connect to ${closed.join(", ")}`,
+        "check that server and the firewall",
+      );
+    }),
+  );
+}
