@@ -5,12 +5,14 @@
 //           with --only "check perf" what etcdctl measures itself, loads m and l, a minute each
 //   api     creates, gets, lists, watches, memory and start of whole masters, each beside its aim; creates and gets
 //           also beside three kube-apiservers, if that program and etcd are on the PATH
+//   proxy   full sync and one endpoint change with 5,000 Services, beside the real kube-proxy
 //   footprint  start time and idle memory of the default cluster, beside the checkout named by --baseline DIR
 // Each figure is a median of the rounds. Machines are shared and noisy: compare only within one run.
 import { parseArgs } from "node:util";
 import { benchApi } from "./api/bench-api.ts";
 import { benchEtcd } from "./etcd/bench-etcd.ts";
 import { benchFootprint } from "./footprint.ts";
+import { benchProxy } from "./proxy/bench-proxy.ts";
 import { benchRaft } from "./raft/bench-raft.ts";
 
 const { values, positionals } = parseArgs({
@@ -36,6 +38,7 @@ const options = {
 };
 
 const benchmarks: Readonly<Record<string, () => Promise<string>>> = {
+  proxy: () => benchProxy(options),
   raft: () => benchRaft(options),
   etcd: () => benchEtcd(options),
   footprint: () => benchFootprint({ ...options, baseline: values.baseline }),

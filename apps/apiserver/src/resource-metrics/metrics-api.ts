@@ -94,10 +94,10 @@ export class MetricsApi {
         ? [{ metadata, node: (resource === "nodes" ? metadata.name : spec?.nodeName) ?? "" }]
         : [];
     });
-    const nodes = [...new Set(subjects.map(({ node }) => node))].flatMap(
-      (node) => this.#store.peek(core("nodes"), { namespace: "", name: node })?.object() ?? [],
+    const nodes = [...new Set(subjects.map(({ node }) => node))].map((node) =>
+      this.#store.peek(core("nodes"), { namespace: "", name: node })?.object(),
     );
-    const samples = await this.#scraper.samples(nodes);
+    const samples = await this.#scraper.samples(nodes.filter((node) => node !== undefined));
     return subjects.flatMap(({ metadata, node }) => metricsItem(resource, metadata, samples.get(node)) ?? []);
   }
 }
