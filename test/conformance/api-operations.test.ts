@@ -50,7 +50,7 @@ async function ownServiceCidr(t: Test, api: ApiClient): Promise<void> {
   watch.close();
 }
 
-await conformance(import.meta.filename, {
+await conformance({
   "API priority and fairness": [
     operations(
       "should support FlowSchema API operations",

@@ -110,6 +110,6 @@ async function approvalAndStatus(t: Test, api: ApiClient, path: string, uid: str
   t.same(typesOf(updated), ["ApprovalPatch", "Approved", "StatusUpdate"], "update status");
 }
 
-await conformance(import.meta.filename, {
+await conformance({
   "Certificates API": [{ name: "should support CSR API operations", steps: csrOperations }],
 });

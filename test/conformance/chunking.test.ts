@@ -102,7 +102,6 @@ async function fromCompacted(t: Test, api: ApiClient, namespace: string): Promis
 }
 
 await conformance(
-  import.meta.filename,
   {
     "Servers with support for API chunking": [
       { name: "should return chunks of results for list calls", steps: inPages },

@@ -252,7 +252,6 @@ async function scheduled(t: Test, api: ApiClient, namespace: string, overhead: J
 }
 
 await conformance(
-  import.meta.filename,
   {
     Namespaces: [
       {

@@ -179,7 +179,7 @@ const applied =
   };
 const named = ["metadata:", "  name: mytest"];
 
-await conformance(import.meta.filename, {
+await conformance({
   "CustomResourceDefinition resources": [
     {
       name: "Simple CustomResourceDefinition creating/deleting custom resource definition objects works",

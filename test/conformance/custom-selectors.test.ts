@@ -51,7 +51,7 @@ async function selected(t: Test, api: ApiClient, namespace: string): Promise<voi
   await undefine(t, api, definition);
 }
 
-await conformance(import.meta.filename, {
+await conformance({
   CustomResourceFieldSelectors: [
     {
       name: "CustomResourceFieldSelectors MUST list and watch custom resources matching the field selector",

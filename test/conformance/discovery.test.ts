@@ -169,7 +169,7 @@ async function noTable(t: Test, api: ApiClient): Promise<void> {
   t.hasStrict([plain.code, plain.body["kind"]], [201, "SelfSubjectAccessReview"], "what else is accepted is given");
 }
 
-await conformance(import.meta.filename, {
+await conformance({
   AggregatedDiscovery: [
     { name: "should support aggregated discovery interface", steps: aggregated },
     { name: "should support raw aggregated discovery endpoint Accept headers", steps: acceptHeaders },

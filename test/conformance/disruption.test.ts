@@ -64,7 +64,6 @@ async function lifecycle(t: Test, api: ApiClient, namespace: string): Promise<vo
 }
 
 await conformance(
-  import.meta.filename,
   {
     DisruptionController: [
       {

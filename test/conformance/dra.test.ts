@@ -20,7 +20,7 @@ const crud = (
     }),
 });
 
-await conformance(import.meta.filename, {
+await conformance({
   "[DRA] CRUD Tests": [
     crud("deviceclasses", "DeviceClass", {
       namespaced: false,

@@ -109,7 +109,7 @@ async function newEventCollection(t: Test, api: ApiClient, namespace: string): P
   t.same(await api.list(selected), []);
 }
 
-await conformance(import.meta.filename, {
+await conformance({
   Events: [
     { name: "should manage the lifecycle of an event", steps: coreEventLifecycle },
     { name: "should delete a collection of events", steps: coreEventCollection },

@@ -147,7 +147,7 @@ async function subjectReview(t: Test, api: ApiClient, namespace: string): Promis
 
 if (skip !== false) t.test("conformance with kubectl", { skip }, () => undefined);
 else {
-  await conformance(import.meta.filename, {
+  await conformance({
     "Kubectl client": [
       withKubectl("api-versions should check if v1 is in available api versions", async (t, kubectl) => {
         t.ok((await kubectl.must(["api-versions"])).split("\n").includes("v1"));

@@ -218,7 +218,7 @@ async function nodeLifecycle(t: Test, api: ApiClient, namespace: string): Promis
   await gone(t, api, path);
 }
 
-await conformance(import.meta.filename, {
+await conformance({
   Namespaces: [
     { name: "should patch a Namespace [Serial]", steps: namespacePatch },
     { name: "should apply an update to a Namespace [Serial]", steps: namespaceUpdate },

@@ -64,7 +64,7 @@ async function limitRange(t: Test, api: ApiClient, namespace: string): Promise<v
   await api.create(pods, large("no-longer-too-large"));
 }
 
-await conformance(import.meta.filename, {
+await conformance({
   LimitRange: [
     {
       name: "should create a LimitRange with defaults and ensure pod has those defaults applied.",

@@ -208,7 +208,7 @@ async function quotaLifecycle(t: Test, api: ApiClient, namespace: string): Promi
   t.hasStrict(await api.call("GET", path), { code: 404, body: { reason: "NotFound" } });
 }
 
-await conformance(import.meta.filename, {
+await conformance({
   "Pods Extended": [
     {
       name: "Pods Set QOS Class should be set on Pods with matching resource requests and limits for memory and cpu",

@@ -75,7 +75,7 @@ const mutated =
     await unbind();
   };
 
-await conformance(import.meta.filename, {
+await conformance({
   ValidatingAdmissionPolicy: [
     {
       name: "should validate against a Deployment",

@@ -199,7 +199,7 @@ const several: Steps = async (t, api, one, kubectl, namespace) => {
 
 if (skip !== false) t.test("conformance of published schemas", { skip }, () => undefined);
 else {
-  await conformance(import.meta.filename, {
+  await conformance({
     CustomResourcePublishOpenAPI: [
       { name: "works for CRD with validation schema", steps: defined({ schema: foo }, foo, withSchema) },
       {

@@ -241,7 +241,6 @@ const replicaSets = (namespace: string): string => `/apis/apps/v1/namespaces/${n
 const controllers = (namespace: string): string => core(namespace, "replicationcontrollers");
 
 await conformance(
-  import.meta.filename,
   {
     ResourceQuota: [
       {

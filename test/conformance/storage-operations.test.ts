@@ -7,7 +7,7 @@ const volumeAttachment = {
   status: { attached: false },
 };
 
-await conformance(import.meta.filename, {
+await conformance({
   CSIInlineVolumes: [
     operations(
       "should run through the lifecycle of a CSIDriver",

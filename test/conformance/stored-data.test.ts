@@ -265,7 +265,7 @@ async function podTemplateReplace(t: Test, api: ApiClient, namespace: string): P
   t.hasStrict(replaced, { metadata: { annotations: { updated: "true" } } });
 }
 
-await conformance(import.meta.filename, {
+await conformance({
   ConfigMap: [
     { name: "should fail to create ConfigMap with empty key", steps: emptyKey("configmaps", "ConfigMap", "v") },
     { name: "should run through a ConfigMap lifecycle", steps: configMapLifecycle },

@@ -130,7 +130,6 @@ async function attributesClass(t: Test, api: ApiClient): Promise<void> {
 }
 
 await conformance(
-  import.meta.filename,
   {
     PersistentVolumes: [
       { name: "CSI Conformance should run through the lifecycle of a PV and a PVC", steps: lifecycle },

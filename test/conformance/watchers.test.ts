@@ -149,7 +149,7 @@ async function sameOrder(t: Test, api: ApiClient, namespace: string): Promise<vo
   await writing;
 }
 
-await conformance(import.meta.filename, {
+await conformance({
   Watchers: [
     { name: "should observe add, update, and delete watch notifications on configmaps", steps: notifications },
     { name: "should be able to start watching from a specific resource version", steps: fromVersion },

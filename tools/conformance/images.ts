@@ -1,0 +1,17 @@
+// The container images that the suite runs: the real ones where their registry is reachable, otherwise stand-ins.
+import { join } from "node:path";
+import { runCommand, tryCommand } from "@triarch/machine";
+
+const succeeds = async (...args: string[]): Promise<boolean> =>
+  (await tryCommand("docker", args, { timeoutMs: 120_000 })).exitCode === 0;
+
+export async function prepareImages(e2e: string, offline: boolean): Promise<"real" | "stand-in"> {
+  // Stand-ins that are already loaded hide the real images, whose names they carry.
+  if (await succeeds("image", "inspect", "conformance-base")) return "stand-in";
+  const pause = /^\S+\/pause:\S+/m.exec(await runCommand(e2e, ["--list-images"]))?.[0];
+  if (!offline && pause !== undefined && (await succeeds("pull", pause))) return "real";
+  const agnhost = process.env["AGNHOST"];
+  if (agnhost === undefined) throw new Error("stand-in images need AGNHOST, the path of a static agnhost binary");
+  await runCommand("bash", [join(import.meta.dirname, "stand-in-images.sh"), e2e, agnhost], { timeoutMs: 900_000 });
+  return "stand-in";
+}

@@ -1,0 +1,65 @@
+// `npm run conformance`: Kubernetes' own suite against a three-master Docker cluster. See docs/conformance.md.
+import { mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { parseArgs } from "node:util";
+import { tryCommand } from "@triarch/machine";
+import { TestCluster, top } from "../../test/support/cluster.ts";
+import { prepareImages } from "./images.ts";
+import { junitOf, listTests, runTest, type Result } from "./suite.ts";
+
+const { values } = parseArgs({
+  options: {
+    focus: { type: "string", default: "" },
+    skip: { type: "string", default: "^$" },
+    jobs: { type: "string", default: "8" },
+    cap: { type: "string", default: "900" },
+    offline: { type: "boolean", default: false },
+    out: { type: "string", default: join(top, ".test-results/conformance") },
+  },
+});
+const [jobs, capSeconds] = [Number(values.jobs), Number(values.cap)];
+if (!(jobs >= 1 && capSeconds >= 1)) throw new Error("--jobs and --cap must be positive numbers");
+const [focus, skip] = [new RegExp(values.focus), new RegExp(values.skip)];
+const e2e = process.env["E2E_TEST"] ?? "e2e.test";
+if ((await tryCommand(e2e, ["--version"])).exitCode !== 0)
+  throw new Error(`cannot run ${e2e}; set E2E_TEST to the e2e.test of Kubernetes 1.36`);
+
+mkdirSync(values.out, { recursive: true });
+const cluster = await TestCluster.create({ runtime: "docker", basePort: 20_000 });
+const suite = {
+  e2e,
+  kubectl: process.env["KUBECTL"] ?? "kubectl",
+  kubeconfig: cluster.kubeconfig,
+  folder: values.out,
+  capSeconds,
+};
+const results: Result[] = [];
+let interrupted = false;
+for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => (interrupted = true));
+
+try {
+  await cluster.up(["--no-example"]);
+  const images = await prepareImages(e2e, values.offline);
+  const names = (await listTests(suite)).filter((name) => focus.test(name) && !skip.test(name));
+  console.log(`${names.length} tests, ${images} images, results in ${values.out}`);
+  const drain = async (queue: string[]): Promise<void> => {
+    for (let name = queue.shift(); name !== undefined && !interrupted; name = queue.shift()) {
+      const result = await runTest(suite, name);
+      results.push(result);
+      writeFileSync(join(values.out, "junit.xml"), junitOf(results, images));
+      console.log(
+        `[${results.length}/${names.length}] ${result.passed ? "ok" : `FAIL ${result.logFile}`} ${result.seconds} s ${name}`,
+      );
+    }
+  };
+  const { serial = [], parallel = [] } = Object.groupBy(names, (name) =>
+    name.includes("[Serial]") ? "serial" : "parallel",
+  );
+  await Promise.all(Array.from({ length: jobs }, () => drain(parallel)));
+  await drain(serial);
+  const passed = results.filter((result) => result.passed).length;
+  console.log(`${passed} passed, ${results.length - passed} failed, ${names.length - results.length} skipped`);
+  process.exitCode = passed === names.length && passed > 0 ? 0 : 1;
+} finally {
+  await cluster.destroy();
+}
