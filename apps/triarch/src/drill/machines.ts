@@ -11,7 +11,7 @@ import type { Target } from "./scenario.ts";
 export interface Machines {
   /** The key of a target in `pids`. */
   processOf(target: Target): string;
-  /** Every supervised process; undefined for one that is not running. */
+  /** The pid or thread id of every supervised process; undefined for one that is not running. */
   pids(): Promise<ReadonlyMap<string, number | undefined>>;
   /** Whether the tool is installed and can be run as root. */
   has(tool: "iptables" | "strace"): Promise<boolean>;
@@ -30,7 +30,7 @@ export function localMachine(paths: ClusterPaths): Machines {
       const processes = await new SupervisorClient(paths).status();
       if (processes === undefined)
         throw new CommandFailure("the cluster is not running", { remedy: "start it with `triarch up`" });
-      return new Map(processes.map(({ name, pid }) => [name, pid]));
+      return new Map(processes.map(({ name, pid, threadId }) => [name, pid ?? threadId]));
     },
     has: async (tool) => process.getuid?.() === 0 && (await hasCommand(tool)),
     inject: (target, fault) => injectFault(paths.root, { process: processOf(target), fault }),

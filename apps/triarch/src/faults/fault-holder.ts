@@ -57,13 +57,18 @@ async function inject(
   { process: name, fault }: FaultRequest,
   undo: AsyncDisposableStack,
 ): Promise<number> {
-  const pid = (await supervisor.status())?.find((status) => status.name === name)?.pid;
-  if (pid === undefined) throw new Error(`process ${name} is not running`);
+  const { pid, state } = (await supervisor.status())?.find((status) => status.name === name) ?? {};
+  if (state !== "running") throw new Error(`process ${name} is not running`);
   if (fault.kind === "kill" || fault.kind === "stop" || fault.kind === "disk-full") {
     undo.defer(() => supervisor.order("start", name));
     await supervisor.order("hold", name);
   }
   const startedAtMs = Date.now();
+  if (pid === undefined) {
+    if (fault.kind !== "kill" && fault.kind !== "stop") throw new Error(`${name} is a thread of the supervisor`);
+    await supervisor.order(fault.kind, name);
+    return startedAtMs;
+  }
   switch (fault.kind) {
     case "stop":
       await supervisor.order("stop", name);

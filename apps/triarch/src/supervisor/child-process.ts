@@ -46,6 +46,7 @@ export class SupervisedProcess {
       name: this.spec.name,
       group: this.spec.group,
       pid: this.#child?.pid,
+      threadId: this.#child?.threadId,
       state: this.#state,
       restarts: this.#restarts,
       earlyExits: this.#earlyExits,

@@ -7,6 +7,7 @@ import type { ProcessSpec } from "./process-spec.ts";
 export interface Run {
   /** Undefined for a thread. */
   readonly pid: number | undefined;
+  readonly threadId?: number;
   /** Resolves with a description of the exit. */
   readonly exited: Promise<string>;
   requestStop(): void;
@@ -64,6 +65,7 @@ function startThread({ command, env, name }: ProcessSpec, log: number): Run {
   worker.on("error", (error) => (failure = String(error)));
   return {
     pid: undefined,
+    threadId: worker.threadId,
     exited: new Promise((resolve) => worker.once("exit", (code) => resolve(failure ?? `exit code ${code}`))),
     requestStop: () => worker.postMessage("stop"),
     kill: () => void worker.terminate(),

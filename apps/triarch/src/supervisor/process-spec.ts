@@ -31,6 +31,8 @@ export interface ProcessStatus {
   readonly group: ProcessSpec["group"];
   /** Undefined while it is not running, and for a thread. */
   readonly pid: number | undefined;
+  /** Identifies the current run of a thread. */
+  readonly threadId?: number | undefined;
   readonly state: "running" | "backoff" | "held" | "stopped";
   readonly restarts: number;
   /** Consecutive runs that exited soon after their start. */
