@@ -13,6 +13,7 @@ import { readThresholds } from "../drill/thresholds.ts";
 import { CommandFailure, messageOf } from "../errors.ts";
 import { terminalProgress } from "../output/progress.ts";
 import { renderTable } from "../output/table.ts";
+import { remoteMachines } from "../drill/remote-machines.ts";
 
 export interface DrillOptions {
   readonly dataDir: string;
@@ -20,6 +21,7 @@ export interface DrillOptions {
   readonly report?: string;
   readonly junit?: string;
   readonly thresholds?: string;
+  readonly yes?: true;
   readonly hold: string;
 }
 
@@ -49,8 +51,14 @@ export async function drillRunCommand(name: string, options: DrillOptions, signa
           scenarios.map((scenario) => scenario.name),
         );
   const access = await openAdminAccess(options.dataDir);
-  const machines = localMachine(access.directory.paths);
-  await machines.pids(); // fails if the cluster is not running
+  const isLocal = access.directory.kind === "local";
+  const machines = isLocal ? localMachine(access.directory.paths) : await remoteMachines(access);
+  await machines.state(); // fails if the cluster is not running or does not allow faults
+  if (!isLocal && options.yes !== true)
+    throw new CommandFailure(
+      `this drill disrupts the cluster of ${access.servers.map((server) => server.name).join(", ")}`,
+      { remedy: "confirm with --yes", exitCode: 2 },
+    );
   for (const file of [options.report, options.junit]) if (file !== undefined) await checkWritable(file);
 
   const reports: DrillReport[] = [];

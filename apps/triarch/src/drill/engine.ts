@@ -96,11 +96,12 @@ async function runSteps(run: Run): Promise<void> {
 }
 
 async function unmetRequirement({ scenario, servers, machines }: Run, nodeCount: number): Promise<string | undefined> {
+  const { iptables, strace } = await machines.state();
   const requirements: Record<Requirement, readonly [met: boolean, needs: string]> = {
     "three masters": [servers.length >= 3, "at least three masters"],
     "two workers": [nodeCount >= 2, "at least two ready workers"],
-    iptables: [await machines.has("iptables"), "root and iptables"],
-    strace: [await machines.has("strace"), "root and strace"],
+    iptables: [iptables, "root and iptables"],
+    strace: [strace, "root and strace"],
     "local cluster": [machines.replaceMember !== undefined, "a cluster made by `triarch up`"],
   };
   const unmet = scenario.needs.map((need) => requirements[need]).find(([met]) => !met);
@@ -143,13 +144,13 @@ async function probeControlPlane(run: Run, load: ApiLoad, nodes: readonly Node[]
 }
 
 interface Census {
-  readonly pids: ReadonlyMap<string, number | undefined>;
+  readonly runs: Readonly<Record<string, string>>;
   readonly pods: readonly Pod[];
 }
 
 /** Only the drill's own pods count: other workloads may restart or scale for reasons of their own. */
 async function census({ machines, workload }: Run): Promise<Census> {
-  return { pids: await machines.pids(), pods: await workload.pods() };
+  return { runs: (await machines.state()).runs, pods: await workload.pods() };
 }
 
 async function verify(run: Run, load: ApiLoad, { targets }: RunningDrill, before: Census): Promise<void> {
@@ -162,9 +163,9 @@ async function verify(run: Run, load: ApiLoad, { targets }: RunningDrill, before
   evidence.leaderAfter ??= members.withRole("leader")[0]?.name ?? "";
   const after = await census(run);
   const targeted = new Set(targets.map((target) => machines.processOf(target)));
-  evidence.restarted = [...before.pids]
-    .filter(([name, pid]) => !targeted.has(name) && after.pids.get(name) !== pid)
-    .map(([name]) => name);
+  evidence.restarted = Object.keys(before.runs).filter(
+    (name) => !targeted.has(name) && after.runs[name] !== before.runs[name],
+  );
   const containerOf = (pod: Pod): string | undefined => pod.status?.containerStatuses?.[0]?.containerID;
   evidence.disturbedPods = before.pods
     .filter((pod) => !targeted.has(machines.processOf({ component: "kubelet", owner: pod.spec?.nodeName ?? "" })))

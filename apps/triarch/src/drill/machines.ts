@@ -1,20 +1,17 @@
 // The machines that run the cluster's processes, as a drill controls them.
-import { hasCommand, runCommand } from "@triarch/machine";
+import { runCommand } from "@triarch/machine";
 import type { ClusterPaths } from "../cluster/cluster-spec.ts";
-import { CommandFailure } from "../errors.ts";
 import type { ActiveFault, Fault } from "../faults/fault.ts";
 import { injectFault } from "../faults/fault-holder.ts";
 import { ownProgram } from "../programs.ts";
-import { SupervisorClient } from "../supervisor/supervisor-client.ts";
 import type { Target } from "./scenario.ts";
+import { machineState, type MachineState } from "../faults/this-machine.ts";
 
 export interface Machines {
-  /** The key of a target in `pids`. */
+  /** The key of a target in `MachineState.runs`. */
   processOf(target: Target): string;
-  /** The pid or thread id of every supervised process; undefined for one that is not running. */
-  pids(): Promise<ReadonlyMap<string, number | undefined>>;
-  /** Whether the tool is installed and can be run as root. */
-  has(tool: "iptables" | "strace"): Promise<boolean>;
+  /** The combined state of all machines. */
+  state(): Promise<MachineState>;
   inject(target: Target, fault: Fault): Promise<ActiveFault>;
   /** Absent where a drill cannot replace a member. */
   readonly replaceMember?: (name: string) => Promise<unknown>;
@@ -26,13 +23,7 @@ export function localMachine(paths: ClusterPaths): Machines {
   const [file, ...args] = ownProgram();
   return {
     processOf,
-    pids: async () => {
-      const processes = await new SupervisorClient(paths).status();
-      if (processes === undefined)
-        throw new CommandFailure("the cluster is not running", { remedy: "start it with `triarch up`" });
-      return new Map(processes.map(({ name, pid, threadId }) => [name, pid ?? threadId]));
-    },
-    has: async (tool) => process.getuid?.() === 0 && (await hasCommand(tool)),
+    state: () => machineState(paths),
     inject: (target, fault) => injectFault(paths.root, { process: processOf(target), fault }),
     // In its own session, so that Ctrl-C cannot leave the member half replaced.
     replaceMember: (name) =>

@@ -57,25 +57,20 @@ async function inject(
   { process: name, fault }: FaultRequest,
   undo: AsyncDisposableStack,
 ): Promise<number> {
-  const { pid, state } = (await supervisor.status())?.find((status) => status.name === name) ?? {};
-  if (state !== "running") throw new Error(`process ${name} is not running`);
+  const status = (await supervisor.status())?.find((candidate) => candidate.name === name);
+  if (status?.state !== "running") throw new Error(`process ${name} is not running`);
   if (fault.kind === "kill" || fault.kind === "stop" || fault.kind === "disk-full") {
     undo.defer(() => supervisor.order("start", name));
     await supervisor.order("hold", name);
   }
   const startedAtMs = Date.now();
-  if (pid === undefined) {
-    if (fault.kind !== "kill" && fault.kind !== "stop") throw new Error(`${name} is a thread of the supervisor`);
+  if (fault.kind === "stop" || fault.kind === "kill") {
     await supervisor.order(fault.kind, name);
     return startedAtMs;
   }
+  const { pid } = status;
+  if (pid === undefined) throw new Error(`${name} is a thread of the supervisor and can only be stopped or killed`);
   switch (fault.kind) {
-    case "stop":
-      await supervisor.order("stop", name);
-      return startedAtMs;
-    case "kill":
-      process.kill(pid, "SIGKILL");
-      return startedAtMs;
     case "hang":
       process.kill(pid, "SIGSTOP");
       undo.defer(() => void process.kill(pid, "SIGCONT"));

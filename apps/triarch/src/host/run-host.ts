@@ -26,7 +26,8 @@ export interface HostContext {
 
 /** Runs until the signal aborts or `triarch down` stops the supervisor. */
 export async function runHost(host: Host, { signal: interrupted, say }: HostContext): Promise<void> {
-  const service = new HostService(host, say);
+  const faults = host.spec.settings["allow-faults"] === "true" ? await import("../faults/this-machine.ts") : undefined;
+  const service = new HostService(host, say, faults?.remoteFaultHandler(host.paths, say));
   const supervisor = new Supervisor({
     topology: host.topology,
     certificateLifetimeMs: certificateLifetimeMs(host.spec.settings),

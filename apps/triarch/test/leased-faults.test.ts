@@ -1,0 +1,27 @@
+import t from "tap";
+import { LeasedFaults } from "../src/faults/leased-faults.ts";
+
+t.test("a remote fault is validated, and healed when its lease expires", async (t) => {
+  const timers = new Set<() => void>();
+  let active = 0;
+  const faults = new LeasedFaults({
+    describe: async () => ({}),
+    inject: async () => ({ atMs: ++active, heal: async () => void active-- }),
+    log: () => undefined,
+    timers: { after: (_, expire) => timers.add(expire) && { cancel: () => void timers.delete(expire) } },
+  });
+  const inject = (fault: unknown) =>
+    faults.handle({ action: "inject", process: "apiserver", fault }) as Promise<{ id: string }>;
+  for (const bad of [null, { kind: "melt" }, { kind: "drop-packets", remotePorts: ["1 -j ACCEPT"], probability: 1 }]) {
+    await t.rejects(inject(bad), /malformed fault/);
+  }
+  const { id } = await inject({ kind: "hang" });
+  await faults.handle({ action: "renew", id });
+  t.strictSame([active, timers.size], [1, 1]);
+  for (const expire of timers) expire();
+  t.equal(active, 0);
+  await t.rejects(faults.handle({ action: "heal", id }), /not renewed in time/);
+  await inject({ kind: "hang" });
+  await faults.close();
+  t.strictSame([active, timers.size], [0, 0]);
+});
