@@ -1,27 +1,28 @@
-// Which master gets the next request. Knows the masters by their outcomes: one that fails is ejected with a growing
-// back-off and comes back when a probe succeeds. One that says itself that it is not ready (it starts, or it stops) gets
-// nothing new until it says otherwise; what runs on it goes on. Pure but for the clock and the generator that are passed in.
+// Chooses the master for the next request. A failing master is ejected, and probed with exponential back-off until it
+// responds. One that reports that it is not ready gets no new work. Clock and randomness are injected.
 import type { Clock, Rng } from "@triarch/base";
 
-/** After so many failures in a row a master counts as silent: what can't be repeated elsewhere is given up too. */
+/** After this many consecutive failures a master counts as silent. */
 const silentFailures = 3;
-/** First and longest time that a failing master is left alone. */
+/** Bounds of the back-off between probes of a failing master. */
 const ejectionFirstMs = 100;
-const ejectionMaxMs = 5_000;
+const ejectionMaxMs = 2_000;
 
 export interface Master {
   readonly url: string;
-  /** Requests and watches under way. */
+  /** Requests and watches in flight. */
   inflight: number;
   /** Failures in a row. */
   failures: number;
-  /** Not chosen before this moment (monotonic) unless nobody else is left. 0: healthy. */
+  /** End of its back-off, on the monotonic clock. 0: healthy. */
   ejectedUntilMs: number;
   /** What its last `/readyz` said. */
   ready: boolean;
-  /** Aborted at ejection, so that what can be repeated goes elsewhere. Renewed at once. */
+  /** A probe is overdue or a connection failed, and no probe has succeeded since. */
+  suspected?: boolean;
+  /** Aborted at ejection, then replaced. */
   ejection: AbortController;
-  /** Aborted when it counts as silent. Renewed at once. */
+  /** Aborted when it counts as silent, then replaced. */
   silence: AbortController;
 }
 
@@ -49,14 +50,12 @@ export class Balancer {
   }
 
   /**
-   * The less busy of two random healthy masters that are not in `tried`; when none is healthy, one that is ready before
-   * one that is not, and of these the ejected one whose turn comes first.
+   * The less busy of two random healthy masters that are not in `tried`; when none is healthy, the most promising one.
    * @returns undefined when all were tried
    */
   pick(tried: ReadonlySet<Master>): Master | undefined {
-    const now = this.#clock.monotonicMs();
     const rest = this.#masters.filter((master) => !tried.has(master));
-    const healthy = rest.filter((master) => master.ready && master.ejectedUntilMs <= now);
+    const healthy = rest.filter(isHealthy);
     if (healthy.length === 0) {
       return rest.reduce<Master | undefined>(
         (best, master) => (best === undefined || isBetter(master, best) ? master : best),
@@ -70,43 +69,55 @@ export class Balancer {
 
   succeeded(master: Master): void {
     master.failures = 0;
+    master.suspected = false;
     master.ejectedUntilMs = 0;
   }
 
-  /** It answers, and says whether it takes requests. */
+  /** Records the response to a probe. */
   answered(master: Master, ready: boolean): void {
     this.succeeded(master);
     master.ready = ready;
   }
 
-  /** Ejects the master; whoever waits on it is told through `ejection`. */
+  /** Ejects the master and aborts its `ejection` signal. */
   failed(master: Master): void {
     const backoffMs = Math.min(ejectionMaxMs, ejectionFirstMs * 2 ** Math.min(master.failures, 10));
     master.failures += 1;
     master.ejectedUntilMs = this.#clock.monotonicMs() + backoffMs * (0.75 + this.#rng.next() / 2);
     const ejection = master.ejection;
     master.ejection = new AbortController();
-    ejection.abort(new Error(`${master.url} does not answer`));
+    ejection.abort(new Error(`${master.url} does not respond`));
     if (master.failures % silentFailures !== 0) return;
     const silence = master.silence;
     master.silence = new AbortController();
-    silence.abort(new Error(`${master.url} has been silent for ${silentFailures} looks`));
+    silence.abort(new Error(`${master.url} failed ${silentFailures} health checks`));
   }
 
-  /** Masters that a probe should look at now: all of them, the ejected ones only when their time has come. */
+  /** The masters to probe now: all but those in back-off. */
   due(): readonly Master[] {
     const now = this.#clock.monotonicMs();
     return this.#masters.filter((master) => master.ejectedUntilMs <= now || master.failures === 0);
   }
 }
 
-function isBetter(one: Master, other: Master): boolean {
-  return one.ready === other.ready ? one.ejectedUntilMs < other.ejectedUntilMs : one.ready;
+/** Whether the master should get new work. */
+export function isHealthy(master: Master): boolean {
+  return master.ready && master.failures === 0 && master.suspected !== true;
+}
+
+/** During an election no master is ready; one that responds is then a better choice than one that hangs. */
+function isBetter(master: Master, other: Master): boolean {
+  if (master.ejectedUntilMs !== other.ejectedUntilMs) return master.ejectedUntilMs < other.ejectedUntilMs;
+  return master.suspected !== true && other.suspected === true;
 }
 
 function newMaster(url: string): Master {
   return {
-    ...{ url, inflight: 0, failures: 0, ejectedUntilMs: 0, ready: true },
+    url,
+    inflight: 0,
+    failures: 0,
+    ejectedUntilMs: 0,
+    ready: true,
     ejection: new AbortController(),
     silence: new AbortController(),
   };

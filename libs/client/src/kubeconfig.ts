@@ -1,79 +1,59 @@
-// Reads and writes kubeconfig files. Ours carry one thing more than kubectl knows: the addresses of all masters, in an
-// extension of the cluster entry that other programs ignore.
+// Reads and writes kubeconfig files.
 import { readFile } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import { parse, stringify } from "yaml";
+import { decodeText } from "@triarch/base";
+import type { ClusterAccess } from "./cluster-access.ts";
+import { accessOf, entryNamed, fail, fieldsOf, serversExtension, stringOf, type Fields } from "./kubeconfig-entries.ts";
 
-/** What is needed to reach a cluster as somebody. PEM texts; `servers` are https (or http) URLs without path. */
-export interface ClusterAccess {
-  /** Every master when the file names them, else the one server. At least one. */
-  readonly servers: readonly string[];
-  readonly caPem?: string;
-  readonly clientCertificatePem?: string;
-  readonly clientKeyPem?: string;
-  readonly token?: string;
-  readonly insecureSkipTlsVerify: boolean;
+/** Reads the current context of a file. @throws Error that names the file and the field */
+export function loadKubeconfig(file: string): Promise<ClusterAccess> {
+  return readKubeconfig(file, () => undefined);
 }
 
-const serversExtension = "triarch.dev/servers";
-
-/** @throws Error that names the file and the field */
-export async function loadKubeconfig(file: string): Promise<ClusterAccess> {
-  const text = await readFile(file, "utf8");
-  return parseKubeconfig(text, file);
+/** Like `loadKubeconfig`, for content that was already read. Paths inside are relative to `file`. */
+export function parseKubeconfig(text: string, file: string): Promise<ClusterAccess> {
+  return interpret(text, file, () => undefined);
 }
 
-/** Follows `current-context`. Paths inside are relative to the file. */
-export async function parseKubeconfig(text: string, file: string): Promise<ClusterAccess> {
-  const fail = (what: string): never => {
-    throw new Error(`kubeconfig ${file}: ${what}`);
+/** Like `loadKubeconfig`, and reports each file before it is read. */
+export async function readKubeconfig(file: string, beforeRead: (path: string) => void): Promise<ClusterAccess> {
+  beforeRead(file);
+  return interpret(decodeText(await readFile(file)), file, beforeRead);
+}
+
+async function interpret(text: string, file: string, beforeRead: (path: string) => void): Promise<ClusterAccess> {
+  const directory = dirname(file);
+  const read = (field: string, relativePath: string): Promise<string> => {
+    const path = resolve(directory, relativePath);
+    beforeRead(path);
+    return readFile(path).then(decodeText, (error: unknown) => fail(`${field}: ${(error as Error).message}`));
   };
+  try {
+    const root = parseMapping(text);
+    const entry = (kind: string, name: string): Fields =>
+      fieldsOf((entryNamed(root[`${kind}s`], name) ?? fail(`${kind}s has no "${name}"`))[kind]) ?? {};
+    const context = entry("context", stringOf(root["current-context"]) ?? fail("current-context is missing"));
+    const cluster = entry("cluster", stringOf(context["cluster"]) ?? fail("the context has no cluster"));
+    const userName = stringOf(context["user"]);
+    return await accessOf(cluster, userName === undefined ? {} : entry("user", userName), { directory, read });
+  } catch (error) {
+    throw new Error(`kubeconfig ${file}: ${(error as Error).message}`, { cause: error });
+  }
+}
+
+function parseMapping(text: string): Fields {
   let document: unknown;
   try {
-    document = parse(text);
+    document = parse(text, { merge: true, uniqueKeys: false });
   } catch (error) {
-    return fail(`not valid YAML: ${error instanceof Error ? error.message : String(error)}`);
+    // The further lines quote the file, which holds secrets.
+    fail(`not valid YAML: ${(error as Error).message.split(":\n")[0]}`);
   }
-  const root = fields(document) ?? fail("not a YAML mapping");
-  const contextName = textOf(root["current-context"]) ?? fail("current-context is missing");
-  const named = (list: string, name: string, part: string): Fields => {
-    const entries = Array.isArray(root[list]) ? root[list] : fail(`${list} is missing`);
-    const entry = entries.map(fields).find((one) => one?.["name"] === name);
-    return fields(entry?.[part]) ?? fail(`${list} has no "${name}" with a ${part}`);
-  };
-  const context = named("contexts", contextName, "context");
-  const cluster = named("clusters", textOf(context["cluster"]) ?? fail("the context has no cluster"), "cluster");
-  const user = named("users", textOf(context["user"]) ?? fail("the context has no user"), "user");
-
-  const pem = async (from: Fields, field: string): Promise<string | undefined> => {
-    const data = textOf(from[`${field}-data`]);
-    if (data !== undefined) return Buffer.from(data, "base64").toString("utf8");
-    const path = textOf(from[field]);
-    if (path === undefined) return undefined;
-    return readFile(resolve(dirname(file), path), "utf8").catch((error: unknown) => fail(`${field}: ${String(error)}`));
-  };
-  const server = textOf(cluster["server"]) ?? fail(`cluster has no server`);
-  const servers = extensionServers(cluster) ?? [server];
-  for (const url of servers) if (!/^https?:\/\/[^/]+$/.test(url)) fail(`server "${url}" is not a plain http(s) URL`);
-  const [caPem, clientCertificatePem, clientKeyPem] = await Promise.all([
-    pem(cluster, "certificate-authority"),
-    pem(user, "client-certificate"),
-    pem(user, "client-key"),
-  ]);
-  if ((clientCertificatePem === undefined) !== (clientKeyPem === undefined))
-    fail("client-certificate and client-key go together");
-  const token = textOf(user["token"]);
-  return {
-    servers,
-    ...(caPem === undefined ? {} : { caPem }),
-    ...(clientCertificatePem === undefined ? {} : { clientCertificatePem }),
-    ...(clientKeyPem === undefined ? {} : { clientKeyPem }),
-    ...(token === undefined ? {} : { token }),
-    insecureSkipTlsVerify: cluster["insecure-skip-tls-verify"] === true,
-  };
+  return fieldsOf(document) ?? fail("not a YAML mapping");
 }
 
-/** A kubeconfig with one context, everything inline. `server` is what kubectl uses; `access.servers` goes in the extension. */
+/** A kubeconfig with one context and an inline certificate or token. `server` is what kubectl uses; `access.servers` goes in the extension. */
 export function renderKubeconfig(
   names: { cluster: string; user: string },
   server: string,
@@ -91,7 +71,7 @@ export function renderKubeconfig(
           server,
           ...(access.caPem === undefined ? {} : { "certificate-authority-data": base64(access.caPem) }),
           ...(access.insecureSkipTlsVerify ? { "insecure-skip-tls-verify": true } : {}),
-          extensions: [{ name: serversExtension, extension: { servers: [...access.servers] } }],
+          extensions: [{ name: serversExtension, extension: { replaces: server, servers: [...access.servers] } }],
         },
       },
     ],
@@ -109,23 +89,4 @@ export function renderKubeconfig(
       },
     ],
   });
-}
-
-type Fields = Readonly<Record<string, unknown>>;
-
-function fields(value: unknown): Fields | undefined {
-  return typeof value === "object" && value !== null && !Array.isArray(value) ? (value as Fields) : undefined;
-}
-
-function textOf(value: unknown): string | undefined {
-  return typeof value === "string" && value !== "" ? value : undefined;
-}
-
-function extensionServers(cluster: Fields): string[] | undefined {
-  const extensions: unknown = cluster["extensions"];
-  if (!Array.isArray(extensions)) return undefined;
-  const ours = extensions.map(fields).find((one) => one?.["name"] === serversExtension);
-  const servers = fields(ours?.["extension"])?.["servers"];
-  if (!Array.isArray(servers) || servers.length === 0) return undefined;
-  return servers.map(String);
 }

@@ -1,0 +1,204 @@
+// Failure detection for the client and the TCP balancer. Every master has at most one probe in flight. The longer that
+// probe goes without a response, the more work is moved off the master, starting with what is cheapest to move.
+import type { Clock, Rng } from "@triarch/base";
+import { Balancer, isHealthy, type Master } from "./balancer.ts";
+
+/** Ready, not ready (starting or draining), or running without a quorum. */
+export type ProbeResult = boolean | "noQuorum";
+
+/** Work in flight: a request that can be sent again, a stream that can be resumed, or something that would be lost. */
+export type WorkKind = "retryable" | "resumable" | "unrepeatable";
+
+/** How long a master may be silent before each kind of work leaves it, provided that another master is healthy. */
+const patienceMs: Readonly<Record<WorkKind, number>> = { retryable: 150, resumable: 450, unrepeatable: 2_000 };
+/** Silence is counted in ticks, so that a pause of this process is not blamed on a master. */
+const tickMs = 50;
+/** Patience grows by the slowest recent probe, up to this much: on an overloaded machine, moving work only adds load. */
+const slackMaxMs = 1_500;
+const slackHalfLifeMs = 3_000;
+/** A master that stays unready for longer than a graceful shutdown takes loses its work. */
+const drainMaxMs = 15_000;
+
+interface Work {
+  readonly kind: WorkKind;
+  readonly abort: (reason: Error) => void;
+}
+
+interface Observation {
+  readonly work: Set<Work>;
+  probing: boolean;
+  probedAtMs: number;
+  silentMs: number;
+  unreadySinceMs: number | undefined;
+  healthy: boolean;
+}
+
+export interface HealthMonitorOptions {
+  readonly clock: Clock;
+  readonly rng: Rng;
+  /** Must settle eventually. A rejection ejects the master; three in a row abort all of its work. */
+  readonly probe: (url: string) => Promise<ProbeResult>;
+  /** Default 500 ms. */
+  readonly probeIntervalMs?: number | undefined;
+  readonly onChange?: ((url: string, healthy: boolean) => void) | undefined;
+}
+
+/** Probes the masters, keeps `balancer` informed, and aborts work that is stuck on a failed master. */
+export class HealthMonitor {
+  readonly balancer: Balancer;
+  readonly #options: HealthMonitorOptions;
+  readonly #observations = new Map<Master, Observation>();
+  #slowest = { latencyMs: 0, atMs: 0 };
+  #timer: NodeJS.Timeout | undefined;
+  #closed = false;
+
+  constructor(urls: readonly string[], options: HealthMonitorOptions) {
+    this.#options = options;
+    this.balancer = new Balancer(urls, options);
+  }
+
+  /** Begins periodic probes. Calling it again has no effect. */
+  start(): void {
+    if (!this.#closed) this.#timer ??= setInterval(() => this.#round(), this.#options.probeIntervalMs ?? 500).unref();
+  }
+
+  /** Registers work in flight on `master`. Call the result when the work has ended. */
+  track(master: Master, kind: WorkKind, abort: Work["abort"]): () => void {
+    const { work } = this.#observationOf(master);
+    const entry = { kind, abort };
+    work.add(entry);
+    master.inflight += 1;
+    return () => {
+      if (work.delete(entry)) master.inflight -= 1;
+    };
+  }
+
+  /** A response arrived, so the master is not hung, however slow its probe is. */
+  heardFrom(master: Master): void {
+    this.#observationOf(master).silentMs = 0;
+  }
+
+  /** A connection failed. The master gets no new work until it responds to a probe. */
+  suspect(master: Master): void {
+    master.suspected = true;
+    this.#report(master);
+    this.probeSoon(master);
+  }
+
+  /** A request is slow: probes its master ahead of schedule, unless there is no other or that was just done. */
+  probeSoon(master: Master): void {
+    const sinceMs = this.#options.clock.monotonicMs() - this.#observationOf(master).probedAtMs;
+    if (sinceMs >= tickMs && this.balancer.masters.length > 1) void this.#probe(master);
+  }
+
+  /** Stops probing and aborts all work. */
+  close(): void {
+    this.#closed = true;
+    clearInterval(this.#timer);
+    for (const master of this.#observations.keys()) this.#abort(master, Infinity, "the client was closed");
+  }
+
+  #round(): void {
+    for (const master of this.balancer.due()) void this.#probe(master);
+    for (const [master, observation] of this.#observations) {
+      if (this.balancer.masters.includes(master)) continue;
+      const drained = this.#unreadyForMs(observation) >= drainMaxMs;
+      if (observation.work.size === 0) this.#observations.delete(master);
+      else this.#evacuate(master, drained ? Infinity : patienceMs.resumable, "it is no longer a master");
+    }
+  }
+
+  async #probe(master: Master): Promise<void> {
+    const observation = this.#observationOf(master);
+    if (observation.probing || this.#closed) return;
+    observation.probing = true;
+    observation.probedAtMs = this.#options.clock.monotonicMs();
+    const ticker = setInterval(() => this.#onSilence(master, observation), tickMs).unref();
+    const result = await this.#options.probe(master.url).catch(() => undefined);
+    clearInterval(ticker);
+    observation.probing = false;
+    if (this.#closed) return;
+    if (result === undefined) this.#onFailure(master);
+    else this.#onResponse(master, observation, result);
+    this.#report(master);
+  }
+
+  #onSilence(master: Master, observation: Observation): void {
+    observation.silentMs += tickMs;
+    const overdueMs = observation.silentMs - this.#slackMs();
+    if (overdueMs < patienceMs.retryable) return;
+    master.suspected = true;
+    if (overdueMs >= patienceMs.resumable) this.#report(master);
+    this.#evacuate(master, overdueMs, `no response for ${observation.silentMs} ms`);
+  }
+
+  #onFailure(master: Master): void {
+    const { signal } = master.silence;
+    this.balancer.failed(master);
+    // Also without an alternative: the connections may be half-open.
+    if (signal.aborted) this.#abort(master, Infinity, "several health checks failed");
+    else this.#evacuate(master, patienceMs.resumable, "its health check failed");
+  }
+
+  #onResponse(master: Master, observation: Observation, result: ProbeResult): void {
+    const latencyMs = Math.min(observation.silentMs, slackMaxMs);
+    if (master.failures === 0 && latencyMs > this.#slackMs()) {
+      this.#slowest = { latencyMs, atMs: this.#options.clock.monotonicMs() };
+    }
+    observation.silentMs = 0;
+    this.balancer.answered(master, result === true);
+    if (result === true) {
+      observation.unreadySinceMs = undefined;
+      return;
+    }
+    const unreadyMs = this.#unreadyForMs(observation);
+    if (result === "noQuorum") this.#evacuate(master, patienceMs.resumable + unreadyMs, "it has no quorum");
+    else if (unreadyMs >= drainMaxMs) this.#evacuate(master, Infinity, "it is not ready");
+  }
+
+  #unreadyForMs(observation: Observation): number {
+    const nowMs = this.#options.clock.monotonicMs();
+    return nowMs - (observation.unreadySinceMs ??= nowMs);
+  }
+
+  #slackMs(): number {
+    const ageMs = this.#options.clock.monotonicMs() - this.#slowest.atMs;
+    return Math.floor(this.#slowest.latencyMs / 2 ** (ageMs / slackHalfLifeMs));
+  }
+
+  /** Aborts the work whose patience has run out, if it has somewhere else to go. */
+  #evacuate(master: Master, overdueMs: number, reason: string): void {
+    const isAlternative = (other: Master): boolean =>
+      other !== master && isHealthy(other) && this.#observationOf(other).silentMs === 0;
+    if (this.balancer.masters.some(isAlternative)) this.#abort(master, overdueMs, reason);
+  }
+
+  #abort(master: Master, overdueMs: number, reason: string): void {
+    for (const work of [...this.#observationOf(master).work]) {
+      if (overdueMs >= patienceMs[work.kind]) work.abort(new Error(reason));
+    }
+  }
+
+  #report(master: Master): void {
+    const observation = this.#observationOf(master);
+    if (observation.healthy === isHealthy(master)) return;
+    observation.healthy = isHealthy(master);
+    this.#options.onChange?.(master.url, observation.healthy);
+  }
+
+  #observationOf(master: Master): Observation {
+    let observation = this.#observations.get(master);
+    if (observation === undefined) {
+      observation = {
+        work: new Set(),
+        probing: false,
+        probedAtMs: -Infinity,
+        silentMs: 0,
+        unreadySinceMs: undefined,
+        healthy: true,
+      };
+      this.#observations.set(master, observation);
+    }
+    return observation;
+  }
+}

@@ -1,0 +1,75 @@
+// Follows a kubeconfig on disk, so that a running process picks up new masters, certificates and tokens.
+import { statSync } from "node:fs";
+import { createSecureContext } from "node:tls";
+import type { Logger } from "@triarch/telemetry";
+import type { ClusterAccess } from "./cluster-access.ts";
+import { readKubeconfig } from "./kubeconfig.ts";
+
+/** Polling also sees a replaced file or a switched symbolic link, which inotify on the file does not. */
+const pollIntervalMs = 1_000;
+
+/** A kubeconfig and the files that it refers to. */
+export class KubeconfigFile {
+  readonly #file: string;
+  /** The version of each file just before it was read. */
+  readonly #versions = new Map<string, string>();
+  #applied = "";
+  #reloading: Promise<unknown> = Promise.resolve();
+  #onChange: ((access: ClusterAccess) => void) | undefined;
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(file: string) {
+    this.#file = file;
+  }
+
+  /** The first read. @throws Error that names the file and the field */
+  async load(): Promise<ClusterAccess> {
+    const access = await this.#read();
+    this.#applied = JSON.stringify(access);
+    return access;
+  }
+
+  /** Calls `onChange` after each valid change. An invalid or half-written state is logged and skipped. */
+  follow(onChange: (access: ClusterAccess) => void, logger: Logger | undefined): void {
+    this.#onChange = onChange;
+    this.#timer = setInterval(() => {
+      if ([...this.#versions].every(([path, version]) => versionOf(path) === version)) return;
+      this.reload().catch((error: unknown) =>
+        logger?.warn({ file: this.#file, error: String(error) }, "kubeconfig not reloaded; keeping the previous one"),
+      );
+    }, pollIntervalMs).unref();
+  }
+
+  /** Reads the files now, after any reload that is in progress. */
+  reload(): Promise<void> {
+    const reloaded = this.#reloading.then(async () => {
+      const access = await this.#read();
+      if (JSON.stringify(access) === this.#applied) return;
+      // Throws when only one of certificate and key has been replaced so far.
+      createSecureContext({ cert: access.clientCertificatePem, key: access.clientKeyPem });
+      this.#applied = JSON.stringify(access);
+      this.#onChange?.(access);
+    });
+    this.#reloading = reloaded.catch(() => undefined);
+    return reloaded;
+  }
+
+  close(): void {
+    clearInterval(this.#timer);
+    this.#onChange = undefined;
+  }
+
+  #read(): Promise<ClusterAccess> {
+    this.#versions.clear();
+    return readKubeconfig(this.#file, (path) => this.#versions.set(path, versionOf(path)));
+  }
+}
+
+function versionOf(path: string): string {
+  try {
+    const { ino, size, ctimeMs } = statSync(path);
+    return `${ino}/${size}/${ctimeMs}`;
+  } catch {
+    return "unreadable";
+  }
+}

@@ -1,0 +1,160 @@
+// Connections and credentials. Each master has a separate pool for each lane, so that no kind of traffic waits for another.
+import { createSecureContext, type SecureContext } from "node:tls";
+import { Pool, ProxyAgent, type Dispatcher } from "undici";
+import type { Clock } from "@triarch/base";
+import type { ClusterAccess } from "./cluster-access.ts";
+import { CredentialSource, type Credentials } from "./credentials.ts";
+import { Exchange } from "./exchange.ts";
+import type { ProbeResult } from "./health-monitor.ts";
+
+/** Connections per master. Further requests wait for one, within their deadline. */
+const connectionsMax = { request: 64, lease: 8, stream: 8_192, probe: 2 } as const;
+const probeTimeoutMs = 5_000;
+/** TCP keep-alive ends a watch whose connection is half-open. */
+const socketOptions = { timeout: 10_000, keepAlive: true, keepAliveInitialDelay: 15_000 } as const;
+
+export type Lane = keyof typeof connectionsMax;
+
+export interface OutgoingRequest {
+  readonly method: string;
+  readonly path: string;
+  readonly headers?: Readonly<Record<string, string>> | undefined;
+  readonly body?: string | Uint8Array | undefined;
+}
+
+interface Server {
+  readonly origin: string;
+  readonly pathPrefix: string;
+  readonly pools: Partial<Record<Lane, Dispatcher>>;
+}
+
+interface TransportOptions {
+  readonly access: ClusterAccess;
+  readonly clock: Clock;
+  readonly userAgent: string;
+}
+
+/** Sends single requests to a given master. It never retries. */
+export class Transport {
+  readonly #options: TransportOptions;
+  readonly #servers = new Map<string, Server>();
+  /** Replaced pools that still finish their requests. */
+  readonly #retired = new Set<Dispatcher>();
+  #access: ClusterAccess;
+  #source: CredentialSource;
+  #credentials: Credentials = { headers: {} };
+  #secureContext: SecureContext | undefined;
+
+  constructor(options: TransportOptions) {
+    this.#options = options;
+    this.#access = options.access;
+    this.#source = new CredentialSource(options.access, options.clock);
+  }
+
+  /** New requests use new connections; those in flight finish on the old ones. */
+  setAccess(access: ClusterAccess): void {
+    this.#access = access;
+    this.#source = new CredentialSource(access, this.#options.clock);
+    this.#reconnect();
+  }
+
+  /** Call before `send`. @throws Error when the credential plugin fails */
+  async authenticate(): Promise<void> {
+    const credentials = await this.#source.current();
+    if (credentials.cert !== this.#credentials.cert) this.#reconnect();
+    this.#credentials = credentials;
+  }
+
+  /** The server rejected the credentials: the next request obtains new ones. */
+  expireCredentials(): void {
+    this.#source.expire();
+  }
+
+  /** @throws Error when the URL, certificate or key is malformed */
+  send(url: string, lane: Lane, request: OutgoingRequest): Exchange {
+    const { origin, pathPrefix, pools } = this.#server(url);
+    const exchange = new Exchange({ streaming: lane === "stream" });
+    const headers = {
+      "user-agent": this.#options.userAgent,
+      accept: "application/json",
+      ...this.#credentials.headers,
+      ...request.headers,
+    };
+    (pools[lane] ??= this.#newPool(origin, lane)).dispatch(
+      {
+        origin,
+        method: request.method,
+        path: pathPrefix + request.path,
+        headers,
+        body: request.body ?? null,
+        headersTimeout: 0,
+        bodyTimeout: 0,
+      },
+      exchange,
+    );
+    return exchange;
+  }
+
+  /** Checks `/readyz`. A closed port means "not ready": a draining master still finishes its requests. */
+  async probe(url: string): Promise<ProbeResult> {
+    const exchange = this.send(url, "probe", { method: "GET", path: "/readyz" });
+    const timer = setTimeout(() => exchange.abort(new Error("the health check timed out")), probeTimeoutMs);
+    try {
+      const { statusCode, body } = await exchange.response;
+      if (statusCode < 500) return true;
+      return body.includes("[-]etcd ") ? "noQuorum" : false;
+    } catch (error) {
+      if (error instanceof Error && "code" in error && error.code === "ECONNREFUSED") return false;
+      throw error;
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+
+  async close(): Promise<void> {
+    const pools = [...this.#pools(), ...this.#retired];
+    this.#servers.clear();
+    await Promise.all(pools.map((pool) => pool.destroy()));
+  }
+
+  #pools(): Dispatcher[] {
+    return [...this.#servers.values()].flatMap(({ pools }) => Object.values(pools));
+  }
+
+  #reconnect(): void {
+    for (const pool of this.#pools()) {
+      this.#retired.add(pool);
+      pool.close(() => this.#retired.delete(pool));
+    }
+    this.#servers.clear();
+    this.#secureContext = undefined;
+  }
+
+  #server(url: string): Server {
+    let server = this.#servers.get(url);
+    if (server === undefined) {
+      const { origin, pathname } = new URL(url);
+      server = { origin, pathPrefix: pathname.replace(/\/+$/, ""), pools: {} };
+      this.#servers.set(url, server);
+    }
+    return server;
+  }
+
+  #newPool(origin: string, lane: Lane): Dispatcher {
+    const { caPem: ca, proxyUrl, tlsServerName, insecureSkipTlsVerify } = this.#access;
+    const { cert, key } = this.#credentials;
+    const connect = {
+      ...socketOptions,
+      allowH2: false,
+      rejectUnauthorized: !insecureSkipTlsVerify,
+      // Shared, because parsing the keys for each of hundreds of watches costs time and memory.
+      ...(origin.startsWith("https:") && {
+        secureContext: (this.#secureContext ??= createSecureContext({ ca, cert, key })),
+      }),
+      ...(tlsServerName !== undefined && { servername: tlsServerName }),
+    };
+    const options = { connections: connectionsMax[lane], allowH2: false, keepAliveTimeout: 30_000 };
+    if (proxyUrl === undefined) return new Pool(origin, { ...options, connect });
+    return new ProxyAgent({ ...options, uri: proxyUrl, requestTls: connect });
+  }
+}
