@@ -1,323 +1,247 @@
-// Requests to the API over all masters: undici pools beneath, the balancer decides, one place knows what may be sent
-// again. What may not: a request that is not idempotent and may have reached a server.
+// Sends each request to a healthy master and retries it on others. A request that is not idempotent is retried only
+// when it provably was not processed.
+import { setMaxListeners } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
-import { Pool, type Dispatcher } from "undici";
-import type { Clock, Rng } from "@triarch/base";
 import type { Status } from "@triarch/apimachinery";
-import { Balancer, type Master } from "./balancer.ts";
-import type { ClusterAccess } from "./kubeconfig.ts";
-import { NoRoomError } from "./no-room.ts";
+import type { Clock, Rng } from "@triarch/base";
+import type { Logger } from "@triarch/telemetry";
+import { isHealthy, type Master } from "./balancer.ts";
+import type { ClusterAccess } from "./cluster-access.ts";
+import type { HttpResponse } from "./exchange.ts";
+import { HealthMonitor } from "./health-monitor.ts";
+import { backoffMs, RetryBudget } from "./retry-policy.ts";
+import { Transport, type Lane, type OutgoingRequest } from "./transport.ts";
 import { ApiError, TransportError } from "./types.ts";
 
-/** Largest answer that is read whole. */
-const answerBytesMax = 512 * 1024 * 1024;
-/** Time between looks at every master's `/readyz`, and how long one look may take. */
-const probeIntervalMs = 500;
-const probeTimeoutMs = 1_000;
-/** Wait when every master failed, doubling up to the maximum. */
-const roundBackoffFirstMs = 20;
-const roundBackoffMaxMs = 500;
+/** A request that takes this long triggers a probe of its master. */
+const slowRequestMs = 75;
+
+/** Receives what a client's metrics are made of. */
+export interface ClientObserver {
+  /** One request to one master has ended; `statusCode` is undefined when there was no response. */
+  attempted(attempt: {
+    url: string;
+    method: string;
+    statusCode: number | undefined;
+    durationMs: number;
+    isRetry: boolean;
+  }): void;
+  /** A retry had to wait for the retry budget. */
+  retryThrottled(): void;
+}
 
 export interface HttpClientOptions {
   readonly access: ClusterAccess;
   readonly clock: Clock;
   readonly rng: Rng;
+  /** Shown in the server's logs and as field manager, for example `kube-scheduler`. */
   readonly userAgent: string;
-  /** A request, with all its tries, ends after this long. Default 30 s. */
+  /** The deadline of a request, including queueing and retries. Default 30 s. */
   readonly requestTimeoutMs?: number;
-  /** Connections per master. Default 64; more requests wait for one. */
-  readonly connectionsMax?: number;
+  readonly logger?: Logger;
+  readonly observer?: ClientObserver;
 }
 
-export interface HttpRequest {
-  readonly method: string;
-  readonly path: string;
-  readonly headers?: Readonly<Record<string, string>>;
-  readonly body?: string | Uint8Array;
-  /** May be sent again although an earlier try may have been carried out. */
+export interface HttpRequest extends OutgoingRequest {
+  /** May be sent again although an earlier attempt may have been processed. */
   readonly idempotent: boolean;
-  readonly signal?: AbortSignal;
+  /** The response is a `stream` that fails with its master. The deadline covers only its headers. */
+  readonly streaming?: boolean;
+  readonly signal?: AbortSignal | undefined;
 }
 
-export interface HttpAnswer {
-  readonly statusCode: number;
-  readonly headers: Readonly<Record<string, string | string[] | undefined>>;
-  readonly body: Uint8Array;
-  /** An earlier try of this request may have been carried out: a 404 or 409 may be its own doing. */
-  readonly afterUnknownOutcome: boolean;
+/** `afterUnknownOutcome`: an earlier attempt may have been processed, and may be the cause of a 404 or 409. */
+export type FinalResponse = HttpResponse & { readonly afterUnknownOutcome: boolean };
+
+/** The state of one request across its attempts. */
+interface Call {
+  readonly request: HttpRequest;
+  readonly deadlineMs: number;
+  /** The masters that failed in this round, and the shortest Retry-After among their 429 responses. */
+  readonly tried: Set<Master>;
+  retryAfterMs?: number | undefined;
+  round: number;
+  lastFailure?: TransportError;
+  maybeProcessed: boolean;
 }
 
+/** HTTP over all masters. */
 export class HttpClient {
   readonly #options: HttpClientOptions;
-  readonly #balancer: Balancer;
-  readonly #pools = new Map<string, Pool>();
+  readonly #timeoutMs: number;
+  readonly #transport: Transport;
+  readonly #monitor: HealthMonitor;
+  readonly #budget: RetryBudget;
   readonly #closing = new AbortController();
-  #probing: Promise<void> | undefined;
 
   constructor(options: HttpClientOptions) {
+    const { access, clock, rng, logger } = options;
     this.#options = options;
-    this.#balancer = new Balancer(options.access.servers, options);
+    this.#timeoutMs = options.requestTimeoutMs ?? 30_000;
+    this.#transport = new Transport(options);
+    this.#budget = new RetryBudget(clock);
+    this.#monitor = new HealthMonitor(access.servers, {
+      clock,
+      rng,
+      probe: (url) => this.#transport.probe(url),
+      onChange: (url, healthy) => logger?.info({ url }, healthy ? "master is healthy" : "master is unhealthy"),
+    });
   }
 
   setServers(urls: readonly string[]): void {
-    this.#balancer.setServers(urls);
+    this.#monitor.balancer.setServers(urls);
   }
 
-  /** Healthy masters first known by outcome and probe; for status displays. */
+  setAccess(access: ClusterAccess): void {
+    this.#transport.setAccess(access);
+    this.setServers(access.servers);
+    this.#options.logger?.info({ masters: access.servers }, "reloaded kubeconfig");
+  }
+
   masters(): readonly { readonly url: string; readonly healthy: boolean }[] {
-    return this.#balancer.masters.map((master) => ({ url: master.url, healthy: master.failures === 0 }));
+    return this.#monitor.balancer.masters.map((master) => ({ url: master.url, healthy: isHealthy(master) }));
   }
 
-  /** @throws TransportError when no master gave an answer in time or the outcome is unknown */
-  async request(request: HttpRequest): Promise<HttpAnswer> {
-    let afterUnknownOutcome = false;
-    return this.#overMasters(request, async (master, signal) => {
-      try {
-        const answer = await this.#send(master, request, { signal, bodyTimeoutMs: 30_000 });
-        const body = await readBody(answer.body);
-        if (isNotProcessed(answer.statusCode, answer.headers)) {
-          throw notProcessed(master, answer, `: ${Buffer.from(body).toString("utf8", 0, 300)}`);
-        }
-        return { statusCode: answer.statusCode, headers: answer.headers, body, afterUnknownOutcome };
-      } catch (error) {
-        const failure = transportFailure(error, master.url);
-        if (!failure.notSent) afterUnknownOutcome = true;
-        throw failure;
+  /** @throws TransportError when no master responded in time or the outcome is unknown */
+  async request(request: HttpRequest): Promise<FinalResponse> {
+    this.#monitor.start();
+    const deadlineMs = this.#options.clock.monotonicMs() + this.#timeoutMs;
+    const call: Call = { request, deadlineMs, tried: new Set(), round: 0, maybeProcessed: false };
+    for (;;) {
+      await this.#transport.authenticate().catch((error: unknown) => {
+        throw new TransportError((error as Error).message, !call.maybeProcessed, { cause: error });
+      });
+      this.#throwIfEnded(call);
+      const master = this.#nextMaster(call);
+      if (master === undefined) {
+        await this.#backOff(call);
+        continue;
       }
-    });
-  }
-
-  /**
-   * Opens a long-lived answer (watch, log) on one master. The stream ends with an error when that master dies or is
-   * ejected; going on elsewhere is the caller's business.
-   */
-  async open(request: Omit<HttpRequest, "idempotent">): Promise<{
-    readonly statusCode: number;
-    readonly headers: HttpAnswer["headers"];
-    readonly body: AsyncIterable<Uint8Array>;
-  }> {
-    return this.#overMasters({ ...request, idempotent: true }, async (master) => {
-      const signals = [master.ejection.signal, this.#closing.signal, ...(request.signal ? [request.signal] : [])];
-      const answer = await this.#send(master, request, { signal: AbortSignal.any(signals), bodyTimeoutMs: 0 });
-      if (isNotProcessed(answer.statusCode, answer.headers)) {
-        await answer.body.dump();
-        throw notProcessed(master, answer, "");
+      const outcome = await this.#attempt(call, master);
+      if (!(outcome instanceof TransportError)) {
+        this.#budget.succeeded({ wasRetry: call.lastFailure !== undefined });
+        return { ...outcome, afterUnknownOutcome: call.maybeProcessed };
       }
-      return { statusCode: answer.statusCode, headers: answer.headers, body: this.#counted(master, answer.body) };
-    });
+      call.tried.add(master);
+      call.lastFailure = outcome;
+      call.maybeProcessed ||= !outcome.notSent;
+      this.#throwIfEnded(call);
+      if (call.maybeProcessed && !request.idempotent) throw outcome;
+    }
   }
 
   async close(): Promise<void> {
-    this.#closing.abort(new Error("the client was closed"));
-    await this.#probing;
-    await Promise.all([...this.#pools.values()].map((pool) => pool.destroy()));
-    this.#pools.clear();
+    this.#closing.abort();
+    this.#monitor.close();
+    await this.#transport.close();
   }
 
-  async *#counted(master: Master, body: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-    master.inflight += 1;
-    try {
-      yield* body;
-    } catch (error) {
-      throw transportFailure(error, master.url);
-    } finally {
-      master.inflight -= 1;
+  #throwIfEnded({ request, deadlineMs, lastFailure: cause, maybeProcessed }: Call): void {
+    if (this.#closing.signal.aborted) throw new TransportError("the client was closed", !maybeProcessed);
+    if (request.signal?.aborted === true) {
+      throw new TransportError("the request was aborted", !maybeProcessed, { cause: request.signal.reason });
     }
+    if (this.#options.clock.monotonicMs() < deadlineMs) return;
+    const detail = cause === undefined ? "" : `; last error: ${cause.message}`;
+    throw new TransportError(`no response in ${this.#timeoutMs / 1000} s${detail}`, !maybeProcessed, { cause });
   }
 
-  /** Tries masters until one gives an answer, the request may not be sent again, or time is up. */
-  async #overMasters<T>(
-    request: HttpRequest,
-    attempt: (master: Master, signal: AbortSignal) => Promise<T>,
-  ): Promise<T> {
+  /** Undefined: back off first. */
+  #nextMaster(call: Call): Master | undefined {
+    const { balancer } = this.#monitor;
+    const master = balancer.pick(call.tried);
+    if (master === undefined || call.lastFailure === undefined) return master;
+    if (!isHealthy(master) && balancer.masters.some(isHealthy)) return undefined;
+    if (this.#budget.trySpend()) return master;
+    this.#options.observer?.retryThrottled();
+    return undefined;
+  }
+
+  async #backOff(call: Call): Promise<void> {
     const { clock, rng } = this.#options;
-    const timeoutMs = this.#options.requestTimeoutMs ?? 30_000;
-    const deadline = clock.monotonicMs() + timeoutMs;
-    this.#probing ??= this.#probe();
-    const tried = new Set<Master>();
-    let roundBackoffMs = roundBackoffFirstMs;
-    /** The shortest time that a master without room has named in this round. */
-    let comeAgainMs = Infinity;
-    for (;;) {
-      const master = this.#balancer.pick(tried);
-      if (master === undefined) {
-        tried.clear();
-        const wantedMs = roundBackoffMs * (0.5 + rng.next());
-        const waitMs = comeAgainMs === Infinity ? wantedMs : Math.max(comeAgainMs * (1 + rng.next() / 4), wantedMs);
-        comeAgainMs = Infinity;
-        const signal = this.#stopSignal(request);
-        const leftMs = Math.max(deadline - clock.monotonicMs(), 0);
-        await delay(Math.min(waitMs, leftMs), undefined, { signal }).catch(() => undefined);
-        roundBackoffMs = Math.min(roundBackoffMaxMs, roundBackoffMs * 2);
-        continue;
-      }
-      tried.add(master);
-      const timeout = AbortSignal.timeout(Math.max(1, Math.ceil(deadline - clock.monotonicMs())));
-      master.inflight += 1;
-      // To give up what can't be repeated elsewhere wins nothing while the master may still answer.
-      const givenUp = (request.idempotent ? master.ejection : master.silence).signal;
-      try {
-        const answer = await attempt(master, AbortSignal.any([timeout, givenUp, this.#stopSignal(request)]));
-        this.#balancer.succeeded(master);
-        return answer;
-      } catch (error) {
-        if (this.#closing.signal.aborted) throw new TransportError("the client was closed", false, { cause: error });
-        if (request.signal?.aborted === true) throw error;
-        const failure = transportFailure(error, master.url);
-        if (failure instanceof NoRoomError) comeAgainMs = Math.min(comeAgainMs, failure.retryAfterMs);
-        else if (!timeout.aborted && !givenUp.aborted) this.#balancer.failed(master);
-        const spent = clock.monotonicMs() >= deadline;
-        if (spent) {
-          throw new TransportError(`no answer in ${timeoutMs / 1000} s; last: ${failure.message}`, failure.notSent, {
-            cause: error,
-          });
-        }
-        if (!request.idempotent && !failure.notSent) throw failure;
-      } finally {
-        master.inflight -= 1;
-      }
-    }
+    const waitMs = Math.min(backoffMs(call.round, call.retryAfterMs ?? 0, rng), call.deadlineMs - clock.monotonicMs());
+    const signal = AbortSignal.any([this.#closing.signal, call.request.signal ?? []].flat());
+    call.round += 1;
+    call.retryAfterMs = undefined;
+    call.tried.clear();
+    await delay(Math.max(waitMs, 1), undefined, { signal }).catch(() => undefined);
   }
 
-  #stopSignal(request: { readonly signal?: AbortSignal }): AbortSignal {
-    return request.signal === undefined
-      ? this.#closing.signal
-      : AbortSignal.any([request.signal, this.#closing.signal]);
-  }
-
-  async #send(
-    master: Master,
-    request: Omit<HttpRequest, "idempotent">,
-    options: { readonly signal: AbortSignal; readonly bodyTimeoutMs: number },
-  ): Promise<Dispatcher.ResponseData> {
-    const { token } = this.#options.access;
-    return this.#pool(master.url).request({
-      method: request.method,
-      path: request.path,
-      headers: {
-        "user-agent": this.#options.userAgent,
-        accept: "application/json",
-        ...(token === undefined ? {} : { authorization: `Bearer ${token}` }),
-        ...request.headers,
-      },
-      body: request.body ?? null,
-      signal: options.signal,
-      headersTimeout: 60_000,
-      bodyTimeout: options.bodyTimeoutMs,
+  async #attempt(call: Call, master: Master): Promise<HttpResponse | TransportError> {
+    const { clock, observer } = this.#options;
+    const startedAtMs = clock.monotonicMs();
+    const outcome = await this.#exchange(call.request, master, call.deadlineMs - startedAtMs);
+    const failed = outcome instanceof TransportError;
+    observer?.attempted({
+      url: master.url,
+      method: call.request.method,
+      statusCode: failed ? undefined : outcome.statusCode,
+      durationMs: clock.monotonicMs() - startedAtMs,
+      isRetry: call.lastFailure !== undefined,
     });
+    if (failed) return outcome;
+    const { statusCode, headers, body } = outcome;
+    if (statusCode === 401) this.#transport.expireCredentials();
+    if ((statusCode !== 503 && statusCode !== 429) || headers["retry-after"] === undefined) return outcome;
+    // The server did not process the request. That may concern one resource only, so a probe decides about its health.
+    const seconds = Number(headers["retry-after"]);
+    if (statusCode === 503) this.#monitor.probeSoon(master);
+    else call.retryAfterMs = Math.min(call.retryAfterMs ?? Infinity, seconds >= 0 ? seconds * 1_000 : 1_000);
+    return new TransportError(`${master.url} returned ${statusCode}: ${body.toString("utf8", 0, 300)}`, true);
   }
 
-  #pool(url: string): Pool {
-    let pool = this.#pools.get(url);
-    if (pool === undefined) {
-      const { access } = this.#options;
-      pool = new Pool(url, {
-        connections: this.#options.connectionsMax ?? 64,
-        pipelining: 1,
-        allowH2: false,
-        keepAliveTimeout: 30_000,
-        connect: {
-          timeout: 3_000,
-          rejectUnauthorized: !access.insecureSkipTlsVerify,
-          ...(access.caPem === undefined ? {} : { ca: access.caPem }),
-          ...(access.clientCertificatePem === undefined ? {} : { cert: access.clientCertificatePem }),
-          ...(access.clientKeyPem === undefined ? {} : { key: access.clientKeyPem }),
-        },
-      });
-      this.#pools.set(url, pool);
-    }
-    return pool;
-  }
-
-  /** Looks at every master's `/readyz` until the client closes; silence ejects. */
-  async #probe(): Promise<void> {
-    const stop = this.#closing.signal;
-    const look = async (master: Master): Promise<void> => {
-      try {
-        const signal = AbortSignal.any([AbortSignal.timeout(probeTimeoutMs), stop]);
-        const answer = await this.#send(
-          master,
-          { method: "GET", path: "/readyz" },
-          { signal, bodyTimeoutMs: probeTimeoutMs },
-        );
-        await answer.body.dump();
-        this.#balancer.answered(master, answer.statusCode < 500);
-      } catch {
-        if (!stop.aborted) this.#balancer.failed(master);
-      }
+  /** Sends the request once. The deadline, the caller's signal and the health monitor can each abort it. */
+  async #exchange(request: HttpRequest, master: Master, timeoutMs: number): Promise<HttpResponse | TransportError> {
+    const monitor = this.#monitor;
+    const exchange = this.#transport.send(master.url, laneOf(request), request);
+    const untrack = monitor.track(master, exchange.abort, () => {
+      if (exchange.responding && request.idempotent) return "resumable";
+      return request.idempotent || !exchange.sent ? "retryable" : "unrepeatable";
+    });
+    const cancel = (): void => exchange.abort(new Error("the request was aborted"));
+    const release = (): void => {
+      untrack();
+      request.signal?.removeEventListener("abort", cancel);
     };
-    // A master that is slow to answer delays no look at the others.
-    const looking = new Map<Master, Promise<void>>();
-    while (!stop.aborted) {
-      await delay(probeIntervalMs, undefined, { signal: stop, ref: false }).catch(() => undefined);
-      if (stop.aborted) break;
-      for (const master of this.#balancer.due()) {
-        if (!looking.has(master))
-          looking.set(
-            master,
-            look(master).finally(() => looking.delete(master)),
-          );
-      }
+    if (request.signal !== undefined) setMaxListeners(0, request.signal);
+    request.signal?.addEventListener("abort", cancel);
+    // Timers may fire a millisecond early.
+    const deadline = setTimeout(
+      () => exchange.abort(new Error("the request timed out")),
+      Math.max(0, Math.ceil(timeoutMs)) + 2,
+    );
+    const slow = setTimeout(() => monitor.probeSoon(master), slowRequestMs);
+    try {
+      const response = await exchange.response;
+      monitor.heardFrom(master);
+      if (response.stream === undefined || response.stream.destroyed) release();
+      else response.stream.once("close", release);
+      return response;
+    } catch (error) {
+      release();
+      if (!exchange.aborted) monitor.suspect(master);
+      return new TransportError(`${master.url}: ${(error as Error).message}`, !exchange.sent, { cause: error });
+    } finally {
+      clearTimeout(deadline);
+      clearTimeout(slow);
     }
-    await Promise.all(looking.values());
   }
 }
 
-/** The server said that it did not take the request: overloaded or not ready. */
-function isNotProcessed(statusCode: number, headers: HttpAnswer["headers"]): boolean {
-  return (statusCode === 503 || statusCode === 429) && headers["retry-after"] !== undefined;
+/** Leases carry leader election and node heartbeats, which must not queue behind a component's other requests. */
+function laneOf({ streaming, path }: HttpRequest): Lane {
+  if (streaming === true) return "stream";
+  return path.startsWith("/apis/coordination.k8s.io/") ? "lease" : "request";
 }
 
-function notProcessed(
-  { url }: Master,
-  { statusCode, headers }: Pick<HttpAnswer, "statusCode" | "headers">,
-  why: string,
-): TransportError {
-  const text = `${url} answered ${statusCode}${why}`;
-  return statusCode === 429 ? new NoRoomError(text, headers["retry-after"]) : new TransportError(text, true);
-}
-
-const notSentCodes: ReadonlySet<string> = new Set([
-  "ECONNREFUSED",
-  "EHOSTUNREACH",
-  "ENETUNREACH",
-  "ENOTFOUND",
-  "EAI_AGAIN",
-  "UND_ERR_CONNECT_TIMEOUT",
-]);
-
-function transportFailure(error: unknown, url: string): TransportError {
-  if (error instanceof TransportError) return error;
-  const code = errorCode(error);
-  const text = error instanceof Error ? error.message : String(error);
-  return new TransportError(`${url}: ${text}`, code !== undefined && notSentCodes.has(code), { cause: error });
-}
-
-function errorCode(error: unknown): string | undefined {
-  if (!(error instanceof Error)) return undefined;
-  if ("code" in error && typeof error.code === "string") return error.code;
-  return errorCode(error.cause);
-}
-
-async function readBody(body: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
-  const chunks: Uint8Array[] = [];
-  let size = 0;
-  for await (const chunk of body) {
-    size += chunk.length;
-    if (size > answerBytesMax) throw new Error(`the answer is larger than ${answerBytesMax} bytes`);
-    chunks.push(chunk);
-  }
-  return chunks.length === 1 ? (chunks[0] as Uint8Array) : Buffer.concat(chunks);
-}
-
-/** The `ApiError` for an answer outside 2xx; also for bodies that are not a Status. */
+/** The `ApiError` for a response outside 2xx; also for bodies that are not a Status. */
 export function apiErrorOf(statusCode: number, body: Uint8Array): ApiError {
   const text = Buffer.from(body).toString("utf8");
   try {
     const status = JSON.parse(text) as Status;
     if (status.kind === "Status") return new ApiError(statusCode, status);
   } catch {
-    // Not JSON: a proxy's page, or a plain-text answer.
+    // Not JSON: a proxy's page, or a plain-text response.
   }
   return new ApiError(statusCode, {
     kind: "Status",

@@ -1,15 +1,20 @@
-// The balanced address for clients that know only one: a layer-4 pass-through of TLS. A connection goes to a master that
-// answers; when its master dies, or is silent for long, the connection is reset and the client opens another, which goes
-// elsewhere. What runs on a master that is only busy, or about to stop, goes on: nobody here could repeat it.
-import { setMaxListeners } from "node:events";
-import { connect, createServer, type AddressInfo, type Server, type Socket } from "node:net";
+// One address for clients that know only one, such as kubectl: TCP pass-through to a healthy master. A connection whose
+// TLS handshake has had no reply moves to another master unnoticed. An established one can only be reset.
+import { once } from "node:events";
+import { connect, createServer, type AddressInfo, type Socket } from "node:net";
 import { systemClock, type Clock, type Rng } from "@triarch/base";
-import { Balancer, type Master } from "./balancer.ts";
+import { isHealthy, type Master } from "./balancer.ts";
+import { HealthMonitor, type ProbeResult } from "./health-monitor.ts";
 
-/** Connections at a time; further ones are closed at once. */
+/** Further connections are closed immediately. */
 const connectionsMax = 4_096;
-/** A master that does not take a TCP connection in this time counts as failed. */
-const dialTimeoutMs = 1_000;
+const dialTimeoutMs = 5_000;
+/** A handshake that takes this long triggers a probe of its master. */
+const slowHandshakeMs = 75;
+/** The first byte of a TLS ClientHello, and how much of one is kept for replay. */
+const tlsHandshakeRecord = 0x16;
+const helloBytesMax = 16 * 1024;
+const socketOptions = { allowHalfOpen: true, noDelay: true, keepAlive: true, keepAliveInitialDelay: 15_000 } as const;
 
 export interface RelayOptions {
   readonly host: string;
@@ -18,14 +23,14 @@ export interface RelayOptions {
   /** `https://host:port` of every master. */
   readonly backends: readonly string[];
   /**
-   * Tells whether a master is ready; asked every `probeIntervalMs`, one question at a time. False: it gets nothing new. A
-   * rejection ejects it; after three in a row its connections are reset.
+   * Whether a master is ready; called every `probeIntervalMs`, one call at a time. False: it gets no new connections.
+   * A rejection ejects it; after three in a row its connections are reset.
    */
-  readonly probe: (url: string) => Promise<boolean>;
+  readonly probe: (url: string) => Promise<ProbeResult>;
   readonly probeIntervalMs?: number;
   readonly rng: Rng;
   readonly clock?: Clock;
-  /** A master takes connections from now on, or no more. */
+  /** A master became healthy or unhealthy. */
   readonly onChange?: (url: string, healthy: boolean) => void;
 }
 
@@ -34,122 +39,106 @@ export interface Relay {
   close(): Promise<void>;
 }
 
+/** A relay whose masters can change while its port stays open. */
+export interface ReloadableRelay extends Relay {
+  setBackends(urls: readonly string[]): void;
+  masters(): readonly { readonly url: string; readonly healthy: boolean; readonly connections: number }[];
+}
+
 /** @throws Error with `code` EADDRINUSE when the port is taken */
-export async function startRelay(options: RelayOptions): Promise<Relay> {
-  const balancer = new Balancer(options.backends, { clock: options.clock ?? systemClock, rng: options.rng });
-  const open = new Set<Socket>();
-
-  const isHealthy = ({ failures, ready }: Master): boolean => failures === 0 && ready;
-  const note = (master: Master, change: (master: Master) => void): void => {
-    const was = isHealthy(master);
-    change(master);
-    if (was !== isHealthy(master)) options.onChange?.(master.url, !was);
-  };
-  const failed = (master: Master): void => note(master, () => balancer.failed(master));
-
-  const server: Server = createServer({ allowHalfOpen: true, pauseOnConnect: true, noDelay: true }, (client) => {
-    client.on("error", () => client.destroy());
-    if (open.size >= connectionsMax) {
-      client.destroy();
-      return;
-    }
-    open.add(client);
-    client.once("close", () => open.delete(client));
-    void dial(balancer, failed).then((found) => {
-      if (found === undefined || client.destroyed) {
-        client.resetAndDestroy();
-        found?.socket.destroy();
-        return;
-      }
-      join(client, found.socket, found.master);
-    });
+export async function startRelay(options: RelayOptions): Promise<ReloadableRelay> {
+  const monitor = new HealthMonitor(options.backends, { ...options, clock: options.clock ?? systemClock });
+  const { balancer } = monitor;
+  const clients = new Set<Socket>();
+  const server = createServer({ ...socketOptions, pauseOnConnect: true }, (client) => {
+    clients.add(client);
+    client.once("close", () => clients.delete(client));
+    new RelayedConnection(client, monitor).dial();
   });
-
-  const asked = new Set<Master>();
-  const look = async (master: Master): Promise<void> => {
-    asked.add(master);
-    try {
-      const ready = await options.probe(master.url);
-      note(master, () => balancer.answered(master, ready));
-    } catch {
-      failed(master);
-    }
-    asked.delete(master);
-  };
-  const probing = setInterval(() => {
-    for (const master of balancer.due()) if (!asked.has(master)) void look(master);
-  }, options.probeIntervalMs ?? 500);
-
-  await new Promise<void>((resolve, reject) => {
-    server.once("error", reject);
-    server.listen(options.port, options.host, resolve);
-  });
+  server.maxConnections = connectionsMax;
+  await once(server.listen(options.port, options.host), "listening");
+  monitor.start();
   return {
     port: (server.address() as AddressInfo).port,
+    setBackends: (urls) => balancer.setServers(urls),
+    masters: () =>
+      balancer.masters.map((master) => ({ url: master.url, healthy: isHealthy(master), connections: master.inflight })),
     close: () =>
       new Promise((resolve) => {
-        clearInterval(probing);
         server.close(() => resolve());
-        for (const client of open) client.destroy();
+        for (const client of clients) client.destroy();
+        monitor.close();
       }),
   };
 }
 
-/** A connection to the first master that takes one; nothing of the client was sent yet, so trying the next is safe. */
-async function dial(
-  balancer: Balancer,
-  failed: (master: Master) => void,
-): Promise<{ readonly socket: Socket; readonly master: Master } | undefined> {
-  const tried = new Set<Master>();
-  for (let master = balancer.pick(tried); master !== undefined; master = balancer.pick(tried)) {
-    tried.add(master);
-    const socket = await connectTo(master.url);
-    if (socket !== undefined) return { socket, master };
-    failed(master);
+class RelayedConnection {
+  readonly #client: Socket;
+  readonly #monitor: HealthMonitor;
+  readonly #tried = new Set<Master>();
+  #backend: Socket | undefined;
+  /** What the client has sent; undefined once it is no longer safe to send that to another master. */
+  #hello: Buffer | undefined = Buffer.alloc(0);
+
+  constructor(client: Socket, monitor: HealthMonitor) {
+    this.#client = client;
+    this.#monitor = monitor;
+    client.on("error", () => client.destroy()).once("close", () => this.#backend?.destroy());
+    client.on("data", (chunk: Buffer) => {
+      if (this.#hello === undefined) return;
+      const hello = Buffer.concat([this.#hello, chunk]);
+      this.#hello = hello[0] === tlsHandshakeRecord && hello.length <= helloBytesMax ? hello : undefined;
+    });
   }
-  return undefined;
+
+  /** Connects the client to the next master, or resets it when it cannot move or none is left. */
+  dial(): void {
+    const client = this.#client;
+    const monitor = this.#monitor;
+    const hello = this.#hello;
+    const master = monitor.balancer.pick(this.#tried);
+    if (client.destroyed) return;
+    if (master === undefined || hello === undefined) return reset(client);
+    this.#tried.add(master);
+    const backend = (this.#backend = connectTo(master.url));
+    const untrack = monitor.track(
+      master,
+      (reason) => backend.destroy(reason),
+      () => (this.#hello === undefined ? "unrepeatable" : "retryable"),
+    );
+    const slow = setTimeout(() => this.#hello !== undefined && monitor.probeSoon(master), slowHandshakeMs);
+    backend.once("connect", () => {
+      backend.write(hello);
+      backend.on("data", () => {
+        this.#hello = undefined;
+        monitor.heardFrom(master);
+      });
+      backend.once("end", () => (this.#hello = undefined));
+      client.pipe(backend).pipe(client);
+    });
+    backend.on("error", () => {
+      client.unpipe(backend).pause();
+      backend.unpipe(client);
+      if (this.#hello !== undefined) monitor.suspect(master);
+      this.dial();
+    });
+    backend.once("close", () => {
+      clearTimeout(slow);
+      untrack();
+    });
+  }
 }
 
-function connectTo(url: string): Promise<Socket | undefined> {
+function connectTo(url: string): Socket {
   const { hostname, port } = new URL(url);
-  return new Promise((resolve) => {
-    const socket = connect({
-      host: hostname,
-      port: Number(port === "" ? 443 : port),
-      noDelay: true,
-      allowHalfOpen: true,
-    });
-    const giveUp = (): void => {
-      socket.destroy();
-      resolve(undefined);
-    };
-    socket.setTimeout(dialTimeoutMs, giveUp);
-    socket.once("error", giveUp);
-    socket.once("connect", () => {
-      socket.setTimeout(0);
-      socket.off("error", giveUp);
-      resolve(socket);
-    });
-  });
+  const host = hostname.replace(/^\[|\]$/g, "");
+  const socket = connect({ ...socketOptions, host, port: Number(port === "" ? 443 : port) });
+  socket.setTimeout(dialTimeoutMs, () => socket.destroy(new Error("the connection timed out")));
+  return socket.once("connect", () => socket.setTimeout(0));
 }
 
-/** Copies both ways with back-pressure until one side is gone, or the master counts as silent. */
-function join(client: Socket, backend: Socket, master: Master): void {
-  master.inflight += 1;
-  const giveUp = (): void => {
-    client.resetAndDestroy();
-    backend.destroy();
-  };
-  const { signal } = master.silence;
-  setMaxListeners(0, signal); // one listener per connection, bounded by connectionsMax
-  signal.addEventListener("abort", giveUp, { once: true });
-  backend.once("close", () => {
-    master.inflight -= 1;
-    signal.removeEventListener("abort", giveUp);
-    client.destroy();
-  });
-  backend.on("error", () => client.resetAndDestroy());
-  client.once("close", () => backend.destroy());
-  client.pipe(backend);
-  backend.pipe(client);
+/** A socket that is already shutting down cannot be reset. */
+function reset(socket: Socket): void {
+  if (socket.writableEnded) socket.destroySoon();
+  else socket.resetAndDestroy();
 }
