@@ -37,6 +37,11 @@ export class Exchange implements Dispatcher.DispatchHandler {
     return this.#controller !== undefined;
   }
 
+  /** The response headers have arrived. */
+  get responding(): boolean {
+    return this.#head.statusCode !== 0;
+  }
+
   get aborted(): boolean {
     return this.#abortReason !== undefined;
   }

@@ -20,7 +20,7 @@ const slackHalfLifeMs = 3_000;
 const drainMaxMs = 15_000;
 
 interface Work {
-  readonly kind: WorkKind;
+  readonly kind: () => WorkKind;
   readonly abort: (reason: Error) => void;
 }
 
@@ -63,7 +63,7 @@ export class HealthMonitor {
   }
 
   /** Registers work in flight on `master`. Call the result when the work has ended. */
-  track(master: Master, kind: WorkKind, abort: Work["abort"]): () => void {
+  track(master: Master, abort: Work["abort"], kind: Work["kind"]): () => void {
     const { work } = this.#observationOf(master);
     const entry = { kind, abort };
     work.add(entry);
@@ -175,7 +175,7 @@ export class HealthMonitor {
 
   #abort(master: Master, overdueMs: number, reason: string): void {
     for (const work of [...this.#observationOf(master).work]) {
-      if (overdueMs >= patienceMs[work.kind]) work.abort(new Error(reason));
+      if (overdueMs >= patienceMs[work.kind()]) work.abort(new Error(reason));
     }
   }
 

@@ -1,6 +1,6 @@
-import type { Clock, Rng } from "@triarch/base";
-import { apiErrorOf, HttpClient, type HttpAnswer } from "./http-client.ts";
-import { loadKubeconfig, type ClusterAccess } from "./kubeconfig.ts";
+import { apiErrorOf, HttpClient, type FinalResponse, type HttpClientOptions } from "./http-client.ts";
+import { KubeconfigFile } from "./kubeconfig-file.ts";
+import { TransportError } from "./types.ts";
 import { jsonLines } from "./json-lines.ts";
 import { apiVersionOf, resourcePath } from "./resource-refs.ts";
 import type {
@@ -14,20 +14,16 @@ import type {
   WatchOptions,
 } from "./types.ts";
 
-export interface KubeClientOptions {
-  readonly access: ClusterAccess;
-  readonly clock: Clock;
-  readonly rng: Rng;
-  /** Shown in the server's logs and as field manager, for example `kube-scheduler`. */
-  readonly userAgent: string;
-  readonly requestTimeoutMs?: number;
-}
+export type KubeClientOptions = HttpClientOptions;
 
-/** A `KubeClient` that can also be told of other masters. */
+/** A `KubeClient` whose list of masters can be inspected and replaced. */
 export interface BalancedKubeClient extends KubeClient {
   setServers(urls: readonly string[]): void;
   masters(): readonly { readonly url: string; readonly healthy: boolean }[];
 }
+
+/** How long to check whether an object is gone after a DELETE of unknown outcome. */
+const deleteCheckTimeoutMs = 2_000;
 
 const patchContentTypes: Readonly<Record<PatchType, string>> = {
   json: "application/json-patch+json",
@@ -36,56 +32,58 @@ const patchContentTypes: Readonly<Record<PatchType, string>> = {
   apply: "application/apply-patch+yaml",
 };
 
+/** A client that follows its kubeconfig: changed masters, certificates and tokens take effect within a second. */
 export async function kubeClientFromFile(
   file: string,
   options: Omit<KubeClientOptions, "access">,
 ): Promise<BalancedKubeClient> {
-  return createKubeClient({ ...options, access: await loadKubeconfig(file) });
+  const kubeconfig = new KubeconfigFile(file);
+  const http = new HttpClient({ ...options, access: await kubeconfig.load() });
+  kubeconfig.follow((access) => http.setAccess(access), options.logger);
+  return {
+    ...typedClient(http, options),
+    close: () => {
+      kubeconfig.close();
+      return http.close();
+    },
+  };
 }
 
+/** A client with fixed credentials. */
 export function createKubeClient(options: KubeClientOptions): BalancedKubeClient {
-  const http = new HttpClient(options);
+  return typedClient(new HttpClient(options), options);
+}
 
-  async function send<T>(
-    method: string,
-    path: string,
-    parts: {
-      readonly query?: URLSearchParams;
-      readonly body?: unknown;
-      readonly contentType?: string;
-      readonly headers?: Readonly<Record<string, string>>;
-      readonly idempotent: boolean;
-      readonly signal?: AbortSignal | undefined;
-    },
-  ): Promise<{ readonly object: T; readonly answer: HttpAnswer }> {
-    const answer = await http.request({
+interface RequestParts {
+  readonly query?: URLSearchParams;
+  readonly body?: unknown;
+  readonly contentType?: string;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly idempotent: boolean;
+  readonly signal?: AbortSignal | undefined;
+}
+
+function typedClient(http: HttpClient, options: { readonly userAgent: string }): BalancedKubeClient {
+  const send = (method: string, path: string, parts: RequestParts): Promise<FinalResponse> =>
+    http.request({
       method,
       path: withQuery(path, parts.query),
-      headers:
-        parts.body === undefined ? { ...parts.headers } : { "content-type": parts.contentType ?? "application/json" },
+      headers: {
+        ...(parts.body !== undefined && { "content-type": parts.contentType ?? "application/json" }),
+        ...parts.headers,
+      },
+      body: parts.body === undefined ? undefined : JSON.stringify(parts.body),
       idempotent: parts.idempotent,
-      ...(parts.body === undefined ? {} : { body: JSON.stringify(parts.body) }),
-      ...(parts.signal === undefined ? {} : { signal: parts.signal }),
+      signal: parts.signal,
     });
-    if (answer.statusCode < 200 || answer.statusCode > 299) throw new UnexpectedAnswer(answer);
-    return { object: JSON.parse(Buffer.from(answer.body).toString("utf8")) as T, answer };
-  }
-
-  /** As `send`, with answers outside 2xx as `ApiError`. */
-  async function ask<T>(...args: Parameters<typeof send>): Promise<T> {
-    try {
-      return (await send<T>(...args)).object;
-    } catch (error) {
-      if (error instanceof UnexpectedAnswer) throw apiErrorOf(error.answer.statusCode, error.answer.body);
-      throw error;
-    }
-  }
+  const call = async <T>(method: string, path: string, parts: RequestParts): Promise<T> =>
+    JSON.parse(successBody(await send(method, path, parts)).toString("utf8")) as T;
 
   return {
-    get: (ref, key) => ask("GET", resourcePath(ref, key), { idempotent: true }),
+    get: (ref, key) => call("GET", resourcePath(ref, key), { idempotent: true }),
 
     async list<T extends KubeObject>(ref: ResourceRef, listOptions: ListOptions = {}): Promise<ObjectList<T>> {
-      return ask("GET", resourcePath(ref, { namespace: listOptions.namespace }), {
+      return call("GET", resourcePath(ref, { namespace: listOptions.namespace }), {
         query: listQuery(listOptions),
         headers: acceptHeader(listOptions, "PartialObjectMetadataList"),
         idempotent: true,
@@ -97,7 +95,7 @@ export function createKubeClient(options: KubeClientOptions): BalancedKubeClient
       const query = new URLSearchParams({ fieldManager: options.userAgent });
       if (createOptions?.dryRun === true) query.set("dryRun", "All");
       const body = { apiVersion: apiVersionOf(ref), kind: ref.kind, ...object };
-      return ask("POST", resourcePath(ref, { namespace: object.metadata?.namespace }), {
+      return call("POST", resourcePath(ref, { namespace: object.metadata?.namespace }), {
         query,
         body,
         idempotent: false,
@@ -109,35 +107,40 @@ export function createKubeClient(options: KubeClientOptions): BalancedKubeClient
       if (name === undefined) throw new TypeError("update needs metadata.name");
       const body = { apiVersion: apiVersionOf(ref), kind: ref.kind, ...object };
       const path = resourcePath(ref, { namespace, name, subresource: updateOptions?.subresource });
-      // Sent again after an unknown outcome it can only conflict, and callers answer a conflict by reading anew.
+      // With a resourceVersion, a repeated write can only conflict; it cannot undo a later one.
       const idempotent = object.metadata?.resourceVersion !== undefined;
-      return ask("PUT", path, { query: new URLSearchParams({ fieldManager: options.userAgent }), body, idempotent });
+      return call("PUT", path, { query: new URLSearchParams({ fieldManager: options.userAgent }), body, idempotent });
     },
 
     patch(ref, key, patch, patchOptions) {
       const query = new URLSearchParams({ fieldManager: patchOptions.fieldManager ?? options.userAgent });
       if (patchOptions.force === true) query.set("force", "true");
-      return ask("PATCH", resourcePath(ref, { ...key, subresource: patchOptions.subresource }), {
+      return call("PATCH", resourcePath(ref, { ...key, subresource: patchOptions.subresource }), {
         query,
         body: patch,
         contentType: patchContentTypes[patchOptions.type],
-        idempotent: patchOptions.type !== "json",
+        idempotent: Boolean((patch as KubeObject | null)?.metadata?.resourceVersion),
       });
     },
 
     async delete(ref, key, deleteOptions) {
       const body = { apiVersion: "v1", kind: "DeleteOptions", ...deleteOptions };
+      const path = resourcePath(ref, key);
+      // Without a precondition, a repeated DELETE could remove a new object of the same name.
+      const idempotent = Boolean(body.preconditions?.uid ?? body.preconditions?.resourceVersion);
       try {
-        await send("DELETE", resourcePath(ref, key), { body, idempotent: true });
+        const response = await send("DELETE", path, { body, idempotent });
+        if (response.statusCode !== 404 || !response.afterUnknownOutcome) successBody(response);
       } catch (error) {
-        if (!(error instanceof UnexpectedAnswer)) throw error;
-        const own = error.answer.statusCode === 404 && error.answer.afterUnknownOutcome;
-        if (!own) throw apiErrorOf(error.answer.statusCode, error.answer.body);
+        if (idempotent || !(error instanceof TransportError) || error.notSent) throw error;
+        const signal = AbortSignal.timeout(deleteCheckTimeoutMs);
+        const current = await send("GET", path, { idempotent: true, signal }).catch(() => undefined);
+        if (current?.statusCode !== 404) throw error;
       }
     },
 
     createSubresource(ref, key, subresource, object) {
-      return ask("POST", resourcePath(ref, { ...key, subresource }), { body: object, idempotent: false });
+      return call("POST", resourcePath(ref, { ...key, subresource }), { body: object, idempotent: false });
     },
 
     async *watch<T extends KubeObject>(ref: ResourceRef, watchOptions: WatchOptions): AsyncGenerator<WatchEvent<T>> {
@@ -145,30 +148,26 @@ export function createKubeClient(options: KubeClientOptions): BalancedKubeClient
       query.set("watch", "true");
       if (watchOptions.allowWatchBookmarks !== false) query.set("allowWatchBookmarks", "true");
       if (watchOptions.timeoutSeconds !== undefined) query.set("timeoutSeconds", String(watchOptions.timeoutSeconds));
-      const answer = await http.open({
+      const { statusCode, body, stream } = await http.request({
+        idempotent: true,
+        streaming: true,
         method: "GET",
         path: withQuery(resourcePath(ref, { namespace: watchOptions.namespace }), query),
         headers: acceptHeader(watchOptions, "PartialObjectMetadata"),
-        ...(watchOptions.signal === undefined ? {} : { signal: watchOptions.signal }),
+        signal: watchOptions.signal,
       });
-      if (answer.statusCode !== 200) {
-        const chunks: Uint8Array[] = [];
-        for await (const chunk of answer.body) chunks.push(chunk);
-        throw apiErrorOf(answer.statusCode, Buffer.concat(chunks));
+      if (stream === undefined) throw apiErrorOf(statusCode, body);
+      try {
+        for await (const line of jsonLines(stream)) yield line as WatchEvent<T>;
+      } catch (error) {
+        throw new TransportError(`the watch was interrupted: ${(error as Error).message}`, false, { cause: error });
       }
-      for await (const line of jsonLines(answer.body)) yield line as WatchEvent<T>;
     },
 
-    async raw(request) {
-      const answer = await http.request({
-        method: request.method,
-        path: request.path,
-        headers: { ...(request.body === undefined ? {} : { "content-type": "application/json" }), ...request.headers },
-        idempotent: request.method === "GET" || request.method === "HEAD",
-        ...(request.body === undefined ? {} : { body: JSON.stringify(request.body) }),
-        ...(request.signal === undefined ? {} : { signal: request.signal }),
-      });
-      return { statusCode: answer.statusCode, headers: answer.headers, body: answer.body };
+    async raw({ method, path, ...parts }) {
+      const idempotent = method === "GET" || method === "HEAD";
+      const { statusCode, headers, body } = await send(method, path, { ...parts, idempotent });
+      return { statusCode, headers, body };
     },
 
     setServers: (urls) => http.setServers(urls),
@@ -177,13 +176,10 @@ export function createKubeClient(options: KubeClientOptions): BalancedKubeClient
   };
 }
 
-/** Carries an answer outside 2xx from where it was read to where its meaning is known. */
-class UnexpectedAnswer extends Error {
-  readonly answer: HttpAnswer;
-  constructor(answer: HttpAnswer) {
-    super(`HTTP ${answer.statusCode}`);
-    this.answer = answer;
-  }
+/** @throws ApiError for a status outside 2xx */
+function successBody({ statusCode, body }: FinalResponse): Buffer {
+  if (statusCode < 200 || statusCode > 299) throw apiErrorOf(statusCode, body);
+  return body;
 }
 
 function withQuery(path: string, query: URLSearchParams | undefined): string {

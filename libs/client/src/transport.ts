@@ -73,6 +73,7 @@ export class Transport {
   /** @throws Error when the URL, certificate or key is malformed */
   send(url: string, lane: Lane, request: OutgoingRequest): Exchange {
     const { origin, pathPrefix, pools } = this.#server(url);
+    const { tlsServerName } = this.#access;
     const exchange = new Exchange({ streaming: lane === "stream" });
     const headers = {
       "user-agent": this.#options.userAgent,
@@ -89,6 +90,7 @@ export class Transport {
         body: request.body ?? null,
         headersTimeout: 0,
         bodyTimeout: 0,
+        ...(tlsServerName !== undefined && { servername: tlsServerName }),
       },
       exchange,
     );

@@ -34,7 +34,7 @@ export type WatchEvent<T> =
   | { readonly type: "BOOKMARK"; readonly object: KubeObject }
   | { readonly type: "ERROR"; readonly object: Status };
 
-/** A `Status` answer of the API server. Branch on `code` and `reason`. */
+/** A `Status` response of the API server. Branch on `code` and `reason`. */
 export class ApiError extends Error {
   override readonly name = "ApiError";
   /** HTTP status code. */
@@ -128,7 +128,7 @@ export interface KubeClient {
   ): Promise<T>;
   /**
    * One watch connection; ends when the server closes it or its master dies (informers resume elsewhere).
-   * @throws ApiError 410 as the request's answer; as an event it is yielded
+   * @throws ApiError when the request is rejected; an ERROR event is yielded
    */
   watch<T extends KubeObject>(ref: ResourceRef, options: WatchOptions): AsyncIterable<WatchEvent<T>>;
   /** Anything else: health endpoints, /version, raw paths. `body` is sent as JSON. */

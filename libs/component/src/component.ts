@@ -2,7 +2,7 @@
 import { randomInt } from "node:crypto";
 import { Command, CommanderError } from "commander";
 import { seededRng, systemClock, type Clock, type Rng } from "@triarch/base";
-import { kubeClientFromFile, type KubeClient } from "@triarch/client";
+import { kubeClientFromFile, type BalancedKubeClient, type KubeClient } from "@triarch/client";
 import {
   createLogger,
   createRegistry,
@@ -11,6 +11,7 @@ import {
   type Logger,
   type Registry,
 } from "@triarch/telemetry";
+import { clientMetrics } from "./client-metrics.ts";
 import { logLevelFlag, portFlag } from "./flags.ts";
 
 /** The flags that `componentCommand` declares. */
@@ -79,6 +80,8 @@ function createComponent(
   const registry = createRegistry(name);
   const clock = systemClock;
   const rng = seededRng(randomInt(2 ** 31));
+  const clients: BalancedKubeClient[] = [];
+  const observer = clientMetrics(registry, clients);
   return {
     name,
     logger,
@@ -87,7 +90,8 @@ function createComponent(
     rng,
     signal,
     connect: async (kubeconfigFile) => {
-      const client = await kubeClientFromFile(kubeconfigFile, { clock, rng, userAgent: name });
+      const client = await kubeClientFromFile(kubeconfigFile, { clock, rng, logger, observer, userAgent: name });
+      clients.push(client);
       resources.defer(() => client.close());
       return client;
     },

@@ -23,6 +23,7 @@ import { type EndpointsReconciler, endpointsReconciler, writeEndpoints } from ".
 import { masterLeases } from "../bootstrap/master-leases.ts";
 import { publishedAddress } from "../bootstrap/published-address.ts";
 import { reconcileRoles } from "../bootstrap/reconcile-roles.ts";
+import { quorumCheck } from "./quorum-check.ts";
 import { retryBootstrap } from "../bootstrap/retry.ts";
 import { dumpAnswer } from "../flow-control/dump-paths.ts";
 import { Fairness } from "../flow-control/fairness.ts";
@@ -111,6 +112,7 @@ class RunningApiServer implements ApiServer {
   readonly #options: ServeApiOptions;
   readonly #clock: Clock;
   readonly #store: ResourceStore;
+  readonly #quorum: ReturnType<typeof quorumCheck>;
   #http: HttpServer | undefined;
   #endpoints: EndpointsReconciler | undefined;
   #ownStatus: OwnStatus | undefined;
@@ -127,6 +129,7 @@ class RunningApiServer implements ApiServer {
   constructor(options: ServeApiOptions) {
     this.#options = options;
     this.#clock = options.clock ?? systemClock;
+    this.#quorum = quorumCheck(options.store);
     this.#store = openResourceStore({
       store: options.store,
       clock: this.#clock,
@@ -294,6 +297,7 @@ class RunningApiServer implements ApiServer {
   #readyChecks(): readonly HealthCheck[] {
     return [
       { name: "ping", check: () => undefined },
+      this.#quorum,
       { name: "serving", check: () => this.#notReady },
       { name: "watch-caches", check: () => this.#store.problem() },
     ];
@@ -308,6 +312,7 @@ class RunningApiServer implements ApiServer {
 
   async #release(withinMs: number): Promise<void> {
     const deadlineMs = this.#clock.monotonicMs() + withinMs;
+    this.#quorum.close();
     await this.#http?.drain();
     if (withinMs > 0) await Promise.all([this.#handOver(), this.#http?.requestsEnded(withinMs)]);
     this.#definitions?.close();

@@ -1,71 +1,67 @@
-import { Agent, request } from "node:https";
-import { seededRng } from "@triarch/base";
-import { loadKubeconfig, startRelay } from "@triarch/client";
-import { createLogger, createRegistry, Gauge, startHealthServer } from "@triarch/telemetry";
+// The balanced address that kubectl uses, with its metrics and health endpoints.
+import { once } from "node:events";
+import { startKubeconfigRelay, type KubeconfigRelay } from "@triarch/client";
+import { createLogger, createRegistry, Gauge, startHealthServer, type Registry } from "@triarch/telemetry";
 import { CommandFailure, messageOf } from "../errors.ts";
 
-/** A probe that takes longer than this counts as failed. */
-const probeTimeoutMs = 1_000;
+export interface BalancerOptions {
+  /** HOST:PORT. */
+  readonly listen: string;
+  readonly kubeconfig: string;
+  readonly healthPort: string;
+}
 
-/** The balanced address as a process of its own; ends when `signal` aborts. */
-export async function relayCommand(
-  options: { readonly listen: string; readonly kubeconfig: string; readonly healthPort: string },
-  signal: AbortSignal,
-): Promise<number> {
+/** Runs the balancer in this process. It follows the kubeconfig without closing its port. */
+export async function startBalancer(options: BalancerOptions): Promise<Pick<KubeconfigRelay, "reload" | "close">> {
+  const [, host, port] = /^\[?(.+?)\]?:(\d+)$/.exec(options.listen) ?? [];
+  if (host === undefined)
+    throw new CommandFailure(`--listen takes HOST:PORT, not "${options.listen}"`, { exitCode: 2 });
   const logger = createLogger({ component: "balancer" });
-  const match = /^(.+):(\d+)$/.exec(options.listen);
-  if (match === null) throw new CommandFailure(`--listen takes HOST:PORT, not "${options.listen}"`, { exitCode: 2 });
-  const access = await loadKubeconfig(options.kubeconfig);
-  // One connection stays open to each master: handshakes cost both sides more than all else about a probe.
-  const { caPem: ca, clientCertificatePem: cert, clientKeyPem: key } = access;
-  const agent = new Agent({ keepAlive: true, maxSockets: 1, ca, cert, key });
-  const probe = (url: string): Promise<boolean> =>
-    new Promise((resolve, reject) => {
-      const asking = request(`${url}/readyz`, { agent, timeout: probeTimeoutMs }, (answer) => {
-        answer.resume();
-        resolve(answer.statusCode === 200);
-      });
-      asking.on("timeout", () => asking.destroy(new Error("timed out")));
-      asking.on("error", reject);
-      asking.end();
-    });
-  const registry = createRegistry("balancer");
-  const healthy = new Map(access.servers.map((url) => [url, true]));
-  const gauge = new Gauge({
-    name: "balancer_master_healthy",
-    help: "1: the master answers",
-    labelNames: ["url"],
-    registers: [registry],
-  });
-  for (const url of access.servers) gauge.set({ url }, 1);
+  const resources = new AsyncDisposableStack();
   try {
+    const relay = await startKubeconfigRelay({ host, port: Number(port), kubeconfigFile: options.kubeconfig, logger });
+    resources.defer(() => relay.close());
+    const check = (): string | undefined =>
+      relay.masters().some(({ healthy }) => healthy) ? undefined : "no master is healthy";
     const health = await startHealthServer({
       host: "127.0.0.1",
       port: Number(options.healthPort),
-      registry,
-      readyz: [
-        { name: "masters", check: () => ([...healthy.values()].includes(true) ? undefined : "no master answers") },
-      ],
+      registry: metricsOf(relay),
+      readyz: [{ name: "masters", check }],
     });
-    const relay = await startRelay({
-      host: match[1] ?? "",
-      port: Number(match[2]),
-      backends: access.servers,
-      probe,
-      rng: seededRng(process.pid),
-      onChange: (url, answers) => {
-        healthy.set(url, answers);
-        gauge.set({ url }, answers ? 1 : 0);
-        logger.info({ url, healthy: answers }, answers ? "master answers" : "master does not answer");
+    resources.defer(() => health.close());
+    logger.info({ listen: options.listen, masters: relay.masters().map(({ url }) => url) }, "balancing");
+    return { reload: () => relay.reload(), close: () => resources.disposeAsync() };
+  } catch (error) {
+    await resources.disposeAsync();
+    throw new CommandFailure(`cannot start the balancer on ${options.listen}: ${messageOf(error)}`, { cause: error });
+  }
+}
+
+/** `triarch relay`: the balancer as a process of its own, until `signal` aborts. */
+export async function relayCommand(options: BalancerOptions, signal: AbortSignal): Promise<number> {
+  const balancer = await startBalancer(options);
+  if (!signal.aborted) await once(signal, "abort");
+  await balancer.close();
+  return 0;
+}
+
+function metricsOf(relay: KubeconfigRelay): Registry {
+  const registry = createRegistry("balancer");
+  for (const [field, help] of [
+    ["healthy", "1 while the master receives new connections, otherwise 0"],
+    ["connections", "open connections to the master"],
+  ] as const) {
+    new Gauge({
+      name: `balancer_master_${field}`,
+      help,
+      labelNames: ["url"],
+      registers: [registry],
+      collect() {
+        this.reset();
+        for (const master of relay.masters()) this.set({ url: master.url }, Number(master[field]));
       },
     });
-    logger.info({ listen: options.listen, masters: access.servers }, "balancing");
-    await new Promise((resolve) => signal.addEventListener("abort", resolve, { once: true }));
-    await relay.close();
-    agent.destroy();
-    await health.close();
-    return 0;
-  } catch (error) {
-    throw new CommandFailure(`cannot listen on ${options.listen}: ${messageOf(error)}`, { cause: error });
   }
+  return registry;
 }

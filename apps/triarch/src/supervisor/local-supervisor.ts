@@ -6,7 +6,7 @@ import { certificateLifetimeMs, ensureCredentials } from "../cluster/certificate
 import { clusterPaths, requireClusterSpec } from "../cluster/cluster-spec.ts";
 import { kubeconfigOf } from "../cluster/identities.ts";
 import { localTopology } from "../cluster/local-topology.ts";
-import { startBalancer } from "./balancer.ts";
+import { startBalancer } from "../commands/relay.ts";
 import type { SupervisorPlan } from "./process-spec.ts";
 import { Supervisor } from "./supervisor.ts";
 
