@@ -51,39 +51,35 @@ t.test("a create goes to another master when it was provably not taken", async (
   for (let i = 0; i < 5; i++) t.equal((await client.create(resourceRefs.pods, pod)).metadata.name, "a");
 });
 
-t.test(
-  "a master without room (429) is no dead one: watches on it go on, the request comes again or goes elsewhere",
-  async (t) => {
-    const { masters, client } = await threeMasters(t, (request, response) => {
-      if (request.method === "GET")
-        response.writeHead(200).write(`${JSON.stringify({ type: "ADDED", object: pod })}\n`);
-      else response.writeHead(429, { "retry-after": "0" }).end("Too many requests, please try again later.\n");
-    });
-    const leave = new AbortController();
-    let broken = 0;
-    const watches = Array.from({ length: 6 }, async () => {
-      const all = client.watch<Pod>(resourceRefs.pods, { resourceVersion: "1", signal: leave.signal });
-      const events = all[Symbol.asyncIterator]();
-      await events.next();
-      return events.next().catch(() => (broken += leave.signal.aborted ? 0 : 1));
-    });
-    const creates = (): number => masters.flatMap(({ seen }) => seen).filter((line) => line.startsWith("POST")).length;
-    const created = client.create(resourceRefs.pods, pod);
-    while (creates() < 9) await new Promise((resolve) => setImmediate(resolve));
-    t.ok(
-      client.masters().every(({ healthy }) => healthy),
-      "all masters are as good as before",
-    );
-    const [, second] = masters;
-    second.handle = (_, response) => json(response, 201, pod);
-    t.equal((await created).metadata.name, "a");
-    t.equal(broken, 0);
-    leave.abort();
-    await Promise.all(watches);
-  },
-);
+t.test("a 429 is retried, and neither ejects the master nor ends its watches", async (t) => {
+  const { masters, client } = await threeMasters(t, (request, response) => {
+    if (request.method === "GET") response.writeHead(200).write(`${JSON.stringify({ type: "ADDED", object: pod })}\n`);
+    else response.writeHead(429, { "retry-after": "0" }).end("Too many requests, please try again later.\n");
+  });
+  const leave = new AbortController();
+  let broken = 0;
+  const watches = Array.from({ length: 6 }, async () => {
+    const all = client.watch<Pod>(resourceRefs.pods, { resourceVersion: "1", signal: leave.signal });
+    const events = all[Symbol.asyncIterator]();
+    await events.next();
+    return events.next().catch(() => (broken += leave.signal.aborted ? 0 : 1));
+  });
+  const creates = (): number => masters.flatMap(({ seen }) => seen).filter((line) => line.startsWith("POST")).length;
+  const created = client.create(resourceRefs.pods, pod);
+  while (creates() < 9) await new Promise((resolve) => setImmediate(resolve));
+  t.ok(
+    client.masters().every(({ healthy }) => healthy),
+    "all masters are as good as before",
+  );
+  const [, second] = masters;
+  second.handle = (_, response) => json(response, 201, pod);
+  t.equal((await created).metadata.name, "a");
+  t.equal(broken, 0);
+  leave.abort();
+  await Promise.all(watches);
+});
 
-t.test("a master without room is asked again when it said, not before", async (t) => {
+t.test("a retry honours Retry-After", async (t) => {
   const { masters, client } = await threeMasters(t, (_, response) => json(response, 201, pod));
   const refusedMs: number[] = [];
   for (const master of masters) {
@@ -130,8 +126,8 @@ t.test("a master that is about to stop gets nothing new, and what runs on it end
   const finish = await running.promise;
   const busy = masters.find((master) => master.seen.length > 0) ?? stopping;
   busy.ready = false;
-  const looks = busy.looks;
-  while (busy.looks < looks + 3) await new Promise((resolve) => setTimeout(resolve, 20));
+  const probes = busy.probes;
+  while (busy.probes < probes + 3) await new Promise((resolve) => setTimeout(resolve, 20));
   for (const master of masters) master.handle = (_, response) => json(response, 200, pod);
   const before = busy.seen.length;
   for (let i = 0; i < 30; i++) await client.get<Pod>(resourceRefs.pods, { namespace: "default", name: "a" });
@@ -139,8 +135,8 @@ t.test("a master that is about to stop gets nothing new, and what runs on it end
   finish();
   t.match(await created, { metadata: { name: "a" } }, "the create was not given up");
   busy.ready = true;
-  const again = busy.looks;
-  while (busy.looks < again + 2) await new Promise((resolve) => setTimeout(resolve, 20));
+  const again = busy.probes;
+  while (busy.probes < again + 2) await new Promise((resolve) => setTimeout(resolve, 20));
   for (let i = 0; i < 30; i++) await client.get<Pod>(resourceRefs.pods, { namespace: "default", name: "a" });
   t.ok(busy.seen.length > before, "it is back");
 });

@@ -7,7 +7,8 @@ export interface FakeMaster {
   readonly seen: string[];
   /** What `/readyz` says. */
   ready: boolean;
-  looks: number;
+  fault?: "hung" | "noQuorum";
+  probes: number;
   handle: (request: IncomingMessage, response: ServerResponse) => void;
   /** As when its process is killed: the port closes and every connection is reset. */
   kill(): Promise<void>;
@@ -17,8 +18,9 @@ export async function fakeMaster(handle: FakeMaster["handle"]): Promise<FakeMast
   const sockets = new Set<Socket>();
   const server: Server = createServer((request, response) => {
     if (request.url === "/readyz") {
-      master.looks += 1;
-      response.writeHead(master.ready ? 200 : 503).end();
+      master.probes += 1;
+      if (master.fault === "noQuorum") response.writeHead(503).end("[-]etcd failed: reason withheld\n");
+      else if (master.fault !== "hung") response.writeHead(master.ready ? 200 : 503).end();
       return;
     }
     master.seen.push(`${request.method} ${request.url}`);
@@ -33,7 +35,7 @@ export async function fakeMaster(handle: FakeMaster["handle"]): Promise<FakeMast
     url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
     seen: [],
     ready: true,
-    looks: 0,
+    probes: 0,
     handle,
     kill: () =>
       new Promise((resolve) => {
@@ -51,4 +53,13 @@ export function json(
   headers: Record<string, string> = {},
 ): void {
   response.writeHead(code, { "content-type": "application/json", ...headers }).end(JSON.stringify(body));
+}
+
+/** Polls for up to 30 s. */
+export async function until(condition: () => boolean | Promise<boolean>): Promise<void> {
+  const deadlineMs = performance.now() + 30_000;
+  while (!(await condition())) {
+    if (performance.now() > deadlineMs) throw new Error(`timed out waiting for ${String(condition)}`);
+    await new Promise((resolve) => setTimeout(resolve, 20));
+  }
 }
