@@ -9,6 +9,12 @@ export interface Jump {
   readonly rule: string;
 }
 
+/**
+ * iptables-nft keeps a sorted list of the chains that its input names, which takes quadratic time. A command that lists
+ * the table makes it load all chains instead, which is faster for a write of more chains than this.
+ */
+const namedChainsMax = 500;
+
 export class TableState {
   /** Rules by chain and section. Most chains belong to one section; dispatch chains collect rules from many. */
   readonly #chains = new Map<string, Map<string, string>>();
@@ -53,10 +59,16 @@ export class TableState {
     const chains = [...this.#dirty].sort();
     this.#dirty.clear();
     for (const chain of chains) this.#checksums.delete(chain);
+    const jumpEdits = this.#jumpEdits.splice(0);
+    const targets = new Set(jumpEdits.map((edit) => edit.split(" ").at(-1)));
+    const declare = (chain: string): string => `:${chain} - [0:0]`;
     return [
-      ...chains.map((chain) => `:${chain} - [0:0]`),
+      ...chains.filter((chain) => targets.has(chain)).map(declare),
+      // Before the listing, after which iptables-nft no longer creates missing built-in chains.
+      ...jumpEdits,
+      ...(chains.length > namedChainsMax ? ["-S"] : []),
+      ...chains.filter((chain) => !targets.has(chain)).map(declare),
       ...chains.flatMap((chain) => this.#rulesOf(chain)),
-      ...this.#jumpEdits.splice(0),
       ...chains.filter((chain) => !this.#chains.has(chain)).map((chain) => `-X ${chain}`),
     ];
   }

@@ -1,12 +1,9 @@
 // Plans rules for the objects of recorded scenarios and compares them with what a real kube-proxy had in the kernel.
 import { createHash } from "node:crypto";
-import { existsSync, readFileSync } from "node:fs";
 import t from "tap";
 import type { EndpointSlice, ObjectMeta, Service } from "@triarch/apimachinery";
 import { planRules, type IpFamily, type LocalDetector, type RulesConfig, type TablePlan } from "@triarch/service-rules";
-
-const recorded = new URL("../../../../shared/kubernetes/recorded/proxy.jsonl", import.meta.url);
-const present = existsSync(recorded) ? {} : { skip: "the recorded rules of a real kube-proxy are not there" };
+import { recordedLines } from "@triarch/test-support";
 
 interface Kubernetes {
   readonly kind: string;
@@ -86,11 +83,8 @@ function theirs(lines: readonly string[]): string[] {
   return [...chains, ...rules];
 }
 
-t.test("the rules of recorded scenarios", present, async (t) => {
-  const scenarios = readFileSync(recorded, "utf8")
-    .trim()
-    .split("\n")
-    .map((line) => JSON.parse(line) as Scenario);
+t.test("the rules of recorded scenarios", async (t) => {
+  const scenarios = recordedLines("proxy.jsonl").map((line) => JSON.parse(line) as Scenario);
   let compared = 0;
   // The last step of "cleanup" records what a clean-up leaves: nothing that objects ask for.
   for (const scenario of scenarios) {

@@ -1,6 +1,6 @@
 // Runs inside a network namespace that stands for a node; PODS names namespaces that stand for pods. Prints one JSON line
 // per check.
-import { readdir } from "node:fs/promises";
+import { mkdir, readdir, rm, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { PodNetwork, type PodNetworkRequest } from "@triarch/cni";
 import { runCommand, tryCommand } from "@triarch/machine";
@@ -74,3 +74,34 @@ check("a failed ADD leaves nothing", failed.includes("CNI plugin bridge ADD") &&
   failed,
   leftover,
 ]);
+
+// The link stands for /proc/PID/ns/net, whose pid is then reused by a process of the second pod.
+const link = join(stateDir, "netns");
+await symlink(`/run/netns/${first}`, link);
+const stale = await network.add(podCidr, { ...request(first), netns: link });
+await network.add(podCidr, request(second));
+await rm(link);
+await symlink(`/run/netns/${second}`, link);
+await network.collect();
+check(
+  "DEL spares a namespace behind a reused path",
+  (await inPod(second, "ip", "link", "show", "eth0")).exitCode === 0,
+);
+const reserved = (await readdir(join(stateDir, "addresses/triarch"))).filter((name) => name.startsWith("10."));
+check("only the stale address is released", reserved.length === 1 && reserved[0] !== stale, reserved);
+await network.remove(`container-${second}`);
+
+const confDir = join(stateDir, "net.d");
+const ptp = { type: "ptp", capabilities: { ipRanges: true }, ipam: { type: "host-local", dataDir: stateDir } };
+await mkdir(confDir);
+await writeFile(
+  join(confDir, "10-other.conflist"),
+  `\ufeff${JSON.stringify({ cniVersion: "0.4.0", name: "other", plugins: [ptp, { type: "tuning", mtu: 1300, dataDir: stateDir }] })}`,
+);
+const thirdParty = new PodNetwork({ stateDir, confDir });
+await thirdParty.add("10.97.6.0/24", request(second));
+const configured = (await inPod(second, "ip", "addr", "show", "eth0")).stdout;
+check("a third-party list runs in order", /mtu 1300.*10\.97\.6\.2/s.test(configured), configured);
+await rm(confDir, { recursive: true });
+await thirdParty.remove(`container-${second}`);
+check("DEL uses the list that ADD used", (await inPod(second, "ip", "link", "show", "eth0")).exitCode !== 0);

@@ -1,0 +1,71 @@
+// Real iptables. The file runs itself again in a new network namespace.
+import { spawnSync } from "node:child_process";
+import { IptablesError, readChains, removeRules, RuleSet, type Section } from "@triarch/iptables";
+import { hasCommand, runCommand } from "@triarch/machine";
+
+const able = process.getuid?.() === 0 && (await hasCommand("iptables-restore"));
+if (able && process.argv[2] !== "isolated") {
+  process.exit(
+    spawnSync("unshare", ["--net", process.execPath, import.meta.filename, "isolated"], { stdio: "inherit" }).status ??
+      1,
+  );
+}
+const { default: t } = await import("tap");
+
+const owns = (chain: string): boolean => chain.startsWith("OURS");
+const section = (name: string, target: string): Section => ({
+  filter: { chains: [], rules: [`-A OURS -j OURS-${name}`, `-A OURS-${name} -j ${target}`] },
+});
+
+t.setTimeout(240_000);
+for (const [family, program] of [
+  ["IPv4", "iptables"],
+  ["IPv6", "ip6tables"],
+] as const) {
+  t.test(family, { skip: !able && "needs root and iptables", timeout: 120_000 }, async (t) => {
+    const iptables = (command: string) => runCommand(program, ["-w", ...command.split(" ")]);
+    const kernel = async () => Object.fromEntries(await readChains("filter", family));
+    const start = (): RuleSet => {
+      const rules = new RuleSet({ family, owns, jumps: [{ table: "filter", chain: "FORWARD", rule: "-j OURS" }] });
+      for (const name of ["B", "A"]) rules.set(name, section(name, "DROP"));
+      return rules;
+    };
+    for (const command of ["-N THEIRS", "-A FORWARD -j THEIRS"]) await iptables(command);
+    const original = await kernel();
+    await iptables("-N OURS-STALE");
+    const rules = start();
+    await rules.commit();
+    const applied = await kernel();
+    t.same(applied, {
+      ...original,
+      FORWARD: ["-A FORWARD -j OURS", "-A FORWARD -j THEIRS"],
+      OURS: ["-A OURS -j OURS-A", "-A OURS -j OURS-B"],
+      "OURS-A": ["-A OURS-A -j DROP"],
+      "OURS-B": ["-A OURS-B -j DROP"],
+    });
+    t.equal(await start().commit(), 0, "a restart writes nothing");
+
+    for (const damage of ["-R OURS-A 1 -j ACCEPT", "-F OURS", "-D FORWARD 1"]) {
+      t.equal(await rules.repair(), 0);
+      await iptables(damage);
+      await rules.repair();
+      t.same(await kernel(), applied, `repairs ${damage}`);
+    }
+
+    rules.set("A", section("A", "ACCEPT"));
+    t.equal(await rules.commit(), 4, "one changed chain takes four lines");
+    rules.set("A", section("A", "DROP"));
+    rules.set("C", section("C", "MISSING"));
+    await t.rejects(rules.commit(), IptablesError);
+    rules.set("C", {});
+    await rules.commit();
+    t.same(await kernel(), applied, "a change in a rejected commit is not lost");
+
+    const names = Array.from({ length: 600 }, (_, i) => `N${i}`);
+    for (const name of names) rules.set(name, section(name, "DROP"));
+    await rules.commit();
+    t.equal((await kernel())["OURS"]?.length, 602, "a large commit");
+    await removeRules(owns, family);
+    t.same(await kernel(), original);
+  });
+}
