@@ -3,7 +3,8 @@ import t from "tap";
 import { listAt, objectAt, textAt, type JsonObject } from "@triarch/api";
 import { seededRng, systemClock } from "@triarch/base";
 import { memoryStore } from "@triarch/etcd-server";
-import { contains, ipv4Text, parseIpv4, parseServiceCidr, randomAddress } from "../src/services/service-cidr.ts";
+import { addressBits, formatIp } from "@triarch/apimachinery";
+import { contains, parseServiceCidr, randomAddress } from "../src/services/service-cidr.ts";
 import { startTestServer } from "./support/test-server.ts";
 
 const services = "/api/v1/namespaces/default/services";
@@ -19,8 +20,11 @@ const nodePort = (body: JsonObject): unknown =>
 
 t.test("ranges", async (t) => {
   const cidr = parseServiceCidr("10.96.0.0/16");
-  t.same([cidr.first, cidr.last, cidr.dynamicFirst].map(ipv4Text), ["10.96.0.1", "10.96.255.254", "10.96.1.1"]);
-  t.equal(contains(cidr, parseIpv4("10.97.0.1") ?? 0), false);
+  t.same(
+    [cidr.first, cidr.last, cidr.dynamicFirst].map((bits) => formatIp("IPv4", bits)),
+    ["10.96.0.1", "10.96.255.254", "10.96.1.1"],
+  );
+  t.equal(contains(cidr, addressBits("10.97.0.1")), false);
   const rng = seededRng(1);
   t.ok(
     Array.from({ length: 1000 }, () => randomAddress(cidr, rng)).every(

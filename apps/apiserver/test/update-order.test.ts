@@ -13,7 +13,7 @@ import { updateObject } from "../src/registry/update.ts";
 import { clusterIps } from "../src/services/cluster-ips.ts";
 import { nodePorts } from "../src/services/node-ports.ts";
 import { serviceAllocator } from "../src/services/service-allocator.ts";
-import { parseServiceCidr } from "../src/services/service-cidr.ts";
+import { parseServiceCidrs } from "../src/services/service-cidr.ts";
 import { openResourceStore } from "@triarch/api-storage";
 
 const resource = findResource("apps", "v1", "deployments") as ResourceInfo;
@@ -36,8 +36,8 @@ t.test(
     t.teardown(() => store.close());
     const [clock, rng] = [systemClock, seededRng(1)];
     const newUid = (): string => "u1";
-    const cidr = parseServiceCidr("10.96.0.0/24");
-    const services = serviceAllocator(clusterIps({ store, cidr, clock, rng, newUid }), nodePorts({ store, rng }));
+    const cidrs = parseServiceCidrs("10.96.0.0/24");
+    const services = serviceAllocator(clusterIps({ store, cidrs, clock, rng, newUid }), nodePorts({ store, rng }));
     const scaler: AdmissionPlugin = {
       name: "Scaler",
       admitUpdate: (_, next) => {

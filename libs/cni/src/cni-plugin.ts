@@ -1,4 +1,4 @@
-// One call of a CNI plugin: a program that gets its order in the environment and its configuration on standard input, and
+// One call of a CNI plugin: a program that gets its command in the environment and its configuration on standard input, and
 // answers in JSON. CNI specification 1.0.0, sections 2 and 5.
 import { join } from "node:path";
 import { tryCommand } from "@triarch/machine";
@@ -23,7 +23,7 @@ export interface CniResult {
   readonly ips?: readonly { readonly address: string; readonly gateway?: string }[];
 }
 
-/** A plugin that said no; `code` is CNI's (below 100) or the plugin's own. */
+/** A plugin failed; `code` is CNI's (below 100) or the plugin's own. */
 export class CniError extends Error {
   override readonly name = "CniError";
   readonly code: number;
@@ -34,7 +34,7 @@ export class CniError extends Error {
   }
 }
 
-/** @throws CniError also when the plugin is missing or prints what is no JSON */
+/** @throws CniError also when the plugin is missing or prints invalid JSON */
 export async function runCniPlugin(
   pluginDir: string,
   config: { readonly type: string },
@@ -55,11 +55,11 @@ export async function runCniPlugin(
   if (result.exitCode !== 0) {
     const detail = output as { readonly code?: number; readonly msg?: string; readonly details?: string } | undefined;
     const text = [detail?.msg, detail?.details].filter((part) => part !== undefined && part !== "").join(": ");
-    const fallback = result.stderr.trim() || `ended with code ${result.exitCode}`;
+    const fallback = result.stderr.trim() || `exited with code ${result.exitCode}`;
     throw new CniError(config.type, call.command, detail?.code ?? result.exitCode, text === "" ? fallback : text);
   }
   if (result.stdout.trim() === "") return undefined;
-  if (output === undefined) throw new CniError(config.type, call.command, 6, "its answer is no JSON object");
+  if (output === undefined) throw new CniError(config.type, call.command, 6, "its output is not a JSON object");
   return output;
 }
 

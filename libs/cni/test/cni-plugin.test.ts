@@ -41,7 +41,7 @@ t.test("errors carry the plugin's code and words", async (t) => {
   t.ok(error instanceof CniError && error.code === 11);
   t.match(error, { message: "CNI plugin no ADD: try again: busy (code 11)" });
   await t.rejects(runCniPlugin(folder, await plugin("mute", "echo oops >&2; exit 3"), call), /mute ADD: oops/);
-  await t.rejects(runCniPlugin(folder, await plugin("prose", "echo hello"), call), /no JSON object/);
+  await t.rejects(runCniPlugin(folder, await plugin("prose", "echo hello"), call), /not a JSON object/);
   await t.rejects(runCniPlugin(folder, { type: "none" }, call), /CNI plugin none ADD: .*ENOENT.* \(code 127\)/);
 });
 

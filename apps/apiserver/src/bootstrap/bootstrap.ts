@@ -58,7 +58,7 @@ export async function bootstrap(registry: Registry, options: BootstrapOptions): 
     ...ensureApiServices(registry),
     ensure(registry, "networking.k8s.io", "v1", "servicecidrs", "", {
       metadata: { name: "kubernetes" },
-      spec: { cidrs: [options.serviceCidr] },
+      spec: { cidrs: options.serviceCidr.split(",") },
     }),
   ]);
   await ensure(registry, "", "v1", "services", "default", kubernetesService(options));

@@ -165,7 +165,7 @@ function serviceRangeKeeper(registry: Registry, logger: Logger, serviceCidr: str
       const meta = objectAt(range, "metadata");
       const isOurs = textAt(meta, "name") === "kubernetes" && textAt(meta, "deletionTimestamp") === "";
       const isDone = listAt(objectAt(range, "status") ?? {}, "conditions").length > 0;
-      if (!isOurs || isDone || !deepEqual(listAt(objectAt(range, "spec") ?? {}, "cidrs"), [serviceCidr]))
+      if (!isOurs || isDone || !deepEqual(listAt(objectAt(range, "spec") ?? {}, "cidrs"), serviceCidr.split(",")))
         return undefined;
       await applyCondition(registry, resource, range, condition, serviceRangeManager);
       return undefined;

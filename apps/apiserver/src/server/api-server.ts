@@ -4,6 +4,7 @@
 // running requests end, then watches, leadership, sockets; all within a bound.
 import { randomBytes, randomUUID } from "node:crypto";
 import { decodeStored, findKind, openApiIndex, protobufMessage, resources, strategyFor } from "@triarch/api";
+import { formatIp } from "@triarch/apimachinery";
 import type { StaticToken } from "@triarch/auth";
 import { type Clock, flatText, type Rng, seededRng, systemClock, systemTimers } from "@triarch/base";
 import { transformerFor } from "@triarch/encryption";
@@ -45,7 +46,7 @@ import { storedResource } from "../resources/stored-version.ts";
 import { clusterIps } from "../services/cluster-ips.ts";
 import { nodePorts } from "../services/node-ports.ts";
 import { serviceAllocator } from "../services/service-allocator.ts";
-import { ipv4Text, parseServiceCidr } from "../services/service-cidr.ts";
+import { parseServiceCidrs, type ServiceCidrs } from "../services/service-cidr.ts";
 import { proxyAgent } from "../handlers/proxy-upstream.ts";
 import type { SecurityOptions } from "./security-config.ts";
 
@@ -160,12 +161,12 @@ class RunningApiServer implements ApiServer {
 
   async #start(): Promise<void> {
     const { logger, listen, tls, serviceCidr, kubeletClient } = this.#options;
-    const cidr = parseServiceCidr(serviceCidr);
+    const cidrs = parseServiceCidrs(serviceCidr);
     await this.#store.start(resources.filter((info) => firstResources.includes(info.resource)));
     this.#loadOthers();
     if (kubeletClient !== undefined) this.#kubelets = kubeletAccess(kubeletClient);
     const identity = await this.#identity();
-    const registry = this.#registry(cidr, identity);
+    const registry = this.#registry(cidrs, identity);
     const remote = remoteApis({
       ...{ store: this.#store, rng: registry.rng, timers: systemTimers, frontProxy: this.#options.frontProxy },
     });
@@ -209,7 +210,7 @@ class RunningApiServer implements ApiServer {
     const targetPort = this.#options.advertise?.port ?? this.addresses[0]?.port ?? 6443;
     await retryBootstrap(async () => {
       await Promise.all([
-        bootstrap(registry, { serviceCidr, serviceAddress: ipv4Text(cidr.first), targetPort }),
+        bootstrap(registry, { serviceCidr, serviceAddress: formatIp(cidrs[0].family, cidrs[0].first), targetPort }),
         reconcileRoles(registry),
       ]);
       await publishTrust(registry, { clientCaPem: tls?.clientCaPem, frontProxy: this.#options.frontProxy });
@@ -240,7 +241,7 @@ class RunningApiServer implements ApiServer {
     this.#store.start(others).catch(() => undefined); // only the end of this server ends it before it is done
   }
 
-  #registry(cidr: ReturnType<typeof parseServiceCidr>, { authorizer, roles }: Identity): Registry {
+  #registry(cidrs: ServiceCidrs, { authorizer, roles }: Identity): Registry {
     const store = this.#store;
     const clock = this.#clock;
     const rng = newRng();
@@ -257,7 +258,7 @@ class RunningApiServer implements ApiServer {
     const admission = admissionChain(
       admissionPlugins({ ...parts, defaultTolerationSeconds: this.#options.defaultTolerationSeconds }),
     );
-    const services = serviceAllocator(clusterIps({ store, cidr, clock, rng, newUid }), nodePorts({ store, rng }));
+    const services = serviceAllocator(clusterIps({ store, cidrs, clock, rng, newUid }), nodePorts({ store, rng }));
     const registry = {
       store,
       clock,

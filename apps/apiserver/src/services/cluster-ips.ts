@@ -12,17 +12,10 @@ import {
   timeText,
   trackCreate,
 } from "@triarch/api";
+import { addressBits, containsAddress, formatIp, ipFamily, type IpFamily } from "@triarch/apimachinery";
 import { assertDefined, type Clock, type Rng } from "@triarch/base";
 import { type ResourceStore, StorageError } from "@triarch/api-storage";
-import {
-  contains,
-  ipv4Text,
-  isInNetwork,
-  parseIpv4,
-  parseServiceCidr,
-  randomAddress,
-  type ServiceCidr,
-} from "./service-cidr.ts";
+import { contains, parseServiceCidr, randomAddress, type ServiceCidr, type ServiceCidrs } from "./service-cidr.ts";
 
 /** Random addresses tried before the range is searched in order. */
 const randomAttemptsMax = 32;
@@ -33,10 +26,12 @@ export interface ServiceName {
 }
 
 export interface ClusterIps {
+  /** The primary family comes first. */
+  readonly families: readonly IpFamily[];
   /** The address of the server's own range, which no service can have: a dry run shows it, as in Kubernetes. */
-  readonly network: string;
+  network(family: string): string;
   /** @returns undefined when all ranges are exhausted */
-  takeAny(owner: ServiceName): Promise<string | undefined>;
+  takeAny(family: string, owner: ServiceName): Promise<string | undefined>;
   /** A dry run does not ask who has the address, as in Kubernetes. @returns why it can't be had, for the client to read */
   take(address: string, owner: ServiceName, dryRun: boolean): Promise<string | undefined>;
   /** An address that is not held is fine: releasing twice does no harm. */
@@ -45,14 +40,14 @@ export interface ClusterIps {
 
 export interface ClusterIpsOptions {
   readonly store: ResourceStore;
-  /** The server's own range, which is always served. */
-  readonly cidr: ServiceCidr;
+  /** The server's own ranges, which are always served. */
+  readonly cidrs: ServiceCidrs;
   readonly clock: Clock;
   readonly rng: Rng;
   readonly newUid: () => string;
 }
 
-export function clusterIps({ store, cidr, clock, rng, newUid }: ClusterIpsOptions): ClusterIps {
+export function clusterIps({ store, cidrs, clock, rng, newUid }: ClusterIpsOptions): ClusterIps {
   const addresses = assertDefined(findResource("networking.k8s.io", "v1", "ipaddresses"), "IPAddresses are not served");
   const serviceCidrs = assertDefined(
     findResource("networking.k8s.io", "v1", "servicecidrs"),
@@ -82,51 +77,60 @@ export function clusterIps({ store, cidr, clock, rng, newUid }: ClusterIpsOption
     if (clock.nowMs() - bornMs < staleAfterMs) return false;
     const key = { namespace: textAt(parent, "namespace"), name: textAt(parent, "name") };
     const service = await readOrUndefined(store, services, key);
-    return textAt(objectAt(service ?? {}, "spec"), "clusterIP") !== address;
+    const spec = objectAt(service ?? {}, "spec") ?? {};
+    return ![textAt(spec, "clusterIP"), ...listAt(spec, "clusterIPs")].some(
+      (ip) => typeof ip === "string" && nameOf(ip) === address,
+    );
   };
 
   const release = async (address: string): Promise<void> => {
     try {
-      await store.delete(addresses, { namespace: "", name: address });
+      await store.delete(addresses, { namespace: "", name: nameOf(address) });
     } catch (error) {
       if (!(error instanceof StorageError) || error.failure.code !== "notFound") throw error;
     }
   };
 
-  const ranges = async (): Promise<readonly ServiceCidr[]> => {
+  const ownRange = (family: string): ServiceCidr => cidrs.find((cidr) => cidr.family === family) ?? cidrs[0];
+
+  const ranges = async (family: string): Promise<readonly ServiceCidr[]> => {
     const { items } = await store.list(serviceCidrs);
-    return [cidr, ...items.flatMap((item) => rangesOf(item.object())).filter(({ text }) => text !== cidr.text)];
+    const cidr = ownRange(family);
+    return [cidr, ...items.flatMap((item) => rangesOf(item.object())).filter(({ text }) => text !== cidr.text)].filter(
+      (range) => range.family === family,
+    );
   };
 
   const takeFrom = async (range: ServiceCidr, owner: ServiceName): Promise<string | undefined> => {
     for (let attempt = 0; attempt < randomAttemptsMax; attempt++) {
-      const address = ipv4Text(randomAddress(range, rng));
+      const address = formatIp(range.family, randomAddress(range, rng));
       if (await create(address, owner)) return address;
     }
     const { items } = await store.list(addresses);
     const held = new Set(items.map((item) => item.name));
     for (const address of searchOrder(range)) {
-      const text = ipv4Text(address);
+      const text = formatIp(range.family, address);
       if (!held.has(text) && (await create(text, owner))) return text;
     }
     return undefined;
   };
 
   return {
-    network: ipv4Text(cidr.first - 1),
-    takeAny: async (owner) => {
-      for (const range of await ranges()) {
+    families: cidrs.map(({ family }) => family),
+    network: (family) => formatIp(ownRange(family).family, ownRange(family).first - 1n),
+    takeAny: async (family, owner) => {
+      for (const range of await ranges(family)) {
         const address = await takeFrom(range, owner);
         if (address !== undefined) return address;
       }
       return undefined;
     },
-    take: async (address, owner, dryRun) => {
-      const number = parseIpv4(address) ?? -1;
-      const range = (await ranges()).find((one) => isInNetwork(one, number));
+    take: async (wanted, owner, dryRun) => {
+      const [address, family] = [nameOf(wanted), ipFamily(wanted) ?? ""];
+      const range = (await ranges(family)).find(({ text }) => containsAddress(text, address));
       if (range === undefined && !dryRun) return "the provided network does not match the current range";
-      if (range === undefined || !contains(range, number)) {
-        const valid = `The range of valid IPs is ${(range ?? cidr).text}`;
+      if (range === undefined || !contains(range, addressBits(address))) {
+        const valid = `The range of valid IPs is ${(range ?? ownRange(family)).text}`;
         return `the provided IP (${address}) is not in the valid range. ${valid}`;
       }
       if (dryRun || (await create(address, owner))) return undefined;
@@ -140,7 +144,12 @@ export function clusterIps({ store, cidr, clock, rng, newUid }: ClusterIpsOption
   };
 }
 
-/** IPv4 ranges of a ServiceCIDR that is in use. Those that are too large or too small to be served are left out. */
+/** An IPAddress is named by the canonical form, so that two spellings cannot hold one address. */
+function nameOf(address: string): string {
+  return ipFamily(address) === "IPv6" ? formatIp("IPv6", addressBits(address)) : address;
+}
+
+/** The ranges of a ServiceCIDR that is in use. Those that are too large or too small to be served are left out. */
 function rangesOf(object: JsonObject): readonly ServiceCidr[] {
   const conditions = listAt(objectAt(object, "status") ?? {}, "conditions").filter(isObject);
   const isOff = conditions.some((one) => textAt(one, "type") === "Ready" && textAt(one, "status") !== "True");
@@ -158,7 +167,7 @@ function rangesOf(object: JsonObject): readonly ServiceCidr[] {
 const staleAfterMs = 60_000;
 
 /** The dynamic part first, then what is meant for people. */
-function* searchOrder(cidr: ServiceCidr): Generator<number> {
+function* searchOrder(cidr: ServiceCidr): Generator<bigint> {
   for (let address = cidr.dynamicFirst; address <= cidr.last; address++) yield address;
   for (let address = cidr.first; address < cidr.dynamicFirst; address++) yield address;
 }
@@ -185,7 +194,7 @@ function ipAddressObject(address: string, owner: ServiceName, uid: string, creat
       uid,
       creationTimestamp: createdAt,
       labels: {
-        "ipaddress.kubernetes.io/ip-family": "IPv4",
+        "ipaddress.kubernetes.io/ip-family": ipFamily(address),
         "ipaddress.kubernetes.io/managed-by": "ipallocator.k8s.io",
       },
     },

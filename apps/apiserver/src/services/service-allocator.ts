@@ -7,7 +7,6 @@ import {
   internalError,
   invalid,
   invalidObject,
-  type IpFamily,
   type JsonObject,
   listAt,
   type MutableObject,
@@ -53,9 +52,6 @@ export interface ServiceAllocator {
 }
 
 const nothingTaken: Allocation = { release: async () => undefined, commit: async () => undefined };
-
-/** What `cluster-ips.ts` gives out. */
-const servedFamilies: readonly IpFamily[] = ["IPv4"];
 
 export function serviceAllocator(ips: ClusterIps, ports: NodePorts): ServiceAllocator {
   return {
@@ -106,7 +102,7 @@ class Work {
   }
 
   async run(): Promise<Allocation> {
-    this.#refuse(initServiceFamilies(this.#spec, this.#oldSpec, servedFamilies));
+    this.#refuse(initServiceFamilies(this.#spec, this.#oldSpec, this.#options.ips.families));
     try {
       this.#refuse(await this.#address());
       this.#refuse(await this.#ports());
@@ -123,24 +119,29 @@ class Work {
   }
 
   async #address(): Promise<readonly FieldError[]> {
-    const { service, ips, dryRun } = this.#options;
+    const { service, ips, dryRun, old } = this.#options;
     const spec = this.#spec;
-    const wanted = textAt(spec, "clusterIP");
-    if (!needsClusterIp(spec) || wanted === "None") return [];
-    // One that changes is refused by validation.
-    if (wanted !== "" && this.#oldSpec !== undefined && needsClusterIp(this.#oldSpec)) return [];
+    const primary = textAt(spec, "clusterIP");
+    if (!needsClusterIp(spec) || primary === "None") return [];
+    const wanted = primary === "" ? [] : [primary, ...addressesOf(service).slice(1)];
+    // Validation rejects a change of the addresses that are already held.
+    const heldCount =
+      old !== undefined && needsClusterIp(this.#oldSpec ?? {}) ? Math.max(1, addressesOf(old).length) : 0;
+    const addresses = [...wanted];
     const owner = nameOf(service);
-    if (wanted === "") {
-      const address = dryRun ? ips.network : await ips.takeAny(owner);
+    for (const [i, family] of listAt(spec, "ipFamilies")
+      .filter((item) => typeof item === "string")
+      .entries()) {
+      const given = wanted[i];
+      if (given !== undefined && i < heldCount) continue;
+      const why = given === undefined ? undefined : await ips.take(given, owner, dryRun);
+      if (why !== undefined) return [invalid("spec.clusterIPs", wanted, `failed to allocate IP ${given}: ${why}`)];
+      const address = given ?? (dryRun ? ips.network(family) : await ips.takeAny(family, owner));
       if (address === undefined) throw new StatusError(internalError("failed to allocate a serviceIP: range is full"));
       if (!dryRun) this.#newAddresses.push(address);
-      spec["clusterIP"] = address;
-      spec["clusterIPs"] = [address];
-      return [];
+      addresses[i] = address;
     }
-    const why = await ips.take(wanted, owner, dryRun);
-    if (why !== undefined) return [invalid("spec.clusterIPs", [wanted], `failed to allocate IP ${wanted}: ${why}`)];
-    if (!dryRun) this.#newAddresses.push(wanted);
+    if (addresses.length > wanted.length) Object.assign(spec, { clusterIP: addresses[0], clusterIPs: addresses });
     return [];
   }
 

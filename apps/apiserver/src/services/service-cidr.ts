@@ -1,53 +1,57 @@
-// IPv4 ranges as numbers: the addresses of a service CIDR, which of them may be given out, and in which order.
-import { addressBits, formatIp, isIpv4 } from "@triarch/apimachinery";
+// The addresses of a Service CIDR, as numbers: which of them may be allocated, and which are preferred.
+import { addressBits, parseIpRange, type IpFamily } from "@triarch/apimachinery";
 import type { Rng } from "@triarch/base";
 
 export interface ServiceCidr {
   readonly text: string;
-  /** First and last address that a Service may have: network and broadcast address are left out. */
-  readonly first: number;
-  readonly last: number;
+  readonly family: IpFamily;
+  /** The first and last allocatable address. The network address and IPv4's broadcast address are excluded. */
+  readonly first: bigint;
+  readonly last: bigint;
   /**
-   * Addresses below this one are for people who choose their own; allocation takes them last.
+   * Addresses below this one are meant for static assignment, and are allocated last.
    * Kubernetes' rule: a sixteenth of the range, at least 16, at most 256.
    */
-  readonly dynamicFirst: number;
+  readonly dynamicFirst: bigint;
 }
 
-/** @throws Error saying what is wrong with the text */
+/** The server's own ranges: the primary one, and with dual stack one of the other family. */
+export type ServiceCidrs = readonly [ServiceCidr, ...ServiceCidr[]];
+
+/** Random addresses are drawn from at most this many, which only an IPv6 range exceeds. */
+const randomSpanMax = 2 ** 30;
+
+/** @throws Error that says what is wrong */
 export function parseServiceCidr(text: string): ServiceCidr {
-  const match = /^(\d+\.\d+\.\d+\.\d+)\/(\d+)$/.exec(text);
-  const address = match === null ? undefined : parseIpv4(match[1] as string);
-  const bits = Number(match?.[2]);
-  if (address === undefined || bits < 8 || bits > 30) {
-    throw new Error(`service CIDR "${text}": write an IPv4 network of /8 to /30, such as 10.96.0.0/16`);
+  const range = parseIpRange(text);
+  if (range === undefined || range.prefixLength < 8 || range.size < 4n) {
+    throw new Error(
+      `service CIDR "${text}": write an IPv4 network of /8 to /30, such as 10.96.0.0/16, or an IPv6 network`,
+    );
   }
-  const size = 2 ** (32 - bits);
-  if (address % size !== 0)
-    throw new Error(`service CIDR "${text}": ${match?.[1]} is not the start of a /${bits} network`);
-  const [first, last] = [address + 1, address + size - 2];
-  const reserved = Math.min(Math.max(16, Math.floor(size / 16)), 256);
-  return { text, first, last, dynamicFirst: size > 32 ? address + reserved + 1 : first };
+  const { family, size, prefixLength, first: network } = range;
+  const [address = ""] = text.split("/");
+  if (addressBits(address) !== network)
+    throw new Error(`service CIDR "${text}": ${address} is not the start of a /${prefixLength} network`);
+  const reserved = size > 32n ? BigInt(Math.min(Math.max(16, Number(size / 16n)), 256)) : 0n;
+  const first = network + 1n;
+  return { text, family, first, last: network + size - (family === "IPv4" ? 2n : 1n), dynamicFirst: first + reserved };
 }
 
-export function contains(cidr: ServiceCidr, address: number): boolean {
+/** Parses `CIDR` or `CIDR,CIDR`. @throws Error that says what is wrong */
+export function parseServiceCidrs(text: string): ServiceCidrs {
+  const [primary = "", ...others] = text.split(",");
+  const cidrs: ServiceCidrs = [parseServiceCidr(primary), ...others.map(parseServiceCidr)];
+  if (new Set(cidrs.map(({ family }) => family)).size === cidrs.length) return cidrs;
+  throw new Error(`service CIDR "${text}": write at most one network per IP family`);
+}
+
+/** Whether an address of the range's family may be allocated. */
+export function contains(cidr: ServiceCidr, address: bigint): boolean {
   return address >= cidr.first && address <= cidr.last;
 }
 
-/** Network and broadcast address are in the network, though no Service may have them. */
-export function isInNetwork(cidr: ServiceCidr, address: number): boolean {
-  return address >= cidr.first - 1 && address <= cidr.last + 1;
-}
-
-/** A free-looking address: uniformly from the dynamic part. */
-export function randomAddress(cidr: ServiceCidr, rng: Rng): number {
-  return cidr.dynamicFirst + rng.int(cidr.last - cidr.dynamicFirst + 1);
-}
-
-export function parseIpv4(text: string): number | undefined {
-  return isIpv4(text) ? Number(addressBits(text)) : undefined;
-}
-
-export function ipv4Text(address: number): string {
-  return formatIp("IPv4", BigInt(address));
+/** A random address of the dynamic part. */
+export function randomAddress(cidr: ServiceCidr, rng: Rng): bigint {
+  return cidr.dynamicFirst + BigInt(rng.int(Math.min(randomSpanMax, Number(cidr.last - cidr.dynamicFirst) + 1)));
 }

@@ -26,7 +26,7 @@ export async function startLabApi(folder: string): Promise<{ client: KubeClient;
     port: 7000,
     token,
     secure: false,
-    serviceCidr: "10.96.0.0/16",
+    serviceCidr: "10.96.0.0/16,fd00:96::/108",
     logLevels: "silent",
   };
   const api = await startApiServer(await standaloneMaster(options));
@@ -97,7 +97,7 @@ export async function addNode(
 
 export function startProxy(folder: string, name: HostName): ChildProcess {
   const common =
-    "--node-routes --cluster-cidr 10.244.0.0/16,fd00:244::/56 --service-cidr 10.96.0.0/16 --sync-period 3s --log-level warn";
+    "--node-routes --cluster-cidr 10.244.0.0/16,fd00:244::/56 --service-cidr 10.96.0.0/16,fd00:96::/108 --sync-period 3s --log-level warn";
   const role = name === "master" ? "--host" : `--node-name ${name} --cluster-dns 10.96.0.10 --resolv-conf /dev/null`;
   const files = ["--kubeconfig", join(folder, "kubeconfig"), "--state-dir", join(folder, name)];
   return startIn(name, [proxyProgram, ...files, ...`${common} ${role} --node-ip ${hostIps[name]}`.split(" ")]);
@@ -116,12 +116,13 @@ export async function addService(client: KubeClient, name: string, spec: Service
 
 /** Makes port 8080 of one address the endpoint of a Service. */
 export async function setEndpoint(client: KubeClient, service: string, ip: string): Promise<void> {
-  const key = { namespace, name: `${service}-lab` };
+  const addressType = ip.includes(":") ? "IPv6" : "IPv4";
+  const key = { namespace, name: `${service}-${addressType.toLowerCase()}` };
   const slice = {
     apiVersion: "discovery.k8s.io/v1",
     kind: "EndpointSlice",
     metadata: { ...key, labels: { "kubernetes.io/service-name": service } },
-    addressType: "IPv4",
+    addressType,
     endpoints: [{ addresses: [ip] }],
     ports: ["TCP", "UDP"].map((protocol) => ({ name: protocol.toLowerCase(), protocol, port: 8080 })),
   } satisfies EndpointSlice;

@@ -19,7 +19,13 @@ await Promise.all([
   addNode(client, folder, "n3", ["c"]),
 ]);
 await setEndpoint(client, "kubernetes", hostIps.master);
-await addService(client, "web", { type: "LoadBalancer", clusterIP: "10.96.0.80" });
+await addService(client, "web", {
+  type: "LoadBalancer",
+  ipFamilyPolicy: "RequireDualStack",
+  clusterIP: "10.96.0.80",
+  clusterIPs: ["10.96.0.80", "fd00:96::80"],
+});
+await setEndpoint(client, "web", "fd00:244:0:3::2");
 await setEndpoint(client, "web", "10.244.3.2");
 
 const hostState = (host: string): Promise<string> =>
@@ -50,6 +56,7 @@ await t.test("pods, Services and DNS", slow, async (t) => {
   await expect(t, "over IPv6", a.tcp("fd00:244:0:3::2"), "c from fd00:244:0:1::2");
   await expect(t, "egress is masqueraded", c.tcp(hostIps.outside), `outside from ${hostIps.n3}`);
   await expect(t, "cluster IP", a.tcp("10.96.0.80", 80), "c from 10.244.1.2");
+  await expect(t, "IPv6 cluster IP", a.tcp("fd00:96::80", 80), "c from fd00:244:0:1::2");
   await expect(t, "hairpin", c.tcp("10.96.0.80", 80), "c from");
   await expect(t, "node port", outside.tcp(hostIps.n2, 30080), "c from");
   await expect(t, "DNS", a.dns("web.default.svc.cluster.local"), "10.96.0.80");
