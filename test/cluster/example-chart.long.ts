@@ -34,7 +34,7 @@ t.test("the example chart", { skip, timeout: 6 * timeoutMs }, async (t) => {
   if ((await runProgram("docker", ["image", "inspect", "triarch/guestbook:local"], {})).exitCode !== 0) {
     must("build-image.sh", await runProgram("sh", [join(chart, "build-image.sh")], { timeoutMs }));
   }
-  const cluster = await TestCluster.create({ runtime: "docker", basePort: 19_400 });
+  const cluster = await TestCluster.create({ runtime: "docker", basePort: 20_600 });
   t.teardown(() => cluster.destroy());
   await cluster.up(upArguments);
   const env = { KUBECONFIG: cluster.kubeconfig, HOME: cluster.folder };

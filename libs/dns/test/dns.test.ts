@@ -15,7 +15,6 @@ import {
   type Resolution,
   type ResolverOptions,
 } from "@triarch/dns";
-import { freePort } from "@triarch/test-ports";
 
 const host = "127.0.0.1";
 const svc = (name: string): string => `${name}.prod.svc.k8s.test`;
@@ -38,8 +37,8 @@ const slice: EndpointSlice = {
 };
 
 const forwarded: string[] = [];
-const serve = async (resolve: (question: packet.Question) => Promise<Resolution>) =>
-  startDnsServer({ host, port: await freePort(), resolve, onError: () => undefined });
+const serve = (resolve: (question: packet.Question) => Promise<Resolution>) =>
+  startDnsServer({ host, port: 0, resolve, onError: () => undefined });
 const refusing = await serve(() => Promise.resolve({ rcode: rcodes.refused }));
 const upstream = await serve(({ name }) => {
   forwarded.push(name);
