@@ -24,6 +24,7 @@ async function runCommandLine() {
 
 function restartOn(node) {
   const args = process.argv.slice(1);
+  process.execve?.(node, [node, ...args], process.env); // Node 22.15 and later; it does not return
   const child = spawn(node, args, { stdio: "inherit" });
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => child.kill(signal));
   child.on("error", fail);
