@@ -81,11 +81,12 @@ export function hostProxyFlags(topology: Topology): Flags {
 
 function routingFlags({ settings }: Topology): Flags {
   return {
-    "node-routes": true,
     "cluster-cidr": setting(settings, "cluster-cidr"),
     "service-cidr": setting(settings, "service-cidr"),
     "cluster-domain": setting(settings, "cluster-domain"),
     "resolv-conf": settings["resolv-conf"],
-    "pod-routing": settings["pod-routing"],
+    ...(settings["pod-routing"] === "none"
+      ? { "network-policy": "false" }
+      : { "node-routes": true, "pod-routing": settings["pod-routing"] }),
   };
 }

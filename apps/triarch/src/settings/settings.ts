@@ -85,7 +85,7 @@ export const settingTable = {
     local,
   }),
   "pod-routing": cluster("string", "routing between nodes (default: auto)", {
-    choices: ["auto", "vxlan", "direct"],
+    choices: ["auto", "vxlan", "direct", "none"],
     local,
   }),
   timing: cluster("string", "fast marks a silent node after 5 s and replaces its pods 10 s later", {
