@@ -1,7 +1,9 @@
 import type { Lease } from "@triarch/api";
 import { ApiError, resourceRefs } from "@triarch/client";
 import type { LeaderElectionOptions } from "./leader-election.ts";
-import { holderProcessAnnotation, releaseLease } from "./release.ts";
+
+/** A release conflicts only with a renewal that was still in flight. */
+const releaseAttemptsMax = 3;
 
 type LeaseRecordOptions = LeaderElectionOptions & { readonly leaseDurationMs: number };
 
@@ -44,11 +46,17 @@ export class LeaseRecord {
 
   /** Releases the Lease if this candidate holds it. A failure is logged: the Lease then expires by itself. */
   async release(): Promise<void> {
-    const { identity, name, logger } = this.#options;
-    try {
-      await releaseLease(this.#options, (lease) => lease.spec?.holderIdentity === identity);
-    } catch (error) {
-      logger?.warn({ lease: name, error: String(error) }, "failed to release lease; it will expire");
+    const { client, identity, name, namespace = "kube-system", logger } = this.#options;
+    for (let attempt = 1; ; attempt += 1) {
+      try {
+        const lease = await client.get<Lease>(resourceRefs.leases, { namespace, name });
+        const spec = { ...lease.spec, holderIdentity: "", leaseDurationSeconds: 1, renewTime: this.#now() };
+        if (lease.spec?.holderIdentity === identity) await client.update(resourceRefs.leases, { ...lease, spec });
+      } catch (error) {
+        if (error instanceof ApiError && error.code === 409 && attempt < releaseAttemptsMax) continue;
+        logger?.warn({ lease: name, error: String(error) }, "failed to release lease; it will expire");
+      }
+      return;
     }
   }
 
@@ -58,7 +66,6 @@ export class LeaseRecord {
     const durationMs = this.#options.leaseDurationMs;
     const leaseDurationSeconds = Math.max(1, Math.ceil(durationMs / 1_000));
     const now = this.#now();
-    const annotations = { [holderProcessAnnotation]: `${identity}/${process.pid}` };
     let current: Lease;
     try {
       current = await client.get<Lease>(resourceRefs.leases, key);
@@ -73,7 +80,7 @@ export class LeaseRecord {
         renewTime: now,
         leaseTransitions: 0,
       };
-      await this.#write(() => client.create<Lease>(resourceRefs.leases, { metadata: { ...key, annotations }, spec }));
+      await this.#write(() => client.create<Lease>(resourceRefs.leases, { metadata: key, spec }));
       return true;
     }
     if (current.metadata?.resourceVersion !== this.#lease?.metadata?.resourceVersion) this.#observe(current);
@@ -87,8 +94,7 @@ export class LeaseRecord {
       acquireTime: own ? (current.spec?.acquireTime ?? now) : now,
       leaseTransitions: (current.spec?.leaseTransitions ?? 0) + (own ? 0 : 1),
     };
-    const metadata = { ...current.metadata, annotations: { ...current.metadata?.annotations, ...annotations } };
-    await this.#write(() => client.update<Lease>(resourceRefs.leases, { ...current, metadata, spec }));
+    await this.#write(() => client.update<Lease>(resourceRefs.leases, { ...current, spec }));
     return true;
   }
 

@@ -3,7 +3,7 @@ import t from "tap";
 import { seededRng, systemClock } from "@triarch/base";
 import type { Lease } from "@triarch/apimachinery";
 import { ApiError, TransportError, type KubeClient } from "@triarch/client";
-import { releaseLeaseOfExitedProcess, runLeaderElection } from "@triarch/leader-election";
+import { runLeaderElection } from "@triarch/leader-election";
 
 /** One Lease with optimistic concurrency, as an API server keeps it. */
 function leaseStore() {
@@ -162,17 +162,14 @@ t.test("one that hears of its win when the lease is another's already does not l
   t.equal(await Promise.race([first.started.then(() => "leads"), askedAgain.promise.then(() => "asks")]), "asks");
 });
 
-t.test("a supervisor releases only the exited holder's Lease, and a standby takes it without polling", async (t) => {
+t.test("a standby takes a released Lease without polling", async (t) => {
   const store = leaseStore();
   const hours = 1_000_000;
   const first = candidate(store, "master-1_uuid", new Set(), 1, hours);
   await first.started;
   const second = candidate(store, "master-2_uuid", new Set(), 2, hours);
   t.teardown(() => [first, second].forEach(({ stop }) => stop.abort()));
-  const exited = { client: store.clientOf("supervisor"), name: "test", identity: "master-1", pid: process.pid };
-  t.notOk(await releaseLeaseOfExitedProcess({ ...exited, pid: process.pid + 1 }), "another run on the same host");
-  t.notOk(await releaseLeaseOfExitedProcess({ ...exited, identity: "master-2" }), "the same pid on another host");
-  t.ok(await releaseLeaseOfExitedProcess(exited));
+  first.stop.abort();
   await second.started;
   t.equal(store.holder(), "master-2_uuid");
 });
