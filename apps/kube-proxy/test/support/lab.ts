@@ -15,7 +15,7 @@ export const attachProgram = fileURLToPath(new URL("attach-pod.ts", import.meta.
 /** Runs a test program in new network, mount and pid namespaces, so that it can reach and leave behind nothing. */
 export function runIsolated(program: URL): void {
   if (process.getuid?.() !== 0 || !existsSync("/usr/lib/cni/bridge")) {
-    console.log("TAP version 14\nok 1 - node network # SKIP needs root and the CNI plugins\n1..1");
+    process.stdout.write("TAP version 14\nok 1 - node network # SKIP needs root and the CNI plugins\n1..1\n");
     return;
   }
   const script = 'mkdir -p /run/netns && mount -t tmpfs tmpfs /run/netns && ip link set lo up && exec "$@"';
