@@ -1,111 +1,148 @@
-// Pods that wait for a node. Active: to be tried now, by priority, then by age. Backoff: tried and failed not long ago.
-// Unschedulable: no node fitted; they come back when something changed that could help, or after a while anyway.
+// The pending pods. Active pods are tried by priority, then in order of arrival. After an error a pod backs off. A pod
+// that fits no node waits for an event that could help it, and then for the rest of its backoff.
 import type { Clock } from "@triarch/base";
+import type { ClusterEvent } from "@triarch/scheduling";
+import { Heap } from "./heap.ts";
 
-const backoffFirstMs = 1_000;
-const backoffMaxMs = 10_000;
-/** Without any event an unschedulable pod is tried again after this time. */
-const unschedulableFlushMs = 300_000;
+/** An unschedulable pod is retried after this time even without an event. */
+const unschedulableMaxMs = 300_000;
 
-interface Entry {
-  readonly key: string;
-  priority: number;
-  readonly addedAtMs: number;
-  attempts: number;
-  triedAtMs: number;
-  place: "active" | "backoff" | "unschedulable" | "trying";
+/** The wait after a failed attempt, which doubles each time. */
+export interface Backoff {
+  readonly initialMs: number;
+  readonly maxMs: number;
 }
 
-/** Pure but for the clock: the caller asks again at `nextWakeMs`. Bounded by the pods that exist. */
+export const defaultBackoff: Backoff = { initialMs: 1_000, maxMs: 10_000 };
+
+/** One attempt's handle. It has no effect once its pod is deleted, even if another pod takes the name. */
+export interface Attempt {
+  readonly key: string;
+}
+
+type Phase = "active" | "backoff" | "unschedulable" | "inFlight";
+
+interface Entry extends Attempt {
+  readonly priority: number;
+  phase: Phase;
+  /** The queue's sequence number when the entry entered its phase. */
+  sequence: number;
+  attempts: number;
+  backoffEndMs: number;
+  dueMs: number;
+  changedInFlight: boolean;
+}
+
+/** Holds one entry per pending pod. Each operation costs O(log n) per pod that it moves. */
 export class SchedulingQueue {
+  readonly lengths: Record<Phase, number> = { active: 0, backoff: 0, unschedulable: 0, inFlight: 0 };
   readonly #clock: Clock;
+  readonly #backoff: Backoff;
   readonly #entries = new Map<string, Entry>();
-  /** An event came while a pod was tried: it must not rest as unschedulable. */
-  #movedDuringTry = false;
+  readonly #active = new Heap<Entry>((left, right) => right.priority - left.priority || left.sequence - right.sequence);
+  readonly #delayed = new Heap<Entry>((left, right) => left.dueMs - right.dueMs || left.sequence - right.sequence);
+  readonly #waitingFor: Record<ClusterEvent, Set<Entry>> = {
+    node: new Set(),
+    podAdded: new Set(),
+    podRemoved: new Set(),
+    storage: new Set(),
+  };
+  readonly #lastEventSequence = new Map<ClusterEvent, number>();
+  #sequence = 0;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, backoff = defaultBackoff) {
     this.#clock = clock;
+    this.#backoff = backoff;
   }
 
-  get lengths(): Readonly<Record<"active" | "backoff" | "unschedulable", number>> {
-    const count = (place: Entry["place"]): number =>
-      [...this.#entries.values()].filter((one) => one.place === place).length;
-    return { active: count("active"), backoff: count("backoff"), unschedulable: count("unschedulable") };
-  }
-
-  /** A new or changed pod is tried at once. */
+  /** Does nothing if the pod is already queued or in flight. */
   add(key: string, priority: number): void {
-    const known = this.#entries.get(key);
-    if (known === undefined) {
-      const now = this.#clock.monotonicMs();
-      this.#entries.set(key, { key, priority, addedAtMs: now, attempts: 0, triedAtMs: now, place: "active" });
-    } else {
-      known.priority = priority;
-    }
+    if (this.#entries.has(key)) return;
+    const entry: Entry = {
+      key,
+      priority,
+      phase: "active",
+      sequence: 0,
+      attempts: 0,
+      backoffEndMs: 0,
+      dueMs: 0,
+      changedInFlight: false,
+    };
+    this.#entries.set(key, entry);
+    this.#enter(entry, "active");
   }
 
   delete(key: string): void {
-    this.#entries.delete(key);
-  }
-
-  /** Something changed in the cluster: unschedulable pods may fit now, after their backoff. */
-  moveUnschedulable(): void {
-    this.#movedDuringTry = true;
-    for (const entry of this.#entries.values()) if (entry.place === "unschedulable") entry.place = "backoff";
-  }
-
-  /** @returns the next pod to try; it stays out of reach until `succeeded` or `failed` */
-  pop(): string | undefined {
-    const now = this.#clock.monotonicMs();
-    let best: Entry | undefined;
-    for (const entry of this.#entries.values()) {
-      if (entry.place === "backoff" && now >= this.#backoffEnd(entry)) entry.place = "active";
-      if (entry.place === "unschedulable" && now >= entry.triedAtMs + unschedulableFlushMs) entry.place = "active";
-      if (entry.place !== "active") continue;
-      if (
-        best === undefined ||
-        entry.priority > best.priority ||
-        (entry.priority === best.priority && entry.addedAtMs < best.addedAtMs)
-      ) {
-        best = entry;
-      }
-    }
-    if (best === undefined) return undefined;
-    best.place = "trying";
-    best.attempts += 1;
-    this.#movedDuringTry = false;
-    return best.key;
-  }
-
-  succeeded(key: string): void {
-    this.#entries.delete(key);
-  }
-
-  /** @param unschedulable no node fitted; false: an error, tried again after the backoff */
-  failed(key: string, unschedulable: boolean): void {
     const entry = this.#entries.get(key);
-    if (entry === undefined) return;
-    entry.triedAtMs = this.#clock.monotonicMs();
-    entry.place = unschedulable && !this.#movedDuringTry ? "unschedulable" : "backoff";
+    if (entry !== undefined) this.#leave(entry);
+    this.#entries.delete(key);
   }
 
-  /** When the next waiting pod is due, on the monotonic clock. */
-  nextWakeMs(): number | undefined {
-    let next: number | undefined;
-    for (const entry of this.#entries.values()) {
-      if (entry.place === "trying") continue;
-      const due =
-        entry.place === "active"
-          ? 0
-          : entry.place === "backoff"
-            ? this.#backoffEnd(entry)
-            : entry.triedAtMs + unschedulableFlushMs;
-      if (next === undefined || due < next) next = due;
-    }
-    return next;
+  /** The pod itself changed, so an earlier rejection may no longer hold. */
+  podChanged(key: string): void {
+    const entry = this.#entries.get(key);
+    if (entry?.phase === "inFlight") entry.changedInFlight = true;
+    if (entry?.phase === "unschedulable") this.#move(entry, "backoff");
   }
 
-  #backoffEnd(entry: Entry): number {
-    return entry.triedAtMs + Math.min(backoffMaxMs, backoffFirstMs * 2 ** Math.min(10, entry.attempts - 1));
+  /** Requeues the pods that wait for this event. */
+  notify(event: ClusterEvent): void {
+    this.#lastEventSequence.set(event, ++this.#sequence);
+    for (const entry of this.#waitingFor[event]) this.#move(entry, "backoff");
+  }
+
+  /** The next pod to try. It stays in flight until `failed` or `delete`. */
+  pop(): Attempt | undefined {
+    const nowMs = this.#clock.monotonicMs();
+    for (let due = this.#delayed.peek(); due !== undefined && due.dueMs <= nowMs; due = this.#delayed.peek())
+      this.#move(due, "active");
+    const entry = this.#active.peek();
+    if (entry === undefined) return undefined;
+    entry.attempts += 1;
+    entry.changedInFlight = false;
+    this.#move(entry, "inFlight");
+    return entry;
+  }
+
+  /** False once the pod was deleted from the queue. */
+  isCurrent(attempt: Attempt): boolean {
+    return this.#entries.get(attempt.key) === attempt;
+  }
+
+  /** @param retryOn the events to wait for, counting those since `pop`; undefined after an error */
+  failed(attempt: Attempt, retryOn?: ReadonlySet<ClusterEvent>): void {
+    const entry = this.#entries.get(attempt.key);
+    if (entry === undefined || entry !== attempt) return;
+    const { initialMs, maxMs } = this.#backoff;
+    entry.backoffEndMs = this.#clock.monotonicMs() + Math.min(maxMs, initialMs * 2 ** (entry.attempts - 1));
+    const happened = (event: ClusterEvent): boolean => (this.#lastEventSequence.get(event) ?? 0) > entry.sequence;
+    if (retryOn === undefined || entry.changedInFlight || [...retryOn].some(happened))
+      return this.#move(entry, "backoff");
+    this.#move(entry, "unschedulable");
+    for (const event of retryOn) this.#waitingFor[event].add(entry);
+  }
+
+  /** When `pop` next returns a pod, on the monotonic clock; Infinity if no pod is waiting. */
+  nextWakeMs(): number {
+    return this.lengths.active > 0 ? 0 : (this.#delayed.peek()?.dueMs ?? Infinity);
+  }
+
+  #move(entry: Entry, phase: Phase): void {
+    this.#leave(entry);
+    this.#enter(entry, phase);
+  }
+
+  #leave(entry: Entry): void {
+    this.lengths[entry.phase] -= 1;
+    (entry.phase === "active" ? this.#active : this.#delayed).delete(entry);
+    if (entry.phase === "unschedulable") for (const waiting of Object.values(this.#waitingFor)) waiting.delete(entry);
+  }
+
+  #enter(entry: Entry, phase: Phase): void {
+    this.lengths[phase] += 1;
+    entry.phase = phase;
+    entry.sequence = ++this.#sequence;
+    entry.dueMs = phase === "unschedulable" ? this.#clock.monotonicMs() + unschedulableMaxMs : entry.backoffEndMs;
+    if (phase !== "inFlight") (phase === "active" ? this.#active : this.#delayed).add(entry);
   }
 }

@@ -65,3 +65,4 @@ export * from "./net/ip.ts";
 export * from "./pods/requests.ts";
 export * from "./pods/tolerations.ts";
 export { parseAddressPool, type AddressSpan } from "./net/address-pool.ts";
+export * from "./volumes/matching.ts";

@@ -1,6 +1,7 @@
-// The cluster as one scheduling decision sees it: nodes with what is bound to them, amounts in plain numbers
-// (cpu in millicores, the rest in units).
-import { addTo, type Amounts, amounts, type Node, type Pod, podRequests, type Service } from "@triarch/apimachinery";
+// An immutable description of a cluster, the input of `schedule`. CPU is in millicores, other resources in units.
+import type { Amounts, Node, Pod, Service } from "@triarch/apimachinery";
+import { NodeState } from "./state/node-state.ts";
+import { compileShape, shapeKey } from "./state/pod-shape.ts";
 
 export interface NodeInfo {
   readonly node: Node;
@@ -10,7 +11,7 @@ export interface NodeInfo {
   readonly allocatable: Amounts;
   /** Sum over the pods. */
   readonly requested: Amounts;
-  /** The same with a floor for pods that ask for no cpu or memory: what spreading looks at. */
+  /** The same with a floor for containers that request no CPU or memory. */
   readonly requestedForSpreading: Amounts;
   readonly imageBytes: ReadonlyMap<string, number>;
 }
@@ -22,9 +23,7 @@ export interface Snapshot {
   readonly namespaceLabels: ReadonlyMap<string, Readonly<Record<string, string>>>;
 }
 
-const unaskedCpuMilli = 100;
-const unaskedMemoryBytes = 200 * 1024 * 1024;
-
+/** Groups the pods by node, leaving out unbound and ended ones. */
 export function buildSnapshot(input: {
   readonly nodes: readonly Node[];
   readonly pods: readonly Pod[];
@@ -46,38 +45,23 @@ export function buildSnapshot(input: {
   };
 }
 
+/** An ended pod no longer occupies its node. */
 export function hasEnded(pod: Pod): boolean {
   return pod.status?.phase === "Succeeded" || pod.status?.phase === "Failed";
 }
 
-export function spreadingRequests(pod: Pod): Amounts {
-  return podRequests(pod, { cpu: unaskedCpuMilli, memory: unaskedMemoryBytes });
-}
-
-/** `docker.io`-less names carry a tag in node status; a pod may leave `:latest` out. */
-export function normalizedImage(image: string): string {
-  return image.lastIndexOf(":") <= image.lastIndexOf("/") ? `${image}:latest` : image;
-}
-
 function nodeInfo(node: Node, pods: readonly Pod[]): NodeInfo {
-  const requested = new Map<string, number>();
-  const requestedForSpreading = new Map<string, number>();
-  for (const pod of pods) {
-    addTo(requested, podRequests(pod));
-    addTo(requestedForSpreading, spreadingRequests(pod));
-  }
-  const imageBytes = new Map<string, number>();
-  for (const image of node.status?.images ?? []) {
-    for (const name of image.names ?? []) imageBytes.set(normalizedImage(name), image.sizeBytes ?? 0);
-  }
+  const state = new NodeState(node.metadata?.name ?? "");
+  state.update(node);
+  for (const pod of pods) state.account({ key: "", pod, shape: compileShape(pod, shapeKey(pod)), node: state }, 1);
   return {
     node,
-    name: node.metadata?.name ?? "",
-    labels: node.metadata?.labels ?? {},
+    name: state.name,
+    labels: state.labels,
     pods,
-    allocatable: amounts(node.status?.allocatable ?? node.status?.capacity),
-    requested,
-    requestedForSpreading,
-    imageBytes,
+    allocatable: state.totals("allocatable"),
+    requested: state.totals("requested"),
+    requestedForSpreading: state.totals("scoringRequested"),
+    imageBytes: state.imageBytes,
   };
 }

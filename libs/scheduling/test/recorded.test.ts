@@ -1,74 +1,55 @@
-// Decisions recorded from a real kube-scheduler, one scenario a line: the node chosen must be one of the highest total,
-// scores and messages equal. Preemption is absent, so its scenarios are counted as waiting.
-import { recordedFile } from "@triarch/test-support";
-import { readFileSync } from "node:fs";
+// Scores, messages and victims must equal kube-scheduler's. Both schedulers break ties at random.
+import { isDeepStrictEqual } from "node:util";
 import t from "tap";
-import type { Node, Pod, Service } from "@triarch/apimachinery";
 import { seededRng } from "@triarch/base";
-import { buildSnapshot, schedule } from "@triarch/scheduling";
+import { buildSnapshot, ClusterCache, emptyListers, Planner, schedule } from "@triarch/scheduling";
+import { readScenarios, type Scenario } from "./scenarios.ts";
 
-const recorded = recordedFile("scheduler.jsonl");
-
-interface Scenario {
-  readonly scenario: number;
-  readonly nodes: readonly Node[];
-  readonly boundPods: readonly Pod[];
-  readonly services: readonly Service[];
-  readonly pod: Pod;
-  readonly outcome: {
-    readonly nodeName?: string;
-    readonly message?: string;
-    readonly preempted?: unknown;
-    readonly totalScores?: Readonly<Record<string, number>>;
-    readonly pluginScores?: Readonly<Record<string, Readonly<Record<string, number>>>>;
+function decide({ scenario, nodes, boundPods, services, pod }: Scenario): Scenario["outcome"] {
+  const decision = schedule(pod, buildSnapshot({ nodes, pods: boundPods, services }), seededRng(scenario));
+  if (decision.kind === "unschedulable") return { message: decision.message };
+  const { nodeName, pluginScores, totalScores } = decision;
+  if (totalScores.size === 0) return { nodeName };
+  return {
+    nodeName,
+    pluginScores: Object.fromEntries([...pluginScores].map(([name, scores]) => [name, Object.fromEntries(scores)])),
+    totalScores: Object.fromEntries(totalScores),
   };
 }
 
-/** Their messages tell what a trial of preemption met on some node. */
-const needsTrialPreemption = new Set([331, 515]);
-
-/** What admission makes of the recording's priority classes. */
-function admitted(pod: Pod): Pod {
-  const never = pod.spec?.priorityClassName === "high-polite";
-  return never && pod.spec !== undefined ? { ...pod, spec: { ...pod.spec, preemptionPolicy: "Never" } } : pod;
+/** The outcome for each node at which the search can start. They differ only if candidates are equally good. */
+function preemptions({ nodes, boundPods, podDisruptionBudgets, pod }: Scenario): Scenario["outcome"][] {
+  const cache = new ClusterCache();
+  for (const node of nodes) cache.setNode(node);
+  for (const bound of boundPods) cache.setPod(bound.metadata?.name ?? "", bound, bound.spec?.nodeName ?? "");
+  const listers = { ...emptyListers, disruptionBudgets: () => podDisruptionBudgets };
+  return nodes.flatMap((_, offset) => {
+    const plan = new Planner(cache, listers, { ...seededRng(0), int: (limit) => offset % limit }).plan("target", pod);
+    if (plan.kind === "node" || plan.preemption?.kind !== "found") return [];
+    return [
+      { preempted: plan.preemption.victims.map(({ key }) => key).sort(), nominatedNodeName: plan.preemption.node.name },
+    ];
+  });
 }
 
-t.test("700 recorded decisions", async (t) => {
-  const scenarios = readFileSync(recorded, "utf8")
-    .trim()
-    .split("\n")
-    .map((line) => JSON.parse(line) as Scenario);
-  let waiting = 0;
-  for (const { scenario, nodes, boundPods, services, pod, outcome } of scenarios) {
-    if (outcome.preempted !== undefined || needsTrialPreemption.has(scenario)) {
-      waiting += 1;
-      continue;
-    }
-    const inNamespace = (one: Pod): Pod => ({ ...one, metadata: { namespace: "default", ...one.metadata } });
-    const ours = schedule(
-      inNamespace(admitted(pod)),
-      buildSnapshot({
-        nodes,
-        pods: boundPods.map(inNamespace),
-        services: services.map((one) => ({ ...one, metadata: { namespace: "default", ...one.metadata } })),
-      }),
-      seededRng(scenario),
+for (const scenario of readScenarios()) {
+  const { outcome } = scenario;
+  const name = `scenario ${scenario.scenario}`;
+  if (outcome.preempted !== undefined) {
+    const expected = { ...outcome, preempted: outcome.preempted.toSorted() };
+    const tied = preemptions(scenario);
+    t.same(tied.find((candidate) => isDeepStrictEqual(candidate, expected)) ?? tied, expected, name);
+  } else if (outcome.totalScores === undefined) {
+    t.same(decide(scenario), outcome, name);
+  } else {
+    const { nodeName = "", ...scores } = decide(scenario);
+    const { totalScores } = outcome;
+    // DynamicResources scores 0 for a pod without resource claims; the totals confirm it.
+    const { DynamicResources: _zeros, ...pluginScores } = outcome.pluginScores ?? {};
+    t.same(
+      { ...scores, chosen: totalScores[nodeName] },
+      { pluginScores, totalScores, chosen: Math.max(...Object.values(totalScores)) },
+      name,
     );
-    if (outcome.message !== undefined) {
-      t.same(ours, { kind: "unschedulable", message: outcome.message }, `scenario ${scenario}`);
-    } else if (outcome.totalScores !== undefined && outcome.pluginScores !== undefined && ours.kind === "node") {
-      const scores = Object.fromEntries([...ours.pluginScores].map(([name, by]) => [name, Object.fromEntries(by)]));
-      const { DynamicResources: _none, ...theirs } = outcome.pluginScores;
-      t.same(scores, theirs, `scenario ${scenario} scores`);
-      t.same(Object.fromEntries(ours.totalScores), outcome.totalScores, `scenario ${scenario} totals`);
-      t.equal(
-        outcome.totalScores[ours.nodeName],
-        Math.max(...Object.values(outcome.totalScores)),
-        `scenario ${scenario} node`,
-      );
-    } else {
-      t.match(ours, { kind: "node", nodeName: outcome.nodeName }, `scenario ${scenario} only node`);
-    }
   }
-  t.comment(`${scenarios.length - waiting} decisions compared, ${waiting} with preemption waiting`);
-});
+}

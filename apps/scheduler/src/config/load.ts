@@ -1,0 +1,112 @@
+// Reads a KubeSchedulerConfiguration file. Unknown fields are errors.
+import { readFile } from "node:fs/promises";
+import { parse } from "yaml";
+import * as z from "zod";
+import { decodeText, parseDurationMs } from "@triarch/base";
+import type { LeaderElectionFlags } from "@triarch/component";
+import type { Profile } from "@triarch/scheduling";
+import { type Backoff, defaultBackoff } from "../scheduling-queue.ts";
+import { distinctList, percentage } from "./plugin-args.ts";
+import { profileSchema, toProfile } from "./profiles.ts";
+
+export interface SchedulerConfig {
+  readonly profiles: readonly Profile[];
+  readonly backoff: Backoff;
+  /** The settings that also exist as flags. */
+  readonly flags: Partial<Record<keyof LeaderElectionFlags | "kubeconfig", string | number | boolean | undefined>>;
+  /** Fields in the file that tune kube-scheduler's Go runtime or client, and mean nothing here. */
+  readonly ignoredFields: readonly string[];
+}
+
+const duration = z
+  .string()
+  .transform((text) => parseDurationMs(text) ?? 0)
+  .refine((ms) => ms > 0, "expected a positive duration, such as 15s");
+const backoffSeconds = z.int().min(1).max(86_400);
+const runtimeTuning = z
+  .object({
+    parallelism: z.int().min(1),
+    enableProfiling: z.boolean(),
+    enableContentionProfiling: z.boolean(),
+    delayCacheUntilActive: z.boolean(),
+  })
+  .partial().shape;
+
+const schema = z
+  .strictObject({
+    apiVersion: z.literal("kubescheduler.config.k8s.io/v1"),
+    kind: z.literal("KubeSchedulerConfiguration"),
+    profiles: distinctList(profileSchema, ({ schedulerName }) => schedulerName).default([]),
+    percentageOfNodesToScore: percentage.default(0),
+    podInitialBackoffSeconds: backoffSeconds.default(defaultBackoff.initialMs / 1_000),
+    podMaxBackoffSeconds: backoffSeconds.default(defaultBackoff.maxMs / 1_000),
+    extenders: z.array(z.unknown()).max(0, "extenders are not supported; remove this field").optional(),
+    leaderElection: z
+      .strictObject({
+        leaderElect: z.boolean(),
+        leaseDuration: duration,
+        renewDeadline: duration,
+        retryPeriod: duration,
+        resourceLock: z.literal("leases"),
+        resourceName: z.string().min(1),
+        resourceNamespace: z.string().min(1),
+      })
+      .partial()
+      .default({}),
+    clientConnection: z
+      .strictObject({
+        kubeconfig: z.string(),
+        qps: z.number(),
+        burst: z.int().min(0),
+        contentType: z.string(),
+        acceptContentTypes: z.string(),
+      })
+      .partial()
+      .default({}),
+    ...runtimeTuning,
+  })
+  .refine((config) => config.podMaxBackoffSeconds >= config.podInitialBackoffSeconds, {
+    path: ["podMaxBackoffSeconds"],
+    message: "must be at least podInitialBackoffSeconds",
+  });
+
+/** @throws Error that names the file and each offending field */
+export async function loadConfig(file: string): Promise<SchedulerConfig> {
+  try {
+    return parseConfig(decodeText(await readFile(file)));
+  } catch (cause) {
+    throw new Error(`--config ${file}: ${(cause as Error).message}`, { cause });
+  }
+}
+
+/** Parses YAML or JSON. As elsewhere in Kubernetes, a null field is an absent one. */
+export function parseConfig(text: string): SchedulerConfig {
+  const { data: config, error } = schema.safeParse(parse(text, (_key, value) => value ?? undefined) ?? {});
+  if (error !== undefined) throw new Error(error.issues.flatMap(describeIssue).join("\n"));
+  const profiles = config.profiles.length > 0 ? config.profiles : [profileSchema.parse({})];
+  const { kubeconfig, ...clientTuning } = config.clientConnection;
+  const election = config.leaderElection;
+  return {
+    profiles: profiles.map((profile) => toProfile(profile, config.percentageOfNodesToScore)),
+    backoff: { initialMs: config.podInitialBackoffSeconds * 1_000, maxMs: config.podMaxBackoffSeconds * 1_000 },
+    flags: {
+      kubeconfig: kubeconfig || undefined,
+      leaderElect: election.leaderElect,
+      leaderElectLeaseDuration: election.leaseDuration,
+      leaderElectRenewDeadline: election.renewDeadline,
+      leaderElectRetryPeriod: election.retryPeriod,
+      leaderElectResourceName: election.resourceName,
+      leaderElectResourceNamespace: election.resourceNamespace,
+    },
+    ignoredFields: [
+      ...Object.keys(runtimeTuning).filter((field) => field in config),
+      ...Object.keys(clientTuning).map((field) => `clientConnection.${field}`),
+    ],
+  };
+}
+
+function describeIssue(issue: z.core.$ZodIssue): string[] {
+  if (issue.code === "unrecognized_keys")
+    return issue.keys.map((key) => `${z.core.toDotPath([...issue.path, key])}: unknown field`);
+  return [`${z.core.toDotPath(issue.path) || "top level"}: ${issue.message}`];
+}

@@ -1,0 +1,148 @@
+// The scheduler's informers. They cache only the fields that scheduling reads.
+import {
+  type Container,
+  type CSIDriver,
+  type CSINode,
+  type CSIStorageCapacity,
+  type LabelSelector,
+  type Namespace,
+  type Node,
+  type OwnerReference,
+  type PersistentVolume,
+  type PersistentVolumeClaim,
+  type Pod,
+  type PodDisruptionBudget,
+  type ReplicaSet,
+  type ReplicationController,
+  type Service,
+  type StorageClass,
+  storageClassOf,
+} from "@triarch/apimachinery";
+import { type KubeObject, type ResourceRef, resourceRefs } from "@triarch/client";
+import { createInformer, type InformerOptions, namespaceIndex, objectKey } from "@triarch/informer";
+import { claimKeys, type Listers } from "@triarch/scheduling";
+
+export type Sources = ReturnType<typeof createSources>;
+
+/** Creates the informers without starting them. */
+export function createSources(common: Pick<InformerOptions<KubeObject>, "client" | "clock" | "rng" | "logger">) {
+  const informer = <T extends KubeObject>(ref: ResourceRef, options?: Partial<InformerOptions<T>>) =>
+    createInformer<T>({ ...common, ref, transform: withoutManagedFields, ...options });
+  return {
+    pods: informer<Pod>(resourceRefs.pods, {
+      select: { fieldSelector: "status.phase!=Succeeded,status.phase!=Failed" },
+      indexers: { claim: claimKeys },
+      transform: trimPod,
+    }),
+    nodes: informer<Node>(resourceRefs.nodes, { transform: trimNode }),
+    namespaces: informer<Namespace>(resourceRefs.namespaces),
+    services: informer<Service>(resourceRefs.services),
+    replicaSets: informer(resourceRefs.replicaSets, { transform: selectorOnly }),
+    statefulSets: informer(resourceRefs.statefulSets, { transform: selectorOnly }),
+    replicationControllers: informer<ReplicationController>(resourceRefs.replicationControllers),
+    budgets: informer<PodDisruptionBudget>(resourceRefs.podDisruptionBudgets),
+    claims: informer<PersistentVolumeClaim>(resourceRefs.persistentVolumeClaims),
+    volumes: informer<PersistentVolume>(resourceRefs.persistentVolumes, {
+      indexers: { class: (volume) => [storageClassOf(volume)] },
+    }),
+    storageClasses: informer<StorageClass>(resourceRefs.storageClasses),
+    csiNodes: informer<CSINode>(storageRef("csinodes", "CSINode")),
+    csiDrivers: informer<CSIDriver>(storageRef("csidrivers", "CSIDriver")),
+    capacities: informer<CSIStorageCapacity>(
+      { ...storageRef("csistoragecapacities", "CSIStorageCapacity"), namespaced: true },
+      { indexers: { class: (capacity) => [capacity.storageClassName] } },
+    ),
+  };
+}
+
+/** @param assumed maps a cached claim or volume to the version that the scheduler is writing, if there is one */
+export function listersOf(sources: Sources, assumed: <T extends KubeObject>(cached: T) => T): Listers {
+  const latest = <T extends KubeObject>(cached: T | undefined): T | undefined => cached && assumed(cached);
+  return {
+    services: (namespace) => sources.services.lister.byIndex(namespaceIndex, namespace),
+    ownerSelector: (namespace, owner) => ownerSelector(sources, namespace, owner),
+    disruptionBudgets: (namespace) => sources.budgets.lister.byIndex(namespaceIndex, namespace),
+    claim: (key) => latest(sources.claims.lister.get(key)),
+    claimUsers: (key) => sources.pods.lister.byIndex("claim", key).map(objectKey),
+    volume: (name) => latest(sources.volumes.lister.get(name)),
+    volumesOfClass: (name) => sources.volumes.lister.byIndex("class", name).map(assumed),
+    storageClass: (name) => sources.storageClasses.lister.get(name),
+    csiNode: (name) => sources.csiNodes.lister.get(name),
+    csiDriver: (name) => sources.csiDrivers.lister.get(name),
+    capacitiesOfClass: (name) => sources.capacities.lister.byIndex("class", name),
+  };
+}
+
+function ownerSelector(sources: Sources, namespace: string, owner: OwnerReference): LabelSelector | undefined {
+  const key = `${namespace}/${owner.name}`;
+  switch (`${owner.apiVersion}/${owner.kind}`) {
+    case "apps/v1/ReplicaSet":
+      return sources.replicaSets.lister.get(key)?.spec?.selector;
+    case "apps/v1/StatefulSet":
+      return sources.statefulSets.lister.get(key)?.spec?.selector;
+    case "v1/ReplicationController":
+      return { matchLabels: sources.replicationControllers.lister.get(key)?.spec?.selector ?? {} };
+    default:
+      return undefined;
+  }
+}
+
+function storageRef(resource: string, kind: string): ResourceRef {
+  return { ...resourceRefs.storageClasses, resource, kind };
+}
+
+const identityFields = ["name", "namespace", "uid", "resourceVersion"] as const;
+const podMetadataFields = [...identityFields, "labels", "ownerReferences", "deletionTimestamp"] as const;
+const podSpecFields = [
+  "nodeName",
+  "schedulerName",
+  "schedulingGates",
+  "priority",
+  "preemptionPolicy",
+  "nodeSelector",
+  "affinity",
+  "tolerations",
+  "topologySpreadConstraints",
+  "overhead",
+  "resources",
+  "resourceClaims",
+] as const;
+
+function trimPod({ metadata = {}, spec = { containers: [] }, status = {} }: Pod): Pod {
+  const trimContainer = (container: Container): Container =>
+    pick(container, ["name", "image", "resources", "ports", "restartPolicy"]);
+  const conditionType = spec.nodeName ? "DisruptionTarget" : "PodScheduled";
+  return {
+    metadata: pick(metadata, podMetadataFields),
+    spec: Object.assign(pick(spec, podSpecFields), {
+      containers: spec.containers.map(trimContainer),
+      initContainers: (spec.initContainers ?? []).map(trimContainer),
+      volumes: (spec.volumes ?? []).filter((volume) => volume.persistentVolumeClaim ?? volume.ephemeral),
+    }),
+    status: Object.assign(pick(status, ["startTime", "nominatedNodeName"]), {
+      conditions: (status.conditions ?? []).filter(({ type }) => type === conditionType),
+    }),
+  };
+}
+
+function trimNode({ metadata = {}, spec = {}, status = {} }: Node): Node {
+  return {
+    metadata: pick(metadata, [...identityFields, "labels"]),
+    spec: pick(spec, ["taints", "unschedulable"]),
+    status: pick(status, ["allocatable", "images"]),
+  };
+}
+
+function selectorOnly({ metadata = {}, spec }: ReplicaSet): ReplicaSet {
+  return { metadata: pick(metadata, identityFields), spec: { selector: spec?.selector ?? {} } };
+}
+
+function withoutManagedFields<T extends KubeObject>(object: T): T {
+  return { ...object, metadata: { ...object.metadata, managedFields: undefined } };
+}
+
+function pick<T, K extends keyof T>(object: T, fields: readonly K[]): Pick<T, K> {
+  const picked = {} as Pick<T, K>;
+  for (const field of fields) if (object[field] !== undefined) picked[field] = object[field];
+  return picked;
+}

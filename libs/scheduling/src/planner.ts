@@ -1,0 +1,160 @@
+// One scheduling decision: filter a sample of the nodes, score it, and look for victims if no node fits.
+import type { Pod } from "@triarch/apimachinery";
+import { assert, type Rng } from "@triarch/base";
+import type { ClusterEvent, Cycle, Filter, Listers, Rejection } from "./framework.ts";
+import { type ClaimBinding, claimBindings } from "./plugins/volume-binding.ts";
+import { planPreemption, type Preemption } from "./preemption.ts";
+import { defaultProfile, type Profile } from "./profile.ts";
+import type { ClusterCache } from "./state/cluster-cache.ts";
+import type { NodeState } from "./state/node-state.ts";
+
+const sampleNodesMin = 100;
+const samplePercentageMin = 5;
+
+/** The chosen node. The scores are weighted, in the order of `feasible`, and empty if there was no choice. */
+export interface Placement {
+  readonly kind: "node";
+  readonly nodeName: string;
+  readonly claims: readonly ClaimBinding[];
+  readonly feasible: readonly NodeState[];
+  readonly pluginScores: ReadonlyMap<string, readonly number[]>;
+  readonly totalScores: readonly number[];
+}
+
+/** No node fits now. */
+export interface NoFit {
+  readonly kind: "unschedulable";
+  /** For the FailedScheduling event and the PodScheduled condition. */
+  readonly message: string;
+  readonly retryOn: ReadonlySet<ClusterEvent>;
+  readonly preemption: Preemption | undefined;
+}
+
+/** Decides on the cache's current state and leaves it unchanged: the caller assumes or nominates the pod. */
+export class Planner {
+  readonly #cache: ClusterCache;
+  readonly #listers: Listers;
+  readonly #rng: Rng;
+  /** Each sample starts where the previous one ended, so that all nodes are considered in turn. */
+  #nextNode = 0;
+
+  constructor(cache: ClusterCache, listers: Listers, rng: Rng) {
+    this.#cache = cache;
+    this.#listers = listers;
+    this.#rng = rng;
+  }
+
+  /** Cost, unless it preempts: O(nodes sampled + distinct affinity terms), whatever the number of bound pods. */
+  plan(key: string, pod: Pod, profile: Profile = defaultProfile): Placement | NoFit {
+    const cache = this.#cache;
+    if (cache.nodes.length === 0) {
+      return {
+        kind: "unschedulable",
+        message: "no nodes available to schedule pods",
+        retryOn: new Set(["node"]),
+        preemption: undefined,
+      };
+    }
+    cache.index.trim();
+    const cycle = { key, pod, shape: cache.index.shapeOf(pod), cache, listers: this.#listers, args: profile.args };
+    const prepared = [...profile.filters.values()].map((plugin) => plugin(cycle));
+    const podRejection = prepared.find((result) => typeof result === "object");
+    if (podRejection !== undefined) return this.#noFit(cycle, profile, () => podRejection, podRejection.reasons.join());
+    const filter = withNominatedPods(cycle, firstRejection(prepared.filter((result) => typeof result === "function")));
+    const nominated = cache.nominatedNode(key);
+    const feasible =
+      nominated?.exists === true && filter(nominated) === undefined ? [nominated] : this.#sample(filter, profile);
+    return feasible.length === 0 ? this.#noFit(cycle, profile, filter) : this.#choose(cycle, profile, feasible);
+  }
+
+  #sample(filter: Filter, profile: Profile): NodeState[] {
+    const { nodes } = this.#cache;
+    const wanted = sampleSize(nodes.length, profile.percentageOfNodesToScore);
+    const feasible: NodeState[] = [];
+    let visited = 0;
+    for (; visited < nodes.length && feasible.length < wanted; visited += 1) {
+      const node = nodes[(this.#nextNode + visited) % nodes.length];
+      if (node !== undefined && filter(node) === undefined) feasible.push(node);
+    }
+    this.#nextNode = (this.#nextNode + visited) % nodes.length;
+    return feasible;
+  }
+
+  #choose(cycle: Cycle, profile: Profile, feasible: readonly NodeState[]): Placement {
+    const pluginScores = new Map<string, readonly number[]>();
+    let totalScores: readonly number[] = [];
+    for (const [name, { plugin, weight }] of feasible.length > 1 ? profile.scores : []) {
+      const scores = plugin(cycle, feasible)?.map((score) => score * weight);
+      if (scores === undefined) continue;
+      pluginScores.set(name, scores);
+      totalScores = totalScores.length === 0 ? scores : totalScores.map((total, i) => total + (scores[i] ?? 0));
+    }
+    const highest = Math.max(...totalScores);
+    const best = totalScores.length === 0 ? feasible : feasible.filter((_, i) => totalScores[i] === highest);
+    const node = best[this.#rng.int(best.length)];
+    assert(node !== undefined, "no feasible node has the highest score");
+    const claims = profile.filters.has("VolumeBinding") ? claimBindings(cycle, node) : [];
+    return { kind: "node", nodeName: node.name, claims, feasible, pluginScores, totalScores };
+  }
+
+  #noFit(cycle: Cycle, profile: Profile, filter: Filter, podReason?: string): NoFit {
+    const rejected = new Map<NodeState, Rejection>();
+    const retryOn = new Set<ClusterEvent>(["node"]);
+    for (const node of this.#cache.nodes) {
+      const rejection = filter(node);
+      if (rejection === undefined) continue;
+      rejected.set(node, rejection);
+      for (const event of rejection.retryOn) retryOn.add(event);
+    }
+    const preemption = profile.preempts ? planPreemption(cycle, filter, rejected, this.#rng) : undefined;
+    const message = summary([...rejected.values()], podReason) + preemptionMessage(preemption);
+    return { kind: "unschedulable", message, retryOn, preemption };
+  }
+}
+
+/** The number of feasible nodes after which filtering stops: by default 420 of 1,000, and 500 of 5,000. */
+function sampleSize(nodes: number, configuredPercentage: number): number {
+  const percentage = configuredPercentage || Math.max(samplePercentageMin, 50 - Math.trunc(nodes / 125));
+  return Math.max(sampleNodesMin, Math.trunc((nodes * percentage) / 100));
+}
+
+function firstRejection(filters: readonly Filter[]): Filter {
+  return (node) => {
+    for (const filter of filters) {
+      const rejection = filter(node);
+      if (rejection !== undefined) return rejection;
+    }
+    return undefined;
+  };
+}
+
+/** The pod must fit both with and without the nominated pods that it may not displace: they might never arrive. */
+function withNominatedPods({ key, shape, cache }: Cycle, filter: Filter): Filter {
+  return (node) => {
+    if (node.nominated.size === 0) return filter(node);
+    const ahead = [...node.nominated].filter((placed) => placed.key !== key && placed.shape.priority >= shape.priority);
+    for (const placed of ahead) cache.index.account(placed, 1);
+    try {
+      const rejection = filter(node);
+      if (rejection !== undefined) return rejection;
+    } finally {
+      for (const placed of ahead) cache.index.account(placed, -1);
+    }
+    return filter(node);
+  };
+}
+
+function preemptionMessage(preemption: Preemption | undefined): string {
+  if (preemption === undefined || preemption.kind === "found") return "";
+  const outcome =
+    preemption.kind === "ineligible" ? `not eligible due to ${preemption.reason}.` : summary(preemption.rejections);
+  return ` no new claims to deallocate, preemption: ${outcome}`;
+}
+
+/** For example `0/3 nodes are available: 1 Too many pods, 2 Insufficient cpu.` */
+function summary(rejections: readonly Rejection[], podReason?: string): string {
+  const counts = new Map<string, number>();
+  for (const { reasons } of rejections) for (const reason of reasons) counts.set(reason, (counts.get(reason) ?? 0) + 1);
+  const counted = [...counts].map(([reason, count]) => `${count} ${reason}`).sort();
+  return `0/${rejections.length} nodes are available: ${podReason ?? counted.join(", ")}.`;
+}
