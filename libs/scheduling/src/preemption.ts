@@ -107,11 +107,10 @@ function budgetViolators({ listers }: Cycle, pods: readonly PlacedPod[]): Placed
   });
 }
 
+/** Among equals the last to arrive is spared first, as kube-scheduler does with pods that have not started. */
 function byImportance(left: PlacedPod, right: PlacedPod): number {
   return (
-    right.shape.priority - left.shape.priority ||
-    startedAtMs(left) - startedAtMs(right) ||
-    (left.key < right.key ? -1 : 1)
+    right.shape.priority - left.shape.priority || startedAtMs(left) - startedAtMs(right) || right.arrival - left.arrival
   );
 }
 

@@ -53,7 +53,8 @@ export function hasEnded(pod: Pod): boolean {
 function nodeInfo(node: Node, pods: readonly Pod[]): NodeInfo {
   const state = new NodeState(node.metadata?.name ?? "");
   state.update(node);
-  for (const pod of pods) state.account({ key: "", pod, shape: compileShape(pod, shapeKey(pod)), node: state }, 1);
+  for (const pod of pods)
+    state.account({ key: "", pod, shape: compileShape(pod, shapeKey(pod)), node: state, arrival: 0 }, 1);
   return {
     node,
     name: state.name,

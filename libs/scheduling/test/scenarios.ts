@@ -19,9 +19,9 @@ export interface Scenario {
   };
 }
 
-/** The recording names its priority classes without values. Its victims imply the order low < none < high. */
+/** The recording names its priority classes without their values; only the order matters. */
 const priorityClasses: Readonly<Record<string, object>> = {
-  low: { priority: -10 },
+  low: { priority: 10 },
   high: { priority: 1_000 },
   "high-polite": { priority: 1_000, preemptionPolicy: "Never" },
 };

@@ -15,6 +15,7 @@ export class ClusterCache {
   readonly #namespaceLabels = new Map<string, Labels>();
   readonly #images = new Map<string, { readonly sizeBytes: number; readonly nodes: number }>();
   #ordered: readonly NodeState[] | undefined;
+  #arrivals = 0;
 
   /** The existing nodes, alternating between zones so that a sample of consecutive nodes covers all zones. */
   get nodes(): readonly NodeState[] {
@@ -88,7 +89,7 @@ export class ClusterCache {
       return false;
     }
     this.removePod(key);
-    const placed = { key, pod, shape, node: this.#nodeState(nodeName) };
+    const placed = { key, pod, shape, node: this.#nodeState(nodeName), arrival: this.#arrivals++ };
     this.#pods.set(key, placed);
     this.index.retain(shape);
     this.index.account(placed, 1);
@@ -109,7 +110,13 @@ export class ClusterCache {
   /** Reserves the node for a pending pod against pods of equal or lower priority. */
   nominate(key: string, pod: Pod, nodeName: string): void {
     this.clearNomination(key);
-    const placed = { key, pod, shape: this.index.shapeOf(pod), node: this.#nodeState(nodeName) };
+    const placed = {
+      key,
+      pod,
+      shape: this.index.shapeOf(pod),
+      node: this.#nodeState(nodeName),
+      arrival: this.#arrivals++,
+    };
     this.#nominated.set(key, placed);
     this.index.retain(placed.shape);
     placed.node.nominated.add(placed);

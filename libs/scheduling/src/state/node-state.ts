@@ -9,6 +9,8 @@ export interface PlacedPod {
   pod: Pod;
   readonly shape: PodShape;
   readonly node: NodeState;
+  /** Increases with each pod that the cache receives. */
+  readonly arrival: number;
 }
 
 /** The totals of one resource on one node. */

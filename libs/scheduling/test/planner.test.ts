@@ -1,0 +1,149 @@
+// What the recorded decisions do not cover: sampling, disruption budgets, volumes and plugin arguments.
+import t from "tap";
+import {
+  type PersistentVolume,
+  type PersistentVolumeClaim,
+  type Pod,
+  type PodSpec,
+  volumeAnnotations,
+} from "@triarch/apimachinery";
+import { seededRng } from "@triarch/base";
+import {
+  ClusterCache,
+  defaultProfile,
+  emptyListers,
+  type Listers,
+  Planner,
+  type PluginArgs,
+} from "@triarch/scheduling";
+
+const zone = "topology.kubernetes.io/zone";
+const inZone1 = { nodeSelectorTerms: [{ matchExpressions: [{ key: zone, operator: "In" as const, values: ["z1"] }] }] };
+
+function pod(app: string, spec: Partial<PodSpec> = {}, cpu = "1"): Pod {
+  return {
+    metadata: { namespace: "ns", labels: { app } },
+    spec: { containers: [{ name: "c", resources: { requests: { cpu } } }], ...spec },
+  };
+}
+
+/** Nodes n0, n1, ... with four CPUs; the first half is in zone z0, the rest in z1. */
+function cluster(listers: Partial<Listers> = {}, size = 2) {
+  const cache = new ClusterCache();
+  for (let i = 0; i < size; i++) {
+    cache.setNode({
+      metadata: { name: `n${i}`, labels: { [zone]: i < size / 2 ? "z0" : "z1" } },
+      status: { allocatable: { cpu: "4", pods: "9" } },
+    });
+  }
+  const planner = new Planner(cache, { ...emptyListers, ...listers }, seededRng(1));
+  const plan = (incoming: Pod, args?: Partial<PluginArgs>) =>
+    planner.plan("incoming", incoming, { ...defaultProfile, args: { ...defaultProfile.args, ...args } });
+  const feasible = (incoming: Pod, args?: Partial<PluginArgs>) => {
+    const result = plan(incoming, args);
+    return result.kind === "node" ? result.feasible.map(({ name }) => name) : [result.message];
+  };
+  return { cache, plan, feasible };
+}
+
+t.test("samples cover the zones evenly and rotate through all nodes", async (t) => {
+  const { feasible } = cluster({}, 1_000);
+  const samples = [0, 1, 2].map(() => feasible(pod("a")));
+  t.same(
+    samples.map((names) => [names.length, names.filter((name) => Number(name.slice(1)) < 500).length]),
+    Array(3).fill([420, 210]),
+  );
+  t.equal(new Set(samples.flat()).size, 1_000);
+});
+
+t.test("preemption takes the lowest priority, unless a budget protects it", async (t) => {
+  for (const [disruptionsAllowed, key] of [
+    [1, "db"],
+    [0, "web"],
+  ] as const) {
+    const status = { disruptionsAllowed, currentHealthy: 1, desiredHealthy: 1, expectedPods: 1 };
+    const { cache, plan } = cluster({
+      disruptionBudgets: () => [{ spec: { selector: { matchLabels: { app: "db" } } }, status }],
+    });
+    cache.setPod("db", pod("db", { priority: 1 }, "4"), "n0");
+    cache.setPod("web", pod("web", { priority: 2 }, "4"), "n1");
+    t.has(plan(pod("a", { priority: 3 })), { preemption: { victims: [{ key }] } });
+  }
+});
+
+t.test("pod-level requests count, and a huge request leaves no trace", async (t) => {
+  const { cache, feasible } = cluster();
+  cache.setPod("a", pod("a", { resources: { requests: { cpu: "3001m" } } }), "n0");
+  cache.setPod("huge", pod("huge", {}, "8P"), "n0");
+  cache.removePod("huge");
+  t.same([feasible(pod("b")), feasible(pod("b", {}, "999m"))], [["n1"], ["n0", "n1"]]);
+});
+
+t.test("volumes restrict the nodes", async (t) => {
+  const user = pod("a", { volumes: [{ name: "v", persistentVolumeClaim: { claimName: "c" } }] });
+  const bound: PersistentVolumeClaim = {
+    metadata: { annotations: { [volumeAnnotations.bindCompleted]: "yes" } },
+    spec: { volumeName: "v", accessModes: ["ReadWriteOncePod"] },
+  };
+  const boundTo = (volume: PersistentVolume) => ({ claim: () => bound, volume: () => volume });
+  const storageClass = { provisioner: "csi", volumeBindingMode: "WaitForFirstConsumer" } as const;
+  const delayed = { claim: () => ({}), storageClass: () => storageClass };
+  const cases: Record<string, Partial<Listers>> = {
+    "node affinity": boundTo({ spec: { nodeAffinity: { required: inZone1 } } }),
+    "zone label": boundTo({ metadata: { labels: { [zone]: "z1__z2" } } }),
+    "selected node": {
+      ...delayed,
+      claim: () => ({ metadata: { annotations: { [volumeAnnotations.selectedNode]: "n1" } } }),
+    },
+    "allowed topologies": {
+      ...delayed,
+      storageClass: () => ({
+        ...storageClass,
+        allowedTopologies: [{ matchLabelExpressions: [{ key: zone, values: ["z1"] }] }],
+      }),
+    },
+    "storage capacity": {
+      ...delayed,
+      csiDriver: () => ({ spec: { storageCapacity: true } }),
+      capacitiesOfClass: () => [
+        { storageClassName: "", capacity: "1Gi", nodeTopology: { matchLabels: { [zone]: "z1" } } },
+      ],
+    },
+    "volume count": {
+      ...delayed,
+      csiNode: (nodeID) => ({
+        spec: { drivers: [{ name: "csi", nodeID, allocatable: { count: Number(nodeID === "n1") } }] },
+      }),
+    },
+  };
+  for (const [name, listers] of Object.entries(cases)) t.same(cluster(listers).feasible(user), ["n1"], name);
+  t.match(cluster().feasible(user), ['0/2 nodes are available: persistentvolumeclaim "c" not found.']);
+  t.match(cluster({ claim: () => ({}) }).feasible(user), ["unbound immediate"]);
+  const shared = cluster({ ...boundTo({}), claimUsers: () => ["first"] });
+  shared.cache.setPod("first", user, "n0");
+  t.match(shared.feasible(user), ["ReadWriteOncePod"]);
+});
+
+t.test("plugin arguments take effect", async (t) => {
+  const { cache, plan, feasible } = cluster({ ownerSelector: () => ({ matchLabels: { app: "a" } }) });
+  cache.setPod("a", pod("a"), "n0");
+  t.same(feasible(pod("a"), { addedAffinity: { requiredDuringSchedulingIgnoredDuringExecution: inZone1 } }), ["n1"]);
+  const ownerReferences = [{ apiVersion: "apps/v1", kind: "ReplicaSet", name: "a", uid: "1", controller: true }];
+  const owned = { ...pod("a"), metadata: { ...pod("a").metadata, ownerReferences } };
+  t.same(
+    feasible(owned, { defaultConstraints: [{ topologyKey: zone, maxSkew: 1, whenUnsatisfiable: "DoNotSchedule" }] }),
+    ["n1"],
+  );
+  t.same(feasible(pod("a", { overhead: { "example.com/gpu": "1" } }), { ignoredResourceGroups: ["example.com"] }), [
+    "n0",
+    "n1",
+  ]);
+  const shape = [
+    { utilization: 0, score: 2 },
+    { utilization: 40, score: 10 },
+  ];
+  const ratio = plan(pod("a"), {
+    scoringStrategy: { ...defaultProfile.args.scoringStrategy, type: "RequestedToCapacityRatio", shape },
+  });
+  t.same(ratio.kind === "node" && ratio.pluginScores.get("NodeResourcesFit"), [100, 70]);
+});
