@@ -4,30 +4,33 @@ import { join } from "node:path";
 import t from "tap";
 import { Agent, request } from "undici";
 import { parse, stringify } from "yaml";
-import { condaPrograms } from "@triarch/test-support";
+import { hasCommand } from "@triarch/machine";
 import dashboard from "../deploy/monitoring/dashboard.json" with { type: "json" };
 import { TestCluster, top } from "./support/cluster.ts";
 import { runProgram } from "./support/command.ts";
 import { needsKubectl } from "./support/requirements.ts";
 
-const prometheus = await condaPrograms("prometheus");
 const alertsFile = join(top, "deploy/monitoring/alerts.yaml");
 const alerts = parse(readFileSync(alertsFile, "utf8")) as { groups: { rules: { expr: string }[] }[] };
 const queries = dashboard.panels.flatMap((panel) =>
   panel.targets.map(({ expr }) => expr.replace("$__rate_interval", "5m")),
 );
 
-t.test("promtool accepts alerts and queries", { skip: prometheus === undefined && "needs micromamba" }, async (t) => {
-  const rules = queries.map((expr, i) => ({ record: `panel${i}`, expr }));
-  const folder = t.testdir({ "panels.yaml": stringify({ groups: [{ name: "panels", rules }] }) });
-  const { exitCode, stderr } = await runProgram(`${prometheus}/promtool`, [
-    "check",
-    "rules",
-    alertsFile,
-    join(folder, "panels.yaml"),
-  ]);
-  t.equal(exitCode, 0, stderr);
-});
+t.test(
+  "promtool accepts alerts and queries",
+  { skip: !(await hasCommand("promtool")) && "needs promtool" },
+  async (t) => {
+    const rules = queries.map((expr, i) => ({ record: `panel${i}`, expr }));
+    const folder = t.testdir({ "panels.yaml": stringify({ groups: [{ name: "panels", rules }] }) });
+    const { exitCode, stderr } = await runProgram("promtool", [
+      "check",
+      "rules",
+      alertsFile,
+      join(folder, "panels.yaml"),
+    ]);
+    t.equal(exitCode, 0, stderr);
+  },
+);
 
 t.test("every metric in use is exposed", { skip: await needsKubectl() }, async (t) => {
   const basePort = 19_600;
