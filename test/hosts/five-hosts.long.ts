@@ -1,0 +1,133 @@
+// Follows docs/install.md with the installed package on five hosts that share only the tokens. TRIARCH_INSTALLED names
+// a `triarch` command that is already installed.
+import assert from "node:assert/strict";
+import { mkdtemp, readFile, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import t from "tap";
+import { installPackage } from "../install/install-package.ts";
+import { must, top } from "../support/cluster.ts";
+import { needs, needsContainers, needsKubectl } from "../support/requirements.ts";
+import { until } from "../support/until.ts";
+import { Lab } from "./lab.ts";
+import { patienceMs, type TestHost } from "./test-host.ts";
+import { startWriter } from "./writer.ts";
+
+const timeout = 1_200_000;
+const guide = await readFile(join(top, "docs/install.md"), "utf8");
+
+/** The arguments of a command that the guide must contain. */
+function fromGuide(command: string, token = ""): string[] {
+  assert.ok(guide.includes(command), `docs/install.md has: ${command}`);
+  return command.replace("TOKEN", token).split(" ").slice(1);
+}
+
+/** Every replica responds through the Service, to a server and to a pod. The replicas are on both subnets. */
+async function served(server: TestHost): Promise<void> {
+  const ip = await server.kubectl("get", "service", "hello", "-o", "jsonpath={.spec.clusterIP}");
+  const requests = (host: string): string =>
+    `for i in $(seq 12); do busybox timeout 2 busybox wget -Y off -qO- http://${host}/ || exit 1; done`;
+  const fromBoth = (output: string): true | undefined => new Set(output.trim().split("\n")).size === 2 || undefined;
+  await until(`responses to ${server.name}`, patienceMs, async () =>
+    fromBoth(must("wget", await server.run("sh", "-c", requests(ip)))),
+  );
+  await until("responses to a pod", patienceMs, async () =>
+    fromBoth(await server.kubectl("exec", "deploy/hello", "--", "sh", "-c", requests("hello"))),
+  );
+}
+
+async function residentMegabytes(host: TestHost): Promise<string> {
+  const statuses = await Promise.all((await host.pids()).map((pid) => readFile(`/proc/${pid}/status`, "utf8")));
+  return `${host.name} ${statuses.map((status) => Math.round(Number(/VmRSS:\s+(\d+)/.exec(status)?.[1]) * 0.001024)).join("+")}`;
+}
+
+t.setTimeout(timeout);
+t.test(
+  "five hosts survive the loss of the first server and a restart",
+  { timeout, skip: await needs(needsContainers(), needsKubectl()) },
+  async (t) => {
+    const folder = await mkdtemp(join(tmpdir(), "triarch-install-"));
+    const lab = new Lab();
+    t.teardown(() => lab.destroy().finally(() => rm(folder, { recursive: true, force: true })));
+    const program = process.env["TRIARCH_INSTALLED"] ?? (await installPackage(folder));
+    await lab.addRouter();
+    const s1 = await lab.addHost("s1", "192.0.2.11", program);
+    const s2 = await lab.addHost("s2", "192.0.2.12", program);
+    const s3 = await lab.addHost("s3", "198.51.100.13", program);
+    const a1 = await lab.addHost("a1", "192.0.2.21", program);
+    const a2 = await lab.addHost("a2", "198.51.100.22", program);
+
+    const startedAtMs = performance.now();
+    const elapsed = (): string => `${((performance.now() - startedAtMs) / 1000).toFixed(1)} s`;
+    await s1.start(...fromGuide("triarch server --cluster-init"));
+    const [serverToken, agentToken] = await Promise.all(
+      ["server", "agent"].map((role) => s1.triarch(...fromGuide(`triarch token create --role ${role}`))),
+    );
+    const joinAs = (role: string, token?: string): string[] =>
+      fromGuide(`triarch ${role} --join https://192.0.2.11:6443 --token TOKEN`, token);
+    await Promise.all([
+      ...[s2, s3].map((host) => host.start(...joinAs("server", serverToken))),
+      ...[a1, a2].map((host) => host.start(...joinAs("agent", agentToken), "--resolv-conf", "/dev/null")),
+    ]);
+    t.same(
+      (await s3.status()).nodes.map(({ name }) => name),
+      ["a1", "a2"],
+      `all hosts joined after ${elapsed()}`,
+    );
+    await s1.kubectl(
+      ...fromGuide("kubectl create deployment hello --image=triarch/busybox:local --replicas=2"),
+      "--",
+      "sh",
+      "-c",
+      "hostname > /tmp/index.html; exec httpd -f -p 8080 -h /tmp",
+    );
+    await s1.kubectl(...fromGuide("kubectl expose deployment hello --port=80 --target-port=8080"));
+    await served(s1);
+    const nodes = await s1.kubectl("get", "pods", "-o", "jsonpath={.items[*].spec.nodeName}");
+    t.same(nodes.split(" ").sort(), ["a1", "a2"], `the workload is served across subnets after ${elapsed()}`);
+    t.comment(`RSS in MB: ${(await Promise.all([s1, s2, s3, a1, a2].map(residentMegabytes))).join(", ")}`);
+
+    const writer = startWriter(s2.kubeconfig, lab.enter());
+    t.teardown(() => writer.stop());
+    await writer.progress();
+    await lab.unplug(s1);
+    await s1.destroy();
+    await writer.progress();
+    await s2.triarch(...fromGuide("triarch member remove s1"));
+    const s4 = await lab.addHost("s4", "192.0.2.14", program);
+    await s4.start(
+      ...fromGuide(
+        "triarch server --join https://192.0.2.12:6443 --token TOKEN",
+        await s2.triarch("token", "create", "--role", "server"),
+      ),
+    );
+    await writer.progress();
+    t.comment(`replaced s1 after ${elapsed()}`);
+
+    await Promise.all([s2, s3, s4, a1, a2].map((host) => host.crash()));
+    const agents = [a1, a2].map((host) => host.launch("agent"));
+    await Promise.all(agents.map((agent) => agent.waitForOutput("waiting", patienceMs)));
+    await Promise.all([s4, s3].map((host) => host.start("server")));
+    await Promise.all([s2.start("server"), ...agents.map((agent) => agent.waitForOutput(" is ready", patienceMs))]);
+    await writer.progress();
+    await served(s4);
+
+    const { acknowledged } = await writer.stop();
+    const stored = new Set((await s4.kubectl("get", "configmaps", "-o", "name")).split("\n"));
+    t.same(
+      acknowledged.filter((name) => !stored.has(name)),
+      [],
+      `none of ${acknowledged.length} acknowledged writes is lost`,
+    );
+    const { members, problems } = await s4.status();
+    t.same(
+      members.map(({ name }) => name),
+      ["s2", "s3", "s4"],
+    );
+    t.same(problems, []);
+    await s4.kubectl("scale", "deployment", "hello", "--replicas=3");
+    t.match(await s4.kubectl("rollout", "status", "deployment/hello"), "successfully rolled out");
+    await s3.triarch("snapshot", "save", "backup.db");
+    t.match(await s3.triarch("snapshot", "status", "backup.db"), "REVISION");
+  },
+);

@@ -1,0 +1,93 @@
+// One server and one agent on loopback addresses: joining, rejected joins, users, and a killed supervisor.
+import { once } from "node:events";
+import { existsSync } from "node:fs";
+import { readdir, stat, writeFile } from "node:fs/promises";
+import { createServer } from "node:net";
+import { join } from "node:path";
+import t from "tap";
+import { discoverCa } from "../../apps/triarch/src/join/join-client.ts";
+import { needsKubectl } from "../support/requirements.ts";
+import { TestHost } from "./test-host.ts";
+
+const timeout = 240_000;
+const url = "https://127.0.61.1:6443";
+
+t.setTimeout(timeout);
+t.test("a server and an agent", { timeout, skip: await needsKubectl() }, async (t) => {
+  const server = await TestHost.create({ name: "s1", address: "127.0.61.1" });
+  const agent = await TestHost.create({ name: "a1", address: "127.0.61.2" });
+  const other = await TestHost.create({ name: "other", address: "127.0.61.3" });
+  t.teardown(() => Promise.all([server, agent, other].map((host) => host.destroy())));
+  await server.start(
+    "server",
+    "--cluster-init",
+    ...server.onLoopback,
+    "--service-cidr",
+    "10.50.0.0/20",
+    "--timing",
+    "fast",
+  );
+  const created = await server.try("token", "create", "--role", "agent");
+  const token = created.stdout.trim();
+  t.match(created.stderr, `triarch agent --join ${url} --token ${token}`);
+  await agent.start("agent", "--join", url, "--token", token, ...agent.onLoopback, "--zone", "east");
+  t.equal(await server.kubectl("get", "nodes", "-l", "topology.kubernetes.io/zone=east", "-o", "name"), "node/a1");
+  t.equal(await server.kubectl("get", "service", "kubernetes", "-o", "jsonpath={.spec.clusterIP}"), "10.50.0.1");
+  t.notOk((await readdir(join(agent.dataDir, "pki"))).includes("ca.key"), "an agent has no CA key");
+  t.equal((await stat(agent.dataDir)).mode & 0o777, 0o700);
+
+  const rejected = async (message: RegExp, role: string, given: string, ...flags: string[]): Promise<void> => {
+    const { exitCode, stderr } = await other.try(role, "--join", url, "--token", given, ...other.onLoopback, ...flags);
+    t.match(
+      { failed: exitCode !== 0, stderr, wrote: existsSync(other.dataDir) },
+      { failed: true, stderr: message, wrote: false },
+      message.source,
+    );
+  };
+  const serverToken = await server.triarch("token", "create", "--role", "server");
+  const [, pin = ""] = token.split(":");
+  await rejected(/token is invalid/, "agent", token.replace(/.{16}$/, "0".repeat(16)));
+  await rejected(/expired/, "agent", await server.triarch("token", "create", "--ttl", "1ms"));
+  await rejected(/CA .* does not match/, "agent", token.replace(pin, "0".repeat(64)));
+  await rejected(/does not allow joining as server/, "server", token);
+  await rejected(/name a1 is already in use/, "agent", token, "--name", "a1");
+  await rejected(/name s1 is already in use/, "server", serverToken, "--name", "s1");
+  await rejected(/name kubernetes is reserved/, "agent", token, "--name", "kubernetes");
+  await rejected(/in use by node a1/, "agent", token, "--advertise-address", agent.address);
+  await rejected(/--service-cidr cannot change/, "server", serverToken, "--service-cidr", "10.60.0.0/20");
+  const occupant = createServer().listen(2380, other.address).unref();
+  await once(occupant, "listening");
+  await rejected(/port 2380 on 127.0.61.3 is in use/, "server", serverToken);
+  occupant.close();
+  await t.rejects(
+    discoverCa(url, pin, () => Date.now() + 600_000),
+    /clock skew: this host is 10m.* ahead/,
+  );
+  t.equal((await server.triarch("member", "list")).split("\n").length, 2, "no member was added");
+  t.notMatch(
+    await server.kubectl("get", "secrets", "-n", "kube-system"),
+    "triarch-host-other",
+    "no name stays reserved",
+  );
+
+  const kubeconfig = join(server.folder, "alice");
+  await writeFile(kubeconfig, await server.triarch("kubeconfig", "--user", "alice", "--group", "dev"));
+  t.match(await server.kubectl("--kubeconfig", kubeconfig, "auth", "whoami"), /alice[^]*\[dev system:authenticated\]/);
+  await t.rejects(server.kubectl("--kubeconfig", kubeconfig, "get", "secrets"), /Forbidden/);
+  t.equal(
+    await server.kubectl("run", "p", "--image=x", "-o", "jsonpath={.spec.tolerations[*].tolerationSeconds}"),
+    "10 10",
+  );
+
+  const [supervisor = NaN, orphan = NaN] = await agent.pids();
+  process.kill(supervisor, "SIGKILL");
+  await agent.stop();
+  t.match(await agent.status(), {
+    problems: [/the supervisor is gone/],
+    processes: [{ name: "kubelet", pid: orphan }],
+  });
+  await agent.start("agent");
+  t.match(await agent.try("agent"), { exitCode: 1, stderr: /already running/ });
+  t.equal(await agent.stop(), 0);
+  t.equal(await server.stop(), 0);
+});

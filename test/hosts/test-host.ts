@@ -1,0 +1,124 @@
+// A server or an agent of a test, driven only through the command line and kubectl.
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { CommandResult } from "@triarch/machine";
+import { findKubectl } from "../../tools/test/client-programs.ts";
+import { forgetCluster, registerCluster, triarchProgram } from "../../tools/test/test-clusters.ts";
+import { SupervisorClient } from "../../apps/triarch/src/supervisor/supervisor-client.ts";
+import { clusterPaths } from "../../apps/triarch/src/cluster/cluster-spec.ts";
+import { must, top, type StatusJson } from "../support/cluster.ts";
+import { runProgram, startProgram, type BackgroundProgram } from "../support/command.ts";
+
+export const patienceMs = 120_000;
+
+export interface HostShape {
+  readonly name: string;
+  readonly address: string;
+  /** The command prefix that enters the host's namespaces. */
+  readonly enter?: readonly string[];
+  /** Default: this checkout's command. */
+  readonly program?: string;
+}
+
+export class TestHost {
+  readonly name: string;
+  readonly address: string;
+  readonly folder: string;
+  readonly dataDir: string;
+  readonly #enter: readonly string[];
+  readonly #triarch: readonly string[];
+  #running: BackgroundProgram | undefined;
+
+  private constructor({ name, address, enter = [], program = triarchProgram(top) }: HostShape, folder: string) {
+    this.name = name;
+    this.address = address;
+    this.folder = folder;
+    this.dataDir = join(folder, "data");
+    this.#enter = [`TRIARCH_DATA_DIR=${this.dataDir}`, ...enter];
+    this.#triarch = [process.execPath, program];
+  }
+
+  /** Makes the host's folder; starts nothing. */
+  static async create(shape: HostShape): Promise<TestHost> {
+    const host = new TestHost(shape, await mkdtemp(join(tmpdir(), `triarch-${shape.name}-`)));
+    await registerCluster(top, { dataDir: host.dataDir, folder: host.folder });
+    return host;
+  }
+
+  get kubeconfig(): string {
+    return join(this.dataDir, "kubeconfig");
+  }
+
+  /** The flags of a first start on a loopback address. */
+  get onLoopback(): readonly string[] {
+    return ["--name", this.name, "--bind-address", this.address, "--runtime", "hollow"];
+  }
+
+  run(...command: string[]): Promise<CommandResult> {
+    return runProgram("env", [...this.#enter, ...command], { timeoutMs: patienceMs, cwd: this.folder });
+  }
+
+  try(...args: string[]): Promise<CommandResult> {
+    return this.run(...this.#triarch, ...args);
+  }
+
+  async triarch(...args: string[]): Promise<string> {
+    return must(`${this.name}: triarch ${args.join(" ")}`, await this.try(...args)).trim();
+  }
+
+  async kubectl(...args: string[]): Promise<string> {
+    const flags = ["--kubeconfig", this.kubeconfig, "--cache-dir", join(this.folder, "cache")];
+    return must(
+      `kubectl ${args.join(" ")}`,
+      await this.run((await findKubectl(top)) ?? "kubectl", ...flags, ...args),
+    ).trim();
+  }
+
+  async status(): Promise<StatusJson> {
+    return JSON.parse((await this.try("status", "-o", "json")).stdout) as StatusJson;
+  }
+
+  /** Starts `triarch server` or `triarch agent` in the background. */
+  launch(...args: string[]): BackgroundProgram {
+    this.#running = startProgram("env", [...this.#enter, ...this.#triarch, ...args], { cwd: this.folder });
+    return this.#running;
+  }
+
+  /** Launches and waits until the host is ready. */
+  start(...args: string[]): Promise<void> {
+    return this.launch(...args).waitForOutput(" is ready", patienceMs);
+  }
+
+  /** @returns the exit code after SIGTERM */
+  async stop(): Promise<number | undefined> {
+    this.#running?.signal("SIGTERM");
+    return this.#running?.ended(patienceMs);
+  }
+
+  /** The supervisor first, then its children. */
+  async pids(): Promise<readonly number[]> {
+    const children = await new SupervisorClient(clusterPaths(this.dataDir)).liveProcesses();
+    return children.map(({ pid }) => pid);
+  }
+
+  /** Kills every triarch process of the host. */
+  async crash(): Promise<void> {
+    for (const pid of await this.pids()) {
+      try {
+        process.kill(pid, "SIGKILL");
+      } catch {
+        // It has just exited.
+      }
+    }
+    await this.stop();
+  }
+
+  /** Removes processes, containers and data. It may be repeated. */
+  async destroy(): Promise<void> {
+    await this.crash();
+    await this.try("down", "--data-dir", this.dataDir);
+    await rm(this.folder, { recursive: true, force: true });
+    await forgetCluster(top, this.dataDir);
+  }
+}
