@@ -107,8 +107,11 @@ t.test(
     await Promise.all([s2, s3, s4, a1, a2].map((host) => host.crash()));
     const agents = [a1, a2].map((host) => host.launch("agent"));
     await Promise.all(agents.map((agent) => agent.waitForOutput("waiting", patienceMs)));
-    await Promise.all([s4, s3].map((host) => host.start("server")));
-    await Promise.all([s2.start("server"), ...agents.map((agent) => agent.waitForOutput(" is ready", patienceMs))]);
+    await Promise.all([s4, s3].map((host) => host.start("server", "--allow-faults")));
+    await Promise.all([
+      s2.start("server", "--allow-faults"),
+      ...agents.map((agent) => agent.waitForOutput(" is ready", patienceMs)),
+    ]);
     await writer.progress();
     await served(s4);
 
@@ -129,5 +132,10 @@ t.test(
     t.match(await s4.kubectl("rollout", "status", "deployment/hello"), "successfully rolled out");
     await s3.triarch("snapshot", "save", "backup.db");
     t.match(await s3.triarch("snapshot", "status", "backup.db"), "REVISION");
+    t.equal((await s2.try("drill", "run", "leader-kill")).exitCode, 2, "a remote drill needs confirmation");
+    t.match(JSON.parse(await s2.triarch("drill", "run", "leader-kill", "--yes", "-o", "json")), {
+      passed: true,
+      lostWrites: 0,
+    });
   },
 );

@@ -4,40 +4,43 @@ import { dataDir, json } from "./options.ts";
 
 /** Registers `triarch member` and `move-leader`. */
 export function registerMemberCommands(program: Command): void {
-  const member = program.command("member").description("who belongs to the cluster");
+  const member = program.command("member").description("list and change the members of the store");
   const access = (command: Command): Command =>
     command
       .addOption(dataDir())
-      .option("--endpoints <urls>", "etcd ports of a cluster elsewhere, comma-separated")
-      .option("--cacert <file>", "with --endpoints: authority of the etcd ports")
+      .option("--endpoints <urls>", "etcd URLs to use instead of the data directory, comma-separated")
+      .option("--cacert <file>", "with --endpoints: CA certificate of the etcd ports")
       .option("--cert <file>", "with --endpoints: client certificate")
-      .option("--key <file>", "with --endpoints: its key")
+      .option("--key <file>", "with --endpoints: client key")
       .addOption(json());
-  const logLevel = (): Option => new Option("--log-level <levels>", "of the master's processes").default("info");
-  access(member.command("list").description("members and their roles")).action(
+  const logLevel = (): Option =>
+    new Option("--log-level <levels>", "log level of the master's processes").default("info");
+  access(member.command("list").description("list members and their roles")).action(
     lazy(async () => (await import("../commands/member.ts")).memberListCommand),
   );
   access(
-    member.command("add <name>").description("start another master: a learner first, a voter when it has caught up"),
+    member.command("add <name>").description("add a local master as a learner and promote it when it has caught up"),
   )
     .option("--no-promote", "leave it a learner")
-    .option("--config-only", "for another machine: tell the cluster and print the master's configuration")
-    .option("--peer-url <url>", "with --config-only: where the others reach the master's peer port")
-    .option("--client-url <url>", "with --config-only: where its etcd port is reached")
+    .option("--config-only", "only add the learner and print a bare master's configuration")
+    .option("--peer-url <url>", "with --config-only: the new master's peer URL")
+    .option("--client-url <url>", "with --config-only: the new master's etcd URL")
     .addOption(logLevel())
     .action(lazy(async () => (await import("../commands/member.ts")).memberAddCommand));
   access(member.command("promote <member>").description("make a learner that has caught up a voter")).action(
     lazy(async () => (await import("../commands/member.ts")).memberPromoteCommand),
   );
-  access(member.command("remove <member>").description("take a master out of the cluster for good"))
-    .option("--delete-data", "and delete its data")
+  access(member.command("remove <member>").description("remove a member permanently"))
+    .option("--delete-data", "also delete its data")
     .addOption(logLevel())
     .action(lazy(async () => (await import("../commands/member.ts")).memberRemoveCommand));
-  access(member.command("replace <name>").description("bring back a master whose disk is lost, under a new member id"))
-    .option("--delete-data", "delete what is left of its data instead of keeping it beside")
+  access(
+    member.command("replace <name>").description("replace a local master with an empty one that has a new member id"),
+  )
+    .option("--delete-data", "delete its previous data instead of keeping it")
     .addOption(logLevel())
     .action(lazy(async () => (await import("../commands/member.ts")).memberReplaceCommand));
   access(
-    program.command("move-leader [member]").description("give leadership to a member, or to the one furthest"),
+    program.command("move-leader [member]").description("transfer leadership (default: the most up-to-date voter)"),
   ).action(lazy(async () => (await import("../commands/member.ts")).moveLeaderCommand));
 }

@@ -169,14 +169,14 @@ export async function readClusterSpec(paths: ClusterPaths): Promise<ClusterSpec 
   } catch (error) {
     if (isCode(error, "ENOENT")) return undefined;
     throw new CommandFailure(`cannot read the data directory ${paths.root}: ${messageOf(error)}`, {
-      remedy: "name another one with --data-dir",
+      remedy: "choose another with --data-dir",
       cause: error,
     });
   }
   if (entries.length === 0) return undefined;
   if (!entries.includes("cluster.json")) {
     throw new CommandFailure(`${paths.root} is not a triarch data directory: it has files but no cluster.json`, {
-      remedy: "name an empty or new directory with --data-dir; nothing was changed",
+      remedy: "choose an empty or new directory with --data-dir; nothing was changed",
     });
   }
   try {
@@ -187,7 +187,7 @@ export async function readClusterSpec(paths: ClusterPaths): Promise<ClusterSpec 
     return spec;
   } catch (error) {
     throw new CommandFailure(`cannot use ${paths.spec}: ${messageOf(error)}`, {
-      remedy: "it may be of another version of triarch; nothing was changed",
+      remedy: "it may be damaged or belong to another version of triarch; nothing was changed",
       cause: error,
     });
   }
@@ -198,7 +198,7 @@ export async function requireClusterSpec(paths: ClusterPaths): Promise<ClusterSp
   const spec = await readClusterSpec(paths);
   if (spec === undefined) {
     throw new CommandFailure(`there is no cluster in ${paths.root}`, {
-      remedy: "start one with `triarch up`, or name its --data-dir",
+      remedy: "start one with `triarch up`, or pass its --data-dir",
     });
   }
   return spec;

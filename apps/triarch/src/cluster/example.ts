@@ -74,7 +74,7 @@ export function askExample(clusterIp: string): Promise<string> {
       answer.on("data", (chunk: Buffer) => chunks.push(chunk));
       answer.on("end", () => resolve(Buffer.concat(chunks).toString("utf8").trim()));
     });
-    asking.on("timeout", () => asking.destroy(new Error(`http://${clusterIp}/ did not answer in 2 s`)));
+    asking.on("timeout", () => asking.destroy(new Error(`http://${clusterIp}/ did not respond within 2 s`)));
     asking.on("error", reject);
     asking.end();
   });

@@ -47,7 +47,7 @@ export async function prepareMachine(options: MachineOptions, progress: Progress
     async (step) => {
       const running = await dockerVersion();
       if (running !== undefined) return running;
-      step.detail("no socket answers, starting dockerd");
+      step.detail("not running; starting dockerd");
       return `${await startDockerEngine("/var/log/triarch")}, started now`;
     },
     (version) => version,

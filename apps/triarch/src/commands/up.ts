@@ -272,7 +272,7 @@ function requireSameShape(spec: ClusterSpec, options: UpOptions): void {
   for (const [flag, wanted, is] of asked) {
     if (wanted !== undefined && wanted !== is) {
       throw new CommandFailure(`${flag} ${wanted} does not fit the cluster in ${options.dataDir}, which has ${is}`, {
-        remedy: "leave the flag out, or make another cluster with another --data-dir",
+        remedy: "omit the flag, or create another cluster with another --data-dir",
         exitCode: 2,
       });
     }

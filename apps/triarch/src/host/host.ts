@@ -1,13 +1,20 @@
 // A server or an agent while a command works on it: its stored description, and its requests to the servers.
-import { readFile } from "node:fs/promises";
+import { access, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { createCsr, keyPairPaths, readOptionalFile, writeKeyPair } from "@triarch/pki";
+import {
+  certificateExpiryMs,
+  createCsr,
+  publicKeyPin,
+  keyPairPaths,
+  readOptionalFile,
+  writeKeyPair,
+} from "@triarch/pki";
 import { certificateStates, needsRenewal } from "../cluster/certificate-states.ts";
 import { ensureCredentials, requireKeyPair, writeIfChanged, writeKubeconfigs } from "../cluster/certificates.ts";
 import { caNames, identitiesOf } from "../cluster/identities.ts";
 import type { Topology } from "../cluster/topology.ts";
-import { callServer, firstAvailable, Unavailable } from "../join/join-client.ts";
+import { callServer, discoverCa, firstAvailable, Unavailable } from "../join/join-client.ts";
 import type { ClusterInfo, SignResponse } from "../join/protocol.ts";
 import { writeHostSpec, type HostPaths, type HostSpec, type ServerEndpoint } from "./host-spec.ts";
 import { hostTopology } from "./host-topology.ts";
@@ -87,8 +94,11 @@ export class Host {
   }
 
   async #issueCertificates(force: boolean): Promise<void> {
-    // A new CA in place of a lost one would cut this server off from the others.
-    if (this.topology.urls.api.length > 1) for (const name of caNames) await requireKeyPair(this.paths, name);
+    // A new CA or signing key in place of a lost one would cut this server off from the others.
+    if (this.topology.urls.api.length > 1) {
+      for (const name of caNames) await requireKeyPair(this.paths, name);
+      await access(join(this.paths.pki, "sa.key"));
+    }
     await ensureCredentials(this.topology, Date.now(), { force });
   }
 
@@ -115,7 +125,9 @@ export class Host {
       [this.#lastResponder ?? [], this.#joinUrl ?? [], this.#spec.servers.map(({ apiUrl }) => apiUrl)].flat(),
     );
     return firstAvailable([...urls], async (apiUrl) => {
-      const result = await call({ apiUrl, caPem });
+      // The servers extend the CA with the same key, so an expired copy still identifies it.
+      const isExpired = certificateExpiryMs(caPem) < Date.now();
+      const result = await call({ apiUrl, caPem: isExpired ? await discoverCa(apiUrl, publicKeyPin(caPem)) : caPem });
       this.#lastResponder = apiUrl;
       return result;
     });

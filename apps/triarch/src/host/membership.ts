@@ -71,7 +71,7 @@ export async function promoteSelf(host: Host): Promise<void> {
     }
     await access.ask((client) => client.memberPromote(member.id)).catch(unavailable);
   }
-  await host.update({ learner: undefined });
+  await host.update({ learner: undefined, joining: undefined });
 }
 
 /** Removes this server if it is still a learner. @returns false if it votes, in which case its data must be kept */

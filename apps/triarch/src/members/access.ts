@@ -1,5 +1,4 @@
-// The store's members as a person sees them: who belongs to the cluster, what each says of itself, and the calls that
-// change it. Asked over the etcd ports, of a local cluster or of any that endpoints and certificates are given for.
+// Reads and changes the store's membership through the etcd ports.
 import { readFile } from "node:fs/promises";
 import { connectEtcd, GrpcError, type EtcdClient, type EtcdClientOptions } from "@triarch/etcd-grpc";
 import { openAdminAccess } from "../data-dir/admin-access.ts";
@@ -55,9 +54,12 @@ export class MemberAccess {
     const { cacert, cert, key } = options;
     const urls = options.endpoints.split(",").map((text) => text.trim());
     if (cacert === undefined || cert === undefined || key === undefined) {
-      throw new CommandFailure("--endpoints needs --cacert, --cert and --key: the etcd port asks for a certificate", {
-        exitCode: 2,
-      });
+      throw new CommandFailure(
+        "--endpoints needs --cacert, --cert and --key: the etcd port requires a client certificate",
+        {
+          exitCode: 2,
+        },
+      );
     }
     const [caPem = "", certificatePem = "", keyPem = ""] = await Promise.all([cacert, cert, key].map(readPem));
     return new MemberAccess(urls, { caPem, certificatePem, keyPem });
@@ -108,7 +110,7 @@ export class MemberAccess {
         await client.close();
       }
     }
-    throw new CommandFailure(`no member answers at ${troubles.join(", ")}`, {
+    throw new CommandFailure(`no voting member is reachable at ${troubles.join(", ")}`, {
       remedy: "is the cluster running? see `triarch status`",
     });
   }
@@ -139,16 +141,16 @@ export function findMember(view: ClusterView, nameOrId: string): MemberView {
   if (member !== undefined && found.length === 1) return member;
   const known = view.members.map(({ id, name }) => (name === "" ? id.toString(16) : `${name} (${id.toString(16)})`));
   const why = found.length === 0 ? `there is no member ${nameOrId}` : `more than one member is called ${nameOrId}`;
-  throw new CommandFailure(why, { remedy: `members are ${known.join(", ")}; ids are always clear` });
+  throw new CommandFailure(why, { remedy: `members are ${known.join(", ")}; ids are unique` });
 }
 
 const remedies: readonly (readonly [text: string, remedy: string])[] = [
-  ["unhealthy cluster", "a voting member is down: bring it back, replace it (`member replace`) or remove it first"],
-  ["not enough started members", "too few would be left or running: start those that are added, or add some first"],
+  ["unhealthy cluster", "a voting member is down: start it, replace it (`member replace`) or remove it first"],
+  ["not enough started members", "the change would lose the quorum: start the added members, or add one first"],
   ["in sync with leader", "it is still catching up: try again in a moment"],
-  ["too many learner members", "promote or remove the learner that is there first"],
+  ["too many learner members", "promote or remove the existing learner first"],
   ["Peer URLs already exists", "another member has this peer URL: choose another, or remove that one"],
-  ["can only promote a learner member", "it votes already"],
+  ["can only promote a learner member", "it is already a voter"],
   ["no leader", "fewer than a majority of the members are running: start the others"],
 ];
 

@@ -88,6 +88,7 @@ export async function removeLocalMember(
   }
   const rest = withMasters(spec, (masters) => masters.filter(({ name }) => name !== master.name));
   await writeClusterSpec(paths, rest);
+  await new SupervisorClient(paths).refresh();
   await progress.step("Stopping its processes", async () => {
     await removeProcesses(paths, processNamesOf(spec, master));
     await rm(configFileOf(paths, master.name), { force: true });
@@ -128,11 +129,11 @@ export async function replaceLocalMember(
   const spec = withMasters(before, (masters) => masters.map((one) => (one.name === master.name ? successor : one)));
   await writeClusterSpec(paths, spec);
   const kept = await putAside(paths, master.name, options.deleteData);
-  if (kept !== undefined) progress.note(`what was left of its data is kept in ${kept}`);
+  if (kept !== undefined) progress.note(`its previous data is kept in ${kept}`);
   await removeProcesses(paths, [master.name]);
   await startMaster({ ...cluster, spec }, successor);
   await catchUp({ ...cluster, spec }, successor);
-  await progress.step("Taking the old one's place", () =>
+  await progress.step("Replacing the old member", () =>
     whenReady(cluster, () => access.ask((client) => client.memberReplace({ learnerId, removedId }))),
   );
   return spec;
@@ -144,8 +145,8 @@ function requireQuorumWithout(view: ClusterView, id: bigint, name: string): void
   const running = voters.filter((one) => one.id !== id && one.role !== "unreachable");
   if (running.length >= Math.floor(voters.length / 2) + 1) return;
   throw new CommandFailure(
-    `${name} cannot be replaced now: without it ${running.length} of ${voters.length} voting members run, no majority`,
-    { remedy: "bring the others back first, or add a member before; nothing was changed" },
+    `${name} cannot be replaced now: without it ${running.length} of ${voters.length} voting members are running, which is no majority`,
+    { remedy: "start the others or add a member first; nothing was changed" },
   );
 }
 
@@ -195,7 +196,7 @@ async function catchUp({ access, paths, progress, signal }: LocalCluster, master
       waitFor({ step, paths, timeoutMs: catchUpTimeoutMs, signal, processes: [master.name] }, async () => {
         const member = (await access.view()).members.find(({ id }) => id.toString(16) === master.memberId);
         if (member === undefined) return { missing: `${master.name} is not a member any more` };
-        if (member.lag === undefined) return { missing: `${master.name} does not answer yet` };
+        if (member.lag === undefined) return { missing: `${master.name} is not responding yet` };
         return member.lag <= promotedLagMax ? { done: member } : { missing: `${member.lag} entries behind` };
       }),
     (member: MemberView) => `member ${member.id.toString(16)}`,
@@ -290,7 +291,7 @@ function requireFreeName({ spec, paths }: LocalCluster, view: ClusterView, name:
     });
   }
   if (existsSync(paths.member(name))) {
-    throw new CommandFailure(`${paths.member(name)} is there already, from a master that was removed`, {
+    throw new CommandFailure(`${paths.member(name)} already exists; it belongs to a removed master`, {
       remedy: "delete or move it, or choose another name",
     });
   }

@@ -27,7 +27,7 @@ export async function readSchedule(client: Pick<EtcdClient, "range">): Promise<S
 /** One line for `triarch status`. @returns undefined when there is nothing to tell */
 export function snapshotLine({ schedule, last }: ScheduleReport, nowMs: number): string | undefined {
   if (schedule === undefined && last === undefined) return undefined;
-  const every = schedule === undefined ? "not set here" : `every ${durationText(schedule.intervalMs)}`;
+  const every = schedule === undefined ? "as configured on the servers" : `every ${durationText(schedule.intervalMs)}`;
   if (last === undefined) return `${every}, none taken yet`;
   const good = last.goodAtMs === undefined ? "never" : `${durationText(nowMs - last.goodAtMs)} ago`;
   if (last.error !== undefined) return `${every}, the last one FAILED: ${last.error}; last good one: ${good}`;

@@ -1,0 +1,22 @@
+import { readFile, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import t from "tap";
+import { readConfig } from "../../apps/apiserver/src/server/config.ts";
+import { configurationReference, referenceFile } from "../../tools/reference/configuration.ts";
+import { masterKeys } from "../../tools/reference/master-keys.ts";
+
+t.test("docs/configuration.md is current", async (t) => {
+  t.equal(
+    await readFile(referenceFile, "utf8"),
+    configurationReference(),
+    "run: node tools/reference/configuration.ts",
+  );
+});
+
+t.test("the reference has every section that a master accepts", async (t) => {
+  const file = join(t.testdir(), "master.yaml");
+  await writeFile(file, "unknown: 1");
+  const message = await readConfig(file).then(() => "", String);
+  const accepted = /\bname(, \w+)+/.exec(message)?.[0].split(", ").sort();
+  t.same([...new Set(Object.keys(masterKeys).map((key) => key.split(".")[0]))].sort(), accepted);
+});

@@ -1,0 +1,38 @@
+/** The keys of a bare master's configuration file. A test compares the top-level ones with those that it accepts. */
+export const masterKeys: Readonly<Record<string, string>> = {
+  name: "Required. Member name; it must appear in `initialCluster`.",
+  dataDir: "Required. Directory of the Raft log and the database.",
+  clusterToken: "Required. A string that is unique to the cluster; ids derive from it.",
+  initialCluster: "Required. Map of member names to `peerUrl`, and optionally `clientUrl` and a hexadecimal `id`.",
+  join: "`new` (default), or `existing` for an added member, which needs `clusterId` and every `id`.",
+  clusterId: "Hexadecimal cluster id, in quotes.",
+  "api.listen": "Required. `HOST:PORT`, or a list of them.",
+  "api.advertise": "`HOST:PORT` to publish in the `kubernetes` Service.",
+  "api.certFile, api.keyFile, api.clientCaFile": "Required. Serving certificate, its key, and the CA of clients.",
+  "api.tokenFile": "Static tokens in Kubernetes' CSV format.",
+  "peer.listen, peer.certFile, peer.keyFile, peer.caFile": "Required. The Raft port and its mutual TLS.",
+  "etcd.listen, etcd.certFile, etcd.keyFile, etcd.clientCaFile": "The etcd port and its mutual TLS. Default: closed.",
+  "kubeletClient.certFile, kubeletClient.keyFile, kubeletClient.caFile":
+    "Credentials for logs, exec and port forwarding.",
+  "frontProxy.certFile, frontProxy.keyFile, frontProxy.caFile": "Credentials for aggregated API servers.",
+  "serviceAccounts.keyFile": "Key that signs service account tokens; the same on every master.",
+  "serviceAccounts.verificationKeyFiles": "Further keys whose tokens are accepted.",
+  "serviceAccounts.issuer": "Issuer of the tokens.",
+  "oidc.issuerUrl, oidc.clientId, oidc.caFile, oidc.signingAlgorithms": "The OIDC provider, as the `--oidc-*` flags.",
+  "oidc.usernameClaim, oidc.usernamePrefix, oidc.groupsClaim, oidc.groupsPrefix":
+    "How claims become a user and groups.",
+  "oidc.requiredClaims": "Map of claims that ID tokens must have.",
+  "encryption.configFile": "An `EncryptionConfiguration`.",
+  serviceCidr: "Service network. Default: 10.96.0.0/16.",
+  defaultTolerationSeconds: "How long pods stay on a failed node. Default: 300.",
+  "flowControl.seatsTotal": "Concurrency of priority and fairness. Default: 600.",
+  "audit.policyFile, audit.logFile": "Audit policy and log.",
+  "audit.maxSizeMegabytes, audit.maxBackups": "Rotation of the audit log. Defaults: 100 and 10.",
+  "store.quotaBytes": "Database quota. Default: 2 GiB.",
+  "store.autoCompactionMode, store.autoCompactionRetention": "`periodic` with a duration, or `revision` with a count.",
+  "store.hashCheckInterval": "How often members compare their data.",
+  "store.authToken, store.authTokenTtl":
+    "Tokens of etcd users, as etcd's `--auth-token`, and the lifetime of simple ones.",
+  "store.snapshots":
+    "Schedule: `every`, `directory`, `keep`, `keepAge` and `keyFile`. See [Backup and restore](backup-and-restore.md).",
+};
