@@ -42,7 +42,8 @@ export class TestHost {
   /** Makes the host's folder; starts nothing. */
   static async create(shape: HostShape): Promise<TestHost> {
     const host = new TestHost(shape, await mkdtemp(join(tmpdir(), `triarch-${shape.name}-`)));
-    await registerCluster(top, { dataDir: host.dataDir, folder: host.folder });
+    // The runner's cleanup runs outside the namespace, where it would remove the wrong iptables rules.
+    if (shape.enter === undefined) await registerCluster(top, { dataDir: host.dataDir, folder: host.folder });
     return host;
   }
 
