@@ -32,6 +32,7 @@ t.test("a rolling upgrade from 0.1.0 loses nothing", { timeout, skip: await need
     await Promise.all(upgraded.map((master) => master.ended(60_000)));
   };
   t.teardown(() => stopUpgraded().finally(() => cluster.destroy()));
+  await cluster.mustTriarch(["--version"]); // Builds the bundle if it is stale.
   const release = process.env["TRIARCH_RELEASE"] ?? (await checkOutRelease(cluster.file("release")));
   const flags = [
     "--detach",
