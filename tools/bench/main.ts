@@ -7,9 +7,11 @@
 //           also beside three kube-apiservers, if that program and etcd are on the PATH
 //   proxy   full sync and one endpoint change with 5,000 Services, beside the real kube-proxy
 //   footprint  start time and idle memory of the default cluster, beside the checkout named by --baseline DIR
+//   controllers  pods created and collected per second, CPU and memory, beside kube-controller-manager if on the PATH
 // Each figure is a median of the rounds. Machines are shared and noisy: compare only within one run.
 import { parseArgs } from "node:util";
 import { benchApi } from "./api/bench-api.ts";
+import { benchControllers } from "./controllers/bench-controllers.ts";
 import { benchEtcd } from "./etcd/bench-etcd.ts";
 import { benchFootprint } from "./footprint.ts";
 import { benchProxy } from "./proxy/bench-proxy.ts";
@@ -40,6 +42,7 @@ const options = {
 const benchmarks: Readonly<Record<string, () => Promise<string>>> = {
   proxy: () => benchProxy(options),
   raft: () => benchRaft(options),
+  controllers: () => benchControllers(options),
   etcd: () => benchEtcd(options),
   footprint: () => benchFootprint({ ...options, baseline: values.baseline }),
   api: () => benchApi(options),

@@ -1,4 +1,5 @@
 // Every controller of the manager. Their order means nothing.
+import { resourceRefs } from "@triarch/client";
 import type { ControllerFactory } from "./controller.ts";
 import { deploymentController } from "./controllers/deployment.ts";
 import { disruptionController } from "./controllers/disruption.ts";
@@ -11,9 +12,7 @@ import { namespaceController } from "./controllers/namespace.ts";
 import { nodeIpamController } from "./controllers/node-ipam.ts";
 import { nodeLifecycleController } from "./controllers/node-lifecycle.ts";
 import { podGarbageCollector } from "./controllers/pod-garbage-collector.ts";
-import { policyStatusController } from "./controllers/policy-status.ts";
 import { replicaSetController, replicationController } from "./controllers/replica-set.ts";
-import { resourceQuotaController } from "./controllers/resource-quota.ts";
 import { roleAggregationController } from "./controllers/role-aggregation.ts";
 import { rootCaController } from "./controllers/root-ca.ts";
 import { serviceAccountController } from "./controllers/service-account.ts";
@@ -25,7 +24,6 @@ import {
 import { daemonSetController } from "./controllers/daemon-set.ts";
 import { statefulSetController } from "./controllers/stateful-set.ts";
 import { jobController, jobOrphanController, jobTtlController } from "./controllers/job.ts";
-import { cronJobController } from "./controllers/cron-job.ts";
 import { autoscalerController } from "./controllers/autoscaler.ts";
 import { volumeBinder } from "./controllers/volume-binder.ts";
 import { localPathProvisioner } from "./controllers/local-path.ts";
@@ -33,6 +31,7 @@ import { ephemeralVolumeController } from "./controllers/ephemeral-volume.ts";
 import { taintEvictionController } from "./controllers/taint-eviction.ts";
 import { csrApprovingController, csrCleanerController, csrSigningController } from "./credentials/csr-controllers.ts";
 import { serviceAccountTokenController, tokenCleanerController } from "./credentials/token-controllers.ts";
+import { deferred } from "./toolkit/deferred.ts";
 
 export const controllers: readonly ControllerFactory[] = [
   deploymentController,
@@ -41,7 +40,6 @@ export const controllers: readonly ControllerFactory[] = [
   localPathProvisioner,
   volumeBinder,
   autoscalerController,
-  cronJobController,
   jobController,
   jobOrphanController,
   jobTtlController,
@@ -66,10 +64,23 @@ export const controllers: readonly ControllerFactory[] = [
   taintEvictionController,
   podGarbageCollector,
   disruptionController,
-  resourceQuotaController,
-  policyStatusController,
   roleAggregationController,
   claimProtectionController,
   volumeProtectionController,
   volumeAttributesClassProtectionController,
+  deferred(
+    "cronjob",
+    [resourceRefs.cronJobs, resourceRefs.jobs],
+    async () => (await import("./controllers/cron-job.ts")).cronJobController,
+  ),
+  deferred(
+    "validatingadmissionpolicy-status",
+    [resourceRefs.validatingAdmissionPolicies],
+    async () => (await import("./controllers/policy-status.ts")).policyStatusController,
+  ),
+  deferred(
+    "resource-quota",
+    [resourceRefs.resourceQuotas, resourceRefs.pods, resourceRefs.services, resourceRefs.persistentVolumeClaims],
+    async () => (await import("./controllers/resource-quota.ts")).resourceQuotaController,
+  ),
 ];

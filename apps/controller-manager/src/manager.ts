@@ -2,6 +2,7 @@
 import { createEventRecorder } from "@triarch/client";
 import { controllers } from "./all-controllers.ts";
 import { SharedInformers, type ControllerContext, type ControllerFactory } from "./controller.ts";
+import { limitEvents } from "./toolkit/event-limit.ts";
 
 /** The controllers of one leader. */
 export interface Manager {
@@ -20,7 +21,7 @@ export function createManager(
   const context: ControllerContext = {
     ...base,
     informers,
-    recorder: (component) => createEventRecorder({ client, component, clock, rng }),
+    recorder: (component) => limitEvents(createEventRecorder({ client, component, clock, rng }), clock),
   };
   const tracked = factories.map((factory) => informers.track(() => factory(context)));
   return {

@@ -1,5 +1,5 @@
 import t from "tap";
-import { seededRng, systemClock } from "@triarch/base";
+import { seededRng, systemClock, systemTimers } from "@triarch/base";
 import type { ConfigMap, Status } from "@triarch/apimachinery";
 import {
   ApiError,
@@ -10,6 +10,7 @@ import {
   type WatchOptions,
 } from "@triarch/client";
 import { createInformer, type InformerEvent } from "@triarch/informer";
+import { createLogger } from "@triarch/telemetry";
 
 function map(name: string, resourceVersion: string, uid = name): ConfigMap {
   return { metadata: { name, namespace: "ns", resourceVersion, uid } };
@@ -44,23 +45,29 @@ function scripted(lists: ConfigMap[][], watches: (WatchEvent<ConfigMap>[] | Erro
   return { client, watchedFrom, finished: finished.promise };
 }
 
-async function run(api: ReturnType<typeof scripted>, t: { teardown(fn: () => void): void }) {
+async function run(api: ReturnType<typeof scripted>, t: { teardown(fn: () => void): void }, timers = systemTimers) {
   const stop = new AbortController();
   t.teardown(() => stop.abort());
   const events: string[] = [];
+  const log: string[] = [];
   const informer = createInformer<ConfigMap>({
     client: api.client,
     ref: resourceRefs.configMaps,
     clock: systemClock,
     rng: seededRng(1),
+    timers,
+    logger: createLogger({ component: "test", levels: "info", destination: { write: (line) => log.push(line) } }),
     indexers: { uid: (object) => [object.metadata?.uid ?? ""] },
+  });
+  informer.onChange(({ object }) => {
+    if (object.metadata?.name === "poison") throw new Error("handler bug");
   });
   informer.onChange((event: InformerEvent<ConfigMap>) => {
     events.push(`${event.type} ${event.object.metadata?.name} ${event.object.metadata?.resourceVersion}`);
   });
   await informer.start(stop.signal);
   await api.finished;
-  return { informer, events };
+  return { informer, events, log };
 }
 
 t.test("pages are joined; a broken watch goes on from the last revision, bookmarks included", async (t) => {
@@ -98,4 +105,31 @@ t.test("410 as the answer of the watch request relists too", async (t) => {
   const api = scripted([[map("a", "1")], [map("a", "1"), map("z", "20")]], [new ApiError(410, expired)]);
   const { events } = await run(api, t);
   t.same(events, ["added a 1", "added z 20"]);
+});
+
+t.test("a handler that throws is logged and does not affect the others", async (t) => {
+  const { events, log } = await run(scripted([[]], [[{ type: "ADDED", object: map("poison", "11") }]]), t);
+  t.same(events, ["added poison 11"]);
+  t.match(log.join(), /"level":"error".*handler bug/);
+});
+
+t.test("a lasting rejection is logged as a warning and causes a relist", async (t) => {
+  const rejection = new ApiError(504, { message: "Too large resource version" });
+  const { events, log } = await run(scripted([[], [map("a", "1")]], [rejection, rejection, rejection]), t);
+  t.same(events, ["added a 1"]);
+  t.match(log[0], /"level":"warn".*Too large/);
+});
+
+t.test("a watch that outlives its timeout is reopened", async (t) => {
+  const deadlines: (() => void)[] = [];
+  const reopened = Promise.withResolvers<void>();
+  const after = (_: number, expire: () => void) => {
+    if (deadlines.push(expire) === 2) reopened.resolve();
+    return { cancel: () => undefined };
+  };
+  const api = scripted([[]], []);
+  await run(api, t, { ...systemTimers, after });
+  deadlines[0]?.();
+  await reopened.promise;
+  t.same(api.watchedFrom, ["10", "10"]);
 });

@@ -87,9 +87,9 @@ function rollingRound(
   newSet: ReplicaSet | undefined,
   old: readonly ReplicaSet[],
 ): readonly DeploymentAction[] {
-  if (old.some(isShrinking)) return [];
   const prepared = [...revisionActions(deployment, newSet, old)];
   const upTo = sizeOfNewSet(deployment, newSet, old);
+  if ((newSet === undefined || upTo > replicasOf(newSet)) && old.some(isShrinking)) return [];
   if (newSet === undefined) return [...prepared, { kind: "create", set: makeSet(deployment, old, upTo) }];
   if (upTo !== replicasOf(newSet)) return [...prepared, scale(deployment, newSet, upTo)];
   const down = scaleDownOld(deployment, newSet, old);

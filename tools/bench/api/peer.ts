@@ -4,6 +4,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { mkdtemp } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import type { ClusterAccess } from "@triarch/client";
 import { hasCommand } from "@triarch/machine";
 import { BenchCluster } from "../etcd/clusters.ts";
 import { progress } from "../figures.ts";
@@ -47,6 +48,18 @@ export class Peer {
       await peer.close();
       throw error;
     }
+  }
+
+  /** How an administrator reaches the API servers. */
+  get access(): ClusterAccess {
+    const { ca, cert, key } = this.#etcd.tls;
+    return {
+      servers: apiPorts.map((port) => `https://127.0.0.1:${port}`),
+      caPem: ca,
+      clientCertificatePem: cert,
+      clientKeyPem: key,
+      insecureSkipTlsVerify: false,
+    };
   }
 
   async close(): Promise<void> {

@@ -2,6 +2,7 @@ import type { ControllerRevision, DaemonSet, Node, Pod } from "@triarch/apimachi
 import { resourceRefs } from "@triarch/client";
 import { objectKey } from "@triarch/informer";
 import {
+  daemonPlacement,
   daemonPod,
   isBeingDeleted,
   planDaemonSet,
@@ -77,8 +78,11 @@ export function daemonSetController(context: ControllerContext): Controller {
   });
   nodes.onChange((event) => {
     if (event.type === "updated" && placementInputs(event.previous) === placementInputs(event.object)) return;
-    for (const set of informers.get(resourceRefs.daemonSets).lister.list())
+    for (const set of informers.get<DaemonSet>(resourceRefs.daemonSets).lister.list()) {
+      // A NoSchedule taint neither adds nor removes a pod. As in Kubernetes, the status follows with the next reconcile.
+      if (event.type === "updated" && daemonPlacement(set)(event.object) === "keep") continue;
       controller.queue.addAfter(objectKey(set), nodeBatchMs);
+    }
   });
   return controller;
 }

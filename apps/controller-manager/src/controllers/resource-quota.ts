@@ -3,19 +3,20 @@
 import { isQuotaOf, quotaUsage, resources } from "@triarch/api";
 import type { JsonObject, ResourceQuota } from "@triarch/apimachinery";
 import { resourceRefs, type KubeObject, type ResourceRef } from "@triarch/client";
-import { namespaceIndex, objectKey, type InformerEvent } from "@triarch/informer";
+import { namespaceIndex, objectKey, type Informer, type InformerEvent } from "@triarch/informer";
 import { planQuota, stableJson } from "@triarch/reconcile";
 import { discoverResources, resourceName, type ServedResource } from "../discovery.ts";
 import { nowOf, queueController, type Controller, type ControllerContext } from "../controller.ts";
 
 /** After something was taken from a quota: by then the object is there, or its creation has failed. */
 const settleMs = 5_000;
+const syncPollMs = 50;
 const recountMs = 300_000;
 
 /** They come in masses and say what happened: no quota counts them. */
 const uncounted = "events";
 
-/** What quotas can count, in the version that its group prefers; all is watched for the garbage collector anyway. */
+/** What quotas can count, in the version that its group prefers. */
 const counted: readonly ResourceRef[] = [
   ...new Map(
     resources
@@ -41,11 +42,16 @@ export function resourceQuotaController(context: ControllerContext): Controller 
   const { client, informers, clock } = context;
   let discovered: { readonly atMs: number; readonly resources: Promise<readonly ServedResource[]> } | undefined;
   const quotas = informers.get<ResourceQuota>(resourceRefs.resourceQuotas);
-  const objects = new Map(counted.map((ref) => [ref, informers.get<KubeObject>(ref)]));
+  const objects = new Map<ResourceRef, Informer<KubeObject>>();
 
-  async function reconcile(key: string): Promise<number | void> {
+  async function reconcile(key: string, signal: AbortSignal): Promise<number | void> {
     const quota = quotas.lister.get(key);
     if (quota === undefined) return;
+    const names = Object.keys(quota.spec?.hard ?? {});
+    const needed = counted
+      .filter((ref) => names.some((name) => isQuotaOf(ref, name)))
+      .map((ref) => objects.get(ref) ?? watch(ref, signal));
+    if (!needed.every((informer) => informer.hasSynced)) return syncPollMs;
     const namespace = quota.metadata?.namespace ?? "";
     const objectsOf = (ref: ResourceRef): readonly KubeObject[] =>
       objects.get(ref)?.lister.byIndex(namespaceIndex, namespace) ?? [];
@@ -98,7 +104,11 @@ export function resourceQuotaController(context: ControllerContext): Controller 
     if (isNew) controller.queue.add(objectKey(object));
     else controller.queue.addAfter(objectKey(object), settleMs);
   });
-  for (const [ref, informer] of objects) {
+
+  /** A resource is watched once a quota names it. Metadata is enough, except for pods, Services and claims. */
+  function watch(ref: ResourceRef, signal: AbortSignal): Informer<KubeObject> {
+    const informer = informers.open(ref, signal);
+    objects.set(ref, informer);
     informer.onChange((event) => {
       const own = quotas.lister
         .byIndex(namespaceIndex, event.object.metadata?.namespace ?? "")
@@ -106,6 +116,7 @@ export function resourceQuotaController(context: ControllerContext): Controller 
       if (own.length === 0 || !frees(ref, event)) return;
       for (const quota of own) controller.queue.add(objectKey(quota));
     });
+    return informer;
   }
   return controller;
 }

@@ -119,7 +119,8 @@ async function repairPod(round: Round, pod: Pod): Promise<void> {
     const ownerReferences = planClaimOwners(set, pod, claim);
     if (ownerReferences === undefined) continue;
     await control.confirmOwner();
-    await control.update(claimRef, { ...claim, metadata: { ...claim.metadata, ownerReferences } });
+    const update = control.update(claimRef, { ...claim, metadata: { ...claim.metadata, ownerReferences } });
+    await (stays ? recorded(round, "Update", pod, update) : update);
   }
   const labels = identityLabels(set, ordinalOf(set, pod));
   if (stays && Object.entries(labels).some(([key, value]) => pod.metadata?.labels?.[key] !== value)) {

@@ -2,7 +2,7 @@
 // classes of volume attributes for both.
 import type { PersistentVolume, PersistentVolumeClaim, Pod, VolumeAttributesClass } from "@triarch/apimachinery";
 import { ApiError, resourceRefs, type KubeObject, type ResourceRef } from "@triarch/client";
-import { namespaceIndex, objectKey, splitKey } from "@triarch/informer";
+import { objectKey, splitKey } from "@triarch/informer";
 import {
   attributesClassesOf,
   attributesClassFinalizer,
@@ -26,13 +26,16 @@ interface Protection<T> {
 export function claimProtectionController(context: ControllerContext): Controller {
   const { client, informers } = context;
   const pods = informers.get<Pod>(resourceRefs.pods);
+  const podsUsing = informers.index<Pod>(resourceRefs.pods, "claims", (pod) =>
+    claimNamesOf(pod).map((name) => `${pod.metadata?.namespace}/${name}`),
+  );
   const { controller, enqueue } = protectionController<PersistentVolumeClaim>(context, "pvc-protection", {
     ref: resourceRefs.persistentVolumeClaims,
     finalizer: claimFinalizer,
     async isUsed(claim) {
       const namespace = claim.metadata?.namespace ?? "";
       const uses = (pod: Pod): boolean => usesClaim(pod, claim);
-      if (pods.lister.byIndex(namespaceIndex, namespace).some(uses)) return true;
+      if (podsUsing(objectKey(claim)).some(uses)) return true;
       return (await client.list<Pod>(resourceRefs.pods, { namespace })).items.some(uses);
     },
   });

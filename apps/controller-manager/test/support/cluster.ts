@@ -1,13 +1,15 @@
 // A real API server in this process, all controllers on it, and a stand-in for scheduler and kubelets.
-import { seededRng, systemClock } from "@triarch/base";
+import { seededRng, systemClock, systemTimers } from "@triarch/base";
 import { adminToken, standaloneMaster, startApiServer } from "@triarch/apiserver";
-import { createEventRecorder, createKubeClient, resourceRefs, type KubeClient } from "@triarch/client";
-import type { Node } from "@triarch/apimachinery";
-import { createLogger, createRegistry } from "@triarch/telemetry";
-import { controllers } from "../../src/all-controllers.ts";
-import { SharedInformers, type ControllerContext } from "../../src/controller.ts";
+import { createKubeClient, resourceRefs, type KubeClient } from "@triarch/client";
+import { nameOf } from "@triarch/reconcile";
+import { createLogger, Registry } from "@triarch/telemetry";
+import { createManager } from "../../src/manager.ts";
+import { SharedInformers, type ControllerOptions } from "../../src/controller.ts";
 import type { CredentialFlags } from "../../src/credentials/options.ts";
 import { runNodeAgent } from "./node-agent.ts";
+import { addNode, reportNode } from "./nodes.ts";
+import type { VirtualTime } from "./virtual-time.ts";
 
 const managerToken = "manager";
 const managerUser = { name: "system:kube-controller-manager", uid: "", groups: [] };
@@ -20,12 +22,21 @@ export interface TestCluster {
   readonly informers: SharedInformers;
   /** Nodes whose kubelet does nothing; the test may change it. */
   readonly silentNodes: Set<string>;
+  readonly unreadyNodes: Set<string>;
+  /** Stops the controllers in the middle of their work, and starts new ones with empty memory. */
+  changeLeader(): Promise<void>;
   close(): Promise<void>;
 }
 
 export interface TestClusterOptions {
   readonly credentials?: CredentialFlags;
-  readonly network?: Pick<ControllerContext["options"], "clusterCidr" | "network">;
+  readonly network?: Pick<ControllerOptions, "clusterCidr" | "network">;
+  readonly time?: VirtualTime;
+  /** Whether nodes post their status every 2 s of virtual time. */
+  readonly heartbeats?: boolean;
+  readonly controllerOptions?: Partial<ControllerOptions>;
+  /** Wraps the client of each leader, to inject faults or stand in for an API. */
+  readonly wrapClient?: (client: KubeClient) => KubeClient;
   readonly dataDir: string;
   /** Called before the informers start: ask there for those the test reads. */
   readonly prepare: (informers: SharedInformers) => void;
@@ -34,7 +45,7 @@ export interface TestClusterOptions {
 }
 
 export async function startCluster(options: TestClusterOptions): Promise<TestCluster> {
-  const { dataDir, prepare, nodeMonitorGracePeriodMs = 3_600_000 } = options;
+  const { dataDir, prepare, time, wrapClient = (client) => client, nodeMonitorGracePeriodMs = 3_600_000 } = options;
   const token = "sesame";
   const master = await startApiServer({
     ...(await standaloneMaster({
@@ -57,56 +68,74 @@ export async function startCluster(options: TestClusterOptions): Promise<TestClu
     levels: "debug",
     destination: {
       write: (line) => {
+        if (process.env["CONTROLLER_LOG"] !== undefined) process.stderr.write(line);
         if (/is forbidden: .*( cannot | not currently held)/.test(line)) lackedRights.push(line);
       },
     },
   });
-  const [clock, rng] = [systemClock, seededRng(1)];
-  const clientOf = (bearer: string): KubeClient =>
-    createKubeClient({
-      access: { servers: [`http://${address.host}:${address.port}`], token: bearer, insecureSkipTlsVerify: false },
-      ...{ clock, rng, userAgent: "controllers-test" },
-    });
+  const [clock, rng] = [time ?? systemClock, seededRng(1)];
+  const clientOf = (bearer: string): KubeClient => {
+    const access = { servers: [`http://${address.host}:${address.port}`], token: bearer, insecureSkipTlsVerify: false };
+    const direct = createKubeClient({ access, clock: systemClock, rng, userAgent: "controllers-test" });
+    return time?.observe(direct) ?? direct;
+  };
   const client = clientOf(token);
-  // With no more rights than in a cluster.
+  // With no more permissions than in a cluster.
   const managerClient = clientOf(managerToken);
-  const informers = new SharedInformers({ client: managerClient, clock, rng, logger });
+  const lead = (): (() => Promise<void>) => {
+    const term = new AbortController();
+    const running = createManager({
+      client: wrapClient(managerClient),
+      clock,
+      timers: time ?? systemTimers,
+      rng,
+      logger,
+      registry: new Registry(),
+      options: {
+        credentials: options.credentials ?? {},
+        clusterCidr: "10.244.0.0/16",
+        rootCa,
+        nodeMonitorGracePeriodMs,
+        ...options.network,
+        ...options.controllerOptions,
+      },
+    }).run(term.signal);
+    return () => {
+      term.abort();
+      return running;
+    };
+  };
+  const informers = new SharedInformers({ client, clock, rng, logger });
   const stop = new AbortController();
   prepare(informers);
-  const context: ControllerContext = {
-    client: managerClient,
-    informers,
-    recorder: (component) => createEventRecorder({ client: managerClient, component, clock, rng }),
-    clock,
-    rng,
-    logger,
-    registry: createRegistry("test"),
-    options: {
-      credentials: options.credentials ?? {},
-      clusterCidr: "10.244.0.0/16",
-      rootCa,
-      nodeMonitorGracePeriodMs,
-      ...options.network,
-    },
-  };
-  const running = controllers.map((make) => make(context));
-  const silentNodes = new Set<string>();
-  const agent = runNodeAgent(client, informers, { nodes: nodeNames, silent: silentNodes });
-  for (const name of nodeNames) {
-    const now = new Date().toISOString().replace(/\.\d+Z$/, "Z");
-    const ready = { type: "Ready", status: "True", lastHeartbeatTime: now, lastTransitionTime: now };
-    const node = await client.create<Node>(resourceRefs.nodes, { metadata: { name } });
-    await client.update(resourceRefs.nodes, { ...node, status: { conditions: [ready] } }, { subresource: "status" });
-  }
+  const [silentNodes, unreadyNodes] = [new Set<string>(), new Set<string>()];
+  const agent = runNodeAgent(client, informers, { nodes: nodeNames, silent: silentNodes, time });
+  for (const name of nodeNames) await addNode(client, name, name === "n1" ? { disk: "ssd" } : {});
   await informers.start(stop.signal);
-  const done = Promise.all([...running.map((one) => one.run(stop.signal)), agent(stop.signal)]);
+  const heartbeat = (): void => {
+    const alive = informers
+      .get(resourceRefs.nodes)
+      .lister.list()
+      .map(nameOf)
+      .filter((name) => !silentNodes.has(name));
+    void Promise.allSettled(alive.map((name) => reportNode(client, name, !unreadyNodes.has(name))));
+  };
+  const heartbeats = options.heartbeats ? time?.every(2_000, heartbeat) : undefined;
+  let resign = lead();
+  const agentStopped = agent(stop.signal);
   return {
     client,
     informers,
     silentNodes,
+    unreadyNodes,
+    changeLeader: async () => {
+      await resign();
+      resign = lead();
+    },
     close: async () => {
+      heartbeats?.cancel();
       stop.abort();
-      await done;
+      await Promise.all([resign(), agentStopped]);
       await Promise.all([client.close(), managerClient.close()]);
       await master.close();
       if (lackedRights.length > 0)

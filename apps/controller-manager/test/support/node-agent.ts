@@ -1,20 +1,37 @@
 // Plays scheduler and kubelets: binds pods, makes them run and be ready, ends them, removes those that are deleted.
 //
 //   annotation sim/ready: "false", or image bad:1   never ready
-//   annotation sim/exit: CODE                       ended
+//   annotation sim/exit: CODE                       ended; "1,0" is by attempt, sim/exit-INDEX by completion index
 //   annotation sim/hold: "true"                     stays while it is being deleted
-import type { Pod, PodCondition } from "@triarch/apimachinery";
+import type { Node, Pod, PodCondition } from "@triarch/apimachinery";
 import { ApiError, resourceRefs, type KubeClient } from "@triarch/client";
 import { createWorkQueue, namespaceIndex, objectKey, runWorkers, splitKey } from "@triarch/informer";
-import type { SharedInformers } from "../../src/controller.ts";
+import { systemClock } from "@triarch/base";
+import { controllerOf, hasEnded, targetNodeOf, uidOf } from "@triarch/reconcile";
+import { nodeIndex, nowOf, type SharedInformers } from "../../src/controller.ts";
+import type { VirtualTime } from "./virtual-time.ts";
+
+/** On virtual time, a pod takes longer to start than a scenario takes to send its next request. */
+const startupMs = 300;
 
 export function runNodeAgent(
   client: KubeClient,
   informers: SharedInformers,
-  { nodes, silent }: { readonly nodes: readonly string[]; readonly silent: ReadonlySet<string> },
+  {
+    nodes,
+    silent,
+    time,
+  }: {
+    readonly time: VirtualTime | undefined;
+    readonly nodes: readonly string[];
+    readonly silent: ReadonlySet<string>;
+  },
 ): (signal: AbortSignal) => Promise<void> {
   const pods = informers.get<Pod>(resourceRefs.pods);
-  const queue = createWorkQueue();
+  const registered = informers.get<Node>(resourceRefs.nodes);
+  /** The uids of the pods that each owner has had for each index. */
+  const attempts = new Map<string, Set<string>>();
+  const queue = createWorkQueue(time && { clock: time, timers: time });
   /** By uid: a pod keeps its place and its address. */
   const places = new Map<string, { readonly node: string; readonly ip: string }>();
 
@@ -25,11 +42,28 @@ export function runNodeAgent(
     const neighbours = pods.lister.byIndex(namespaceIndex, pod.metadata?.namespace ?? "");
     const count = (node: string): number =>
       neighbours.filter((one) => (places.get(one.metadata?.uid ?? "")?.node ?? one.spec?.nodeName) === node).length;
-    const node = [...nodes].sort((left, right) => count(left) - count(right))[0] ?? "";
+    const untainted = nodes.filter((name) => !registered.lister.get(name)?.spec?.taints?.length);
+    // As in the recordings, a name that ends in a number selects the node.
+    const ordinal = Number(/-(\d{1,4})$/.exec(objectKey(pod))?.[1]);
+    const node =
+      targetNodeOf(pod) ||
+      untainted[ordinal % untainted.length] ||
+      untainted.sort((left, right) => count(left) - count(right))[0];
+    if (node === undefined) throw new Error("no node is schedulable");
     const number = places.size + 1;
     const place = { node, ip: `10.200.${Math.floor(number / 250)}.${(number % 250) + 1}` };
     places.set(uid, place);
     return place;
+  }
+
+  function exitCodeOf(pod: Pod): string | undefined {
+    const annotations = pod.metadata?.annotations ?? {};
+    const index = annotations["batch.kubernetes.io/job-completion-index"];
+    const codes = (annotations[`sim/exit-${index}`] ?? annotations["sim/exit"] ?? "").split(",");
+    const key = `${controllerOf(pod)?.uid}/${index}`;
+    const uids = (attempts.get(key) ?? new Set<string>()).add(uidOf(pod));
+    attempts.set(key, uids);
+    return (codes[[...uids].indexOf(uidOf(pod))] ?? codes.at(-1)) || undefined;
   }
 
   async function reconcile(key: string): Promise<void> {
@@ -39,6 +73,15 @@ export function runNodeAgent(
     const uid = pod.metadata?.uid ?? "";
     if (pod.metadata?.deletionTimestamp !== undefined) {
       if (annotations["sim/hold"] === "true") return;
+      // Like a kubelet, reports the terminal phase that the holder of a finalizer waits for.
+      if (pod.metadata.finalizers !== undefined && !hasEnded(pod)) {
+        await client.patch(
+          resourceRefs.pods,
+          splitKey(key),
+          { metadata: { uid }, status: statusOf(pod, placeOf(pod).ip, "137") },
+          { type: "strategic", subresource: "status" },
+        );
+      }
       await client.delete(resourceRefs.pods, splitKey(key), { gracePeriodSeconds: 0, preconditions: { uid } });
       return;
     }
@@ -49,7 +92,8 @@ export function runNodeAgent(
       await client.createSubresource(resourceRefs.pods, splitKey(key), "binding", binding);
       return;
     }
-    const wanted = statusOf(pod, ip);
+    if (hasEnded(pod)) return;
+    const wanted = statusOf(pod, ip, exitCodeOf(pod));
     const present = pod.status?.conditions ?? [];
     const right =
       pod.status?.phase === wanted.phase &&
@@ -64,7 +108,13 @@ export function runNodeAgent(
     );
   }
 
-  pods.onChange((event) => queue.add(objectKey(event.object)));
+  pods.onChange(({ type, object }) => {
+    if (type === "added" && time !== undefined) queue.addAfter(objectKey(object), startupMs);
+    else queue.add(objectKey(object));
+  });
+  registered.onChange(({ object }) => {
+    for (const pod of pods.lister.byIndex(nodeIndex, objectKey(object))) queue.add(objectKey(pod));
+  });
   return async (signal) => {
     signal.addEventListener("abort", () => queue.shutDown(), { once: true });
     await runWorkers(queue, {
@@ -81,12 +131,8 @@ export function runNodeAgent(
   };
 }
 
-function statusOf(
-  pod: Pod,
-  podIP: string,
-): { readonly phase: string; readonly podIP: string; readonly conditions: readonly PodCondition[] } {
+function statusOf(pod: Pod, podIP: string, exit: string | undefined) {
   const annotations = pod.metadata?.annotations ?? {};
-  const exit = annotations["sim/exit"];
   const isBad = (pod.spec?.containers ?? []).some((one) => one.image === "bad:1");
   const names = (pod.spec?.containers ?? []).map((one) => one.name).join(" ");
   const unready = { reason: "ContainersNotReady", message: `containers with unready status: [${names}]` };
@@ -100,13 +146,20 @@ function statusOf(
   const condition = (type: string, why: typeof trouble): PodCondition => {
     const status = why === undefined ? "True" : "False";
     const known = pod.status?.conditions?.find((one) => one.type === type);
-    const now = new Date().toISOString().replace(/\.\d+Z$/, "Z");
+    const now = nowOf(systemClock).text;
     const lastTransitionTime = known?.status === status ? (known.lastTransitionTime ?? now) : now;
-    return { type, status, lastTransitionTime, ...why };
+    return { type, status, lastTransitionTime, reason: "", message: "", ...why };
   };
   return {
     phase: exit !== undefined ? (exit === "0" ? "Succeeded" : "Failed") : isBad ? "Pending" : "Running",
     podIP,
+    containerStatuses:
+      exit &&
+      pod.spec?.containers.map(({ name, image }) => ({
+        name,
+        image,
+        state: { terminated: { exitCode: Number(exit) } },
+      })),
     conditions: [
       condition("Initialized", undefined),
       condition("PodReadyToStartContainers", undefined),

@@ -1,57 +1,13 @@
 // A picture of a namespace: per kind what controllers write, with marks in place of what differs from run to run.
-import type {
-  ConfigMap,
-  Deployment,
-  Endpoints,
-  EndpointSlice,
-  Event,
-  Namespace,
-  ObjectMeta,
-  Pod,
-  PodDisruptionBudget,
-  ReplicaSet,
-  ResourceQuota,
-} from "@triarch/apimachinery";
-import { resourceRefs, type KubeObject, type ResourceRef } from "@triarch/client";
+import type { EndpointSlice, Event, ObjectMeta, Pod } from "@triarch/apimachinery";
+import { resourcePath, resourceRefs, type KubeObject } from "@triarch/client";
 import { namespaceIndex } from "@triarch/informer";
-import { stableJson } from "@triarch/reconcile";
+import { nameOf, stableJson } from "@triarch/reconcile";
 import type { SharedInformers } from "../../src/controller.ts";
 import { rootCa } from "./cluster.ts";
+import { kinds, pick, type Facts } from "./picture-facts.ts";
 
 export type Picture = Readonly<Record<string, unknown>>;
-
-type Facts = Readonly<Record<string, unknown>>;
-
-const kinds: Readonly<Record<string, { readonly ref: ResourceRef; readonly facts: (object: KubeObject) => Facts }>> = {
-  deployments: {
-    ref: resourceRefs.deployments,
-    facts: ({ spec, status }: Deployment) => ({ spec: pick(spec, ["replicas", "paused"]), status }),
-  },
-  replicasets: { ref: resourceRefs.replicaSets, facts: replicaSetFacts },
-  pods: { ref: resourceRefs.pods, facts: podFacts },
-  endpointslices: {
-    ref: resourceRefs.endpointSlices,
-    facts: (slice) => pick(slice as EndpointSlice, ["addressType", "endpoints", "ports"]),
-  },
-  endpoints: { ref: resourceRefs.endpoints, facts: ({ subsets }: Endpoints) => ({ subsets }) },
-  poddisruptionbudgets: {
-    ref: resourceRefs.podDisruptionBudgets,
-    facts: ({ status }: PodDisruptionBudget) => ({ status }),
-  },
-  resourcequotas: { ref: resourceRefs.resourceQuotas, facts: ({ spec, status }: ResourceQuota) => ({ spec, status }) },
-  configmaps: { ref: resourceRefs.configMaps, facts: ({ data }: ConfigMap) => ({ data }) },
-  serviceaccounts: { ref: resourceRefs.serviceAccounts, facts: () => ({}) },
-  namespaces: {
-    ref: resourceRefs.namespaces,
-    facts: ({ spec, status }: Namespace) => ({ spec, status: pick(status, ["phase"]) }),
-  },
-};
-
-/** The informers that pictures are taken from. */
-export function preparePictures(informers: SharedInformers): void {
-  for (const { ref } of Object.values(kinds)) informers.get(ref);
-  informers.get(resourceRefs.events);
-}
 
 /** One namespace through its life: marks and births are remembered. */
 export class Camera {
@@ -62,23 +18,32 @@ export class Camera {
   /** Generated names, with what they were generated from. */
   readonly #names = new Map<string, string>();
   readonly #addresses = new Map<string, string>();
+  readonly #minutes = new Set<string>();
+  readonly #clusterPaths: readonly string[];
   #changes = 0;
 
-  constructor(informers: SharedInformers, namespace: string) {
+  /** @param clusterPaths the cluster-scoped objects that belong to the scenario */
+  constructor(informers: SharedInformers, namespace: string, clusterPaths: readonly string[]) {
+    this.#clusterPaths = clusterPaths;
     this.#informers = informers;
     this.#namespace = namespace;
     const count = ({ object }: { readonly object: KubeObject }): void => {
-      if ((object.metadata?.namespace ?? object.metadata?.name) === namespace) this.#changes += 1;
+      if ((object.metadata?.namespace ?? namespace) === namespace) this.#changes += 1;
     };
     for (const ref of [...Object.values(kinds).map((kind) => kind.ref), resourceRefs.events])
       informers.get<KubeObject>(ref).onChange(count);
     informers.get<Pod>(resourceRefs.pods).onChange(({ object }) => this.#notice(object, "pod"));
     informers.get<EndpointSlice>(resourceRefs.endpointSlices).onChange(({ object }) => this.#notice(object, "slice"));
-    informers.get<ReplicaSet>(resourceRefs.replicaSets).onChange(({ object }) => {
-      const hash = object.metadata?.labels?.["pod-template-hash"];
-      if (object.metadata?.namespace !== namespace || hash === undefined) return;
-      if (!this.#hashes.includes(hash)) this.#hashes.push(hash);
+    informers.get(resourceRefs.jobs).onChange(({ object }) => {
+      const minute = /\d{8}$/.exec(nameOf(object))?.[0];
+      if (object.metadata?.namespace === namespace && minute !== undefined) this.#minutes.add(minute);
     });
+    for (const ref of [resourceRefs.replicaSets, resourceRefs.controllerRevisions])
+      informers.get(ref).onChange(({ object }) => {
+        const hash = Object.entries(object.metadata?.labels ?? {}).find(([key]) => key.endsWith("hash"))?.[1];
+        if (object.metadata?.namespace !== namespace || hash === undefined) return;
+        if (!this.#hashes.includes(hash)) this.#hashes.push(hash);
+      });
   }
 
   /** Changes in the namespace so far: a picture changes only with them. */
@@ -89,7 +54,7 @@ export class Camera {
   #notice(object: Pod | EndpointSlice, what: string): void {
     const { namespace, name = "", generateName } = object.metadata ?? {};
     if (namespace !== this.#namespace) return;
-    if (generateName !== undefined && !this.#names.has(name)) {
+    if (generateName !== undefined && name.length === generateName.length + 5 && !this.#names.has(name)) {
       const number = [...this.#names.values()].filter((one) => one.startsWith(`${generateName}<${what}`)).length + 1;
       this.#names.set(name, `${generateName}<${what}${number}>`);
     }
@@ -103,7 +68,8 @@ export class Camera {
     for (const [ip, name] of this.#addresses) result = result.replaceAll(`"${ip}"`, `"<ip:${name}>"`);
     for (const [name, mark] of this.#names) result = result.replaceAll(name, mark);
     for (const [i, hash] of this.#hashes.entries()) result = result.replaceAll(hash, `<hash${i + 1}>`);
-    return result;
+    for (const [i, minute] of [...this.#minutes].entries()) result = result.replaceAll(minute, `<minute${i + 1}>`);
+    return result.replaceAll(/[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}/g, "<uid>");
   }
 
   /** The text with the marks of a recorded path undone. */
@@ -135,7 +101,11 @@ export class Camera {
       const lister = this.#informers.get<KubeObject>(ref).lister;
       const objects = ref.namespaced
         ? lister.byIndex(namespaceIndex, this.#namespace)
-        : lister.list().filter((one) => one.metadata?.name === this.#namespace);
+        : lister
+            .list()
+            .filter(
+              (object) => kind === "nodes" || this.#clusterPaths.includes(resourcePath(ref, { name: nameOf(object) })),
+            );
       const shown = objects
         .filter((one) => withRootCa || one.metadata?.name !== "kube-root-ca.crt")
         .map((one) => ({ ...this.#metaFacts(one.metadata ?? {}, step), ...facts(one) }));
@@ -181,7 +151,7 @@ export class Camera {
 export function normal(picture: Picture): Picture {
   const text = JSON.stringify(picture)
     .replaceAll(/<(pod|slice)\d+>/g, "<$1>")
-    .replaceAll(/"(lastTransitionTime|lastUpdateTime)":"[^"]*"/g, '"$1":"<time>"')
+    .replaceAll(/"\d{4}-\d\d-\d\dT[\d:]{8}Z"/g, '"<time>"')
     .replaceAll(JSON.stringify(rootCa), '"<ca>"');
   const result: Record<string, unknown> = {};
   for (const [kind, value] of Object.entries(JSON.parse(text, dropEmpty) as Picture)) {
@@ -220,51 +190,11 @@ function dropEmpty(key: string, value: unknown): unknown {
   if (key === "uid") return undefined;
   if (value === null) return undefined;
   if (key !== "" && typeof value === "object" && Object.keys(value).length === 0) return undefined;
-  if (Array.isArray(value) && ["endpoints", "addresses", "subsets", "ports"].includes(key)) {
+  if (Array.isArray(value) && ["endpoints", "addresses", "subsets", "ports", "conditions", "taints"].includes(key)) {
     return (value as unknown[])
       .map((one) => stableJson(one))
       .sort()
       .map((one) => JSON.parse(one) as unknown);
   }
   return value;
-}
-
-function replicaSetFacts(set: ReplicaSet): Facts {
-  const { replicas, minReadySeconds, selector, template } = set.spec ?? {};
-  const owned = (set.metadata?.ownerReferences ?? []).length > 0;
-  const { observedGeneration, ...status } = set.status ?? {};
-  return {
-    spec: {
-      replicas,
-      ...(minReadySeconds === 0 ? {} : { minReadySeconds }),
-      selector,
-      images: template?.spec?.containers.map((one) => one.image),
-      templateLabels: template?.metadata?.labels,
-    },
-    // How often a Deployment wrote its set is its own affair.
-    status: owned ? status : { ...status, observedGeneration },
-  };
-}
-
-function podFacts({ metadata, spec, status }: Pod): Facts {
-  const placed = metadata?.generateName === undefined ? { nodeName: spec?.nodeName } : {};
-  return {
-    spec: {
-      ...pick(spec, ["hostname", "subdomain", "restartPolicy", "tolerations"]),
-      containers: spec?.containers.map((one) => pick(one, ["name", "image"])),
-      ...placed,
-    },
-    status: {
-      phase: status?.phase,
-      conditions: (status?.conditions ?? [])
-        .map((one) => pick(one, ["type", "status", "reason", "message"]))
-        .sort((left, right) => (stableJson(left) < stableJson(right) ? -1 : 1)),
-    },
-  };
-}
-
-function pick<T extends object, K extends keyof T>(object: T | undefined, keys: readonly K[]): Partial<Pick<T, K>> {
-  const result: Partial<Pick<T, K>> = {};
-  for (const key of keys) if (object?.[key] !== undefined) result[key] = object[key];
-  return result;
 }

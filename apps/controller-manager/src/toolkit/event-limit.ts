@@ -1,0 +1,29 @@
+// Limits the events about one object, at client-go's rate. Scaling to 3,000 pods would otherwise write 3,000 events.
+import type { Clock } from "@triarch/base";
+import type { EventRecorder } from "@triarch/client";
+
+const burst = 25;
+const refillMs = 300_000;
+/** Past this, the least recently used bucket is dropped. */
+const bucketsMax = 4_096;
+
+/** Each object and reason has a token bucket; an event that finds it empty is not recorded. */
+export function limitEvents(recorder: EventRecorder, clock: Clock): EventRecorder {
+  /** The time at which each bucket is full again. */
+  const buckets = new Map<string, number>();
+  return {
+    get dropped() {
+      return recorder.dropped;
+    },
+    flush: () => recorder.flush(),
+    event(about, type, reason, message) {
+      const [key, nowMs] = [`${about.uid ?? about.name}/${reason}`, clock.monotonicMs()];
+      const fullAtMs = Math.max(nowMs, buckets.get(key) ?? nowMs) + refillMs;
+      if (fullAtMs - nowMs > burst * refillMs) return;
+      buckets.delete(key);
+      buckets.set(key, fullAtMs);
+      if (buckets.size > bucketsMax) buckets.delete(buckets.keys().next().value ?? key);
+      recorder.event(about, type, reason, message);
+    },
+  };
+}
