@@ -95,7 +95,7 @@ export function nodeLifecycleController(context: ControllerContext): Controller 
     return known.atMs;
   }
 
-  /** A node that is not ready any more cannot vouch for its pods. */
+  /** The pods of a silent node are marked not ready. A kubelet that reports NotReady still maintains their status. */
   async function followReadiness(name: string, node: Node): Promise<void> {
     const readiness = nodeReadiness(node);
     if (readiness === "True") {
@@ -107,7 +107,7 @@ export function nodeLifecycleController(context: ControllerContext): Controller 
       const about = { ...referenceTo(node, "v1", "Node") };
       recorder.event(about, "Normal", "NodeNotReady", `Node ${name} status is now: NodeNotReady`);
     }
-    if (fell || readiness === "Unknown") {
+    if (readiness === "Unknown") {
       for (const pod of pods.lister.byIndex(nodeIndex, name)) await markNotReady(pod);
     }
     wasReady.delete(name);

@@ -43,8 +43,8 @@ export function runNodeAgent(
     const count = (node: string): number =>
       neighbours.filter((one) => (places.get(one.metadata?.uid ?? "")?.node ?? one.spec?.nodeName) === node).length;
     const untainted = nodes.filter((name) => !registered.lister.get(name)?.spec?.taints?.length);
-    // As in the recordings, a name that ends in a number selects the node.
-    const ordinal = Number(/-(\d{1,4})$/.exec(objectKey(pod))?.[1]);
+    // As in the recordings, a name that ends in a number selects the node, and other fixed names get the first.
+    const ordinal = Number(/-(\d{1,4})$/.exec(objectKey(pod))?.[1] ?? (pod.metadata?.generateName ? NaN : 0));
     const node =
       targetNodeOf(pod) ||
       untainted[ordinal % untainted.length] ||
@@ -163,7 +163,6 @@ function statusOf(pod: Pod, podIP: string, exit: string | undefined) {
     conditions: [
       condition("Initialized", undefined),
       condition("PodReadyToStartContainers", undefined),
-      condition("PodScheduled", undefined),
       condition("Ready", trouble),
       condition("ContainersReady", trouble),
     ],

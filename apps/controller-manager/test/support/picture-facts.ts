@@ -22,7 +22,7 @@ import type {
   ResourceQuota,
 } from "@triarch/apimachinery";
 import { resourceRefs, type KubeObject, type ResourceRef } from "@triarch/client";
-import { stableJson } from "@triarch/reconcile";
+import { controllerOf, stableJson } from "@triarch/reconcile";
 import type { SharedInformers } from "../../src/controller.ts";
 
 export type Facts = Readonly<Record<string, unknown>>;
@@ -140,7 +140,9 @@ function scaledFacts({ spec, status }: StatefulSet | ReplicationController): Fac
 function podFacts({ metadata, spec, status }: Pod): Facts {
   // Which of several interchangeable pods is on which node is left open.
   const hasIdentity =
-    metadata?.generateName === undefined || metadata.labels?.["controller-revision-hash"] !== undefined;
+    metadata?.generateName === undefined ||
+    metadata.labels?.["apps.kubernetes.io/pod-index"] !== undefined ||
+    controllerOf({ metadata })?.kind === "DaemonSet";
   const placed = hasIdentity ? { nodeName: spec?.nodeName } : {};
   return {
     spec: {

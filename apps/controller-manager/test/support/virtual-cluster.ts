@@ -2,6 +2,9 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+// Deferred controllers are loaded up front, because virtual time does not wait for an import.
+import "../../src/controllers/cron-job.ts";
+import "../../src/controllers/resource-quota.ts";
 import { startCluster, type TestCluster, type TestClusterOptions } from "./cluster.ts";
 import { VirtualTime } from "./virtual-time.ts";
 
