@@ -15,11 +15,12 @@ export interface SnapshotStatus {
 
 /**
  * Checks the file's checksum and whole tree, and sums it up.
+ * @param sha256 undefined skips the checksum
  * @throws BboltError; also when there is no `key` bucket
  * Cost: reads the file twice, one page in memory at a time.
  */
-export async function snapshotStatus(source: ByteSource, sha256: Sha256): Promise<SnapshotStatus> {
-  await verifyTrailer(source, sha256);
+export async function snapshotStatus(source: ByteSource, sha256: Sha256 | undefined): Promise<SnapshotStatus> {
+  if (sha256 !== undefined) await verifyTrailer(source, sha256);
   const file = await openBbolt(source);
   let hash = 0;
   let revision = 0;

@@ -25,8 +25,8 @@ export class LevelStoreError extends Error {
 const whatToDo: Readonly<Record<LevelStoreFailure["code"], string>> = {
   locked: "stop the other process that uses this directory, or choose another data directory",
   damaged:
-    "a member whose log is whole takes its state from another one at its next start; " +
-    "a lone member is restored from a snapshot",
+    "a member with an intact WAL restores from a peer at its next start; " +
+    "for a single member, run `triarch repair` or restore a snapshot",
   foreign: "choose another data directory, or empty this one if its files are not needed",
   missing: "check the data directory's path and that its disk is mounted",
   io: "check free space, permissions and the disk's health, then start the member again",

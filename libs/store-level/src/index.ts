@@ -4,3 +4,5 @@ export { LevelStore, metaKeys, openLevelStore } from "./level-store.ts";
 export type { AppliedPosition, BucketRow, LevelSnapshot, LevelStoreOptions } from "./level-store.ts";
 export { buckets } from "./rows.ts";
 export type { Bucket } from "./rows.ts";
+export { lockLevelDirectory } from "./lock.ts";
+export { truncateAtLogHole } from "./log-check.ts";

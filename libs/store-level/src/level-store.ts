@@ -14,6 +14,7 @@ import { ClassicLevel } from "classic-level";
 import type { Snapshot } from "classic-level";
 import { mkdir, readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
+import { checkDirectory } from "./directory-check.ts";
 import { LevelStoreError, levelStoreError } from "./errors.ts";
 import { bucketPrefix, checkedValue, storedKey, storedValue, type Bucket } from "./rows.ts";
 
@@ -80,7 +81,7 @@ export async function openLevelStore(options: LevelStoreOptions): Promise<LevelS
   try {
     const create = options.createIfMissing !== false;
     if (create) await mkdir(directory, { recursive: true });
-    const existing = await refuseForeignFiles(directory);
+    const existing = await checkDirectory(directory);
     if (!existing && !create) throw new LevelStoreError({ code: "missing" }, directory, "there is no database here");
     database = new ClassicLevel<Uint8Array, Uint8Array>(directory, {
       ...views,
@@ -295,25 +296,6 @@ function position(get: (key: Uint8Array) => Uint8Array | undefined): AppliedPosi
     return value === undefined ? 0 : Number(new DataView(value.buffer, value.byteOffset, 8).getBigUint64(0));
   };
   return { index: read(metaKeys.consistentIndex), term: read(metaKeys.term) };
-}
-
-/** @returns whether there is a database. @throws LevelStoreError "foreign" | "damaged" */
-async function refuseForeignFiles(directory: string): Promise<boolean> {
-  const names = await readdir(directory);
-  if (names.includes("CURRENT")) return true;
-  const ofLevelDb = names.filter((name) => /^(MANIFEST-\d+|\d+\.(ldb|sst|log))$/.test(name));
-  if (ofLevelDb.length > 0) {
-    throw new LevelStoreError({ code: "damaged" }, directory, "the database's file CURRENT is missing");
-  }
-  const strangers = names.filter((name) => !/^(LOCK|LOG|LOG\.old)$/.test(name));
-  if (strangers.length > 0) {
-    throw new LevelStoreError(
-      { code: "foreign" },
-      directory,
-      `it holds other files (${strangers.slice(0, 3).join(", ")})`,
-    );
-  }
-  return false;
 }
 
 /** A new database gets our mark; one with rows and without it is somebody else's. */

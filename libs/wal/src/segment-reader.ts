@@ -11,7 +11,8 @@ import type { WalRepair } from "./types.ts";
 
 /** Bytes that no crash explains: what was acknowledged may be gone. */
 export const damageAdvice =
-  "Do not edit it. Keep the files for analysis, remove this member from the cluster and add it again under a new id.";
+  "Do not edit it. Keep the files for analysis, remove this member from the cluster and add it again under a new id. " +
+  "For a single member run `triarch repair`; if a majority is damaged, `triarch recover`.";
 
 export interface SegmentRecord {
   readonly type: number;

@@ -31,7 +31,7 @@ const knownKeys = [
   "authTokenTtl",
   "snapshots",
 ] as const;
-const knownSnapshotKeys = ["every", "directory", "keep", "keepAge", "keyFile"] as const;
+const knownSnapshotKeys = ["every", "directory", "keep", "keepAge", "keyFile", "compress"] as const;
 const keepDefault = 24;
 
 /** @param file for messages. @param at makes a path of the file absolute. @throws UsageError */
@@ -102,12 +102,15 @@ export function readStoreTuning(value: unknown, file: string, at: (path: string)
   function scheduleOf(given: Section): SnapshotSchedule {
     const keepAgeMs = durationMs(given, "snapshots.keepAge");
     const keyFile = text(given, "snapshots.keyFile");
+    const { compress = false } = given;
+    if (typeof compress !== "boolean") return fail("snapshots.compress", "must be true or false");
     const schedule = {
       intervalMs: durationMs(given, "snapshots.every") ?? fail("snapshots.every", "is missing"),
       directory: at(text(given, "snapshots.directory") ?? fail("snapshots.directory", "is missing")),
       keepCount: count(given, "snapshots.keep") ?? keepDefault,
       ...(keepAgeMs === undefined ? {} : { keepAgeMs }),
       ...(keyFile === undefined ? {} : { keyFile: at(keyFile) }),
+      ...(compress ? { compress } : {}),
     };
     return attempt(
       () => checkSchedule(schedule),

@@ -1,51 +1,155 @@
 import { Option, type Command } from "commander";
 import { lazy } from "./action.ts";
-import { dataDir, json, keyFile, port, shape } from "./options.ts";
+import { count, dataDir, json, keyFile, port, shape } from "./options.ts";
 
-/** Registers `triarch snapshot`. */
+const files = () => import("../commands/snapshot.ts");
+const objects = () => import("../commands/snapshot-objects.ts");
+const schedule = () => import("../commands/snapshot-schedule.ts");
+const recovery = () => import("../commands/recover.ts");
+
+/** Registers `triarch snapshot`, `triarch recover` and `triarch repair`. */
 export function registerSnapshotCommands(program: Command): void {
-  const snapshot = program.command("snapshot").description("etcd-compatible snapshots");
-  snapshot
-    .command("save <file>")
-    .description("save a snapshot of the running cluster and verify it")
+  const snapshot = program
+    .command("snapshot")
+    .description("save, inspect and restore etcd-compatible snapshots; a file may be an s3:// URL");
+  registerSave(snapshot);
+  registerRestore(snapshot);
+  registerInspection(snapshot);
+  registerSchedule(snapshot);
+  program
+    .command("recover")
+    .description("rebuild a cluster that has lost its quorum from the most recent survivor")
     .addOption(dataDir())
-    .action(lazy(async () => (await import("../commands/snapshot.ts")).snapshotSaveCommand));
+    .option("-y, --yes", "do not prompt for confirmation")
+    .action(lazy(async () => (await recovery()).recoverCommand));
+  program
+    .command("repair")
+    .description("rebuild the damaged store of a single-member cluster, keeping the original")
+    .addOption(dataDir())
+    .option("-y, --yes", "do not prompt for confirmation")
+    .action(lazy(async () => (await recovery()).repairCommand));
+}
+
+function registerSave(snapshot: Command): void {
+  usingS3(snapshot.command("save <file>"))
+    .description("save and verify a snapshot of the running cluster")
+    .addOption(dataDir())
+    .option("--bundle", "include the CAs, keys and configuration; needs --key-file or --recipient")
+    .option("--compress", "compress with gzip")
+    .option("--key-file <file>", "encrypt for the age key in this file")
+    .option("--recipient <key>", "encrypt for this age public key (repeatable)", (key, keys: string[] = []) => [
+      ...keys,
+      key,
+    ])
+    .action(lazy(async () => (await files()).snapshotSaveCommand));
   snapshot
-    .command("status <file>")
-    .description("verify a snapshot file and show what it holds")
-    .addOption(keyFile())
+    .command("keygen <file>")
+    .description("create an age key file and print its public key")
+    .action(lazy(async () => (await files()).snapshotKeygenCommand));
+}
+
+function registerRestore(snapshot: Command): void {
+  const command = readingObjects(snapshot.command("restore <file>"))
+    .description("restore a stopped cluster, create a new one, or restore one namespace of a running cluster")
+    .addOption(dataDir())
+    .option("-n, --namespace <name>", "recreate the missing objects of this namespace in the running cluster")
+    .option("--dry-run", "with --namespace: only print what would be done")
+    .option("--drop-unreadable", "omit rows that cannot be served instead of failing")
+    .action(lazy(async () => (await files()).snapshotRestoreCommand));
+  const wholeCluster = [
+    new Option("--masters <n>", "local cluster: 1, 3, 5 or 7 masters (default: unchanged, or 3)").argParser(
+      shape("masters"),
+    ),
+    new Option("--workers <n>", "local cluster: number of workers (default: unchanged, or 2)").argParser(
+      shape("workers"),
+    ),
+    new Option("--base-port <port>", "local cluster: first port").argParser(port),
+    new Option("--runtime <runtime>", "container runtime").choices(["docker", "hollow"]),
+    new Option("--advertise-address <ip>", "restore as a server with this address"),
+    new Option("--name <name>", "name of that server (default: unchanged, or the host name)"),
+    new Option("--cluster-cidr <cidrs>", "pod network of the source cluster"),
+    new Option("--pki-dir <dir>", "import the CAs and the service account key of kubeadm or k3s"),
+    new Option(
+      "--new-credentials",
+      "replace the CAs and the signing key; old kubeconfigs and tokens stop working",
+    ).conflicts("pkiDir"),
+    new Option("--no-schedule", "omit the snapshot's backup schedule; use this for a copy of a cluster"),
+  ];
+  for (const option of wholeCluster) command.addOption(option.conflicts("namespace"));
+}
+
+function registerInspection(snapshot: Command): void {
+  reading(snapshot.command("status <file>"))
+    .description("verify a snapshot and print its revision and size")
     .addOption(json())
-    .action(lazy(async () => (await import("../commands/snapshot.ts")).snapshotStatusCommand));
-  snapshot
-    .command("restore <file>")
-    .description("make a new cluster out of a snapshot; `triarch up` then starts it")
+    .action(lazy(async () => (await files()).snapshotStatusCommand));
+  readingObjects(snapshot.command("check [file]"))
+    .description("list the rows that cannot be served, in a snapshot or in the running cluster")
     .addOption(dataDir())
+    .addOption(json())
+    .action(lazy(async () => (await objects()).snapshotCheckCommand));
+  readingObjects(snapshot.command("get <file> <resource> [name]"))
+    .description("read objects from a snapshot without a cluster")
+    .option("-n, --namespace <name>", "only this namespace (default: all)")
+    .addOption(new Option("-o, --output <format>", "output format").choices(["json", "yaml", "name"]))
+    .action(lazy(async () => (await objects()).snapshotGetCommand));
+  readingObjects(snapshot.command("diff <file> [other]"))
+    .description("compare a snapshot with another or with the running cluster; Secret values are hidden")
+    .addOption(dataDir())
+    .option("-n, --namespace <name>", "only this namespace")
+    .option("--all", "include Events and Leases")
+    .option("--exit-code", "exit with 1 if there are differences")
+    .addOption(json())
+    .action(lazy(async () => (await objects()).snapshotDiffCommand));
+}
+
+function registerSchedule(snapshot: Command): void {
+  usingS3(snapshot.command("schedule"))
+    .description("show, set (--every) or stop (--stop) the snapshots that the leader takes and verifies")
+    .addOption(dataDir())
+    .option("--every <duration>", "interval, such as 30m, 6h or 1d")
+    .option("--directory <dir>", "directory on each master (default: snapshots in the data directory)")
+    .option("--keep <n>", "number of snapshots to keep (default 24)")
+    .option("--keep-age <duration>", "delete older snapshots, except the newest")
+    .option("--key-file <file>", "encrypt with this key, present on each master (openssl rand -hex 32)")
+    .option("--compress", "compress with gzip (default on servers)")
+    .option("--no-compress", "do not compress")
+    .option("--s3-url <url>", "also upload to s3://BUCKET/PREFIX")
+    .option("--stop", "stop taking snapshots")
+    .addOption(json())
+    .action(lazy(async () => (await schedule()).snapshotScheduleCommand));
+  usingS3(snapshot.command("list"))
+    .description("list the scheduled snapshots, newest first")
+    .addOption(dataDir())
+    .option("--directory <dir>", "directory to list (default: the schedule's)")
+    .addOption(new Option("--s3-url <url>", "list s3://BUCKET/PREFIX instead").conflicts("directory"))
+    .addOption(json())
+    .action(lazy(async () => (await schedule()).snapshotListCommand));
+}
+
+function usingS3(command: Command): Command {
+  return command
+    .optionsGroup("S3 options:")
+    .option("--s3-endpoint <url>", "S3-compatible server (default: AWS_ENDPOINT_URL, or AWS)")
+    .option("--s3-region <region>", "region (default: AWS_REGION, or us-east-1)")
+    .option("--s3-credentials-file <file>", "credentials (default: AWS_ACCESS_KEY_ID, or ~/.aws/credentials)")
+    .optionsGroup("Options:");
+}
+
+function reading(command: Command): Command {
+  return usingS3(command)
     .addOption(keyFile())
-    .option("--masters <n>", "masters: 1, 3, 5 or 7 (default 3)", shape("masters"))
-    .option("--workers <n>", "workers (default 2)", shape("workers"))
-    .addOption(new Option("--runtime <runtime>", "as for `up`").choices(["docker", "hollow"]))
-    .option("--base-port <port>", "as for `up`", port)
-    .action(lazy(async () => (await import("../commands/snapshot.ts")).snapshotRestoreCommand));
-  snapshot
-    .command("schedule")
-    .description("show, set (--every) or stop (--stop) snapshots that the leader takes and verifies by itself")
-    .addOption(dataDir())
-    .option("--every <duration>", "time between two, such as 30m, 6h or 1d")
+    .option("--skip-hash-check", "accept a database without a checksum, such as etcd's member/snap/db")
     .option(
-      "--directory <dir>",
-      "where they go, on the machine of each master (default: snapshots in the data directory)",
-    )
-    .option("--keep <n>", "newest ones that stay (default 24)")
-    .option("--keep-age <duration>", "older ones go, but for the newest")
-    .option("--key-file <file>", "encrypt them with the key in this file, there on each master (openssl rand -hex 32)")
-    .option("--stop", "take none any more")
-    .addOption(json())
-    .action(lazy(async () => (await import("../commands/snapshot-schedule.ts")).snapshotScheduleCommand));
-  snapshot
-    .command("list")
-    .description("the scheduled snapshots there are, newest first")
-    .addOption(dataDir())
-    .option("--directory <dir>", "where to look (default: where the schedule puts them)")
-    .addOption(json())
-    .action(lazy(async () => (await import("../commands/snapshot-schedule.ts")).snapshotListCommand));
+      "--quota-backend-bytes <n>",
+      "database quota; limits how far an archive may expand (default: 2 GiB)",
+      (text) => String(count(text)),
+    );
+}
+
+function readingObjects(command: Command): Command {
+  return reading(command).option(
+    "--encryption-provider-config <file>",
+    "EncryptionConfiguration for rows that are encrypted at rest",
+  );
 }

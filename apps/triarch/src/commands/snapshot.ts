@@ -1,201 +1,192 @@
-import { createHash } from "node:crypto";
-import { open, rename, rm } from "node:fs/promises";
-import { BboltError, openBbolt, snapshotStatus, type SnapshotStatus } from "@triarch/bbolt";
-import { connectEtcd } from "@triarch/etcd-grpc";
-import { checkRestorable, EncryptionError, openSnapshotSource, restoreIntoDataDir } from "@triarch/etcd-server";
+// `triarch snapshot save`, `status`, `restore` and `keygen`.
+import { existsSync } from "node:fs";
+import { mkdtempDisposable, rename, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
 import {
-  clusterPaths,
-  isCode,
-  newClusterSpec,
-  readClusterSpec,
-  requireClusterSpec,
-  writeClusterSpec,
-  type ClusterPaths,
-  type Runtime,
-} from "../cluster/cluster-spec.ts";
+  ageEncrypter,
+  bundleArchive,
+  chunksOf,
+  generateAgeKey,
+  gzipped,
+  isS3Url,
+  openS3Folder,
+  recipientsOf,
+  syncPath,
+  writeChunks,
+  type Chunks,
+} from "@triarch/backup";
+import { snapshotStatus } from "@triarch/bbolt";
+import { checkRestorable } from "@triarch/etcd-server";
+import { openAdminAccess, type AdminAccess } from "../data-dir/admin-access.ts";
 import { CommandFailure, messageOf } from "../errors.ts";
-import { terminalProgress } from "../output/progress.ts";
+import { terminalProgress, type Step } from "../output/progress.ts";
 import { renderTable } from "../output/table.ts";
 import { bytesText } from "../output/units.ts";
-import { etcdTls, memberStatuses } from "../status/collect.ts";
-import { SupervisorClient } from "../supervisor/supervisor-client.ts";
+import { collectAttachments } from "../restore/bundle.ts";
+import { downloadSnapshot, newestMember } from "../restore/live-members.ts";
+import type { ClusterRestoreOptions } from "../restore/restore-cluster.ts";
+import { openSnapshot, s3Object, snapshotFailure, type S3Options, type SourceOptions } from "../restore/source.ts";
+import { usageError } from "../settings/parse-settings.ts";
 
-export interface SnapshotSaveOptions {
+export interface SnapshotSaveOptions extends S3Options {
   readonly dataDir: string;
+  readonly bundle?: boolean;
+  readonly compress?: boolean;
+  readonly keyFile?: string;
+  readonly recipient?: readonly string[];
 }
 
-/** Streams a snapshot of the leader into `FILE.part`, verifies it, and only then gives it its name. */
-export async function snapshotSaveCommand(file: string, options: SnapshotSaveOptions): Promise<number> {
-  const paths = clusterPaths(options.dataDir);
-  const spec = await requireClusterSpec(paths);
-  const progress = terminalProgress();
-  const members = await memberStatuses(spec, paths, [], []);
-  const from = members.find((one) => one.role === "leader") ?? members.find((one) => one.role !== "unreachable");
-  if (from === undefined)
-    throw new CommandFailure("no member answers", { remedy: "is the cluster running? see `triarch status`" });
-  const part = `${file}.part`;
-  try {
-    const bytes = await progress.step(
-      `Saving from ${from.name}`,
-      async (step) => copySnapshot(from.etcdUrl, await etcdTls(paths), part, (size) => step.detail(bytesText(size))),
-      bytesText,
-    );
-    const status = await progress.step(
-      "Verifying",
-      () => readStatus(part),
-      (found) => `revision ${found.revision}, ${found.totalKeys} rows`,
-    );
-    await rename(part, file);
-    console.log(
-      renderTable(
-        ["FILE", "REVISION", "ROWS", "SIZE", "HASH"],
-        [[file, String(status.revision), String(status.totalKeys), bytesText(bytes), hexHash(status)]],
-      ),
-    );
-    return 0;
-  } catch (error) {
-    await rm(part, { force: true });
-    throw error;
-  }
-}
-
-export async function snapshotStatusCommand(
-  file: string,
-  options: { readonly output?: "json"; readonly keyFile?: string },
+/** The destination is written or replaced only by a complete, verified snapshot. */
+export async function snapshotSaveCommand(
+  destination: string,
+  options: SnapshotSaveOptions,
+  signal?: AbortSignal,
 ): Promise<number> {
-  const status = await readStatus(file, options.keyFile);
-  if (options.output === "json") {
-    const { revision, totalKeys, totalSizeBytes, encrypted } = status;
-    const found = { file, hash: hexHash(status), revision, totalKeys, totalSizeBytes, encrypted };
-    console.log(JSON.stringify(found, undefined, 2));
-  } else {
-    const row = [hexHash(status), String(status.revision), String(status.totalKeys), bytesText(status.totalSizeBytes)];
-    console.log(renderTable(["HASH", "REVISION", "TOTAL KEYS", "TOTAL SIZE"], [row]));
-  }
+  const access = await openAdminAccess(options.dataDir);
+  const pack = await packer(access, options);
+  const member = await newestMember(access);
+  const progress = terminalProgress();
+  if (member.status.leader === 0n) progress.note(`${member.name} has no leader; its data may be out of date`);
+  await using nearby = await scratchIn(isS3Url(destination) ? tmpdir() : dirname(destination));
+  // The plaintext of an encrypted backup stays off the backup medium.
+  await using local = pack && (await scratchIn(access.directory.paths.root));
+  const part = join(nearby.path, "part");
+  const plain = local ? join(local.path, "snapshot.db") : part;
+  const limits = (step: Step) => ({ signal, onProgress: (size: number) => step.detail(bytesText(size)) });
+  let size = await progress.step(
+    `Saving from ${member.name}`,
+    (step) => downloadSnapshot(access, member, plain, limits(step)),
+    bytesText,
+  );
+  const { revision, totalKeys, hash } = await progress.step("Verifying", () => readStatus(plain, {}));
+  if (pack) size = await progress.step("Packing", (step) => writeChunks(part, pack(plain), limits(step)), bytesText);
+  const replaced = isS3Url(destination)
+    ? await progress.step("Uploading", (step) => upload(part, s3Object(destination, options), step, signal))
+    : await publish(part, destination);
+  if (replaced) progress.note(`replaced the existing ${destination}`);
+  console.log(
+    renderTable(
+      ["FILE", "REVISION", "ROWS", "SIZE", "HASH"],
+      [[destination, String(revision), String(totalKeys), bytesText(size), hash]],
+    ),
+  );
   return 0;
 }
 
-export interface SnapshotRestoreOptions {
-  readonly dataDir: string;
-  readonly masters?: number;
-  readonly workers?: number;
-  readonly runtime?: Runtime;
-  readonly basePort?: number;
-  readonly keyFile?: string;
+/** Verifies a snapshot and prints what `etcdutl snapshot status` prints. */
+export async function snapshotStatusCommand(
+  file: string,
+  options: SourceOptions & { readonly output?: "json" },
+  signal?: AbortSignal,
+): Promise<number> {
+  const status = await readStatus(file, options, signal);
+  const row = [status.hash, String(status.revision), String(status.totalKeys), bytesText(status.totalSizeBytes)];
+  console.log(
+    options.output === "json"
+      ? JSON.stringify({ file, ...status }, undefined, 2)
+      : renderTable(["HASH", "REVISION", "TOTAL KEYS", "TOTAL SIZE"], [row]),
+  );
+  return 0;
 }
 
-/**
- * Makes a new cluster's data directory out of a snapshot; everything is checked and written beside it first. A cluster
- * that is there already keeps its old data under another name.
- */
-export async function snapshotRestoreCommand(file: string, options: SnapshotRestoreOptions): Promise<number> {
-  const progress = terminalProgress();
-  const paths = clusterPaths(options.dataDir);
-  const present = await readClusterSpec(paths);
-  if (present !== undefined && (await new SupervisorClient(paths).status()) !== undefined) {
-    throw new CommandFailure(`the cluster in ${paths.root} is running`, {
-      remedy: "end it with `triarch down` first; nothing was changed",
-    });
-  }
-  await progress.step(
-    "Checking the file",
-    () => readStatus(file, options.keyFile),
-    (status) => `revision ${status.revision}, ${status.totalKeys} rows`,
-  );
-  const shape =
-    present === undefined ? undefined : { masters: present.masters.length, workers: present.workers.length };
-  const spec = newClusterSpec({
-    masters: options.masters ?? shape?.masters ?? 3,
-    workers: options.workers ?? shape?.workers ?? 2,
-    runtime:
-      options.runtime ??
-      present?.runtime ??
-      (process.getuid?.() === 0 && process.platform === "linux" ? "docker" : "hollow"),
-    basePort: options.basePort ?? present?.balancedPort ?? 6443,
-  });
-  const staging = clusterPaths(`${paths.root}.restoring`);
-  await rm(staging.root, { recursive: true, force: true });
+export interface SnapshotRestoreOptions extends ClusterRestoreOptions {
+  readonly namespace?: string;
+  readonly dryRun?: boolean;
+}
+
+/** Restores a stopped cluster, or with `--namespace` one namespace of a running cluster. */
+export async function snapshotRestoreCommand(
+  file: string,
+  options: SnapshotRestoreOptions,
+  signal?: AbortSignal,
+): Promise<number> {
+  const { namespace } = options;
   try {
-    await writeClusterSpec(staging, spec);
-    const members = spec.masters.map((one) => ({ name: one.name, peerUrls: [`https://127.0.0.1:${one.peerPort}`] }));
-    for (const master of spec.masters) {
-      await progress.step(
-        `Restoring ${master.name}`,
-        () =>
-          restoreIntoDataDir({
-            ...{ file, dataDir: staging.member(master.name), members, clusterToken: spec.clusterId },
-            ...(options.keyFile === undefined ? {} : { keyFile: options.keyFile }),
-          }),
-        (result) => `${result.rows} rows, revision ${result.snapshotRevision} continues at ${result.revision}`,
-      );
+    if (namespace !== undefined) {
+      const { restoreNamespace } = await import("../restore/restore-namespace.ts");
+      return await restoreNamespace(file, { ...options, namespace }, signal);
     }
-    const kept = await switchDirectories(paths, staging);
-    console.log(`Restored into ${paths.root}; start it with \`triarch up --data-dir ${options.dataDir}\`.`);
-    if (kept !== undefined) console.log(`The data that was there is kept in ${kept}.`);
+    if (options.dryRun === true)
+      throw usageError("--dry-run needs --namespace", "`triarch snapshot check` validates a whole snapshot");
+    const { restoreCluster } = await import("../restore/restore-cluster.ts");
+    console.log(await restoreCluster(file, options, terminalProgress(), signal));
     return 0;
   } catch (error) {
-    await rm(staging.root, { recursive: true, force: true });
-    throw error;
+    throw snapshotFailure(file, error);
   }
 }
 
-/** @returns where the data that was there is now */
-async function switchDirectories(paths: ClusterPaths, staging: ClusterPaths): Promise<string | undefined> {
-  const kept = `${paths.root}.before-restore-${new Date().toISOString().replaceAll(/[:.]/g, "-")}`;
-  try {
-    await rename(paths.root, kept);
-  } catch (error) {
-    if (!isCode(error, "ENOENT")) throw error;
-    await rename(staging.root, paths.root);
-    return undefined;
-  }
-  await rename(staging.root, paths.root);
-  return kept;
+/** Writes a new age key and prints its public half. Never replaces a file. */
+export async function snapshotKeygenCommand(file: string): Promise<number> {
+  if (existsSync(file))
+    throw new CommandFailure(`${file} exists`, { remedy: "choose another name; backups may depend on that key" });
+  const { content, recipient } = await generateAgeKey();
+  await writeFile(file, content, { flag: "wx", mode: 0o600, flush: true });
+  await syncPath(dirname(file));
+  console.log(recipient);
+  return 0;
 }
 
-async function copySnapshot(
-  url: string,
-  tls: Awaited<ReturnType<typeof etcdTls>>,
-  file: string,
-  onProgress: (sizeBytes: number) => void,
-): Promise<number> {
-  const client = connectEtcd({ url, tls });
-  const out = await open(file, "w", 0o600);
-  let size = 0;
-  try {
-    for await (const chunk of client.snapshot()) {
-      await out.write(chunk);
-      size += chunk.length;
-      onProgress(size);
-    }
-    await out.sync();
-    return size;
-  } finally {
-    await out.close();
-    await client.close();
+/** @returns undefined if the snapshot is saved as it is */
+async function packer(
+  { directory }: AdminAccess,
+  { bundle, compress, keyFile, recipient = [] }: SnapshotSaveOptions,
+): Promise<((file: string) => Chunks) | undefined> {
+  const recipients = [...recipient, ...(keyFile === undefined ? [] : await recipientsOf(keyFile))];
+  const content = (file: string): Chunks => (compress ? gzipped(chunksOf(file)) : chunksOf(file));
+  if (recipients.length === 0) {
+    if (!bundle) return compress ? content : undefined;
+    throw usageError(
+      "a bundle contains the cluster's keys and must be encrypted",
+      "pass --key-file or --recipient; `triarch snapshot keygen FILE` creates a key",
+    );
   }
+  const encrypt = await ageEncrypter(recipients);
+  const attachments = bundle && (await collectAttachments(directory));
+  return (file) => encrypt(attachments ? gzipped(bundleArchive(file, attachments)) : content(file));
 }
 
-/** Checks everything: checksum, tree, rows. */
-async function readStatus(file: string, keyFile?: string): Promise<SnapshotStatus & { readonly encrypted: boolean }> {
-  const source = await openSnapshotSource(file, keyFile).catch((error: unknown) => {
-    throw new CommandFailure(`cannot read ${file}: ${messageOf(error)}`, { cause: error });
+function scratchIn(folder: string): ReturnType<typeof mkdtempDisposable> {
+  return mkdtempDisposable(join(folder, ".triarch-save-")).catch((error: unknown) => {
+    throw new CommandFailure(`cannot write to ${folder}: ${messageOf(error)}`, { cause: error });
   });
-  try {
-    const status = await snapshotStatus(source, createHash("sha256"));
-    await checkRestorable(await openBbolt(source));
-    return { ...status, encrypted: source.encrypted };
-  } catch (error) {
-    if (!(error instanceof BboltError || error instanceof EncryptionError)) throw error;
-    throw new CommandFailure(`${file} is not a good snapshot: ${error.message}`, {
-      remedy: "nothing was changed; try another snapshot",
-      cause: error,
-    });
-  } finally {
-    await source.close();
-  }
 }
 
-function hexHash(status: SnapshotStatus): string {
-  return status.hash.toString(16).padStart(8, "0");
+/** @returns whether a file was replaced */
+async function publish(part: string, destination: string): Promise<boolean> {
+  const replaced = existsSync(destination);
+  await syncPath(part);
+  await rename(part, destination);
+  await syncPath(dirname(destination));
+  return replaced;
+}
+
+/** @returns whether an object was replaced */
+async function upload(
+  file: string,
+  { location, name }: ReturnType<typeof s3Object>,
+  step: Step,
+  signal?: AbortSignal,
+): Promise<boolean> {
+  using folder = await openS3Folder(location, signal);
+  const replaced = (await folder.list({ startingWith: name })).some((object) => object.name === name);
+  await folder.upload(name, file, (size) => step.detail(bytesText(size)));
+  return replaced;
+}
+
+async function readStatus(file: string, options: SourceOptions, signal?: AbortSignal) {
+  await using snapshot = await openSnapshot(file, options, { signal });
+  try {
+    const status = await snapshotStatus(snapshot.source, undefined);
+    await checkRestorable(snapshot.reader);
+    return {
+      ...status,
+      hash: status.hash.toString(16).padStart(8, "0"),
+      encrypted: snapshot.encrypted,
+      bundle: snapshot.attachments.size > 0,
+    };
+  } catch (error) {
+    throw snapshotFailure(file, error);
+  }
 }

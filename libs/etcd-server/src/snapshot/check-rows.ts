@@ -1,13 +1,15 @@
 /**
  * Whether the rows of a snapshot file can be served, before anything is written: the file's checksum and its tree say
- * only that it is what somebody wrote.
+ * only that it is intact.
  */
-import { hex } from "@triarch/base";
+import { hex, utf8Text } from "@triarch/base";
 import { BboltError, type BboltReader } from "@triarch/bbolt";
 import { KeyValue } from "@triarch/etcd-proto";
 import { decodeLeaseRow } from "@triarch/lease";
 import { decodeRevisionKey } from "@triarch/mvcc";
 import { pause } from "../server/pause.ts";
+
+const pagesPerPause = 64;
 
 export interface CheckedRows {
   /** Of the last row, or of the compaction if that is later. */
@@ -16,17 +18,25 @@ export interface CheckedRows {
   readonly rows: number;
 }
 
+/** Receives every version of every key, oldest first. The value is a view; a deletion has none. */
+export type RowVisitor = (key: string, value: Uint8Array | undefined) => void;
+
 /** Reads every bucket to its end. @param compactRevision -1: never compacted. @throws BboltError "corrupt" */
-export async function checkRows(reader: BboltReader, compactRevision: number): Promise<CheckedRows> {
+export async function checkRows(
+  reader: BboltReader,
+  compactRevision: number,
+  visit?: RowVisitor,
+): Promise<CheckedRows> {
   let revision = Math.max(1, compactRevision);
   let count = 0;
+  let pages = 0;
   for (const bucket of reader.bucketNames) {
     for await (const rows of reader.rows(bucket)) {
-      await pause();
+      if (++pages % pagesPerPause === 0) await pause();
       for (const [key, value] of rows) {
         if (bucket === "lease") checkLease(key, value);
         if (bucket !== "key") continue;
-        const main = checkKeyRow(key, value);
+        const main = checkKeyRow(key, value, visit);
         // Each write leaves a row, and a compaction removes none after its own revision.
         if (main > revision + 1) throw corrupt(key, `revisions ${revision + 1} to ${main - 1} are missing before it`);
         revision = Math.max(revision, main);
@@ -38,11 +48,12 @@ export async function checkRows(reader: BboltReader, compactRevision: number): P
 }
 
 /** @returns its revision */
-function checkKeyRow(key: Uint8Array, value: Uint8Array): number {
+function checkKeyRow(key: Uint8Array, value: Uint8Array, visit: RowVisitor | undefined): number {
   const at = decodeRevisionKey(key);
   if (at === undefined || at.main < 1) throw corrupt(key, "its key is no revision");
   const kv = decoded(key, () => KeyValue.decode(value));
   if (kv.key.length === 0) throw corrupt(key, "it names no key");
+  visit?.(utf8Text(kv.key), at.tombstone ? undefined : kv.value);
   if (at.tombstone) return at.main;
   if (kv.modRevision !== at.main) throw corrupt(key, `it says that it is of revision ${kv.modRevision}`);
   if (kv.createRevision < 1 || kv.createRevision > at.main || kv.version < 1) {

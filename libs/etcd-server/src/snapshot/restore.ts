@@ -1,15 +1,16 @@
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { mkdir, rename, rm } from "node:fs/promises";
-import { equalBytes } from "@triarch/base";
+import { equalBytes, utf8Text } from "@triarch/base";
 import { BboltError, openBbolt, verifyTrailer, type BboltReader } from "@triarch/bbolt";
+import { KeyValue } from "@triarch/etcd-proto";
 import { decodeRevisionKey, encodeRevisionKey } from "@triarch/mvcc";
 import { buckets, openLevelStore, type Bucket, type BucketRow, type LevelStore } from "@triarch/store-level";
 import { Membership, memberRow, type InitialMember } from "../members/membership.ts";
 import { memberDataDir } from "../server/data-dir.ts";
 import { metaKeys } from "../server/meta-keys.ts";
-import { pause } from "../server/pause.ts";
-import { checkRows, type CheckedRows } from "./check-rows.ts";
+import { storageVersion } from "../server/limits.ts";
+import { checkRows, type CheckedRows, type RowVisitor } from "./check-rows.ts";
 import { openSnapshotSource } from "./snapshot-source.ts";
 
 /** More revisions than a cluster makes between a snapshot and the disaster, so that no client has seen a later one. */
@@ -22,10 +23,10 @@ export interface RestoreOptions {
   readonly dataDir: string;
   /** All members of the new cluster; each restores from the same file. */
   readonly members: readonly InitialMember[];
-  /** A token the old cluster did not have: it makes the cluster and all members new ones, which the old ones refuse. */
+  /** A token the old cluster did not have: it makes the cluster and all members new ones, which the old ones reject. */
   readonly clusterToken: string;
   /**
-   * Revisions to skip. All history is also marked compacted, so that every watcher lists anew instead of missing what
+   * Revisions to skip. All history is also marked compacted, so that every watcher relists instead of missing what
    * was undone. Default `restoreRevisionBumpDefault`; 0: neither.
    */
   readonly bumpRevision?: number;
@@ -33,7 +34,19 @@ export interface RestoreOptions {
   readonly skipHashCheck?: boolean;
   /** For an encrypted file. */
   readonly keyFile?: string;
+  readonly review?: RowReview;
+  /** Called after each batch with the number of rows written. It may throw to cancel. */
+  readonly onProgress?: (rows: number) => void;
 }
+
+/** Lets the caller inspect the content before anything is written. */
+export interface RowReview {
+  readonly visit: RowVisitor;
+  /** Called after the last row. Throws to reject the file. @returns the keys to omit, which needs a revision bump */
+  readonly finish: () => ReadonlySet<string>;
+}
+
+type WriteOptions = RestoreOptions & { readonly omitted: ReadonlySet<string> };
 
 export interface RestoreResult {
   /** Of the restored store. */
@@ -45,7 +58,7 @@ export interface RestoreResult {
 
 /** What the new cluster does not take over: who the old members were, and their alarms. */
 const bucketsLeft: readonly Bucket[] = ["meta", "members", "members_removed", "cluster", "alarm"];
-const writeBatchBytes = 1024 * 1024;
+const writeBatchBytes = 2 * 1024 * 1024;
 
 /**
  * Writes a fresh member directory from a snapshot file. The log starts empty, with the initial members, when the member
@@ -65,14 +78,16 @@ export async function restoreIntoDataDir(options: RestoreOptions): Promise<Resto
   try {
     if (options.skipHashCheck !== true) await verifyTrailer(source, createHash("sha256"));
     const reader = await openBbolt(source);
-    const { revision } = await checkRestorable(reader);
+    const { revision } = await checkRestorable(reader, options.review?.visit);
+    const omitted = options.review?.finish() ?? new Set<string>();
     const bump = options.bumpRevision ?? restoreRevisionBumpDefault;
     if (!Number.isSafeInteger(bump) || bump < 0 || !Number.isSafeInteger(revision + bump)) {
       throw new RangeError(`revisions cannot go on at ${revision} + ${bump}`);
     }
+    if (bump === 0 && omitted.size > 0) throw new RangeError("keys can be omitted only with a revision bump");
     await mkdir(dir.root, { recursive: true, mode: 0o700 });
     try {
-      const result = await writeDatabase(reader, dir.incoming, options);
+      const result = await writeDatabase(reader, dir.incoming, { ...options, omitted });
       await rename(dir.incoming, dir.database);
       return result;
     } catch (error) {
@@ -85,15 +100,29 @@ export async function restoreIntoDataDir(options: RestoreOptions): Promise<Resto
 }
 
 /** Reads the whole file. @throws BboltError saying why it cannot be restored */
-export async function checkRestorable(reader: BboltReader): Promise<CheckedRows> {
+export async function checkRestorable(reader: BboltReader, visit?: RowVisitor): Promise<CheckedRows> {
   if (!reader.bucketNames.includes("key")) {
     throw new BboltError("corrupt", 'it has no "key" bucket, so it is no etcd snapshot');
   }
+  await requireKnownSchema(reader);
   const { scheduled, finished } = await compactRevisions(reader);
-  return checkRows(reader, Math.max(revisionOf(scheduled), revisionOf(finished)));
+  return checkRows(reader, Math.max(revisionOf(scheduled), revisionOf(finished)), visit);
 }
 
-async function writeDatabase(reader: BboltReader, directory: string, options: RestoreOptions): Promise<RestoreResult> {
+/** etcd records its schema version from 3.6 on. */
+async function requireKnownSchema(reader: BboltReader): Promise<void> {
+  const row = await findRow(reader, "meta", metaKeys.storageVersion);
+  if (row === undefined) return;
+  const rank = (version: string): number => parseInt(version) * 1_000 + Number(version.split(".")[1]);
+  if (rank(utf8Text(row)) <= rank(storageVersion)) return;
+  const found = JSON.stringify(utf8Text(row.subarray(0, 32)));
+  throw new BboltError(
+    "corrupt",
+    `its storage version is ${found}, and the newest supported is ${storageVersion}; convert it with etcdutl migrate`,
+  );
+}
+
+async function writeDatabase(reader: BboltReader, directory: string, options: WriteOptions): Promise<RestoreResult> {
   const level = await openLevelStore({ directory });
   try {
     return await fillDatabase(reader, level, options);
@@ -102,14 +131,14 @@ async function writeDatabase(reader: BboltReader, directory: string, options: Re
   }
 }
 
-async function fillDatabase(reader: BboltReader, level: LevelStore, options: RestoreOptions): Promise<RestoreResult> {
+async function fillDatabase(reader: BboltReader, level: LevelStore, options: WriteOptions): Promise<RestoreResult> {
   const members = Membership.initial(options.members, options.clusterToken).list();
   await level.write(members.map((member) => ({ bucket: "members", ...memberRow(member) })));
   let snapshotRevision = 1;
   let rows = 0;
   for (const bucket of buckets) {
     if (bucketsLeft.includes(bucket) || !reader.bucketNames.includes(bucket)) continue;
-    rows += await copyBucket(reader, bucket, level, (key) => {
+    rows += await copyBucket(reader, bucket, level, options, (key) => {
       if (bucket === "key") snapshotRevision = decodeRevisionKey(key)?.main ?? snapshotRevision;
     });
   }
@@ -130,24 +159,31 @@ async function copyBucket(
   reader: BboltReader,
   bucket: Bucket,
   level: LevelStore,
+  { omitted, onProgress }: WriteOptions,
   onKey: (key: Uint8Array) => void,
 ): Promise<number> {
   let batch: BucketRow[] = [];
   let batchBytes = 0;
   let count = 0;
+  let writing = Promise.resolve();
   for await (const rows of reader.rows(bucket)) {
     for (const [key, value] of rows) {
       onKey(key);
+      if (bucket === "key" && omitted.size > 0 && omitted.has(utf8Text(KeyValue.decode(value).key))) continue;
       batch.push({ bucket, key, value });
       batchBytes += key.length + value.length;
       count += 1;
     }
     if (batchBytes < writeBatchBytes) continue;
-    await level.write(batch);
-    await pause();
+    await writing;
+    onProgress?.(count);
+    // The next batch is read while this one is synced.
+    writing = level.write(batch);
+    writing.catch(() => undefined);
     batch = [];
     batchBytes = 0;
   }
+  await writing;
   await level.write(batch);
   return count;
 }

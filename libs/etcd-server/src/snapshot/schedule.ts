@@ -2,6 +2,7 @@
  * Snapshots by schedule, as decisions without effects: when the next one is due, how files are called, which old ones
  * go. The schedule and the last result are two keys of the store itself, so every master knows them, whoever leads.
  */
+import { parseS3Location, type S3Location } from "@triarch/backup";
 import { utf8, utf8Text } from "@triarch/base";
 
 export const snapshotScheduleKey = "/triarch/snapshots/schedule";
@@ -17,6 +18,10 @@ export interface SnapshotSchedule {
   readonly keepAgeMs?: number;
   /** Absolute; with it files are encrypted. It must be there on every master. */
   readonly keyFile?: string;
+  /** Files are compressed with gzip, before any encryption. */
+  readonly compress?: boolean;
+  /** Files are also uploaded here, with the same retention. */
+  readonly s3?: S3Location;
 }
 
 export interface LastSnapshot {
@@ -39,7 +44,7 @@ export const intervalMsMin = 10_000;
 /** After a failure the next try comes so much later, or after the interval if that is shorter. */
 export const retryAfterFailureMs = 60_000;
 
-/** @throws RangeError saying what is wrong */
+/** @throws RangeError | BackupError saying what is wrong */
 export function checkSchedule(schedule: SnapshotSchedule): SnapshotSchedule {
   const { intervalMs, directory, keepCount, keepAgeMs, keyFile } = schedule;
   const wrong = (what: string): never => {
@@ -54,6 +59,7 @@ export function checkSchedule(schedule: SnapshotSchedule): SnapshotSchedule {
     wrong("snapshots must be kept for at least one interval");
   }
   if (keyFile !== undefined && !keyFile.startsWith("/")) wrong("the key file must be an absolute path");
+  if (schedule.s3 !== undefined) parseS3Location(schedule.s3);
   return schedule;
 }
 
@@ -84,7 +90,11 @@ export function decodeLast(value: Uint8Array | undefined): LastSnapshot | undefi
 /** @returns when the next snapshot is due; with none so far that is at once */
 export function nextDueMs({ intervalMs }: SnapshotSchedule, last: LastSnapshot | undefined): number {
   if (last === undefined) return 0;
-  return last.atMs + (last.error === undefined ? intervalMs : Math.min(intervalMs, retryAfterFailureMs));
+  // A failed upload waits for the next run: a new file every minute would rotate out the older ones.
+  return (
+    last.atMs +
+    (last.error === undefined || last.file !== undefined ? intervalMs : Math.min(intervalMs, retryAfterFailureMs))
+  );
 }
 
 export interface SavedSnapshot {
@@ -94,12 +104,12 @@ export interface SavedSnapshot {
   readonly encrypted: boolean;
 }
 
-const namePattern = /^triarch-(\d{4})(\d{2})(\d{2})T(\d{2})(\d{2})(\d{2})Z-r(\d{1,16})\.db(\.sealed)?$/;
+const namePattern = /^triarch-(\d{4})(\d{2})(\d{2})T(\d{2})(\d{2})(\d{2})Z-r(\d{1,16})\.db(?:\.gz)?(\.sealed)?$/;
 
 /** In the order of time, too. */
-export function snapshotName({ atMs, revision, encrypted }: Omit<SavedSnapshot, "name">): string {
+export function snapshotName({ atMs, revision, encrypted }: Omit<SavedSnapshot, "name">, compressed = false): string {
   const time = new Date(atMs).toISOString().replaceAll(/[-:]|\.\d+/g, "");
-  return `triarch-${time}-r${revision}.db${encrypted ? ".sealed" : ""}`;
+  return `triarch-${time}-r${revision}.db${compressed ? ".gz" : ""}${encrypted ? ".sealed" : ""}`;
 }
 
 /** @returns undefined for a file that is not ours: it is never touched */

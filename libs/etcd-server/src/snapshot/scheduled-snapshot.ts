@@ -3,10 +3,11 @@
  * restored into a scratch directory and hashed there like the running store; until then it is a `.part` that the next
  * run, or a failure, removes.
  */
-import { mkdir, open, readdir, rename, rm, statfs } from "node:fs/promises";
+import { mkdir, readdir, rename, rm, statfs } from "node:fs/promises";
 import { join } from "node:path";
+import { gzipped, syncPath, writeChunks } from "@triarch/backup";
 import type { SnapshotFile } from "../server/etcd-server.ts";
-import { readSnapshotKey, sealed, sealedSizeBytes } from "./encryption.ts";
+import { readSnapshotKey, sealed } from "./encryption.ts";
 import { expired, parseSnapshotName, snapshotName, type SnapshotSchedule } from "./schedule.ts";
 import { verifyInWorker, type VerifyResult } from "./verify-snapshot.ts";
 
@@ -40,23 +41,23 @@ export async function takeScheduledSnapshot(options: {
   readonly signal: AbortSignal;
 }): Promise<TakenSnapshot> {
   const { schedule, store, member, atMs, signal } = options;
-  const { directory, keyFile } = schedule;
+  const { directory, keyFile, compress: compressed = false } = schedule;
   await mkdir(directory, { recursive: true, mode: 0o700 });
   const part = join(directory, `.triarch-${member}.part`);
   const scratchDir = join(directory, `.triarch-${member}.scratch`);
   const hashing = store.hashKv();
   hashing.catch(() => undefined); // looked at below
   try {
-    const sizeBytes = await write(part, directory, await store.snapshot(), keyFile, signal);
+    const sizeBytes = await write(part, schedule, await store.snapshot(), signal);
     const live = await hashing;
     const { hashRevision: revision, compactRevision } = live;
-    const request = { file: part, keyFile, scratchDir, revision, compactRevision };
+    const request = { file: part, keyFile, compressed, scratchDir, revision, compactRevision };
     const verified = await verifyInWorker(request, signal);
     requireEqual(live.hash, verified, revision);
-    const name = snapshotName({ atMs, revision: verified.revision, encrypted: keyFile !== undefined });
+    const name = snapshotName({ atMs, revision: verified.revision, encrypted: keyFile !== undefined }, compressed);
     const file = join(directory, name);
     await rename(part, file);
-    await syncDirectory(directory);
+    await syncPath(directory);
     const removed = expired(await readdir(directory), schedule, atMs);
     for (const old of removed) await rm(join(directory, old), { force: true });
     return { file, revision: verified.revision, sizeBytes, hash: verified.hash, removed };
@@ -72,37 +73,25 @@ export async function savedSnapshots(directory: string) {
     if (error.code === "ENOENT") return [];
     throw error;
   });
-  const saved = names.map(parseSnapshotName).filter((one) => one !== undefined);
+  const saved = names.map(parseSnapshotName).filter((snapshot) => snapshot !== undefined);
   return saved.sort((left, right) => right.atMs - left.atMs || right.revision - left.revision);
 }
 
 /** @returns bytes written */
 async function write(
   part: string,
-  directory: string,
+  { directory, keyFile, compress }: SnapshotSchedule,
   snapshot: SnapshotFile,
-  keyFile: string | undefined,
   signal: AbortSignal,
 ): Promise<number> {
   const { chunks } = snapshot;
   try {
     const key = keyFile === undefined ? undefined : await readSnapshotKey(keyFile);
-    const expectedBytes = key === undefined ? snapshot.sizeBytes : sealedSizeBytes(snapshot.sizeBytes);
-    await requireSpace(directory, expectedBytes);
-    const out = await open(part, "w", 0o600);
-    try {
-      let sizeBytes = 0;
-      for await (const chunk of key === undefined ? chunks : sealed(chunks, key)) {
-        signal.throwIfAborted();
-        await out.writeFile(chunk);
-        sizeBytes += chunk.length;
-      }
-      if (sizeBytes !== expectedBytes) throw new Error(`${sizeBytes} bytes were written in place of ${expectedBytes}`);
-      await out.sync();
-      return sizeBytes;
-    } finally {
-      await out.close();
-    }
+    await requireSpace(directory, snapshot.sizeBytes);
+    const content = compress === true ? gzipped(chunks) : chunks;
+    const sizeBytes = await writeChunks(part, key === undefined ? content : sealed(content, key), { signal });
+    await syncPath(part);
+    return sizeBytes;
   } finally {
     await chunks.return?.();
   }
@@ -121,15 +110,6 @@ function requireEqual(hash: number, verified: VerifyResult, revision: number): v
   if (hash === verified.hash) return;
   throw new Error(
     `the snapshot does not hold what the store holds at revision ${revision} (hash ${verified.hash}, not ${hash}); ` +
-      "it was thrown away. Compare the members' hashes: etcdctl endpoint hashkv --cluster.",
+      "it was discarded. Compare the members' hashes: etcdctl endpoint hashkv --cluster.",
   );
-}
-
-async function syncDirectory(directory: string): Promise<void> {
-  const folder = await open(directory, "r");
-  try {
-    await folder.sync();
-  } finally {
-    await folder.close();
-  }
 }

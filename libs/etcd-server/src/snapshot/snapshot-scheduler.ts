@@ -14,6 +14,7 @@ import {
   type SnapshotSchedule,
 } from "./schedule.ts";
 import { takeScheduledSnapshot, type SnapshotStore } from "./scheduled-snapshot.ts";
+import { uploadSnapshots } from "./upload.ts";
 
 const lookIntervalMs = 1_000;
 /** A run that takes longer is called off and counts as failed. */
@@ -51,15 +52,15 @@ export class SnapshotScheduler {
     this.#options = options;
     this.#timer = setInterval(() => this.look(), lookIntervalMs);
     this.#stopLeaderWatch = options.consensus.onLeaderChange(() => {
-      if (!options.consensus.isLeader) this.#run?.abort.abort(new Error("this member leads no longer"));
+      if (!options.consensus.isLeader) this.#run?.abort.abort(new Error("leadership lost"));
     });
   }
 
-  /** Calls off what is under way. */
+  /** Cancels a snapshot in progress. */
   async close(): Promise<void> {
     clearInterval(this.#timer);
     this.#stopLeaderWatch();
-    this.#run?.abort.abort(new Error("the store stops"));
+    this.#run?.abort.abort(new Error("the store is stopping"));
     await this.#run?.ended;
   }
 
@@ -94,21 +95,23 @@ export class SnapshotScheduler {
     const atMs = clock.nowMs();
     const startMs = clock.monotonicMs();
     const base = (): { atMs: number; member: string; durationMs: number } => ({
-      ...{ atMs, member: name },
+      atMs,
+      member: name,
       durationMs: Math.round(clock.monotonicMs() - startMs),
     });
     const bounded = AbortSignal.any([signal, AbortSignal.timeout(runMsMax)]);
-    let last: LastSnapshot;
+    let last: LastSnapshot | undefined;
     try {
       const taken = await takeScheduledSnapshot({ schedule, store, member: name, atMs, signal: bounded });
       const { file, revision, sizeBytes, hash } = taken;
       last = { ...base(), file, revision, sizeBytes, hash, goodAtMs: atMs };
       logger.info({ ...last, removed: taken.removed }, "snapshot saved and verified");
+      await uploadSnapshots(schedule, atMs, bounded);
     } catch (error) {
-      if (signal.aborted) return logger.info({ reason: String(signal.reason) }, "a snapshot was called off");
+      if (signal.aborted) return logger.info({ reason: String(signal.reason) }, "scheduled snapshot cancelled");
       const text = error instanceof Error ? error.message : String(error);
       const goodAtMs = before?.goodAtMs;
-      last = { ...base(), error: text, ...(goodAtMs === undefined ? {} : { goodAtMs }) };
+      last = { ...(goodAtMs === undefined ? {} : { goodAtMs }), ...last, ...base(), error: text };
       logger.error({ error: text, directory: schedule.directory }, "the scheduled snapshot failed");
     }
     await this.#remember(last);

@@ -1,5 +1,6 @@
 /** A snapshot file to read from, plain or encrypted. */
 import { open, type FileHandle } from "node:fs/promises";
+import type { Chunks } from "@triarch/backup";
 import type { ByteSource } from "@triarch/bbolt";
 import { EncryptionError, isSealed, readSnapshotKey, sealedKeyId, unsealed } from "./encryption.ts";
 
@@ -21,7 +22,7 @@ export async function openSnapshotSource(file: string, keyFile?: string): Promis
     if (keyFile === undefined) {
       throw new EncryptionError(
         "keyFile",
-        `${file} is encrypted with key ${await sealedKeyId(source)}: say --key-file`,
+        `${file} is encrypted with key ${await sealedKeyId(source)}: pass --key-file`,
       );
     }
     return { ...(await unsealed(source, await readSnapshotKey(keyFile))), encrypted: true, close };
@@ -31,14 +32,37 @@ export async function openSnapshotSource(file: string, keyFile?: string): Promis
   }
 }
 
+/** The decrypted content of a `.sealed` file. */
+export async function* unsealFile(file: string, keyFile: string | undefined): Chunks {
+  const source = await openSnapshotSource(file, keyFile);
+  try {
+    for (let offset = 0; offset < source.sizeBytes; offset += blockBytes) yield await source.read(offset, blockBytes);
+  } finally {
+    await source.close();
+  }
+}
+
+const blockBytes = 256 * 1024;
+const cachedBlocksMax = 16;
+
+/** Pages are mostly read in file order, so they are served from a few large blocks. */
 async function fileSource(file: FileHandle): Promise<ByteSource> {
   const { size } = await file.stat();
+  const blocks = new Map<number, Uint8Array>();
+  const readRange = async (offset: number, length: number): Promise<Uint8Array> => {
+    const buffer = new Uint8Array(Math.max(0, Math.min(length, size - offset)));
+    const { bytesRead } = await file.read(buffer, 0, buffer.length, offset);
+    return buffer.subarray(0, bytesRead);
+  };
   return {
     sizeBytes: size,
     read: async (offset, length) => {
-      const buffer = new Uint8Array(Math.max(0, Math.min(length, size - offset)));
-      const { bytesRead } = await file.read(buffer, 0, buffer.length, offset);
-      return buffer.subarray(0, bytesRead);
+      const within = offset % blockBytes;
+      if (within + length > blockBytes) return readRange(offset, length);
+      const block = blocks.get(offset - within) ?? (await readRange(offset - within, blockBytes));
+      blocks.set(offset - within, block);
+      if (blocks.size > cachedBlocksMax) blocks.delete(blocks.keys().next().value ?? 0);
+      return block.subarray(within, within + length);
     },
   };
 }

@@ -4,6 +4,7 @@
  */
 import { rm } from "node:fs/promises";
 import { Worker } from "node:worker_threads";
+import { unpackSnapshot } from "@triarch/backup";
 import { systemClock } from "@triarch/base";
 import { Lessor } from "@triarch/lease";
 import { decodeRevisionKey, openMvccStore } from "@triarch/mvcc";
@@ -12,10 +13,12 @@ import { memberDataDir } from "../server/data-dir.ts";
 import { metaKeys } from "../server/meta-keys.ts";
 import { pause } from "../server/pause.ts";
 import { restoreIntoDataDir } from "./restore.ts";
+import { unsealFile } from "./snapshot-source.ts";
 
 export interface VerifyRequest {
   readonly file: string;
   readonly keyFile: string | undefined;
+  readonly compressed?: boolean;
   /** Emptied before and removed after. */
   readonly scratchDir: string;
   /** Hash what was there at this revision, as after a compaction to `compactRevision` (-1: none). */
@@ -36,7 +39,7 @@ export async function verifySnapshot(request: VerifyRequest): Promise<VerifyResu
   await rm(scratchDir, { recursive: true, force: true });
   try {
     const restored = await restoreIntoDataDir({
-      file,
+      file: request.compressed ? (await unpackSnapshot(file, { scratchDir, keyFile, unseal: unsealFile })).file : file,
       dataDir: scratchDir,
       members: [{ name: "scratch", peerUrls: ["http://127.0.0.1:0"] }],
       clusterToken: "scratch",
@@ -83,7 +86,7 @@ export async function verifyInWorker(request: VerifyRequest, signal: AbortSignal
         else resolve(message);
       });
       worker.once("error", reject);
-      worker.once("exit", () => reject(new Error(signal.aborted ? "called off" : "the verifying thread ended")));
+      worker.once("exit", () => reject(new Error(signal.aborted ? "cancelled" : "the verification thread exited")));
     });
   } finally {
     signal.removeEventListener("abort", abort);

@@ -1,0 +1,184 @@
+// `triarch snapshot get`, `diff` and `check`. None of them changes anything.
+import { hash } from "node:crypto";
+import { stringify } from "yaml";
+import { apiVersionOf, convertToVersion } from "@triarch/api";
+import { objectAt, type JsonObject, type JsonValue } from "@triarch/apimachinery";
+import { CommandFailure } from "../errors.ts";
+import { renderTable } from "../output/table.ts";
+import { diffObjects, type FieldChange } from "../restore/object-diff.ts";
+import {
+  belongsTo,
+  openObjects,
+  resolveResource,
+  type ObjectRow,
+  type ObjectSourceOptions,
+  type SnapshotObjects,
+} from "../restore/snapshot-objects.ts";
+import { metadataField, namespaceOfKey, qualifiedName, type KeyResource } from "../restore/stored-objects.ts";
+
+export interface SnapshotObjectOptions extends ObjectSourceOptions {
+  readonly namespace?: string;
+  readonly output?: "json" | "yaml" | "name";
+  readonly all?: boolean;
+  readonly exitCode?: boolean;
+}
+
+/** Prints the readable objects, and exits with 1 if some were unreadable. */
+export async function snapshotGetCommand(
+  file: string,
+  type: string,
+  name: string | undefined,
+  options: SnapshotObjectOptions,
+  signal?: AbortSignal,
+): Promise<number> {
+  await using snapshot = await openObjects(file, options, signal);
+  const resource = await resolveResource(snapshot, type);
+  const scope = resource.namespaced && options.namespace !== undefined ? `${options.namespace}/` : "";
+  const select = (key: string): boolean =>
+    key.startsWith(`${resource.storagePrefix}/${scope}`) && (name === undefined || key.endsWith(`/${name}`));
+  const found: (readonly [string, JsonObject])[] = [];
+  let exitCode = 0;
+  for await (const { key, modRevision, decode } of snapshot.rows(select)) {
+    const stored = decode();
+    if (typeof stored === "string") {
+      console.error(`cannot read ${JSON.stringify(key)}: ${stored}`);
+      exitCode = 1;
+      continue;
+    }
+    const object = resource.custom === undefined ? convertToVersion(stored, apiVersionOf(resource)) : stored;
+    found.push([
+      key,
+      { ...object, metadata: { ...objectAt(object, "metadata"), resourceVersion: String(modRevision) } },
+    ]);
+  }
+  if (name !== undefined && found.length === 0 && exitCode === 0)
+    throw new CommandFailure(`${qualifiedName(resource)} "${name}" not found in ${file}`);
+  const items = found.sort(([left], [right]) => (left < right ? -1 : 1)).map(([, object]) => object);
+  const document = name !== undefined && items.length === 1 ? items[0] : { apiVersion: "v1", kind: "List", items };
+  const columns = [...(resource.namespaced ? ["namespace"] : []), "name", "creationTimestamp"];
+  const formats = {
+    json: () => JSON.stringify(document, undefined, 2),
+    yaml: () => stringify(document, { version: "1.1", aliasDuplicateObjects: false }).slice(0, -1),
+    name: () => items.map((item) => `${qualifiedName(resource)}/${metadataField(item, "name")}`).join("\n"),
+    table: () =>
+      renderTable(
+        ["NAMESPACE", "NAME", "CREATED"].slice(-columns.length),
+        items.map((item) => columns.map((column) => metadataField(item, column))),
+      ),
+  };
+  console.log(formats[options.output ?? "table"]());
+  return exitCode;
+}
+
+/** Exits with 1 if a row cannot be served. */
+export async function snapshotCheckCommand(
+  file: string | undefined,
+  options: SnapshotObjectOptions,
+  signal?: AbortSignal,
+): Promise<number> {
+  await using snapshot = await openObjects(file, options, signal);
+  const unreadable = [];
+  let objects = 0;
+  for await (const { key, decode } of snapshot.rows()) {
+    objects += 1;
+    const reason = decode();
+    if (typeof reason === "string") unreadable.push({ key, reason });
+  }
+  const lines = [
+    ...unreadable.map(({ key, reason }) => `${JSON.stringify(key)}: ${reason}`),
+    `${objects} objects, ${unreadable.length} unreadable.`,
+  ];
+  if (unreadable.length > 0) {
+    lines.push(
+      file === undefined
+        ? "To delete one: source etcd.env of the data directory, then `etcdctl del KEY`."
+        : "`triarch snapshot restore --drop-unreadable` omits them.",
+    );
+  }
+  console.log(options.output === "json" ? JSON.stringify({ objects, unreadable }, undefined, 2) : lines.join("\n"));
+  return unreadable.length > 0 ? 1 : 0;
+}
+
+interface Difference {
+  readonly change: "added" | "deleted" | "changed";
+  readonly resource: string;
+  readonly namespace: string;
+  readonly name: string;
+  /** Absent if a side is missing or unreadable. */
+  readonly fields: readonly FieldChange[] | undefined;
+}
+
+/** Prints what changed from `file` to `other`, or to the running cluster. */
+export async function snapshotDiffCommand(
+  file: string,
+  other: string | undefined,
+  options: SnapshotObjectOptions,
+  signal?: AbortSignal,
+): Promise<number> {
+  await using before = await openObjects(file, options, signal);
+  await using after = await openObjects(other, options, signal);
+  const { all = false, namespace } = options;
+  const select = (key: string, resource: KeyResource): boolean =>
+    (all || (resource.kind !== "Event" && resource.kind !== "Lease")) &&
+    (namespace === undefined || belongsTo(namespace, key, resource));
+  const differences = (await compare({ before, after }, select)).sort((left, right) =>
+    titleOf(left) < titleOf(right) ? -1 : 1,
+  );
+  console.log(
+    options.output === "json"
+      ? JSON.stringify(differences, undefined, 2)
+      : differences.map(renderDifference).join("\n") || "No differences.",
+  );
+  return options.exitCode === true && differences.length > 0 ? 1 : 0;
+}
+
+/** Only objects whose stored bytes differ are decoded and held in memory. */
+async function compare(
+  { before, after }: Record<"before" | "after", SnapshotObjects>,
+  select: (key: string, resource: KeyResource) => boolean,
+): Promise<Difference[]> {
+  const digests = new Map<string, string>();
+  for await (const { key, value } of before.rows(select)) digests.set(key, hash("sha256", value));
+  const differences: Difference[] = [];
+  const rewritten = new Map<string, JsonObject | string>();
+  for await (const row of after.rows(select)) {
+    if (!digests.has(row.key)) differences.push(differenceOf("added", row));
+    else if (digests.get(row.key) === hash("sha256", row.value)) digests.delete(row.key);
+    else rewritten.set(row.key, row.decode());
+  }
+  for await (const row of before.rows((key) => digests.has(key))) {
+    const [old, current] = [row.decode(), rewritten.get(row.key)];
+    const fields = typeof old === "object" && typeof current === "object" ? diffObjects(old, current) : undefined;
+    if (fields?.length !== 0)
+      differences.push(differenceOf(current === undefined ? "deleted" : "changed", row, fields));
+  }
+  return differences;
+}
+
+function differenceOf(
+  change: Difference["change"],
+  { key, resource }: ObjectRow,
+  fields?: readonly FieldChange[],
+): Difference {
+  return {
+    change,
+    resource: qualifiedName(resource),
+    namespace: namespaceOfKey(key, resource),
+    name: key.slice(key.lastIndexOf("/") + 1),
+    fields,
+  };
+}
+
+function titleOf({ resource, namespace, name }: Difference): string {
+  return `${resource} ${namespace && `${namespace}/`}${name}`;
+}
+
+function renderDifference(difference: Difference): string {
+  const { change, fields } = difference;
+  const shown = (value: JsonValue | undefined): string =>
+    value === undefined ? "(absent)" : JSON.stringify(value).replace(/(?<=^.{120}).+/, "...");
+  const details =
+    fields?.map(({ path, before, after }) => `${path}: ${shown(before)} -> ${shown(after)}`) ??
+    (change === "changed" ? ["(encrypted or unreadable)"] : []);
+  return [`${{ added: "+", deleted: "-", changed: "~" }[change]} ${titleOf(difference)}`, ...details].join("\n    ");
+}

@@ -1,0 +1,59 @@
+// Encryption in the age format (https://age-encryption.org/v1). Key files are those of `age-keygen`.
+import { readFile } from "node:fs/promises";
+import { decodeText } from "@triarch/base";
+import { BackupError, explaining } from "./errors.ts";
+import type { Chunks } from "./files.ts";
+
+/** A new key: the content of its file, and its public half. */
+export async function generateAgeKey(): Promise<{ readonly content: string; readonly recipient: string }> {
+  const age = await import("age-encryption");
+  const identity = await age.generateX25519Identity();
+  const recipient = await age.identityToRecipient(identity);
+  return { content: `# public key: ${recipient}\n${identity}\n`, recipient };
+}
+
+/** The public keys of the identities in a key file. */
+export async function recipientsOf(keyFile: string): Promise<string[]> {
+  const { identityToRecipient } = await import("age-encryption");
+  const identities = await readIdentities(keyFile);
+  return Promise.all(identities.map(identityToRecipient)).catch(() => {
+    // The library's message would quote the secret key.
+    throw new BackupError(`the age key in ${keyFile} is damaged`);
+  });
+}
+
+/** Validates the recipients. @returns a function that encrypts a stream so that each of them can decrypt it */
+export async function ageEncrypter(recipients: readonly string[]): Promise<(chunks: Chunks) => Chunks> {
+  if (recipients.length === 0) throw new BackupError("encryption needs at least one recipient");
+  const encrypter = new (await import("age-encryption")).Encrypter();
+  try {
+    for (const recipient of recipients) encrypter.addRecipient(recipient);
+  } catch {
+    throw new BackupError("a recipient is not a valid age public key (age1...)");
+  }
+  return async function* (chunks) {
+    yield* await encrypter.encrypt(ReadableStream.from(chunks));
+  };
+}
+
+/** @throws BackupError for a wrong key; the stream fails if the content was altered or truncated */
+export async function ageDecrypted(chunks: Chunks, keyFile: string): Promise<Chunks> {
+  const recipients = await recipientsOf(keyFile);
+  const decrypter = new (await import("age-encryption")).Decrypter();
+  for (const identity of await readIdentities(keyFile)) decrypter.addIdentity(identity);
+  return explaining(`the key in ${keyFile} (${recipients.join(", ")}) does not decrypt it`, () =>
+    decrypter.decrypt(ReadableStream.from(chunks)),
+  );
+}
+
+async function readIdentities(keyFile: string): Promise<string[]> {
+  const text = decodeText(await explaining("cannot read the key file", () => readFile(keyFile)));
+  const identities = text
+    .split("\n")
+    .map((line) => line.trim())
+    .filter((line) => line.startsWith("AGE-SECRET-KEY-"));
+  if (identities.length > 0) return identities;
+  throw new BackupError(
+    `${keyFile} has no AGE-SECRET-KEY line; \`triarch snapshot keygen\` and age-keygen write such files`,
+  );
+}

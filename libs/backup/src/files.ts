@@ -1,0 +1,67 @@
+// Streams, and files that are private, bounded and durable.
+import { open, readdir, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { pipeline, type Transform } from "node:stream";
+import { createGunzip, createGzip } from "node:zlib";
+import { BackupError } from "./errors.ts";
+
+export type Chunks = AsyncIterable<Uint8Array>;
+
+export interface WriteLimits {
+  readonly sizeBytesMax?: number | undefined;
+  readonly signal?: AbortSignal | undefined;
+  readonly onProgress?: ((sizeBytes: number) => void) | undefined;
+}
+
+const chunkSize = 256 * 1024;
+
+/** Writes a file with mode 0600, without syncing it. @returns its size. @throws BackupError past `sizeBytesMax` */
+export async function writeChunks(file: string, chunks: Chunks, limits: WriteLimits = {}): Promise<number> {
+  let sizeBytes = 0;
+  async function* counted(): Chunks {
+    for await (const chunk of chunks) {
+      limits.signal?.throwIfAborted();
+      sizeBytes += chunk.length;
+      requireWithinQuota(sizeBytes, limits);
+      limits.onProgress?.(sizeBytes);
+      yield chunk;
+    }
+  }
+  await writeFile(file, counted(), { mode: 0o600 });
+  return sizeBytes;
+}
+
+/** @throws BackupError */
+export function requireWithinQuota(sizeBytes: number, { sizeBytesMax = Infinity }: WriteLimits): void {
+  if (sizeBytes <= sizeBytesMax) return;
+  throw new BackupError(
+    `it expands past the quota of ${sizeBytesMax} bytes; if that is expected, raise --quota-backend-bytes`,
+  );
+}
+
+/** Compresses off the calling thread. */
+export function gzipped(chunks: Chunks): Chunks {
+  return through(chunks, createGzip({ level: 3, chunkSize }));
+}
+
+/** Decompresses off the calling thread. */
+export function gunzipped(chunks: Chunks): Chunks {
+  return through(chunks, createGunzip({ chunkSize }));
+}
+
+async function* through(chunks: Chunks, transform: Transform): Chunks {
+  // An error destroys the transform, so the iteration reports it.
+  yield* pipeline(chunks, transform, () => undefined) as Chunks;
+}
+
+/** Syncs a file, or the entries of a directory. */
+export async function syncPath(path: string): Promise<void> {
+  await using handle = await open(path, "r");
+  await handle.sync();
+}
+
+/** Syncs a directory and everything below it. */
+export async function syncTree(directory: string): Promise<void> {
+  for (const name of await readdir(directory, { recursive: true })) await syncPath(join(directory, name));
+  await syncPath(directory);
+}

@@ -1,0 +1,142 @@
+// The objects directly below one prefix of a bucket. Loaded on demand, because the SDK is large.
+import { createHash } from "node:crypto";
+import { createReadStream } from "node:fs";
+import { stat } from "node:fs/promises";
+import {
+  AbortMultipartUploadCommand,
+  CompleteMultipartUploadCommand,
+  CreateMultipartUploadCommand,
+  DeleteObjectCommand,
+  GetObjectCommand,
+  ListMultipartUploadsCommand,
+  paginateListObjectsV2,
+  S3Client,
+  UploadPartCommand,
+  type CompletedPart,
+} from "@aws-sdk/client-s3";
+import { explaining } from "./errors.ts";
+import { writeChunks, type Chunks, type WriteLimits } from "./files.ts";
+import { parseS3Location, s3Credentials, type S3Location } from "./s3-location.ts";
+
+const partBytesMin = 8 * 1024 * 1024;
+const partsMax = 10_000;
+const abortTimeoutMs = 5_000;
+
+/** Every method throws BackupError. Each request is attempted at most three times. */
+export class S3Folder implements Disposable {
+  readonly #client: S3Client;
+  readonly #bucket: string;
+  readonly #prefix: string;
+  readonly #options: { readonly abortSignal?: AbortSignal };
+
+  private constructor(client: S3Client, location: S3Location, signal: AbortSignal | undefined) {
+    const { bucket, prefix } = parseS3Location(location);
+    this.#client = client;
+    this.#bucket = bucket;
+    this.#prefix = prefix;
+    this.#options = signal === undefined ? {} : { abortSignal: signal };
+  }
+
+  static async open(location: S3Location, signal?: AbortSignal): Promise<S3Folder> {
+    const { env } = process;
+    const endpoint = location.endpoint ?? env["AWS_ENDPOINT_URL_S3"] ?? env["AWS_ENDPOINT_URL"];
+    const client = new S3Client({
+      // Explicit credentials, region and defaults mode keep the SDK from querying instance metadata.
+      credentials: await s3Credentials(location, env),
+      region: location.region ?? env["AWS_REGION"] ?? "us-east-1",
+      defaultsMode: "standard",
+      maxAttempts: 3,
+      ...(endpoint === undefined ? { followRegionRedirects: true } : { endpoint, forcePathStyle: true }),
+      // Many compatible servers lack the newer checksums; all of them verify Content-MD5.
+      requestChecksumCalculation: "WHEN_REQUIRED",
+      responseChecksumValidation: "WHEN_REQUIRED",
+      requestHandler: { connectionTimeout: 5_000, socketTimeout: 60_000 },
+    });
+    return new S3Folder(client, location, signal);
+  }
+
+  urlOf(name: string): string {
+    return `s3://${this.#bucket}/${this.#prefix}${name}`;
+  }
+
+  /** Follows all pages. */
+  list({ startingWith = "", pageSize = 1_000 } = {}): Promise<{ readonly name: string; readonly sizeBytes: number }[]> {
+    return explaining(`cannot list ${this.urlOf("")}`, async () => {
+      const objects = [];
+      const request = { Bucket: this.#bucket, Prefix: this.#prefix + startingWith, Delimiter: "/" };
+      const paging = { client: this.#client, pageSize, stopOnSameToken: true };
+      for await (const { Contents = [] } of paginateListObjectsV2(paging, request, this.#options)) {
+        for (const { Key = "", Size = 0 } of Contents)
+          objects.push({ name: Key.slice(this.#prefix.length), sizeBytes: Size });
+      }
+      return objects;
+    });
+  }
+
+  /** The object appears only when it is complete; a failed upload leaves an existing one unchanged. */
+  upload(name: string, file: string, onProgress?: (sizeBytes: number) => void): Promise<void> {
+    return explaining(`cannot upload ${this.urlOf(name)}`, async () => {
+      const highWaterMark = Math.max(partBytesMin, Math.ceil((await stat(file)).size / partsMax));
+      const { UploadId } = await this.#client.send(new CreateMultipartUploadCommand(this.#object(name)), this.#options);
+      const upload = { ...this.#object(name), UploadId };
+      try {
+        const Parts: CompletedPart[] = [];
+        for await (const Body of createReadStream(file, { highWaterMark }) as Chunks) {
+          const PartNumber = Parts.length + 1;
+          const ContentMD5 = createHash("md5").update(Body).digest("base64");
+          const { ETag } = await this.#client.send(
+            new UploadPartCommand({ ...upload, PartNumber, Body, ContentMD5 }),
+            this.#options,
+          );
+          onProgress?.(Parts.length * highWaterMark + Body.length);
+          Parts.push({ PartNumber, ETag });
+        }
+        await this.#client.send(
+          new CompleteMultipartUploadCommand({ ...upload, MultipartUpload: { Parts } }),
+          this.#options,
+        );
+      } catch (error) {
+        // If the server is unreachable, `abortUploads` removes the parts later.
+        const options = { abortSignal: AbortSignal.timeout(abortTimeoutMs) };
+        await this.#client.send(new AbortMultipartUploadCommand(upload), options).catch(() => undefined);
+        throw error;
+      }
+    });
+  }
+
+  /** Discards the parts of up to one page of unfinished uploads. @returns their names */
+  abortUploads(isStale: (name: string) => boolean): Promise<string[]> {
+    return explaining(`cannot abort unfinished uploads in ${this.urlOf("")}`, async () => {
+      const request = new ListMultipartUploadsCommand({ Bucket: this.#bucket, Prefix: this.#prefix });
+      const aborted = [];
+      for (const { Key = "", UploadId } of (await this.#client.send(request, this.#options)).Uploads ?? []) {
+        const name = Key.slice(this.#prefix.length);
+        if (!isStale(name)) continue;
+        await this.#client.send(new AbortMultipartUploadCommand({ ...this.#object(name), UploadId }), this.#options);
+        aborted.push(name);
+      }
+      return aborted;
+    });
+  }
+
+  download(name: string, file: string, limits: WriteLimits = {}): Promise<number> {
+    return explaining(`cannot download ${this.urlOf(name)}`, async () => {
+      const { Body } = await this.#client.send(new GetObjectCommand(this.#object(name)), this.#options);
+      return writeChunks(file, Body as Chunks, limits);
+    });
+  }
+
+  async remove(name: string): Promise<void> {
+    await explaining(`cannot delete ${this.urlOf(name)}`, () =>
+      this.#client.send(new DeleteObjectCommand(this.#object(name)), this.#options),
+    );
+  }
+
+  [Symbol.dispose](): void {
+    this.#client.destroy();
+  }
+
+  #object(name: string): { Bucket: string; Key: string } {
+    return { Bucket: this.#bucket, Key: this.#prefix + name };
+  }
+}

@@ -1,0 +1,126 @@
+// Reads the newest state that a member's files contain: its database plus every readable WAL entry after it.
+// Entries that the member does not know to be committed are included, because the leader may have acknowledged them.
+// All work is done on a copy.
+import { existsSync } from "node:fs";
+import { cp, rm } from "node:fs/promises";
+import { basename } from "node:path";
+import { writeChunks } from "@triarch/backup";
+import { systemClock } from "@triarch/base";
+import { AuthError } from "@triarch/etcd-auth";
+import { InternalRaftRequest } from "@triarch/etcd-proto";
+import { LeaseError } from "@triarch/lease";
+import { MvccError } from "@triarch/mvcc";
+import type { Entry } from "@triarch/raft";
+import { truncateAtLogHole, type AppliedPosition, type BucketRow } from "@triarch/store-level";
+import { nodeWalDisk, verifyWal, WalError, walRecords } from "@triarch/wal";
+import { Membership } from "../members/membership.ts";
+import { applyRequest, type ReplicatedState } from "../server/applier.ts";
+import { memberDataDir } from "../server/data-dir.ts";
+import { MemberDatabase } from "../server/database.ts";
+import { EtcdServerError } from "../server/errors.ts";
+import { pause } from "../server/pause.ts";
+import type { StoreMember } from "../store-client.ts";
+import { snapshotFile } from "./snapshot-file.ts";
+
+export interface SalvagedMember {
+  /** Of the last entry that the state includes. */
+  readonly index: number;
+  readonly term: number;
+  /** The highest of the included entries that is known to be committed. */
+  readonly commitIndex: number;
+  readonly revision: number;
+  readonly members: readonly StoreMember[];
+  /** Empty if the member can start from its files. */
+  readonly damage: readonly string[];
+}
+
+/**
+ * @param options.output where to write the state as a snapshot file
+ * @throws Error if the database is missing, or damaged in a way that the WAL cannot make up for
+ */
+export async function salvageMember(options: {
+  readonly dataDir: string;
+  readonly scratchDir: string;
+  readonly output?: string;
+}): Promise<SalvagedMember> {
+  const [original, copy] = [memberDataDir(options.dataDir), memberDataDir(options.scratchDir)];
+  const source = [original.ready, original.database].find((path) => existsSync(path));
+  if (source === undefined) throw new Error(`there is no database in ${options.dataDir}`);
+  await using cleanup = new AsyncDisposableStack();
+  cleanup.defer(() => rm(copy.root, { recursive: true, force: true }));
+  await copyDatabase({ from: source, to: copy.database });
+  const hole = await truncateAtLogHole(copy.database);
+  const database = cleanup.adopt(await MemberDatabase.open(copy), (opened) => opened.close());
+  const applied = database.level.appliedPosition();
+  const state = await database.load(systemClock, new Membership(), 0n, true);
+  const { entries, commitIndex, damage } = await readTail(original.log, applied);
+  if (hole !== undefined) damage.push(`LevelDB log ${hole.name} is damaged at byte ${hole.offset}`);
+  if (existsSync(original.reseedMark)) damage.push("the member had marked its database as corrupt");
+  const { index, term } = entries.at(-1) ?? applied;
+  if (index === 0 && hole !== undefined) throw new Error(damage.join("; "));
+  const rows = entries.flatMap((entry) => rowsOf(state, entry));
+  const { revision } = state.mvcc;
+  if (options.output !== undefined) {
+    await database.level.write(rows, { index, term });
+    const confState = { voters: [], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
+    await writeChunks(
+      options.output,
+      (await snapshotFile(database.level.snapshot(), { revision, confState, pause })).chunks,
+    );
+  }
+  return { index, term, commitIndex: Math.min(index, commitIndex), revision, members: state.membership.list(), damage };
+}
+
+/** Copies a LevelDB directory. LOCK is skipped, because closing it would release this process's lock. */
+export function copyDatabase({ from, to }: { readonly from: string; readonly to: string }): Promise<void> {
+  return cp(from, to, { recursive: true, dereference: true, filter: (path) => basename(path) !== "LOCK" });
+}
+
+/** The contiguous entries after `applied`, up to the first damage. */
+async function readTail(directory: string, applied: AppliedPosition) {
+  const tail = { entries: [] as Entry[], commitIndex: applied.index, damage: [] as string[] };
+  // A restored member has no WAL until its first start.
+  if (applied.index === 0 && !existsSync(directory)) return tail;
+  const disk = nodeWalDisk(directory);
+  let base = applied.index;
+  try {
+    for await (const record of walRecords(disk, { fromIndex: applied.index })) {
+      // The first segment begins after the initial configuration, which has no entries.
+      if (record.kind === "segment" && record.header.sequence === 0) base ||= record.header.firstIndex - 1;
+      if (record.kind === "hardState") tail.commitIndex = Math.max(tail.commitIndex, record.hardState.commit);
+      // A leader's snapshot supersedes the entries written before it.
+      if (record.kind === "installing" && record.snapshot.index <= applied.index) tail.entries.length = 0;
+      if (record.kind !== "entry") continue;
+      const offset = record.entry.index - base - 1;
+      if (offset > tail.entries.length) continue;
+      tail.entries.length = Math.max(0, offset);
+      if (offset >= 0) tail.entries.push(record.entry);
+    }
+    const { lastIndex, snapshot } = await verifyWal(disk);
+    const reached = tail.entries.at(-1)?.index ?? base;
+    const known = Math.max(lastIndex, snapshot.index);
+    if (reached < known)
+      tail.damage.push(`entries ${reached + 1} to ${known} are lost: the WAL does not continue the database`);
+  } catch (error) {
+    if (!(error instanceof WalError)) throw error;
+    tail.damage.push(
+      `${error.file} is ${error.offset < 0 ? "missing or unreadable" : `damaged at byte ${error.offset}`}`,
+    );
+  }
+  return tail;
+}
+
+function rowsOf(state: ReplicatedState, entry: Entry): readonly BucketRow[] {
+  if (entry.type !== "normal" || entry.data.length === 0) return [];
+  try {
+    const applying = applyRequest(state, InternalRaftRequest.decode(entry.data), entry.index);
+    if ("rows" in applying) return applying.rows;
+    let step = applying.next();
+    while (step.done !== true) step = applying.next();
+    return step.value.rows;
+  } catch (error) {
+    // A rejected request changes nothing, as on a running member.
+    if ([MvccError, LeaseError, AuthError, EtcdServerError].some((type) => error instanceof type)) return [];
+    throw error;
+  }
+}
