@@ -72,7 +72,7 @@ async function* tarEntries(file: string): AsyncGenerator<ArchiveEntry> {
   connect(createReadStream(file), archive, () => undefined); // The iteration reports errors.
   for await (const entry of archive) {
     const { name, type, size = 0 } = entry.header;
-    if (type === "file") yield { name, sizeBytes: size, content: entry };
+    if (type === "file") yield { name, sizeBytes: size, content: entry as Chunks };
     else entry.resume();
   }
 }

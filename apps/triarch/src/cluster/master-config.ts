@@ -63,7 +63,7 @@ function oidcSection(settings: Settings): object {
 function storeSection({ paths, settings }: Topology): object | undefined {
   const every = setting(settings, "snapshot-interval");
   const keep = Number(setting(settings, "snapshot-retention"));
-  const snapshots = parseDurationMs(every) ? { every, keep, directory: paths.snapshots } : undefined;
+  const snapshots = parseDurationMs(every) ? { every, keep, directory: paths.snapshots, compress: true } : undefined;
   const quotaBytes = Number(settings["quota-backend-bytes"]) || undefined;
   return (snapshots ?? quotaBytes) === undefined ? undefined : { snapshots, quotaBytes };
 }

@@ -2,38 +2,44 @@
 // the one that leads carries it out.
 import { stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
+import { openS3Folder, type S3Location } from "@triarch/backup";
 import { utf8 } from "@triarch/base";
-import { connectEtcd, type EtcdClient } from "@triarch/etcd-grpc";
+import type { EtcdClient } from "@triarch/etcd-grpc";
 import {
   checkSchedule,
   encodeSchedule,
   nextDueMs,
   parseDurationMs,
+  parseSnapshotName,
   readSnapshotKey,
   savedSnapshots,
   snapshotScheduleKey,
   type LastSnapshot,
   type SnapshotSchedule,
 } from "@triarch/etcd-server";
-import { clusterPaths, requireClusterSpec } from "../cluster/cluster-spec.ts";
+import { clusterPaths } from "../cluster/cluster-spec.ts";
+import { openAdminAccess, type AdminAccess } from "../data-dir/admin-access.ts";
 import { CommandFailure, messageOf } from "../errors.ts";
 import { bytesText, durationText } from "../output/units.ts";
 import { renderTable } from "../output/table.ts";
-import { etcdTls, memberStatuses } from "../status/collect.ts";
+import { newestMember, withMember } from "../restore/live-members.ts";
+import { s3Location, type S3Options } from "../restore/source.ts";
+import { setting } from "../settings/settings.ts";
 import { readSchedule } from "../status/snapshots.ts";
 
-export interface SnapshotScheduleOptions {
+export interface SnapshotScheduleOptions extends S3Options {
   readonly dataDir: string;
   readonly every?: string;
   readonly directory?: string;
   readonly keep?: string;
   readonly keepAge?: string;
   readonly keyFile?: string;
+  readonly compress?: boolean;
+  readonly s3Url?: string;
   readonly stop?: boolean;
   readonly output?: "json";
 }
 
-/** Kept when nothing else is said. */
 const keepDefault = 24;
 
 /** With `--every` sets the schedule, with `--stop` ends it; then, and otherwise, shows it. */
@@ -43,11 +49,16 @@ export async function snapshotScheduleCommand(options: SnapshotScheduleOptions):
   if (options.stop === true && options.every !== undefined) {
     throw new CommandFailure("--stop and --every exclude each other", { exitCode: 2 });
   }
-  return withMember(options.dataDir, async (client) => {
+  // Wrong credentials or a missing bucket are reported now, not at the first upload.
+  if (wanted?.s3 !== undefined) await remoteSnapshots(wanted.s3);
+  return withLeader(options.dataDir, async (client, { directory }) => {
+    const key = utf8(snapshotScheduleKey);
     if (options.stop === true || wanted !== undefined) {
-      await client.put({ key: utf8(snapshotScheduleKey), value: encodeSchedule(wanted) });
+      const compress = options.compress ?? directory.kind === "server";
+      await client.put({ key, value: encodeSchedule(wanted && { ...wanted, compress }) });
     }
-    const { schedule, last } = await readSchedule(client);
+    const { schedule: stored, last } = await readSchedule(client);
+    const schedule = (await client.range({ key })).kvs.length > 0 ? stored : configuredSchedule(directory);
     console.log(
       options.output === "json" ? JSON.stringify({ schedule, last }, undefined, 2) : renderSchedule(schedule, last),
     );
@@ -56,41 +67,78 @@ export async function snapshotScheduleCommand(options: SnapshotScheduleOptions):
 }
 
 /** Newest first. */
-export async function snapshotListCommand(options: {
-  readonly dataDir: string;
-  readonly directory?: string;
-  readonly output?: "json";
-}): Promise<number> {
-  const directory = resolve(options.directory ?? (await scheduledDirectory(options.dataDir)));
-  const saved = await savedSnapshots(directory);
-  const files = await Promise.all(
-    saved.map(async (one) => ({
-      ...one,
-      file: join(directory, one.name),
-      sizeBytes: (await stat(join(directory, one.name))).size,
-    })),
-  );
+export async function snapshotListCommand(
+  options: S3Options & {
+    readonly s3Url?: string;
+    readonly dataDir: string;
+    readonly directory?: string;
+    readonly output?: "json";
+  },
+): Promise<number> {
+  const directory = options.s3Url ?? resolve(options.directory ?? (await scheduledDirectory(options.dataDir)));
+  const files = await (options.s3Url === undefined
+    ? localSnapshots(directory)
+    : remoteSnapshots(s3Location(directory, options)));
   if (options.output === "json") {
     console.log(JSON.stringify(files, undefined, 2));
   } else if (files.length === 0) {
     console.log(`No snapshots in ${directory}.`);
   } else {
     const rows = files.map(({ name, atMs, revision, sizeBytes, encrypted }) => [
-      ...[name, new Date(atMs).toISOString(), durationText(Date.now() - atMs), String(revision)],
-      ...[bytesText(sizeBytes), encrypted ? "yes" : "no"],
+      name,
+      new Date(atMs).toISOString(),
+      durationText(Date.now() - atMs),
+      String(revision),
+      bytesText(sizeBytes),
+      encrypted ? "yes" : "no",
     ]);
     console.log(renderTable(["NAME", "TIME", "AGE", "REVISION", "SIZE", "ENCRYPTED"], rows));
   }
   return 0;
 }
 
+async function localSnapshots(directory: string) {
+  const saved = (await savedSnapshots(directory)).map((snapshot) => ({
+    ...snapshot,
+    file: join(directory, snapshot.name),
+  }));
+  return Promise.all(saved.map(async (snapshot) => ({ ...snapshot, sizeBytes: (await stat(snapshot.file)).size })));
+}
+
+async function remoteSnapshots(location: S3Location) {
+  using folder = await openS3Folder(location);
+  const saved = (await folder.list()).flatMap(({ name, sizeBytes }) => {
+    const snapshot = parseSnapshotName(name);
+    return snapshot === undefined ? [] : [{ ...snapshot, file: folder.urlOf(name), sizeBytes }];
+  });
+  return saved.sort((left, right) => right.atMs - left.atMs);
+}
+
+/** The schedule that a server follows until one is stored. */
+function configuredSchedule({ kind, spec, paths }: AdminAccess["directory"]): SnapshotSchedule | undefined {
+  if (kind !== "server") return undefined;
+  const intervalMs = parseDurationMs(setting(spec.settings, "snapshot-interval"));
+  const keepCount = Number(setting(spec.settings, "snapshot-retention"));
+  return intervalMs ? { intervalMs, directory: paths.snapshots, keepCount, compress: true } : undefined;
+}
+
 async function wantedSchedule(
   options: SnapshotScheduleOptions,
   directoryDefault: string,
 ): Promise<SnapshotSchedule | undefined> {
-  const { every, directory, keep, keepAge, keyFile } = options;
+  const { every, directory, keep, keepAge, keyFile, compress, s3Url } = options;
+  if (s3Url === undefined && (options.s3Endpoint ?? options.s3Region ?? options.s3CredentialsFile) !== undefined) {
+    throw new CommandFailure("the S3 options need --s3-url", { exitCode: 2 });
+  }
   if (every === undefined) {
-    const alone = Object.entries({ directory, keep, "keep-age": keepAge, "key-file": keyFile }).find(([, set]) => set);
+    const alone = Object.entries({
+      directory,
+      keep,
+      "keep-age": keepAge,
+      "key-file": keyFile,
+      compress,
+      "s3-url": s3Url,
+    }).find(([, value]) => value !== undefined);
     if (alone !== undefined) throw new CommandFailure(`--${alone[0]} needs --every`, { exitCode: 2 });
     return undefined;
   }
@@ -102,6 +150,7 @@ async function wantedSchedule(
       keepCount: keep === undefined ? keepDefault : Number(keep),
       ...(keepAge === undefined ? {} : { keepAgeMs: duration(keepAge, "--keep-age") }),
       ...(keyFile === undefined ? {} : { keyFile: resolve(keyFile) }),
+      ...(s3Url === undefined ? {} : { s3: s3Location(s3Url, options) }),
     });
   } catch (error) {
     if (error instanceof CommandFailure) throw error;
@@ -118,25 +167,18 @@ function duration(text: string, option: string): number {
 async function scheduledDirectory(dataDir: string): Promise<string> {
   const fallback = join(clusterPaths(dataDir).root, "snapshots");
   try {
-    return await withMember(dataDir, async (client) => (await readSchedule(client)).schedule?.directory ?? fallback);
+    return await withLeader(dataDir, async (client) => (await readSchedule(client)).schedule?.directory ?? fallback);
   } catch {
     return fallback; // files can be listed without a cluster
   }
 }
 
-async function withMember<T>(dataDir: string, run: (client: EtcdClient) => Promise<T>): Promise<T> {
-  const paths = clusterPaths(dataDir);
-  const members = await memberStatuses(await requireClusterSpec(paths), paths, [], []);
-  const member = members.find((one) => one.role === "leader") ?? members.find((one) => one.role !== "unreachable");
-  if (member === undefined) {
-    throw new CommandFailure("no member answers", { remedy: "is the cluster running? see `triarch status`" });
-  }
-  const client = connectEtcd({ url: member.etcdUrl, tls: await etcdTls(paths) });
-  try {
-    return await run(client);
-  } finally {
-    await client.close();
-  }
+async function withLeader<T>(
+  dataDir: string,
+  run: (client: EtcdClient, access: AdminAccess) => Promise<T>,
+): Promise<T> {
+  const access = await openAdminAccess(dataDir);
+  return withMember(access, await newestMember(access), (client) => run(client, access));
 }
 
 function renderSchedule(schedule: SnapshotSchedule | undefined, last: LastSnapshot | undefined): string {
@@ -149,6 +191,7 @@ function renderSchedule(schedule: SnapshotSchedule | undefined, last: LastSnapsh
     rows.push(["keep", String(schedule.keepCount)]);
     if (schedule.keepAgeMs !== undefined) rows.push(["keep at most", durationText(schedule.keepAgeMs)]);
     rows.push(["key file", schedule.keyFile ?? "none: not encrypted"]);
+    rows.push(["compression", schedule.compress === true ? "gzip" : "none"], ["upload to", schedule.s3?.url ?? "none"]);
     const due = nextDueMs(schedule, last);
     rows.push(["next", due <= Date.now() ? "now" : time(due)]);
   }

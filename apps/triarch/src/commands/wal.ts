@@ -74,7 +74,7 @@ export async function walVerifyCommand(dir: string, options: { readonly output?:
   if (tear !== undefined) {
     console.log(
       `\n${tear.file} at byte ${tear.offset}: a write that a crash cut short, or that a running member is making now. ` +
-        "Opening the log cuts it off; nobody was told that it was written.",
+        "It was never acknowledged, and the next start truncates it.",
     );
   }
   return 0;

@@ -2,6 +2,7 @@
 import { existsSync } from "node:fs";
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
+import { replacementPaths } from "@triarch/backup";
 import {
   clusterPaths,
   isCode,
@@ -29,6 +30,11 @@ export type SupervisedDirectory = DirectoryOf<"local" | "server" | "agent">;
 export async function inspectDataDirectory(dataDir: string): Promise<DataDirectory> {
   const paths = clusterPaths(dataDir);
   const entries = await entriesOf(paths.root);
+  if (existsSync(replacementPaths(paths.root).journal)) {
+    throw new CommandFailure(`a restore, recover or repair of ${paths.root} has not finished`, {
+      remedy: "run that command again to complete it",
+    });
+  }
   if (entries.includes("cluster.json")) return { kind: "local", paths, spec: await requireClusterSpec(paths) };
   if (entries.includes("host.json")) {
     const spec = await readHostSpec(hostPaths(dataDir));
@@ -37,7 +43,10 @@ export async function inspectDataDirectory(dataDir: string): Promise<DataDirecto
   const hasKey = (name: string): boolean => existsSync(join(paths.pki, name));
   if (entries.includes("member"))
     return { kind: hasKey("sa.key") && !hasKey("peer-ca.crt") ? "standalone" : "member", paths };
-  return { kind: entries.every((entry) => entry === "lost+found") ? "empty" : "foreign", paths };
+  return {
+    kind: entries.every((entry) => entry === "lost+found" || entry === ".restore") ? "empty" : "foreign",
+    paths,
+  };
 }
 
 const explanations = {

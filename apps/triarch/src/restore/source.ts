@@ -34,10 +34,12 @@ export interface OpenSnapshot extends UnpackedSnapshot, AsyncDisposable {
 
 /** Combines a URL with the --s3-* flags. */
 export function s3Location(url: string, { s3Endpoint, s3Region, s3CredentialsFile }: S3Options): S3Location {
+  // The environment is resolved here, because the masters that follow a schedule have a different one.
+  const { AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, AWS_REGION } = process.env;
   return {
     url,
-    endpoint: s3Endpoint,
-    region: s3Region,
+    endpoint: s3Endpoint ?? AWS_ENDPOINT_URL_S3 ?? AWS_ENDPOINT_URL,
+    region: s3Region ?? AWS_REGION,
     credentialsFile: s3CredentialsFile && resolve(s3CredentialsFile),
   };
 }
