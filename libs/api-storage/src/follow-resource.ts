@@ -1,6 +1,7 @@
 // The server's own look at a resource: each object that there is, then each change, for as long as the server runs.
 import type { ResourceInfo } from "@triarch/api";
 import type { ResourceStore, WatchEvent, WatchSubscription } from "./index.ts";
+import { isCorruptRow } from "./readable.ts";
 
 export interface ResourceFollower {
   close(): void;
@@ -24,7 +25,12 @@ export function followResource(
       { timeoutMs: watchMs },
       {
         event: (event) => {
-          if (event.kind === "object") onEvent(event);
+          try {
+            if (event.kind === "object") onEvent(event);
+          } catch (error) {
+            // An undecodable row must not stop the master. Clients that read it get the error.
+            if (!isCorruptRow(error)) throw error;
+          }
           return true;
         },
         end: (end) => {

@@ -11,3 +11,4 @@ export type { Timers } from "./timers.ts";
 export type * from "./types.ts";
 export { updateAttemptsMax } from "./writes.ts";
 export { followResource, type ResourceFollower } from "./follow-resource.ts";
+export { isCorruptRow, isReadable } from "./readable.ts";

@@ -12,7 +12,7 @@ import {
 } from "@triarch/api";
 import { assertDefined, type Rng, type Timers } from "@triarch/base";
 import { Agent } from "undici";
-import type { ResourceStore } from "@triarch/api-storage";
+import { isReadable, type ResourceStore } from "@triarch/api-storage";
 import { Agents } from "../tunnel/agents.ts";
 import { hostOf } from "../tunnel/proxy-target.ts";
 import type { Upstream } from "../tunnel/service-resolver.ts";
@@ -91,7 +91,7 @@ export function remoteApis({ store, rng, frontProxy, timers }: RemoteApisOptions
     const state = store.peekedState(apiServices);
     if (known?.state !== state) {
       const { items } = await store.list(apiServices, { resourceVersion: "0" });
-      known = { state, apis: items.flatMap((item) => readRemoteApi(item.object()) ?? []) };
+      known = { state, apis: items.filter(isReadable).flatMap((item) => readRemoteApi(item.object()) ?? []) };
       discovery.keepOnly(new Set(known.apis.map(({ name }) => name)));
     }
     return known.apis;

@@ -15,7 +15,7 @@ import { assertDefined } from "@triarch/base";
 import type { UserInfo } from "@triarch/auth";
 import { createObject } from "../registry/create.ts";
 import type { Registry } from "../registry/registry.ts";
-import { type ResourceStore, StorageError } from "@triarch/api-storage";
+import { type ObjectKey, isReadable, type ResourceStore, StorageError } from "@triarch/api-storage";
 import { builtInApiServices } from "./api-services.ts";
 import { flowControlManager, flowSchemas, priorityLevels } from "./flow-control.ts";
 import { isTransient } from "./retry.ts";
@@ -140,7 +140,7 @@ export async function tryEnsure(
 ): Promise<void> {
   const resource = resourceOf(group, version, plural);
   const meta = object["metadata"] as { readonly name: string };
-  if ((await readOrUndefined(registry.store, resource, namespace, meta.name)) !== undefined) return;
+  if (await exists(registry.store, resource, { namespace, name: meta.name })) return;
   const request = {
     resource,
     namespace,
@@ -172,7 +172,7 @@ export async function putOwn(store: ResourceStore, resource: ResourceInfo, objec
     resource,
     { namespace: textAt(meta, "namespace"), name: textAt(meta, "name") },
     (current) => {
-      const old = current?.object();
+      const old = current !== undefined && isReadable(current) ? current.object() : undefined;
       if (old === undefined) return { kind: "put", object };
       const metadata = { ...objectAt(old, "metadata"), labels: meta["labels"] };
       const next = { ...object, metadata };
@@ -180,6 +180,17 @@ export async function putOwn(store: ResourceStore, resource: ResourceInfo, objec
     },
     { createIfAbsent: true },
   );
+}
+
+/** Does not decode the row, so an undecodable one exists too. */
+async function exists(store: ResourceStore, resource: ResourceInfo, key: ObjectKey): Promise<boolean> {
+  try {
+    await store.get(resource, key);
+    return true;
+  } catch (error) {
+    if (error instanceof StorageError && error.failure.code === "notFound") return false;
+    throw error;
+  }
 }
 
 export async function readOrUndefined(

@@ -3,7 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { StatusError } from "@triarch/api";
 import { StoreError } from "@triarch/etcd-server";
 import type { Logger } from "@triarch/telemetry";
-import { StorageError } from "@triarch/api-storage";
+import { isCorruptRow, StorageError } from "@triarch/api-storage";
 
 const retryForMs = 10 * 60_000;
 const delayMsMax = 2_000;
@@ -19,6 +19,11 @@ export async function retryBootstrap(
       await step();
       return;
     } catch (error) {
+      if (isCorruptRow(error))
+        return logger.error(
+          { error: String(error) },
+          "skipped a bootstrap step because of an undecodable row; see `triarch snapshot check`",
+        );
       if (!isTransient(error) || performance.now() > deadlineMs || signal?.aborted === true) throw error;
       logger.warn({ error: String(error), delayMs }, "a bootstrap write failed; retrying");
     }

@@ -1,9 +1,10 @@
 // Older Kubernetes versions record Service addresses in a bitmap. After a restore from such a cluster the IPAddress
 // objects are missing, and an address could be allocated twice.
-import { isReadable } from "@triarch/api-storage";
-import { listAt, objectAt, textAt } from "@triarch/apimachinery";
+import { randomUUID } from "node:crypto";
+import { isReadable, StorageError } from "@triarch/api-storage";
+import { listAt, objectAt, textAt, timeText, type JsonObject } from "@triarch/apimachinery";
 import type { Registry } from "../registry/registry.ts";
-import { resourceOf, tryEnsure } from "./bootstrap.ts";
+import { resourceOf } from "./bootstrap.ts";
 
 const group = "networking.k8s.io";
 const concurrentWritesMax = 64;
@@ -34,10 +35,20 @@ export async function recordServiceAddresses(registry: Registry): Promise<void> 
       }));
   });
   while (missing.length > 0) {
-    await Promise.all(
-      missing
-        .splice(0, concurrentWritesMax)
-        .map((object) => tryEnsure(registry, group, "v1", "ipaddresses", "", object)),
+    await Promise.all(missing.splice(0, concurrentWritesMax).map((object) => record(registry, object)));
+  }
+}
+
+/** Bypasses admission, as the allocator does: a restored webhook may be unreachable. */
+async function record({ store }: Registry, { metadata, spec }: Record<"metadata" | "spec", JsonObject>): Promise<void> {
+  const object = { metadata: { ...metadata, uid: randomUUID(), creationTimestamp: timeText(Date.now()) }, spec };
+  try {
+    await store.create(
+      resourceOf(group, "v1", "ipaddresses"),
+      { namespace: "", name: textAt(metadata, "name") },
+      object,
     );
+  } catch (error) {
+    if (!(error instanceof StorageError) || error.failure.code !== "alreadyExists") throw error;
   }
 }

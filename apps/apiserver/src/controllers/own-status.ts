@@ -1,5 +1,6 @@
 // The statuses that the API server itself writes: names of custom resource definitions, flow schemas that dangle, aggregated
 // APIs that can't be reached, the range of service addresses. Fields are owned as Kubernetes' API server owns them.
+import { isReadable } from "@triarch/api-storage";
 import {
   acceptNames,
   apiVersionOf,
@@ -79,7 +80,7 @@ function definitionKeeper(registry: Registry, logger: Logger): ObjectKeeper {
       const meta = objectAt(definition, "metadata") ?? {};
       if (textAt(meta, "deletionTimestamp") !== "") return finishDefinition(registry, resource, definition);
       const { items } = await store.list(resource, { resourceVersion: "0" });
-      const others = items.map((item) => item.object());
+      const others = items.filter(isReadable).map((item) => item.object());
       const plan = (current: JsonObject): MutableObject => acceptNames(current, others, registry.clock.nowMs());
       if (!deepEqual(plan(definition), definition)) await write(registry, resource, definition, { produce: plan });
       else await registerVersions(registry, definition);

@@ -5,7 +5,7 @@ import type { Timer, Timers } from "@triarch/base";
 import type { Logger } from "@triarch/telemetry";
 import { ensureFlowControl, serverUser, tryEnsure } from "../bootstrap/bootstrap.ts";
 import { flowControlManager } from "../bootstrap/flow-control.ts";
-import { followResource, type ResourceFollower } from "@triarch/api-storage";
+import { isReadable, followResource, type ResourceFollower } from "@triarch/api-storage";
 import type { Registry } from "../registry/registry.ts";
 import { updateObject } from "../registry/update.ts";
 import { type BuiltInObjects, builtInObjects, configurationOf } from "./built-in-configuration.ts";
@@ -84,7 +84,9 @@ class Follower implements ConfigurationFollower {
   async #look(): Promise<void> {
     const { registry, fairness } = this.#options;
     const list = async ({ resource }: BuiltInObjects): Promise<readonly JsonObject[]> =>
-      (await registry.store.list(resource, { resourceVersion: "0" })).items.map((item) => item.object());
+      (await registry.store.list(resource, { resourceVersion: "0" })).items
+        .filter(isReadable)
+        .map((item) => item.object());
     const [schemas, levels] = [await list(this.#schemas), await list(this.#levels)];
     const configuration = configurationOf(schemas, levels);
     fairness.configure(configuration.schemas, configuration.levels);

@@ -11,7 +11,7 @@ import {
   type UserInfo,
 } from "@triarch/auth";
 import { assertDefined } from "@triarch/base";
-import type { ResourceStore } from "@triarch/api-storage";
+import { isReadable, type ResourceStore } from "@triarch/api-storage";
 import type { StoredRoles } from "./stored-roles.ts";
 
 /** Empty where there is nothing to say. Cost: O(bindings that count in the namespace). */
@@ -24,7 +24,10 @@ export function accessReasons(
 ): AccessReason {
   const bindingsOf = (resource: string, kind: string, namespace: string): readonly FoundBinding[] => {
     const info = assertDefined(findResource("rbac.authorization.k8s.io", "v1", resource), `${resource} are not served`);
-    return store.peekAll(info, namespace).map((one) => ({ kind, namespace, name: one.name, object: one.object() }));
+    return store
+      .peekAll(info, namespace)
+      .filter(isReadable)
+      .map((one) => ({ kind, namespace, name: one.name, object: one.object() }));
   };
   return (user, attributes) => {
     if (isUnruled(user, attributes, graph)) return "";

@@ -14,7 +14,7 @@ import {
 } from "@triarch/api";
 import { type PolicyRule, serviceAccountUserName, type UserInfo } from "@triarch/auth";
 import { assertDefined } from "@triarch/base";
-import type { EncodedObject, ResourceStore } from "@triarch/api-storage";
+import { isReadable, type EncodedObject, type ResourceStore } from "@triarch/api-storage";
 
 const group = "rbac.authorization.k8s.io";
 
@@ -55,7 +55,7 @@ export function storedRoles(store: Pick<ResourceStore, "peek" | "peekAll" | "pee
     const matchers = selectors.map((one) => labelSelectorMatcher(one));
     return store
       .peekAll(clusterRoles, "")
-      .filter((one) => matchers.some((matcher) => matcher.matches(one.labels())))
+      .filter((one) => isReadable(one) && matchers.some((matcher) => matcher.matches(one.labels())))
       .flatMap((one) => (seen.has(one.name) ? [] : rulesIn(one, seen)));
   };
 
@@ -77,7 +77,7 @@ export function storedRoles(store: Pick<ResourceStore, "peek" | "peekAll" | "pee
     if (known !== undefined) return known;
     const bound = new Map<string, Set<readonly PolicyRule[]>>();
     const all = namespace === "" ? store.peekAll(clusterBindings, "") : store.peekAll(bindings, namespace);
-    for (const binding of all) {
+    for (const binding of all.filter(isReadable)) {
       const { subjects, roleRef } = readBinding(binding);
       const rules = rulesOf(roleRef, namespace);
       if (rules === undefined) continue;
@@ -124,7 +124,7 @@ interface ReadRole {
 }
 
 function roleIn(role: EncodedObject): ReadRole {
-  const { rules = [], aggregationRule } = typed<ClusterRole>(role.object());
+  const { rules = [], aggregationRule } = typed<ClusterRole>(isReadable(role) ? role.object() : {});
   const selectors = aggregationRule === undefined ? undefined : (aggregationRule.clusterRoleSelectors ?? []);
   return { rules: rules.map(ruleOf), selectors };
 }

@@ -14,7 +14,13 @@ import {
   textAt,
 } from "@triarch/api";
 import { assertDefined } from "@triarch/base";
-import { type EncodedObject, followResource, type ResourceFollower, type ResourceStore } from "@triarch/api-storage";
+import {
+  isReadable,
+  type EncodedObject,
+  followResource,
+  type ResourceFollower,
+  type ResourceStore,
+} from "@triarch/api-storage";
 
 export interface CustomResources {
   /** All of them, as they are known now. */
@@ -44,7 +50,7 @@ export function customResourceLookup(store: ResourceStore): CustomResources {
   const resourcesOf = (item: EncodedObject): readonly ResourceInfo[] => {
     const known = made.get(item);
     if (known !== undefined) return known;
-    const found = customResources(item.object());
+    const found = isReadable(item) ? customResources(item.object()) : [];
     made.set(item, found);
     return found;
   };

@@ -25,6 +25,7 @@ import { masterLeases } from "../bootstrap/master-leases.ts";
 import { publishedAddress } from "../bootstrap/published-address.ts";
 import { reconcileRoles } from "../bootstrap/reconcile-roles.ts";
 import { quorumCheck } from "./quorum-check.ts";
+import { recordServiceAddresses } from "../bootstrap/service-addresses.ts";
 import { retryBootstrap } from "../bootstrap/retry.ts";
 import { dumpAnswer } from "../flow-control/dump-paths.ts";
 import { Fairness } from "../flow-control/fairness.ts";
@@ -215,6 +216,7 @@ class RunningApiServer implements ApiServer {
       ]);
       await publishTrust(registry, { clientCaPem: tls?.clientCaPem, frontProxy: this.#options.frontProxy });
     }, this.#options);
+    await retryBootstrap(() => recordServiceAddresses(registry), this.#options);
     this.#ownStatus = keepOwnStatus({ registry, logger, serviceCidr, discovery: remote.discovery });
     this.#definitions = registry.customResources.follow();
     this.#flowControl = followConfiguration({ registry, fairness, timers: systemTimers, logger });

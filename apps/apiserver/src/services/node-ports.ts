@@ -12,7 +12,7 @@ import {
   textAt,
 } from "@triarch/api";
 import { assertDefined, type Rng } from "@triarch/base";
-import type { ResourceStore, StoredResource } from "@triarch/api-storage";
+import { isReadable, type ResourceStore, type StoredResource } from "@triarch/api-storage";
 
 export const nodePortFirst = 30_000;
 export const nodePortLast = 32_767;
@@ -52,7 +52,9 @@ export function nodePorts({ store, rng }: { readonly store: ResourceStore; reado
       ranges,
       record,
       async (current) => {
-        const used = readRecord(current?.object()) ?? (await portsOfServices(store, services));
+        const used =
+          readRecord(current && isReadable(current) ? current.object() : undefined) ??
+          (await portsOfServices(store, services));
         result = { value: change(used) };
         return { kind: "put", object: recordOf(used) };
       },
@@ -137,7 +139,8 @@ function recordOf(used: ReadonlySet<number>): JsonObject {
 async function portsOfServices(store: ResourceStore, services: StoredResource): Promise<Set<number>> {
   const { items } = await store.list(services);
   const used = new Set<number>();
-  for (const item of items) for (const port of portsOf(item.object())) if (isNodePort(port)) used.add(port);
+  for (const item of items.filter(isReadable))
+    for (const port of portsOf(item.object())) if (isNodePort(port)) used.add(port);
   return used;
 }
 

@@ -26,11 +26,14 @@ export function isProtobuf(body: Uint8Array): boolean {
  * @throws ProtobufError for bytes that are no such body, an unknown kind, or nesting past `nestingDepthMax`
  * Cost: O(body); the result holds no reference to `body`.
  */
-export function decodeProtobuf(body: Uint8Array): ProtobufDocument {
+export function decodeProtobuf(
+  body: Uint8Array,
+  schemaVersionOf?: (apiVersion: string, kind: string) => string,
+): ProtobufDocument {
   if (!isProtobuf(body)) throw new ProtobufError("protobuf: the body does not start with the bytes 6b 38 73 00");
   try {
     const { apiVersion, kind, raw } = readEnvelope(body);
-    const typeName = typeNameOfKind(apiVersion, kind);
+    const typeName = typeNameOfKind(schemaVersionOf?.(apiVersion, kind) ?? apiVersion, kind);
     if (typeName === undefined)
       throw new ProtobufError(
         `no kind ${JSON.stringify(kind)} is registered for version ${JSON.stringify(apiVersion)}`,

@@ -4,6 +4,7 @@ import { utf8TextStrict } from "@triarch/base";
 import { applyDefaults } from "../defaults/defaults.ts";
 import { type MutableObject, textAt } from "@triarch/apimachinery";
 import { decodeProtobuf, isProtobuf, type ProtobufDocument } from "../protobuf/envelope.ts";
+import { graduate, graduatedVersion } from "./beta-versions.ts";
 import { betaDefinitionVersion, definitionFromBeta } from "./definition-versions.ts";
 
 /**
@@ -11,7 +12,8 @@ import { betaDefinitionVersion, definitionFromBeta } from "./definition-versions
  * @throws ProtobufError | Error for bytes that are neither
  */
 export function decodeStored(value: Uint8Array): ProtobufDocument {
-  const decoded = isProtobuf(value) ? decodeProtobuf(value).object : parseObject(value);
+  const decoded = isProtobuf(value) ? decodeProtobuf(value, graduatedVersion).object : parseObject(value);
+  graduate(decoded);
   const isBeta = textAt(decoded, "apiVersion") === betaDefinitionVersion;
   const object = isBeta ? definitionFromBeta(decoded) : decoded;
   const [apiVersion, kind] = [textAt(object, "apiVersion"), textAt(object, "kind")];

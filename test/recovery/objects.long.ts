@@ -1,0 +1,75 @@
+// Losses within a running cluster: a deleted namespace, and rows that cannot be decoded.
+import t from "tap";
+import { resources } from "@triarch/api";
+import { must } from "../support/cluster.ts";
+import { until } from "../support/until.ts";
+import { exerciseWrites, kubectl, runProcedure, scratchCluster } from "./runbook.ts";
+
+t.setTimeout(400_000);
+const cluster = await scratchCluster(t, 23_200);
+const [DIR, BACKUP] = [cluster.dataDir, cluster.file("s.db")];
+const shop = (command: string): Promise<string> => kubectl(cluster, `-n shop ${command}`);
+const ownerUid = (): Promise<string> => shop("get deployment web -o jsonpath={.metadata.uid}");
+await cluster.up();
+
+t.test("a deleted namespace comes back with its owner references repaired", async (t) => {
+  for (const what of [
+    "namespace shop",
+    "deployment web --image=web",
+    "job once --image=job",
+    "configmap owned",
+    "service nodeport door --tcp 80 --node-port 30007",
+  ])
+    await shop(`create ${what}`);
+  const ownerReferences = [{ apiVersion: "apps/v1", kind: "Deployment", name: "web", uid: await ownerUid() }];
+  await shop(`patch configmap owned -p ${JSON.stringify({ metadata: { ownerReferences } })}`);
+  const address = await shop("get service door -o jsonpath={.spec.clusterIP}");
+  await cluster.mustTriarch(["snapshot", "save", BACKUP]);
+  await shop("delete namespace shop");
+  await kubectl(cluster, "create service nodeport squatter --tcp 80 --node-port 30007");
+  const output = await runProcedure("Restore a namespace", { DIR, BACKUP, NAMESPACE: "shop" });
+  t.match(output, /namespaces\/shop created \(dry run\).*namespaces\/shop created\n/s);
+  t.match(output, "services/door created; reallocated");
+  t.equal(await shop("get service door -o jsonpath={.spec.clusterIP}"), address);
+  for (const dependent of ["configmaps", "replicasets"]) {
+    t.equal(await shop(`get ${dependent} -o jsonpath={.items[*].metadata.ownerReferences[*].uid}`), await ownerUid());
+  }
+  t.notMatch(await cluster.mustTriarch(["snapshot", "restore", BACKUP, "-n", "shop"]), " created");
+});
+
+t.test("an undecodable row of any resource stops no master, and can be found and deleted", async (t) => {
+  const stored = resources.filter(({ verbs }) => verbs.includes("watch"));
+  const keys = new Set([
+    ...stored.map(({ storagePrefix, namespaced }) => `${storagePrefix}/${namespaced ? "kube-system/" : ""}broken`),
+    ...["prioritylevelconfigurations/exempt", "namespaces/kube-public", "clusterroles/admin"].map(
+      (key) => `/registry/${key}`,
+    ),
+  ]);
+  const restarts = async () => (await cluster.status()).processes.find(({ name }) => name === "m1")?.restarts;
+  for (const key of keys) must("put", await cluster.etcdctl(["put", key, "garbage"]));
+  // The next start has to create this object while the admission configuration is unreadable.
+  must("del", await cluster.etcdctl(["del", "/registry/priorityclasses/system-node-critical"]));
+  t.equal(await restarts(), 0);
+  await cluster.kill("m1");
+  await until("the restarted master", 60_000, () => kubectl(cluster, "get --raw /readyz"));
+  t.match(await kubectl(cluster, "get --raw /apis"), "APIGroupList");
+  const { stdout } = await cluster.triarch(["snapshot", "check", "-o", "json"]);
+  t.same(
+    (JSON.parse(stdout) as { unreadable: { key: string }[] }).unreadable.map(({ key }) => key).sort(),
+    [...keys].sort(),
+  );
+  await cluster.mustTriarch(["snapshot", "save", BACKUP]);
+  for (const ROW of keys) await runProcedure("Delete an unreadable object", { DIR, ROW });
+  await exerciseWrites(cluster);
+  t.equal(await restarts(), 1);
+
+  await cluster.mustTriarch(["down"]);
+  t.match(
+    (await cluster.triarch(["snapshot", "restore", BACKUP])).stderr,
+    `${keys.size} of the snapshot's rows cannot be served`,
+  );
+  await cluster.mustTriarch(["snapshot", "restore", BACKUP, "--drop-unreadable"]);
+  await cluster.up();
+  t.match(await cluster.mustTriarch(["snapshot", "check"]), " 0 unreadable");
+  await exerciseWrites(cluster);
+});

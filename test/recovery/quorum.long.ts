@@ -1,0 +1,74 @@
+import { cp, readdir, rename, rm } from "node:fs/promises";
+import { join } from "node:path";
+import t from "tap";
+import { salvageMember } from "@triarch/etcd-server";
+import { until } from "../support/until.ts";
+import { configMaps, exerciseWrites, kubectl, runProcedure, scratchCluster } from "./runbook.ts";
+
+t.setTimeout(600_000);
+const cluster = await scratchCluster(t, 23_400, 3);
+const DIR = cluster.dataDir;
+const masters = ["m1", "m2", "m3"];
+const written: string[] = [];
+const wipe = (path: string): Promise<void> => rm(path, { recursive: true, force: true });
+await cluster.up();
+
+for (const survivor of masters) {
+  t.test(`only ${survivor} survives`, async (t) => {
+    written.push(survivor);
+    await kubectl(cluster, `create configmap ${survivor}`);
+    // A linearizable read through the survivor proves that it has the write.
+    await kubectl(cluster, `get configmap ${survivor} --server https://127.0.0.1:${23_400 + written.length}`);
+    await cluster.mustTriarch(["down"]);
+    t.match((await cluster.triarch(["recover", "--yes"])).stderr, "a quorum is intact");
+    for (const lost of masters.filter((name) => name !== survivor))
+      await rename(join(DIR, lost), cluster.file(`${lost}-${survivor}`));
+    t.match(await runProcedure("Recover the quorum", { DIR }), `rebuilt from ${survivor}`);
+    t.same(await configMaps(cluster), written);
+    await exerciseWrites(cluster);
+  });
+}
+
+t.test("a master that returns with its old disk is fenced out, and can be replaced", async (t) => {
+  await rename(join(DIR, "m2"), cluster.file("current"));
+  await rename(cluster.file("m2-m1"), join(DIR, "m2"));
+  await cluster.kill("m2");
+  await until(
+    "the rejection",
+    60_000,
+    async () => /is not in this cluster/.exec(await cluster.readText("logs/m2.log")) ?? undefined,
+  );
+  await runProcedure("Replace a master", { DIR, NAME: "m2" });
+  t.same(await configMaps(cluster), written);
+  await exerciseWrites(cluster);
+});
+
+t.test("kill -9 after each step, then the same command again", async (t) => {
+  const names = (await cluster.status()).members.map(({ name }) => name);
+  await cluster.mustTriarch(["down"]);
+  for (const name of await readdir(DIR))
+    if (/^(before-|run$)/.test(name) || names.slice(1).includes(name)) await wipe(join(DIR, name));
+  await cp(DIR, cluster.file("lost"), { recursive: true });
+  const stateOf = (name = "") => salvageMember({ dataDir: join(DIR, name), scratchDir: cluster.file("scratch") });
+  const { revision } = await stateOf(names[0]);
+  let step = 1;
+  for (; step < 30; step++) {
+    await wipe(DIR);
+    await cp(cluster.file("lost"), DIR, { recursive: true });
+    const env = {
+      NODE_OPTIONS: `--import=${import.meta.resolve("./kill-at-rename.ts")}`,
+      KILL_AFTER_RENAMES: String(step),
+    };
+    if ((await cluster.triarch(["recover", "--yes"], { env })).exitCode === 0) break;
+    await cluster.mustTriarch(["recover", "--yes"]);
+    const description = await cluster.readText("cluster.json");
+    for (const name of names) {
+      const state = await stateOf(name);
+      t.equal(state.revision, revision + 1_000_000_000, `step ${step}, ${name}`);
+      t.ok(state.members.every(({ id }) => description.includes(id.toString(16))));
+    }
+  }
+  t.ok(step > 8 && step < 30, `${step - 1} steps`);
+  await cluster.up();
+  t.same(await configMaps(cluster), written);
+});
