@@ -4,7 +4,7 @@ import { join } from "node:path";
 import type { Test } from "tap";
 import { triarchProgram } from "../../tools/test/test-clusters.ts";
 import { must, TestCluster, top } from "../support/cluster.ts";
-import { runProgram } from "../support/command.ts";
+import { runProgram, startProgram } from "../support/command.ts";
 
 /** Runs the shell block below a heading, with `variables` in the environment. @returns its standard output */
 export async function runProcedure(heading: string, variables: Readonly<Record<string, string>>): Promise<string> {
@@ -13,6 +13,11 @@ export async function runProcedure(heading: string, variables: Readonly<Record<s
   if (script === undefined) throw new Error(`the runbook has no procedure "${heading}"`);
   const prelude = 'triarch() { "$TEST_NODE" "$TEST_TRIARCH" "$@"; }\n';
   const env = { ...variables, TEST_NODE: process.execPath, TEST_TRIARCH: triarchProgram(top) };
+  if (/^triarch server/m.test(script)) {
+    const server = startProgram("bash", ["-euc", prelude + script], { env });
+    await server.waitForOutput("is ready", 200_000);
+    return server.output();
+  }
   return must(heading, await runProgram("bash", ["-euc", prelude + script], { env, timeoutMs: 200_000 }));
 }
 
@@ -21,6 +26,14 @@ export async function scratchCluster(t: Test, basePort: number, masters = 1): Pr
   const cluster = await TestCluster.create({ runtime: "hollow", basePort, masters, workers: 0 });
   t.teardown(() => cluster.destroy());
   return cluster;
+}
+
+/** Starts `triarch server` or `triarch agent`, which runs until `triarch down`. */
+export function startHost({ dataDir }: TestCluster, args: readonly string[]): Promise<void> {
+  return startProgram(process.execPath, [triarchProgram(top), ...args, "--data-dir", dataDir]).waitForOutput(
+    "is ready",
+    200_000,
+  );
 }
 
 /** Runs kubectl with the space-separated arguments. */

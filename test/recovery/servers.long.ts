@@ -4,26 +4,26 @@ import { join } from "node:path";
 import t from "tap";
 import type { TestCluster } from "../support/cluster.ts";
 import { until } from "../support/until.ts";
-import { configMaps, exerciseWrites, kubectl, runProcedure, scratchCluster } from "./runbook.ts";
+import { configMaps, exerciseWrites, kubectl, runProcedure, scratchCluster, startHost } from "./runbook.ts";
 
 t.setTimeout(600_000);
 const host = (): Promise<TestCluster> => scratchCluster(t, 23_600);
 const [first, second, third, agent, rebuilt] = [await host(), await host(), await host(), await host(), await host()];
 const urlOf = (n: number): string => `https://127.0.0.2${n}:23600`;
-const flags = (n: number): string[] => `--name h${n} --bind-address 127.0.0.2${n} --runtime hollow --detach`.split(" ");
+const flags = (n: number): string[] => `--name h${n} --bind-address 127.0.0.2${n} --runtime hollow`.split(" ");
 const ports = ["--etcd-port", "23610", "--peer-port", "23620"];
 const [BACKUP, KEY, bundle] = [first.file("s.db"), first.file("key"), first.file("b.age")];
 
-await first.mustTriarch(["server", "--cluster-init", "--port", "23600", ...ports, ...flags(1)]);
+await startHost(first, ["server", "--cluster-init", "--port", "23600", ...ports, ...flags(1)]);
 const joining = [
   "--join",
   urlOf(1),
   "--token",
   (await first.mustTriarch(["token", "create", "--role", "server"])).trim(),
 ];
-await second.mustTriarch(["server", ...joining, ...ports, ...flags(2)]);
-await third.mustTriarch(["server", ...joining, ...ports, ...flags(3)]);
-await agent.mustTriarch([
+await startHost(second, ["server", ...joining, ...ports, ...flags(2)]);
+await startHost(third, ["server", ...joining, ...ports, ...flags(3)]);
+await startHost(agent, [
   "agent",
   "--join",
   urlOf(1),
@@ -81,6 +81,6 @@ t.test("a bundle rebuilds the cluster at a new address", async (t) => {
   });
   t.match(await kubectl(first, `--server ${urlOf(5)} get configmaps`), "kept", "with the old kubeconfig");
   await exerciseWrites(rebuilt);
-  await agent.mustTriarch(["agent", "--join", urlOf(5), "--detach"]);
+  await startHost(agent, ["agent", "--join", urlOf(5)]);
   await runPod(rebuilt, "after-rebuild");
 });

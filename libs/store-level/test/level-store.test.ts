@@ -162,7 +162,7 @@ t.test("damage is found: a flipped bit in a table, a broken manifest, a missing 
       }
     });
     t.equal(failure?.failure.code, "damaged", name);
-    t.match(failure?.message, /takes its state from another one/);
+    t.match(failure?.message, /restores from a peer/);
     await directory.remove();
   }
 });

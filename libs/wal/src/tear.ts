@@ -3,13 +3,11 @@
  * unfinished (each earlier one was synced before the next began), and what was not written yet is zeros, up to the end
  * of the file.
  *
- * A tear is therefore either a record that extends past the last non-zero byte, or, because a disk may persist sectors in
- * any order, a record of the last batch with a sector that is still all zeros. Any other mismatch is corruption.
+ * So a tear is the beginning of a record that goes on past the last byte that is not zero. Whatever else does not check
+ * out (a record whose end is there, zeros with something behind them) is damage.
  */
 import { batchRecordBytes } from "./bodies.ts";
 import { recordHeaderBytes } from "./record.ts";
-
-const sectorBytes = 512;
 
 /** One past the last byte that is not zero; `from` if there is none. */
 export function lastUsedByte(segment: Uint8Array, from: number): number {
@@ -30,15 +28,7 @@ export function isTornRecord(segment: Uint8Array, offset: number, batchEnd: numb
   if (usedEnd === offset) return true;
   const end = statedEnd(segment, offset);
   // The last byte of a whole record is never zero.
-  if (end > batchEnd || usedEnd > batchEnd) return false;
-  return usedEnd < end || touchesUnwrittenSector(segment, offset, Math.max(end, offset + recordHeaderBytes));
-}
-
-function touchesUnwrittenSector(segment: Uint8Array, start: number, end: number): boolean {
-  for (let sector = Math.ceil(start / sectorBytes) * sectorBytes; sector < end; sector += sectorBytes) {
-    if (segment.subarray(sector, sector + sectorBytes).every((byte) => byte === 0)) return true;
-  }
-  return false;
+  return end <= batchEnd && usedEnd < end;
 }
 
 /** Where the record at `offset` ends by its length, as far as that is there. */

@@ -13,6 +13,7 @@ import {
 } from "@triarch/api";
 import { assertDefined } from "@triarch/base";
 import type { UserInfo } from "@triarch/auth";
+import { admissionChain } from "../admission/admission.ts";
 import { createObject } from "../registry/create.ts";
 import type { Registry } from "../registry/registry.ts";
 import { type ObjectKey, isReadable, type ResourceStore, StorageError } from "@triarch/api-storage";
@@ -44,7 +45,9 @@ const priorityClasses = [
   },
 ];
 
-export async function bootstrap(registry: Registry, options: BootstrapOptions): Promise<void> {
+export async function bootstrap(served: Registry, options: BootstrapOptions): Promise<void> {
+  // A restored webhook has no backend until a master serves, so start-up must not depend on admission.
+  const registry = { ...served, admission: admissionChain([]) };
   await Promise.all([
     ...namespaces.map((name) => ensure(registry, "", "v1", "namespaces", "", { metadata: { name } })),
     ...priorityClasses.map(({ name, ...rest }) =>

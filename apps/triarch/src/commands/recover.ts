@@ -51,7 +51,7 @@ export async function recoverCommand(options: RecoverOptions, signal: AbortSigna
       ? downloadSnapshot(access, best, output, { signal })
       : salvageMember({ dataDir: best.dataDir, scratchDir: workspace.scratch, output }),
   );
-  return rebuild(workspace, targetOf(access.directory), { operation: "recover", file: output, signal });
+  return await rebuild(workspace, targetOf(access.directory), { operation: "recover", file: output, signal });
 }
 
 /** Keeps everything up to the damage in the WAL, and replays the WAL over a damaged LevelDB log. */
@@ -80,7 +80,7 @@ export async function repairCommand(options: RecoverOptions, signal: AbortSignal
   );
   await confirm(options, signal);
   const target = supervised ? targetOf(directory) : loneTarget(directory.kind, found.members);
-  return rebuild(workspace, target, { operation: "repair", file: output, signal });
+  return await rebuild(workspace, target, { operation: "repair", file: output, signal });
 }
 
 async function rebuild(

@@ -46,6 +46,11 @@ export interface ClusterRestoreOptions extends SourceOptions {
   readonly schedule?: boolean;
 }
 
+/** Their holders are stopped; the new components would wait for these to expire. */
+const electionLeases = ["kube-scheduler", "kube-controller-manager"].map(
+  (name) => `/registry/leases/kube-system/${name}`,
+);
+
 type Directory = DirectoryOf<"local" | "server" | "empty">;
 
 /** Existing data changes only after the snapshot has been validated and written. @returns the operator's next steps */
@@ -76,7 +81,7 @@ export async function restoreCluster(
   const { settings, files, remove } = await configuration(directory, attachments, options);
   const target = targetOf(directory, readManifest(attachments), { ...settings, ...given }, options);
   const decoder = new RowDecoder(await encryptionConfiguration(options.encryptionProviderConfig, attachments, current));
-  const omit = options.schedule === false ? [snapshotScheduleKey, lastSnapshotKey] : [];
+  const omit = [...electionLeases, ...(options.schedule === false ? [snapshotScheduleKey, lastSnapshotKey] : [])];
   const review = new ContentReview(decoder, { dropUnreadable: options.dropUnreadable === true, omit });
   await progress.step(
     "Validating and writing rows",
@@ -103,7 +108,7 @@ async function requireOthersStopped(dataDir: string): Promise<void> {
   const member = access ? await memberWithQuorum(access) : undefined;
   if (member === undefined) return;
   throw new CommandFailure(`${member.name} still has a quorum, so a restore here would create a second cluster`, {
-    remedy: "run `triarch down` on every server first; nothing was changed",
+    remedy: "stop every server first; nothing was changed",
   });
 }
 

@@ -63,9 +63,7 @@ export function nextSteps({ startCommand, description }: Target, dataDir: string
   const flags = startCommand.includes("--config") ? "" : ` --data-dir ${dataDir}`;
   const lines = [`Start it with \`triarch ${startCommand}${flags}\`.`];
   if (spec !== undefined && "role" in spec) {
-    lines.push(
-      `Then, on every other server: \`triarch down\` and \`triarch server --rejoin --join ${ownEndpoint(spec).apiUrl}\`.`,
-    );
+    lines.push(`Then restart every other server with \`triarch server --rejoin --join ${ownEndpoint(spec).apiUrl}\`.`);
   }
   if (kept !== undefined) lines.push(`The previous data is kept in ${kept}.`);
   return lines.join("\n");
