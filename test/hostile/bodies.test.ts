@@ -185,7 +185,13 @@ t.test("patches", async (t) => {
   });
   await refused(t, target, "a deep apply", apply(deep), 400);
   await refused(t, target, "an apply that is not UTF-8", apply(Buffer.from('data: {a: "caf\u00e9"}', "latin1")), 400);
-  await refused(t, target, "an alias bomb as apply", apply(`a: &a [x]\nb: [${"*a,".repeat(1000)}]`), 400);
+  await refused(
+    t,
+    target,
+    "an alias bomb as apply",
+    apply(`a: &a [${"x,".repeat(1000)}]\nb: [${"*a,".repeat(1000)}]`),
+    400,
+  );
   const directives = `{"data":{"$patch":"replace"},"$setElementOrder/data":[${'"a",'.repeat(1000)}"a"],"$retainKeys":5}`;
   await refused(t, target, "bad directives", patch("strategic-merge-patch+json", directives), 400, 422);
   await stillServes(t, target, "hostile patches");

@@ -13,7 +13,6 @@ import { request } from "undici";
 const token = "sesame";
 /** Objects that are not served as they were, by the start of their path. */
 const notServed: readonly { readonly path: string; readonly reason: string }[] = [
-  { path: "/apis/stable.example.com/", reason: "custom resources are not served yet" },
   { path: "/api/v1/componentstatuses/", reason: "they are the state of the components of now, in our words" },
 ];
 
@@ -60,7 +59,9 @@ t.test("a real cluster moves in", { timeout: 55_000 }, async (t) => {
       const byName = new Map(found.map((item) => [objectAt(item, "metadata")?.["name"], item]));
       for (const { object } of wanted) {
         const { kind: _kind, apiVersion: _apiVersion, ...item } = object;
-        t.same(byName.get(objectAt(object, "metadata")?.["name"]), item, collection);
+        // Only the items of custom resource lists carry their kind.
+        const isCustom = collection.startsWith("/apis/stable.example.com/");
+        t.same(byName.get(objectAt(object, "metadata")?.["name"]), isCustom ? object : item, collection);
       }
     }
   });

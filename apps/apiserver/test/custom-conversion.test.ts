@@ -1,6 +1,6 @@
 // Versions of custom resources that only a webhook can convert.
 import t, { type Test } from "tap";
-import { customResources, isObject, type JsonObject, listAt } from "@triarch/api";
+import { customResources, isObject, type JsonObject, listAt, objectAt, textAt } from "@triarch/api";
 import { assertDefined } from "@triarch/base";
 import { conversions } from "../src/resources/conversions.ts";
 import { rememberedBytesMax } from "../src/resources/converted-objects.ts";
@@ -32,8 +32,18 @@ async function addSecondVersion(t: Test, call: TestClient): Promise<TestWebhook>
         ...(who === undefined ? { who: (spec as JsonObject)["owner"] } : { spec: { owner: who, count: 1 } }),
       })),
   }));
-  const open = { type: "object", "x-kubernetes-preserve-unknown-fields": true };
-  const v2 = { name: "v2", served: true, storage: false, schema: { openAPIV3Schema: open } };
+  const open = {
+    type: "object",
+    "x-kubernetes-preserve-unknown-fields": true,
+    properties: { who: { type: "string" } },
+  };
+  const v2 = {
+    name: "v2",
+    served: true,
+    storage: false,
+    schema: { openAPIV3Schema: open },
+    selectableFields: [{ jsonPath: ".who" }],
+  };
   const webhook = { clientConfig: hook.clientConfig, conversionReviewVersions: ["v1"] };
   await changeDefinition(call, {
     versions: [await firstVersion(call), v2],
@@ -140,4 +150,26 @@ t.test("an object is converted once for all who want it, and shown whatever is f
   await converting.prepare(v2, [stored("second"), stored("third")]);
   t.notOk(converting.ready(v2, [first]), "it is forgotten");
   t.match(servedObject(shown, first.object()), { apiVersion: "shop.example.com/v2" });
+});
+
+t.test("field selectors see converted objects", async (t) => {
+  const call = await startShop(t);
+  await addSecondVersion(t, call);
+  await call("POST", carts, cart("one"));
+  await call("POST", carts, cart("two", { owner: "bob" }));
+  const selected = `${second}?fieldSelector=who=bob`;
+  const names = (list: JsonObject): string[] =>
+    listAt(list, "items")
+      .filter(isObject)
+      .map((item) => textAt(objectAt(item, "metadata"), "name"));
+  const { body: list } = await call("GET", selected);
+  t.same(names(list), ["two"]);
+  for (const spec of [{ count: 4 }, { owner: "bob" }, { count: 5 }, { owner: "cy" }]) {
+    await call("PATCH", `${carts}/one`, { spec }, mergePatch);
+  }
+  const version = textAt(objectAt(list, "metadata"), "resourceVersion");
+  const { text } = await call("GET", `${selected}&watch=1&timeoutSeconds=3&resourceVersion=${version}`);
+  t.same(text.match(/(?<="(?:type|who)":")\w+/g), ["ADDED", "bob", "MODIFIED", "bob", "DELETED", "bob"]);
+  await call("DELETE", selected);
+  t.same(names((await call("GET", second)).body), ["one"]);
 });

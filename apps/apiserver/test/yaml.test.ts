@@ -55,3 +55,26 @@ t.test("what is written is read as the same", async (t) => {
 t.test("fields stand by name, lists are not indented", async (t) => {
   t.equal(yamlText({ b: [{ c: 1, a: [] }], a: null }), "a: null\nb:\n- a: []\n  c: 1\n");
 });
+
+t.test("layouts that Go accepts", async (t) => {
+  const cases: readonly (readonly [string, JsonValue])[] = [
+    ["a: |\n  x", "x"],
+    ["a: |+\n  x", "x"],
+    ["a: >\n  x\n  z", "x z"],
+    ["a: |\n  x\n", "x\n"],
+    ["a: |\n  x\n  ", "x\n"],
+    ["a: |\n  x\n# end", "x\n"],
+    ["a: |\r  x\r  z\r", "x\nz\n"],
+    ["a:\n  b: [\n1,\n  {c:\n2}\n]\n  d: e\n  f: g", { b: [1, { c: 2 }], d: "e", f: "g" }],
+    ["a:\n  - 'x\nz'\n  - \"x\n  z\"\n  - w", ["x z", "x z", "w"]],
+    ["a: [&m {b: 1, c: 1}, {<<: *m, c: 2}, <<]", [{ b: 1, c: 1 }, { b: 1, c: 2 }, "<<"]],
+  ];
+  for (const [text, a] of cases) t.strictSame(readYaml(text).value, { a }, JSON.stringify(text));
+  t.throws(() => readYaml("a: [1,\n---\n2]"), /at line 2/);
+});
+
+t.test("aliases are bounded by their expanded size", async (t) => {
+  t.strictSame(readYaml(`[&a x${", *a".repeat(999)}]`).value, Array<string>(1000).fill("x"));
+  t.throws(() => readYaml(`[&a ${"x".repeat(100_000)}${", *a".repeat(40)}]`), /excessive aliasing/);
+  t.throws(() => readYaml("&a [*a]"), /contains itself/);
+});

@@ -127,6 +127,8 @@ export type WatchEvent =
       readonly type: "ADDED" | "MODIFIED" | "DELETED";
       /** For DELETED: the last state (for a selector that no longer matches: the state before) with this event's revision. */
       readonly object: EncodedObject;
+      /** For MODIFIED: the state before the change. */
+      readonly previous?: EncodedObject | undefined;
       /** The whole event as one line of JSON; made once for all watchers that get it. */
       line(): Uint8Array;
     }

@@ -49,7 +49,7 @@ export class EventViews {
     const { current, previous, revision } = this.change;
     const isIn = current !== undefined && selects(selection, current);
     const wasIn = previous !== undefined && selects(selection, previous);
-    if (isIn && wasIn) return (this.#modified ??= objectEvent("MODIFIED", current));
+    if (isIn && wasIn) return (this.#modified ??= objectEvent("MODIFIED", current, previous));
     if (isIn) return (this.#added ??= objectEvent("ADDED", current));
     if (wasIn) return (this.#deleted ??= objectEvent("DELETED", previous.at(revision)));
     return undefined;
@@ -69,12 +69,13 @@ export function selects(selection: Selection, object: StoredObject): boolean {
   return labelSelector.matches(object.labels());
 }
 
-export function objectEvent(type: EventType, object: StoredObject): WatchEvent {
+export function objectEvent(type: EventType, object: StoredObject, previous?: StoredObject): WatchEvent {
   let line: Uint8Array | undefined;
   return {
     kind: "object",
     type,
     object,
+    previous,
     line: () => (line ??= concatBytes([lineStarts[type], object.json(), lineEnd])),
   };
 }

@@ -250,8 +250,7 @@ t.test("recorded errors of form come out word for word", async (t) => {
     const { apiVersion, kind } = body;
     const typeName =
       typeof apiVersion === "string" && typeof kind === "string" ? typeNameOfKind(apiVersion, kind) : undefined;
-    // Inside a JSON schema some values are read by hand in Go; CRDs are not served yet.
-    if (typeName === undefined || kind === "CustomResourceDefinition") continue;
+    if (typeName === undefined) continue;
     const message = typeof response.body?.["message"] === "string" ? response.body["message"] : "";
     const recorded = /cannot be handled as a \w+: (.*)$/s.exec(message)?.[1];
     judged += 1;

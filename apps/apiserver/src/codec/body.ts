@@ -26,10 +26,11 @@ import {
 } from "@triarch/api";
 import { utf8, utf8Text } from "@triarch/base";
 import type { ApiRequest } from "../request/answer.ts";
-import { bodyText } from "./body-text.ts";
+import { bodyText, yamlBodyText } from "./body-text.ts";
 import { checkCustomKind } from "./custom-kind.ts";
 import type { FieldValidation } from "./write-options.ts";
 import { readYaml, YamlError, yamlErrorsHead } from "./yaml.ts";
+import { floatLiteralError } from "./float-literals.ts";
 
 export type BodyEncoding = "json" | "yaml" | "protobuf";
 
@@ -106,7 +107,10 @@ export function asKind(check: KindCheck): MutableObject {
   const minded = [...strict, ...all.map(findingText)];
   const refused =
     validation === "Strict" && minded.length > 0 ? `strict decoding error: ${minded.join(", ")}` : undefined;
-  const problem = decodingErrorText(all, false) ?? refused;
+  const problem =
+    decodingErrorText(all, false) ??
+    (expected.custom === undefined ? floatLiteralError(expected.typeName, text) : undefined) ??
+    refused;
   if (problem !== undefined)
     throw new StatusError(
       badRequest(expected.plainErrors === true ? problem : `${cannotHandle(expected)}: ${problem}`),
@@ -138,7 +142,7 @@ function parseBody(
   validation: FieldValidation,
 ): Pick<KindCheck, "document" | "duplicates" | "strict" | "text"> {
   if (encoding === "protobuf") return { document: readProtobuf(body), duplicates: [] };
-  const text = bodyText(body);
+  const text = encoding === "yaml" ? yamlBodyText(body) : bodyText(body);
   try {
     if (encoding === "yaml") {
       const { value, duplicates } = readYaml(text);

@@ -1,6 +1,6 @@
 // The body of a server-side apply: YAML, and so JSON too.
 import { badRequest, isObject, type JsonObject, JsonSyntaxError, parseJson, StatusError } from "@triarch/api";
-import { bodyText } from "./body-text.ts";
+import { yamlBodyText } from "./body-text.ts";
 import type { FieldValidation } from "./write-options.ts";
 import { readYaml, YamlError, type YamlText } from "./yaml.ts";
 
@@ -12,7 +12,7 @@ export interface Configuration {
 
 /** @throws StatusError 400 */
 export function readConfiguration(body: Uint8Array, validation: FieldValidation): Configuration {
-  const text = bodyText(body);
+  const text = yamlBodyText(body);
   const { value, duplicates } = text.trimStart().startsWith("{") ? readJson(text) : asYaml(text);
   if (!isObject(value)) throw undecodable("the body must be an object");
   const problem = validation === "Ignore" ? undefined : duplicates;

@@ -1,13 +1,10 @@
 // YAML 1.1 as Kubernetes reads it: `y` and `on` are booleans, but `12:30` and `2026-01-02` are texts. The first document
 // counts, aliases are bounded. Of a key that is there twice the last value counts, and only strict readers mind.
 import type { JsonValue } from "@triarch/api";
-import { type Document, isScalar, LineCounter, parseDocument, type ScalarTag, type Tags, visit } from "yaml";
+import { Composer, type CST, LineCounter, type ParsedNode, Parser, type ScalarTag, type Tags } from "yaml";
 import { goNumber } from "./go-number.ts";
-
-/** Aliases that one YAML body may resolve; past it 400. */
-export const aliasesMax = 100;
-/** The maximum number of duplicate keys reported. */
-const repeatedKeysMax = 64;
+import { lexLoosely } from "./yaml-lexer.ts";
+import { YamlConverter } from "./yaml-values.ts";
 
 export interface YamlText {
   readonly value: JsonValue;
@@ -26,7 +23,9 @@ const binaryTag: ScalarTag = {
   tag: `${known}binary`,
   resolve: (text) => Buffer.from(text, "base64").toString(),
 };
-const ownTags: ReadonlySet<string> = new Set(["int", "float", "timestamp", "binary"].map((name) => known + name));
+const ownTags: ReadonlySet<string> = new Set(
+  ["int", "float", "timestamp", "binary", "omap", "pairs", "set"].map((name) => known + name),
+);
 
 /** What looks like a number is read by Go's rules; what looks like a time stays a text. */
 function goTags(tags: Tags): Tags {
@@ -43,43 +42,36 @@ export class YamlError extends Error {
 export const yamlErrorsHead = "yaml: unmarshal errors:";
 
 /** @throws YamlError */
-export function readYaml(text: string): YamlText {
+export function readYaml(source: string): YamlText {
   try {
+    const text = source.replace(/\r\n?/g, "\n");
     const lineCounter = new LineCounter();
-    // The reader's own look for repeated keys compares each with all others.
-    const document = parseDocument(text, { version: "1.1", uniqueKeys: false, customTags: goTags, lineCounter });
-    const broken = document.errors.find(({ code }) => code !== "MULTIPLE_DOCS");
-    if (broken !== undefined) throw broken;
-    const lines = repeatedKeys(document).map(
-      ({ key, at }) => `  line ${lineCounter.linePos(at).line}: key ${JSON.stringify(key)} already set in map`,
+    const converter = new YamlConverter(text);
+    const value = converter.convert(firstDocument(text, lineCounter));
+    const lines = converter.repeatedKeys.map(
+      ({ key, offset }) => `  line ${lineCounter.linePos(offset).line}: key ${JSON.stringify(key)} already set in map`,
     );
-    const duplicates = lines.length === 0 ? undefined : [yamlErrorsHead, ...lines].join("\n");
-    return { value: document.toJS({ maxAliasCount: aliasesMax }) as JsonValue, duplicates };
+    return { value, duplicates: lines.length === 0 ? undefined : [yamlErrorsHead, ...lines].join("\n") };
   } catch (error) {
     throw new YamlError(failureText(error as Error), { cause: error });
   }
 }
 
-interface RepeatedKey {
-  readonly key: string;
-  readonly at: number;
+function firstDocument(text: string, lineCounter: LineCounter): ParsedNode | null {
+  // The composer's own check for repeated keys takes quadratic time.
+  const composer = new Composer({ version: "1.1", uniqueKeys: false, customTags: goTags });
+  const [document] = composer.compose(syntaxTokens(text, lineCounter), true, text.length);
+  const error = document?.errors[0];
+  if (error === undefined) return document?.contents ?? null;
+  const { line, col } = lineCounter.linePos(error.pos[0]);
+  throw new Error(`${error.message} at line ${line}, column ${col}`, { cause: error });
 }
 
-/** In the order of the text. Cost: O(document) */
-function repeatedKeys(document: Document): readonly RepeatedKey[] {
-  const found: RepeatedKey[] = [];
-  visit(document, {
-    Map: (_, { items }) => {
-      const keys = new Set<string>();
-      for (const { key } of items) {
-        if (!isScalar(key) || found.length >= repeatedKeysMax) continue;
-        const name = String(key.value);
-        if (keys.has(name) && name !== "<<") found.push({ key: name, at: key.range?.[0] ?? 0 });
-        keys.add(name);
-      }
-    },
-  });
-  return found.sort((left, right) => left.at - right.at);
+function* syntaxTokens(text: string, lineCounter: LineCounter): Generator<CST.Token> {
+  const parser = new Parser(lineCounter.addNewLine);
+  lineCounter.addNewLine(0);
+  for (const lexeme of lexLoosely(text)) yield* parser.next(lexeme);
+  yield* parser.end();
 }
 
 /** The first line of what the YAML reader says; it meets nesting without end as the end of its stack. */

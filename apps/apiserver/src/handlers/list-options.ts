@@ -19,6 +19,8 @@ import type { FieldMatcher, LabelMatcher } from "@triarch/api-storage";
 export interface ParsedListOptions {
   readonly labelSelector: LabelMatcher | undefined;
   readonly fieldSelector: FieldMatcher | undefined;
+  /** Replaces `fieldSelector` when it can only be evaluated after webhook conversion. */
+  readonly convertedSelector?: FieldMatcher;
   readonly resourceVersion: string;
   readonly resourceVersionMatch: "Exact" | "NotOlderThan" | undefined;
   readonly limit: number;
@@ -55,7 +57,7 @@ export function readListOptions(
   }
   return {
     labelSelector: labelText === "" ? undefined : labelMatcher(labelText),
-    fieldSelector: fieldText === "" ? undefined : fieldMatcher(resource, fieldText),
+    ...fieldMatchers(resource, fieldText),
     resourceVersion: given.resourceVersion,
     resourceVersionMatch: given.match === "" ? undefined : (given.match as "Exact" | "NotOlderThan"),
     limit,
@@ -124,6 +126,18 @@ function labelMatcher(text: string): LabelMatcher | undefined {
   return parseLabelSelector(text);
 }
 
-function fieldMatcher(resource: ResourceInfo, text: string): FieldMatcher {
-  return parseFieldSelector(text, strategyFor(resource).supportedFieldSelectors, resource.custom !== undefined);
+function fieldMatchers(
+  resource: ResourceInfo,
+  text: string,
+): Pick<ParsedListOptions, "fieldSelector" | "convertedSelector"> {
+  if (text === "") return { fieldSelector: undefined };
+  const selector = parseFieldSelector(
+    text,
+    strategyFor(resource).supportedFieldSelectors,
+    resource.custom !== undefined,
+  );
+  const needsConversion =
+    resource.custom?.conversion !== undefined &&
+    selector.requirements.some(({ field }) => !field.startsWith("metadata."));
+  return needsConversion ? { fieldSelector: undefined, convertedSelector: selector } : { fieldSelector: selector };
 }

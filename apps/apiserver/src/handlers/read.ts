@@ -8,6 +8,7 @@ import { isTrue } from "../request/request-info.ts";
 import { storedResource } from "../resources/stored-version.ts";
 import { type ResourceCall, viewOptions } from "./api.ts";
 import { readListOptions } from "./list-options.ts";
+import { selectItems } from "../resources/converted-selection.ts";
 
 export async function handleGet(call: ResourceCall): Promise<Answer> {
   const { api, request, info, resource } = call;
@@ -32,5 +33,5 @@ export async function handleList(call: ResourceCall): Promise<Answer> {
     api.registry.store.list(storedResource(resource), { namespace: info.namespace, ...options }),
   );
   const shown = await api.registry.conversions.prepare(resource, list.items);
-  return listAnswer(shown, list, form, viewOptions(call));
+  return listAnswer(shown, selectItems(options.convertedSelector, shown, list), form, viewOptions(call));
 }

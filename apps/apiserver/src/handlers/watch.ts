@@ -21,6 +21,7 @@ import { isConverted, servedObject, storedResource } from "../resources/stored-v
 import type { FieldMatcher, StorageError, WatchEnd, WatchEvent, WatchSubscription } from "@triarch/api-storage";
 import { type ResourceCall, viewOptions } from "./api.ts";
 import { type ParsedListOptions, readListOptions } from "./list-options.ts";
+import { objectsOfEvent, selectEvent } from "../resources/converted-selection.ts";
 
 const nameField = "metadata.name";
 const protobufWatchType = "application/vnd.kubernetes.protobuf;stream=watch";
@@ -62,7 +63,11 @@ function checkVersion(resourceVersion: string): void {
 
 function runWatch(call: ResourceCall, form: Form, options: ParsedListOptions, sink: StreamSink): void {
   const { api, info, resource } = call;
-  const lineOf = eventWriter(call, form);
+  const lineOf = eventWriter(call, form, options.convertedSelector);
+  const send = (event: WatchEvent, shown: ResourceInfo): boolean => {
+    const line = lineOf(event, shown);
+    return line === undefined || sink.write(line);
+  };
   const { conversions, customResources } = api.registry;
   const subscription: WatchSubscription = api.registry.store.watch(
     storedResource(resource),
@@ -78,10 +83,10 @@ function runWatch(call: ResourceCall, form: Form, options: ParsedListOptions, si
     },
     {
       event: (event) => {
-        const items = event.kind === "object" ? [event.object] : [];
+        const items = objectsOfEvent(options.convertedSelector, event);
         const shown = conversions.ready(resource, items);
-        if (shown !== undefined) return sink.write(lineOf(event, shown));
-        const written = conversions.prepare(resource, items).then((made) => sink.write(lineOf(event, made)));
+        if (shown !== undefined) return send(event, shown);
+        const written = conversions.prepare(resource, items).then((made) => send(event, made));
         // Where the client's buffer is full, its end resumes. One that misses an event must know: it comes back with its last revision.
         written.then((hasRoom) => hasRoom && subscription.resume()).catch(() => sink.abort());
         return false;
@@ -127,16 +132,24 @@ function encodeEvent({ encoding }: Form, type: string, object: JsonObject): Uint
 }
 
 /** @returns takes the resource by which `servedObject` shows the event's object */
-function eventWriter(call: ResourceCall, form: Form): (event: WatchEvent, shown: ResourceInfo) => Uint8Array {
+function eventWriter(
+  call: ResourceCall,
+  form: Form,
+  selector: FieldMatcher | undefined,
+): (event: WatchEvent, shown: ResourceInfo) => Uint8Array | undefined {
   const { resource } = call;
   const { view, encoding } = form;
   if (view.kind === "plain" && encoding === "json" && !isConverted(resource)) return (event) => event.line();
   let first = true;
   return (event, shown) => {
-    const frame = sharedFrame(resource, form, event);
+    const frame = selector === undefined ? sharedFrame(resource, form, event) : undefined;
     if (frame !== undefined) return frame;
-    const type = event.kind === "bookmark" ? "BOOKMARK" : event.type;
-    const object = servedObject(shown, event.kind === "bookmark" ? bookmarkOf(event) : event.object.object());
+    const selected =
+      event.kind === "bookmark"
+        ? { type: "BOOKMARK", object: servedObject(shown, bookmarkOf(event)) }
+        : selectEvent(selector, shown, event);
+    if (selected === undefined) return undefined;
+    const { type, object } = selected;
     const columns = first;
     first = false;
     return encodeEvent(form, type, viewed(call, form, object, columns));

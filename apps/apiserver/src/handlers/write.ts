@@ -23,6 +23,7 @@ import { storedResource } from "../resources/stored-version.ts";
 import { updateObject } from "../registry/update.ts";
 import { checkMayCreate, kindOf, type ResourceCall, viewOptions, writeRequest } from "./api.ts";
 import { readListOptions } from "./list-options.ts";
+import { selectItems } from "../resources/converted-selection.ts";
 
 /** Objects deleted at once by a deletecollection. */
 const deletesAtOnce = 8;
@@ -120,9 +121,11 @@ export async function handleDeleteCollection(call: ResourceCall): Promise<Answer
   const selection = readListOptions(resource, request.query, "deletecollection");
   const options = deleteOptionsOf(request);
   warnOfOrphans(call, options);
-  const list = await withStatusErrors({ resource, name: "" }, () =>
+  const stored = await withStatusErrors({ resource, name: "" }, () =>
     api.registry.store.list(storedResource(resource), { namespace: info.namespace, ...selection }),
   );
+  const shown = await api.registry.conversions.prepare(resource, stored.items);
+  const list = selectItems(selection.convertedSelector, shown, stored);
   const { user, warnings } = request;
   const waiting = list.items.values();
   const worker = async (): Promise<void> => {
@@ -131,7 +134,6 @@ export async function handleDeleteCollection(call: ResourceCall): Promise<Answer
     }
   };
   await Promise.all(Array.from({ length: deletesAtOnce }, worker));
-  const shown = await api.registry.conversions.prepare(resource, list.items);
   return listAnswer(shown, list, form, viewOptions(call));
 }
 

@@ -11,7 +11,7 @@ import {
   objectAt,
   textAt,
 } from "@triarch/apimachinery";
-import { sortedJson } from "../meta/map-json.ts";
+import { goMapJson } from "../meta/map-json.ts";
 import { compareObjects } from "./compare.ts";
 import { configurationErrors } from "./configuration-errors.ts";
 import type { Conflict } from "./conflicts.ts";
@@ -53,7 +53,7 @@ export function followLastApplied(object: MutableObject, config: JsonObject): vo
   delete meta["managedFields"];
   const annotations = objectAt(meta, "annotations");
   if (annotations !== undefined) delete childOf(meta, "annotations")[lastAppliedAnnotation];
-  childOf(childOf(object, "metadata"), "annotations")[lastAppliedAnnotation] = `${sortedJson(applied)}\n`;
+  childOf(childOf(object, "metadata"), "annotations")[lastAppliedAnnotation] = `${goMapJson(applied)}\n`;
 }
 
 function annotationOf(object: JsonObject): string {

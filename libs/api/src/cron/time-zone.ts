@@ -1,13 +1,21 @@
 // Names of time zones, as the IANA database has them.
 
+/** The only three-letter names in the database. ICU adds Java's abbreviations, such as PST and IST. */
+const threeLetterZones: ReadonlySet<string> = new Set("CET EET EST GMT HST MET MST PRC ROC ROK UCT UTC WET".split(" "));
+/** Names that the database has removed and ICU keeps. */
+const removedZones = /^(?:SystemV\/|US\/Pacific-New$|Canada\/East-Saskatchewan$)/i;
+
 /**
  * Is there such a zone? The database is the one that the JavaScript engine brings. It takes any case and offsets like
  * `+01:00`; where zones are files, as in Kubernetes, neither is a name.
  */
 export function isTimeZone(name: string): boolean {
   if (!/^[A-Z][A-Za-z0-9_+-]*(?:\/[A-Z][A-Za-z0-9_+-]*)*$/.test(name)) return false;
+  if (name.length === 3) return threeLetterZones.has(name);
+  if (removedZones.test(name)) return false;
   try {
-    return new Intl.DateTimeFormat("en", { timeZone: name }).resolvedOptions().timeZone !== "";
+    const { timeZone } = new Intl.DateTimeFormat("en", { timeZone: name }).resolvedOptions();
+    return timeZone === name || timeZone.toLowerCase() !== name.toLowerCase();
   } catch (error) {
     if (error instanceof RangeError) return false;
     throw error;

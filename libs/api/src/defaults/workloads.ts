@@ -47,12 +47,16 @@ export const appsDefaults: Readonly<Record<string, Defaulter>> = {
       whenScaled: "Retain",
     });
     for (const claim of objectsIn(spec, "volumeClaimTemplates")) {
-      setDefaults(claim, { kind: "PersistentVolumeClaim", apiVersion: "v1" });
+      // Kubernetes overwrites both, whatever the client sent.
+      Object.assign(claim, { kind: "PersistentVolumeClaim", apiVersion: "v1" });
       defaultClaim(claim);
     }
     defaultPodTemplate(spec);
   },
 };
+
+/** Label maps that Jobs took from their templates. Kubernetes shares one map, so generated labels appear in both. */
+export const inheritedJobLabels = new WeakSet<object>();
 
 export const batchDefaults: Readonly<Record<string, Defaulter>> = {
   Job: (object) => {
@@ -68,7 +72,10 @@ export const batchDefaults: Readonly<Record<string, Defaulter>> = {
     });
     const labels = objectIn(objectIn(objectIn(spec, "template") ?? {}, "metadata") ?? {}, "labels");
     const metadata = ensureObject(object, "metadata");
-    if (labels !== undefined && isEmptyMap(objectIn(metadata, "labels"))) metadata["labels"] = { ...labels };
+    if (labels !== undefined && isEmptyMap(objectIn(metadata, "labels"))) {
+      metadata["labels"] = { ...labels };
+      inheritedJobLabels.add(metadata["labels"]);
+    }
     defaultJobSpec(spec);
   },
   CronJob: (object) => {

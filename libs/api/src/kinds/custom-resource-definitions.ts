@@ -23,9 +23,9 @@ import type { KindStrategy } from "./strategy.ts";
 
 /** Keeps a deleted definition until its objects are gone. */
 export const cleanupFinalizer = "customresourcecleanup.apiextensions.k8s.io";
-const approvalAnnotation = "api-approved.kubernetes.io";
+export const approvalAnnotation = "api-approved.kubernetes.io";
 /** Groups of the Kubernetes project itself; kinds in them need its approval. */
-const protectedGroup = /(?:^|\.)(?:k8s\.io|kubernetes\.io)$/;
+export const protectedGroup = /(?:^|\.)(?:k8s\.io|kubernetes\.io)$/;
 
 export const customResourceDefinitions: KindStrategy = defineStrategy({
   namespaced: false,
@@ -92,7 +92,8 @@ function validateRest(next: JsonObject, old?: JsonObject): readonly FieldError[]
 
 type Approval = "missing" | "invalid" | "approved" | "bypassed";
 
-function approvalOf(definition: JsonObject): Approval {
+/** Classifies the approval annotation of a definition. */
+export function approvalOf(definition: JsonObject): Approval {
   const text = textAt(objectAt(objectAt(definition, "metadata") ?? {}, "annotations"), approvalAnnotation);
   if (text === "") return "missing";
   if (text.startsWith("unapproved")) return "bypassed";

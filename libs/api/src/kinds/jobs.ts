@@ -33,6 +33,7 @@ import { jobWarnings } from "../validation/workload-warnings.ts";
 import { defineStrategy } from "./generic.ts";
 import { dropUnservedTemplateFields } from "./pod-preparation.ts";
 import type { KindStrategy } from "./strategy.ts";
+import { inheritedJobLabels } from "../defaults/workloads.ts";
 
 const uidLabel = "batch.kubernetes.io/controller-uid";
 const nameLabel = "batch.kubernetes.io/job-name";
@@ -153,7 +154,8 @@ function generateSelector(object: MutableObject): void {
   // In the order of Go's maps, which errors show.
   template["labels"] = Object.fromEntries(all.sort(([left], [right]) => (left < right ? -1 : 1)));
   // A Job without labels of its own takes its pods': defaulting does so, and sees the generated ones on a read.
-  if (Object.keys(objectAt(meta, "labels") ?? {}).length === 0) meta["labels"] = { ...childOf(template, "labels") };
+  const own = objectAt(meta, "labels") ?? {};
+  if (Object.keys(own).length === 0 || inheritedJobLabels.has(own)) meta["labels"] = { ...childOf(template, "labels") };
   const selected = childOf(childOf(spec, "selector"), "matchLabels");
   if (!Object.hasOwn(selected, uidLabel)) selected[uidLabel] = uid;
 }

@@ -15,7 +15,7 @@ import {
   textAt,
   timeText,
 } from "@triarch/apimachinery";
-import { isEstablished } from "./custom-resource-definitions.ts";
+import { approvalAnnotation, approvalOf, isEstablished, protectedGroup } from "./custom-resource-definitions.ts";
 
 export interface Condition {
   readonly type: string;
@@ -58,7 +58,26 @@ export function acceptNames(definition: JsonObject, others: readonly JsonObject[
       nowMs,
     );
   }
+  if (protectedGroup.test(groupOf(definition))) setCondition(next, approvalCondition(definition), nowMs);
   return next;
+}
+
+function approvalCondition(definition: JsonObject): Condition {
+  const type = "KubernetesAPIApprovalPolicyConformant";
+  const annotation = textAt(objectAt(objectAt(definition, "metadata") ?? {}, "annotations"), approvalAnnotation);
+  const reject = (reason: string, message: string): Condition => ({ type, status: "False", reason, message });
+  const rule = `protected groups must have approval annotation "${approvalAnnotation}"`;
+  const link = "see https://github.com/kubernetes/enhancements/pull/1111";
+  switch (approvalOf(definition)) {
+    case "approved":
+      return accept(type, "ApprovedAnnotation", `approved in ${annotation}`);
+    case "bypassed":
+      return reject("UnapprovedAnnotation", `not approved: ${JSON.stringify(annotation)}`);
+    case "missing":
+      return reject("MissingAnnotation", `${rule}, ${link}`);
+    case "invalid":
+      return reject("InvalidAnnotation", `${rule} with either a URL or a reason starting with "unapproved", ${link}`);
+  }
 }
 
 export function accept(type: string, reason: string, message: string): Condition {
