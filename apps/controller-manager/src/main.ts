@@ -75,7 +75,7 @@ async function controllerOptions(flags: Flags): Promise<ControllerOptions> {
 
 await runComponent<Flags>(addLeaderElectionFlags(command), async (flags, component) => {
   const options = await controllerOptions(flags);
-  const client = await component.connect(flags.kubeconfig);
+  const client = await component.connect(flags.kubeconfig, { exactIntegers: true });
   let manager: Manager | undefined;
   await component.serveHealth([
     {

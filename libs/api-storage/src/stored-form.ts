@@ -3,7 +3,7 @@
 // after `"metadata":{`, so that serving copies bytes and parses nothing. Other forms (JSON in another order, Kubernetes'
 // protobuf envelope in a snapshot of a real cluster) are decoded and put into this form when they are read.
 import { utf8, utf8TextStrict } from "@triarch/base";
-import type { JsonObject, JsonValue } from "@triarch/api";
+import { exactJson, type JsonObject, type JsonValue, parseExactJson } from "@triarch/api";
 import { memberOf } from "./json-members.ts";
 import { metadataText } from "./metadata-text.ts";
 import type { StoredResource } from "./types.ts";
@@ -91,7 +91,7 @@ export function labelsText({ bytes, tailOffset }: EncodedBytes): string | undefi
 }
 
 export function parseObject(value: Uint8Array): JsonObject {
-  const parsed = JSON.parse(utf8TextStrict(value)) as JsonValue;
+  const parsed = parseExactJson(utf8TextStrict(value)) as JsonValue;
   if (parsed === null || typeof parsed !== "object" || Array.isArray(parsed)) throw new Error("not a JSON object");
   return parsed as JsonObject;
 }
@@ -108,7 +108,7 @@ function storedText(resource: StoredResource, object: JsonObject): { text: strin
     typeof apiVersion === "string" && apiVersion !== "" ? apiVersion : apiVersionOf(resource),
     typeof kind === "string" && kind !== "" ? kind : resource.kind,
   );
-  const tail = JSON.stringify(rest);
+  const tail = exactJson(rest);
   const text = `${head}"metadata":${metadataText(metadata as JsonObject)}${tail === "{}" ? "}" : `,${tail.slice(1)}`}`;
   return { text, headLength: head.length };
 }

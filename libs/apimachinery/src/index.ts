@@ -1,4 +1,5 @@
 export { Base64Error, base64Bytes, base64Text } from "./base64.ts";
+export * from "./exact-json.ts";
 export * from "./generated/types.generated.ts";
 export * from "./json.ts";
 export * from "./meta/field-error.ts";

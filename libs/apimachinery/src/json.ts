@@ -1,5 +1,7 @@
-/** A decoded JSON document. */
-export type JsonValue = string | number | boolean | null | readonly JsonValue[] | JsonObject;
+import { exactJson } from "./exact-json.ts";
+
+/** A decoded JSON document. A `bigint` is an int64 that a `number` cannot hold exactly: see `parseExactJson`. */
+export type JsonValue = string | number | bigint | boolean | null | readonly JsonValue[] | JsonObject;
 export interface JsonObject {
   readonly [key: string]: JsonValue | undefined;
 }
@@ -14,7 +16,7 @@ const escapes: Readonly<Record<string, string>> = {
 
 /** JSON as Go writes it: safe inside HTML. @param indent blanks for each level; without one all is one line */
 export function goJson(value: JsonValue, indent = 0): string {
-  return htmlSafe(JSON.stringify(value, null, indent));
+  return htmlSafe(exactJson(value, indent));
 }
 
 export function htmlSafe(json: string): string {

@@ -4,6 +4,7 @@ import {
   base64Bytes,
   base64Text,
   isObject,
+  jsonInteger,
   type JsonObject,
   type JsonValue,
   type MutableObject,
@@ -29,6 +30,7 @@ export function fromJson(value: JsonValue | undefined, type: CelType = dyn): Cel
   if (typeof value === "number") {
     return type.kind !== "double" && Number.isInteger(value) ? BigInt(value) : value;
   }
+  if (typeof value === "bigint") return type.kind === "double" ? Number(value) : value;
   if (typeof value !== "string") return value as boolean;
   switch (type.kind) {
     case "timestamp":
@@ -93,14 +95,14 @@ function written(value: CelValue): MutableValue | undefined {
   if (value === null || typeof value === "string" || typeof value === "boolean" || typeof value === "number") {
     return value;
   }
-  if (typeof value === "bigint") return Number(value);
+  if (typeof value === "bigint") return jsonInteger(value);
   if (value instanceof Uint8Array) return base64Text(value);
   if (isList(value)) {
     const items = value.map(written);
     return items.includes(undefined) ? undefined : (items as MutableValue[]);
   }
   if (isMap(value)) return objectOf(value);
-  if (isTagged(value, "uint")) return Number(value.value);
+  if (isTagged(value, "uint")) return jsonInteger(value.value);
   if (isTagged(value, "timestamp")) return timestampText(value.nanos);
   if (isTagged(value, "duration")) return durationText(value.nanos);
   return isTagged(value, "quantity") ? quantityText(value.quantity) : undefined;

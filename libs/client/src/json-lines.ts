@@ -5,7 +5,10 @@ const lineBytesMax = 8 * 1024 * 1024;
  * Splits a byte stream into lines and decodes each as JSON.
  * @throws Error when a line is longer than 8 MiB or not JSON
  */
-export async function* jsonLines(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<unknown> {
+export async function* jsonLines(
+  chunks: AsyncIterable<Uint8Array>,
+  parse: (line: string) => unknown = JSON.parse,
+): AsyncGenerator<unknown> {
   let pending: Uint8Array[] = [];
   let pendingBytes = 0;
   for await (const chunk of chunks) {
@@ -19,7 +22,7 @@ export async function* jsonLines(chunks: AsyncIterable<Uint8Array>): AsyncGenera
           : Buffer.concat(pending).toString("utf8");
       pending = [];
       pendingBytes = 0;
-      if (line.trim() !== "") yield JSON.parse(line);
+      if (line.trim() !== "") yield parse(line);
     }
     if (start < chunk.length) {
       pending.push(chunk.subarray(start));

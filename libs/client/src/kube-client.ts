@@ -1,3 +1,4 @@
+import { exactJson, parseExactJson } from "@triarch/apimachinery";
 import { apiErrorOf, HttpClient, type FinalResponse, type HttpClientOptions } from "./http-client.ts";
 import { KubeconfigFile } from "./kubeconfig-file.ts";
 import { TransportError } from "./types.ts";
@@ -14,7 +15,13 @@ import type {
   WatchOptions,
 } from "./types.ts";
 
-export type KubeClientOptions = HttpClientOptions;
+export interface KubeClientOptions extends HttpClientOptions {
+  /**
+   * Decodes integers past 2^53-1 as `bigint` instead of rounding them. Set it in a program that writes back or copies what
+   * it reads, and wrap int64 fields in `Number()` for arithmetic. A `bigint` in a request is always sent exactly.
+   */
+  readonly exactIntegers?: boolean;
+}
 
 /** A `KubeClient` whose list of masters can be inspected and replaced. */
 export interface BalancedKubeClient extends KubeClient {
@@ -63,7 +70,11 @@ interface RequestParts {
   readonly signal?: AbortSignal | undefined;
 }
 
-function typedClient(http: HttpClient, options: { readonly userAgent: string }): BalancedKubeClient {
+function typedClient(
+  http: HttpClient,
+  options: Pick<KubeClientOptions, "userAgent" | "exactIntegers">,
+): BalancedKubeClient {
+  const parse: (text: string) => unknown = options.exactIntegers === true ? parseExactJson : JSON.parse;
   const send = (method: string, path: string, parts: RequestParts): Promise<FinalResponse> =>
     http.request({
       method,
@@ -72,12 +83,12 @@ function typedClient(http: HttpClient, options: { readonly userAgent: string }):
         ...(parts.body !== undefined && { "content-type": parts.contentType ?? "application/json" }),
         ...parts.headers,
       },
-      body: parts.body === undefined ? undefined : JSON.stringify(parts.body),
+      body: parts.body === undefined ? undefined : exactJson(parts.body),
       idempotent: parts.idempotent,
       signal: parts.signal,
     });
   const call = async <T>(method: string, path: string, parts: RequestParts): Promise<T> =>
-    JSON.parse(successBody(await send(method, path, parts)).toString("utf8")) as T;
+    parse(successBody(await send(method, path, parts)).toString("utf8")) as T;
 
   return {
     get: (ref, key) => call("GET", resourcePath(ref, key), { idempotent: true }),
@@ -158,7 +169,7 @@ function typedClient(http: HttpClient, options: { readonly userAgent: string }):
       });
       if (stream === undefined) throw apiErrorOf(statusCode, body);
       try {
-        for await (const line of jsonLines(stream)) yield line as WatchEvent<T>;
+        for await (const line of jsonLines(stream, parse)) yield line as WatchEvent<T>;
       } catch (error) {
         throw new TransportError(`the watch was interrupted: ${(error as Error).message}`, false, { cause: error });
       }

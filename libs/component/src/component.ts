@@ -2,7 +2,7 @@
 import { randomInt } from "node:crypto";
 import { Command, CommanderError } from "commander";
 import { seededRng, systemClock, type Clock, type Rng } from "@triarch/base";
-import { kubeClientFromFile, type BalancedKubeClient, type KubeClient } from "@triarch/client";
+import { type BalancedKubeClient, type KubeClient, kubeClientFromFile, type KubeClientOptions } from "@triarch/client";
 import {
   createLogger,
   createRegistry,
@@ -29,7 +29,7 @@ export interface Component {
   readonly rng: Rng;
   /** Aborts on SIGTERM or SIGINT. */
   readonly signal: AbortSignal;
-  readonly connect: (kubeconfigFile: string) => Promise<KubeClient>;
+  readonly connect: (kubeconfigFile: string, options?: Pick<KubeClientOptions, "exactIntegers">) => Promise<KubeClient>;
   /** Serves /metrics, /livez and /readyz on 127.0.0.1 at `--health-port`. */
   readonly serveHealth: (readyz: readonly HealthCheck[], livez?: readonly HealthCheck[]) => Promise<void>;
 }
@@ -89,8 +89,15 @@ function createComponent(
     clock,
     rng,
     signal,
-    connect: async (kubeconfigFile) => {
-      const client = await kubeClientFromFile(kubeconfigFile, { clock, rng, logger, observer, userAgent: name });
+    connect: async (kubeconfigFile, options) => {
+      const client = await kubeClientFromFile(kubeconfigFile, {
+        ...options,
+        clock,
+        rng,
+        logger,
+        observer,
+        userAgent: name,
+      });
       clients.push(client);
       resources.defer(() => client.close());
       return client;

@@ -101,7 +101,7 @@ export function planCronRun(
   const { startingDeadlineSeconds = Infinity, concurrencyPolicy, jobTemplate } = cronJob.spec ?? {};
   const name = runName(cronJob, dueMs);
   if (jobs.some((job) => nameOf(job) === name)) return { remove: [], events: [] };
-  if (nowMs > dueMs + startingDeadlineSeconds * 1_000) {
+  if (nowMs > dueMs + Number(startingDeadlineSeconds) * 1_000) {
     const message = `Missed scheduled time to start a job: ${timeText(dueMs)}`;
     return { remove: [], events: [{ type: "Warning", reason: "MissSchedule", message }] };
   }

@@ -1,6 +1,6 @@
 // ControllerRevisions: the template history of a DaemonSet or StatefulSet. Each holds the strategic merge patch that
 // restores its template, which is what `kubectl rollout undo` sends.
-import type { ControllerRevision, JsonObject, PodTemplateSpec } from "@triarch/apimachinery";
+import { type ControllerRevision, type JsonObject, parseExactJson, type PodTemplateSpec } from "@triarch/apimachinery";
 import { nameHash, stableJson, type Owned } from "./objects.ts";
 import { byCreation, compact, nameOf } from "./workload.ts";
 
@@ -23,7 +23,7 @@ export function planRevision(
   // Keys are sorted because clients compare the patch byte for byte with their own.
   const patch = stableJson({ spec: { template: { ...owner.spec?.template, $patch: "replace" } } });
   const sorted = history.toSorted(byRevision);
-  const next = (sorted.at(-1)?.revision ?? 0) + 1;
+  const next = Number(sorted.at(-1)?.revision ?? 0) + 1;
   const equal = sorted.findLast((revision) => stableJson(revision.data) === patch);
   if (equal !== undefined) {
     return equal === sorted.at(-1)
@@ -38,7 +38,7 @@ export function planRevision(
       labels: { ...owner.spec?.template.metadata?.labels, [hashLabel]: hash },
       annotations: owner.metadata?.annotations,
     }),
-    data: JSON.parse(patch) as JsonObject,
+    data: parseExactJson(patch) as JsonObject,
     revision: next,
   };
   return { kind: "create", revision };
@@ -59,5 +59,5 @@ export function templateOfRevision(revision: ControllerRevision): PodTemplateSpe
 }
 
 function byRevision(left: ControllerRevision, right: ControllerRevision): number {
-  return left.revision - right.revision || byCreation(left, right);
+  return Number(left.revision) - Number(right.revision) || byCreation(left, right);
 }

@@ -37,7 +37,7 @@ export function deadlineLeftMs(job: Job, nowMs: number): number | undefined {
   if (activeDeadlineSeconds === undefined || suspend) return undefined;
   const resuming = trueCondition(job, "Suspended") !== undefined;
   const startedMs = resuming ? nowMs : timeMs(job.status?.startTime) || nowMs;
-  return startedMs + activeDeadlineSeconds * 1_000 - nowMs;
+  return startedMs + Number(activeDeadlineSeconds) * 1_000 - nowMs;
 }
 
 /** Failure takes precedence over success. */

@@ -43,7 +43,7 @@ export function finishedAtMs(pod: Pod): number {
   const unready = pod.status?.conditions?.find(({ type, status }) => type === "Ready" && status === "False");
   const exitsMs = containerStatuses(pod).map(({ state }) => timeMs(state?.terminated?.finishedAt));
   if (exitsMs.length > 0 && !exitsMs.includes(0)) return Math.max(...exitsMs);
-  if (deletionTimestamp !== undefined) return timeMs(deletionTimestamp) - deletionGracePeriodSeconds * 1_000;
+  if (deletionTimestamp !== undefined) return timeMs(deletionTimestamp) - Number(deletionGracePeriodSeconds) * 1_000;
   return timeMs(unready?.lastTransitionTime ?? creationTimestamp);
 }
 

@@ -1,5 +1,5 @@
 // Small facts about objects that several plans share.
-import type { ObjectMeta, OwnerReference, Pod } from "@triarch/apimachinery";
+import { exactJson, type ObjectMeta, type OwnerReference, type Pod } from "@triarch/apimachinery";
 
 export interface Owned {
   readonly metadata?: ObjectMeta;
@@ -77,7 +77,7 @@ export function stableJson(value: unknown): string {
       .sort(([left], [right]) => (left < right ? -1 : 1));
     return `{${entries.map(([key, member]) => `${JSON.stringify(key)}:${stableJson(member)}`).join(",")}}`;
   }
-  return JSON.stringify(value) ?? "null";
+  return exactJson(value) ?? "null";
 }
 
 const hashAlphabet = "bcdfghjklmnpqrstvwxz2456789";

@@ -23,7 +23,7 @@ export function planTaintEviction(
     for (const { tolerationSeconds } of bearing) {
       if (tolerationSeconds === undefined) continue;
       const sinceMs = taint.timeAdded === undefined ? firstSeenMs : timeMs(taint.timeAdded);
-      untilMs = Math.min(untilMs, sinceMs + Math.max(0, tolerationSeconds) * 1_000);
+      untilMs = Math.min(untilMs, sinceMs + Math.max(0, Number(tolerationSeconds)) * 1_000);
     }
   }
   if (untilMs === Infinity) return { kind: "stay" };

@@ -1,5 +1,14 @@
 // What went in and out, as the audit log shows it: JSON, whatever it was sent as, and never more than a line can bear.
-import { decodeProtobuf, isObject, isProtobuf, type JsonObject, type JsonValue, listAt, objectAt } from "@triarch/api";
+import {
+  decodeProtobuf,
+  isObject,
+  isProtobuf,
+  type JsonObject,
+  type JsonValue,
+  listAt,
+  objectAt,
+  parseExactJson,
+} from "@triarch/api";
 import { utf8Text } from "@triarch/base";
 import { type Answer, wholeBody } from "../request/answer.ts";
 import type { RawRequest } from "../request/raw-request.ts";
@@ -64,7 +73,7 @@ function documentOf(body: Uint8Array): JsonValue | undefined {
   try {
     if (isProtobuf(body)) return decodeProtobuf(body).object;
     const text = utf8Text(body);
-    return /^\s*[[{]/.test(text) ? (JSON.parse(text) as JsonValue) : readYaml(text).value;
+    return /^\s*[[{]/.test(text) ? (parseExactJson(text) as JsonValue) : readYaml(text).value;
   } catch {
     return undefined;
   }

@@ -5,15 +5,16 @@ import {
   type CustomType,
   decodeProtobuf,
   decodingErrorText,
+  exactJson,
+  type Finding,
   findingText,
   foldRepeated,
   inTextOrder,
-  type Finding,
   isObject,
   type JsonObject,
-  type JsonValue,
   JsonSyntaxError,
   jsonTypeName,
+  type JsonValue,
   type MutableObject,
   objectAt,
   parseJson,
@@ -99,7 +100,7 @@ export function asKind(check: KindCheck): MutableObject {
   const { document, duplicates, strict = [], text = "", expected, validation, warnings } = check;
   if (expected.custom === undefined) checkKind(document, expected);
   else {
-    const body = text === "" ? JSON.stringify(document) : text;
+    const body = text === "" ? exactJson(document) : text;
     checkCustomKind(document, expected, body, shown(utf8(body)));
   }
   const { object, findings } = readObject(expected, document);

@@ -1,10 +1,12 @@
 // Objects and lists as bytes of a response. JSON copies what the cache holds; the other forms are encoded on demand.
 import {
   encodeProtobuf,
+  exactJson,
   type FailureStatus,
   inRowOrder,
   type JsonObject,
   objectAt,
+  parseExactJson,
   type ResourceInfo,
   tableFor,
   textAt,
@@ -149,7 +151,7 @@ function* mapped(objects: Iterable<JsonObject>, change: (object: JsonObject) => 
 
 /** Decoded for this response alone: a long list would push all else out of the cache of decoded objects. */
 function* decodedItems(resource: ResourceInfo, { items }: ListResult): Generator<JsonObject> {
-  for (const item of items) yield servedObject(resource, JSON.parse(utf8Text(item.json())) as JsonObject);
+  for (const item of items) yield servedObject(resource, parseExactJson(utf8Text(item.json())) as JsonObject);
 }
 
 const open = utf8("{");
@@ -161,7 +163,7 @@ function* copiedItems({ items }: ListResult): Generator<readonly Uint8Array[]> {
 export function documentAnswer(document: JsonObject, encoding: Encoding, statusCode = 200): DocumentAnswer {
   switch (encoding) {
     case "json":
-      return answer(JSON.stringify(document), encoding, statusCode);
+      return answer(exactJson(document), encoding, statusCode);
     case "yaml":
       return answer(yamlText(document), encoding, statusCode);
     case "protobuf": {
@@ -176,7 +178,7 @@ export function failureAnswer(status: FailureStatus, accept: string | undefined)
   const plain = statusAnswer(status);
   const encoding = negotiateStatus(accept);
   if (encoding === "json") return plain;
-  return { ...plain, ...documentAnswer(JSON.parse(JSON.stringify(status)) as JsonObject, encoding, status.code) };
+  return { ...plain, ...documentAnswer(parseExactJson(JSON.stringify(status)) as JsonObject, encoding, status.code) };
 }
 
 export function listMetaOf(list: ListResult): JsonObject {

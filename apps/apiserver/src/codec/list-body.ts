@@ -1,6 +1,6 @@
 // The body of a list in parts. However long a list is, one part of it is in memory at a time beside what the cache holds
 // anyway: objects are decoded one by one where the form needs it, and what is sent is forgotten.
-import { type JsonObject, listItemStart, protobufList, textAt } from "@triarch/api";
+import { exactJson, type JsonObject, listItemStart, protobufList, textAt } from "@triarch/api";
 import { utf8 } from "@triarch/base";
 import type { Encoding } from "./accept.ts";
 import { type MessageItem, messageItem } from "./messages.ts";
@@ -36,7 +36,7 @@ export function* jsonListParts(
   items: Iterable<readonly Uint8Array[]>,
 ): Generator<Uint8Array> {
   const parts = new Parts();
-  parts.add(utf8(`${JSON.stringify(head).slice(0, -1)},"${field}":[`));
+  parts.add(utf8(`${exactJson(head).slice(0, -1)},"${field}":[`));
   let first = true;
   for (const item of items) {
     if (!first) parts.add(comma);
@@ -49,7 +49,7 @@ export function* jsonListParts(
 }
 
 function* jsonItems(items: Iterable<JsonObject>): Generator<readonly Uint8Array[]> {
-  for (const item of items) yield [utf8(JSON.stringify(item))];
+  for (const item of items) yield [utf8(exactJson(item))];
 }
 
 function* yamlParts({ head, field, items }: ListShape): Generator<Uint8Array> {

@@ -2,6 +2,7 @@
 // for one response.
 import {
   apiVersionOf,
+  exactJson,
   firstField,
   inEnvelope,
   type JsonObject,
@@ -48,7 +49,7 @@ export function storedBody(resource: ResourceInfo, object: EncodedObject, form: 
 
 /** Of an object that is in hand. */
 export function messageItem(apiVersion: string, kind: string, object: JsonObject): MessageItem {
-  const message = protobufMessage(apiVersion, kind, utf8(JSON.stringify(object))).slice();
+  const message = protobufMessage(apiVersion, kind, utf8(exactJson(object))).slice();
   return { messageBytes: () => message.length, message: () => message };
 }
 

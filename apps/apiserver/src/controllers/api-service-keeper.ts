@@ -1,6 +1,7 @@
 // Whether the API behind each APIService can be reached, and the end of those that were made for a definition.
 import {
   deepCopy,
+  exactJson,
   hasCondition,
   type JsonObject,
   localAvailable,
@@ -50,7 +51,7 @@ export function apiServiceKeeper(registry: Registry, logger: Logger, discovery: 
     const api = readRemoteApi(apiService);
     if (unreachable !== undefined || api === undefined) return { condition: unreachable ?? localAvailable };
     const endpoints = found.map((slice) => [slice["endpoints"], slice["ports"]]);
-    const answer = discovery.look(api, JSON.stringify([apiService["spec"], endpoints]));
+    const answer = discovery.look(api, exactJson([apiService["spec"], endpoints]));
     if (answer === undefined || said.has(answer)) return undefined;
     const { problem } = answer;
     return { condition: problem === undefined ? remoteAvailable : silentCondition(problem), answer };

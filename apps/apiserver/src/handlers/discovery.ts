@@ -3,6 +3,7 @@ import { createHash } from "node:crypto";
 import {
   aggregatedDiscovery,
   coreVersions,
+  exactJson,
   groupDocument,
   groupList,
   type JsonObject,
@@ -78,7 +79,7 @@ function coreResources(version: string, rest: string | undefined) {
 }
 
 function aggregatedAnswer(document: JsonObject, version: string, request: ApiRequest): Answer {
-  const body = JSON.stringify(document);
+  const body = exactJson(document);
   const hash = createHash("sha512").update(body).digest("hex").toUpperCase();
   const contentType = `application/json;g=${aggregatedGroup};v=${version};as=APIGroupDiscoveryList`;
   return unlessKnown(request, { kind: "document", statusCode: 200, contentType, body }, hash);

@@ -1,19 +1,20 @@
 // What a patch makes of an object, read like a body. A patch that can't be read is 400; one that makes something unreadable
 // is 422, and the answer shows the patch (strategic ones) or what came of it (the others).
 import {
-  customPatchContentTypes,
   applyJsonPatch,
   applyMergePatch,
   applyStrategicMergePatch,
+  customPatchContentTypes,
+  exactJson,
   fieldSchema,
   type Finding,
   findingText,
   goValueText,
   isObject,
   type JsonObject,
-  type JsonValue,
   JsonSyntaxError,
   jsonTypeName,
+  type JsonValue,
   malformedPatch,
   type MutableObject,
   parseJson,
@@ -43,7 +44,7 @@ export function readPatch(request: ApiRequest, expected: ExpectedKind, validatio
       const { patch, strict } = jsonPatch(parsePatch(request.body, validation, "error decoding patch: "), validation);
       return (current) => {
         const document = applyJsonPatch(current, patch);
-        const refuse = (problem: string): PatchError => unreadablePatch(JSON.stringify(document), problem);
+        const refuse = (problem: string): PatchError => unreadablePatch(exactJson(document), problem);
         return read({ document, strict, expected, validation, warnings: request.warnings, refuse });
       };
     }
@@ -52,7 +53,7 @@ export function readPatch(request: ApiRequest, expected: ExpectedKind, validatio
       if (value === null) throw malformedPatch("Invalid JSON Patch");
       return (current) => {
         const document = applyMergePatch(current, value);
-        const refuse = (problem: string): PatchError => unreadablePatch(JSON.stringify(document), problem);
+        const refuse = (problem: string): PatchError => unreadablePatch(exactJson(document), problem);
         return read({ document, strict, expected, validation, warnings: request.warnings, refuse });
       };
     }
@@ -122,7 +123,7 @@ interface Patched {
 
 function read({ document, strict, expected, validation, warnings, refuse, converted }: Patched): MutableObject {
   if (expected.custom !== undefined) {
-    if (textAt(document, "kind") === "") throw refuse(missingKindText(JSON.stringify(document)));
+    if (textAt(document, "kind") === "") throw refuse(missingKindText(exactJson(document)));
     checkCustomType(document, expected);
   }
   const other = otherKind(document, expected);

@@ -3,6 +3,7 @@
 import {
   badRequest,
   encodeProtobuf,
+  exactJson,
   internalError,
   type JsonObject,
   objectAt,
@@ -127,7 +128,7 @@ function errorStatus(error: StorageError, resource: ResourceInfo): JsonObject {
 
 /** JSON: a document a line. Protobuf: frames. */
 function encodeEvent({ encoding }: Form, type: string, object: JsonObject): Uint8Array {
-  if (encoding !== "protobuf") return utf8(`${JSON.stringify({ type, object })}\n`);
+  if (encoding !== "protobuf") return utf8(`${exactJson({ type, object })}\n`);
   return watchFrame(type, encodeProtobuf(textAt(object, "apiVersion"), textAt(object, "kind"), object));
 }
 

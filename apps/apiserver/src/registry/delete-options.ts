@@ -3,6 +3,7 @@ import {
   type FieldError,
   invalid,
   invalidObject,
+  isNumeric,
   isObject,
   type JsonObject,
   listAt,
@@ -55,7 +56,7 @@ export function readDeleteOptions(body: JsonObject | undefined, query: URLSearch
   const [uid, resourceVersion] = [textAt(preconditions, "uid"), textAt(preconditions, "resourceVersion")];
   return {
     // A negative grace period counts as one second, as in Kubernetes.
-    gracePeriodSeconds: typeof grace === "number" ? (grace < 0 ? 1 : grace) : undefined,
+    gracePeriodSeconds: isNumeric(grace) ? (grace < 0 ? 1 : Number(grace)) : undefined,
     propagation: policy === "" ? propagationOfOrphan(orphan) : (policy as Propagation),
     orphanDependents: typeof orphan === "boolean" ? orphan : undefined,
     preconditions: {

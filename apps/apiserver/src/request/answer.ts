@@ -1,7 +1,7 @@
 // What a handler gives back. It knows nothing of HTTP versions or WebSockets: the server writes it out.
 import type { IncomingHttpHeaders } from "node:http";
 import type { Readable } from "node:stream";
-import type { FailureStatus } from "@triarch/api";
+import { exactJson, type FailureStatus } from "@triarch/api";
 import type { UserInfo } from "@triarch/auth";
 import type { TunnelEnd } from "./tunnel.ts";
 import type { RequestInfo } from "./request-info.ts";
@@ -94,7 +94,7 @@ export function wholeBody(body: DocumentAnswer["body"]): Uint8Array {
 export const jsonType = "application/json";
 
 export function jsonAnswer(document: unknown, statusCode = 200, contentType = jsonType): DocumentAnswer {
-  return { kind: "document", statusCode, contentType, body: JSON.stringify(document) };
+  return { kind: "document", statusCode, contentType, body: exactJson(document) };
 }
 
 export function textAnswer(body: string, statusCode = 200): DocumentAnswer {

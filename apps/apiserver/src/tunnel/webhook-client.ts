@@ -1,6 +1,7 @@
 // Calls to webhooks: JSON over TLS, to a URL or to one of a service's endpoints. Each certificate authority has its own
 // connections, so that a webhook is never believed for another one's certificate.
 import {
+  exactJson,
   findResource,
   type JsonObject,
   type JsonValue,
@@ -51,7 +52,7 @@ export function webhookClient(parts: { readonly store: ResourceStore; readonly r
           method: "POST",
           dispatcher: agents.get(config.caBundle ?? ""),
           headers: { host, "content-type": "application/json", accept: "application/json" },
-          body: JSON.stringify(document),
+          body: exactJson(document),
           signal: AbortSignal.timeout(timeoutMs),
         });
         const text = await readText(body);

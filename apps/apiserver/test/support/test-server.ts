@@ -1,6 +1,6 @@
 // An API server over a memory store on loopback sockets, and a small client for it.
 import { Agent, request, type Dispatcher } from "undici";
-import type { JsonObject } from "@triarch/api";
+import { exactJson, type JsonObject, parseExactJson } from "@triarch/api";
 import { systemClock } from "@triarch/base";
 import { memoryStore, type MemoryStore } from "@triarch/etcd-server";
 import { createCa, issueCertificate, type KeyPair } from "@triarch/pki";
@@ -102,7 +102,7 @@ function client(url: string, dispatcher: Dispatcher, own: Readonly<Record<string
       method,
       dispatcher,
       headers: { ...own, ...(body === undefined ? {} : { "content-type": "application/json" }), ...headers },
-      ...(body === undefined ? {} : { body: raw ? body : JSON.stringify(body) }),
+      ...(body === undefined ? {} : { body: raw ? body : exactJson(body) }),
     });
     const text = await answer.body.text();
     return { statusCode: answer.statusCode, headers: answer.headers, text, body: parse(text) };
@@ -111,7 +111,7 @@ function client(url: string, dispatcher: Dispatcher, own: Readonly<Record<string
 
 function parse(text: string): JsonObject {
   try {
-    return JSON.parse(text) as JsonObject;
+    return parseExactJson(text) as JsonObject;
   } catch {
     return {};
   }

@@ -2,7 +2,7 @@
 import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import type { Test } from "tap";
-import type { JsonObject } from "@triarch/api";
+import { exactJson, type JsonObject, parseExactJson } from "@triarch/api";
 import { issueCertificate } from "@triarch/pki";
 import { testCa } from "./test-server.ts";
 
@@ -31,12 +31,12 @@ export async function startWebhook(t: Test, respond: Respond): Promise<TestWebho
     const parts: Buffer[] = [];
     incoming.on("data", (part: Buffer) => parts.push(part));
     incoming.on("end", () => {
-      const { request, kind, apiVersion } = JSON.parse(Buffer.concat(parts).toString()) as Review;
+      const { request, kind, apiVersion } = parseExactJson(Buffer.concat(parts).toString()) as Review;
       hook.requests.push(request);
       const response = hook.respond(request);
       if (response === undefined) return;
       answer.setHeader("content-type", "application/json");
-      answer.end(JSON.stringify({ kind, apiVersion, response: { uid: request["uid"], ...response } }));
+      answer.end(exactJson({ kind, apiVersion, response: { uid: request["uid"], ...response } }));
     });
   });
   await new Promise<void>((resolve) => void server.listen(0, "127.0.0.1", resolve));

@@ -1,6 +1,6 @@
 // What is wrong with an applied configuration: unknown fields, values of a wrong type, list items that can't be known or
 // are there twice. Texts are Kubernetes'.
-import { isList, isObject, type JsonObject, type JsonValue } from "@triarch/apimachinery";
+import { exactJson, isList, isNumeric, isObject, type JsonObject, type JsonValue } from "@triarch/apimachinery";
 import { goValueText } from "../patch/patch-error.ts";
 import type { ApplyList, ApplyMap, ApplyScalar, ApplyType } from "./apply-type.ts";
 import { deducedMap } from "./field-set.ts";
@@ -77,7 +77,7 @@ function checkItems(type: ApplyList, items: readonly JsonValue[], path: string, 
 function checkScalar({ scalar }: ApplyScalar, value: JsonValue, path: string, errors: string[]): void {
   switch (scalar) {
     case "numeric":
-      if (typeof value !== "number") report(errors, path, `expected numeric (int or float), got ${goType(value)}`);
+      if (!isNumeric(value)) report(errors, path, `expected numeric (int or float), got ${goType(value)}`);
       return;
     case "string":
       if (typeof value !== "string")
@@ -105,7 +105,7 @@ function goType(value: JsonValue): string {
 function goSyntax(value: JsonValue): string {
   if (value === null) return "interface {}(nil)";
   if (isList(value)) return `${goType(value)}{${value.map(goSyntax).join(", ")}}`;
-  if (!isObject(value)) return JSON.stringify(value);
+  if (!isObject(value)) return exactJson(value);
   const names = Object.keys(value).sort();
   const fields = names.map((name) => `${JSON.stringify(name)}:${goSyntax(value[name] ?? null)}`);
   return `${goType(value)}{${fields.join(", ")}}`;

@@ -174,5 +174,5 @@ function throughItems(items: readonly JsonValue[], type: ApplyList, { items: wal
 /** What can't be a key is a step that nobody takes again. */
 function tokenOf(value: JsonValue | undefined): Token {
   if (value === undefined) return absent;
-  return value === null || typeof value === "object" ? Symbol("odd") : value;
+  return value === null || typeof value === "object" || typeof value === "bigint" ? Symbol("odd") : value;
 }

@@ -9,6 +9,7 @@ import {
   type JsonValue,
   type MutableObject,
   objectAt,
+  parseExactJson,
   textAt,
 } from "@triarch/apimachinery";
 import { goMapJson } from "../meta/map-json.ts";
@@ -62,7 +63,7 @@ function annotationOf(object: JsonObject): string {
 
 function parsed(text: string): JsonObject | undefined {
   try {
-    const value = JSON.parse(text) as JsonValue;
+    const value = parseExactJson(text) as JsonValue;
     return isObject(value) ? value : undefined;
   } catch {
     return undefined;

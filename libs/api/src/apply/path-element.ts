@@ -4,7 +4,7 @@
 //   v:"x"             the item of a set that equals a value
 //   i:0               the item at an index
 // The text is canonical (keys sorted, compact JSON), so that two steps are the same exactly when their texts are.
-import { isObject, type JsonObject, type JsonValue } from "@triarch/apimachinery";
+import { exactJson, isNumeric, isObject, type JsonObject, type JsonValue, parseExactJson } from "@triarch/apimachinery";
 
 export type PathElement = string;
 
@@ -39,12 +39,12 @@ export function readElement(text: string): PathElement | undefined {
     case "f:":
       return text;
     case "k:": {
-      const key = JSON.parse(text.slice(2)) as JsonValue;
+      const key = parseExactJson(text.slice(2)) as JsonValue;
       if (!isObject(key)) throw new SyntaxError(`the key of a list item must be an object: ${text}`);
       return keyElement(Object.entries(key) as [string, JsonValue][]);
     }
     case "v:":
-      return valueElement(JSON.parse(text.slice(2)) as JsonValue);
+      return valueElement(parseExactJson(text.slice(2)) as JsonValue);
     case "i:":
       if (!/^i:-?\d{1,15}$/.test(text)) throw new SyntaxError(`not an index: ${text}`);
       return text;
@@ -64,7 +64,7 @@ export function compareElements(left: PathElement, right: PathElement): number {
     case "i":
       return Number(left.slice(2)) - Number(right.slice(2));
     default:
-      return compareValues(JSON.parse(left.slice(2)) as JsonValue, JSON.parse(right.slice(2)) as JsonValue);
+      return compareValues(parseExactJson(left.slice(2)) as JsonValue, parseExactJson(right.slice(2)) as JsonValue);
   }
 }
 
@@ -77,7 +77,7 @@ export function elementText(element: PathElement): string {
     case "f":
       return `.${rest}`;
     case "k": {
-      const key = JSON.parse(rest) as JsonObject;
+      const key = parseExactJson(rest) as JsonObject;
       return `[${Object.keys(key)
         .map((name) => `${name}=${canonicalJson(key[name] ?? null)}`)
         .join(",")}]`;
@@ -109,11 +109,11 @@ function codePointRank(unit: number): number {
 export function compareValues(left: JsonValue, right: JsonValue): number {
   const kinds = valueKind(left) - valueKind(right);
   if (kinds !== 0) return kinds;
-  if (typeof left === "number") return left - (right as number);
+  if (isNumeric(left) && isNumeric(right)) return Number(left > right) - Number(left < right);
   if (typeof left === "string") return compareText(left, right as string);
   if (typeof left === "boolean") return Number(left) - Number(right);
   if (isObject(left)) return compareFields(left, right as JsonObject);
-  return compareText(JSON.stringify(left), JSON.stringify(right));
+  return compareText(exactJson(left), exactJson(right));
 }
 
 function compareFields(left: JsonObject, right: JsonObject): number {
@@ -130,6 +130,7 @@ function valueKind(value: JsonValue): number {
   if (value === null) return 5;
   switch (typeof value) {
     case "number":
+    case "bigint":
       return 0;
     case "string":
       return 1;
@@ -141,7 +142,7 @@ function valueKind(value: JsonValue): number {
 }
 
 function canonicalJson(value: JsonValue): string {
-  if (value === null || typeof value !== "object") return JSON.stringify(value);
+  if (value === null || typeof value !== "object") return exactJson(value);
   if (!isObject(value)) return `[${value.map(canonicalJson).join(",")}]`;
   const names = Object.keys(value).sort(compareText);
   return `{${names.map((name) => `${JSON.stringify(name)}:${canonicalJson(value[name] ?? null)}`).join(",")}}`;

@@ -1,6 +1,7 @@
 // Defaults of a schema put into an object. A null where there may be none counts as absent.
 import {
   deepCopyValue,
+  exactJson,
   isObject,
   type JsonValue,
   type MutableObject,
@@ -70,7 +71,7 @@ function isMissing(node: SchemaNode | undefined, value: JsonValue): boolean {
 function defaultOf(node: SchemaNode | undefined, room: Room): MutableValue | undefined {
   const value = node?.default;
   if (value === undefined || value === null) return undefined;
-  room.characters -= typeof value === "string" ? value.length : JSON.stringify(value).length;
+  room.characters -= typeof value === "string" ? value.length : exactJson(value).length;
   if (room.characters < 0) {
     throw new StatusError(requestEntityTooLarge(`defaults add more than ${defaultedCharactersMax} characters`));
   }

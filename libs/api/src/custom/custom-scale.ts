@@ -7,6 +7,7 @@ import {
   invalid,
   isGoInteger,
   isList,
+  isNumeric,
   isObject,
   type JsonObject,
   type JsonValue,
@@ -91,8 +92,8 @@ function countAt(object: JsonObject, path: string): number | string | undefined 
   const found = valueAt(object, path);
   if (found === undefined) return undefined;
   if ("problem" in found) return found.problem;
-  return typeof found.value === "number" && isGoInteger(found.value)
-    ? found.value
+  return isNumeric(found.value) && isGoInteger(found.value)
+    ? Number(found.value)
     : wrongType(path, found.value, "int64").problem;
 }
 
@@ -130,7 +131,7 @@ function wrongType(path: string, value: JsonValue, expected: string): Problem {
 function goType(value: JsonValue): string {
   if (value === null) return "<nil>";
   if (isList(value)) return "[]interface {}";
-  if (typeof value === "number") return isGoInteger(value) ? "int64" : "float64";
+  if (isNumeric(value)) return isGoInteger(value) ? "int64" : "float64";
   if (typeof value === "boolean") return "bool";
   return typeof value === "string" ? "string" : "map[string]interface {}";
 }

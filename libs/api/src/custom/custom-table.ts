@@ -1,5 +1,5 @@
 // Tables of custom resources: the name, then the columns of the definition, or the age where it has none.
-import { type CustomResourceColumnDefinition, type JsonValue, parseTime } from "@triarch/apimachinery";
+import { type CustomResourceColumnDefinition, isNumeric, type JsonValue, parseTime } from "@triarch/apimachinery";
 import { goMapJson } from "../meta/map-json.ts";
 import { ageText, nameOf } from "../tables/cells.ts";
 import { ageColumn, type ColumnDefinition, type KindTable, nameColumn } from "../tables/table.ts";
@@ -51,9 +51,10 @@ function cellOf(type: string, value: JsonValue, nowMs: number): JsonValue {
       if (value === null) return "<no value>";
       return typeof value === "string" ? value : goMapJson(value);
     case "integer":
+      if (typeof value === "bigint") return value;
       return typeof value === "number" ? Math.trunc(value) : null;
     case "number":
-      return typeof value === "number" ? value : null;
+      return isNumeric(value) ? Number(value) : null;
     case "boolean":
       return typeof value === "boolean" ? value : null;
     case "date": {

@@ -4,6 +4,7 @@
 import {
   deepCopyValue,
   isList,
+  isNumeric,
   isObject,
   type JsonObject,
   type JsonValue,
@@ -95,7 +96,7 @@ class Reader {
   #metadata(value: JsonValue, path: string): MutableValue {
     if (value === null) return {};
     if (!isObject(value)) {
-      const message = `json: cannot unmarshal ${isList(value) ? "array" : typeof value} into Go value of type v1.ObjectMeta`;
+      const message = `json: cannot unmarshal ${isList(value) ? "array" : isNumeric(value) ? "number" : typeof value} into Go value of type v1.ObjectMeta`;
       this.#note({ kind: "wrongType", path, message, conversion: message }, true);
       return {};
     }

@@ -137,7 +137,7 @@ function podGracePeriodSeconds(object: JsonObject, request: DeletionRequest): nu
   const { spec = {} as PodSpec, status } = typed<Pod>(object);
   if ((spec.nodeName ?? "") === "" || status?.phase === "Failed" || status?.phase === "Succeeded") return 0;
   const seconds = request.gracePeriodSeconds ?? spec.terminationGracePeriodSeconds ?? 0;
-  return seconds < 0 ? 1 : seconds;
+  return seconds < 0 ? 1 : Number(seconds);
 }
 
 /** `Guaranteed`, `Burstable` or `BestEffort`, from the CPU and memory of the pod where it has its own, else of all containers. */

@@ -1,11 +1,11 @@
 // JSON of what Go holds in maps: keys come in the order of their bytes.
 import { compareText } from "../apply/path-element.ts";
-import { htmlSafe, isObject, type JsonValue } from "@triarch/apimachinery";
+import { exactJson, htmlSafe, isObject, type JsonValue } from "@triarch/apimachinery";
 
 /** On one line. Cost: O(size × log keys). */
 export function sortedJson(value: JsonValue | undefined): string {
   if (Array.isArray(value)) return `[${value.map((item: JsonValue) => sortedJson(item)).join(",")}]`;
-  if (!isObject(value)) return JSON.stringify(value ?? null);
+  if (!isObject(value)) return exactJson(value ?? null);
   const names = Object.keys(value)
     .filter((name) => value[name] !== undefined)
     .sort(compareText);

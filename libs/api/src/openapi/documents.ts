@@ -2,7 +2,7 @@
 // kept is the number of served group versions. The index carries hashes, so all documents are made for its first answer.
 // OpenAPI v2: one document for all of them, in two forms.
 import { hex } from "@triarch/base";
-import { type JsonObject, kubernetesVersion } from "@triarch/apimachinery";
+import { exactJson, type JsonObject, kubernetesVersion } from "@triarch/apimachinery";
 import { contentHash } from "../schema/content-hash.ts";
 import type { ResourceInfo } from "../schema/resource-info.ts";
 import type { RemoteVersion } from "../discovery/remote-versions.ts";
@@ -76,7 +76,7 @@ function isSame(left: Added, right: Added): boolean {
 }
 
 function documentOf(document: JsonObject): OpenApiDocument {
-  const text = JSON.stringify(document);
+  const text = exactJson(document);
   return { text, hash: hex(contentHash(text)).toUpperCase() };
 }
 

@@ -3,7 +3,7 @@
 // JSON is a part.
 import protobuf from "protobufjs/minimal.js";
 import type { Writer } from "protobufjs/minimal.js";
-import type { JsonObject, JsonValue } from "@triarch/apimachinery";
+import { exactJson, type JsonObject, type JsonValue } from "@triarch/apimachinery";
 
 type Write = (writer: Writer, number: number, value: JsonValue) => void;
 type Fields = Readonly<Record<string, readonly [number: number, write: Write]>>;
@@ -11,7 +11,7 @@ type Fields = Readonly<Record<string, readonly [number: number, write: Write]>>;
 const delimited = 2;
 
 const text: Write = (writer, number, value) =>
-  void writer.uint32((number << 3) | delimited).string(typeof value === "string" ? value : JSON.stringify(value));
+  void writer.uint32((number << 3) | delimited).string(typeof value === "string" ? value : exactJson(value));
 const flag: Write = (writer, number, value) => {
   if (value === true) writer.uint32(number << 3).bool(true);
 };
@@ -19,7 +19,7 @@ const texts: Write = (writer, number, value) => {
   for (const one of value as readonly string[]) text(writer, number, one);
 };
 /** `Any { yaml = 2 }` */
-const any: Write = (writer, number, value) => nested(writer, number, () => text(writer, 2, JSON.stringify(value)));
+const any: Write = (writer, number, value) => nested(writer, number, () => text(writer, 2, exactJson(value)));
 
 function nested(writer: Writer, number: number, body: () => void): void {
   writer.uint32((number << 3) | delimited).fork();

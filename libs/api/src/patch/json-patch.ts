@@ -5,6 +5,7 @@ import {
   deepCopy,
   deepCopyValue,
   deepEqual,
+  exactJson,
   isObject,
   type JsonObject,
   type JsonValue,
@@ -85,12 +86,12 @@ class Document {
         return;
       }
       default:
-        throw inapplicablePatch(`unexpected operation ${JSON.stringify(operation["op"])}`);
+        throw inapplicablePatch(`unexpected operation ${exactJson(operation["op"])}`);
     }
   }
 
   #countCopied(copy: MutableValue): void {
-    this.#copiedBytes += JSON.stringify(copy).length;
+    this.#copiedBytes += exactJson(copy).length;
     if (this.#copiedBytes <= jsonPatchCopiedBytesMax) return;
     const sizes = `${this.#copiedBytes}, exceeding the limit ${jsonPatchCopiedBytesMax}`;
     throw inapplicablePatch(`Unable to complete the copy, the accumulated size increase of copy is ${sizes}`);

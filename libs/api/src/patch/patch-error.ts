@@ -5,6 +5,7 @@ import {
   invalid,
   invalidObject,
   isGoInteger,
+  isNumeric,
   type JsonValue,
   requestEntityTooLarge,
   StatusError,
@@ -45,6 +46,7 @@ export function unreadablePatch(shown: string, problem: string): PatchError {
 export function jsonTypeName(value: JsonValue): string {
   if (value === null) return "null";
   if (Array.isArray(value)) return "array";
+  if (isNumeric(value)) return "number";
   return typeof value === "boolean" ? "bool" : typeof value;
 }
 

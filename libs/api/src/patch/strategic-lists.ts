@@ -1,7 +1,7 @@
 // Order in strategic merge patches. A merged list has two sorts of items: those the patch names, in the patch's order,
 // and those only the stored object has, in its order. The two are woven together: an item of the patch comes first
 // unless the stored list has both and the other way round. So a new item without place stands in front.
-import { isList, isObject, type JsonValue, type MutableValue, ownField } from "@triarch/apimachinery";
+import { exactJson, isList, isObject, type JsonValue, type MutableValue, ownField } from "@triarch/apimachinery";
 import { goValueText, malformedPatch } from "./patch-error.ts";
 
 /** What identifies an item: the value of its merge key, or the item itself in a list of scalars. */
@@ -17,7 +17,7 @@ export function identity(item: JsonValue, mergeKey: string | undefined): JsonVal
 /** Equal texts for equal values, whatever the order of their fields, and only for these. */
 export function valueText(value: JsonValue): string {
   if (isList(value)) return `[${value.map(valueText).join(",")}]`;
-  if (!isObject(value)) return JSON.stringify(value);
+  if (!isObject(value)) return exactJson(value);
   const fields = Object.keys(value)
     .filter((name) => value[name] !== undefined)
     .sort();

@@ -2,7 +2,7 @@
 // behind a pointer always, maps sorted by key. Each type is compiled once into a list of closures; a message that JSON
 // inlines is a nested list over the same document.
 import type { Writer } from "protobufjs/minimal.js";
-import { base64Bytes, type JsonObject, type JsonValue } from "@triarch/apimachinery";
+import { base64Bytes, exactJson, isNumeric, type JsonObject, type JsonValue } from "@triarch/apimachinery";
 import type { FieldSchema, ScalarKind, ValueSchema } from "../schema/type-schema.ts";
 import { fieldSchema } from "../schema/type-table.ts";
 import { writeAny, writeIntOrString, writeQuantity, writeTime } from "./special-values.ts";
@@ -173,9 +173,9 @@ function scalarWriter(scalar: ScalarKind): WriteValue {
     case "int32":
       return (writer, held) => writer.int32(asNumber(held));
     case "int64":
-      return (writer, held) => writer.int64(asNumber(held));
+      return (writer, held) => writer.int64(typeof held === "bigint" ? int64Halves(held) : asNumber(held));
     case "double":
-      return (writer, held) => writer.double(asNumber(held));
+      return (writer, held) => writer.double(typeof held === "bigint" ? Number(held) : asNumber(held));
     case "bytes":
       return (writer, held) => writer.bytes(base64Bytes(asText(held)));
     case "time":
@@ -185,7 +185,7 @@ function scalarWriter(scalar: ScalarKind): WriteValue {
       });
     case "quantity":
       return embedded((writer, held) => {
-        writeQuantity(writer, typeof held === "number" ? String(held) : asText(held));
+        writeQuantity(writer, isNumeric(held) ? String(held) : asText(held));
       });
     case "intOrString":
       return embedded((writer, held) => {
@@ -225,7 +225,7 @@ export function tagOf(number: number, wireType: number): number {
 }
 
 function mismatch(name: string, value: JsonValue): ProtobufError {
-  return new ProtobufError(`protobuf: field ${name} cannot hold ${JSON.stringify(value).slice(0, 80)}`);
+  return new ProtobufError(`protobuf: field ${name} cannot hold ${exactJson(value).slice(0, 80)}`);
 }
 
 function asObject(value: JsonValue, name: string): JsonObject {
@@ -235,12 +235,16 @@ function asObject(value: JsonValue, name: string): JsonObject {
 
 function asText(value: JsonValue): string {
   if (value === null) return "";
-  if (typeof value !== "string") throw new TypeError(`${JSON.stringify(value).slice(0, 80)} is not a text`);
+  if (typeof value !== "string") throw new TypeError(`${exactJson(value).slice(0, 80)} is not a text`);
   return value;
+}
+
+function int64Halves(value: bigint): { low: number; high: number; unsigned: boolean } {
+  return { low: Number(BigInt.asIntN(32, value)), high: Number(value >> 32n), unsigned: false };
 }
 
 function asNumber(value: JsonValue): number {
   if (value === null) return 0;
-  if (typeof value !== "number") throw new TypeError(`${JSON.stringify(value).slice(0, 80)} is not a number`);
+  if (typeof value !== "number") throw new TypeError(`${exactJson(value).slice(0, 80)} is not a number`);
   return value;
 }

@@ -4,10 +4,12 @@ import { utf8, utf8TextStrict } from "@triarch/base";
 import LongModule from "long";
 import type { Reader, Writer } from "protobufjs/minimal.js";
 import {
+  exactJson,
   type JsonValue,
   microTimeText,
   type MutableObject,
   type MutableValue,
+  parseExactJson,
   parseTime,
   timeText,
 } from "@triarch/apimachinery";
@@ -20,10 +22,12 @@ const Long = LongModule;
 
 const fieldOfType = (number: number, wireType: number): number => (number << 3) | wireType;
 
-/** Go's int64. Past 2^53-1 the nearest double, as JSON readers in JavaScript get it. */
-export function readInt64(reader: Reader): number {
+/** Go's int64. A `bigint` past 2^53-1. */
+export function readInt64(reader: Reader): number | bigint {
   const value: unknown = reader.int64();
-  return typeof value === "number" ? value : Long.fromValue(value as LongModule).toNumber();
+  const long = Long.fromValue(value as LongModule | number);
+  const nearest = long.toNumber();
+  return Number.isSafeInteger(nearest) ? nearest : BigInt(long.toString());
 }
 
 /** Calls `read` for each field of a small message up to `end`; fields it does not take are skipped. */
@@ -41,7 +45,7 @@ export function readTime(reader: Reader, end: number, form: "time" | "microTime"
   let nanos = 0;
   readSmall(reader, end, (field, wireType) => {
     if (wireType !== 0) return false;
-    if (field === 1) seconds = readInt64(reader);
+    if (field === 1) seconds = Number(readInt64(reader));
     else if (field === 2) nanos = reader.int32();
     else return false;
     return true;
@@ -54,7 +58,7 @@ export function readTime(reader: Reader, end: number, form: "time" | "microTime"
 export function writeTime(writer: Writer, value: JsonValue | undefined, form: "time" | "microTime"): void {
   if (value === undefined || value === null) return;
   const ms = typeof value === "string" ? parseTime(value) : undefined;
-  if (ms === undefined) throw new ProtobufError(`protobuf: ${JSON.stringify(value)} is not a time`);
+  if (ms === undefined) throw new ProtobufError(`protobuf: ${exactJson(value)} is not a time`);
   const seconds = Math.floor(ms / 1000);
   const nanos = form === "time" ? 0 : Math.round((ms - seconds * 1000) * 1000) * 1000;
   writer.uint32(fieldOfType(1, 0)).int64(seconds);
@@ -119,7 +123,7 @@ export function readAny(typeName: string, reader: Reader, end: number, depth: nu
 export function writeAny(typeName: string, writer: Writer, value: JsonValue): void {
   const union = unionOf(typeName);
   if (union === "none") {
-    writer.uint32(fieldOfType(1, 2)).bytes(utf8(JSON.stringify(value)));
+    writer.uint32(fieldOfType(1, 2)).bytes(utf8(exactJson(value)));
     return;
   }
   if (union === "bool") writer.uint32(fieldOfType(1, 0)).bool(value !== false);
@@ -134,7 +138,7 @@ export function writeAny(typeName: string, writer: Writer, value: JsonValue): vo
 
 function writeSchema(writer: Writer, value: JsonValue): void {
   if (typeof value !== "object" || value === null || Array.isArray(value))
-    throw new ProtobufError(`protobuf: ${JSON.stringify(value)} is not a JSON schema`);
+    throw new ProtobufError(`protobuf: ${exactJson(value)} is not a JSON schema`);
   writer.fork();
   writeMessage(jsonSchemaProps, writer, value as MutableObject);
   writer.ldelim();
@@ -150,7 +154,7 @@ function unionOf(typeName: string): "none" | "bool" | "array" | "strings" {
 function parseJsonBytes(bytes: Uint8Array, typeName: string): MutableValue {
   if (bytes.length === 0) return null;
   try {
-    return JSON.parse(utf8TextStrict(bytes)) as MutableValue;
+    return parseExactJson(utf8TextStrict(bytes)) as MutableValue;
   } catch (cause) {
     const short = typeName.slice(typeName.lastIndexOf(".") + 1);
     throw new ProtobufError(`protobuf: the bytes of a ${short} are not JSON: ${(cause as Error).message}`, { cause });

@@ -111,7 +111,7 @@ function isOver({ metadata, status }: Pod, nowMs: number): boolean {
   if (status?.phase === "Succeeded" || status?.phase === "Failed") return true;
   const { deletionTimestamp, deletionGracePeriodSeconds } = metadata ?? {};
   if (deletionTimestamp === undefined || deletionGracePeriodSeconds === undefined) return false;
-  return nowMs > (parseTime(deletionTimestamp) ?? nowMs) + deletionGracePeriodSeconds * 1_000;
+  return nowMs > (parseTime(deletionTimestamp) ?? nowMs) + Number(deletionGracePeriodSeconds) * 1_000;
 }
 
 function computeUsage(requests: Amounts, limits: Amounts): Amounts {

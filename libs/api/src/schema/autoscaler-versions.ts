@@ -6,6 +6,7 @@
 import {
   childOf,
   deepCopy,
+  exactJson,
   isList,
   isObject,
   type JsonObject,
@@ -75,7 +76,7 @@ function toServed(object: MutableObject): void {
   for (const field of ["currentMetrics", "conditions"]) delete status[field];
   if (Object.keys(notes).length === 0) return;
   const annotations = childOf(childOf(object, "metadata"), "annotations");
-  for (const [name, value] of Object.entries(notes)) annotations[annotationPrefix + name] = JSON.stringify(value);
+  for (const [name, value] of Object.entries(notes)) annotations[annotationPrefix + name] = exactJson(value);
 }
 
 function toStored(object: MutableObject): void {

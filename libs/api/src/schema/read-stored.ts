@@ -2,7 +2,7 @@
 // what is stored in an older version of its kind is brought into the one that is served.
 import { utf8TextStrict } from "@triarch/base";
 import { applyDefaults } from "../defaults/defaults.ts";
-import { type MutableObject, textAt } from "@triarch/apimachinery";
+import { type MutableObject, parseExactJson, textAt } from "@triarch/apimachinery";
 import { decodeProtobuf, isProtobuf, type ProtobufDocument } from "../protobuf/envelope.ts";
 import { graduate, graduatedVersion } from "./beta-versions.ts";
 import { betaDefinitionVersion, definitionFromBeta } from "./definition-versions.ts";
@@ -22,7 +22,7 @@ export function decodeStored(value: Uint8Array): ProtobufDocument {
 }
 
 function parseObject(value: Uint8Array): MutableObject {
-  const parsed: unknown = JSON.parse(utf8TextStrict(value));
+  const parsed: unknown = parseExactJson(utf8TextStrict(value));
   if (typeof parsed !== "object" || parsed === null || Array.isArray(parsed)) throw new Error("not a JSON object");
   return parsed as MutableObject;
 }

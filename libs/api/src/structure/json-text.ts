@@ -1,5 +1,5 @@
 // JSON bodies: bounded in depth, with Go's sentence for what is not JSON, and with duplicate keys where they are asked for.
-import type { MutableValue } from "@triarch/apimachinery";
+import { type MutableValue, parseExactJson } from "@triarch/apimachinery";
 import type { Finding } from "./findings.ts";
 import { countMembers, jsonDepthMax, JsonSyntaxError, scanJson } from "./json-scanner.ts";
 
@@ -18,7 +18,7 @@ export interface JsonText {
 export function parseJson(text: string, options: { readonly findDuplicates: boolean }): JsonText {
   let value: MutableValue;
   try {
-    value = JSON.parse(text) as MutableValue;
+    value = parseExactJson(text) as MutableValue;
   } catch (cause) {
     scanJson(text, false);
     throw new JsonSyntaxError(`invalid JSON: ${(cause as Error).message}`, { cause });

@@ -1,6 +1,13 @@
 // Members that are there twice. Go reads the second value into what the first has left: fields of objects and items of
 // lists that it does not name keep what they had.
-import { isObject, type MutableObject, type MutableValue, ownField, setOwn } from "@triarch/apimachinery";
+import {
+  isObject,
+  type MutableObject,
+  type MutableValue,
+  ownField,
+  parseExactJson,
+  setOwn,
+} from "@triarch/apimachinery";
 import { eachKey } from "./json-scanner.ts";
 
 /** A key that its object has had before is `mark`, how often, `mark`, and the key. No key of Kubernetes begins so. */
@@ -16,7 +23,7 @@ export function foldRepeated(text: string): MutableValue {
     parts.push(text.slice(from, at + 1), writtenMark, String(before), writtenMark);
     from = at + 1;
   });
-  return folded(JSON.parse(parts.join("") + text.slice(from)) as MutableValue);
+  return folded(parseExactJson(parts.join("") + text.slice(from)) as MutableValue);
 }
 
 /** @returns a value of its own */

@@ -2,6 +2,7 @@
 import {
   base64Bytes,
   canonicalQuantity,
+  isNumeric,
   type JsonValue,
   microTimeText,
   parseTime,
@@ -29,7 +30,7 @@ const int32Max = 0x7fff_ffff;
 const int64End = 9_223_372_036_854_775_808;
 
 /** @throws WrongValue | Base64Error | QuantityError; the last two bring Kubernetes' sentence as `message` */
-export function readScalar(scalar: ScalarKind, value: JsonValue): string | number | boolean {
+export function readScalar(scalar: ScalarKind, value: JsonValue): string | number | bigint | boolean {
   switch (scalar) {
     case "string":
     case "duration":
@@ -41,10 +42,10 @@ export function readScalar(scalar: ScalarKind, value: JsonValue): string | numbe
     case "int32":
       return readInteger(value, int32Max, -int32Max - 1);
     case "int64":
-      return readInteger(value, int64End, -int64End);
+      return typeof value === "bigint" ? value : readInteger(value, int64End, -int64End);
     case "double":
-      if (typeof value !== "number") throw new WrongValue(jsonType(value));
-      return value;
+      if (!isNumeric(value)) throw new WrongValue(jsonType(value));
+      return Number(value);
     case "bytes":
       if (typeof value !== "string") throw new WrongValue(jsonType(value));
       base64Bytes(value);
@@ -54,7 +55,7 @@ export function readScalar(scalar: ScalarKind, value: JsonValue): string | numbe
       return readTimeText(value, scalar);
     case "quantity":
       // What is neither text nor number is refused like no text at all.
-      return canonicalQuantity(typeof value === "string" ? value.trim() : typeof value === "number" ? `${value}` : "");
+      return canonicalQuantity(typeof value === "string" ? value.trim() : isNumeric(value) ? `${value}` : "");
     case "intOrString":
       return readIntOrString(value);
   }
@@ -63,17 +64,24 @@ export function readScalar(scalar: ScalarKind, value: JsonValue): string | numbe
 /** What Go's decoder calls the JSON type of a value. */
 export function jsonType(value: JsonValue): string {
   if (Array.isArray(value)) return "array";
+  if (isNumeric(value)) return "number";
   return typeof value === "boolean" ? "bool" : typeof value;
 }
 
 function readInteger(value: JsonValue, max: number, min: number): number {
-  if (typeof value !== "number") throw new WrongValue(jsonType(value));
-  if (!Number.isInteger(value) || value > max || value < min || value === int64End)
+  if (!isNumeric(value)) throw new WrongValue(jsonType(value));
+  if (
+    typeof value === "bigint" ||
+    !Number.isInteger(value) ||
+    value > max ||
+    value < min ||
+    Math.abs(value) === int64End
+  )
     throw new WrongValue(`number ${integerText(value)}`);
   return value;
 }
 
-function integerText(value: number): string {
+function integerText(value: number | bigint): string {
   return Number.isInteger(value) ? BigInt(value).toString() : String(value);
 }
 
@@ -91,8 +99,8 @@ function readTimeText(value: JsonValue, scalar: "time" | "microTime"): string {
 
 function readIntOrString(value: JsonValue): string | number {
   if (typeof value === "string") return value;
-  if (typeof value !== "number") throw new WrongValue(jsonType(value), { wanted: "int32" });
-  if (!Number.isInteger(value) || Math.abs(value) > int32Max)
+  if (!isNumeric(value)) throw new WrongValue(jsonType(value), { wanted: "int32" });
+  if (typeof value === "bigint" || !Number.isInteger(value) || Math.abs(value) > int32Max)
     throw new WrongValue(`number ${integerText(value)}`, { wanted: "int32" });
   return value;
 }

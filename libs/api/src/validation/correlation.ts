@@ -1,6 +1,14 @@
 // Which part of the old object a part of the new one was: fields by their name, items of lists by their keys. What can be
 // followed and did not change may stay as it is, even where it is invalid.
-import { deepEqual, isList, isObject, type JsonObject, type JsonValue, ownField } from "@triarch/apimachinery";
+import {
+  deepEqual,
+  exactJson,
+  isList,
+  isObject,
+  type JsonObject,
+  type JsonValue,
+  ownField,
+} from "@triarch/apimachinery";
 import type { SchemaNode } from "./crd-tree.ts";
 
 export class Correlation {
@@ -73,7 +81,7 @@ export function keyText(names: readonly JsonValue[], item: JsonValue): string {
   let text = "";
   for (const name of names) {
     const value = typeof name === "string" && isObject(item) ? ownField(item, name) : undefined;
-    text += `${value === undefined ? "" : JSON.stringify(value)},`;
+    text += `${value === undefined ? "" : exactJson(value)},`;
   }
   return text;
 }

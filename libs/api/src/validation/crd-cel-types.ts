@@ -1,7 +1,7 @@
 // What rules in CEL see of a custom resource: the types that its schema gives, and how large values can be at most, which
 // decides what a rule may cost. Source: Kubernetes' estimates, which are part of its API.
 import { type CelType, dyn, escapedName, listOf, mapOf, simple, type Size, structType } from "@triarch/cel";
-import { isList } from "@triarch/apimachinery";
+import { isList, isNumeric, type JsonValue } from "@triarch/apimachinery";
 import { schemaAt, type SchemaNode } from "./crd-tree.ts";
 
 export interface CelShape {
@@ -57,7 +57,7 @@ export function celShape(node: SchemaNode, isResource: boolean): CelShape | unde
 function shapeOf(node: SchemaNode, isResource: boolean): CelShape | undefined {
   const maxLength = node["maxLength"];
   if (node["x-kubernetes-int-or-string"] === true) {
-    return { type: dyn, most: typeof maxLength === "number" ? characters(maxLength) : requestBytesMax - 2, bytes: 1 };
+    return { type: dyn, most: isNumeric(maxLength) ? characters(Number(maxLength)) : requestBytesMax - 2, bytes: 1 };
   }
   switch (isResource ? "object" : node.type) {
     case "array": {
@@ -110,7 +110,7 @@ function structShape(node: SchemaNode, isResource: boolean): CelShape {
 
 function textShape(node: SchemaNode): CelShape {
   const { format, maxLength, enum: allowed } = node;
-  const length = typeof maxLength === "number" ? Math.max(maxLength, 0) : undefined;
+  const length = isNumeric(maxLength) ? Math.max(Number(maxLength), 0) : undefined;
   if (format === "byte") return { type: simple("bytes"), most: length ?? requestBytesMax - 2, bytes: 2 };
   const special = typeof format === "string" && Object.hasOwn(formats, format) ? formats[format] : undefined;
   if (special !== undefined) return { type: simple(special[0]), most: special[1], bytes: special[2] };
@@ -125,8 +125,8 @@ function characters(maxLength: number): number {
   return Math.max(maxLength, 0) * bytesPerCharacter;
 }
 
-function countOf(value: unknown): number | undefined {
-  return typeof value === "number" ? Math.max(value, 0) : undefined;
+function countOf(value: JsonValue | undefined): number | undefined {
+  return isNumeric(value) ? Math.max(Number(value), 0) : undefined;
 }
 
 /** How large the value at a path that begins with the rule's own variable is. */

@@ -6,6 +6,7 @@ import {
   forbidden,
   invalid,
   isList,
+  isNumeric,
   isObject,
   notSupported,
   ownField,
@@ -167,7 +168,7 @@ function countInside(node: SchemaNode, count: number | undefined): number | unde
   const isMap = node.type === "object" && node.additionalProperties !== undefined;
   if (!isMap && node.type !== "array") return count;
   const max = node[isMap ? "maxProperties" : "maxItems"];
-  return count === undefined || typeof max !== "number" ? undefined : count * Math.max(max, 0);
+  return count === undefined || !isNumeric(max) ? undefined : count * Math.max(Number(max), 0);
 }
 
 /** What Kubernetes' schemas can't say. */

@@ -8,6 +8,7 @@ import {
   dns1123Label,
   dns1123Subdomain,
   type ExactDeviceRequest,
+  exactJson,
   invalid,
   isObject,
   type JsonValue,
@@ -157,7 +158,7 @@ export function checkOpaque(errors: Errors, path: string, opaque: Sparse<OpaqueD
 /** A JSON object that only a driver understands. */
 export function checkRawObject(errors: Errors, path: string, value: unknown, lengthMax: number): void {
   if (value === undefined || value === null) errors.push(required(path));
-  else if (JSON.stringify(value).length > lengthMax) errors.push(tooLong(path, lengthMax));
+  else if (exactJson(value).length > lengthMax) errors.push(tooLong(path, lengthMax));
   else if (!isObject(value as JsonValue)) {
     errors.push(invalid(path, "<value omitted>", "must be a valid JSON object"));
   }

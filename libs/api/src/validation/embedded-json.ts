@@ -1,5 +1,5 @@
 // JSON inside of texts: values of secrets, annotations. What is wrong with it is said in the words of Go's decoder.
-import type { JsonValue } from "@triarch/apimachinery";
+import { isNumeric, type JsonValue, parseExactJson } from "@triarch/apimachinery";
 import { JsonSyntaxError, scanJson } from "../structure/json-scanner.ts";
 
 export type EmbeddedJson =
@@ -10,11 +10,11 @@ export type EmbeddedJson =
 export function readEmbeddedJson(text: string, wanted: "object" | "array", goType: string): EmbeddedJson {
   let value: JsonValue;
   try {
-    value = JSON.parse(text) as JsonValue;
+    value = parseExactJson(text) as JsonValue;
   } catch (error) {
     return { problem: syntaxErrorText(text) ?? String(error) };
   }
-  const type = Array.isArray(value) ? "array" : typeof value;
+  const type = Array.isArray(value) ? "array" : isNumeric(value) ? "number" : typeof value;
   if (value === null || type === wanted) return { value };
   return { problem: `json: cannot unmarshal ${type === "boolean" ? "bool" : type} into Go value of type ${goType}` };
 }

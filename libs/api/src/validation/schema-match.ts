@@ -1,6 +1,6 @@
 // Which part of a combination a value fits best: the one of which most could be checked. Kubernetes tells what is wrong with
 // that one alone. Its validator counts the checks that it came to, one more for each that held a type.
-import { isList, isObject, type JsonValue, ownField } from "@triarch/apimachinery";
+import { isList, isNumeric, isObject, type JsonValue, ownField } from "@triarch/apimachinery";
 import { hasKnownFormat } from "./crd-formats.ts";
 import { propertiesOf, schemaAt, type SchemaNode, schemasAt } from "./crd-tree.ts";
 import { isOfType, typesOf } from "./schema-types.ts";
@@ -23,7 +23,7 @@ function checksOf(node: SchemaNode, value: JsonValue): number {
   }
   for (const part of schemasAt(node, "allOf")) count += checksOf(part, value);
   if (typeof value === "string") return count + (hasKnownFormat(node) ? 2 : 1);
-  if (typeof value === "number") return count + 2;
+  if (isNumeric(value)) return count + 2;
   if (isList(value)) {
     const items = schemaAt(node, "items");
     return value.reduce<number>((sum, item) => sum + (items === undefined ? 0 : checksOf(items, item)), count + 2);

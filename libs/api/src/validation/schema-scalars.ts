@@ -13,11 +13,11 @@ const int32Bound = 2 ** 31;
 const int64Bound = 2 ** 63;
 const floatMax = 3.4028234663852886e38;
 
-export function checkNumber(errors: Errors, place: ValuePlace, node: SchemaNode, value: number): void {
+export function checkNumber(errors: Errors, place: ValuePlace, node: SchemaNode, value: number | bigint): void {
   const { root, path, name } = place;
   const refuse = (text: string): void => void errors.push(invalid(path, value, `${name} in body should ${text}`));
   /** Are the value and its bounds numbers of the schema's type and format? */
-  const checkRange = (what: string, number: number): void => {
+  const checkRange = (what: string, number: number | bigint): void => {
     if (isInRange(node, number)) return;
     const format = formatOf(node) === "" ? " (default format)" : ` with format ${formatOf(node)}`;
     errors.push(invalid(root, "", `${what} value must be of type ${node.type ?? ""}${format} in ${name}`));
@@ -28,7 +28,7 @@ export function checkNumber(errors: Errors, place: ValuePlace, node: SchemaNode,
   checkRange("Checked", value);
   if (step !== undefined) {
     checkRange("MultipleOf", step);
-    if (step > 0 && !isWhole(step < 1 ? (1 / step) * value : value / step)) refuse(`be a multiple of ${step}`);
+    if (step > 0 && !isMultiple(value, step)) refuse(`be a multiple of ${step}`);
   }
   /** Whole numbers are held against whole bounds, as Go's integers are. */
   const boundFor = (bound: number): number =>
@@ -49,6 +49,11 @@ export function checkNumber(errors: Errors, place: ValuePlace, node: SchemaNode,
   }
 }
 
+function isMultiple(value: number | bigint, step: number): boolean {
+  if (isGoInteger(value) && Number.isInteger(step)) return BigInt(value) % BigInt(step) === 0n;
+  return isWhole(step < 1 ? (1 / step) * Number(value) : Number(value) / step);
+}
+
 function isWhole(value: number): boolean {
   return Math.abs(value - Math.round(value)) < quotientTolerance * Math.max(1, Math.abs(value));
 }
@@ -57,15 +62,15 @@ function formatOf(node: SchemaNode): string {
   return hasKnownFormat(node) ? textAt(node, "format") : "";
 }
 
-function isInRange(node: SchemaNode, value: number): boolean {
-  if (node.type === "number") return formatOf(node) !== "float" || Math.abs(value) <= floatMax;
+function isInRange(node: SchemaNode, value: number | bigint): boolean {
+  if (node.type === "number") return formatOf(node) !== "float" || Math.abs(Number(value)) <= floatMax;
   if (node.type !== "integer") return true;
   const bound = formatOf(node) === "int32" ? int32Bound : int64Bound;
-  return Number.isInteger(value) && value >= -bound && value < bound;
+  return isGoInteger(value) && value >= -bound && value < bound;
 }
 
-function boundText(bound: number, value: number): string {
-  return Number.isInteger(bound) && Number.isInteger(value) ? String(bound) : doubleText(bound);
+function boundText(bound: number, value: number | bigint): string {
+  return Number.isInteger(bound) && isGoInteger(value) ? String(bound) : doubleText(bound);
 }
 
 /** Of length and pattern, the first that fails is told. */

@@ -1,5 +1,5 @@
 // Types in schemas of custom resources.
-import { isGoInteger, isList, type JsonValue } from "@triarch/apimachinery";
+import { isGoInteger, isList, isNumeric, type JsonValue } from "@triarch/apimachinery";
 import type { SchemaNode } from "./crd-tree.ts";
 
 /** None: any value will do. */
@@ -12,7 +12,7 @@ export function typesOf(node: SchemaNode): readonly string[] {
 export function typeOf(value: JsonValue): string {
   if (value === null) return "null";
   if (isList(value)) return "array";
-  if (typeof value === "number") return isGoInteger(value) ? "integer" : "number";
+  if (isNumeric(value)) return isGoInteger(value) ? "integer" : "number";
   return typeof value;
 }
 

@@ -1,11 +1,13 @@
 // Values judged by schemas of custom resources, in the words of Kubernetes' validator of OpenAPI schemas.
 import {
   deepEqual,
+  exactJson,
   type FieldError,
   fieldErrorText,
   invalid,
   isGoInteger,
   isList,
+  isNumeric,
   isObject,
   type JsonObject,
   type JsonValue,
@@ -48,14 +50,14 @@ export function checkSchemaValue(errors: Errors, place: ValuePlace, node: Schema
   checkType(found, place, node, value);
   if (value !== null) {
     checkCombinations(found, place, node, value);
-    if (typeof value === "number") checkNumber(found, place, node, value);
+    if (isNumeric(value)) checkNumber(found, place, node, value);
     else if (typeof value === "string") checkText(found, place, node, value);
     else if (isList(value)) checkList(found, { place, node, value, correlation });
   }
   // Also for `null` where it is allowed: such a list must name it.
   const allowed = node["enum"];
   if (isList(allowed) && !allowed.some((one) => deepEqual(one, value))) {
-    const shown = allowed.map((one) => (typeof one === "string" ? one : JSON.stringify(one)));
+    const shown = allowed.map((one) => (typeof one === "string" ? one : exactJson(one)));
     found.push(notSupported(place.path, value, shown));
   }
   if (isObject(value)) checkObject(found, { place, node, value, correlation });
@@ -84,7 +86,7 @@ function checkType(errors: Errors, { path, name }: ValuePlace, node: SchemaNode,
 
 /** The format that Go's numbers have by themselves. */
 function goFormatOf(value: JsonValue): string {
-  if (typeof value !== "number") return "";
+  if (!isNumeric(value)) return "";
   return isGoInteger(value) ? "int64" : "float64";
 }
 

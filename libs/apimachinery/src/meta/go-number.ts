@@ -3,7 +3,8 @@
 const wholeBound = 2 ** 63;
 
 /** Is it whole for Go? What doesn't fit 64 bits is read as a fraction. */
-export function isGoInteger(value: number): boolean {
+export function isGoInteger(value: number | bigint): boolean {
+  if (typeof value === "bigint") return true;
   return Number.isInteger(value) && value >= -wholeBound && value < wholeBound;
 }
 

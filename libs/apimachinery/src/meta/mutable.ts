@@ -1,9 +1,10 @@
 // Objects are plain JSON. What reads takes the readonly `JsonObject`; what changes takes a `MutableObject`, which is
 // always somebody's own deep copy: cached and stored objects are shared and never written.
 import type { JsonObject, JsonValue } from "../json.ts";
+import { isNumeric } from "../exact-json.ts";
 
 /** A JSON document its holder may change. Assignable to `JsonValue` wherever reading is enough. */
-export type MutableValue = string | number | boolean | null | MutableValue[] | MutableObject;
+export type MutableValue = string | number | bigint | boolean | null | MutableValue[] | MutableObject;
 export interface MutableObject {
   [key: string]: MutableValue | undefined;
 }
@@ -36,7 +37,7 @@ export function setOwn(object: MutableObject, key: string, value: MutableValue):
 export function deepEqual(left: JsonValue | undefined, right: JsonValue | undefined): boolean {
   if (left === right) return true;
   if (left === undefined || right === undefined || left === null || right === null) return false;
-  if (typeof left !== "object" || typeof right !== "object") return false;
+  if (typeof left !== "object" || typeof right !== "object") return sameLargeNumber(left, right);
   if (isList(left) || isList(right)) {
     if (!isList(left) || !isList(right) || left.length !== right.length) return false;
     return left.every((item, i) => deepEqual(item, right[i]));
@@ -61,7 +62,7 @@ export function semanticEqual(left: JsonValue | undefined, right: JsonValue | un
   if (left === right) return true;
   if (isVoid(left) && isVoid(right)) return true;
   if (left === undefined || right === undefined || left === null || right === null) return false;
-  if (typeof left !== "object" || typeof right !== "object") return false;
+  if (typeof left !== "object" || typeof right !== "object") return sameLargeNumber(left, right);
   if (isList(left) || isList(right)) {
     if (!isList(left) || !isList(right) || left.length !== right.length) return false;
     return left.every((item, i) => semanticEqual(item, right[i]));
@@ -69,6 +70,11 @@ export function semanticEqual(left: JsonValue | undefined, right: JsonValue | un
   for (const key of Object.keys(left)) if (!semanticEqual(left[key], ownField(right, key))) return false;
   for (const key of Object.keys(right)) if (!Object.hasOwn(left, key) && !isVoid(right[key])) return false;
   return true;
+}
+
+/** The float 1e18 is written without an exponent, and so read back as an integer. */
+function sameLargeNumber(left: JsonValue, right: JsonValue): boolean {
+  return typeof left !== typeof right && isNumeric(left) && isNumeric(right) && String(left) === String(right);
 }
 
 export function isList(value: JsonValue | undefined): value is readonly JsonValue[] {
@@ -100,9 +106,10 @@ export function textAt(object: JsonObject | undefined, key: string): string {
   return typeof value === "string" ? value : "";
 }
 
+/** For comparisons and arithmetic: a large integer is rounded, so do not write the result back. */
 export function numberAt(object: JsonObject | undefined, key: string): number | undefined {
   const value = object === undefined ? undefined : ownField(object, key);
-  return typeof value === "number" ? value : undefined;
+  return isNumeric(value) ? Number(value) : undefined;
 }
 
 /** The object at `key` for writing, made where it is missing. Never `Object.prototype`, whatever a client calls the key. */

@@ -12,6 +12,7 @@ import {
   qualifiedName,
 } from "./names.ts";
 import { timeText } from "./time.ts";
+import { isNumeric } from "../exact-json.ts";
 
 /** Sum of all keys and values of annotations; past it the object is refused. */
 const annotationsSizeBytesMax = 256 * 1024;
@@ -106,7 +107,7 @@ function objectPass(meta: JsonObject, rules: MetaRules): readonly FieldError[] {
   else for (const text of rules.nameCheck(name)) errors.push(invalid(`${path}.name`, name, text));
   errors.push(...validateNamespace(meta, path, rules.namespaced));
   const generation = meta["generation"];
-  if (typeof generation === "number" && generation < 0) {
+  if (isNumeric(generation) && generation < 0) {
     errors.push(invalid(`${path}.generation`, generation, "must be greater than or equal to 0"));
   }
   errors.push(...sharedPass(meta));

@@ -9,7 +9,7 @@
  */
 import { utf8, utf8Text } from "@triarch/base";
 import protobuf from "protobufjs/minimal.js";
-import type { JsonObject, JsonValue } from "@triarch/apimachinery";
+import { type JsonObject, type JsonValue, parseExactJson } from "@triarch/apimachinery";
 import { writeMessage } from "../encoder.ts";
 import { JsonInput, oddity, signs } from "./json-input.ts";
 import { MemberOrder, writeZeros } from "./member-order.ts";
@@ -46,7 +46,7 @@ export function transcodeMessage(typeName: string, json: Uint8Array): Uint8Array
   } catch (error) {
     if (error !== oddity) throw error;
     const writer = protobuf.Writer.create();
-    writeMessage(typeName, writer, JSON.parse(utf8Text(json)) as JsonObject);
+    writeMessage(typeName, writer, parseExactJson(utf8Text(json)) as JsonObject);
     return writer.finish();
   } finally {
     input.bytes = nothing;
@@ -265,5 +265,5 @@ function writeParsed({ fields, writers }: MessagePlan, rank: number): void {
 function parsedValue(): JsonValue {
   const start = input.at;
   input.skipValue();
-  return JSON.parse(utf8Text(input.bytes.subarray(start, input.at))) as JsonValue;
+  return parseExactJson(utf8Text(input.bytes.subarray(start, input.at))) as JsonValue;
 }
