@@ -5,16 +5,17 @@ import type { Clock, Rng } from "@triarch/base";
 import { createEventRecorder, resourceRefs, type KubeClient } from "@triarch/client";
 import { createInformer } from "@triarch/informer";
 import type { ContainerRuntime } from "@triarch/cri";
-import { createRegistry, Gauge, startHealthServer, type Logger } from "@triarch/telemetry";
+import type { KeyPairPaths } from "@triarch/pki";
+import { createRegistry, Gauge, startHealthServer, type Logger, type Registry } from "@triarch/telemetry";
 import { apiConfigSource } from "./containers/config-source.ts";
 import { NodeAgent } from "./node/node-agent.ts";
-import { machineFacts } from "./node/node-status.ts";
+import { machineFacts, type Registration } from "./node/node-status.ts";
 import { PodManager } from "./pods/pod-manager.ts";
 import { StatusReporter } from "./pods/status-reporter.ts";
 import { startKubeletServer } from "./server/kubelet-server.ts";
 import { PodFiles, type ClusterDns } from "./volumes/pod-files.ts";
 
-export interface KubeletOptions {
+export interface KubeletOptions extends Registration {
   readonly client: KubeClient;
   readonly runtime: ContainerRuntime;
   readonly clock: Clock;
@@ -27,6 +28,9 @@ export interface KubeletOptions {
   readonly dataDir: string;
   readonly maxPods: number;
   readonly tls: { readonly cert: Buffer; readonly key: Buffer; readonly clientCa: Buffer };
+  /** Where renewed serving certificates appear. */
+  readonly tlsFiles?: KeyPairPaths;
+  readonly registry?: Registry;
   readonly dns: ClusterDns;
   readonly statusPeriodMs: number;
   readonly leasePeriodMs: number;
@@ -76,10 +80,10 @@ export async function runKubelet(options: KubeletOptions, signal: AbortSignal): 
     podCidr.resolve(cidr);
   });
 
-  const registry = createRegistry("kubelet");
+  const registry = options.registry ?? createRegistry("kubelet");
   new Gauge({
     name: "kubelet_pods",
-    help: "pods this kubelet cares for",
+    help: "pods on this node",
     registers: [registry],
     collect() {
       this.set(manager.podCount);
@@ -103,6 +107,7 @@ export async function runKubelet(options: KubeletOptions, signal: AbortSignal): 
   });
   const server = await startKubeletServer({
     ...options.tls,
+    tlsFiles: options.tlsFiles,
     host: nodeIp,
     port: options.port,
     pods: pods.lister,

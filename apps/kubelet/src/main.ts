@@ -1,17 +1,20 @@
 // kubelet: one process per node, inside the node's network namespace (Docker) or anywhere (hollow).
+import type { Taint } from "@triarch/apimachinery";
+import { componentCommand, runComponent, type Component, type ComponentFlags } from "@triarch/component";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { Command, CommanderError } from "commander";
-import { seededRng, systemClock } from "@triarch/base";
-import { kubeClientFromFile } from "@triarch/client";
+import { systemClock } from "@triarch/base";
 import { dockerClient, ensureLocalImage, localImage } from "@triarch/machine";
 import { createDockerRuntime } from "@triarch/runtime-docker";
 import { createHollowRuntime } from "@triarch/runtime-hollow";
 import type { ContainerRuntime } from "@triarch/cri";
-import { createLogger } from "@triarch/telemetry";
 import { runKubelet } from "./kubelet.ts";
+import { labelsFlag, taintsFlag } from "./node/registration-flags.ts";
 
-interface Options {
+interface Options extends ComponentFlags {
+  readonly nodeLabels?: Record<string, string>;
+  readonly registerWithTaints?: Taint[];
+  readonly resolvConf?: string;
   readonly nodeName: string;
   readonly nodeIp: string;
   readonly port: string;
@@ -19,11 +22,9 @@ interface Options {
   readonly dataDir: string;
   readonly runtime: string;
   readonly clusterId: string;
-  readonly healthPort: string;
   readonly tlsCert: string;
   readonly tlsKey: string;
   readonly clientCa: string;
-  readonly logLevel: string;
   readonly maxPods: string;
   readonly pauseImage: string;
   readonly cniPluginDir: string;
@@ -34,8 +35,7 @@ interface Options {
   readonly leaseDuration: string;
 }
 
-const command = new Command("kubelet")
-  .description("runs the pods of one node")
+const command = componentCommand({ name: "kubelet", description: "runs the pods of one node", healthPort: 10_248 })
   .requiredOption("--node-name <name>", "name of the Node object")
   .requiredOption("--node-ip <ip>", "address of this node; the log server listens there")
   .requiredOption("--kubeconfig <file>", "how to reach the API")
@@ -43,11 +43,10 @@ const command = new Command("kubelet")
   .requiredOption("--cluster-id <id>", "marks this cluster's containers")
   .requiredOption("--tls-cert <file>", "certificate of the log server")
   .requiredOption("--tls-key <file>", "its key")
-  .requiredOption("--client-ca <file>", "CA of those who may ask the log server")
+  .requiredOption("--client-ca <file>", "CA that verifies clients of the log server")
   .option("--port <port>", "port of the log server", "10250")
   .option("--runtime <name>", "docker or hollow", "docker")
-  .option("--health-port <port>", "port of /metrics, /livez and /readyz on 127.0.0.1", "10248")
-  .option("--max-pods <count>", "pods that the node takes", "110")
+  .option("--max-pods <count>", "maximum number of pods", "110")
   .option("--pause-image <image>", "image of pod sandboxes; it needs a `sleep`", localImage)
   .option("--cni-plugin-dir <folder>", "where the CNI plugins are", "/usr/lib/cni")
   .option("--cluster-dns <ip>", "name server of pods; without it they use the node's")
@@ -55,49 +54,47 @@ const command = new Command("kubelet")
   .option("--status-period <seconds>", "time between node status heartbeats", "10")
   .option("--lease-period <seconds>", "time between renewals of the node's lease", "2")
   .option("--lease-duration <seconds>", "age at which the lease counts as expired", "8")
-  .option("--log-level <levels>", "info, or info,component=debug", "info")
-  .exitOverride();
+  .option("--resolv-conf <file>", "resolver file of pods that use the node's DNS (default: /etc/resolv.conf)")
+  .option("--node-labels <list>", "labels of a new Node: KEY=VALUE,...", labelsFlag)
+  .option("--register-with-taints <list>", "taints of a new Node: KEY[=VALUE]:EFFECT,...", taintsFlag);
 
-async function run(options: Options): Promise<void> {
-  const logger = createLogger({ component: "kubelet", levels: options.logLevel });
-  const stop = new AbortController();
-  process.once("SIGTERM", () => stop.abort()).once("SIGINT", () => stop.abort());
+async function run(options: Options, { logger, rng, registry, signal, connect }: Component): Promise<void> {
   const [cert, key, clientCa] = await Promise.all(
     [options.tlsCert, options.tlsKey, options.clientCa].map((file) => readFile(file)),
   );
   if (cert === undefined || key === undefined || clientCa === undefined)
     throw new Error("certificate files are missing");
-  const rng = seededRng(process.pid);
   const runtime = await makeRuntime(options);
-  const client = await kubeClientFromFile(options.kubeconfig, { clock: systemClock, rng, userAgent: "kubelet" });
-  try {
-    await runKubelet(
-      {
-        client,
-        runtime,
-        clock: systemClock,
-        rng,
-        logger,
-        nodeName: options.nodeName,
-        nodeIp: options.nodeIp,
-        port: Number(options.port),
-        healthPort: Number(options.healthPort),
-        dataDir: options.dataDir,
-        maxPods: Number(options.maxPods),
-        tls: { cert, key, clientCa },
-        dns: {
-          domain: options.clusterDomain,
-          ...(options.clusterDns === undefined ? {} : { address: options.clusterDns }),
-        },
-        statusPeriodMs: Number(options.statusPeriod) * 1000,
-        leasePeriodMs: Number(options.leasePeriod) * 1000,
-        leaseDurationSeconds: Number(options.leaseDuration),
+  const client = await connect(options.kubeconfig);
+  await runKubelet(
+    {
+      client,
+      runtime,
+      clock: systemClock,
+      rng,
+      logger,
+      nodeName: options.nodeName,
+      nodeIp: options.nodeIp,
+      port: Number(options.port),
+      healthPort: options.healthPort,
+      dataDir: options.dataDir,
+      maxPods: Number(options.maxPods),
+      tls: { cert, key, clientCa },
+      registry,
+      labels: options.nodeLabels,
+      taints: options.registerWithTaints,
+      tlsFiles: { certificateFile: options.tlsCert, keyFile: options.tlsKey },
+      dns: {
+        resolvConf: options.resolvConf,
+        domain: options.clusterDomain,
+        ...(options.clusterDns === undefined ? {} : { address: options.clusterDns }),
       },
-      stop.signal,
-    );
-  } finally {
-    await client.close();
-  }
+      statusPeriodMs: Number(options.statusPeriod) * 1000,
+      leasePeriodMs: Number(options.leasePeriod) * 1000,
+      leaseDurationSeconds: Number(options.leaseDuration),
+    },
+    signal,
+  );
 }
 
 async function makeRuntime(options: Options): Promise<ContainerRuntime> {
@@ -116,15 +113,6 @@ async function makeRuntime(options: Options): Promise<ContainerRuntime> {
   });
 }
 
-try {
-  await run(command.parse().opts<Options>());
-} catch (error) {
-  if (error instanceof CommanderError) {
-    process.exitCode = error.exitCode === 0 ? 0 : 2;
-  } else {
-    process.stderr.write(`kubelet: ${error instanceof Error ? error.message : String(error)}\n`);
-    process.exitCode = 1;
-  }
-}
+await runComponent(command, run);
 // Requests to the runtime that last (a grace period, a pull) don't hold the process.
 process.exit();

@@ -53,7 +53,9 @@ t.test("the WAL is replayed over a damaged LevelDB log, up to its own damage", a
   );
 
   await zeroSector(database, ".log", () => 40_000);
-  await t.rejects(openLevelStore({ directory: database }), { failure: { code: "damaged" } });
+  t.match(await openLevelStore({ directory: database }).catch((error: unknown) => error), {
+    failure: { code: "damaged" },
+  });
   t.match(await salvage(), { index: 6, revision: 4, damage: [/LevelDB log/] });
   await zeroSector(log, ".wal", (content) => content.lastIndexOf("k6") + 1_000);
   t.match(await salvage(), { index: 5, revision: 3, damage: [/\.wal is damaged/, /LevelDB log/] });

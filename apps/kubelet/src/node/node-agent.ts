@@ -7,12 +7,19 @@ import { ApiError, resourceRefs, type KubeClient } from "@triarch/client";
 import type { Lister } from "@triarch/informer";
 import type { ContainerRuntime } from "@triarch/cri";
 import type { Logger } from "@triarch/telemetry";
-import { newNode, nodeLabels, nodeStatus, type MachineFacts, type NodeStatusInput } from "./node-status.ts";
+import {
+  newNode,
+  nodeLabels,
+  nodeStatus,
+  type MachineFacts,
+  type NodeStatusInput,
+  type Registration,
+} from "./node-status.ts";
 
 const leaseNamespace = "kube-node-lease";
 const retryMs = 1_000;
 
-export interface NodeAgentOptions {
+export interface NodeAgentOptions extends Registration {
   readonly client: KubeClient;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -87,7 +94,7 @@ export class NodeAgent {
       previous: present?.status,
     };
     if (present === undefined) {
-      await client.create(resourceRefs.nodes, newNode(input));
+      await client.create(resourceRefs.nodes, newNode(input, this.#options));
       this.#options.logger.info({ node: nodeName }, "node registered");
       return;
     }

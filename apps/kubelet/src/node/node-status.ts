@@ -2,7 +2,14 @@
 import { readFile } from "node:fs/promises";
 import { arch, cpus, release, totalmem } from "node:os";
 import { statfs } from "node:fs/promises";
-import { kubernetesVersion, type Node, type NodeCondition, type NodeStatus, timeText } from "@triarch/apimachinery";
+import {
+  kubernetesVersion,
+  type Node,
+  type NodeCondition,
+  type NodeStatus,
+  type Taint,
+  timeText,
+} from "@triarch/apimachinery";
 
 export interface MachineFacts {
   readonly cpuMillis: number;
@@ -112,12 +119,19 @@ function conditions(input: NodeStatusInput): readonly NodeCondition[] {
   ];
 }
 
+/** What the operator adds to a new Node. */
+export interface Registration {
+  readonly labels?: Readonly<Record<string, string>> | undefined;
+  readonly taints?: readonly Taint[] | undefined;
+}
+
 /** The object that is created when there is none. */
-export function newNode(input: NodeStatusInput): Node {
+export function newNode(input: NodeStatusInput, { labels, taints = [] }: Registration = {}): Node {
   return {
     apiVersion: "v1",
     kind: "Node",
-    metadata: { name: input.nodeName, labels: nodeLabels(input.nodeName, input.facts) },
+    metadata: { name: input.nodeName, labels: { ...nodeLabels(input.nodeName, input.facts), ...labels } },
+    spec: { taints },
     status: nodeStatus(input),
   };
 }

@@ -8,6 +8,7 @@ import type { Pod } from "@triarch/apimachinery";
 import type { Lister } from "@triarch/informer";
 import type { ContainerRuntime } from "@triarch/cri";
 import { createStreamingServer } from "@triarch/streaming";
+import { watchKeyPair, type KeyPairPaths } from "@triarch/pki";
 import type { Logger } from "@triarch/telemetry";
 import { LogRequestError, openLogs } from "./container-logs.ts";
 import { PodStreams } from "./streaming-target.ts";
@@ -18,6 +19,7 @@ export interface KubeletServerOptions {
   readonly cert: string | Buffer;
   readonly key: string | Buffer;
   readonly clientCa: string | Buffer;
+  readonly tlsFiles?: KeyPairPaths | undefined;
   readonly pods: Lister<Pod>;
   readonly runtime: ContainerRuntime;
   readonly logger: Logger;
@@ -53,10 +55,18 @@ export async function startKubeletServer(options: KubeletServerOptions): Promise
     server.once("error", reject);
     server.listen(options.port, options.host, resolve);
   });
+  const renewals =
+    options.tlsFiles &&
+    watchKeyPair(options.tlsFiles, {
+      onChange: ({ certificatePem, keyPem }) =>
+        server.setSecureContext({ cert: certificatePem, key: keyPem, ca: options.clientCa }),
+      onError: (error) => options.logger.warn({ error: String(error) }, "cannot reload the serving certificate"),
+    });
   const address = server.address();
   return {
     port: typeof address === "object" && address !== null ? address.port : options.port,
     close: async () => {
+      renewals?.close();
       await streaming.close();
       await new Promise<void>((resolve) => {
         server.close(() => resolve());

@@ -15,6 +15,7 @@ export interface ClusterDns {
   /** Absent: pods get the node's resolv.conf whatever their policy. */
   readonly address?: string;
   readonly domain: string;
+  readonly resolvConf?: string | undefined;
 }
 
 export interface PodFilesOptions {
@@ -115,14 +116,14 @@ export class PodFiles {
   }
 
   async #resolvConf(pod: Pod): Promise<string> {
-    const { address, domain } = this.#options.dns;
+    const { address, domain, resolvConf = "/etc/resolv.conf" } = this.#options.dns;
     const policy = pod.spec?.dnsPolicy ?? "ClusterFirst";
     const lines: string[] = [];
     if (policy === "ClusterFirst" && address !== undefined) {
       lines.push(`search ${pod.metadata?.namespace}.svc.${domain} svc.${domain} ${domain}`);
       lines.push(`nameserver ${address}`, "options ndots:5");
     } else if (policy !== "None") {
-      lines.push((await readFile("/etc/resolv.conf", "utf8").catch(() => "")).trimEnd());
+      lines.push((await readFile(resolvConf, "utf8").catch(() => "")).trimEnd());
     }
     const own = pod.spec?.dnsConfig;
     for (const server of own?.nameservers ?? []) lines.push(`nameserver ${server}`);

@@ -2,7 +2,6 @@ import { dockerClient, dockerVersion, tryCommand } from "@triarch/machine";
 import { tearDownNetwork } from "../network/host-network.ts";
 import { programCommand } from "../programs.ts";
 import type { ClusterPaths, ClusterSpec } from "./cluster-spec.ts";
-import { flagArguments } from "./component-flags.ts";
 import { localTopology } from "./local-topology.ts";
 import type { Topology } from "./topology.ts";
 
@@ -13,13 +12,11 @@ export async function takeDown(spec: ClusterSpec, paths: ClusterPaths): Promise<
   await tearDownNetwork(spec);
 }
 
-/** Removes the containers, mounts, rules and routes of this machine's stopped nodes. */
+/** Removes the containers, rules and routes of this machine's stopped nodes. */
 export async function cleanUpNodes({ runtime, clusterId, workers, hostProxy }: Topology): Promise<void> {
   if (runtime !== "docker") return;
   await Promise.all(
-    workers.map(async ({ name, dataDir, enter }) => {
-      const flags = flagArguments({ "data-dir": dataDir, "cluster-id": clusterId, "node-name": name });
-      await run([...enter, ...programCommand("kubelet"), "cleanup", ...flags]);
+    workers.map(async ({ name, enter }) => {
       await removeContainers([`triarch.dev/cluster=${clusterId}`, `triarch.dev/node=${name}`]);
       if (enter.length === 0) await run([...programCommand("kube-proxy"), "--cleanup"]);
     }),
@@ -27,7 +24,6 @@ export async function cleanUpNodes({ runtime, clusterId, workers, hostProxy }: T
   if (hostProxy !== undefined) await run([...programCommand("kube-proxy"), "--cleanup", "--host"]);
 }
 
-/** Covers the case that the kubelet's own cleanup cannot run, because a reboot removed its namespace. */
 async function removeContainers(label: string[]): Promise<void> {
   const docker = dockerClient();
   if ((await dockerVersion(docker)) === undefined) return;

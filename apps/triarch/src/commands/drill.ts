@@ -14,6 +14,7 @@ import { CommandFailure, messageOf } from "../errors.ts";
 import { terminalProgress } from "../output/progress.ts";
 import { renderTable } from "../output/table.ts";
 import { remoteMachines } from "../drill/remote-machines.ts";
+import { recoveryDrills, runRecoveryDrill } from "../drill/recovery-drills.ts";
 
 export interface DrillOptions {
   readonly dataDir: string;
@@ -25,11 +26,13 @@ export interface DrillOptions {
   readonly hold: string;
 }
 
+const drills = [...scenarios, ...recoveryDrills];
+
 export function drillListCommand(): number {
   console.log(
     renderTable(
       ["DRILL", "WHAT IT DOES", "NEEDS"],
-      scenarios.map(({ name, description, needs }) => [name, description, needs.join(", ")]),
+      drills.map(({ name, description, needs }) => [name, description, needs.join(", ")]),
     ),
   );
   return 0;
@@ -37,7 +40,7 @@ export function drillListCommand(): number {
 
 /** @returns 0 if a drill passed and none failed, otherwise 1 */
 export async function drillRunCommand(name: string, options: DrillOptions, signal: AbortSignal): Promise<number> {
-  const chosen = scenarios.filter((scenario) => name === "all" || scenario.name === name);
+  const chosen = drills.filter((scenario) => name === "all" || scenario.name === name);
   if (chosen.length === 0)
     throw new CommandFailure(`there is no drill "${name}"`, { remedy: "see `triarch drill list`", exitCode: 2 });
   const holdMs = parseDurationMs(options.hold) ?? Infinity;
@@ -48,30 +51,28 @@ export async function drillRunCommand(name: string, options: DrillOptions, signa
       ? {}
       : await readThresholds(
           options.thresholds,
-          scenarios.map((scenario) => scenario.name),
+          drills.map((scenario) => scenario.name),
         );
   const access = await openAdminAccess(options.dataDir);
   const isLocal = access.directory.kind === "local";
   const machines = isLocal ? localMachine(access.directory.paths) : await remoteMachines(access);
-  await machines.state(); // fails if the cluster is not running or does not allow faults
-  if (!isLocal && options.yes !== true)
+  const disrupts = chosen.some((drill) => "run" in drill);
+  if (disrupts) await machines.state(); // fails if the cluster is not running or does not allow faults
+  if (disrupts && !isLocal && options.yes !== true)
     throw new CommandFailure(
       `this drill disrupts the cluster of ${access.servers.map((server) => server.name).join(", ")}`,
       { remedy: "confirm with --yes", exitCode: 2 },
     );
   for (const file of [options.report, options.junit]) if (file !== undefined) await checkWritable(file);
 
+  const engine = { access, machines, holdMs, signal, clock: systemClock, progress: terminalProgress() };
   const reports: DrillReport[] = [];
   for (const scenario of chosen) {
-    const evidence = await runDrill(scenario, {
-      access,
-      machines,
-      holdMs,
-      signal,
-      clock: systemClock,
-      progress: terminalProgress(),
-    });
-    const report = evaluate(scenario, evidence, { ...limits["default"], ...limits[scenario.name] });
+    const thresholds = { ...limits["default"], ...limits[scenario.name] };
+    const report =
+      "run" in scenario
+        ? evaluate(scenario, await runDrill(scenario, engine), thresholds)
+        : await runRecoveryDrill(scenario, access, thresholds, signal);
     reports.push(report);
     if (options.report !== undefined) await writeFile(options.report, renderDrillPage(reports));
     if (options.junit !== undefined) await writeFile(options.junit, renderJUnit(reports));

@@ -9,7 +9,6 @@ import { buckets, openLevelStore, type Bucket, type BucketRow, type LevelStore }
 import { Membership, memberRow, type InitialMember } from "../members/membership.ts";
 import { memberDataDir } from "../server/data-dir.ts";
 import { metaKeys } from "../server/meta-keys.ts";
-import { storageVersion } from "../server/limits.ts";
 import { checkRows, type CheckedRows, type RowVisitor } from "./check-rows.ts";
 import { openSnapshotSource } from "./snapshot-source.ts";
 
@@ -109,16 +108,19 @@ export async function checkRestorable(reader: BboltReader, visit?: RowVisitor): 
   return checkRows(reader, Math.max(revisionOf(scheduled), revisionOf(finished)), visit);
 }
 
+/** Snapshots of etcd 3.7 are known to restore. */
+const storageVersionMax = "3.7.0";
+
 /** etcd records its schema version from 3.6 on. */
 async function requireKnownSchema(reader: BboltReader): Promise<void> {
   const row = await findRow(reader, "meta", metaKeys.storageVersion);
   if (row === undefined) return;
   const rank = (version: string): number => parseInt(version) * 1_000 + Number(version.split(".")[1]);
-  if (rank(utf8Text(row)) <= rank(storageVersion)) return;
+  if (rank(utf8Text(row)) <= rank(storageVersionMax)) return;
   const found = JSON.stringify(utf8Text(row.subarray(0, 32)));
   throw new BboltError(
     "corrupt",
-    `its storage version is ${found}, and the newest supported is ${storageVersion}; convert it with etcdutl migrate`,
+    `its storage version is ${found}, and the newest supported is ${storageVersionMax}; convert it with etcdutl migrate`,
   );
 }
 
