@@ -3,7 +3,7 @@
 //           heartbeats of whole masters under heavy reading
 //   etcd    the etcd port beside real etcd: puts, transactions, reads, ranges, watches, leases, memory, start;
 //           with --only "check perf" what etcdctl measures itself, loads m and l, a minute each
-//   api     creates, gets, lists, watches, memory and start of whole masters, each beside its aim; creates and gets
+//   api     creates, gets, lists, watches, memory and start of whole masters; creates and gets
 //           also beside three kube-apiservers, if that program and etcd are on the PATH
 //   proxy   full sync and one endpoint change with 5,000 Services, beside the real kube-proxy
 //   footprint  start time and idle memory of the default cluster, beside the checkout named by --baseline DIR
@@ -16,6 +16,8 @@ import { benchEtcd } from "./etcd/bench-etcd.ts";
 import { benchFootprint } from "./footprint.ts";
 import { benchProxy } from "./proxy/bench-proxy.ts";
 import { benchRaft } from "./raft/bench-raft.ts";
+import { benchRestore } from "./restore/bench-restore.ts";
+import { benchScheduler } from "./scheduler/bench-scheduler.ts";
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -45,6 +47,8 @@ const benchmarks: Readonly<Record<string, () => Promise<string>>> = {
   controllers: () => benchControllers(options),
   etcd: () => benchEtcd(options),
   footprint: () => benchFootprint({ ...options, baseline: values.baseline }),
+  restore: () => benchRestore(options),
+  scheduler: () => benchScheduler(options),
   api: () => benchApi(options),
 };
 
