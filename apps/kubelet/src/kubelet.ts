@@ -1,152 +1,183 @@
-// The parts of a kubelet and the order in which they start and stop.
+// The parts of a kubelet, and the order in which they start and stop.
+import { once } from "node:events";
 import { mkdir } from "node:fs/promises";
-import type { Node, Pod, Service } from "@triarch/apimachinery";
-import type { Clock, Rng } from "@triarch/base";
-import { createEventRecorder, resourceRefs, type KubeClient } from "@triarch/client";
-import { createInformer } from "@triarch/informer";
-import type { ContainerRuntime } from "@triarch/cri";
-import type { KeyPairPaths } from "@triarch/pki";
-import { createRegistry, Gauge, startHealthServer, type Logger, type Registry } from "@triarch/telemetry";
+import { join } from "node:path";
+import { deepEqual, localPath, type Node, type PersistentVolume, type Pod, type Service } from "@triarch/apimachinery";
+import { systemTimers as timers } from "@triarch/base";
+import { createEventRecorder, resourceRefs } from "@triarch/client";
+import { createInformer, type Informer } from "@triarch/informer";
+import { PodAdmission } from "./admission/pod-admission.ts";
 import { apiConfigSource } from "./containers/config-source.ts";
+import { PulledImages } from "./images/pulled-images.ts";
+import type { KubeletOptions } from "./kubelet-options.ts";
 import { NodeAgent } from "./node/node-agent.ts";
-import { machineFacts, type Registration } from "./node/node-status.ts";
+import { machineFacts, type MachineFacts, type NodeStatusInput } from "./node/node-status.ts";
+import { isMirror, uidOf } from "./pods/pod-containers.ts";
+import type { PodContext } from "./pods/pod-context.ts";
 import { PodManager } from "./pods/pod-manager.ts";
+import { SerialTask } from "./pods/serial-task.ts";
 import { StatusReporter } from "./pods/status-reporter.ts";
-import { startKubeletServer } from "./server/kubelet-server.ts";
-import { PodFiles, type ClusterDns } from "./volumes/pod-files.ts";
+import { EvictionManager } from "./resources/eviction-manager.ts";
+import { defaultThresholds, parseThresholds, reservedBy, type Threshold } from "./resources/eviction-plan.ts";
+import { UsageMonitor } from "./resources/usage-monitor.ts";
+import { serveEndpoints } from "./server/endpoints.ts";
+import { mirrorOf, StaticPods } from "./static/static-pods.ts";
+import { runLocalPathReclaimer } from "./volumes/local-path-reclaimer.ts";
+import { NodeDirectories } from "./volumes/node-directories.ts";
+import { ObjectWatches } from "./volumes/object-watches.ts";
 
-export interface KubeletOptions extends Registration {
-  readonly client: KubeClient;
-  readonly runtime: ContainerRuntime;
-  readonly clock: Clock;
-  readonly rng: Rng;
-  readonly logger: Logger;
-  readonly nodeName: string;
-  readonly nodeIp: string;
-  readonly port: number;
-  readonly healthPort: number;
-  readonly dataDir: string;
-  readonly maxPods: number;
-  readonly tls: { readonly cert: Buffer; readonly key: Buffer; readonly clientCa: Buffer };
-  /** Where renewed serving certificates appear. */
-  readonly tlsFiles?: KeyPairPaths;
-  readonly registry?: Registry;
-  readonly dns: ClusterDns;
-  readonly statusPeriodMs: number;
-  readonly leasePeriodMs: number;
-  readonly leaseDurationSeconds: number;
-}
+export type { KubeletOptions } from "./kubelet-options.ts";
 
-/** A status that the API took this long ago or more makes /readyz fail. */
-const heartbeatOldMs = 40_000;
+const defaultHousekeepingMs = 10_000;
+const defaultPressureTransitionMs = 300_000;
 
-/** Runs until the signal aborts. Containers run on: the next kubelet of this node takes them over. */
+/** Runs until the signal aborts. Containers keep running, and the next kubelet of this node takes them over. */
 export async function runKubelet(options: KubeletOptions, signal: AbortSignal): Promise<void> {
-  const { client, runtime, clock, rng, logger, nodeName, nodeIp } = options;
-  await mkdir(options.dataDir, { recursive: true });
-  const facts = await machineFacts(options.dataDir);
-  const node = {
-    nodeName,
-    hostIp: nodeIp,
-    allocatable: { cpuMillis: facts.cpuMillis, memoryBytes: facts.memoryBytes },
-  };
+  const { client, runtime, clock, rng, logger, nodeName } = options;
+  await using resources = new AsyncDisposableStack();
+  resources.defer(() => runtime.close());
   const common = { client, clock, rng, logger };
-  const fieldSelector = `spec.nodeName=${nodeName}`;
-  const pods = createInformer<Pod>({ ...common, ref: resourceRefs.pods, select: { fieldSelector } });
-  const services = createInformer<Service>({ ...common, ref: resourceRefs.services });
+  const ownPods = { fieldSelector: `spec.nodeName=${nodeName}` };
   const ownNode = { fieldSelector: `metadata.name=${nodeName}` };
+  const pods = createInformer<Pod>({ ...common, ref: resourceRefs.pods, select: ownPods });
   const nodes = createInformer<Node>({ ...common, ref: resourceRefs.nodes, select: ownNode });
-  const source = apiConfigSource(client);
-  const files = new PodFiles({ dataDir: options.dataDir, source, node, dns: options.dns });
-  const reporter = new StatusReporter({ client, logger });
-  const recorder = createEventRecorder({ client, component: "kubelet", host: nodeName, clock, rng });
-  const context = {
-    runtime,
-    files: runtime.scheme === "hollow" ? undefined : files,
-    source,
-    services: services.lister,
-    node,
-    recorder,
-    clock,
-  };
-  const manager = new PodManager({ context, pods, reporter, logger });
-  const agent = new NodeAgent({ ...options, nodes: nodes.lister, facts });
-  const podCidr = Promise.withResolvers<string>();
-  nodes.onChange((event) => {
-    const cidr = event.type === "deleted" ? undefined : event.object.spec?.podCIDR;
-    if (cidr === undefined) return;
-    runtime.setPodCidr(cidr);
-    if (event.type !== "updated" || event.previous.spec?.podCIDR !== cidr) agent.changed();
-    podCidr.resolve(cidr);
-  });
+  const services = createInformer<Service>({ ...common, ref: resourceRefs.services });
+  const volumes = createInformer<PersistentVolume>({ ...common, ref: resourceRefs.persistentVolumes });
+  let synced = false;
+  const isSynced = (): boolean => synced;
 
-  const registry = options.registry ?? createRegistry("kubelet");
-  new Gauge({
-    name: "kubelet_pods",
-    help: "pods on this node",
-    registers: [registry],
-    collect() {
-      this.set(manager.podCount);
-    },
+  const reporter = new StatusReporter({ client, logger, mirrorOf: (pod) => mirrorOf(pods.lister, pod) });
+  const { context, agent, thresholds, root } = await assemble(options, { nodes, services, reporter, isSynced });
+  const manager = new PodManager(context);
+  const usage = startHousekeeping(options, { context, manager, agent, thresholds }, resources);
+  await serveEndpoints(options, { manager, agent, isSynced, usage }, resources);
+  resources.defer(() => manager.close());
+  await manager.start(signal);
+  const node = (): Node | undefined => (synced ? nodes.lister.get(nodeName) : undefined);
+  const directory = options.podManifestPath;
+  const statics = new StaticPods({ ...common, directory, nodeName, manager, apiPods: pods.lister, node, timers });
+  resources.defer(() => statics.close());
+  await statics.start();
+  followNode(nodes, { runtime, agent, statics });
+
+  const followApi = async (): Promise<void> => {
+    await Promise.all([pods, services, nodes].map((informer) => informer.start(signal)));
+    synced = true;
+    followPods(pods, manager, statics);
+    await volumes.start(signal);
+    await runLocalPathReclaimer({ client, logger, nodeName, root, volumes, nodes }, signal);
+  };
+  const parts = Promise.all([agent.run(signal), reporter.run(signal), followApi()]);
+  // Requests in flight to an unreachable API must not delay the exit.
+  await Promise.race([parts, signal.aborted || once(signal, "abort")]).catch((error: unknown) => {
+    if (!signal.aborted) throw error;
   });
-  const health = await startHealthServer({
-    host: "127.0.0.1",
-    port: options.healthPort,
-    registry,
-    readyz: [
-      { name: "informer-sync", check: () => (pods.hasSynced ? undefined : "informers are not synced") },
-      { name: "pod-cidr", check: () => (agent.podCidr === undefined ? "the node has no podCIDR yet" : undefined) },
-      {
-        name: "heartbeat",
-        check: () => {
-          const at = agent.lastHeartbeatMs;
-          return at !== undefined && clock.monotonicMs() - at < heartbeatOldMs ? undefined : "no fresh node status";
-        },
-      },
-    ],
-  });
-  const server = await startKubeletServer({
-    ...options.tls,
-    tlsFiles: options.tlsFiles,
-    host: nodeIp,
-    port: options.port,
-    pods: pods.lister,
-    runtime,
-    logger,
-  }).catch(async (error: unknown) => {
-    await health.close();
-    throw error;
-  });
-  try {
-    const agentDone = agent.run(signal);
-    const reporterDone = reporter.run(signal);
-    await unlessAborted(signal, Promise.all([pods, services, nodes].map((one) => one.start(signal))));
-    const cidr = await unlessAborted(signal, podCidr.promise);
-    if (cidr !== undefined) {
-      logger.info({ node: nodeName, podCidr: cidr, runtime: runtime.scheme }, "kubelet runs pods");
-      await manager.run(signal);
-    }
-    await Promise.all([agentDone, reporterDone]);
-  } finally {
-    await server.close();
-    await health.close();
-    await runtime.close();
-  }
 }
 
-/** Undefined when the signal came first; failures that it caused are no failures. */
-async function unlessAborted<T>(signal: AbortSignal, work: Promise<T>): Promise<T | undefined> {
-  const aborted = Promise.withResolvers<undefined>();
-  const onAbort = (): void => aborted.resolve(undefined);
-  if (signal.aborted) onAbort();
-  signal.addEventListener("abort", onAbort, { once: true });
-  try {
-    return await Promise.race([work, aborted.promise]);
-  } catch (error) {
-    if (!signal.aborted) throw error;
-    return undefined;
-  } finally {
-    signal.removeEventListener("abort", onAbort);
-    work.catch(() => undefined);
-  }
+async function assemble(
+  options: KubeletOptions,
+  api: { nodes: Informer<Node>; services: Informer<Service>; reporter: StatusReporter; isSynced: () => boolean },
+): Promise<{ context: PodContext; agent: NodeAgent; thresholds: readonly Threshold[]; root: string }> {
+  const { client, runtime, clock, rng, logger, nodeName, dataDir, allowedUnsafeSysctls = [] } = options;
+  const isReal = runtime.scheme !== "hollow";
+  const directories = new NodeDirectories(dataDir);
+  const pulledImages = new PulledImages(runtime, join(dataDir, "pulled-images.json"));
+  await mkdir(dataDir, { recursive: true });
+  if (isReal) await directories.create();
+  await pulledImages.load().catch((error: unknown) => {
+    logger.warn({ error: String(error) }, "pulled-images.json is damaged; the images that it lists will not be collected");
+  });
+  const facts = await machineFacts(dataDir);
+  const thresholds = isReal ? (options.evictionThresholds ?? parseThresholds(defaultThresholds)) : [];
+  const allocatable = allocatableOf(facts, options, thresholds);
+  const annotations = { [localPath.rootAnnotation]: directories.localPath };
+  const agent = new NodeAgent({ ...options, timers, nodes: api.nodes.lister, facts, allocatable, annotations });
+  const freshNode = async (): Promise<Node> => agent.view(await client.get<Node>(resourceRefs.nodes, { name: nodeName }));
+  const context: PodContext = {
+    ...api,
+    runtime,
+    client,
+    clock,
+    timers,
+    logger,
+    directories: isReal ? directories : undefined,
+    pulledImages: isReal ? pulledImages : undefined,
+    source: apiConfigSource(client, clock),
+    watches: new ObjectWatches({ client, clock, rng, logger }),
+    services: api.services.lister,
+    node: { nodeName, hostIp: options.nodeIp, memoryBytes: facts.memoryBytes, allocatable },
+    nodeObject: () => agent.view(),
+    dns: options.dns,
+    admission: new PodAdmission({ node: () => agent.view(), freshNode, allowedUnsafeSysctls }),
+    recorder: createEventRecorder({ client, component: "kubelet", host: nodeName, clock, rng }),
+  };
+  return { context, agent, thresholds, root: directories.localPath };
+}
+
+function allocatableOf(
+  { cpuMillis, memoryBytes, storageBytes }: MachineFacts,
+  { systemReserved }: KubeletOptions,
+  thresholds: readonly Threshold[],
+): NodeStatusInput["allocatable"] {
+  const left = (amount: number, name: string): number => Math.max(0, amount - (systemReserved?.get(name) ?? 0));
+  return {
+    cpuMillis: left(cpuMillis, "cpu"),
+    memoryBytes: left(memoryBytes - reservedBy(thresholds, "memory.available", memoryBytes), "memory"),
+    storageBytes: left(storageBytes - reservedBy(thresholds, "nodefs.available", storageBytes), "ephemeral-storage"),
+  };
+}
+
+/** Samples usage and evicts. @returns a reader of the latest sample */
+function startHousekeeping(
+  { housekeepingMs = defaultHousekeepingMs, pressureTransitionMs = defaultPressureTransitionMs }: KubeletOptions,
+  parts: { context: PodContext; manager: PodManager; agent: NodeAgent; thresholds: readonly Threshold[] },
+  resources: AsyncDisposableStack,
+): () => UsageMonitor["latest"] {
+  const { runtime, directories, pulledImages: images, clock, logger } = parts.context;
+  if (directories === undefined || images === undefined) return () => undefined;
+  const monitor = new UsageMonitor({ runtime, directories, clock });
+  const evictions = new EvictionManager({
+    ...parts,
+    monitor,
+    images,
+    clock,
+    logger,
+    transitionPeriodMs: pressureTransitionMs,
+    pressureChanged: (pressure) => parts.agent.setPressure(pressure),
+  });
+  const rounds = new SerialTask(timers, async () => {
+    await evictions.round().catch((error: unknown) => logger.warn({ error: String(error) }, "housekeeping failed"));
+    return housekeepingMs;
+  });
+  rounds.request();
+  resources.defer(() => void rounds.close());
+  return () => monitor.latest;
+}
+
+function followNode(
+  nodes: Informer<Node>,
+  { runtime, agent, statics }: Pick<KubeletOptions, "runtime"> & { agent: NodeAgent; statics: StaticPods },
+): void {
+  nodes.onChange((event) => {
+    if (event.type === "deleted") return;
+    const { podCIDR, podCIDRs = podCIDR === undefined ? [] : [podCIDR] } = event.object.spec ?? {};
+    if (podCIDRs.length > 0) runtime.setPodCidr(podCIDRs.join(","));
+    const previous = event.type === "updated" ? event.previous : undefined;
+    const isSame = previous?.spec?.podCIDR === podCIDR && deepEqual(previous?.status?.capacity, event.object.status?.capacity);
+    if (!isSame) agent.changed();
+    if (previous === undefined) statics.apiChanged();
+  });
+}
+
+/** The informer replays the pods that it already has. */
+function followPods(pods: Informer<Pod>, manager: PodManager, statics: StaticPods): void {
+  pods.onChange((event) => {
+    // A pod that was deleted and created again while the watch was down arrives as an update.
+    if (event.type === "updated" && uidOf(event.previous) !== uidOf(event.object)) manager.remove(event.previous);
+    if (isMirror(event.object)) statics.apiChanged();
+    else if (event.type === "deleted") manager.remove(event.object);
+    else manager.update(event.object);
+  });
+  statics.apiChanged();
+  manager.relist();
 }

@@ -1,20 +1,30 @@
 // kubelet: one process per node, inside the node's network namespace (Docker) or anywhere (hollow).
 import type { Taint } from "@triarch/apimachinery";
-import { componentCommand, runComponent, type Component, type ComponentFlags } from "@triarch/component";
+import { componentCommand, durationFlag, runComponent, type Component, type ComponentFlags } from "@triarch/component";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { systemClock } from "@triarch/base";
 import { dockerClient, ensureLocalImage, localImage } from "@triarch/machine";
 import { createDockerRuntime } from "@triarch/runtime-docker";
 import { createHollowRuntime } from "@triarch/runtime-hollow";
-import type { ContainerRuntime } from "@triarch/cri";
+import type { NodeRuntime } from "@triarch/cri";
 import { runKubelet } from "./kubelet.ts";
 import { labelsFlag, taintsFlag } from "./node/registration-flags.ts";
+import { defaultThresholds, type Threshold } from "./resources/eviction-plan.ts";
+import { reservedFlag, thresholdsFlag, type Reserved } from "./resources/resource-flags.ts";
 
 interface Options extends ComponentFlags {
   readonly nodeLabels?: Record<string, string>;
   readonly registerWithTaints?: Taint[];
   readonly resolvConf?: string;
+  readonly podManifestPath?: string;
+  readonly cniConfDir?: string;
+  readonly allowedUnsafeSysctls?: string;
+  readonly systemReserved?: Reserved;
+  readonly evictionHard?: readonly Threshold[];
+  readonly evictionPressureTransitionPeriod?: number;
+  readonly housekeepingInterval?: number;
+  readonly runtimeRequestTimeout?: number;
   readonly nodeName: string;
   readonly nodeIp: string;
   readonly port: string;
@@ -37,14 +47,14 @@ interface Options extends ComponentFlags {
 
 const command = componentCommand({ name: "kubelet", description: "runs the pods of one node", healthPort: 10_248 })
   .requiredOption("--node-name <name>", "name of the Node object")
-  .requiredOption("--node-ip <ip>", "address of this node; the log server listens there")
+  .requiredOption("--node-ip <ip>", "address of this node; the kubelet API listens there")
   .requiredOption("--kubeconfig <file>", "how to reach the API")
   .requiredOption("--data-dir <folder>", "volumes and network state of this node's pods")
   .requiredOption("--cluster-id <id>", "marks this cluster's containers")
-  .requiredOption("--tls-cert <file>", "certificate of the log server")
+  .requiredOption("--tls-cert <file>", "certificate of the kubelet API")
   .requiredOption("--tls-key <file>", "its key")
-  .requiredOption("--client-ca <file>", "CA that verifies clients of the log server")
-  .option("--port <port>", "port of the log server", "10250")
+  .requiredOption("--client-ca <file>", "CA that verifies clients of the kubelet API")
+  .option("--port <port>", "port of the kubelet API", "10250")
   .option("--runtime <name>", "docker or hollow", "docker")
   .option("--max-pods <count>", "maximum number of pods", "110")
   .option("--pause-image <image>", "image of pod sandboxes; it needs a `sleep`", localImage)
@@ -56,7 +66,15 @@ const command = componentCommand({ name: "kubelet", description: "runs the pods 
   .option("--lease-duration <seconds>", "age at which the lease counts as expired", "8")
   .option("--resolv-conf <file>", "resolver file of pods that use the node's DNS (default: /etc/resolv.conf)")
   .option("--node-labels <list>", "labels of a new Node: KEY=VALUE,...", labelsFlag)
-  .option("--register-with-taints <list>", "taints of a new Node: KEY[=VALUE]:EFFECT,...", taintsFlag);
+  .option("--register-with-taints <list>", "taints of a new Node: KEY[=VALUE]:EFFECT,...", taintsFlag)
+  .option("--pod-manifest-path <folder>", "directory of static pod manifests")
+  .option("--cni-conf-dir <folder>", "directory of a third-party CNI configuration, instead of the built-in network")
+  .option("--allowed-unsafe-sysctls <list>", "sysctls that pods may set beyond the safe ones: NAME,PREFIX*,...")
+  .option("--system-reserved <list>", "not available to pods: cpu=500m,memory=1Gi,ephemeral-storage=5Gi", reservedFlag)
+  .option("--eviction-hard <list>", `evict pods below these levels (default: ${defaultThresholds})`, thresholdsFlag)
+  .option("--eviction-pressure-transition-period <duration>", "how long pressure is reported (default: 5m)", durationFlag)
+  .option("--housekeeping-interval <duration>", "time between usage samples (default: 10s)", durationFlag)
+  .option("--runtime-request-timeout <duration>", "timeout of each Docker call (default: 2m)", durationFlag);
 
 async function run(options: Options, { logger, rng, registry, signal, connect }: Component): Promise<void> {
   const [cert, key, clientCa] = await Promise.all(
@@ -81,6 +99,12 @@ async function run(options: Options, { logger, rng, registry, signal, connect }:
       maxPods: Number(options.maxPods),
       tls: { cert, key, clientCa },
       registry,
+      podManifestPath: options.podManifestPath,
+      allowedUnsafeSysctls: options.allowedUnsafeSysctls?.split(","),
+      systemReserved: options.systemReserved,
+      evictionThresholds: options.evictionHard,
+      pressureTransitionMs: options.evictionPressureTransitionPeriod,
+      housekeepingMs: options.housekeepingInterval,
       labels: options.nodeLabels,
       taints: options.registerWithTaints,
       tlsFiles: { certificateFile: options.tlsCert, keyFile: options.tlsKey },
@@ -97,22 +121,29 @@ async function run(options: Options, { logger, rng, registry, signal, connect }:
   );
 }
 
-async function makeRuntime(options: Options): Promise<ContainerRuntime> {
+async function makeRuntime(options: Options): Promise<NodeRuntime> {
   const { nodeName, clusterId } = options;
   if (options.runtime === "hollow") return createHollowRuntime({ clock: systemClock, nodeName });
   if (options.runtime !== "docker") throw new Error(`--runtime ${options.runtime}: docker and hollow are known`);
   const docker = dockerClient();
-  if (options.pauseImage === localImage) await ensureLocalImage(docker);
-  return createDockerRuntime({
+  const runtime = createDockerRuntime({
     clusterId,
     nodeName,
     docker,
     stateDir: join(options.dataDir, "cni"),
     cniPluginDir: options.cniPluginDir,
+    cniConfDir: options.cniConfDir,
+    nodeIp: options.nodeIp,
+    timeoutMs: options.runtimeRequestTimeout,
     pause: { image: options.pauseImage },
   });
+  // This call has a timeout, so a hung engine is reported instead of blocking the start.
+  await runtime.version();
+  if (options.pauseImage === localImage) await ensureLocalImage(docker);
+  else if ((await runtime.imageId(options.pauseImage)) === undefined) await runtime.pullImage(options.pauseImage);
+  return runtime;
 }
 
 await runComponent(command, run);
-// Requests to the runtime that last (a grace period, a pull) don't hold the process.
+// A long call to the runtime, such as a stop with a grace period, must not keep the process alive.
 process.exit();

@@ -3,12 +3,15 @@ import { mkdtemp, readdir, readFile, readlink, rm, stat } from "node:fs/promises
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import t from "tap";
-import type { Container, Pod, PodSpec } from "@triarch/apimachinery";
-import { utf8 } from "@triarch/base";
-import { containerResources, containerSecurity } from "../src/containers/container-config.ts";
-import { ConfigError, type ConfigSource } from "../src/containers/config-source.ts";
+import { timeText, type Container, type Pod, type PodSpec } from "@triarch/apimachinery";
+import { ManualClock, utf8 } from "@triarch/base";
+import type { KubeClient } from "@triarch/client";
+import { containerResources, oomScoreAdjust } from "../src/containers/container-resources.ts";
+import { containerSecurity } from "../src/containers/container-security.ts";
+import { parseEnvFile } from "../src/containers/env-file.ts";
+import { apiConfigSource, ConfigError, type ConfigSource } from "../src/containers/config-source.ts";
 import { environment, expand } from "../src/containers/environment.ts";
-import { PodFiles } from "../src/volumes/pod-files.ts";
+import { hostsFile, podHostname, resolvConf } from "../src/volumes/network-files.ts";
 import { writeVolumeFiles } from "../src/volumes/volume-writer.ts";
 
 const source: ConfigSource = {
@@ -39,7 +42,7 @@ async function env(container: Partial<Container>, spec: Partial<PodSpec> = {}): 
   const headless = { metadata: { name: "h", namespace: "ns" }, spec: { clusterIP: "None", ports: [{ port: 1 }] } };
   const services = [api, db, headless];
   return Object.fromEntries(
-    await environment({ pod: given, container: own, podIp: "10.244.1.5", node, source, services }),
+    await environment({ pod: given, container: own, podIps: ["10.244.1.5"], node, source, services, envFile: async () => undefined }),
   );
 }
 
@@ -110,11 +113,11 @@ t.test("resources in the kernel's units", (t) => {
 t.test("security: the container's part wins", (t) => {
   const given = pod({}, { securityContext: { runAsUser: 1000, runAsGroup: 2000, fsGroup: 3000 } });
   const own = { name: "c", securityContext: { runAsUser: 7, capabilities: { drop: ["ALL"] } } };
-  const security = containerSecurity(given, own);
+  const security = containerSecurity(given, own, { imageUser: "" });
   t.equal(security.user, "7:2000");
   t.same([security.supplementalGroups, security.dropCapabilities], [[3000], ["ALL"]]);
   t.throws(
-    () => containerSecurity(given, { name: "c", securityContext: { runAsUser: 0, runAsNonRoot: true } }),
+    () => containerSecurity(given, { name: "c", securityContext: { runAsUser: 0, runAsNonRoot: true } }, { imageUser: "" }),
     new ConfigError("container's runAsUser breaks non-root policy"),
   );
   t.end();
@@ -139,60 +142,71 @@ t.test("files of a volume change all at once", async (t) => {
   await t.rejects(writeVolumeFiles(folder, [file("../x", "1")]), ConfigError);
 });
 
-t.test("volumes and mounts of a pod", async (t) => {
-  const dataDir = await mkdtemp(join(tmpdir(), "pod-files-"));
-  t.teardown(() => rm(dataDir, { recursive: true, force: true }));
-  const files = new PodFiles({ dataDir, source, node, dns: { address: "10.96.0.10", domain: "cluster.local" } });
-  const given = pod(
-    {
-      volumeMounts: [
-        { name: "cm", mountPath: "/cm" },
-        { name: "tmp", mountPath: "/tmp", subPath: "x" },
-      ],
-    },
-    {
-      hostAliases: [{ ip: "1.2.3.4", hostnames: ["other"] }],
-      volumes: [
-        { name: "cm", configMap: { name: "cm", items: [{ key: "key", path: "renamed" }] } },
-        { name: "tmp", emptyDir: {} },
-        {
-          name: "mix",
-          projected: {
-            sources: [
-              { secret: { name: "s" } },
-              { downwardAPI: { items: [{ path: "labels", fieldRef: { fieldPath: "metadata.labels" } }] } },
-              { serviceAccountToken: { path: "token" } },
-            ],
-          },
-        },
-      ],
-    },
-  );
-  t.equal(await files.isPrepared(given, "10.244.1.5"), false);
-  await files.prepare(given, "10.244.1.5");
-  t.equal(await files.isPrepared(given, "10.244.1.5"), true, "a kubelet that is started again goes on with them");
-  t.equal(await files.isPrepared(given, "10.244.1.6"), false);
-  const root = join(dataDir, "pods/u1");
-  const text = (path: string): Promise<string> => readFile(join(root, path), "utf8");
-  t.equal(await text("volumes/cm/renamed"), "from-map");
-  t.equal(await text("volumes/mix/pw"), "hidden");
-  t.equal(await text("volumes/mix/labels"), 'app="x"\nb="y"');
-  t.equal(await text("volumes/mix/token"), "token");
-  t.match(await text("etc/hosts"), /^10\.244\.1\.5\tp$/m);
-  t.match(await text("etc/hosts"), /^1\.2\.3\.4\tother$/m);
-  t.match(await text("etc/resolv.conf"), /^search ns\.svc\.cluster\.local svc\.cluster\.local cluster\.local$/m);
-  const mounts = files.mounts(given, given.spec?.containers[0] ?? { name: "" }, new Map());
-  t.same(
-    mounts.map((one) => [one.containerPath, one.hostPath.slice(root.length + 1), one.readOnly]),
-    [
-      ["/etc/hosts", "etc/hosts", false],
-      ["/etc/resolv.conf", "etc/resolv.conf", false],
-      ["/cm", "volumes/cm", true],
-      ["/tmp", "volumes/tmp/x", false],
-    ],
-  );
-  const unknown = pod({}, { volumes: [{ name: "v", nfs: { server: "s", path: "/" } }] });
-  await t.rejects(files.prepare(unknown, ""), { message: 'volume "v": this kind of volume is not supported' });
-  await files.remove("u1");
-  t.same(await readdir(join(dataDir, "pods")), []);
+t.test("the image's user counts", (t) => {
+  const security = (securityContext: object, imageUser: string) =>
+    containerSecurity(pod({}), { name: "c", securityContext }, { imageUser });
+  for (const root of ["", "0", "00", "0:1000"]) {
+    t.throws(() => security({ runAsNonRoot: true }, root), /image will run as root/, JSON.stringify(root));
+  }
+  for (const name of ["app", "4294967296"]) t.throws(() => security({ runAsNonRoot: true }, name), /non-numeric user/);
+  t.equal(security({ runAsNonRoot: true }, "1000:0").user, undefined);
+  t.equal(security({ runAsGroup: 3000 }, "1234:5").user, "1234:3000");
+  t.equal(security({ runAsGroup: 3000 }, "").user, "0:3000");
+  t.end();
+});
+
+t.test("OOM scores follow the QoS class", (t) => {
+  const container = { name: "c", resources: { requests: { memory: "256Mi" } } };
+  const score = (qosClass: string) => oomScoreAdjust({ ...pod(container), status: { qosClass } }, container, 2 ** 30);
+  t.same(["Guaranteed", "Burstable", "BestEffort"].map(score), [-997, 750, 1000]);
+  t.end();
+});
+
+t.test("files of variables", (t) => {
+  const text = "# comment\nA='1' # more\n\n  B='two\nlines # kept'\nA='ignored'\nEMPTY=\n";
+  t.same(Object.fromEntries(parseEnvFile(text, "f")), { A: "1", B: "two\nlines # kept", EMPTY: "" });
+  t.throws(() => parseEnvFile("A='1'\nB=2\n", "f"), /f, line 2: write NAME='value'/);
+  t.end();
+});
+
+t.test("tokens are renewed at 80 % of their lifetime", async (t) => {
+  const clock = new ManualClock();
+  let issued = 0;
+  const createSubresource = async () => ({
+    status: { token: `t${++issued}`, expirationTimestamp: timeText(clock.nowMs() + 1_000_000) },
+  });
+  const tokens = apiConfigSource({ createSubresource } as unknown as KubeClient, clock);
+  const after = (seconds: number) => {
+    clock.advance(seconds * 1000);
+    return tokens.token(pod({}), { expirationSeconds: 1000 });
+  };
+  t.same([await after(0), await after(799), await after(1)], ["t1", "t1", "t2"]);
+});
+
+t.test("resolv.conf", (t) => {
+  const dns = { address: "10.96.0.10", domain: "cluster.local" };
+  const host = "search old\nsearch lan. # comment\nnameserver 192.0.2.53\noptions edns0\n";
+  const lines = (spec: Partial<PodSpec>, file = host) => resolvConf(pod({}, spec), dns, file).trimEnd().split("\n");
+  const cluster = "search ns.svc.cluster.local svc.cluster.local cluster.local lan";
+  const nodes = ["search lan", "nameserver 192.0.2.53", "options edns0"];
+  t.same(lines({}), [cluster, "nameserver 10.96.0.10", "options ndots:5"]);
+  t.same(lines({ dnsPolicy: "Default" }), nodes);
+  t.same(lines({ hostNetwork: true }), nodes);
+  t.same(lines({ hostNetwork: true, dnsPolicy: "ClusterFirstWithHostNet" }), lines({}));
+  t.same(lines({ dnsPolicy: "Default" }, "nameserver 127.0.0.53\n"), ["nameserver 10.96.0.10"], "systemd-resolved");
+  const dnsConfig = { nameservers: ["192.0.2.1"], searches: ["corp"], options: [{ name: "ndots", value: "2" }] };
+  t.same(lines({ dnsConfig }), [`${cluster} corp`, "nameserver 10.96.0.10", "nameserver 192.0.2.1", "options ndots:2"]);
+  t.same(lines({ dnsPolicy: "None", dnsConfig }), ["search corp", "nameserver 192.0.2.1", "options ndots:2"]);
+  t.end();
+});
+
+t.test("host names and /etc/hosts", (t) => {
+  const named = { hostname: "h", subdomain: "s", hostAliases: [{ ip: "192.0.2.4", hostnames: ["other"] }] };
+  const hosts = hostsFile(pod({}, named), ["10.244.1.5", "fd00::5"], "cluster.local", "");
+  t.match(hosts, "10.244.1.5\th.s.ns.svc.cluster.local\th\nfd00::5\th.s.ns.svc.cluster.local\th\n192.0.2.4\tother\n");
+  t.equal(podHostname(pod({}, named), "cluster.local"), "h");
+  t.equal(podHostname(pod({}, { ...named, setHostnameAsFQDN: true }), "cluster.local"), "h.s.ns.svc.cluster.local");
+  t.equal(podHostname(pod({}, { ...named, hostnameOverride: "a.b" }), "cluster.local"), "a.b");
+  t.throws(() => podHostname(pod({}, { ...named, setHostnameAsFQDN: true }), "x".repeat(60)), /is too long/);
+  t.end();
 });

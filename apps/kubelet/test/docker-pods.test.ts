@@ -40,7 +40,8 @@ t.test("pods on Docker", { skip: await missing(), timeout: timeoutMs }, async (t
   await runCommand("ip", ["netns", "add", namespace]);
   t.teardown(cleanUp);
   await runCommand("ip", ["-n", namespace, "link", "set", "lo", "up"]);
-  const child = spawn("ip", ["netns", "exec", namespace, process.execPath, session], {
+  // `ip netns exec` would hide the kubelet's mounts from Docker.
+  const child = spawn("nsenter", [`--net=/run/netns/${namespace}`, process.execPath, session], {
     stdio: ["ignore", "pipe", "inherit"],
     env: { ...process.env, PATH: commandPath(), KUBELET_TEST_CLUSTER: namespace },
   });

@@ -3,7 +3,7 @@ import { request } from "node:https";
 import t from "tap";
 import type { Lease, Node, Pod } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
-import { isReady, podGone, podWhere, startTestNode } from "./support/test-node.ts";
+import { isReady, podGone, podWhere, startTestNode, until } from "./support/test-node.ts";
 
 const node = await startTestNode("hollow", "10.98.3.0/24");
 t.teardown(() => node.close());
@@ -51,9 +51,38 @@ t.test("a pod comes and goes", async (t) => {
   t.match(await ask("/containerLogs/default/sim/main?tailLines=x"), { code: 400 });
   t.match(JSON.parse((await ask("/pods")).text), { kind: "PodList", items: [{ metadata: { name: "sim" } }] });
   t.match(await ask("/pods", "stranger"), { code: 403 });
-  await t.rejects(ask("/pods", "nobody"), "without a certificate there is no answer");
+  t.match(await ask("/pods", "nobody"), { code: 401 });
   await client.delete(resourceRefs.pods, { namespace: "default", name: "sim" });
   await podGone(client, "sim");
+});
+
+t.test("RBAC decides who may call the kubelet", async (t) => {
+  const rbac = "rbac.authorization.k8s.io";
+  const post = (resource: string, body: object) =>
+    client.raw({ method: "POST", path: `/apis/${rbac}/v1/${resource}`, body: { metadata: { name: "scrape" }, ...body } });
+  await post("clusterroles", { rules: [{ apiGroups: [""], resources: ["nodes/metrics"], verbs: ["get"] }] });
+  await post("clusterrolebindings", {
+    roleRef: { apiGroup: rbac, kind: "ClusterRole", name: "scrape" },
+    subjects: [{ apiGroup: rbac, kind: "User", name: `system:node:${node.name}` }],
+  });
+  const metrics = await until("the grant applies", async () => {
+    const response = await ask("/metrics", "stranger");
+    return response.code === 200 ? response.text : undefined;
+  });
+  t.match(metrics, /^kubelet_running_pods/m);
+  t.match(await ask("/stats/summary", "stranger"), { code: 403, text: /subresource=stats/ });
+  t.match(await ask("/metrics/../pods", "stranger"), { code: 403, text: /subresource=proxy/ });
+});
+
+t.test("a pod that does not fit is rejected", async (t) => {
+  const containers = [{ name: "main", image: "any/image:1", resources: { requests: { cpu: "4000" } } }];
+  await client.create<Pod>(resourceRefs.pods, {
+    metadata: { name: "huge", namespace: "default" },
+    spec: { nodeName: node.name, containers },
+  });
+  const { status } = await podWhere(client, "huge", "fails", (pod) => pod.status?.phase === "Failed");
+  t.equal(status?.reason, "OutOfcpu");
+  t.equal(status?.containerStatuses, undefined);
 });
 
 t.test("many pods", async (t) => {

@@ -2,6 +2,7 @@
 import t from "tap";
 import type { Container, Pod, PodSpec } from "@triarch/apimachinery";
 import type { ContainerRecord, ContainerRunState, Sandbox } from "@triarch/cri";
+import type { KnownContainer } from "../src/pods/pod-history.ts";
 import { planPod, type ObservedPod, type PodPlan, type ProbeOutcome } from "../src/pods/pod-plan.ts";
 
 const identity = { uid: "u1", namespace: "default", name: "p" };
@@ -33,7 +34,7 @@ function container(name: string, more: Partial<Container> = {}): Container {
 
 function observe(
   sandboxes: readonly Sandbox[],
-  containers: readonly ContainerRecord[],
+  containers: readonly KnownContainer[],
   more: { readonly probe?: Partial<ProbeOutcome>; readonly waitUntilMs?: number } = {},
 ): ObservedPod {
   return {
@@ -59,6 +60,8 @@ function text(plan: PodPlan): string {
           return `stop ${action.record.id}`;
         case "removeContainer":
           return `remove ${action.id}`;
+        case "resizeContainer":
+          return `resize ${action.id}`;
         case "tearDown":
           return "tear down";
       }
@@ -72,7 +75,59 @@ const two = { containers: [container("a"), container("b")] };
 const withInit = { initContainers: [container("i"), container("j")] };
 const withSidecar = { initContainers: [container("side", { restartPolicy: "Always" })] };
 
+const sized = (cpu: string, more: Partial<Container> = {}) => ({
+  containers: [container("a", { resources: { requests: { cpu } }, ...more })],
+});
+const oneCpu = { ...record("a", 0, running), resources: { cpuShares: 1024 }, annotation: '{"requests":{"cpu":"1"}}' };
+const restartOn42 = {
+  restartPolicy: "Never",
+  restartPolicyRules: [{ action: "Restart", exitCodes: { operator: "In", values: [42] } }],
+};
+const ruled = { containers: [container("a", restartOn42)] };
+const debugged = { ephemeralContainers: [container("debug")] };
+
 const cases: readonly (readonly [string, Pod, ObservedPod, string])[] = [
+  ["the container's own policy wins", pod(ruled), observe([sandbox()], [record("a", 0, exited(1))]), "tear down"],
+  ["a restart rule matches", pod(ruled), observe([sandbox()], [record("a", 0, exited(42))]), "start a#1"],
+  [
+    "a container that is being replaced starts again",
+    pod(never),
+    observe([sandbox()], [{ ...record("a", 0, exited(0)), replacing: true }]),
+    "start a#1",
+  ],
+  [
+    "a pod that runs once gets no second sandbox",
+    pod({ ...withInit, ...never }),
+    observe([sandbox(0, false)], [record("i", 0, exited(0))]),
+    "tear down",
+  ],
+  ["an ephemeral container starts", pod(debugged), observe([sandbox()], [record("a", 0, running)]), "start debug#0"],
+  [
+    "it never restarts",
+    pod(debugged),
+    observe([sandbox()], [record("debug", 0, exited(1)), record("a", 0, running)]),
+    "",
+  ],
+  [
+    "it can debug an init container",
+    pod({ ...withInit, ...debugged }),
+    observe([sandbox()], [record("i", 0, running)]),
+    "start debug#0",
+  ],
+  [
+    "a sidecar with a new image",
+    pod({ initContainers: [container("side", { restartPolicy: "Always", image: "new" })] }),
+    observe([sandbox()], [record("a", 0, running), record("side", 0, running)]),
+    "stop side.0",
+  ],
+  ["equivalent resources", pod(sized("1000m")), observe([sandbox()], [oneCpu]), ""],
+  ["a resize in place", pod(sized("2")), observe([sandbox()], [oneCpu]), "resize a.0"],
+  [
+    "a resize that needs a restart",
+    pod(sized("2", { resizePolicy: [{ resourceName: "cpu", restartPolicy: "RestartContainer" }] })),
+    observe([sandbox()], [oneCpu]),
+    "stop a.0",
+  ],
   ["nothing there", pod(), observe([], []), "sandbox#0"],
   ["a sandbox", pod(two), observe([sandbox()], []), "start a#0, start b#0"],
   ["all runs", pod(), observe([sandbox()], [record("a", 0, running)]), ""],
@@ -89,7 +144,7 @@ const cases: readonly (readonly [string, Pod, ObservedPod, string])[] = [
     "remove a.2, start a#2",
   ],
   ["never again", pod(never), observe([sandbox()], [record("a", 0, exited(1))]), "tear down"],
-  ["never again, sandbox gone", pod(never), observe([], [record("a", 0, exited(1))]), ""],
+  ["never again, sandbox gone", pod(never), observe([], [record("a", 0, exited(1))]), "tear down"],
   ["success is final on failure", pod(onFailure), observe([sandbox()], [record("a", 0, exited(0))]), "tear down"],
   ["failure is not", pod(onFailure), observe([sandbox()], [record("a", 0, exited(1))]), "start a#1"],
   ["back-off holds", pod(), observe([sandbox()], [record("a", 0, exited(1))], { waitUntilMs: 9 }), ""],

@@ -3,6 +3,7 @@ import t from "tap";
 import type { Pod, PodSpec, PodStatus } from "@triarch/apimachinery";
 import { ManualClock } from "@triarch/base";
 import type { ContainerRecord, ContainerRunState } from "@triarch/cri";
+import { withHistory } from "../src/pods/pod-history.ts";
 import { podStatus, type StatusInput } from "../src/pods/pod-status.ts";
 import { backoffMaxMs, RestartBackoff } from "../src/pods/restart-backoff.ts";
 
@@ -135,6 +136,34 @@ t.test("readiness gates", (t) => {
   const now = status([record("a", 0, running)], {}, { readinessGates: [{ conditionType: "x.y/z" }] });
   t.equal(condition(now, "ContainersReady"), "True");
   t.equal(condition(now, "Ready"), "False ReadinessGatesNotReady");
+  t.end();
+});
+
+t.test("a sidecar counts for readiness, and delays the final phase", (t) => {
+  const spec = { restartPolicy: "Never", initContainers: [{ name: "side", image: "img", restartPolicy: "Always" }] };
+  const probe = (id: string) => ({ started: true, ready: id !== "side-0" });
+  const unready = status([record("a", 0, running), record("side", 0, running)], { probe }, spec);
+  t.same([condition(unready, "Initialized"), condition(unready, "Ready")], ["True", "False ContainersNotReady"]);
+  t.equal(status([record("a", 0, exited(0)), record("side", 0, running)], {}, spec).phase, "Running");
+  t.equal(status([record("a", 0, exited(0)), record("side", 0, exited(137))], {}, spec).phase, "Succeeded");
+  t.end();
+});
+
+t.test("a pod that is deleted before it starts fails", (t) => {
+  t.equal(status([], { terminated: true }).phase, "Failed");
+  t.end();
+});
+
+t.test("the status stands in for containers that have vanished", (t) => {
+  const reported = status([record("a", 3, running), record("a", 2, exited(1))]);
+  const history = withHistory({ metadata: identity, status: reported }, [], nowMs);
+  t.match(history, [
+    { id: "a-3", attempt: 3, state: { kind: "exited", exitCode: 137, reason: "ContainerStatusUnknown" } },
+    { id: "a-2", attempt: 2, state: { kind: "exited", exitCode: 1 } },
+  ]);
+  t.equal(status(history, {}, { restartPolicy: "Never" }).phase, "Failed");
+  const present = [record("a", 3, running), record("a", 2, exited(1))];
+  t.same(withHistory({ metadata: identity, status: reported }, present, nowMs), present);
   t.end();
 });
 

@@ -67,3 +67,4 @@ export * from "./pods/requests.ts";
 export * from "./pods/tolerations.ts";
 export { parseAddressPool, type AddressSpan } from "./net/address-pool.ts";
 export * from "./volumes/matching.ts";
+export * from "./volumes/local-path.ts";

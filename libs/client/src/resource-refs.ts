@@ -35,6 +35,7 @@ export const resourceRefs = {
   replicaSets: ref("apps", "v1", "replicasets", "ReplicaSet"),
   replicationControllers: ref("", "v1", "replicationcontrollers", "ReplicationController"),
   resourceQuotas: ref("", "v1", "resourcequotas", "ResourceQuota"),
+  runtimeClasses: ref("node.k8s.io", "v1", "runtimeclasses", "RuntimeClass", false),
   secrets: ref("", "v1", "secrets", "Secret"),
   serviceAccounts: ref("", "v1", "serviceaccounts", "ServiceAccount"),
   services: ref("", "v1", "services", "Service"),

@@ -1,4 +1,4 @@
-// What a kubelet asks of the software that runs containers, in the terms of Kubernetes' CRI: a sandbox per pod (its network
+// The interface between the kubelet and a container runtime, in the terms of Kubernetes' CRI: a sandbox per pod (its network
 // and IPC namespaces), containers inside it, images, logs. Volumes and environment are resolved before they come here.
 //
 // A runtime only ever sees and touches what carries its own cluster and node labels. All its state survives a restart of
@@ -26,6 +26,13 @@ export interface SandboxConfig {
   readonly hostname: string;
   readonly hostNetwork: boolean;
   readonly hostPid: boolean;
+  readonly hostIpc?: boolean;
+  /** The containers share the sandbox's process namespace. */
+  readonly sharePid?: boolean;
+  /** The handler of the pod's RuntimeClass. */
+  readonly runtimeHandler?: string | undefined;
+  /** Passed to CNI plugins. */
+  readonly annotations?: Readonly<Record<string, string>> | undefined;
   readonly portMappings: readonly PortMapping[];
   readonly sysctls: Readonly<Record<string, string>>;
 }
@@ -39,6 +46,8 @@ export interface Sandbox {
   readonly ready: boolean;
   /** Absent with the host's network, and until the network is set up. */
   readonly ip?: string;
+  /** One address for each IP family; the first is `ip`. */
+  readonly ips?: readonly string[];
 }
 
 export interface Mount {
@@ -46,6 +55,8 @@ export interface Mount {
   readonly containerPath: string;
   readonly readOnly: boolean;
   readonly propagation?: "rprivate" | "rslave" | "rshared";
+  /** Submounts are read-only too. Needs `RuntimeFeatures.recursiveReadOnly`. */
+  readonly recursiveReadOnly?: boolean;
 }
 
 export interface ContainerResources {
@@ -64,6 +75,11 @@ export interface ContainerSecurity {
   readonly addCapabilities: readonly string[];
   readonly dropCapabilities: readonly string[];
   readonly noNewPrivileges: boolean;
+  /** `unconfined`, or a profile as JSON. Absent: the runtime's default. */
+  readonly seccomp?: string | undefined;
+  /** `unconfined`, or the name of a loaded profile. Absent: the runtime's default. */
+  readonly appArmor?: string | undefined;
+  readonly seLinux?: Readonly<Partial<Record<"user" | "role" | "type" | "level", string>>> | undefined;
 }
 
 export interface ContainerConfig {
@@ -82,6 +98,14 @@ export interface ContainerConfig {
   readonly security: ContainerSecurity;
   readonly stdin: boolean;
   readonly tty: boolean;
+  /** Standard input closes when the first attached client disconnects. */
+  readonly stdinOnce?: boolean;
+  readonly stopSignal?: string | undefined;
+  readonly oomScoreAdjust?: number;
+  /** The id of a container whose process namespace this one joins. */
+  readonly pidOf?: string | undefined;
+  /** Opaque to the runtime, and returned in the container's record. */
+  readonly annotation?: string;
 }
 
 export type ContainerRunState =
@@ -107,6 +131,9 @@ export interface ContainerRecord {
   readonly imageId: string;
   readonly createdAtMs: number;
   readonly state: ContainerRunState;
+  /** The resources that are in force now. */
+  readonly resources?: ContainerResources;
+  readonly annotation?: string | undefined;
 }
 
 export interface PodRecord {
@@ -132,13 +159,24 @@ export interface ExecResult {
   readonly output: string;
 }
 
+export interface RegistryCredentials {
+  readonly username: string;
+  readonly password: string;
+  readonly identityToken?: string | undefined;
+}
+
+export interface PullOptions {
+  readonly credentials?: RegistryCredentials | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
 /** Every method rejects with an Error that names the sandbox, container or image. Removing what is gone is no error. */
 export interface ContainerRuntime {
   /** `docker` or `hollow`: the scheme of container ids in status, and of containerRuntimeVersion. */
   readonly scheme: string;
-  /** @throws Error when the runtime does not answer */
+  /** @throws Error when the runtime does not respond */
   version(): Promise<string>;
-  /** The node's pod network; sandboxes can't be made before. Repeating it is free. */
+  /** The node's pod CIDRs, separated by commas. Sandboxes cannot be created before this call. Idempotent. */
   setPodCidr(podCidr: string): void;
 
   /** Resolves once the sandbox runs and has its address. What failed half way is removed again. */
@@ -162,7 +200,8 @@ export interface ContainerRuntime {
 
   /** @returns plain text of the container's output */
   logs(id: string, options: LogOptions): Promise<Readable>;
-  exec(id: string, command: readonly string[], timeoutMs: number): Promise<ExecResult>;
+  /** The command is killed at the timeout or when the signal aborts. @throws CommandTimeoutError */
+  exec(id: string, command: readonly string[], timeoutMs: number, signal?: AbortSignal): Promise<ExecResult>;
 
   /** A command with its streams, for people; it is killed when the signal aborts. Resolves when its output was written. */
   runCommand(
@@ -177,6 +216,7 @@ export interface ContainerRuntime {
 
   /** The id of an image that is present. */
   imageId(image: string): Promise<string | undefined>;
-  pullImage(image: string): Promise<string>;
+  /** @returns the image's id */
+  pullImage(image: string, options?: PullOptions): Promise<string>;
   close(): Promise<void>;
 }

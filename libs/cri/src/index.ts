@@ -1,2 +1,3 @@
 export * from "./container-runtime.ts";
 export { type CommandEnd, type ContainerStreams } from "./container-streams.ts";
+export * from "./node-runtime.ts";

@@ -4,3 +4,4 @@ export { dockerClient, dockerVersion, removeStalePidFile, startDockerEngine } fr
 export { ensureLocalImage, localImage } from "./local-image.ts";
 export { installPackages, missingPackages, testPackages, workerPackages } from "./system-packages.ts";
 export type { SystemPackage } from "./system-packages.ts";
+export { bindMount, mountsBelow, mountTmpfs, removeMountedTree, unmountBelow } from "./mounts.ts";

@@ -1,11 +1,18 @@
 // Local-path volumes: a directory on the node that the scheduler selected. The kubelet creates it at the first mount.
 // When the volume is released, the kubelet removes the data and reports that on its Node; only then is the volume deleted.
-import type { Node, PersistentVolume, PersistentVolumeClaim, StorageClass } from "@triarch/apimachinery";
+import {
+  localPath,
+  type Node,
+  type PersistentVolume,
+  type PersistentVolumeClaim,
+  type StorageClass,
+} from "@triarch/apimachinery";
 import { claimReference, volumeAnnotation, volumeAnnotations } from "./volume-matching.ts";
 import { nameOf, uidOf } from "./workload.ts";
 
-const provisioner = "triarch.dev/local-path";
-const reclaimedAnnotation = "triarch.dev/reclaimed-volumes";
+export { reclaimingNode } from "@triarch/apimachinery";
+
+const { provisioner, reclaimedAnnotation, rootAnnotation } = localPath;
 const hostnameLabel = "kubernetes.io/hostname";
 
 /** The default StorageClass of a new cluster. */
@@ -47,6 +54,7 @@ export function localPathVolume(
 ): PersistentVolume {
   const name = `pvc-${uidOf(claim)}`;
   const values = [node.metadata?.labels?.[hostnameLabel] ?? nameOf(node)];
+  const root = node.metadata?.annotations?.[rootAnnotation] ?? "/var/lib/triarch/local-path";
   return {
     metadata: {
       name,
@@ -56,7 +64,7 @@ export function localPathVolume(
       accessModes: claim.spec?.accessModes ?? [],
       capacity: { storage: claim.spec?.resources?.requests?.["storage"] ?? "0" },
       claimRef: claimReference(claim),
-      hostPath: { path: `/var/lib/triarch/local-path/${name}`, type: "DirectoryOrCreate" },
+      hostPath: { path: `${root}/${name}`, type: "DirectoryOrCreate" },
       nodeAffinity: {
         required: { nodeSelectorTerms: [{ matchExpressions: [{ key: hostnameLabel, operator: "In", values }] }] },
       },
@@ -64,15 +72,6 @@ export function localPathVolume(
       storageClassName: nameOf(storageClass),
     },
   };
-}
-
-/** The node that has to remove this volume's data; undefined if the volume is not due for deletion. */
-export function reclaimingNode(volume: PersistentVolume): string | undefined {
-  const due =
-    volumeAnnotation(volume, "provisionedBy") === provisioner &&
-    volume.status?.phase === "Released" &&
-    volume.spec?.persistentVolumeReclaimPolicy === "Delete";
-  return due ? volumeAnnotation(volume, "selectedNode") : undefined;
 }
 
 /** Whether the node's kubelet has removed the volume's data. */

@@ -1,65 +1,109 @@
-// Commands with streams over Docker's hijacked connections: both directions on one socket, the output in frames that name
-// its stream unless there is a terminal.
+// Commands with streams over Docker's hijacked connections. Both directions share one socket. Without a terminal, the
+// output arrives in frames that name its stream.
 import type Docker from "dockerode";
-import type { Duplex } from "node:stream";
+import { Writable, type Duplex } from "node:stream";
 import { finished } from "node:stream/promises";
 import { setTimeout as delay } from "node:timers/promises";
-import type { CommandEnd, ContainerStreams } from "@triarch/cri";
+import { CommandTimeoutError, type CommandEnd, type ContainerStreams, type ExecResult } from "@triarch/cri";
+import type { Engine } from "./engine.ts";
 import { OutputFrames } from "./output-frames.ts";
 
-/** Docker says that a command has begun, or has ended, a little after its output has. */
-const looksMax = 100;
-const lookMs = 50;
+/** Docker reports the start and the end of a command a little after its output. */
+const pollsMax = 100;
+const pollMs = 50;
+const outputBytesMax = 10 * 1024;
 
-export async function runCommand(
-  container: Docker.Container,
-  { command, tty }: { readonly command: readonly string[]; readonly tty: boolean },
-  streams: ContainerStreams,
-): Promise<CommandEnd> {
-  const exec = await container.exec({
-    Cmd: [...command],
-    AttachStdin: streams.stdin !== undefined,
-    AttachStdout: streams.stdout !== undefined,
-    AttachStderr: streams.stderr !== undefined || tty,
-    Tty: tty,
+/** Runs a command without input and collects the beginning of its output. The timeout starts with the command. */
+export async function execute(
+  engine: Engine,
+  id: string,
+  request: { readonly command: readonly string[]; readonly timeoutMs: number; readonly signal: AbortSignal | undefined },
+): Promise<ExecResult> {
+  const { command, timeoutMs } = request;
+  let output = Buffer.alloc(0);
+  const collector = new Writable({
+    write(chunk: Buffer, _encoding, done) {
+      if (output.length < outputBytesMax) output = Buffer.concat([output, chunk]).subarray(0, outputBytesMax);
+      done();
+    },
   });
-  const socket = await exec.start({ hijack: true, stdin: true, Tty: tty });
-  streams.onResize(({ width, height }) => void exec.resize({ w: width, h: height }).catch(() => undefined));
-  const kill = (): void => void killCommand(exec).finally(() => socket.destroy());
-  if (streams.signal.aborted) kill();
-  else streams.signal.addEventListener("abort", kill, { once: true });
-  try {
-    await carry(socket, streams, tty);
-  } finally {
-    streams.signal.removeEventListener("abort", kill);
-  }
-  for (let look = 0; look < looksMax; look += 1) {
-    const { Running: running, ExitCode: exitCode } = await exec.inspect();
-    if (!running && exitCode !== null) return { exitCode };
-    await delay(lookMs);
-  }
-  throw new Error("Docker does not say how the command ended");
+  const timeout = new AbortController();
+  const signal = request.signal === undefined ? timeout.signal : AbortSignal.any([timeout.signal, request.signal]);
+  const streams = { stdin: undefined, stdout: collector, stderr: collector, onResize: () => undefined, signal };
+  const started = await startCommand(engine, id, { command, tty: false }, streams);
+  const late = new CommandTimeoutError(`command "${command.join(" ")}" did not end in ${timeoutMs / 1000} s`);
+  const timer = setTimeout(() => timeout.abort(late), Math.min(timeoutMs, 2 ** 31 - 1));
+  await started.output.finally(() => clearTimeout(timer));
+  signal.throwIfAborted();
+  return { ...(await exitOf(engine, started.exec)), output: output.toString("utf8") };
 }
 
-export async function attachTo(container: Docker.Container, streams: ContainerStreams): Promise<CommandEnd> {
-  const { Config: config } = await container.inspect();
-  const socket = (await container.attach({
-    ...{ stream: true, hijack: true, logs: false },
-    stdin: streams.stdin !== undefined,
-    stdout: streams.stdout !== undefined,
-    stderr: streams.stderr !== undefined || config.Tty,
-  })) as Duplex;
-  streams.onResize(({ width, height }) => void container.resize({ w: width, h: height }).catch(() => undefined));
-  const leave = (): void => void socket.destroy();
-  if (streams.signal.aborted) leave();
-  else streams.signal.addEventListener("abort", leave, { once: true });
-  try {
-    await carry(socket, streams, config.Tty);
-  } finally {
-    streams.signal.removeEventListener("abort", leave);
-  }
-  const { State: state } = await container.inspect();
+export async function runCommand(
+  engine: Engine,
+  id: string,
+  command: { readonly command: readonly string[]; readonly tty: boolean },
+  streams: ContainerStreams,
+): Promise<CommandEnd> {
+  const { exec, output } = await startCommand(engine, id, command, streams);
+  await output;
+  return exitOf(engine, exec);
+}
+
+export async function attachTo(engine: Engine, id: string, streams: ContainerStreams): Promise<CommandEnd> {
+  const container = engine.docker.getContainer(id);
+  const { Tty: tty } = (await engine.mustInspect(id)).Config;
+  const socket = (await engine.call("attach", () =>
+    container.attach({
+      stream: true,
+      hijack: true,
+      logs: false,
+      stdin: streams.stdin !== undefined,
+      stdout: streams.stdout !== undefined,
+      stderr: streams.stderr !== undefined || tty,
+    }),
+  )) as Duplex;
+  forwardResizes(engine, container, streams);
+  await untilAborted(streams.signal, () => socket.destroy(), carry(socket, streams, tty));
+  const { State: state } = await engine.mustInspect(id);
   return { exitCode: state.Running ? 0 : state.ExitCode };
+}
+
+/** `output` resolves when the command's output has been written, or the signal has killed the command. */
+async function startCommand(
+  engine: Engine,
+  id: string,
+  { command, tty }: { readonly command: readonly string[]; readonly tty: boolean },
+  streams: ContainerStreams,
+): Promise<{ readonly exec: Docker.Exec; readonly output: Promise<void> }> {
+  const exec = await engine.call("create exec", (abortSignal) =>
+    engine.docker.getContainer(id).exec({
+      Cmd: [...command],
+      AttachStdin: streams.stdin !== undefined,
+      AttachStdout: streams.stdout !== undefined,
+      AttachStderr: streams.stderr !== undefined || tty,
+      Tty: tty,
+      abortSignal,
+    }),
+  );
+  const socket = await engine.call("start exec", () => exec.start({ hijack: true, stdin: true, Tty: tty }));
+  forwardResizes(engine, exec, streams);
+  const kill = (): void =>
+    void killCommand(engine, exec)
+      .catch(() => undefined)
+      .finally(() => socket.destroy());
+  return { exec, output: untilAborted(streams.signal, kill, carry(socket, streams, tty)) };
+}
+
+function forwardResizes(engine: Engine, target: Docker.Exec | Docker.Container, streams: ContainerStreams): void {
+  streams.onResize(({ width, height }) => {
+    engine.call("resize terminal", () => target.resize({ w: width, h: height })).catch(() => undefined);
+  });
+}
+
+async function untilAborted(signal: AbortSignal, onAbort: () => void, work: Promise<void>): Promise<void> {
+  if (signal.aborted) onAbort();
+  signal.addEventListener("abort", onAbort, { once: true });
+  await work.finally(() => signal.removeEventListener("abort", onAbort));
 }
 
 /** Resolves when all of the output has been handed over. */
@@ -76,26 +120,34 @@ async function carry(socket: Duplex, { stdin, stdout, stderr }: ContainerStreams
   socket.destroy();
 }
 
-/** The command and what it started: Docker makes each command the leader of a process group of its own. */
-async function killCommand(exec: Docker.Exec): Promise<void> {
-  const pid = await processOf(exec);
-  if (pid === undefined) return;
-  for (const target of [-pid, pid]) {
+async function exitOf(engine: Engine, exec: Docker.Exec): Promise<CommandEnd> {
+  const ended = await pollExec(engine, exec, ({ Running, ExitCode }) => !Running && ExitCode !== null);
+  if (ended === undefined) throw new Error("Docker did not report the command's exit code");
+  return { exitCode: ended.ExitCode ?? -1 };
+}
+
+/** Kills the command and its children: Docker makes each command the leader of a process group. */
+async function killCommand(engine: Engine, exec: Docker.Exec): Promise<void> {
+  const state = await pollExec(engine, exec, ({ Running, Pid, ExitCode }) => (Running ? Pid > 1 : ExitCode !== null));
+  if (state?.Running !== true) return;
+  for (const target of [-state.Pid, state.Pid]) {
     try {
       process.kill(target, "SIGKILL");
     } catch {
-      // It has ended, or leads no group.
+      // It has exited, or leads no group.
     }
   }
 }
 
-/** Undefined of a command that has ended. One that has just begun may have written before Docker knows its process. */
-async function processOf(exec: Docker.Exec): Promise<number | undefined> {
-  for (let look = 0; look < looksMax; look += 1) {
-    const { Running: running, Pid: pid, ExitCode: exitCode } = await exec.inspect();
-    if (running && pid > 1) return pid;
-    if (!running && exitCode !== null) return undefined;
-    await delay(lookMs);
+async function pollExec(
+  engine: Engine,
+  exec: Docker.Exec,
+  isSettled: (state: Docker.ExecInspectInfo) => boolean,
+): Promise<Docker.ExecInspectInfo | undefined> {
+  for (let poll = 0; poll < pollsMax; poll += 1) {
+    const state = await engine.call("inspect exec", (abortSignal) => exec.inspect({ abortSignal }));
+    if (isSettled(state)) return state;
+    await delay(pollMs);
   }
   return undefined;
 }

@@ -1,10 +1,21 @@
-// From our terms to Docker's request bodies (Engine API 1.41). Pure.
-import type { ContainerCreateOptions, MountSettings } from "dockerode";
-import type { ContainerConfig, Mount, Sandbox, SandboxConfig } from "@triarch/cri";
-import { containerLabels, sandboxLabels, type NodeLabels } from "./labels.ts";
+// From our terms to Docker's request bodies. Pure.
+import type { ContainerCreateOptions, ContainerInspectInfo, HostConfig, MountSettings } from "dockerode";
+import type {
+  ContainerConfig,
+  ContainerResources,
+  ContainerSecurity,
+  Mount,
+  PodIdentity,
+  Sandbox,
+  SandboxConfig,
+} from "@triarch/cri";
+import { containerLabels, labelNames, sandboxLabels, type NodeLabels } from "./labels.ts";
 
-/** Longest that a sleep of busybox takes: 68 years. */
+/** The longest sleep of busybox: 68 years. */
 const pauseCommand = ["sleep", "2147483647"];
+const pauseUser = "65535";
+const sandboxOomScoreAdjust = -998;
+const nodeNamespaceFile = "/node-netns";
 const cpuPeriodMicros = 100_000;
 /** Rotation of Docker's json-file log: 10 MiB, one older file. */
 const logConfig = { Type: "json-file", Config: { "max-size": "10m", "max-file": "2" } };
@@ -15,20 +26,35 @@ export interface PauseImage {
   readonly command?: readonly string[];
 }
 
-export function sandboxOptions(node: NodeLabels, pause: PauseImage, config: SandboxConfig): ContainerCreateOptions {
-  const { pod } = config;
+/** @param nodeNamespace for a pod with host networking on a node that is a network namespace: that namespace's path */
+export function sandboxOptions(
+  node: NodeLabels,
+  pause: PauseImage,
+  config: SandboxConfig,
+  nodeNamespace?: string,
+): ContainerCreateOptions {
+  const command = pause.command ?? pauseCommand;
+  // Changing the user drops the capabilities that entering the namespace needed.
+  const enter = ["nsenter", `-n${nodeNamespaceFile}`, "-S", pauseUser, "-G", pauseUser];
   return {
-    name: containerName("POD", pod, config.attempt),
+    name: containerName(node, "POD", config.pod, config.attempt),
     Image: pause.image,
     Entrypoint: [],
-    Cmd: [...(pause.command ?? pauseCommand)],
+    ...(nodeNamespace === undefined ? { Cmd: [...command], User: pauseUser } : { Cmd: [...enter, ...command] }),
     Hostname: config.hostname,
     Labels: { ...sandboxLabels(node, config) },
     HostConfig: {
-      NetworkMode: config.hostNetwork ? "host" : "none",
-      IpcMode: "shareable",
+      NetworkMode: config.hostNetwork && nodeNamespace === undefined ? "host" : "none",
+      IpcMode: config.hostIpc === true ? "host" : "shareable",
       ...(config.hostPid ? { PidMode: "host" } : {}),
+      // The first process of a shared namespace inherits orphans and must reap them.
+      ...(config.sharePid === true && nodeNamespace === undefined ? { Init: true } : {}),
+      ...(config.runtimeHandler === undefined ? {} : { Runtime: config.runtimeHandler }),
+      ...(nodeNamespace === undefined
+        ? {}
+        : { CapAdd: ["SYS_ADMIN"], Binds: [`${nodeNamespace}:${nodeNamespaceFile}`] }),
       CpuShares: 2,
+      OomScoreAdj: sandboxOomScoreAdjust,
       Sysctls: { ...config.sysctls },
       LogConfig: { Type: "none", Config: {} },
       SecurityOpt: ["no-new-privileges"],
@@ -36,65 +62,92 @@ export function sandboxOptions(node: NodeLabels, pause: PauseImage, config: Sand
   };
 }
 
+/** @param environment the sandbox as Docker reports it, and whether the engine has recursive read-only mounts */
 export function containerOptions(
   node: NodeLabels,
   sandbox: Sandbox,
   config: ContainerConfig,
-  hostPid: boolean,
+  environment: { readonly sandbox: ContainerInspectInfo; readonly recursiveReadOnly: boolean },
 ): ContainerCreateOptions {
-  const { resources, security } = config;
+  const { security } = config;
   return {
-    name: containerName(config.name, sandbox.pod, config.attempt),
+    name: containerName(node, config.name, sandbox.pod, config.attempt),
     Image: config.image,
     ...(config.command === undefined ? {} : { Entrypoint: [...config.command] }),
     // Naming a command drops the image's own arguments.
     ...(config.args === undefined && config.command === undefined ? {} : { Cmd: [...(config.args ?? [])] }),
     ...(config.workingDir === undefined ? {} : { WorkingDir: config.workingDir }),
     ...(security.user === undefined ? {} : { User: security.user }),
+    ...(config.stopSignal === undefined ? {} : { StopSignal: config.stopSignal }),
     Env: config.env.map(({ name, value }) => `${name}=${value}`),
     Labels: { ...containerLabels(node, sandbox, config) },
     OpenStdin: config.stdin,
+    StdinOnce: config.stdinOnce === true,
     Tty: config.tty,
     Healthcheck: { Test: ["NONE"] },
     HostConfig: {
-      NetworkMode: `container:${sandbox.id}`,
-      IpcMode: `container:${sandbox.id}`,
-      ...(hostPid ? { PidMode: "host" } : {}),
-      Mounts: config.mounts.map(mountSettings),
-      ...(resources.cpuShares === undefined ? {} : { CpuShares: resources.cpuShares }),
-      ...(resources.cpuQuotaMicros === undefined
-        ? {}
-        : { CpuPeriod: cpuPeriodMicros, CpuQuota: resources.cpuQuotaMicros }),
-      // Equal to Memory: no swap.
-      ...(resources.memoryLimitBytes === undefined
-        ? {}
-        : { Memory: resources.memoryLimitBytes, MemorySwap: resources.memoryLimitBytes }),
+      ...namespaceOptions(environment.sandbox, config),
+      ...resourceOptions(config.resources),
+      Mounts: config.mounts.map((mount) => mountSettings(mount, environment.recursiveReadOnly)),
+      OomScoreAdj: config.oomScoreAdjust ?? 0,
       Privileged: security.privileged,
       ReadonlyRootfs: security.readOnlyRootFilesystem,
       CapAdd: [...security.addCapabilities],
       CapDrop: [...security.dropCapabilities],
       GroupAdd: security.supplementalGroups.map(String),
-      SecurityOpt: security.noNewPrivileges ? ["no-new-privileges"] : [],
+      SecurityOpt: securityOptions(security),
       RestartPolicy: { Name: "no" },
       LogConfig: logConfig,
     },
   };
 }
 
-function mountSettings(mount: Mount): MountSettings {
+export function resourceOptions({ cpuShares, cpuQuotaMicros, memoryLimitBytes }: ContainerResources): HostConfig {
+  return {
+    ...(cpuShares === undefined ? {} : { CpuShares: cpuShares }),
+    ...(cpuQuotaMicros === undefined ? {} : { CpuPeriod: cpuPeriodMicros, CpuQuota: cpuQuotaMicros }),
+    // Equal to Memory: no swap.
+    ...(memoryLimitBytes === undefined ? {} : { Memory: memoryLimitBytes, MemorySwap: memoryLimitBytes }),
+  };
+}
+
+function namespaceOptions({ Id, HostConfig: host, Config }: ContainerInspectInfo, config: ContainerConfig): HostConfig {
+  const pidOwner = Config.Labels[labelNames.sharePid] === "true" ? Id : config.pidOf;
+  return {
+    NetworkMode: `container:${Id}`,
+    IpcMode: host.IpcMode === "host" ? "host" : `container:${Id}`,
+    PidMode: host.PidMode === "host" ? "host" : pidOwner === undefined ? "" : `container:${pidOwner}`,
+    Runtime: host.Runtime,
+  };
+}
+
+function securityOptions({ noNewPrivileges, seccomp, appArmor, seLinux }: ContainerSecurity): string[] {
+  return [
+    ...(noNewPrivileges ? ["no-new-privileges"] : []),
+    ...(seccomp === undefined ? [] : [`seccomp=${seccomp}`]),
+    ...(appArmor === undefined ? [] : [`apparmor=${appArmor}`]),
+    ...Object.entries(seLinux ?? {}).map(([part, value]) => `label=${part}:${value}`),
+  ];
+}
+
+function mountSettings(mount: Mount, engineHasRecursion: boolean): MountSettings {
+  // From API 1.44 on, read-only is recursive by default. In Kubernetes it is not.
+  const recursion = mount.recursiveReadOnly === true ? { ReadOnlyForceRecursive: true } : { ReadOnlyNonRecursive: true };
+  const bindOptions = {
+    // Without a mode Docker uses rprivate, or rslave where the source overlaps its own directory.
+    ...(mount.propagation === undefined ? {} : { Propagation: mount.propagation }),
+    ...(mount.readOnly && engineHasRecursion ? recursion : {}),
+  };
   return {
     Type: "bind",
     Source: mount.hostPath,
     Target: mount.containerPath,
     ReadOnly: mount.readOnly,
-    BindOptions: { Propagation: mount.propagation ?? "rprivate" },
+    BindOptions: bindOptions as NonNullable<MountSettings["BindOptions"]>,
   };
 }
 
-function containerName(
-  container: string,
-  pod: { readonly name: string; readonly namespace: string; readonly uid: string },
-  attempt: number,
-): string {
-  return `triarch_${container}_${pod.name}_${pod.namespace}_${pod.uid}_${attempt}`;
+/** A cluster that was restored from a snapshot has the same pod uids as its source, so the name includes the cluster. */
+function containerName(node: NodeLabels, container: string, pod: PodIdentity, attempt: number): string {
+  return `triarch_${container}_${pod.name}_${pod.namespace}_${pod.uid}_${attempt}_${node.clusterId}`;
 }

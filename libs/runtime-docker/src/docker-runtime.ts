@@ -1,28 +1,38 @@
-// Pods as Docker containers: a pause container without Docker networking is the sandbox, CNI gives it its network, the
-// pod's containers join its network and IPC namespaces. Everything is found again by labels; nothing is kept in memory.
+// Pods as Docker containers: a pause container without Docker networking is the sandbox, CNI gives it its network, and the
+// pod's containers join its network and IPC namespaces. Labels identify everything, so no state is lost at a restart.
 import type Docker from "dockerode";
-import { type Duplex, Readable } from "node:stream";
+import { addAbortSignal, type Duplex, type Readable } from "node:stream";
 import { setTimeout as delay } from "node:timers/promises";
 import { PodNetwork } from "@triarch/cni";
 import { dockerClient } from "@triarch/machine";
 import type {
   CommandEnd,
   ContainerConfig,
-  ContainerRuntime,
+  ContainerResources,
   ContainerStreams,
+  ContainerUsage,
   ExecResult,
+  ImageInfo,
   LogOptions,
+  NodeRuntime,
   PodIdentity,
   PodRecord,
+  PullOptions,
+  RuntimeFeatures,
   Sandbox,
   SandboxConfig,
 } from "@triarch/cri";
-import { containerOptions, sandboxOptions, type PauseImage } from "./create-options.ts";
-import { LogFrames } from "./log-stream.ts";
-import { attachTo, runCommand } from "./commands.ts";
-import { connectInPod } from "./pod-connections.ts";
+import { attachTo, execute, runCommand } from "./commands.ts";
+import { containerOptions, resourceOptions, sandboxOptions, type PauseImage } from "./create-options.ts";
+import { Engine, jsonLines, statusCodeOf, unlessDone } from "./engine.ts";
+import { extractImage, imageInfo, pullImage, removeImage } from "./images.ts";
 import { containerRecord } from "./inspect.ts";
-import { labelNames, nodeFilter, podOf, type NodeLabels } from "./labels.ts";
+import { labelNames, nodeFilter, podLabels, podOf, type NodeLabels } from "./labels.ts";
+import { LogFrames } from "./log-stream.ts";
+import { nodeNamespacePath, untilInNodeNamespace } from "./node-network.ts";
+import { oomScoreFloor } from "./oom-floor.ts";
+import { connectInPod } from "./pod-connections.ts";
+import { UsageReader } from "./usage.ts";
 
 export interface DockerRuntimeOptions extends NodeLabels {
   /** Holds the pod network's state; one per node. */
@@ -30,60 +40,90 @@ export interface DockerRuntimeOptions extends NodeLabels {
   readonly pause: PauseImage;
   readonly docker?: Docker;
   readonly cniPluginDir?: string;
+  /** A third-party CNI configuration, which replaces the built-in network. */
+  readonly cniConfDir?: string | undefined;
+  /** The pods' MTU follows the interface with this address. */
+  readonly nodeIp?: string | undefined;
+  /** Of each call to the engine; default 2 minutes. */
+  readonly timeoutMs?: number | undefined;
 }
 
 /** Wait before the event stream is opened again. */
 const eventsRetryMs = 1_000;
-const execOutputBytesMax = 10 * 1024;
+/** The container of an image export that is older than this was left by a crash. */
+const exportAgeMaxMs = 900_000;
+const recursiveReadOnlyApiMinor = 44;
 
-export function createDockerRuntime(options: DockerRuntimeOptions): ContainerRuntime {
+export function createDockerRuntime(options: DockerRuntimeOptions): NodeRuntime {
   return new DockerRuntime(options);
 }
 
-class DockerRuntime implements ContainerRuntime {
+class DockerRuntime implements NodeRuntime {
   readonly scheme = "docker";
   readonly #options: DockerRuntimeOptions;
-  readonly #docker: Docker;
+  readonly #engine: Engine;
   readonly #network: PodNetwork;
-  #podCidr: string | undefined;
+  readonly #usage: UsageReader;
+  #podCidrs: readonly string[] | undefined;
+  #features: RuntimeFeatures | undefined;
 
   constructor(options: DockerRuntimeOptions) {
+    const { stateDir, cniPluginDir: pluginDir, cniConfDir: confDir, nodeIp } = options;
     this.#options = options;
-    this.#docker = options.docker ?? dockerClient();
-    this.#network = new PodNetwork({
-      stateDir: options.stateDir,
-      ...(options.cniPluginDir === undefined ? {} : { pluginDir: options.cniPluginDir }),
+    this.#engine = new Engine(options.docker ?? dockerClient(), options.timeoutMs);
+    this.#network = new PodNetwork({ stateDir, pluginDir, confDir, nodeIp });
+    this.#usage = new UsageReader(this.#engine, options);
+  }
+
+  version(): Promise<string> {
+    return this.#engine.version();
+  }
+
+  async features(): Promise<RuntimeFeatures> {
+    if (this.#features !== undefined) return this.#features;
+    const engine = this.#engine;
+    const info = (await engine.call("info", () => engine.docker.info())) as {
+      readonly SecurityOptions?: readonly string[] | null;
+      readonly DockerRootDir?: string;
+    };
+    const has = (name: string): boolean => info.SecurityOptions?.some((text) => text.startsWith(`name=${name}`)) === true;
+    return (this.#features = {
+      appArmor: has("apparmor"),
+      seLinux: has("selinux"),
+      recursiveReadOnly: await engine.speaks(recursiveReadOnlyApiMinor),
+      storageDir: info.DockerRootDir,
     });
   }
 
-  async version(): Promise<string> {
-    return (await this.#docker.version()).Version;
-  }
-
-  setPodCidr(podCidr: string): void {
-    this.#podCidr = podCidr;
+  setPodCidr(podCidrs: string): void {
+    this.#podCidrs = podCidrs.split(",");
   }
 
   async createSandbox(config: SandboxConfig): Promise<Sandbox> {
-    if (config.hostNetwork) {
-      throw new Error(
-        `pod ${config.pod.namespace}/${config.pod.name}: hostNetwork is not supported, nodes are namespaces`,
-      );
+    const { pod, hostNetwork } = config;
+    const podCidrs = this.#podCidrs;
+    if (podCidrs === undefined && !hostNetwork) {
+      throw new Error(`sandbox of pod ${pod.name}: the node has no podCIDR yet`);
     }
-    const podCidr = this.#podCidr;
-    if (podCidr === undefined) throw new Error(`sandbox of pod ${config.pod.name}: the node has no podCIDR yet`);
-    const { id } = await this.#create(sandboxOptions(this.#options, this.#options.pause, config));
+    const nodeNamespace = hostNetwork ? await nodeNamespacePath() : undefined;
+    const id = await this.#create(sandboxOptions(this.#options, this.#options.pause, config, nodeNamespace));
     try {
-      await this.#docker.getContainer(id).start();
-      const { State: state } = await this.#docker.getContainer(id).inspect();
-      const ip = await this.#network.add(podCidr, {
-        containerId: id,
-        netns: `/proc/${state.Pid}/ns/net`,
-        podNamespace: config.pod.namespace,
-        podName: config.pod.name,
-        portMappings: config.portMappings,
-      });
-      return { id, pod: config.pod, attempt: config.attempt, createdAtMs: Date.now(), ready: true, ip };
+      await this.startContainer(id);
+      const info = await this.#engine.mustInspect(id);
+      if (!info.State.Running) throw new Error(`the sandbox exited with code ${info.State.ExitCode}`);
+      if (nodeNamespace !== undefined) await untilInNodeNamespace(info.State.Pid);
+      if (!hostNetwork) {
+        await this.#network.add(podCidrs ?? [], {
+          containerId: id,
+          netns: `/proc/${info.State.Pid}/ns/net`,
+          podNamespace: pod.namespace,
+          podName: pod.name,
+          podUid: pod.uid,
+          annotations: config.annotations,
+          portMappings: config.portMappings,
+        });
+      }
+      return await this.#sandbox(info);
     } catch (error) {
       await this.removeSandbox(id).catch(() => undefined);
       throw error;
@@ -92,56 +132,59 @@ class DockerRuntime implements ContainerRuntime {
 
   async removeSandbox(id: string): Promise<void> {
     await this.#network.remove(id);
-    await this.removeContainer(id);
+    await this.#engine.remove(id);
   }
 
   async createContainer(sandbox: Sandbox, config: ContainerConfig): Promise<string> {
-    const { HostConfig: host } = await this.#docker.getContainer(sandbox.id).inspect();
-    const { id } = await this.#create(containerOptions(this.#options, sandbox, config, host.PidMode === "host"));
-    return id;
+    const environment = {
+      sandbox: await this.#engine.mustInspect(sandbox.id),
+      recursiveReadOnly: await this.#engine.speaks(recursiveReadOnlyApiMinor),
+    };
+    return this.#create(containerOptions(this.#options, sandbox, config, environment));
   }
 
   async startContainer(id: string): Promise<void> {
-    await this.#docker.getContainer(id).start();
+    await this.#engine.call("start container", (abortSignal) => this.#container(id).start({ abortSignal }));
   }
 
   async stopContainer(id: string, graceSeconds: number): Promise<void> {
-    await unlessGone(this.#docker.getContainer(id).stop({ t: graceSeconds }));
+    const stop = (abortSignal: AbortSignal) => this.#container(id).stop({ t: graceSeconds, abortSignal });
+    await unlessDone(this.#engine.call("stop container", stop, { extraMs: graceSeconds * 1000 }));
   }
 
-  async removeContainer(id: string): Promise<void> {
-    await unlessGone(this.#docker.getContainer(id).remove({ force: true, v: true }));
+  async updateContainer(id: string, resources: ContainerResources): Promise<void> {
+    await this.#engine.call("update container", (abortSignal) =>
+      this.#container(id).update({ ...resourceOptions(resources), abortSignal }),
+    );
+  }
+
+  removeContainer(id: string): Promise<void> {
+    return this.#engine.remove(id);
   }
 
   async getPod(uid: string): Promise<PodRecord | undefined> {
-    const found = await this.#docker.listContainers({
-      all: true,
-      filters: { label: [...nodeFilter(this.#options), `${labelNames.podUid}=${uid}`] },
-    });
+    const found = await this.#engine.list([...nodeFilter(this.#options), `${labelNames.podUid}=${uid}`], true);
     const [first] = found;
     if (first === undefined) return undefined;
-    const infos = (
-      await Promise.all(found.map((one) => orUndefined(this.#docker.getContainer(one.Id).inspect())))
-    ).filter((one) => one !== undefined);
-    const isSandbox = (info: Docker.ContainerInspectInfo): boolean => info.Config.Labels[labelNames.kind] === "sandbox";
-    const sandboxes = await Promise.all(infos.filter(isSandbox).map((info) => this.#sandbox(info)));
-    const containers = infos.filter((info) => !isSandbox(info)).map(containerRecord);
+    const infos = (await Promise.all(found.map(({ Id }) => this.#engine.inspect(Id)))).filter((info) => !!info);
+    const { sandbox = [], container = [] } = Object.groupBy(infos, (info) => info.Config.Labels[labelNames.kind] ?? "");
+    const sandboxes = await Promise.all(sandbox.map((info) => this.#sandbox(info)));
     return {
       pod: podOf(first.Labels),
       sandboxes: sandboxes.sort((left, right) => right.attempt - left.attempt),
-      containers: containers.sort(
-        (left, right) => right.attempt - left.attempt || right.createdAtMs - left.createdAtMs,
-      ),
+      containers: container
+        .map(containerRecord)
+        .sort((left, right) => right.attempt - left.attempt || right.createdAtMs - left.createdAtMs),
     };
   }
 
   async listPods(): Promise<readonly { readonly pod: PodIdentity; readonly fingerprint: string }[]> {
-    const found = await this.#docker.listContainers({ all: true, filters: { label: nodeFilter(this.#options) } });
-    const pods = Map.groupBy(found, (one) => one.Labels[labelNames.podUid] ?? "");
+    const found = await this.#engine.list(nodeFilter(this.#options), true);
+    const pods = Map.groupBy(found, ({ Labels }) => Labels[labelNames.podUid] ?? "");
     return [...pods.values()].map((containers) => ({
       pod: podOf(containers[0]?.Labels ?? {}),
       fingerprint: containers
-        .map((one) => `${one.Id}=${one.State}`)
+        .map(({ Id, State }) => `${Id}=${State}`)
         .sort()
         .join(" "),
     }));
@@ -152,172 +195,141 @@ class DockerRuntime implements ContainerRuntime {
   }
 
   async logs(id: string, options: LogOptions): Promise<Readable> {
-    const container = this.#docker.getContainer(id);
-    const { Config: config } = await container.inspect();
+    const { Config: config } = await this.#engine.mustInspect(id);
     const selected = options.stream ?? "all";
-    const query = {
+    const source = await this.#engine.stream("read logs", `/containers/${id}/logs`, {
+      follow: options.follow,
       stdout: selected !== "stderr",
       stderr: selected !== "stdout",
       timestamps: options.timestamps,
       ...(options.tailLines === undefined ? {} : { tail: options.tailLines }),
-      ...(options.sinceMs === undefined ? {} : { since: options.sinceMs / 1000 }),
-    };
-    // Without "follow" the answer comes as a whole; log rotation bounds it.
-    const source = options.follow
-      ? ((await container.logs({ ...query, follow: true })) as Readable)
-      : Readable.from([await container.logs({ ...query, follow: false })]);
+      ...(options.sinceMs === undefined ? {} : { since: (options.sinceMs / 1000).toFixed(3) }),
+    });
     const output = config.Tty ? source : source.pipe(new LogFrames());
     // Destroying the output, or the signal, closes the connection to Docker.
     source.on("error", (error) => output.destroy(error));
     output.on("close", () => source.destroy());
+    if (options.signal?.aborted === true) output.destroy();
     options.signal?.addEventListener("abort", () => output.destroy(), { once: true });
     return output;
   }
 
-  async exec(id: string, command: readonly string[], timeoutMs: number): Promise<ExecResult> {
-    const exec = await this.#docker
-      .getContainer(id)
-      .exec({ Cmd: [...command], AttachStdout: true, AttachStderr: true, Tty: false });
-    const source = await exec.start({ hijack: false, stdin: false });
-    const output = source.pipe(new LogFrames());
-    const chunks: Buffer[] = [];
-    let sizeBytes = 0;
-    let late = false;
-    const timer = setTimeout(() => {
-      late = true;
-      source.destroy();
-      output.destroy();
-    }, timeoutMs);
-    try {
-      for await (const chunk of output as AsyncIterable<Buffer>) {
-        if (sizeBytes < execOutputBytesMax) chunks.push(chunk);
-        sizeBytes += chunk.length;
-      }
-    } catch (error) {
-      if (!late) throw error;
-    } finally {
-      clearTimeout(timer);
-    }
-    // What runs longer goes on in the container: Docker has no call to end it.
-    if (late) throw new Error(`command "${command.join(" ")}" did not end in ${timeoutMs / 1000} s`);
-    const { ExitCode: exitCode } = await exec.inspect();
-    return { exitCode: exitCode ?? -1, output: Buffer.concat(chunks).subarray(0, execOutputBytesMax).toString("utf8") };
+  exec(id: string, command: readonly string[], timeoutMs: number, signal?: AbortSignal): Promise<ExecResult> {
+    return execute(this.#engine, id, { command, timeoutMs, signal });
   }
 
-  async runCommand(
+  runCommand(
     id: string,
     command: { readonly command: readonly string[]; readonly tty: boolean },
     streams: ContainerStreams,
   ): Promise<CommandEnd> {
-    return runCommand(this.#docker.getContainer(id), command, streams);
+    return runCommand(this.#engine, id, command, streams);
   }
 
-  async attach(id: string, streams: ContainerStreams): Promise<CommandEnd> {
-    return attachTo(this.#docker.getContainer(id), streams);
+  attach(id: string, streams: ContainerStreams): Promise<CommandEnd> {
+    return attachTo(this.#engine, id, streams);
   }
 
   async connect(sandboxId: string, port: number, signal: AbortSignal): Promise<Duplex> {
-    const { State: state } = await this.#docker.getContainer(sandboxId).inspect();
-    if (!state.Running) throw new Error("the pod does not run");
+    const { State: state } = await this.#engine.mustInspect(sandboxId);
+    if (!state.Running) throw new Error("the pod is not running");
     return connectInPod(state.Pid, port, signal);
   }
 
-  async imageId(image: string): Promise<string | undefined> {
-    return (await orUndefined(this.#docker.getImage(image).inspect()))?.Id;
+  usage(): Promise<readonly ContainerUsage[]> {
+    return this.#usage.usage();
   }
 
-  async pullImage(image: string): Promise<string> {
-    const stream: NodeJS.ReadableStream = await this.#docker.pull(withTag(image));
-    await new Promise<void>((resolve, reject) => {
-      this.#docker.modem.followProgress(stream, (error) => (error === null ? resolve() : reject(error)));
-    });
-    const id = await this.imageId(image);
-    if (id === undefined) throw new Error(`image ${image} is not there after it was pulled`);
-    return id;
+  diskUsageBytes(id: string): Promise<number> {
+    return this.#usage.diskUsageBytes(id);
+  }
+
+  async imageId(image: string): Promise<string | undefined> {
+    return (await this.imageInfo(image))?.id;
+  }
+
+  imageInfo(image: string): Promise<ImageInfo | undefined> {
+    return imageInfo(this.#engine, image);
+  }
+
+  pullImage(image: string, options: PullOptions = {}): Promise<string> {
+    return pullImage(this.#engine, image, options);
+  }
+
+  removeImage(image: string): Promise<boolean> {
+    return removeImage(this.#engine, image);
+  }
+
+  extractImage(request: { pod: PodIdentity; image: string; directory: string }, signal: AbortSignal): Promise<void> {
+    return extractImage(this.#engine, { ...request, labels: podLabels(this.#options, request.pod) }, signal);
+  }
+
+  async collectGarbage(): Promise<void> {
+    // Listed first: a sandbox exists before its attachment does, so a new one cannot look orphaned.
+    const attached = await this.#network.list();
+    const containers = await this.#engine.list(nodeFilter(this.#options), true);
+    const present = new Set(containers.map(({ Id }) => Id));
+    for (const id of attached) if (!present.has(id)) await this.#network.remove(id);
+    for (const { Id, Labels, Created } of containers) {
+      const isStale = Labels[labelNames.kind] === "export" && Date.now() - Created * 1000 > exportAgeMaxMs;
+      if (isStale) await this.#engine.remove(Id);
+    }
   }
 
   async close(): Promise<void> {
     // Every request has its own connection; event streams end with the signal given to `subscribe`.
   }
 
+  #container(id: string): Docker.Container {
+    return this.#engine.docker.getContainer(id);
+  }
+
   async #sandbox(info: Docker.ContainerInspectInfo): Promise<Sandbox> {
-    const ip = await this.#network.address(info.Id);
+    const { Labels: labels } = info.Config;
+    const ips = await this.#network.addresses(info.Id);
+    const [ip] = ips;
     return {
       id: info.Id,
-      pod: podOf(info.Config.Labels),
-      attempt: Number(info.Config.Labels[labelNames.attempt] ?? 0),
+      pod: podOf(labels),
+      attempt: Number(labels[labelNames.attempt] ?? 0),
       createdAtMs: Date.parse(info.Created),
-      ready: info.State.Running && ip !== undefined,
-      ...(ip === undefined ? {} : { ip }),
+      ready: info.State.Running && (ip !== undefined || labels[labelNames.hostNetwork] === "true"),
+      ...(ip === undefined ? {} : { ip, ips }),
     };
   }
 
-  /** A container of the same name is what a kubelet left that ended between two steps. */
-  async #create(options: Docker.ContainerCreateOptions): Promise<Docker.Container> {
+  /** A container of the same name and node was left by a kubelet that exited between two steps, and is replaced. */
+  async #create({ HostConfig: host, ...rest }: Docker.ContainerCreateOptions): Promise<string> {
+    const options = { ...rest, HostConfig: { ...host, OomScoreAdj: Math.max(oomScoreFloor(), host?.OomScoreAdj ?? 0) } };
+    const engine = this.#engine;
+    const create = async (): Promise<string> =>
+      (await engine.call("create container", (abortSignal) => engine.docker.createContainer({ ...options, abortSignal })))
+        .id;
     try {
-      return await this.#docker.createContainer(options);
+      return await create();
     } catch (error) {
-      if (statusCode(error) !== 409) throw error;
-      await unlessGone(this.#docker.getContainer(options.name ?? "").remove({ force: true, v: true }));
-      return this.#docker.createContainer(options);
+      if (statusCodeOf(error) !== 409) throw error;
+      const existing = await engine.inspect(options.name ?? "");
+      if (existing?.Config.Labels[labelNames.node] !== this.#options.nodeName) throw error;
+      await this.removeSandbox(existing.Id);
+      return create();
     }
   }
 
   async #followEvents(changed: (podUid: string) => void, signal: AbortSignal): Promise<void> {
+    type DockerEvent = { readonly Actor?: { readonly Attributes?: Readonly<Record<string, string>> } };
+    const filters = { type: ["container"], label: nodeFilter(this.#options), event: ["start", "die", "destroy", "oom"] };
     while (!signal.aborted) {
       try {
-        const stream = (await this.#docker.getEvents({
-          filters: { type: ["container"], label: nodeFilter(this.#options), event: ["start", "die", "destroy", "oom"] },
-          abortSignal: signal,
-        })) as Readable;
-        let text = "";
-        for await (const chunk of stream as AsyncIterable<Buffer>) {
-          const lines = (text + chunk.toString("utf8")).split("\n");
-          text = lines.pop() ?? "";
-          for (const line of lines) {
-            const uid = podUidOfEvent(line);
-            if (uid !== undefined) changed(uid);
-          }
+        const stream = await this.#engine.stream("watch events", "/events", { filters: JSON.stringify(filters) });
+        for await (const event of jsonLines<DockerEvent>(addAbortSignal(signal, stream))) {
+          const uid = event.Actor?.Attributes?.[labelNames.podUid];
+          if (uid !== undefined) changed(uid);
         }
       } catch {
-        // Docker restarts, or the signal came: the loop knows which.
+        // Docker is restarting, or the signal aborted.
       }
       await delay(eventsRetryMs, undefined, { signal }).catch(() => undefined);
     }
-  }
-}
-
-function podUidOfEvent(line: string): string | undefined {
-  if (line.trim() === "") return undefined;
-  const event = JSON.parse(line) as { readonly Actor?: { readonly Attributes?: Readonly<Record<string, string>> } };
-  return event.Actor?.Attributes?.[labelNames.podUid];
-}
-
-/** Docker pulls every tag of a name that has none. */
-function withTag(image: string): string {
-  const last = image.slice(image.lastIndexOf("/") + 1);
-  return last.includes(":") || last.includes("@") ? image : `${image}:latest`;
-}
-
-function statusCode(error: unknown): number | undefined {
-  return (error as { readonly statusCode?: number }).statusCode;
-}
-
-/** 304: stopped already; 404: not there; 409 "removal in progress". */
-async function unlessGone(work: Promise<unknown>): Promise<void> {
-  try {
-    await work;
-  } catch (error) {
-    const gone = statusCode(error) === 404 || statusCode(error) === 304;
-    if (!gone && !String(error).includes("is already in progress")) throw error;
-  }
-}
-
-async function orUndefined<T>(work: Promise<T>): Promise<T | undefined> {
-  try {
-    return await work;
-  } catch (error) {
-    if (statusCode(error) === 404) return undefined;
-    throw error;
   }
 }

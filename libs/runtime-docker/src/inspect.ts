@@ -1,6 +1,6 @@
-// From Docker's inspect answers to records.
+// From Docker's inspect responses to records.
 import type { ContainerInspectInfo } from "dockerode";
-import type { ContainerRecord, ContainerRunState } from "@triarch/cri";
+import type { ContainerRecord, ContainerResources, ContainerRunState } from "@triarch/cri";
 import { labelNames, podOf } from "./labels.ts";
 
 export function containerRecord(info: ContainerInspectInfo): ContainerRecord {
@@ -15,6 +15,17 @@ export function containerRecord(info: ContainerInspectInfo): ContainerRecord {
     imageId: `docker://${info.Image}`,
     createdAtMs: timeMs(info.Created),
     state: runState(info),
+    resources: resourcesOf(info),
+    annotation: labels[labelNames.annotation] || undefined,
+  };
+}
+
+function resourcesOf({ HostConfig: host }: ContainerInspectInfo): ContainerResources {
+  const { CpuShares: cpuShares = 0, CpuQuota: cpuQuotaMicros = 0, Memory: memoryLimitBytes = 0 } = host;
+  return {
+    ...(cpuShares > 0 ? { cpuShares } : {}),
+    ...(cpuQuotaMicros > 0 ? { cpuQuotaMicros } : {}),
+    ...(memoryLimitBytes > 0 ? { memoryLimitBytes } : {}),
   };
 }
 

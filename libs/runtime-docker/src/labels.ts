@@ -13,7 +13,10 @@ export const labelNames = {
   attempt: `${prefix}attempt`,
   sandbox: `${prefix}sandbox`,
   image: `${prefix}image`,
-  /** `sandbox` or `container`. */
+  annotation: `${prefix}annotation`,
+  hostNetwork: `${prefix}host-network`,
+  sharePid: `${prefix}share-pid`,
+  /** `sandbox`, `container`, or `export` while an image volume is being extracted. */
   kind: `${prefix}kind`,
 } as const;
 
@@ -24,7 +27,7 @@ export interface NodeLabels {
 
 export type Labels = Readonly<Record<string, string>>;
 
-function podLabels(node: NodeLabels, pod: PodIdentity): Labels {
+export function podLabels(node: NodeLabels, pod: PodIdentity): Labels {
   return {
     [labelNames.cluster]: node.clusterId,
     [labelNames.node]: node.nodeName,
@@ -38,6 +41,8 @@ export function sandboxLabels(node: NodeLabels, config: SandboxConfig): Labels {
   return {
     ...podLabels(node, config.pod),
     [labelNames.kind]: "sandbox",
+    [labelNames.hostNetwork]: String(config.hostNetwork),
+    [labelNames.sharePid]: String(config.sharePid === true),
     [labelNames.attempt]: String(config.attempt),
   };
 }
@@ -50,6 +55,7 @@ export function containerLabels(node: NodeLabels, sandbox: Sandbox, config: Cont
     [labelNames.attempt]: String(config.attempt),
     [labelNames.sandbox]: sandbox.id,
     [labelNames.image]: config.image,
+    [labelNames.annotation]: config.annotation ?? "",
   };
 }
 

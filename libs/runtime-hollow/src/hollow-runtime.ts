@@ -6,10 +6,14 @@ import type { Clock } from "@triarch/base";
 import type {
   ContainerConfig,
   ContainerRecord,
-  ContainerRuntime,
+  ContainerResources,
+  ContainerUsage,
+  ImageInfo,
   LogOptions,
+  NodeRuntime,
   PodIdentity,
   PodRecord,
+  RuntimeFeatures,
   Sandbox,
   SandboxConfig,
 } from "@triarch/cri";
@@ -22,11 +26,11 @@ export interface HollowRuntimeOptions {
 /** Reported as containerRuntimeVersion `hollow://0.1.0`. */
 const hollowVersion = "0.1.0";
 
-export function createHollowRuntime(options: HollowRuntimeOptions): ContainerRuntime {
+export function createHollowRuntime(options: HollowRuntimeOptions): NodeRuntime {
   return new HollowRuntime(options);
 }
 
-class HollowRuntime implements ContainerRuntime {
+class HollowRuntime implements NodeRuntime {
   readonly scheme = "hollow";
   readonly #options: HollowRuntimeOptions;
   readonly #sandboxes = new Map<string, Sandbox>();
@@ -43,7 +47,13 @@ class HollowRuntime implements ContainerRuntime {
     return Promise.resolve(hollowVersion);
   }
 
-  setPodCidr(podCidr: string): void {
+  async features(): Promise<RuntimeFeatures> {
+    return { appArmor: false, seLinux: false, recursiveReadOnly: false, storageDir: undefined };
+  }
+
+  setPodCidr(podCidrs: string): void {
+    const all = podCidrs.split(",");
+    const podCidr = all.find((cidr) => !cidr.includes(":")) ?? podCidrs;
     if (this.#addresses?.podCidr !== podCidr) this.#addresses = new AddressPool(podCidr);
   }
 
@@ -83,6 +93,8 @@ class HollowRuntime implements ContainerRuntime {
       imageId: `hollow-image:${config.image}`,
       createdAtMs: this.#options.clock.nowMs(),
       state: { kind: "created" },
+      resources: config.resources,
+      annotation: config.annotation,
     });
     return id;
   }
@@ -102,6 +114,12 @@ class HollowRuntime implements ContainerRuntime {
     const state = { kind: "exited", startedAtMs, finishedAtMs, exitCode: 0, reason: "Completed" } as const;
     this.#containers.set(id, { ...container, state });
     this.#tell(container.pod);
+  }
+
+  async updateContainer(id: string, resources: ContainerResources): Promise<void> {
+    const container = this.#containers.get(id);
+    if (container === undefined) throw new Error(`container ${id} does not exist`);
+    this.#containers.set(id, { ...container, resources });
   }
 
   async removeContainer(id: string): Promise<void> {
@@ -162,6 +180,30 @@ class HollowRuntime implements ContainerRuntime {
 
   pullImage(image: string): Promise<string> {
     return this.imageId(image);
+  }
+
+  async imageInfo(image: string): Promise<ImageInfo> {
+    return { id: await this.imageId(image), user: undefined };
+  }
+
+  async removeImage(): Promise<boolean> {
+    return true;
+  }
+
+  async extractImage(): Promise<never> {
+    throw new Error("hollow images have no files");
+  }
+
+  async usage(): Promise<readonly ContainerUsage[]> {
+    return [];
+  }
+
+  async diskUsageBytes(): Promise<number> {
+    return 0;
+  }
+
+  async collectGarbage(): Promise<void> {
+    // Nothing outlives its sandbox here.
   }
 
   async close(): Promise<void> {

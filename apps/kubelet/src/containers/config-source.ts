@@ -1,6 +1,6 @@
 // ConfigMaps, Secrets and tokens that pods name. Read from the API when a container is made.
-import { base64Bytes, type ConfigMap, type Pod, type Secret } from "@triarch/apimachinery";
-import { utf8 } from "@triarch/base";
+import { base64Bytes, parseTime, type ConfigMap, type Pod, type Secret } from "@triarch/apimachinery";
+import { utf8, type Clock } from "@triarch/base";
 import { ApiError, resourceRefs, type KubeClient, type KubeObject } from "@triarch/client";
 
 /** Something that the pod names is missing or can't be used: containers wait, as CreateContainerConfigError. */
@@ -8,15 +8,31 @@ export class ConfigError extends Error {
   override readonly name = "ConfigError";
 }
 
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}
+
+export interface TokenRequest {
+  readonly audience?: string;
+  readonly expirationSeconds: number;
+}
+
 export interface ConfigSource {
   /** Values by key; undefined: there is no such ConfigMap. */
   configMap(namespace: string, name: string): Promise<ReadonlyMap<string, Uint8Array> | undefined>;
   secret(namespace: string, name: string): Promise<ReadonlyMap<string, Uint8Array> | undefined>;
   /** A token of the pod's service account. @throws ConfigError when the API gives none */
-  token(pod: Pod, request: { readonly audience?: string; readonly expirationSeconds: number }): Promise<string>;
+  token(pod: Pod, request: TokenRequest): Promise<string>;
 }
 
-export function apiConfigSource(client: KubeClient): ConfigSource {
+/** Beyond this, the token that was issued first is dropped. */
+const cachedTokensMax = 1_024;
+/** A token is renewed at this share of its lifetime, and at least daily. */
+const renewalShare = 0.8;
+const tokenAgeMaxMs = 86_400_000;
+
+export function apiConfigSource(client: KubeClient, clock: Clock): ConfigSource {
+  const tokens = new Map<string, { readonly token: string; readonly renewAtMs: number }>();
   return {
     async configMap(namespace, name) {
       const found = await orUndefined(client.get<ConfigMap>(resourceRefs.configMaps, { namespace, name }));
@@ -31,37 +47,47 @@ export function apiConfigSource(client: KubeClient): ConfigSource {
       return found && new Map(Object.entries(found.data ?? {}).map(([key, value]) => [key, base64Bytes(value)]));
     },
     async token(pod, request) {
-      const namespace = pod.metadata?.namespace ?? "";
-      const name = pod.spec?.serviceAccountName ?? "default";
-      const body = {
-        apiVersion: "authentication.k8s.io/v1",
-        kind: "TokenRequest",
-        spec: {
-          ...(request.audience === undefined ? { audiences: [] } : { audiences: [request.audience] }),
-          expirationSeconds: request.expirationSeconds,
-          boundObjectRef: { apiVersion: "v1", kind: "Pod", name: pod.metadata?.name, uid: pod.metadata?.uid },
-        },
-      };
-      try {
-        const answer = await client.createSubresource<KubeObject & { readonly status?: { readonly token?: string } }>(
-          resourceRefs.serviceAccounts,
-          { namespace, name },
-          "token",
-          body,
-        );
-        if (answer.status?.token !== undefined) return answer.status.token;
-        throw new ConfigError(`the API gave no token for service account ${namespace}/${name}`);
-      } catch (error) {
-        if (!(error instanceof ApiError)) throw error;
-        throw new ConfigError(`failed to fetch token for service account ${namespace}/${name}: ${error.message}`, {
-          cause: error,
-        });
-      }
+      const key = JSON.stringify([pod.metadata?.uid, request.audience, request.expirationSeconds]);
+      const nowMs = clock.nowMs();
+      const cached = tokens.get(key);
+      if (cached !== undefined && nowMs < cached.renewAtMs) return cached.token;
+      const { token, expiresAtMs = nowMs } = await requestToken(client, pod, request);
+      const lifetimeMs = Math.min(expiresAtMs - nowMs, request.expirationSeconds * 1000);
+      tokens.delete(key);
+      if (tokens.size >= cachedTokensMax) tokens.delete(tokens.keys().next().value ?? "");
+      tokens.set(key, { token, renewAtMs: nowMs + Math.min(lifetimeMs * renewalShare, tokenAgeMaxMs) });
+      return token;
     },
   };
 }
 
-async function orUndefined<T>(work: Promise<T>): Promise<T | undefined> {
+async function requestToken(
+  client: KubeClient,
+  { metadata, spec }: Pod,
+  { audience, expirationSeconds }: TokenRequest,
+): Promise<{ readonly token: string; readonly expiresAtMs: number | undefined }> {
+  const account = { namespace: metadata?.namespace ?? "", name: spec?.serviceAccountName ?? "default" };
+  const body = {
+    apiVersion: "authentication.k8s.io/v1",
+    kind: "TokenRequest",
+    spec: {
+      audiences: audience === undefined ? [] : [audience],
+      expirationSeconds,
+      boundObjectRef: { apiVersion: "v1", kind: "Pod", name: metadata?.name, uid: metadata?.uid },
+    },
+  };
+  type Response = KubeObject & { readonly status: { readonly token: string; readonly expirationTimestamp?: string } };
+  try {
+    const { status } = await client.createSubresource<Response>(resourceRefs.serviceAccounts, account, "token", body);
+    return { token: status.token, expiresAtMs: parseTime(status.expirationTimestamp ?? "") };
+  } catch (cause) {
+    const message = `failed to fetch token for service account ${account.namespace}/${account.name}`;
+    throw new ConfigError(`${message}: ${messageOf(cause)}`, { cause });
+  }
+}
+
+/** Turns "not found" into undefined. */
+export async function orUndefined<T>(work: Promise<T>): Promise<T | undefined> {
   try {
     return await work;
   } catch (error) {

@@ -1,16 +1,19 @@
 // What a pod can learn about itself: fields of its object, addresses, resources of its containers.
 import { type ObjectFieldSelector, parseQuantity, type Pod, type ResourceFieldSelector } from "@triarch/apimachinery";
+import { containerNamed } from "../pods/pod-containers.ts";
 import { ConfigError } from "./config-source.ts";
 
 export interface NodeFacts {
   readonly nodeName: string;
   readonly hostIp: string;
+  /** The machine's memory, which is more than is allocatable. */
+  readonly memoryBytes?: number;
   /** Stand for limits that a container does not have. */
-  readonly allocatable: { readonly cpuMillis: number; readonly memoryBytes: number };
+  readonly allocatable: { readonly cpuMillis: number; readonly memoryBytes: number; readonly storageBytes?: number };
 }
 
 /** @throws ConfigError on a field path that is not offered */
-export function fieldValue(pod: Pod, selector: ObjectFieldSelector, node: NodeFacts, podIp: string): string {
+export function fieldValue(pod: Pod, selector: ObjectFieldSelector, node: NodeFacts, podIps: readonly string[]): string {
   const { fieldPath } = selector;
   const keyed = /^metadata\.(labels|annotations)\['(.*)'\]$/.exec(fieldPath);
   if (keyed !== null) {
@@ -36,10 +39,11 @@ export function fieldValue(pod: Pod, selector: ObjectFieldSelector, node: NodeFa
     case "status.hostIPs":
       return node.hostIp;
     case "status.podIP":
+      return podIps[0] ?? "";
     case "status.podIPs":
-      return podIp;
+      return podIps.join(",");
     default:
-      throw new ConfigError(`fieldRef: "${fieldPath}" is no field that a pod can be given`);
+      throw new ConfigError(`fieldRef: "${fieldPath}" is not supported`);
   }
 }
 
@@ -50,10 +54,8 @@ export function resourceValue(
   selector: ResourceFieldSelector,
   node: NodeFacts,
 ): string {
-  const name = selector.containerName ?? containerName;
-  const container = [...(pod.spec?.containers ?? []), ...(pod.spec?.initContainers ?? [])].find(
-    (one) => one.name === name,
-  );
+  const name = selector.containerName || containerName;
+  const container = containerNamed(pod, name)?.container;
   if (container === undefined) throw new ConfigError(`resourceFieldRef: there is no container "${name}"`);
   const [side, resource = ""] = selector.resource.split(/\.(.*)/s);
   const limits = container.resources?.limits;
@@ -69,7 +71,8 @@ export function resourceValue(
 function nodeLimit(resource: string, { allocatable }: NodeFacts): string | undefined {
   if (resource === "cpu") return `${allocatable.cpuMillis}m`;
   if (resource === "memory") return String(allocatable.memoryBytes);
-  return undefined;
+  if (resource === "ephemeral-storage") return String(allocatable.storageBytes ?? 0);
+  return resource.startsWith("hugepages-") ? "0" : undefined;
 }
 
 /** `key="value"` lines in the order of keys. */

@@ -8,11 +8,13 @@ import { fieldValue, resourceValue, type NodeFacts } from "./downward-api.ts";
 export interface EnvironmentInput {
   readonly pod: Pod;
   readonly container: Container;
-  readonly podIp: string;
+  readonly podIps: readonly string[];
   readonly node: NodeFacts;
   readonly source: ConfigSource;
   /** Of the pod's namespace, and `default/kubernetes`. */
   readonly services: readonly Service[];
+  /** The variables of a file in a volume; undefined if there is no such file. */
+  readonly envFile: (volumeName: string, path: string) => Promise<ReadonlyMap<string, string> | undefined>;
 }
 
 /** @throws ConfigError when a name that is not optional does not exist */
@@ -32,7 +34,7 @@ export async function environment(input: EnvironmentInput): Promise<ReadonlyMap<
 }
 
 /** An unknown name stays as it is written. */
-export function expand(text: string, values: ReadonlyMap<string, string>): string {
+export function expand(text: string, values: Pick<ReadonlyMap<string, string>, "get">): string {
   return text.replaceAll(/\$\$|\$\(([^)]*)\)/g, (whole, name: string | undefined) =>
     name === undefined ? "$" : (values.get(name) ?? whole),
   );
@@ -64,9 +66,15 @@ async function variableValue(
   const { pod, source } = input;
   const from = variable.valueFrom;
   if (from === undefined) return expand(variable.value ?? "", before);
-  if (from.fieldRef !== undefined) return fieldValue(pod, from.fieldRef, input.node, input.podIp);
+  if (from.fieldRef !== undefined) return fieldValue(pod, from.fieldRef, input.node, input.podIps);
   if (from.resourceFieldRef !== undefined) {
     return resourceValue(pod, input.container.name, from.resourceFieldRef, input.node);
+  }
+  if (from.fileKeyRef !== undefined) {
+    const { volumeName, path, key, optional } = from.fileKeyRef;
+    const value = (await input.envFile(volumeName, path))?.get(key);
+    if (value !== undefined || optional === true) return value;
+    throw new ConfigError(`couldn't find key ${key} in file ${path} of volume ${volumeName}`);
   }
   const ref = from.configMapKeyRef ?? from.secretKeyRef;
   if (ref === undefined) throw new ConfigError(`variable ${variable.name}: this source of values is not supported`);
@@ -96,7 +104,7 @@ function serviceVariables({ pod, services }: EnvironmentInput): Map<string, stri
     values.set(`${name}_SERVICE_HOST`, address);
     for (const [i, { name: portName, port, protocol = "TCP" }] of (spec?.ports ?? []).entries()) {
       const lower = protocol.toLowerCase();
-      const url = `${lower}://${address}:${port}`;
+      const url = `${lower}://${address.includes(":") ? `[${address}]` : address}:${port}`;
       if (i === 0) {
         values.set(`${name}_SERVICE_PORT`, String(port));
         values.set(`${name}_PORT`, url);

@@ -1,12 +1,14 @@
-// Registers the Node, keeps its status fresh and its Lease renewed. The Lease says "alive" (small and often), the status
-// says "how".
+// Registers the Node, updates its status and renews its Lease. The Lease is the small, frequent heartbeat.
 import { setTimeout as delay } from "node:timers/promises";
 import { type Lease, microTimeText, type Node } from "@triarch/apimachinery";
-import type { Clock } from "@triarch/base";
+import type { Clock, Timers } from "@triarch/base";
 import { ApiError, resourceRefs, type KubeClient } from "@triarch/client";
 import type { Lister } from "@triarch/informer";
 import type { ContainerRuntime } from "@triarch/cri";
 import type { Logger } from "@triarch/telemetry";
+import { messageOf } from "../containers/config-source.ts";
+import { SerialTask } from "../pods/serial-task.ts";
+import type { Pressure } from "../resources/eviction-manager.ts";
 import {
   newNode,
   nodeLabels,
@@ -22,6 +24,7 @@ const retryMs = 1_000;
 export interface NodeAgentOptions extends Registration {
   readonly client: KubeClient;
   readonly clock: Clock;
+  readonly timers: Timers;
   readonly logger: Logger;
   readonly runtime: ContainerRuntime;
   /** Holds this node only. */
@@ -31,6 +34,9 @@ export interface NodeAgentOptions extends Registration {
   readonly port: number;
   readonly maxPods: number;
   readonly facts: MachineFacts;
+  readonly allocatable: NodeStatusInput["allocatable"];
+  /** Kept on the Node. */
+  readonly annotations: Readonly<Record<string, string>>;
   readonly statusPeriodMs: number;
   readonly leasePeriodMs: number;
   readonly leaseDurationSeconds: number;
@@ -38,77 +44,95 @@ export interface NodeAgentOptions extends Registration {
 
 export class NodeAgent {
   readonly #options: NodeAgentOptions;
-  #wake: (() => void) | undefined;
+  readonly #statusUpdates: SerialTask;
+  #pressure: Pressure = { memory: false, disk: false };
+  #runtime: Pick<NodeStatusInput, "runtimeVersion" | "runtimeError"> = {
+    runtimeVersion: undefined,
+    runtimeError: undefined,
+  };
   #lastHeartbeatMs: number | undefined;
 
   constructor(options: NodeAgentOptions) {
     this.#options = options;
+    this.#statusUpdates = new SerialTask(options.timers, () => this.#heartbeat());
   }
 
   get podCidr(): string | undefined {
     return this.#options.nodes.get(this.#options.nodeName)?.spec?.podCIDR;
   }
 
-  /** Monotonic milliseconds of the last status that the API took. */
+  /** Monotonic milliseconds of the last status that the API accepted. */
   get lastHeartbeatMs(): number | undefined {
     return this.#lastHeartbeatMs;
   }
 
-  /** Something that the status shows changed. */
+  /** The Node with this kubelet's current status. It is available before the Node is registered. */
+  view(stored = this.#options.nodes.get(this.#options.nodeName)): Node {
+    const fresh = newNode(this.#statusInput(stored), this.#options);
+    return { ...fresh, ...stored, ...(fresh.status && { status: fresh.status }) };
+  }
+
+  /** Something that the status shows has changed. */
   changed(): void {
-    this.#wake?.();
+    this.#statusUpdates.request();
+  }
+
+  setPressure(pressure: Pressure): void {
+    const previous = this.#pressure;
+    this.#pressure = pressure;
+    if (previous.memory !== pressure.memory || previous.disk !== pressure.disk) this.changed();
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    await Promise.all([this.#keepStatus(signal), this.#keepLease(signal)]);
+    this.changed();
+    await this.#keepLease(signal);
+    void this.#statusUpdates.close();
   }
 
-  async #keepStatus(signal: AbortSignal): Promise<void> {
-    const { logger, statusPeriodMs } = this.#options;
-    while (!signal.aborted) {
-      let waitMs = statusPeriodMs;
-      try {
-        await this.#putStatus();
-        this.#lastHeartbeatMs = this.#options.clock.monotonicMs();
-      } catch (error) {
-        logger.warn({ error: String(error) }, "node status was not sent, will try again");
-        waitMs = retryMs;
-      }
-      const woken = new AbortController();
-      this.#wake = () => woken.abort();
-      await delay(waitMs, undefined, { signal: AbortSignal.any([signal, woken.signal]) }).catch(() => undefined);
+  async #heartbeat(): Promise<number> {
+    const { runtime, logger, clock, statusPeriodMs } = this.#options;
+    this.#runtime = await runtime.version().then(
+      (version) => ({ runtimeVersion: `${runtime.scheme}://${version}`, runtimeError: undefined }),
+      (error: unknown) => ({ runtimeVersion: undefined, runtimeError: messageOf(error) }),
+    );
+    try {
+      await this.#putStatus();
+      this.#lastHeartbeatMs = clock.monotonicMs();
+      return this.#runtime.runtimeError === undefined ? statusPeriodMs : retryMs;
+    } catch (error) {
+      logger.warn({ error: String(error) }, "failed to update node status, retrying");
+      return retryMs;
     }
+  }
+
+  #statusInput(stored: Node | undefined): NodeStatusInput {
+    return {
+      ...this.#options,
+      ...this.#runtime,
+      pressure: this.#pressure,
+      podCidr: stored?.spec?.podCIDR,
+      nowMs: this.#options.clock.nowMs(),
+      previous: stored?.status,
+    };
   }
 
   async #putStatus(): Promise<void> {
-    const { client, nodeName, runtime, facts } = this.#options;
-    const version = await runtime.version().catch(() => undefined);
-    const present = await this.#find();
-    const podCidr = present?.spec?.podCIDR;
-    if (podCidr !== undefined) runtime.setPodCidr(podCidr);
-    const input: NodeStatusInput = {
-      ...this.#options,
-      runtimeVersion: version === undefined ? undefined : `${runtime.scheme}://${version}`,
-      podCidr,
-      nowMs: this.#options.clock.nowMs(),
-      previous: present?.status,
-    };
-    if (present === undefined) {
-      await client.create(resourceRefs.nodes, newNode(input, this.#options));
-      this.#options.logger.info({ node: nodeName }, "node registered");
-      return;
+    const { client, nodeName: name, facts, annotations } = this.#options;
+    let stored = await this.#find();
+    if (stored === undefined) {
+      stored = await client.create(resourceRefs.nodes, newNode(this.#statusInput(undefined), this.#options));
+      this.#options.logger.info({ node: name }, "node registered");
     }
-    const labels = nodeLabels(nodeName, facts);
-    const outdated = Object.entries(labels).some(([key, value]) => present.metadata?.labels?.[key] !== value);
-    if (outdated) {
-      await client.patch(resourceRefs.nodes, { name: nodeName }, { metadata: { labels } }, { type: "merge" });
+    const metadata = { labels: nodeLabels(name, facts), annotations };
+    const differs = (part: keyof typeof metadata): boolean =>
+      Object.entries(metadata[part]).some(([key, value]) => stored.metadata?.[part]?.[key] !== value);
+    if (differs("labels") || differs("annotations")) {
+      await client.patch(resourceRefs.nodes, { name }, { metadata }, { type: "merge" });
     }
-    await client.patch(
-      resourceRefs.nodes,
-      { name: nodeName },
-      { status: nodeStatus(input) },
-      { type: "strategic", subresource: "status" },
-    );
+    const status = nodeStatus(this.#statusInput(stored));
+    const withdrawn = Object.fromEntries(Object.keys(stored.status?.allocatable ?? {}).map((key) => [key, null]));
+    const patch = { status: { ...status, allocatable: { ...withdrawn, ...status.allocatable } } };
+    await client.patch(resourceRefs.nodes, { name }, patch, { type: "strategic", subresource: "status" });
   }
 
   async #find(): Promise<Node | undefined> {
@@ -127,9 +151,9 @@ export class NodeAgent {
       try {
         lease = await this.#renewLease(lease);
       } catch (error) {
-        // Somebody else wrote it, or it is gone: the next round starts from what is there.
+        // It was changed or deleted, so the next round reads it again.
         lease = undefined;
-        logger.warn({ error: String(error) }, "node lease was not renewed, will try again");
+        logger.warn({ error: String(error) }, "failed to renew node lease, retrying");
       }
       await delay(leasePeriodMs, undefined, { signal }).catch(() => undefined);
     }

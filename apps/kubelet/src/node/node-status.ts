@@ -1,8 +1,8 @@
 // What the Node object says about this machine. Pure but for reading the machine's facts once.
-import { readFile } from "node:fs/promises";
+import { readFile, statfs } from "node:fs/promises";
 import { arch, cpus, release, totalmem } from "node:os";
-import { statfs } from "node:fs/promises";
 import {
+  canonicalQuantity,
   kubernetesVersion,
   type Node,
   type NodeCondition,
@@ -10,6 +10,7 @@ import {
   type Taint,
   timeText,
 } from "@triarch/apimachinery";
+import type { Pressure } from "../resources/eviction-manager.ts";
 
 export interface MachineFacts {
   readonly cpuMillis: number;
@@ -49,8 +50,13 @@ export interface NodeStatusInput {
   readonly port: number;
   readonly maxPods: number;
   readonly facts: MachineFacts;
-  /** `docker://20.10.24`; undefined when the runtime does not answer. */
+  /** What is left for pods. */
+  readonly allocatable: Pick<MachineFacts, "cpuMillis" | "memoryBytes" | "storageBytes">;
+  readonly pressure: Pressure;
+  /** `docker://20.10.24` */
   readonly runtimeVersion: string | undefined;
+  /** Why the runtime is unusable. */
+  readonly runtimeError: string | undefined;
   readonly podCidr: string | undefined;
   readonly nowMs: number;
   readonly previous: NodeStatus | undefined;
@@ -68,19 +74,21 @@ export function nodeLabels(nodeName: string, facts: MachineFacts): Readonly<Reco
 
 export function nodeStatus(input: NodeStatusInput): NodeStatus {
   const { facts } = input;
-  const capacity = {
-    cpu: `${facts.cpuMillis / 1000}`,
-    memory: `${Math.floor(facts.memoryBytes / 1024)}Ki`,
-    "ephemeral-storage": `${Math.floor(facts.storageBytes / 1024)}Ki`,
+  const resources = ({ cpuMillis, memoryBytes, storageBytes }: NodeStatusInput["allocatable"]) => ({
+    cpu: canonicalQuantity(`${cpuMillis}m`),
+    memory: `${Math.floor(memoryBytes / 1024)}Ki`,
+    "ephemeral-storage": `${Math.floor(storageBytes / 1024)}Ki`,
     pods: String(input.maxPods),
-  };
+  });
+  // Operators advertise extended resources in the capacity. All of them are allocatable.
+  const extended = Object.entries(input.previous?.capacity ?? {}).filter(([name]) => name.includes("/"));
   return {
     addresses: [
       { type: "InternalIP", address: input.nodeIp },
       { type: "Hostname", address: input.nodeName },
     ],
-    capacity,
-    allocatable: capacity,
+    capacity: resources(facts),
+    allocatable: { ...Object.fromEntries(extended), ...resources(input.allocatable) },
     conditions: conditions(input),
     daemonEndpoints: { kubeletEndpoint: { Port: input.port } },
     nodeInfo: {
@@ -106,12 +114,16 @@ function conditions(input: NodeStatusInput): readonly NodeCondition[] {
     return { type, status, reason, message, lastHeartbeatTime: time, lastTransitionTime };
   };
   const problems = [
-    ...(input.runtimeVersion === undefined ? ["container runtime does not answer"] : []),
+    ...(input.runtimeError === undefined ? [] : [`container runtime is down: ${input.runtimeError}`]),
     ...(input.podCidr === undefined ? ["node has no podCIDR yet"] : []),
   ];
   return [
-    condition("MemoryPressure", "False", "KubeletHasSufficientMemory", "kubelet has sufficient memory available"),
-    condition("DiskPressure", "False", "KubeletHasNoDiskPressure", "kubelet has no disk pressure"),
+    input.pressure.memory
+      ? condition("MemoryPressure", "True", "KubeletHasInsufficientMemory", "kubelet has insufficient memory available")
+      : condition("MemoryPressure", "False", "KubeletHasSufficientMemory", "kubelet has sufficient memory available"),
+    input.pressure.disk
+      ? condition("DiskPressure", "True", "KubeletHasDiskPressure", "kubelet has disk pressure")
+      : condition("DiskPressure", "False", "KubeletHasNoDiskPressure", "kubelet has no disk pressure"),
     condition("PIDPressure", "False", "KubeletHasSufficientPID", "kubelet has sufficient PID available"),
     problems.length === 0
       ? condition("Ready", "True", "KubeletReady", "kubelet is posting ready status")

@@ -1,116 +1,128 @@
-// The way of one container from its spec to a running process: image, environment, mounts, create, start, postStart. Every
-// step that fails leaves the reason that the container's status shows.
-import type { Container, ObjectReference, Pod, Service } from "@triarch/apimachinery";
-import type { Clock } from "@triarch/base";
-import type { EventRecorder } from "@triarch/client";
-import type { Lister } from "@triarch/informer";
-import type { ContainerRuntime, Sandbox } from "@triarch/cri";
+// Takes one container from its spec to a running process: image, environment, mounts, create, start, postStart.
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
+import type { Container, Pod } from "@triarch/apimachinery";
+import { decodeText } from "@triarch/base";
+import type { ContainerSecurity, ImageInfo, Mount, Sandbox } from "@triarch/cri";
+import { rejectUnsupported } from "../admission/unsupported-fields.ts";
+import { ConfigError, messageOf } from "../containers/config-source.ts";
 import { containerConfig } from "../containers/container-config.ts";
-import { ConfigError, type ConfigSource } from "../containers/config-source.ts";
-import type { NodeFacts } from "../containers/downward-api.ts";
-import { environment } from "../containers/environment.ts";
-import { runCheck } from "../probes/probe-check.ts";
-import type { PodFiles } from "../volumes/pod-files.ts";
-import { ensureImage, ImageError } from "./images.ts";
-import type { RestartBackoff } from "./restart-backoff.ts";
+import { containerSecurity, seccompProfileOf } from "../containers/container-security.ts";
+import { ImageError } from "../images/image-puller.ts";
+import { runHook } from "../probes/probe-check.ts";
+import { containerMounts } from "../volumes/container-mounts.ts";
+import type { Waiting } from "./container-status.ts";
+import { graceSecondsOf, type PodContainer } from "./pod-containers.ts";
+import { eventsOf, type PodContext } from "./pod-context.ts";
+import { running, type KnownContainer } from "./pod-history.ts";
+import type { PodResources } from "./pod-resources.ts";
+import { podIpsOf } from "./pod-status.ts";
 
-/** What all workers share. */
-export interface PodContext {
-  readonly runtime: ContainerRuntime;
-  /** Absent for runtimes that run nothing: no volumes are made. */
-  readonly files: PodFiles | undefined;
-  readonly source: ConfigSource;
-  readonly services: Lister<Service>;
-  readonly node: NodeFacts;
-  readonly recorder: EventRecorder;
-  readonly clock: Clock;
+export interface StartRequest extends PodContainer {
+  readonly pod: Pod;
+  readonly attempt: number;
+  readonly sandbox: Sandbox;
+  /** The pod's other containers. */
+  readonly containers: readonly KnownContainer[];
+  readonly resources: PodResources;
+  readonly signal: AbortSignal;
 }
 
-export interface Waiting {
-  readonly reason: string;
-  readonly message: string;
-}
-
-const hookTimeoutMs = 60_000;
-
-/** @returns undefined when it runs, else why it does not */
-export async function startContainer(
-  context: PodContext,
-  options: {
-    readonly pod: Pod;
-    readonly container: Container;
-    readonly attempt: number;
-    readonly sandbox: Sandbox;
-    readonly imageBackoff: RestartBackoff;
-  },
-): Promise<Waiting | undefined> {
-  const { runtime, clock, recorder } = context;
-  const { pod, container, sandbox } = options;
-  const about = podReference(pod, container.name);
-  const tell = (type: "Normal" | "Warning", reason: string, message: string): void =>
-    recorder.event(about, type, reason, message);
-  const fail = (reason: string, error: unknown): Waiting => {
-    const message = error instanceof Error ? error.message : String(error);
-    if (!(error instanceof ImageError)) tell("Warning", "Failed", `Error: ${message}`);
-    return { reason, message };
-  };
+/** @returns undefined if the container runs, otherwise the reason for its status. @throws when the signal aborts */
+export async function startContainer(context: PodContext, request: StartRequest): Promise<Waiting | undefined> {
+  const { runtime } = context;
+  const { pod, container, resources, signal } = request;
+  const event = eventsOf(context, pod, container.name);
+  let reason = "CreateContainerError";
   try {
-    await ensureImage({ runtime, container, backoff: options.imageBackoff, nowMs: clock.nowMs(), tell });
-  } catch (error) {
-    return fail(error instanceof ImageError ? error.reason : "ErrImagePull", error);
-  }
-  let id: string;
-  try {
-    id = await create(context, options);
-  } catch (error) {
-    return fail(error instanceof ConfigError ? "CreateContainerConfigError" : "CreateContainerError", error);
-  }
-  tell("Normal", "Created", `Container created: ${container.name}`);
-  try {
+    if (context.directories !== undefined) rejectUnsupported(pod, container);
+    const { image = "", imagePullPolicy: policy } = container;
+    const id = await create(context, request, await resources.images.ensure({ pod, image, policy, event, signal }));
+    event("Normal", "Created", `Container created: ${container.name}`);
+    signal.throwIfAborted();
+    reason = "RunContainerError";
     await runtime.startContainer(id);
+    event("Normal", "Started", `Container started: ${container.name}`);
+    return await postStart(context, request, id);
   } catch (error) {
-    return fail("RunContainerError", error);
+    signal.throwIfAborted();
+    const message = messageOf(error);
+    if (error instanceof ImageError) return { reason: error.reason, message };
+    event("Warning", "Failed", `Error: ${message}`);
+    return { reason: error instanceof ConfigError ? "CreateContainerConfigError" : reason, message };
   }
-  tell("Normal", "Started", `Container started: ${container.name}`);
+}
+
+async function create(context: PodContext, request: StartRequest, image: ImageInfo): Promise<string> {
+  const { pod, container, attempt, sandbox, resources, signal } = request;
+  const security = await securityOf(context, pod, container, image);
+  await resources.volumes?.setUp(pod, true, signal);
+  const podIps = podIpsOf(pod, sandbox, context.node.hostIp);
+  const env = await resources.environment(pod, container, podIps);
+  signal.throwIfAborted();
+  const mounts = await mountsOf(context, request, env, podIps);
+  const nodeMemoryBytes = context.node.memoryBytes ?? context.node.allocatable.memoryBytes;
+  const pidOf = targetOf(request);
+  const config = containerConfig({ pod, container, attempt, env, mounts, security, nodeMemoryBytes, pidOf });
+  return context.runtime.createContainer(sandbox, config);
+}
+
+async function mountsOf(
+  { directories, dns, runtime }: PodContext,
+  { pod, container, attempt, resources }: StartRequest,
+  env: ReadonlyMap<string, string>,
+  podIps: readonly string[],
+): Promise<readonly Mount[]> {
+  const volumes = resources.volumes?.paths;
+  if (directories === undefined || volumes === undefined) return [];
+  const { recursiveReadOnly } = await runtime.features();
+  return containerMounts({ directories, dns, pod, container, attempt, podIps, env, volumes, recursiveReadOnly });
+}
+
+/** @throws ConfigError if the node cannot provide the confinement that the pod requires */
+async function securityOf(context: PodContext, pod: Pod, container: Container, image: ImageInfo): Promise<ContainerSecurity> {
+  const { directories, runtime } = context;
+  if (directories === undefined) return containerSecurity(pod, container, { imageUser: image.user });
+  const features = await runtime.features();
+  const { appArmorProfile, seLinuxOptions = {} } = { ...pod.spec?.securityContext, ...container.securityContext };
+  if (!features.appArmor && (appArmorProfile?.type ?? "Unconfined") !== "Unconfined") {
+    throw new ConfigError("cannot enforce appArmorProfile: AppArmor is not enabled on the host");
+  }
+  if (!features.seLinux && Object.keys(seLinuxOptions).length > 0) {
+    const message = "seLinuxOptions has no effect: SELinux is not enabled in Docker";
+    eventsOf(context, pod, container.name)("Warning", "SELinuxDisabled", message);
+  }
+  const { type, localhostProfile = "" } = seccompProfileOf(pod, container) ?? {};
+  const seccompJson = type === "Localhost" ? await readProfile(join(directories.seccomp, localhostProfile)) : undefined;
+  return containerSecurity(pod, container, { imageUser: image.user, seccompJson });
+}
+
+async function readProfile(file: string): Promise<string> {
+  try {
+    return JSON.stringify(JSON.parse(decodeText(await readFile(file))));
+  } catch (cause) {
+    throw new ConfigError(`cannot load seccomp profile ${file}: ${messageOf(cause)}`, { cause });
+  }
+}
+
+/** The container whose processes an ephemeral container sees. */
+function targetOf({ container: { targetContainerName = "" }, containers }: StartRequest): string | undefined {
+  if (targetContainerName === "") return undefined;
+  const target = running(containers).find(({ name }) => name === targetContainerName);
+  if (target === undefined) throw new ConfigError(`target container "${targetContainerName}" is not running`);
+  return target.id;
+}
+
+async function postStart(context: PodContext, request: StartRequest, containerId: string): Promise<Waiting | undefined> {
+  const { runtime, node } = context;
+  const { pod, container, sandbox, signal } = request;
   const hook = container.lifecycle?.postStart;
   if (hook === undefined) return undefined;
-  if (hook.sleep !== undefined) return undefined;
-  const target = { container, containerId: id, podIp: sandbox.ip ?? "", runtime };
-  const result = await runCheck(hook, target, hookTimeoutMs);
+  const [podIp = ""] = podIpsOf(pod, sandbox, node.hostIp);
+  const result = await runHook(hook, { container, containerId, podIp, runtime }, signal);
+  signal.throwIfAborted();
   if (result.ok) return undefined;
-  tell("Warning", "FailedPostStartHook", `PostStartHook failed: ${result.failure}`);
-  await runtime.stopContainer(id, pod.spec?.terminationGracePeriodSeconds ?? 30);
+  eventsOf(context, pod, container.name)("Warning", "FailedPostStartHook", `PostStartHook failed: ${result.failure}`);
+  await runtime.stopContainer(containerId, graceSecondsOf(pod));
   return { reason: "PostStartHookError", message: result.failure };
-}
-
-async function create(
-  context: PodContext,
-  options: { readonly pod: Pod; readonly container: Container; readonly attempt: number; readonly sandbox: Sandbox },
-): Promise<string> {
-  const { pod, container, attempt, sandbox } = options;
-  const env = await environment({
-    pod,
-    container,
-    podIp: sandbox.ip ?? context.node.hostIp,
-    node: context.node,
-    source: context.source,
-    services: context.services.list(),
-  });
-  const mounts = context.files?.mounts(pod, container, env) ?? [];
-  await context.files?.makeSubPaths(mounts);
-  return context.runtime.createContainer(sandbox, containerConfig({ pod, container, attempt, env, mounts }));
-}
-
-export function podReference(pod: Pod, containerName?: string): ObjectReference {
-  const init = pod.spec?.initContainers?.some((one) => one.name === containerName) === true;
-  return {
-    apiVersion: "v1",
-    kind: "Pod",
-    namespace: pod.metadata?.namespace ?? "",
-    name: pod.metadata?.name ?? "",
-    uid: pod.metadata?.uid ?? "",
-    ...(containerName === undefined
-      ? {}
-      : { fieldPath: `spec.${init ? "initContainers" : "containers"}{${containerName}}` }),
-  };
 }

@@ -1,89 +1,74 @@
-// Ends what runs of a pod: preStop hooks, SIGTERM, the grace period, SIGKILL, then the sandbox with its network. Regular
-// containers first, sidecars after them in reverse order, all within one grace period.
-import { setTimeout as delay } from "node:timers/promises";
-import type { Container, Pod } from "@triarch/apimachinery";
+// Stops containers: preStop hook, SIGTERM, the grace period, SIGKILL.
+import type { Pod } from "@triarch/apimachinery";
 import type { ContainerRecord } from "@triarch/cri";
-import { runCheck } from "../probes/probe-check.ts";
-import { podReference, type PodContext } from "./container-starter.ts";
-import { running } from "./pod-plan.ts";
+import { runHook } from "../probes/probe-check.ts";
+import { allContainers, containerNamed } from "./pod-containers.ts";
+import { eventsOf, type PodContext } from "./pod-context.ts";
+import { running } from "./pod-history.ts";
 
-/** What a container gets after its hook used the grace period up. */
+/** What a container gets after its hook has used up the grace period. */
 const graceAfterHookSeconds = 2;
-/** For pods that nobody describes any more. */
-export const orphanGraceSeconds = 10;
 
-/** Level-based: what is stopped already is left, so it can be called again after a failure. */
-export async function killPod(
-  context: PodContext,
-  uid: string,
-  pod: Pod | undefined,
-  graceSeconds: number,
-): Promise<void> {
-  const record = await context.runtime.getPod(uid);
-  if (record === undefined) return;
-  const untilMs = context.clock.monotonicMs() + graceSeconds * 1000;
-  const podIp = record.sandboxes[0]?.ip ?? "";
-  const stop = (one: ContainerRecord): Promise<void> => stopContainer(context, { pod, record: one, podIp, untilMs });
-  const sidecarNames = (pod?.spec?.initContainers ?? [])
-    .filter((one) => one.restartPolicy === "Always")
-    .map((one) => one.name);
-  const alive = running(record.containers);
-  await Promise.all(alive.filter((one) => !sidecarNames.includes(one.name)).map(stop));
-  for (const name of sidecarNames.reverse()) {
-    await Promise.all(alive.filter((one) => one.name === name).map(stop));
-  }
-  for (const sandbox of record.sandboxes) await context.runtime.removeSandbox(sandbox.id);
+export interface StopRequest {
+  readonly pod: Pod;
+  readonly podIp: string;
+  /** The end of the grace period, in monotonic milliseconds. */
+  readonly deadlineMs: number;
+  /** The ids of containers whose preStop hook has begun. A repeated stop does not run it again. */
+  readonly hooked: Set<string>;
+  readonly signal: AbortSignal;
 }
 
-/** @param reason text of the Killing event */
+/** Stops the main containers, then the sidecars in reverse order, then removes the sandbox. Idempotent. */
+export async function killPod(context: PodContext, uid: string, request: StopRequest): Promise<void> {
+  const record = await context.runtime.getPod(uid);
+  const alive = running(record?.containers ?? []);
+  const sidecars = allContainers(request.pod)
+    .filter(({ role }) => role === "sidecar")
+    .flatMap(({ container }) => alive.filter(({ name }) => name === container.name));
+  const others = alive.filter((container) => !sidecars.includes(container));
+  // Every hook begins at once; only SIGTERM waits for the containers that depend on a sidecar.
+  let previous: Promise<unknown> = Promise.all(others.map((container) => stopContainer(context, request, container)));
+  for (const sidecar of sidecars.toReversed()) {
+    previous = stopContainer(context, request, sidecar, { after: previous });
+  }
+  await previous;
+  for (const sandbox of record?.sandboxes ?? []) await context.runtime.removeSandbox(sandbox.id);
+}
+
+/** When the signal aborts this stops waiting. The runtime still finishes a stop that has begun. */
 export async function stopContainer(
   context: PodContext,
-  options: {
-    readonly pod: Pod | undefined;
-    readonly record: ContainerRecord;
-    readonly podIp: string;
-    /** Monotonic milliseconds. */
-    readonly untilMs: number;
-    readonly reason?: string;
-  },
+  request: StopRequest,
+  record: ContainerRecord,
+  { reason = `Stopping container ${record.name}`, after }: { reason?: string; after?: Promise<unknown> } = {},
 ): Promise<void> {
-  const { pod, record, untilMs } = options;
-  const container = [...(pod?.spec?.containers ?? []), ...(pod?.spec?.initContainers ?? [])].find(
-    (one) => one.name === record.name,
-  );
-  if (pod !== undefined) {
-    const text = options.reason ?? `Stopping container ${record.name}`;
-    context.recorder.event(podReference(pod, record.name), "Normal", "Killing", text);
-  }
-  const leftMs = (): number => untilMs - context.clock.monotonicMs();
-  if (pod !== undefined && container?.lifecycle?.preStop !== undefined && leftMs() > 0) {
-    await preStop(context, { pod, container, record, podIp: options.podIp, timeoutMs: leftMs() });
-  }
-  const hooked = container?.lifecycle?.preStop !== undefined;
-  const graceSeconds = Math.max(hooked ? graceAfterHookSeconds : 0, Math.ceil(leftMs() / 1000));
-  await context.runtime.stopContainer(record.id, graceSeconds);
+  const { runtime, clock } = context;
+  const { pod, deadlineMs, signal } = request;
+  const container = containerNamed(pod, record.name)?.container;
+  if (container !== undefined) eventsOf(context, pod, record.name)("Normal", "Killing", reason);
+  await Promise.all([preStop(context, request, record), after]);
+  signal.throwIfAborted();
+  const leftSeconds = Math.ceil((deadlineMs - clock.monotonicMs()) / 1000);
+  const graceSeconds = Math.max(container?.lifecycle?.preStop === undefined ? 0 : graceAfterHookSeconds, leftSeconds);
+  await untilAborted(runtime.stopContainer(record.id, graceSeconds), signal);
 }
 
-async function preStop(
-  context: PodContext,
-  options: {
-    readonly pod: Pod;
-    readonly container: Container;
-    readonly record: ContainerRecord;
-    readonly podIp: string;
-    readonly timeoutMs: number;
-  },
-): Promise<void> {
-  const { container, timeoutMs } = options;
-  const hook = container.lifecycle?.preStop;
-  if (hook === undefined) return;
-  if (hook.sleep !== undefined) {
-    await delay(Math.min(timeoutMs, hook.sleep.seconds * 1000));
-    return;
-  }
-  const target = { container, containerId: options.record.id, podIp: options.podIp, runtime: context.runtime };
-  const result = await runCheck(hook, target, timeoutMs);
-  if (result.ok) return;
-  const about = podReference(options.pod, container.name);
-  context.recorder.event(about, "Warning", "FailedPreStopHook", `PreStopHook failed: ${result.failure}`);
+async function preStop(context: PodContext, request: StopRequest, { id, name }: ContainerRecord): Promise<void> {
+  const { pod, podIp, hooked, signal } = request;
+  const container = containerNamed(pod, name)?.container;
+  const hook = container?.lifecycle?.preStop;
+  const timeoutMs = request.deadlineMs - context.clock.monotonicMs();
+  if (container === undefined || hook === undefined || timeoutMs <= 0 || hooked.has(id)) return;
+  hooked.add(id);
+  const result = await runHook(hook, { container, containerId: id, podIp, runtime: context.runtime }, signal, timeoutMs);
+  if (result.ok || signal.aborted) return;
+  eventsOf(context, pod, name)("Warning", "FailedPreStopHook", `PreStopHook failed: ${result.failure}`);
+}
+
+async function untilAborted(work: Promise<void>, signal: AbortSignal): Promise<void> {
+  const aborted = Promise.withResolvers<never>();
+  const onAbort = (): void => aborted.reject(signal.reason);
+  signal.addEventListener("abort", onAbort, { once: true });
+  await Promise.race([work, aborted.promise]).finally(() => signal.removeEventListener("abort", onAbort));
 }

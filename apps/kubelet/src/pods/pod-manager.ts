@@ -1,121 +1,116 @@
-// All pods of the node: each change in the API or in the runtime goes to the worker of its pod. The runtime is also listed
-// as a whole now and then: missed changes are found, and what belongs to no pod of the API is taken away.
+// All pods of the node. Each change in the API, a manifest or the runtime goes to its pod's worker. A periodic relist finds
+// missed changes, and removes containers and files that belong to no pod.
 import { setTimeout as delay } from "node:timers/promises";
 import type { Pod } from "@triarch/apimachinery";
-import type { Informer } from "@triarch/informer";
-import type { Logger } from "@triarch/telemetry";
-import { ProbeManager } from "../probes/probe-manager.ts";
-import { podReference, type PodContext } from "./container-starter.ts";
+import { readCheckpoints, type Checkpoint } from "./checkpoint.ts";
+import { isStatic, uidOf, type PodFailure } from "./pod-containers.ts";
+import type { PodContext } from "./pod-context.ts";
 import { PodWorker } from "./pod-worker.ts";
-import type { StatusReporter } from "./status-reporter.ts";
+import { SerialTask } from "./serial-task.ts";
 
 const relistMs = 10_000;
-/** Longest wait for syncs under way; a grace period or a pull may take longer, and the next kubelet goes on with it. */
+/** The longest wait for calls in flight at shutdown. The next kubelet continues from what it finds. */
 const closeMs = 3_000;
-
-export interface PodManagerOptions {
-  readonly context: PodContext;
-  /** Of this node's pods only. */
-  readonly pods: Informer<Pod>;
-  readonly reporter: StatusReporter;
-  readonly logger: Logger;
-}
+const orphanGraceSeconds = 10;
 
 export class PodManager {
-  readonly #options: PodManagerOptions;
-  /** By pod uid. */
+  readonly #context: PodContext;
+  readonly #relists: SerialTask;
+  /** These three are keyed by pod uid. */
+  readonly #desired = new Map<string, Pod>();
   readonly #workers = new Map<string, PodWorker>();
   #fingerprints = new Map<string, string>();
-  #started = false;
+  #closed = false;
 
-  constructor(options: PodManagerOptions) {
-    this.#options = options;
-    options.pods.onChange((event) => {
-      if (!this.#started) return;
-      if (event.type === "deleted") return this.#remove(event.object);
-      // Deleted and made again between two looks.
-      if (event.type === "updated" && event.previous.metadata?.uid !== event.object.metadata?.uid) {
-        this.#remove(event.previous);
-      }
-      this.#update(event.object);
+  constructor(context: PodContext) {
+    this.#context = context;
+    this.#relists = new SerialTask(context.timers, async () => {
+      await this.#relist().catch((error: unknown) => context.logger.warn({ error: String(error) }, "relist failed"));
+      return relistMs;
     });
   }
 
-  get podCount(): number {
-    return this.#workers.size;
+  /** Takes over the pods of the previous kubelet. Call it before the first `update`. */
+  async start(signal: AbortSignal): Promise<void> {
+    const { runtime, directories } = this.#context;
+    runtime.subscribe((uid) => this.#workers.get(uid)?.runtimeChanged(), signal);
+    for (const checkpoint of directories === undefined ? [] : await readCheckpoints(directories)) {
+      this.#add(checkpoint.pod, checkpoint);
+    }
+    this.relist();
   }
 
-  /** Runs until the signal aborts; containers run on then. Needs a synced informer. */
-  async run(signal: AbortSignal): Promise<void> {
-    const { context, pods, logger } = this.#options;
-    this.#started = true;
-    for (const pod of pods.lister.list()) this.#update(pod);
-    context.runtime.subscribe((uid) => this.#workers.get(uid)?.wake(), signal);
-    while (!signal.aborted) {
-      await this.#relist().catch((error: unknown) => {
-        logger.warn({ error: String(error) }, "containers could not be listed");
-      });
-      await delay(relistMs, undefined, { signal }).catch(() => undefined);
-    }
-    const closed = Promise.all([...this.#workers.values()].map((worker) => worker.close()));
-    await Promise.race([closed, delay(closeMs)]);
+  /** Leaves the containers running. */
+  async close(): Promise<void> {
+    this.#closed = true;
+    const closed = Promise.all([this.#relists, ...this.#workers.values()].map((part) => part.close()));
+    await Promise.race([closed, delay(closeMs, undefined, { ref: false })]);
+  }
+
+  update(pod: Pod): void {
+    this.#desired.set(uidOf(pod), pod);
+    const worker = this.#workers.get(uidOf(pod));
+    if (worker === undefined) this.#add(pod);
+    else if (!worker.isGone) worker.update(pod);
+  }
+
+  remove(pod: Pod): void {
+    this.#desired.delete(uidOf(pod));
+    this.#workers.get(uidOf(pod))?.remove(pod);
+  }
+
+  evict(pod: Pod, failure: PodFailure): void {
+    this.#workers.get(uidOf(pod))?.terminate(failure, 0);
+  }
+
+  relist(): void {
+    this.#relists.request();
+  }
+
+  /** The pods with their current status, which may be ahead of the API's. */
+  pods(state?: PodWorker["state"]): readonly Pod[] {
+    return [...this.#workers.values()]
+      .filter((worker) => (state === undefined ? !worker.isGone : worker.state === state))
+      .map((worker) => worker.pod);
+  }
+
+  /** If a static pod and an API pod share a name, the API shows the latter. */
+  find(namespace: string, name: string): Pod | undefined {
+    const found = this.pods().filter(({ metadata }) => metadata?.namespace === namespace && metadata.name === name);
+    return found.find((pod) => !isStatic(pod)) ?? found[0];
+  }
+
+  #add(pod: Pod, checkpoint?: Checkpoint): PodWorker | undefined {
+    if (this.#closed) return undefined;
+    const uid = uidOf(pod);
+    const onRemoved = (): void => {
+      this.#workers.delete(uid);
+      // A static pod's manifest can come back, and so can a pod after a restore.
+      const again = this.#desired.get(uid);
+      if (again !== undefined) this.#add(again);
+    };
+    const worker = new PodWorker(this.#context, pod, { checkpoint, onRemoved });
+    this.#workers.set(uid, worker);
+    return worker;
   }
 
   async #relist(): Promise<void> {
-    const found = await this.#options.context.runtime.listPods();
-    const known = new Set(this.#options.pods.lister.list().map((pod) => pod.metadata?.uid));
-    for (const { pod, fingerprint } of found) {
-      if (!known.has(pod.uid) && !this.#workers.has(pod.uid)) {
-        this.#options.logger.info(
-          { pod: `${pod.namespace}/${pod.name}`, uid: pod.uid },
-          "containers of no pod: removed",
-        );
-        this.#worker(pod.uid).remove();
-      } else if (this.#fingerprints.get(pod.uid) !== fingerprint) {
-        this.#workers.get(pod.uid)?.wake();
-      }
-    }
-    for (const uid of this.#fingerprints.keys()) {
-      if (!found.some(({ pod }) => pod.uid === uid)) this.#workers.get(uid)?.wake();
-    }
+    const { runtime, directories, isSynced, logger } = this.#context;
+    const before = new Set(this.#workers.keys());
+    const found = await runtime.listPods();
+    const previous = this.#fingerprints;
     this.#fingerprints = new Map(found.map(({ pod, fingerprint }) => [pod.uid, fingerprint]));
-  }
-
-  #update(pod: Pod): void {
-    this.#worker(pod.metadata?.uid ?? "").update(pod);
-  }
-
-  #remove(pod: Pod): void {
-    this.#workers.get(pod.metadata?.uid ?? "")?.remove();
-  }
-
-  #worker(uid: string): PodWorker {
-    const known = this.#workers.get(uid);
-    if (known !== undefined) return known;
-    const { context, reporter, logger } = this.#options;
-    const worker = new PodWorker({
-      context,
-      uid,
-      reporter,
-      logger,
-      makeProbes: (changed, pod) =>
-        new ProbeManager({
-          changed,
-          failed(container, kind, failure) {
-            const about = pod();
-            if (about === undefined) return;
-            const name = `${kind[0]?.toUpperCase()}${kind.slice(1)}`;
-            context.recorder.event(
-              podReference(about, container.name),
-              "Warning",
-              "Unhealthy",
-              `${name} probe failed: ${failure}`,
-            );
-          },
-        }),
-      finished: () => this.#workers.delete(uid),
-    });
-    this.#workers.set(uid, worker);
-    return worker;
+    for (const [uid, worker] of this.#workers) {
+      if (previous.get(uid) !== this.#fingerprints.get(uid)) worker.runtimeChanged();
+    }
+    await runtime.collectGarbage();
+    if (!isSynced()) return;
+    for (const [uid, worker] of this.#workers) if (!this.#desired.has(uid) && !worker.isGone) worker.remove();
+    for (const uid of new Set([...this.#fingerprints.keys(), ...((await directories?.pods()) ?? [])])) {
+      if (this.#workers.has(uid) || before.has(uid)) continue;
+      const identity = found.find(({ pod }) => pod.uid === uid)?.pod ?? { uid };
+      logger.info(identity, "removing an orphaned pod");
+      this.#add({ metadata: { ...identity, deletionGracePeriodSeconds: orphanGraceSeconds } })?.remove();
+    }
   }
 }

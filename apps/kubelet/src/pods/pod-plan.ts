@@ -2,21 +2,25 @@
 // the same state gives the same actions, whatever happened before.
 import type { Container, Pod } from "@triarch/apimachinery";
 import type { ContainerRecord, Sandbox } from "@triarch/cri";
-
-export type ContainerRole = "init" | "sidecar" | "main";
+import { allContainers, restartsAfter, type PodContainer } from "./pod-containers.ts";
+import { newestByName, running, type KnownContainer } from "./pod-history.ts";
+import { resizeStep } from "./resize.ts";
 
 export type PodAction =
   | { readonly kind: "removeSandbox"; readonly id: string }
   | { readonly kind: "createSandbox"; readonly attempt: number }
+  | ({ readonly kind: "startContainer"; readonly attempt: number } & PodContainer)
+  | { readonly kind: "resizeContainer"; readonly container: Container; readonly id: string }
   | {
-      readonly kind: "startContainer";
-      readonly container: Container;
-      readonly role: ContainerRole;
-      readonly attempt: number;
+      readonly kind: "stopContainer";
+      readonly record: ContainerRecord;
+      readonly reason: string;
+      /** It starts again, even if its exit code and restart policy say otherwise. */
+      readonly replace?: boolean;
+      readonly graceSeconds?: number | undefined;
     }
-  | { readonly kind: "stopContainer"; readonly record: ContainerRecord; readonly reason: string }
   | { readonly kind: "removeContainer"; readonly id: string }
-  /** Nothing will run again: sidecars are stopped and the sandbox goes; exited containers stay for logs and status. */
+  /** Nothing will run again: the pod terminates. Exited containers stay for logs and status. */
   | { readonly kind: "tearDown" };
 
 export interface PodPlan {
@@ -29,138 +33,138 @@ export interface ProbeOutcome {
   /** The startup probe passed, or there is none. */
   readonly started: boolean;
   readonly ready: boolean;
-  /** A liveness or startup probe failed for good: the container has to be restarted. */
+  /** A liveness or startup probe reached its failure threshold: the container has to stop. */
   readonly failed?: string;
+  /** The failed probe's own grace period. */
+  readonly graceSeconds?: number | undefined;
 }
 
 export interface ObservedPod {
   /** Newest first. */
   readonly sandboxes: readonly Sandbox[];
   /** Newest first. */
-  readonly containers: readonly ContainerRecord[];
+  readonly containers: readonly KnownContainer[];
   probe(containerId: string): ProbeOutcome;
-  /** When this container may be started again; undefined: now. */
-  waitUntilMs(containerName: string): number | undefined;
+  /** When this container, or the sandbox, may be started or resized again; undefined: now. */
+  waitUntilMs(name: string): number | undefined;
 }
 
-/** Ended containers kept per name beside the newest, for `logs --previous`. */
+/** The sandbox's name in `waitUntilMs`. It is not a valid container name. */
+export const sandboxName = "POD";
+
+/** Exited containers that are kept for each name beside the newest, for `logs --previous`. */
 const keptPrevious = 1;
 
+interface Planning {
+  readonly pod: Pod;
+  readonly observed: ObservedPod;
+  readonly newest: ReadonlyMap<string, KnownContainer>;
+  readonly actions: PodAction[];
+  wakeAtMs?: number;
+}
+
 export function planPod(pod: Pod, observed: ObservedPod): PodPlan {
-  const [sandbox] = observed.sandboxes;
-  const outdated = observed.sandboxes.slice(1).map((one): PodAction => ({ kind: "removeSandbox", id: one.id }));
-  const steps = containerSteps(pod, observed, sandbox);
-  const actions: PodAction[] = [...outdated, ...surplusContainers(observed.containers)];
-  if (steps.kind === "done") {
-    if (observed.sandboxes.length > 0) actions.push({ kind: "tearDown" });
-    return { actions };
-  }
-  if (sandbox?.ready !== true) {
-    // Containers can't live on without their network namespace's owner.
-    for (const record of running(observed.containers)) {
-      actions.push({ kind: "stopContainer", record, reason: "Pod sandbox changed, it will be killed and re-created." });
-    }
-    if (sandbox !== undefined) actions.push({ kind: "removeSandbox", id: sandbox.id });
-    actions.push({ kind: "createSandbox", attempt: sandbox === undefined ? 0 : sandbox.attempt + 1 });
-    return { actions };
-  }
-  actions.push(...steps.actions);
-  return { actions, ...(steps.wakeAtMs === undefined ? {} : { wakeAtMs: steps.wakeAtMs }) };
-}
-
-type Steps = { readonly kind: "done" } | { readonly kind: "steps"; readonly actions: PodAction[]; wakeAtMs?: number };
-
-function containerSteps(pod: Pod, observed: ObservedPod, sandbox: Sandbox | undefined): Steps {
-  const policy = pod.spec?.restartPolicy ?? "Always";
-  const steps: Steps = { kind: "steps", actions: [] };
+  const [sandbox, ...outdated] = observed.sandboxes;
   const newest = newestByName(observed.containers);
-  const mains = pod.spec?.containers ?? [];
-  const inSandbox = (name: string): boolean => newest.get(name)?.sandboxId === sandbox?.id;
-  const mainsBegan = mains.some(({ name }) => newest.has(name) && inSandbox(name));
-  const mainsOver = mains.every(({ name }) => {
-    const record = newest.get(name);
-    return record?.state.kind === "exited" && !restarts(policy, record.state.exitCode);
-  });
-  if (mainsOver) return { kind: "done" };
+  if (isFinished(pod, newest, sandbox)) return { actions: [{ kind: "tearDown" }] };
+  const planning: Planning = { pod, observed, newest, actions: [] };
+  planning.actions.push(...outdated.map(({ id }): PodAction => ({ kind: "removeSandbox", id })));
+  planning.actions.push(...surplusContainers(observed.containers));
+  if (sandbox?.ready === true) planContainers(planning, sandbox);
+  else planSandbox(planning, sandbox);
+  const { actions, wakeAtMs } = planning;
+  return { actions, ...(wakeAtMs === undefined ? {} : { wakeAtMs }) };
+}
 
-  const start = (container: Container, role: ContainerRole): void => {
-    const record = newest.get(container.name);
-    if (record?.state.kind === "exited") {
-      const untilMs = observed.waitUntilMs(container.name);
-      if (untilMs !== undefined) return wake(steps, untilMs);
-    }
-    // A container that was created and never started gives its number to the one that replaces it.
-    const attempt = record === undefined ? 0 : record.state.kind === "created" ? record.attempt : record.attempt + 1;
-    if (record?.state.kind === "created") steps.actions.push({ kind: "removeContainer", id: record.id });
-    const untilMs = record === undefined ? observed.waitUntilMs(container.name) : undefined;
-    if (untilMs !== undefined) return wake(steps, untilMs);
-    steps.actions.push({ kind: "startContainer", container, role, attempt });
+/** Whether the container has exited and stays that way. */
+export function hasEnded(pod: Pod, entry: PodContainer, record: KnownContainer | undefined): boolean {
+  if (record?.state.kind !== "exited") return false;
+  return record.replacing !== true && !restartsAfter(pod, entry, record.state.exitCode);
+}
+
+function isFinished(pod: Pod, newest: ReadonlyMap<string, KnownContainer>, sandbox: Sandbox | undefined): boolean {
+  const { init = [], main = [] } = Object.groupBy(allContainers(pod), ({ role }) => role);
+  const ended = (entry: PodContainer): boolean => hasEnded(pod, entry, newest.get(entry.container.name));
+  const failed = ({ container }: PodContainer): boolean => {
+    const state = newest.get(container.name)?.state;
+    return state?.kind === "exited" && state.exitCode !== 0;
   };
+  if (main.every(ended) || init.some((entry) => ended(entry) && failed(entry))) return true;
+  // A new sandbox would repeat containers that must run only once.
+  const runsOnce = pod.spec?.restartPolicy === "Never" && main.every((entry) => !restartsAfter(pod, entry, 137));
+  return runsOnce && sandbox?.ready !== true && [...newest.values()].some(({ state }) => state.kind !== "created");
+}
 
-  for (const container of pod.spec?.initContainers ?? []) {
-    const sidecar = container.restartPolicy === "Always";
-    const record = newest.get(container.name);
-    const state = record?.state;
-    if (state?.kind === "running" && record !== undefined) {
-      const probe = observed.probe(record.id);
-      if (probe.failed !== undefined) steps.actions.push({ kind: "stopContainer", record, reason: probe.failed });
-      if (mainsBegan || (sidecar && probe.started)) continue;
-      return steps;
-    }
-    if (sidecar) {
-      start(container, "sidecar");
-      if (!mainsBegan) return steps;
-      continue;
-    }
-    if (mainsBegan) continue;
-    if (state?.kind === "exited" && inSandbox(container.name) && state.exitCode === 0) continue;
-    if (state?.kind === "exited" && state.exitCode !== 0 && policy === "Never") return { kind: "done" };
-    start(container, "init");
-    return steps;
+/** Containers cannot outlive the owner of their network namespace. */
+function planSandbox(planning: Planning, sandbox: Sandbox | undefined): void {
+  const { actions, observed } = planning;
+  for (const record of running(observed.containers)) {
+    actions.push({ kind: "stopContainer", record, reason: "Pod sandbox changed, it will be killed and re-created." });
   }
-  for (const container of mains) {
-    const record = newest.get(container.name);
-    if (record?.state.kind === "running") {
-      const reason = restartReason(container, record, observed.probe(record.id));
-      if (reason !== undefined) steps.actions.push({ kind: "stopContainer", record, reason });
-    } else if (record?.state.kind !== "exited" || restarts(policy, record.state.exitCode)) {
-      start(container, "main");
+  if (sandbox !== undefined) actions.push({ kind: "removeSandbox", id: sandbox.id });
+  if (isDue(planning, sandboxName)) actions.push({ kind: "createSandbox", attempt: (sandbox?.attempt ?? -1) + 1 });
+}
+
+function planContainers(planning: Planning, sandbox: Sandbox): void {
+  const { pod, newest, observed } = planning;
+  const entries = allContainers(pod);
+  const inSandbox = ({ container }: PodContainer): boolean => newest.get(container.name)?.sandboxId === sandbox.id;
+  const lastBegun = entries.findLastIndex((entry) => entry.role !== "ephemeral" && inSandbox(entry));
+  let blocked = false;
+  for (const [index, entry] of entries.entries()) {
+    const record = newest.get(entry.container.name);
+    if (record?.state.kind === "running") planRunning(planning, entry, record);
+    const isPassed = index < lastBegun;
+    if (entry.role === "init") {
+      // Every new sandbox runs the init containers again.
+      if (isPassed || (inSandbox(entry) && hasEnded(pod, entry, record))) continue;
+      if (!blocked) planStart(planning, entry, record);
+      blocked = true;
+    } else if (entry.role === "sidecar") {
+      if (!blocked) planStart(planning, entry, record);
+      blocked ||= !isPassed && !(record?.state.kind === "running" && observed.probe(record.id).started);
+    } else if ((!blocked || entry.role === "ephemeral") && !hasEnded(pod, entry, record)) {
+      planStart(planning, entry, record);
     }
   }
-  return steps;
 }
 
-/** Whether a container that ended with this code is started again. */
-export function restarts(policy: string, exitCode: number): boolean {
-  return policy === "Always" || (policy === "OnFailure" && exitCode !== 0);
+function planStart(planning: Planning, entry: PodContainer, record: KnownContainer | undefined): void {
+  if (record?.state.kind === "running" || !isDue(planning, entry.container.name)) return;
+  // A container that was created and never started gives its number to the one that replaces it.
+  const unused = record?.state.kind === "created" ? record : undefined;
+  if (unused !== undefined) planning.actions.push({ kind: "removeContainer", id: unused.id });
+  planning.actions.push({ kind: "startContainer", ...entry, attempt: unused?.attempt ?? (record?.attempt ?? -1) + 1 });
 }
 
-function restartReason(container: Container, record: ContainerRecord, probe: ProbeOutcome): string | undefined {
-  if (container.image !== undefined && container.image !== record.image) {
-    return `Container ${container.name} definition changed, will be restarted`;
+function planRunning(planning: Planning, entry: PodContainer, record: KnownContainer): void {
+  const { pod, actions, observed } = planning;
+  const { container, role } = entry;
+  const { failed, graceSeconds } = observed.probe(record.id);
+  const resize = resizeStep(container, record);
+  const replace = (change: string): unknown =>
+    actions.push({ kind: "stopContainer", record, reason: `Container ${container.name} ${change}`, replace: true });
+  if (role !== "init" && (container.image ?? record.image) !== record.image) {
+    replace("definition changed, will be restarted");
+  } else if (failed !== undefined) {
+    // A container that exits with 0 on SIGTERM has still failed.
+    actions.push({ kind: "stopContainer", record, reason: failed, graceSeconds, replace: restartsAfter(pod, entry, 137) });
+  } else if (resize === "restart") {
+    replace("resize requires restart");
+  } else if (resize === "update" && isDue(planning, container.name)) {
+    actions.push({ kind: "resizeContainer", container, id: record.id });
   }
-  return probe.failed;
 }
 
-export function newestByName(containers: readonly ContainerRecord[]): Map<string, ContainerRecord> {
-  const newest = new Map<string, ContainerRecord>();
-  for (const record of containers) if (!newest.has(record.name)) newest.set(record.name, record);
-  return newest;
+function isDue(planning: Planning, name: string): boolean {
+  const untilMs = planning.observed.waitUntilMs(name);
+  if (untilMs !== undefined) planning.wakeAtMs = Math.min(planning.wakeAtMs ?? Infinity, untilMs);
+  return untilMs === undefined;
 }
 
-export function running(containers: readonly ContainerRecord[]): readonly ContainerRecord[] {
-  return containers.filter((one) => one.state.kind === "running");
-}
-
-function surplusContainers(containers: readonly ContainerRecord[]): PodAction[] {
-  const seen = new Map<string, number>();
-  return containers.flatMap((record): PodAction[] => {
-    const count = seen.get(record.name) ?? 0;
-    seen.set(record.name, count + 1);
-    return count > keptPrevious && record.state.kind !== "running" ? [{ kind: "removeContainer", id: record.id }] : [];
-  });
-}
-
-function wake(steps: Extract<Steps, { kind: "steps" }>, atMs: number): void {
-  steps.wakeAtMs = Math.min(steps.wakeAtMs ?? Infinity, atMs);
+function surplusContainers(containers: readonly KnownContainer[]): PodAction[] {
+  return [...Map.groupBy(containers, ({ name }) => name).values()]
+    .flatMap((runs) => runs.slice(1 + keptPrevious))
+    .filter(({ state, missing }) => state.kind !== "running" && missing !== true)
+    .map(({ id }) => ({ kind: "removeContainer", id }));
 }

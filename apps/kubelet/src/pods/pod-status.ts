@@ -1,204 +1,158 @@
-// The status a pod has, computed from its spec and what runs. Pure. Phases, conditions, reasons and messages are those of
-// Kubernetes' kubelet, as clients (kubectl, controllers) look at them.
-import {
-  type Container,
-  type ContainerState,
-  type ContainerStatus,
-  type Pod,
-  type PodCondition,
-  type PodStatus,
-  timeText,
-} from "@triarch/apimachinery";
-import type { ContainerRecord, Sandbox } from "@triarch/cri";
-import { restarts, type ProbeOutcome } from "./pod-plan.ts";
+// A pod's status, computed from its spec and what runs. Pure. Phases, conditions, reasons and messages are those of
+// Kubernetes' kubelet, because clients and controllers depend on them.
+import { timeText, type ContainerStatus, type Pod, type PodCondition, type PodStatus } from "@triarch/apimachinery";
+import type { Sandbox } from "@triarch/cri";
+import { containerStatus, type ContainerStatusInput, type Waiting } from "./container-status.ts";
+import { allContainers, isTerminal, type PodContainer, type PodFailure } from "./pod-containers.ts";
+import { newestByName, running, type KnownContainer } from "./pod-history.ts";
+import { hasEnded } from "./pod-plan.ts";
+import { resizeStep } from "./resize.ts";
 
-export interface StatusInput {
-  readonly pod: Pod;
+export interface StatusInput extends ContainerStatusInput {
   readonly sandbox: Sandbox | undefined;
-  /** Newest first. */
-  readonly containers: readonly ContainerRecord[];
-  probe(containerId: string): ProbeOutcome;
-  /** Why a container that should run does not: image pull, configuration, back-off. */
-  readonly waiting: ReadonlyMap<string, { readonly reason: string; readonly message: string }>;
-  readonly scheme: string;
   readonly hostIp: string;
   readonly startedAtMs: number;
   readonly nowMs: number;
-  /** All containers were stopped for good (deletion, deadline): nothing restarts any more. */
-  readonly terminated: boolean;
-  /** The node gave the pod up: phase Failed with this reason. */
-  readonly failed?: { readonly reason: string; readonly message: string };
+  /** The node gave the pod up. Takes effect once the pod is terminated. */
+  readonly failed?: PodFailure | undefined;
+  /** Why the spec's resources are not allocated: Deferred or Infeasible. */
+  readonly resizePending?: Waiting | undefined;
+  /** Why the runtime has not applied the allocated resources. */
+  readonly resizeError?: string | undefined;
 }
+
+type Condition = Omit<PodCondition, "lastTransitionTime">;
+type Entry = PodContainer & { readonly status: ContainerStatus };
+
+/** Conditions that exist only while they are true. */
+export const resizeConditions = ["PodResizePending", "PodResizeInProgress"] as const;
 
 export function podStatus(input: StatusInput): PodStatus {
-  const { pod, sandbox } = input;
-  const initContainers = pod.spec?.initContainers ?? [];
-  const containers = pod.spec?.containers ?? [];
-  const initialized = initContainers.every((container) => initDone(container, input));
-  const idle = initialized ? "ContainerCreating" : "PodInitializing";
-  const initContainerStatuses = initContainers.map((one) => containerStatus(one, input, "PodInitializing", true));
-  const containerStatuses = containers.map((one) => containerStatus(one, input, idle, false));
-  const phase = podPhase(input, initContainerStatuses, containerStatuses);
-  const ip = sandbox?.ip ?? (phase === "Pending" ? undefined : pod.status?.podIP);
-  return {
-    ...(pod.metadata?.generation === undefined ? {} : { observedGeneration: pod.metadata.generation }),
-    phase,
-    ...(input.failed ?? {}),
-    conditions: conditions(input, phase, initialized, containerStatuses),
-    hostIP: input.hostIp,
-    hostIPs: [{ ip: input.hostIp }],
-    ...(ip === undefined ? {} : { podIP: ip, podIPs: [{ ip }] }),
-    startTime: timeText(input.startedAtMs),
-    ...(initContainers.length === 0 ? {} : { initContainerStatuses }),
-    containerStatuses,
-  };
-}
-
-function recordsOf(container: Container, input: StatusInput): readonly ContainerRecord[] {
-  return input.containers.filter((one) => one.name === container.name);
-}
-
-function initDone(container: Container, input: StatusInput): boolean {
-  const [record] = recordsOf(container, input);
-  if (record === undefined) return false;
-  if (container.restartPolicy === "Always") return record.state.kind === "running" && input.probe(record.id).started;
-  return record.state.kind === "exited" && record.state.exitCode === 0;
-}
-
-function containerStatus(container: Container, input: StatusInput, idle: string, init: boolean): ContainerStatus {
-  const [record, previous] = recordsOf(container, input);
-  const probe = record === undefined ? undefined : input.probe(record.id);
-  const isRunning = record?.state.kind === "running";
-  const now = record === undefined ? undefined : recordState(record, input.scheme);
-  const before = previous === undefined ? undefined : recordState(previous, input.scheme);
-  const waiting = waitingState(container, record, input, idle);
-  const state = waiting ?? now ?? { waiting: { reason: idle } };
-  const lastState = waiting !== undefined && now?.terminated !== undefined ? now : before;
-  const plainInit = init && container.restartPolicy !== "Always";
-  const succeeded = record?.state.kind === "exited" && record.state.exitCode === 0;
-  return {
-    name: container.name,
-    state,
-    lastState: lastState?.terminated === undefined ? {} : lastState,
-    ready: plainInit ? succeeded : isRunning && probe?.ready === true,
-    restartCount: record?.attempt ?? 0,
-    image: container.image ?? "",
-    imageID: record?.imageId ?? "",
-    ...(record === undefined ? {} : { containerID: `${input.scheme}://${record.id}` }),
-    started: isRunning && (plainInit || probe?.started === true),
-  };
-}
-
-function recordState(record: ContainerRecord, scheme: string): ContainerState | undefined {
-  const { state } = record;
-  if (state.kind === "created") return undefined;
-  if (state.kind === "running") return { running: { startedAt: timeText(state.startedAtMs) } };
-  return {
-    terminated: {
-      exitCode: state.exitCode,
-      reason: state.reason,
-      ...(state.message === undefined ? {} : { message: state.message }),
-      startedAt: timeText(state.startedAtMs),
-      finishedAt: timeText(state.finishedAtMs),
-      containerID: `${scheme}://${record.id}`,
-    },
-  };
-}
-
-/** A reason to wait hides the exit of the run before; that one becomes lastState. */
-function waitingState(
-  container: Container,
-  record: ContainerRecord | undefined,
-  input: StatusInput,
-  idle: string,
-): ContainerState | undefined {
-  if (input.terminated || input.failed !== undefined || record?.state.kind === "running") return undefined;
-  const waiting = input.waiting.get(container.name);
-  if (waiting !== undefined) return { waiting };
-  return record === undefined || record.state.kind === "created" ? { waiting: { reason: idle } } : undefined;
-}
-
-function podPhase(
-  input: StatusInput,
-  initStatuses: readonly ContainerStatus[],
-  statuses: readonly ContainerStatus[],
-): string {
-  const before = input.pod.status?.phase;
-  if (input.failed !== undefined || before === "Failed") return "Failed";
-  if (before === "Succeeded") return "Succeeded";
-  const policy = input.terminated ? "Never" : (input.pod.spec?.restartPolicy ?? "Always");
-  const initFailed = initStatuses.some(
-    (one, i) =>
-      (one.state?.terminated?.exitCode ?? 0) !== 0 &&
-      input.pod.spec?.initContainers?.[i]?.restartPolicy !== "Always" &&
-      policy === "Never",
-  );
-  if (initFailed) return "Failed";
-  const states = statuses.map((one) => ({ state: one.state, last: one.lastState }));
-  const exits = states.map(({ state, last }) => state?.terminated ?? (state?.waiting ? last?.terminated : undefined));
-  if (states.some(({ state }) => state?.running !== undefined)) return "Running";
-  if (exits.some((exit) => exit === undefined)) {
-    if (exits.some((exit) => exit !== undefined)) return input.terminated ? "Failed" : "Running";
-    return input.terminated && initStatuses.some((one) => one.containerID !== undefined) ? "Failed" : "Pending";
-  }
-  if (exits.some((exit) => exit !== undefined && restarts(policy, exit.exitCode))) return "Running";
-  return exits.every((exit) => exit?.exitCode === 0) ? "Succeeded" : "Failed";
-}
-
-function conditions(
-  input: StatusInput,
-  phase: string,
-  initialized: boolean,
-  statuses: readonly ContainerStatus[],
-): PodCondition[] {
   const { pod } = input;
-  const over = phase === "Succeeded" || phase === "Failed";
-  const completed = phase === "Succeeded" ? "PodCompleted" : phase === "Failed" ? "PodFailed" : undefined;
-  const names = statuses.filter((one) => !one.ready).map((one) => one.name);
-  const unready = {
-    status: "False",
-    reason: completed ?? "ContainersNotReady",
-    ...(over ? {} : { message: `containers with unready status: [${names.join(" ")}]` }),
-  };
-  const containersReady = names.length === 0 && !over ? { status: "True" } : unready;
-  const gates = (pod.spec?.readinessGates ?? []).filter(
-    (gate) => !pod.status?.conditions?.some((one) => one.type === gate.conditionType && one.status === "True"),
-  );
-  const gated = {
-    status: "False",
-    reason: "ReadinessGatesNotReady",
-    message: gates
-      .map(
-        (gate) =>
-          `corresponding condition of pod readiness gate "${gate.conditionType}" does not exist or is not True.`,
-      )
-      .join(" "),
-  };
-  const incomplete = (pod.spec?.initContainers ?? []).filter((one) => !initDone(one, input)).map((one) => one.name);
-  const ready = containersReady.status === "True" && gates.length > 0 ? gated : containersReady;
-  const notInitialized = {
-    status: "False",
-    reason: "ContainersNotInitialized",
-    message: `containers with incomplete status: [${incomplete.join(" ")}]`,
-  };
-  const facts: Omit<PodCondition, "lastTransitionTime">[] = [
+  const failed = input.terminated ? input.failed : undefined;
+  const generation = pod.metadata?.generation === undefined ? {} : { observedGeneration: pod.metadata.generation };
+  const common = { ...generation, ...failed, startTime: timeText(input.startedAtMs) };
+  // A rejected pod has no container statuses, so that kubectl shows the reason.
+  const isRejected = input.containers.length === 0 && pod.status?.containerStatuses === undefined;
+  if (isRejected && failed !== undefined) return { ...common, phase: "Failed" };
+
+  const newest = newestByName(input.containers);
+  const incomplete = incompleteInit(input, newest);
+  const entries = allContainers(pod).map((entry): Entry => {
+    return { ...entry, status: containerStatus(entry, input, incomplete.length === 0) };
+  });
+  const statuses = (...roles: string[]): ContainerStatus[] =>
+    entries.filter(({ role }) => roles.includes(role)).map(({ status }) => status);
+  const [init, ephemeral] = [statuses("init", "sidecar"), statuses("ephemeral")];
+  const phase = failed === undefined ? podPhase(input, entries, newest) : "Failed";
+  const conditions: Condition[] = [
     { type: "PodReadyToStartContainers", status: input.sandbox?.ready === true ? "True" : "False" },
-    {
-      type: "Initialized",
-      ...(initialized || phase === "Succeeded"
-        ? { status: "True", ...(phase === "Succeeded" ? { reason: "PodCompleted" } : {}) }
-        : notInitialized),
-    },
+    initializedCondition(phase, incomplete),
+    ...readyConditions(pod, phase, statuses("sidecar", "main")),
+    { type: "PodScheduled", status: "True" },
+    ...(isTerminal({ phase }) ? [] : resizeState(input, entries, newest)),
+    ...(input.failed?.reason === "Evicted"
+      ? [{ type: "DisruptionTarget", status: "True", reason: "TerminationByKubelet", message: input.failed.message }]
+      : []),
+  ];
+  return {
+    ...common,
+    phase,
+    conditions: conditions.map((condition) => withTransition({ ...condition, ...generation }, pod, input.nowMs)),
+    ...addresses(input),
+    ...(init.length === 0 ? {} : { initContainerStatuses: init }),
+    containerStatuses: statuses("main"),
+    ...(ephemeral.length === 0 ? {} : { ephemeralContainerStatuses: ephemeral }),
+  };
+}
+
+/** The pod's addresses; empty until its sandbox is ready. */
+export function podIpsOf(pod: Pod, sandbox: Sandbox | undefined, hostIp: string): readonly string[] {
+  if (pod.spec?.hostNetwork === true) return [hostIp];
+  return sandbox?.ips ?? (sandbox?.ip === undefined ? [] : [sandbox.ip]);
+}
+
+function addresses({ pod, sandbox, hostIp }: StatusInput): PodStatus {
+  const current = podIpsOf(pod, sandbox, hostIp).map((ip) => ({ ip }));
+  const podIPs = current.length > 0 ? current : (pod.status?.podIPs ?? []);
+  const podIP = podIPs[0]?.ip;
+  return { hostIP: hostIp, hostIPs: [{ ip: hostIp }], ...(podIP === undefined ? {} : { podIP, podIPs }) };
+}
+
+/** The names of the init containers that the pod is waiting for. A pod that was initialized stays so. */
+function incompleteInit(input: StatusInput, newest: ReadonlyMap<string, KnownContainer>): readonly string[] {
+  const entries = allContainers(input.pod);
+  if (entries.some(({ role, container }) => role === "main" && newest.has(container.name))) return [];
+  const isIncomplete = ({ container, role }: PodContainer): boolean => {
+    const { id = "", state } = newest.get(container.name) ?? {};
+    if (role === "sidecar") return state?.kind !== "running" || !input.probe(id).started;
+    return role === "init" && (state?.kind !== "exited" || state.exitCode !== 0);
+  };
+  return entries.filter(isIncomplete).map(({ container }) => container.name);
+}
+
+function podPhase(input: StatusInput, entries: readonly Entry[], newest: ReadonlyMap<string, KnownContainer>): string {
+  const { pod, terminated } = input;
+  if (isTerminal(pod.status)) return pod.status?.phase ?? "";
+  const mains = entries.filter(({ role }) => role === "main");
+  const succeeded = mains.every(({ status }) => status.state?.terminated?.exitCode === 0);
+  if (terminated) return succeeded ? "Succeeded" : "Failed";
+  const hasRun = ({ status }: Entry): boolean =>
+    status.state?.waiting === undefined || status.lastState?.terminated !== undefined;
+  if (!mains.every(hasRun)) return "Pending";
+  // The phase is final only when nothing runs, sidecars included.
+  const isOver = mains.every((entry) => hasEnded(pod, entry, newest.get(entry.container.name)));
+  if (!isOver || running(input.containers).length > 0) return "Running";
+  return succeeded ? "Succeeded" : "Failed";
+}
+
+function initializedCondition(phase: string, incomplete: readonly string[]): Condition {
+  const type = "Initialized";
+  if (phase === "Succeeded") return { type, status: "True", reason: "PodCompleted" };
+  if (incomplete.length === 0) return { type, status: "True" };
+  const message = `containers with incomplete status: [${incomplete.join(" ")}]`;
+  return { type, status: "False", reason: "ContainersNotInitialized", message };
+}
+
+function readyConditions(pod: Pod, phase: string, statuses: readonly ContainerStatus[]): Condition[] {
+  const both = (ready: Omit<Condition, "type">, containersReady = ready): Condition[] => [
     { type: "Ready", ...ready },
     { type: "ContainersReady", ...containersReady },
-    { type: "PodScheduled", status: "True" },
   ];
-  return facts.map((fact) => withTransition(fact, pod, input.nowMs));
+  if (isTerminal({ phase })) return both({ status: "False", reason: phase === "Failed" ? "PodFailed" : "PodCompleted" });
+  const unready = statuses.filter(({ ready }) => !ready).map(({ name }) => name);
+  if (unready.length > 0) {
+    const message = `containers with unready status: [${unready.join(" ")}]`;
+    return both({ status: "False", reason: "ContainersNotReady", message });
+  }
+  const closedGates = (pod.spec?.readinessGates ?? [])
+    .map(({ conditionType }) => conditionType)
+    .filter((gate) => !pod.status?.conditions?.some(({ type, status }) => type === gate && status === "True"))
+    .map((gate) => `corresponding condition of pod readiness gate "${gate}" does not exist or is not True.`);
+  if (closedGates.length === 0) return both({ status: "True" });
+  return both({ status: "False", reason: "ReadinessGatesNotReady", message: closedGates.join(" ") }, { status: "True" });
 }
 
-/** The time of the last change of `status` stays while it does. */
-function withTransition(fact: Omit<PodCondition, "lastTransitionTime">, pod: Pod, nowMs: number): PodCondition {
-  const known = pod.status?.conditions?.find((one) => one.type === fact.type);
-  const time = known?.status === fact.status ? known.lastTransitionTime : undefined;
-  return { ...fact, lastTransitionTime: time ?? timeText(nowMs) };
+function resizeState(
+  { resizePending, resizeError }: StatusInput,
+  entries: readonly Entry[],
+  newest: ReadonlyMap<string, KnownContainer>,
+): Condition[] {
+  const [pending, inProgress] = resizeConditions;
+  const isResizing = entries.some(({ container }) => {
+    const record = newest.get(container.name);
+    return record?.state.kind === "running" && resizeStep(container, record) !== undefined;
+  });
+  const error = resizeError === undefined ? {} : { reason: "Error", message: resizeError };
+  return [
+    ...(resizePending === undefined ? [] : [{ type: pending, status: "True", ...resizePending }]),
+    ...(isResizing ? [{ type: inProgress, status: "True", ...error }] : []),
+  ];
+}
+
+/** The time of the last transition stays while `status` does. */
+function withTransition(condition: Condition, pod: Pod, nowMs: number): PodCondition {
+  const known = pod.status?.conditions?.find(({ type }) => type === condition.type);
+  const time = known?.status === condition.status ? known.lastTransitionTime : undefined;
+  return { ...condition, lastTransitionTime: time ?? timeText(nowMs) };
 }

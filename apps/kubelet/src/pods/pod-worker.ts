@@ -1,344 +1,311 @@
-// One pod: observe what runs, plan, act, report; again whenever something changed. A worker never runs two syncs at a time;
-// what changes during one causes another. It ends when the pod is gone from the API and nothing of it is left here.
-import { parseTime, type Pod } from "@triarch/apimachinery";
+// One pod's life on the node.
+//
+//   admitting -> running -> terminating -> terminated -> removed
+//        \________________/^
+//
+// A sync observes the pod, reports its status and, if no operation is in flight, begins the next one. Operations (pulls,
+// starts, hooks, grace periods) run beside the syncs, so the status stays current, and leaving a state cancels them.
+import { parseTime, type Pod, type PodStatus } from "@triarch/apimachinery";
 import type { PodRecord } from "@triarch/cri";
-import type { Logger } from "@triarch/telemetry";
-import { ConfigError } from "../containers/config-source.ts";
-import type { ProbeManager } from "../probes/probe-manager.ts";
-import { podReference, startContainer, type PodContext, type Waiting } from "./container-starter.ts";
-import { noteCrashes } from "./crash-waits.ts";
-import { killPod, orphanGraceSeconds, stopContainer } from "./pod-killer.ts";
-import { newestByName, planPod, running, type ObservedPod, type PodAction } from "./pod-plan.ts";
-import { podStatus } from "./pod-status.ts";
-import { RestartBackoff } from "./restart-backoff.ts";
-import { sandboxConfig } from "./sandbox-config.ts";
-import type { StatusReporter } from "./status-reporter.ts";
+import { ProbeManager, type ProbedContainer } from "../probes/probe-manager.ts";
+import { checkpointWriter, type Checkpoint } from "./checkpoint.ts";
+import type { Waiting } from "./container-status.ts";
+import {
+  containerNamed,
+  graceSecondsOf,
+  isStatic,
+  isTerminal,
+  statusNamed,
+  uidOf,
+  type PodFailure,
+} from "./pod-containers.ts";
+import { eventsOf, type PodContext } from "./pod-context.ts";
+import { planPod } from "./pod-plan.ts";
+import { PodResources } from "./pod-resources.ts";
+import { PodRunner, type PodView } from "./pod-runner.ts";
+import { podIpsOf, podStatus } from "./pod-status.ts";
+import { beforeResize } from "./resize.ts";
+import { SerialTask } from "./serial-task.ts";
+import { VolumeRefresher } from "./volume-refresher.ts";
 
-/** Wait after a step that failed. */
+/** The delay after the runtime has failed. */
 const retryMs = 2_000;
-/** ConfigMaps and Secrets are read again for volumes this often, and everything is looked at. */
+/** Without any change, a running pod is synced this often. */
 const resyncMs = 60_000;
-const graceSecondsUsual = 30;
+const deferredResizeRetryMs = 5_000;
 
-export interface PodWorkerOptions {
-  readonly context: PodContext;
-  readonly uid: string;
-  readonly reporter: StatusReporter;
-  readonly logger: Logger;
-  makeProbes(changed: () => void, pod: () => Pod | undefined): ProbeManager;
-  /** Nothing is left to do: forget the worker. */
-  finished(): void;
-}
+type State =
+  | { readonly kind: "admitting" | "running" }
+  | { readonly kind: "terminating"; readonly failure: PodFailure | undefined; readonly deadlineMs: number }
+  | { readonly kind: "terminated"; readonly failure: PodFailure | undefined }
+  | { readonly kind: "removed" };
 
 export class PodWorker {
-  readonly #options: PodWorkerOptions;
+  readonly #context: PodContext;
+  readonly #resources: PodResources;
+  readonly #runner: PodRunner;
   readonly #probes: ProbeManager;
-  readonly #backoff: RestartBackoff;
-  readonly #imageBackoff: RestartBackoff;
-  readonly #waiting = new Map<string, Waiting>();
-  #pod: Pod | undefined;
-  #goneFromApi = false;
-  #dirty = false;
-  #closed = false;
-  #running: Promise<void> | undefined;
-  #timer: NodeJS.Timeout | undefined;
-  #startedAtMs: number | undefined;
-  #filesAtMs = 0;
-  /** The sandbox for which volumes were made. */
-  #filesOf: string | undefined;
-  #refreshed: Promise<void> | undefined;
-  /** Nothing is made before (monotonic): what failed leaves events in the runtime that wake us at once. */
+  readonly #refresher: VolumeRefresher;
+  readonly #syncs: SerialTask;
+  readonly #saveCheckpoint: ((checkpoint: Checkpoint) => Promise<void>) | undefined;
+  readonly #onRemoved: () => void;
+  #state: State = { kind: "admitting" };
+  #pod: Pod;
+  /** The status that was computed last. It is ahead of the API's. */
+  #status: PodStatus | undefined;
+  /** The pod no longer exists in the API, or its manifest is gone. */
+  #isGone = false;
+  /** Undefined when the runtime must be read again. */
+  #record: Promise<PodRecord | undefined> | undefined;
+  #operation: { readonly abort: AbortController; readonly done: Promise<void> } | undefined;
+  /** No operation begins before this monotonic time. */
   #heldUntilMs = 0;
+  #closed = false;
 
-  constructor(options: PodWorkerOptions) {
-    this.#options = options;
-    this.#backoff = new RestartBackoff(options.context.clock, 1);
-    this.#imageBackoff = new RestartBackoff(options.context.clock, 0);
-    this.#probes = options.makeProbes(
-      () => this.wake(),
-      () => this.#pod,
-    );
-  }
-
-  /** A new version from the API. */
-  update(pod: Pod): void {
-    const before = this.#pod?.metadata?.deletionGracePeriodSeconds;
-    const now = pod.metadata?.deletionGracePeriodSeconds;
+  constructor(context: PodContext, pod: Pod, options: { checkpoint?: Checkpoint | undefined; onRemoved: () => void }) {
+    const { clock, timers, directories } = context;
+    this.#context = context;
     this.#pod = pod;
-    if (before !== undefined && now !== undefined && now < before) void this.#hurry(now);
-    this.wake();
-  }
-
-  /** The API has no such pod (any more): what runs is ended and taken away. */
-  remove(): void {
-    this.#goneFromApi = true;
-    this.wake();
-  }
-
-  wake(): void {
-    this.#dirty = true;
-    if (this.#closed) return;
-    clearTimeout(this.#timer);
-    this.#running ??= this.#loop().finally(() => {
-      this.#running = undefined;
-      if (this.#dirty) this.wake();
+    this.#status = options.checkpoint?.pod.status;
+    this.#onRemoved = options.onRemoved;
+    this.#resources = new PodResources(context, options.checkpoint);
+    this.#runner = new PodRunner(context, this.#resources);
+    this.#saveCheckpoint = directories && checkpointWriter(directories);
+    this.#syncs = new SerialTask(timers, () => this.#sync().catch((error: unknown) => this.#failed(error)));
+    this.#refresher = new VolumeRefresher(context, this.#resources.volumes, () => this.#retryNow());
+    this.#probes = new ProbeManager({
+      clock,
+      timers,
+      changed: () => this.#syncs.request(),
+      failed: ({ name }, message) => eventsOf(context, this.#pod, name)("Warning", "Unhealthy", message),
     });
+    // A pod that an earlier kubelet admitted keeps its place ahead of new ones.
+    if (this.pod.status?.containerStatuses !== undefined && !isTerminal(this.pod.status)) {
+      context.admission.reserve(beforeResize(this.pod) ?? this.pod);
+      this.#state = { kind: "running" };
+    }
+    this.update(pod);
   }
 
-  /** Lets containers run on; resolves when the current sync is over. */
+  /** The newest spec with the newest status. Conditions come from the API, where others write them too. */
+  get pod(): Pod {
+    const pod = this.#context.reporter.newest(this.#pod);
+    if (this.#status === undefined) return pod;
+    const { conditions = this.#status.conditions ?? [], phase } = pod.status ?? {};
+    const final = phase !== undefined && isTerminal(pod.status) ? { phase } : {};
+    return { ...pod, status: { ...pod.status, ...this.#status, conditions, ...final } };
+  }
+
+  get state(): State["kind"] {
+    return this.#state.kind;
+  }
+
+  get isGone(): boolean {
+    return this.#isGone;
+  }
+
+  update(pod: Pod): void {
+    const inputsOf = ({ spec, metadata }: Pod) => JSON.stringify([spec, metadata?.labels, metadata?.annotations]);
+    if (inputsOf(pod) !== inputsOf(this.#pod)) this.#retryNow();
+    this.#pod = pod;
+    if (pod.metadata?.deletionTimestamp !== undefined || isTerminal(this.pod.status)) this.terminate();
+    this.#syncs.request();
+  }
+
+  /** The pod is gone: it terminates, and everything of it is removed. */
+  remove(lastVersion: Pod = this.#pod): void {
+    this.#isGone = true;
+    this.#context.admission.release(uidOf(lastVersion));
+    this.update(lastVersion);
+    this.terminate();
+  }
+
+  /** Something of this pod has changed in the runtime. */
+  runtimeChanged(): void {
+    this.#record = undefined;
+    this.#syncs.request();
+  }
+
+  /** Begins termination, or shortens its grace period. */
+  terminate(failure?: PodFailure, graceSeconds = graceSecondsOf(this.#pod)): void {
+    const state = this.#state;
+    const deadlineMs = this.#context.clock.monotonicMs() + Math.max(1, graceSeconds) * 1000;
+    if (state.kind === "terminated" || state.kind === "removed") return;
+    if (state.kind === "terminating" && state.deadlineMs <= deadlineMs) return;
+    const { reason, message = "" } = this.pod.status?.phase === "Failed" ? this.pod.status : {};
+    const earlier = state.kind === "terminating" ? state.failure : reason ? { reason, message } : undefined;
+    if (failure !== undefined) eventsOf(this.#context, this.#pod)("Warning", failure.reason, failure.message);
+    this.#state = { kind: "terminating", failure: earlier ?? failure, deadlineMs };
+    this.#probes.keepReadinessOnly();
+    this.#operation?.abort.abort();
+    this.#syncs.request();
+  }
+
+  /** Cancels the current operation and leaves the containers running. */
   async close(): Promise<void> {
     this.#closed = true;
-    clearTimeout(this.#timer);
+    this.#operation?.abort.abort();
+    await Promise.all([this.#syncs.close(), this.#refresher.close(), this.#operation?.done]);
     this.#probes.close();
-    await this.#running;
   }
 
-  async #loop(): Promise<void> {
-    while (this.#dirty && !this.#closed) {
-      this.#dirty = false;
-      let wakeMs: number | undefined;
-      try {
-        wakeMs = await this.#sync();
-      } catch (error) {
-        this.#options.logger.warn({ uid: this.#options.uid, ...this.#name(), error: String(error) }, "pod sync failed");
-        wakeMs = retryMs;
-      }
-      if (wakeMs === undefined || this.#closed) continue;
-      clearTimeout(this.#timer);
-      this.#timer = setTimeout(() => this.wake(), wakeMs);
-    }
-  }
-
-  /** @returns milliseconds until the next look; undefined when there is nothing to wait for */
+  /** @returns the delay until the next sync */
   async #sync(): Promise<number | undefined> {
-    const pod = this.#pod === undefined ? undefined : this.#options.reporter.newest(this.#pod);
-    if (this.#goneFromApi || pod === undefined) return this.#clear(pod);
-    if (pod.metadata?.deletionTimestamp !== undefined) return this.#terminate(pod, undefined);
-    const deadlineMs = this.#deadlineMs(pod);
-    const { context } = this.#options;
-    const failed = {
-      reason: "DeadlineExceeded",
-      message: "Pod was active on the node longer than the specified deadline",
-    };
-    const isOver = pod.status?.phase === "Succeeded" || pod.status?.phase === "Failed";
-    if (!isOver && deadlineMs !== undefined && context.clock.nowMs() >= deadlineMs) return this.#terminate(pod, failed);
-
-    const record = await context.runtime.getPod(this.#options.uid);
-    if (isOver) {
-      if ((record?.sandboxes.length ?? 0) > 0) await killPod(context, this.#options.uid, pod, grace(pod));
-      return undefined;
+    // An operation that ends during the observation makes it outdated. Its end causes another sync.
+    const operation = this.#operation;
+    const record = await (this.#record ??= this.#context.runtime.getPod(uidOf(this.#pod)));
+    if (this.#state.kind === "admitting") await this.#admit(record);
+    const { pod, resizePending } = this.#allocate();
+    const view = await this.#runner.view(pod, record);
+    const state = this.#state;
+    if (this.#operation !== operation || this.#closed || state.kind === "removed") return undefined;
+    if (state.kind === "terminated" && this.#isGone) {
+      return this.#begin(async () => {
+        await this.#runner.removeAll(view);
+        this.#state = { kind: "removed" };
+      });
     }
-    this.#observe(pod, record);
-    const observed = this.#observed(record);
-    const plan = planPod(pod, observed);
-    this.#report(pod, record);
-    const heldMs = this.#heldUntilMs - context.clock.monotonicMs();
-    const actions = plan.actions.filter((one) => heldMs <= 0 || !makes(one));
-    let failedStep = false;
-    for (const action of actions) {
-      const ok = await this.#perform(pod, record, action);
-      failedStep ||= !ok;
+    await this.#report(view, resizePending);
+    if (this.#operation !== operation || this.#state !== state) return undefined;
+    if (state.kind === "terminated") return undefined;
+    if (state.kind === "terminating") {
+      return this.#begin(async (signal) => {
+        await this.#refresher.close();
+        await this.#runner.terminate(view, state.deadlineMs, signal);
+        this.#state = { kind: "terminated", failure: state.failure };
+      });
     }
-    if (failedStep) this.#heldUntilMs = context.clock.monotonicMs() + retryMs;
-    if (actions.length > 0) {
-      const after = await context.runtime.getPod(this.#options.uid);
-      this.#observe(pod, after);
-      this.#report(pod, after);
-      if (!failedStep) this.#dirty = true;
-    } else {
-      this.#refreshed ??= this.#refreshFiles(pod, record).finally(() => (this.#refreshed = undefined));
+    return Math.min(this.#run(view), resizePending?.reason === "Deferred" ? deferredResizeRetryMs : resyncMs);
+  }
+
+  async #admit(record: PodRecord | undefined): Promise<void> {
+    const { admission } = this.#context;
+    const failure = record === undefined ? await admission.admit(this.pod) : void admission.reserve(this.pod);
+    if (this.#state.kind !== "admitting") admission.release(uidOf(this.#pod));
+    else if (failure === undefined) this.#state = { kind: "running" };
+    else this.terminate(failure);
+  }
+
+  /** The pod with the resources that the node grants it: those of its spec, unless a resize does not fit. */
+  #allocate(): { readonly pod: Pod; readonly resizePending?: Waiting | undefined } {
+    const { pod } = this;
+    const previous = beforeResize(pod);
+    if (previous === undefined) {
+      if (this.#state.kind === "running" && !isTerminal(pod.status)) this.#context.admission.reserve(pod);
+      return { pod };
     }
-    const untils = [plan.wakeAtMs, deadlineMs].filter((one) => one !== undefined);
-    const waitMs = Math.min(...untils) - context.clock.nowMs();
-    const againMs = failedStep ? retryMs : actions.length < plan.actions.length ? heldMs : resyncMs;
-    return Math.min(againMs, Math.max(0, waitMs));
+    if (this.#state.kind !== "running") return { pod: previous };
+    const resizePending = this.#context.admission.resize(pod);
+    return { pod: resizePending === undefined ? pod : previous, resizePending };
   }
 
-  #observe(pod: Pod, record: PodRecord | undefined): void {
-    const { clock, runtime } = this.#options.context;
-    this.#startedAtMs ??= parseTime(pod.status?.startTime ?? "") ?? clock.nowMs();
-    const containers = [...(pod.spec?.initContainers ?? []), ...(pod.spec?.containers ?? [])];
-    noteCrashes({
-      pod,
-      newest: newestByName(record?.containers ?? []),
-      backoff: this.#backoff,
-      waiting: this.#waiting,
-      tell: (name, message) =>
-        this.#options.context.recorder.event(podReference(pod, name), "Warning", "BackOff", message),
-    });
-    const podIp = record?.sandboxes[0]?.ip ?? "";
-    this.#probes.sync(
-      running(record?.containers ?? []).flatMap((one) => {
-        const container = containers.find(({ name }) => name === one.name);
-        return container === undefined ? [] : [{ container, containerId: one.id, podIp, runtime }];
-      }),
-    );
+  /** Plans a running pod. @returns the delay until the plan can change by itself */
+  #run(view: PodView): number {
+    const { clock, isSynced } = this.#context;
+    const { pod } = view;
+    const { waits } = this.#runner;
+    this.#refresher.update(pod);
+    const probe = (id: string) => this.#probes.outcome(id);
+    const plan = planPod(pod, { ...view, probe, waitUntilMs: (name) => waits.untilMs(name) });
+    const deadlineMs = startedAtMs(this.pod, clock.nowMs()) + (pod.spec?.activeDeadlineSeconds ?? Infinity) * 1000;
+    // Without word from the API the pod may have moved to another node, so it gets no new sandbox.
+    const mayCreate = isSynced() || isStatic(pod);
+    const actions = plan.actions.filter(({ kind }) => kind !== "createSandbox" || mayCreate);
+    let heldMs: number | undefined;
+    if (actions.some(({ kind }) => kind === "tearDown")) this.terminate();
+    else if (clock.nowMs() >= deadlineMs) this.terminate(deadlineExceeded);
+    else if (actions.length > 0) heldMs = this.#begin((signal) => this.#runner.perform(view, actions, signal));
+    return Math.max(0, Math.min(heldMs ?? Infinity, Math.min(plan.wakeAtMs ?? Infinity, deadlineMs) - clock.nowMs()));
   }
 
-  #observed(record: PodRecord | undefined): ObservedPod {
-    return {
-      sandboxes: record?.sandboxes ?? [],
-      containers: record?.containers ?? [],
-      probe: (id) => this.#probes.outcome(id),
-      waitUntilMs: (name) => this.#backoff.waitUntilMs(name),
-    };
-  }
-
-  /** @returns false when it has to be tried again later */
-  async #perform(pod: Pod, record: PodRecord | undefined, action: PodAction): Promise<boolean> {
-    const { context, uid } = this.#options;
-    switch (action.kind) {
-      case "removeSandbox":
-        await context.runtime.removeSandbox(action.id);
-        return true;
-      case "removeContainer":
-        await context.runtime.removeContainer(action.id);
-        return true;
-      case "tearDown":
-        await killPod(context, uid, pod, grace(pod));
-        return true;
-      case "stopContainer": {
-        const untilMs = context.clock.monotonicMs() + grace(pod) * 1000;
-        const podIp = record?.sandboxes[0]?.ip ?? "";
-        await stopContainer(context, { pod, record: action.record, podIp, untilMs, reason: action.reason });
-        return true;
-      }
-      case "createSandbox":
-        return this.#createSandbox(pod, action.attempt);
-      case "startContainer": {
-        const [sandbox] = record?.sandboxes ?? [];
-        if (sandbox === undefined) return false;
-        // Once per sandbox: a restart must not need the API. Changes come by `#refreshFiles`.
-        if (this.#filesOf !== sandbox.id) {
-          const podIp = sandbox.ip ?? "";
-          const adopted = await context.files?.isPrepared(pod, podIp);
-          if (adopted !== true && !(await this.#prepareFiles(pod, podIp))) return false;
-          this.#filesOf = sandbox.id;
-        }
-        const { container, attempt } = action;
-        const imageBackoff = this.#imageBackoff;
-        const waiting = await startContainer(context, { pod, container, attempt, sandbox, imageBackoff });
-        if (waiting !== undefined) this.#waiting.set(container.name, waiting);
-        else this.#waiting.delete(container.name);
-        return waiting === undefined;
-      }
-    }
-  }
-
-  async #createSandbox(pod: Pod, attempt: number): Promise<boolean> {
-    const { context } = this.#options;
-    try {
-      await context.runtime.createSandbox(sandboxConfig(pod, attempt));
-      return true;
-    } catch (error) {
-      const text = `Failed to create pod sandbox: ${error instanceof Error ? error.message : String(error)}`;
-      context.recorder.event(podReference(pod), "Warning", "FailedCreatePodSandBox", text);
-      this.#options.logger.warn({ ...this.#name(), error: String(error) }, "pod sandbox was not created");
-      return false;
-    }
-  }
-
-  async #prepareFiles(pod: Pod, podIp: string): Promise<boolean> {
-    const { context } = this.#options;
-    try {
-      await context.files?.prepare(pod, podIp);
-      this.#filesAtMs = context.clock.monotonicMs();
-      return true;
-    } catch (error) {
-      if (!(error instanceof ConfigError)) throw error;
-      context.recorder.event(podReference(pod), "Warning", "FailedMount", `MountVolume.SetUp failed: ${error.message}`);
-      return false;
-    }
-  }
-
-  /** Volumes of running pods follow their ConfigMaps and Secrets; beside the syncs, which don't wait for the API. */
-  async #refreshFiles(pod: Pod, record: PodRecord | undefined): Promise<void> {
-    const { clock } = this.#options.context;
-    if (clock.monotonicMs() - this.#filesAtMs < resyncMs) return;
-    if (running(record?.containers ?? []).length === 0) return;
-    try {
-      await this.#prepareFiles(pod, record?.sandboxes[0]?.ip ?? "");
-    } catch (error) {
-      this.#options.logger.warn({ ...this.#name(), error: String(error) }, "volumes were not brought up to date");
-    }
-  }
-
-  /** Ends the pod for good; once nothing runs the status is final, and a deleted pod may leave the API. */
-  async #terminate(pod: Pod, failed: { reason: string; message: string } | undefined): Promise<number> {
-    const { context, uid } = this.#options;
-    this.#probes.close();
-    await killPod(context, uid, pod, pod.metadata?.deletionGracePeriodSeconds ?? grace(pod));
-    const record = await context.runtime.getPod(uid);
-    this.#startedAtMs ??= parseTime(pod.status?.startTime ?? "") ?? context.clock.nowMs();
-    this.#report(this.#pod ?? pod, record, { terminated: true, ...(failed === undefined ? {} : { failed }) });
-    return resyncMs;
-  }
-
-  #report(
-    pod: Pod,
-    record: PodRecord | undefined,
-    end: { readonly terminated: boolean; readonly failed?: { reason: string; message: string } } = {
-      terminated: false,
-    },
-  ): void {
-    const { context, reporter } = this.#options;
-    const status = podStatus({
-      pod: reporter.newest(pod),
-      sandbox: record?.sandboxes[0],
-      containers: record?.containers ?? [],
-      probe: (id) => this.#probes.outcome(id),
-      waiting: this.#waiting,
-      scheme: context.runtime.scheme,
-      hostIp: context.node.hostIp,
-      startedAtMs: this.#startedAtMs ?? context.clock.nowMs(),
-      nowMs: context.clock.nowMs(),
-      ...end,
-    });
-    reporter.report(pod, status, end.terminated && end.failed === undefined);
-  }
-
-  async #clear(pod: Pod | undefined): Promise<undefined> {
-    const { context, uid, reporter } = this.#options;
-    this.#probes.close();
-    const seconds = pod === undefined ? orphanGraceSeconds : (pod.metadata?.deletionGracePeriodSeconds ?? grace(pod));
-    await killPod(context, uid, pod, seconds);
-    const record = await context.runtime.getPod(uid);
-    for (const container of record?.containers ?? []) await context.runtime.removeContainer(container.id);
-    await this.#refreshed;
-    await context.files?.remove(uid);
-    reporter.forget(uid);
-    this.#closed = true;
-    this.#options.finished();
+  /** Begins an operation unless one is in flight. @returns the delay if it must wait after a failure */
+  #begin(work: (signal: AbortSignal) => Promise<void>): number | undefined {
+    const { clock } = this.#context;
+    if (this.#operation !== undefined || this.#closed) return undefined;
+    const heldMs = this.#heldUntilMs - clock.monotonicMs();
+    if (heldMs > 0) return heldMs;
+    const abort = new AbortController();
+    const done = work(abort.signal)
+      .catch((error: unknown) => {
+        if (!abort.signal.aborted) this.#heldUntilMs = clock.monotonicMs() + this.#failed(error);
+      })
+      .finally(() => {
+        this.#operation = undefined;
+        if (this.#state.kind !== "removed") return this.runtimeChanged();
+        this.#context.reporter.forget(uidOf(this.#pod));
+        void this.close();
+        this.#onRemoved();
+      });
+    this.#operation = { abort, done };
     return undefined;
   }
 
-  /** A second deletion with a shorter grace period cuts the first one short. */
-  async #hurry(graceSeconds: number): Promise<void> {
-    const { context, uid, logger } = this.#options;
-    try {
-      const record = await context.runtime.getPod(uid);
-      const alive = running(record?.containers ?? []);
-      await Promise.all(alive.map((one) => context.runtime.stopContainer(one.id, graceSeconds)));
-    } catch (error) {
-      logger.warn({ ...this.#name(), error: String(error) }, "a shorter grace period could not be applied");
+  async #report(view: PodView, resizePending: Waiting | undefined): Promise<void> {
+    const { runtime, clock, node, reporter, admission } = this.#context;
+    const { pod, containers, sandboxes } = view;
+    const { waits, resizeError } = this.#runner;
+    const state = this.#state;
+    const { recursiveReadOnly } = await runtime.features();
+    if (state.kind === "running") {
+      waits.noteExits(pod, containers, (name, text) => eventsOf(this.#context, pod, name)("Warning", "BackOff", text));
     }
+    this.#probes.sync(probeTargets(this.#context, view));
+    // A pod that was rejected before it started has only its final status.
+    if (state.kind === "terminating" && pod.status?.containerStatuses === undefined) return;
+    const status = podStatus({
+      pod,
+      containers,
+      sandbox: sandboxes[0],
+      probe: (id) => this.#probes.outcome(id),
+      waiting: waits.reasons,
+      scheme: runtime.scheme,
+      recursiveReadOnly,
+      hostIp: node.hostIp,
+      startedAtMs: startedAtMs(pod, clock.nowMs()),
+      nowMs: clock.nowMs(),
+      terminated: state.kind === "terminated",
+      failed: "failure" in state ? state.failure : undefined,
+      resizePending,
+      resizeError,
+    });
+    this.#status = status;
+    // Released first: the scheduler reuses the capacity as soon as it sees the final status.
+    if (isTerminal(status)) admission.release(uidOf(pod));
+    await this.#saveCheckpoint?.(this.#resources.checkpoint(this.pod));
+    const isDeleted = state.kind === "terminated" && pod.metadata?.deletionTimestamp !== undefined;
+    if (!this.#isGone) reporter.report(this.#pod, status, isDeleted);
   }
 
-  #deadlineMs(pod: Pod): number | undefined {
-    const seconds = pod.spec?.activeDeadlineSeconds;
-    const startedAtMs = this.#startedAtMs ?? parseTime(pod.status?.startTime ?? "");
-    return seconds === undefined || startedAtMs === undefined ? undefined : startedAtMs + seconds * 1000;
+  #retryNow(): void {
+    this.#runner.waits.retryNow();
+    this.#syncs.request();
   }
 
-  #name(): { readonly pod: string } {
-    return { pod: `${this.#pod?.metadata?.namespace}/${this.#pod?.metadata?.name}` };
+  /** @returns the delay before the next attempt */
+  #failed(error: unknown): number {
+    const { namespace, name } = this.#pod.metadata ?? {};
+    this.#context.logger.warn({ pod: `${namespace}/${name}`, error: String(error) }, "pod sync failed");
+    this.#record = undefined;
+    return retryMs;
   }
 }
 
-function makes(action: PodAction): boolean {
-  return action.kind === "createSandbox" || action.kind === "startContainer";
+const deadlineExceeded: PodFailure = {
+  reason: "DeadlineExceeded",
+  message: "Pod was active on the node longer than the specified deadline",
+};
+
+function startedAtMs(pod: Pod, nowMs: number): number {
+  return parseTime(pod.status?.startTime ?? "") ?? nowMs;
 }
 
-function grace(pod: Pod): number {
-  return pod.spec?.terminationGracePeriodSeconds ?? graceSecondsUsual;
+function probeTargets({ runtime, node }: PodContext, { pod, sandboxes, containers }: PodView): ProbedContainer[] {
+  const [podIp = ""] = podIpsOf(pod, sandboxes[0], node.hostIp);
+  return containers.flatMap(({ id, name, state }) => {
+    const container = containerNamed(pod, name)?.container;
+    if (state.kind !== "running" || container === undefined) return [];
+    const status = statusNamed(pod, name);
+    const { started = false, ready = false } = status?.containerID === `${runtime.scheme}://${id}` ? status : {};
+    return [{ container, containerId: id, podIp, runtime, startedAtMs: state.startedAtMs, reported: { started, ready } }];
+  });
 }

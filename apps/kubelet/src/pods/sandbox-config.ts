@@ -1,27 +1,46 @@
-// What the runtime is told about a pod's sandbox. Pure.
+// The runtime's configuration of a pod's sandbox. Pure.
 import type { Pod } from "@triarch/apimachinery";
-import type { PortMapping, SandboxConfig } from "@triarch/cri";
-import { podHostname } from "../volumes/pod-files.ts";
+import type { PodIdentity, PortMapping, SandboxConfig } from "@triarch/cri";
+import { podHostname } from "../volumes/network-files.ts";
+import { allContainers } from "./pod-containers.ts";
 
-export function sandboxConfig(pod: Pod, attempt: number): SandboxConfig {
+export function sandboxConfig(
+  pod: Pod,
+  node: { attempt: number; nodeName: string; domain: string; runtimeHandler: string | undefined },
+): SandboxConfig {
   const { metadata, spec } = pod;
+  const hostNetwork = spec?.hostNetwork === true;
   return {
-    pod: { uid: metadata?.uid ?? "", namespace: metadata?.namespace ?? "", name: metadata?.name ?? "" },
-    attempt,
-    hostname: podHostname(pod),
-    hostNetwork: spec?.hostNetwork === true,
+    pod: podIdentity(pod),
+    attempt: node.attempt,
+    hostname: hostNetwork ? node.nodeName.slice(0, 63) : podHostname(pod, node.domain),
+    hostNetwork,
     hostPid: spec?.hostPID === true,
-    portMappings: portMappings(pod),
-    sysctls: Object.fromEntries((spec?.securityContext?.sysctls ?? []).map(({ name, value }) => [name, value])),
+    hostIpc: spec?.hostIPC === true,
+    sharePid: spec?.shareProcessNamespace === true,
+    runtimeHandler: node.runtimeHandler,
+    annotations: metadata?.annotations,
+    portMappings: hostPorts(pod),
+    sysctls: Object.fromEntries((spec?.securityContext?.sysctls ?? []).map(({ name, value }) => [dotted(name), value])),
   };
 }
 
-function portMappings(pod: Pod): readonly PortMapping[] {
-  return (pod.spec?.containers ?? []).flatMap(({ ports }) =>
-    (ports ?? []).flatMap(({ hostPort = 0, containerPort, protocol = "TCP", hostIP }): PortMapping[] => {
+export function podIdentity({ metadata }: Pod): PodIdentity {
+  return { uid: metadata?.uid ?? "", namespace: metadata?.namespace ?? "", name: metadata?.name ?? "" };
+}
+
+export function hostPorts(pod: Pod): readonly PortMapping[] {
+  return allContainers(pod)
+    .filter(({ role }) => role === "main" || role === "sidecar")
+    .flatMap(({ container }) => container.ports ?? [])
+    .flatMap(({ hostPort = 0, containerPort, protocol = "TCP", hostIP = "" }): PortMapping[] => {
       if (hostPort === 0) return [];
       const mapping = { hostPort, containerPort, protocol: protocol.toLowerCase() as PortMapping["protocol"] };
-      return [hostIP === undefined ? mapping : { ...mapping, hostIp: hostIP }];
-    }),
-  );
+      return [hostIP === "" ? mapping : { ...mapping, hostIp: hostIP }];
+    });
+}
+
+/** In a sysctl name whose first separator is a slash, slashes and dots trade places. */
+export function dotted(name: string): string {
+  return /^[^.]*\//.test(name) ? name.replaceAll(/[./]/g, (separator) => (separator === "." ? "/" : ".")) : name;
 }

@@ -1,9 +1,11 @@
-// Sends pod status to the API. Apart from the workers, so that pods are cared for while the API is away: only the newest
-// status per pod waits, at most one request per pod is under way, and what did not change is not sent.
+// Sends pod status to the API, apart from the workers, so that pods are looked after while the API is unreachable. Only
+// the newest status of each pod waits, one request for each pod is in flight, and an unchanged status is not sent.
 import { deepEqual, type JsonObject, type Pod, type PodStatus } from "@triarch/apimachinery";
 import { ApiError, resourceRefs, type KubeClient } from "@triarch/client";
 import { createWorkQueue, type WorkQueue } from "@triarch/informer";
 import type { Logger } from "@triarch/telemetry";
+import { isStatic, uidOf } from "./pod-containers.ts";
+import { resizeConditions } from "./pod-status.ts";
 
 interface Report {
   readonly pod: Pod;
@@ -12,112 +14,123 @@ interface Report {
   readonly thenDelete: boolean;
 }
 
-/** Requests under way at once. */
-const parallelMax = 8;
+const inFlightMax = 8;
+
+export interface StatusReporterOptions {
+  readonly client: KubeClient;
+  readonly logger: Logger;
+  /** The API object that shows a static pod. */
+  readonly mirrorOf: (pod: Pod) => Pod | undefined;
+}
 
 export class StatusReporter {
-  readonly #client: KubeClient;
-  readonly #logger: Logger;
+  readonly #options: StatusReporterOptions;
   readonly #queue: WorkQueue = createWorkQueue();
   /** By uid; bounded by the pods of the node. */
-  readonly #newest = new Map<string, Report>();
-  /** The answers to our own patches: newer than the informer for a moment. */
-  readonly #answers = new Map<string, Pod>();
+  readonly #reports = new Map<string, Report>();
+  /** The responses to our own patches, which are newer than the informer for a moment. */
+  readonly #responses = new Map<string, Pod>();
 
-  constructor(options: { readonly client: KubeClient; readonly logger: Logger }) {
-    this.#client = options.client;
-    this.#logger = options.logger;
+  constructor(options: StatusReporterOptions) {
+    this.#options = options;
   }
 
-  /** The newest version of this pod that is known: the given one, or the answer to our last patch. */
+  /** The pod with the newest status that the API is known to hold. A static pod takes only its mirror's conditions. */
   newest(pod: Pod): Pod {
-    const answer = this.#answers.get(pod.metadata?.uid ?? "");
-    return answer !== undefined && version(answer) > version(pod)
-      ? { ...pod, ...(answer.status && { status: answer.status }) }
-      : pod;
+    const { status = {} } = this.#stored(pod) ?? {};
+    return { ...pod, status: isStatic(pod) ? (status.conditions ? { conditions: status.conditions } : {}) : status };
   }
 
   report(pod: Pod, status: PodStatus, thenDelete = false): void {
-    const uid = pod.metadata?.uid ?? "";
-    if (!thenDelete && sameStatus(this.newest(pod).status, status)) {
-      this.#newest.delete(uid);
-      return;
-    }
-    this.#newest.set(uid, { pod, status, thenDelete });
-    this.#queue.add(uid);
+    this.#reports.set(uidOf(pod), { pod, status, thenDelete });
+    this.#queue.add(uidOf(pod));
   }
 
   forget(uid: string): void {
-    this.#newest.delete(uid);
-    this.#answers.delete(uid);
+    this.#reports.delete(uid);
+    this.#responses.delete(uid);
   }
 
   async run(signal: AbortSignal): Promise<void> {
+    if (signal.aborted) return;
     signal.addEventListener("abort", () => this.#queue.shutDown(), { once: true });
-    const one = async (): Promise<void> => {
+    const work = async (): Promise<void> => {
       for (let uid = await this.#queue.next(); uid !== undefined; uid = await this.#queue.next()) {
         await this.#send(uid);
         this.#queue.done(uid);
       }
     };
-    await Promise.all(Array.from({ length: parallelMax }, one));
+    await Promise.all(Array.from({ length: inFlightMax }, work));
+  }
+
+  #stored(pod: Pod): Pod | undefined {
+    const known = isStatic(pod) ? this.#options.mirrorOf(pod) : pod;
+    const response = this.#responses.get(uidOf(pod));
+    return known !== undefined && response !== undefined && version(response) > version(known) ? response : known;
   }
 
   async #send(uid: string): Promise<void> {
-    const report = this.#newest.get(uid);
-    if (report === undefined) return;
-    const { pod, status, thenDelete } = report;
-    const key = { namespace: pod.metadata?.namespace ?? "", name: pod.metadata?.name ?? "" };
+    const { client, logger } = this.#options;
+    const report = this.#reports.get(uid);
+    const stored = report && this.#stored(report.pod);
+    if (report === undefined || stored === undefined) return;
+    const { status, thenDelete } = report;
+    const key = { namespace: stored.metadata?.namespace ?? "", name: stored.metadata?.name ?? "" };
     try {
-      if (!sameStatus(this.newest(pod).status, status)) {
-        const patch = { metadata: { uid }, status: statusPatch(status) };
-        const answer = await this.#client.patch<Pod>(resourceRefs.pods, key, patch, {
-          type: "strategic",
-          subresource: "status",
-        });
-        if (answer.metadata?.uid === uid && this.#newest.has(uid)) this.#answers.set(uid, answer);
+      if (!sameStatus(stored.status, status)) {
+        const patch = { metadata: { uid: uidOf(stored) }, status: statusPatch(stored.status, status) };
+        const options = { type: "strategic", subresource: "status" } as const;
+        const response = await client.patch<Pod>(resourceRefs.pods, key, patch, options);
+        if (this.#reports.has(uid)) this.#responses.set(uid, response);
       }
-      if (thenDelete) {
-        await this.#client.delete(resourceRefs.pods, key, { gracePeriodSeconds: 0, preconditions: { uid } });
+      const { deletionGracePeriodSeconds, finalizers = [] } = stored.metadata ?? {};
+      const awaitsFinalizers = deletionGracePeriodSeconds === 0 && finalizers.length > 0;
+      if (thenDelete && !awaitsFinalizers) {
+        await client.delete(resourceRefs.pods, key, { gracePeriodSeconds: 0, preconditions: { uid } });
       }
       this.#queue.forget(uid);
-      if (this.#newest.get(uid) === report) this.#newest.delete(uid);
     } catch (error) {
-      // Not found or another uid: this pod is gone, the informer will say so.
-      if (error instanceof ApiError && (error.code === 404 || error.code === 409)) {
-        this.#newest.delete(uid);
-        this.#logger.debug({ pod: key, error: error.message }, "pod status was not taken");
-        return;
-      }
-      this.#logger.warn({ pod: key, error: String(error) }, "pod status was not sent, will try again");
+      // The pod is gone or has been replaced, which the informer will report.
+      if (error instanceof ApiError && (error.code === 404 || error.code === 409)) return this.#queue.forget(uid);
+      logger.warn({ pod: key, error: String(error) }, "failed to update pod status, retrying");
       this.#queue.addRateLimited(uid);
     }
   }
 }
 
-/** Lists that the API merges by key are replaced where we own all of it. */
-function statusPatch(status: PodStatus): object {
-  const { podIPs, hostIPs, ...rest } = status;
+/** A strategic merge patch keeps what it does not mention, so whatever must go is removed explicitly. */
+function statusPatch(present: PodStatus | undefined, status: PodStatus): object {
+  const { podIPs, conditions = [] } = status;
   return {
-    ...rest,
+    ...status,
     ...(podIPs === undefined ? {} : { podIPs: [...podIPs, { $patch: "replace" }] }),
-    ...(hostIPs === undefined ? {} : { hostIPs }),
+    conditions: [
+      ...conditions.map((condition) => ({ reason: null, message: null, ...condition })),
+      ...endedConditions(present, status).map((type) => ({ type, $patch: "delete" })),
+    ],
   };
 }
 
-/** Every field that we would set has this value already; conditions of others don't count. */
+function endedConditions(present: PodStatus | undefined, wanted: PodStatus): readonly string[] {
+  const has = (status: PodStatus | undefined, type: string): boolean =>
+    status?.conditions?.some((condition) => condition.type === type) === true;
+  return resizeConditions.filter((type) => has(present, type) && !has(wanted, type));
+}
+
+/** Whether every field that the kubelet sets has this value already. Conditions of other writers do not count. */
 function sameStatus(present: PodStatus | undefined, wanted: PodStatus): boolean {
   const now = (present ?? {}) as unknown as JsonObject;
   for (const [key, value] of Object.entries(wanted as unknown as JsonObject)) {
-    if (key === "conditions") continue;
-    if (!deepEqual(now[key], value)) return false;
+    if (key !== "conditions" && !deepEqual(now[key], value)) return false;
   }
-  return (wanted.conditions ?? []).every((condition) => {
-    const known = present?.conditions?.find((one) => one.type === condition.type);
-    return (
-      known?.status === condition.status && known.reason === condition.reason && known.message === condition.message
-    );
-  });
+  const fields = ["status", "reason", "message", "observedGeneration"] as const;
+  return (
+    endedConditions(present, wanted).length === 0 &&
+    (wanted.conditions ?? []).every((condition) => {
+      const known = present?.conditions?.find(({ type }) => type === condition.type);
+      return fields.every((field) => known?.[field] === condition[field]);
+    })
+  );
 }
 
 function version(pod: Pod): bigint {

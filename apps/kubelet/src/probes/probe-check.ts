@@ -1,89 +1,149 @@
-// One run of a probe (or of a lifecycle hook, which takes the same forms).
-import { request as httpRequest } from "node:http";
+// One run of a probe or of a lifecycle hook.
+import { once } from "node:events";
+import { request as httpRequest, type IncomingMessage } from "node:http";
 import { request as httpsRequest } from "node:https";
 import { connect } from "node:net";
-import type { Container, HTTPGetAction, Probe, TCPSocketAction } from "@triarch/apimachinery";
-import type { ContainerRuntime } from "@triarch/cri";
+import { setTimeout as delay } from "node:timers/promises";
+import type { Container, HTTPGetAction, LifecycleHandler, Probe } from "@triarch/apimachinery";
+import { CommandTimeoutError, type ContainerRuntime } from "@triarch/cri";
+import { messageOf } from "../containers/config-source.ts";
+import { expand } from "../containers/environment.ts";
+import { grpcCheck } from "./grpc-check.ts";
 
 export interface ProbeTarget {
   readonly container: Container;
   readonly containerId: string;
   readonly podIp: string;
-  readonly runtime: ContainerRuntime;
+  readonly runtime: Pick<ContainerRuntime, "exec" | "scheme">;
 }
 
-/** `failure` is the text that events carry. */
-export type CheckResult = { readonly ok: true } | { readonly ok: false; readonly failure: string };
+/** `failure` is the text of the event. `inconclusive`: the runtime failed, which says nothing about the container. */
+export type CheckResult =
+  | { readonly ok: true }
+  | { readonly ok: false; readonly failure: string; readonly inconclusive?: boolean };
 
-/** Of an answer's body and of a command's output in messages. */
-const textMax = 1024;
+const outputLengthMax = 1024;
+const redirectsMax = 10;
+const timerMaxMs = 2 ** 31 - 1;
 
-export async function runCheck(
-  check: Pick<Probe, "exec" | "httpGet" | "tcpSocket" | "grpc">,
+export async function runProbe(probe: Probe, target: ProbeTarget, signal: AbortSignal): Promise<CheckResult> {
+  const timeoutMs = (probe.timeoutSeconds || 1) * 1000;
+  // Simulated containers have no network. A request would reach whatever has that address on the real one.
+  if (target.runtime.scheme === "hollow") return { ok: true };
+  const { exec, httpGet, tcpSocket, grpc } = probe;
+  if (exec !== undefined) {
+    const literals = new Map((target.container.env ?? []).map(({ name, value }) => [name, value]));
+    const command = (exec.command ?? []).map((part) => expand(part, literals as ReadonlyMap<string, string>));
+    return runCommand(command, target, timeoutMs, signal);
+  }
+  return attempt(timeoutMs, signal, async (limited) => {
+    if (httpGet !== undefined) {
+      const code = await get(httpGet, target, limited);
+      if (code < 200 || code >= 400) throw new Error(`HTTP probe failed with statuscode: ${code}`);
+    } else if (tcpSocket !== undefined) {
+      const host = tcpSocket.host || target.podIp;
+      const socket = connect({ host, port: portNumber(tcpSocket.port, target.container), signal: limited });
+      await once(socket, "connect").finally(() => socket.destroy());
+    } else if (grpc !== undefined) {
+      await grpcCheck(authorityOf(target.podIp, grpc.port), grpc.service ?? "", limited);
+    } else throw new Error("the probe has no handler");
+  });
+}
+
+/** As in Kubernetes, any HTTP response counts as success. */
+export async function runHook(
+  { exec, httpGet, sleep }: LifecycleHandler,
+  target: ProbeTarget,
+  signal: AbortSignal,
+  timeoutMs = timerMaxMs,
+): Promise<CheckResult> {
+  if (target.runtime.scheme === "hollow" && sleep === undefined) return { ok: true };
+  if (exec !== undefined) return runCommand(exec.command ?? [], target, timeoutMs, signal);
+  return attempt(timeoutMs, signal, async (limited) => {
+    if (sleep !== undefined) await delay(Math.min(sleep.seconds * 1000, timerMaxMs), undefined, { signal: limited });
+    else if (httpGet !== undefined) await get(httpGet, target, limited);
+    else throw new Error("a hook needs exec, httpGet or sleep");
+  });
+}
+
+async function runCommand(
+  command: readonly string[],
   target: ProbeTarget,
   timeoutMs: number,
+  signal: AbortSignal,
 ): Promise<CheckResult> {
   try {
-    if (check.exec !== undefined) {
-      const { exitCode, output } = await target.runtime.exec(target.containerId, check.exec.command ?? [], timeoutMs);
-      return exitCode === 0 ? { ok: true } : { ok: false, failure: output.slice(0, textMax) };
-    }
-    // Simulated containers have no network: asking would reach whoever has the address on the real one.
-    if (target.runtime.scheme === "hollow") return { ok: true };
-    if (check.httpGet !== undefined) return await httpCheck(check.httpGet, target, timeoutMs);
-    if (check.tcpSocket !== undefined) return await tcpCheck(check.tcpSocket, target, timeoutMs);
-    return { ok: false, failure: "this kind of probe is not supported" };
+    const { exitCode, output } = await target.runtime.exec(target.containerId, command, timeoutMs, signal);
+    if (exitCode === 0) return { ok: true };
+    return { ok: false, failure: output.slice(0, outputLengthMax) || `command exited with ${exitCode}` };
   } catch (error) {
-    return { ok: false, failure: error instanceof Error ? error.message : String(error) };
+    return { ok: false, failure: messageOf(error), inconclusive: !(error instanceof CommandTimeoutError) };
   }
 }
 
-function httpCheck(action: HTTPGetAction, target: ProbeTarget, timeoutMs: number): Promise<CheckResult> {
-  const secure = action.scheme === "HTTPS";
-  const host = action.host ?? target.podIp;
-  const port = portNumber(action.port, target.container);
-  const path = `/${(action.path ?? "/").replace(/^\//, "")}`;
-  const url = `${secure ? "https" : "http"}://${host}:${port}${path}`;
-  const headers: Record<string, string> = { "User-Agent": "kube-probe/1.36", Accept: "*/*", Connection: "close" };
-  for (const { name, value } of action.httpHeaders ?? []) headers[name] = value;
-  return new Promise((resolve) => {
-    const options = { host, port, path, headers, agent: false, signal: AbortSignal.timeout(timeoutMs) };
-    const sent = secure ? httpsRequest({ ...options, rejectUnauthorized: false }) : httpRequest(options);
-    sent.on("response", (answer) => {
-      answer.resume();
-      const code = answer.statusCode ?? 0;
-      const ok = code >= 200 && code < 400;
-      resolve(ok ? { ok } : { ok, failure: `HTTP probe failed with statuscode: ${code}` });
-      answer.on("error", () => undefined);
-    });
-    sent.on("error", (error) => resolve({ ok: false, failure: `Get "${url}": ${reason(error, timeoutMs)}` }));
-    sent.end();
-  });
+async function attempt(
+  timeoutMs: number,
+  signal: AbortSignal,
+  check: (signal: AbortSignal) => Promise<void>,
+): Promise<CheckResult> {
+  const limit = new AbortController();
+  const abort = (): void => limit.abort();
+  const timer = setTimeout(abort, Math.min(timeoutMs, timerMaxMs));
+  signal.addEventListener("abort", abort);
+  try {
+    signal.throwIfAborted();
+    await check(limit.signal);
+    return { ok: true };
+  } catch (error) {
+    return { ok: false, failure: limit.signal.aborted ? `timed out after ${timeoutMs / 1000} s` : messageOf(error) };
+  } finally {
+    clearTimeout(timer);
+    signal.removeEventListener("abort", abort);
+  }
 }
 
-function tcpCheck(action: TCPSocketAction, target: ProbeTarget, timeoutMs: number): Promise<CheckResult> {
-  const host = action.host ?? target.podIp;
-  const port = portNumber(action.port, target.container);
-  return new Promise((resolve) => {
-    const socket = connect({ host, port, signal: AbortSignal.timeout(timeoutMs) });
-    socket.once("connect", () => {
-      resolve({ ok: true });
-      socket.destroy();
-    });
-    socket.once("error", (error) =>
-      resolve({ ok: false, failure: `dial tcp ${host}:${port}: ${reason(error, timeoutMs)}` }),
-    );
-  });
+/** Follows redirects to the same host. @returns the last status code */
+async function get(action: HTTPGetAction, target: ProbeTarget, signal: AbortSignal): Promise<number> {
+  const authority = authorityOf(action.host || target.podIp, portNumber(action.port, target.container));
+  const scheme = action.scheme === "HTTPS" ? "https" : "http";
+  let url = new URL(`${scheme}://${authority}/${(action.path ?? "").replace(/^\//, "")}`);
+  const own = Object.groupBy(action.httpHeaders ?? [], ({ name }) => name.toLowerCase());
+  const headers: Record<string, string | string[]> = { "user-agent": "kube-probe/1.36", accept: "*/*" };
+  for (const [name, entries = []] of Object.entries(own)) {
+    headers[name] = entries.length === 1 ? (entries[0]?.value ?? "") : entries.map(({ value }) => value);
+  }
+  for (let redirects = 0; redirects <= redirectsMax; redirects += 1) {
+    const options = { headers, agent: false, signal, rejectUnauthorized: false };
+    const request = (url.protocol === "https:" ? httpsRequest : httpRequest)(url, options);
+    request.on("error", () => undefined).end();
+    const [response] = (await once(request, "response").catch((cause: unknown) => {
+      throw new Error(`Get "${url.href}": ${messageOf(cause)}`, { cause });
+    })) as [IncomingMessage];
+    const { statusCode = 0, headers: { location } = {} } = response;
+    discard(response);
+    const next = statusCode >= 300 && statusCode < 400 && location !== undefined ? new URL(location, url) : undefined;
+    if (next?.hostname !== url.hostname) return statusCode;
+    url = next;
+  }
+  throw new Error(`stopped after ${redirectsMax} redirects`);
 }
 
-function reason(error: Error, timeoutMs: number): string {
-  return error.name === "AbortError" ? `no answer in ${timeoutMs / 1000} s` : error.message;
+/** Reads a short body, so that the server sees an orderly close, and cuts off a long or slow one. */
+function discard(response: IncomingMessage): void {
+  const timer = setTimeout(() => response.destroy(), 1000).unref();
+  response.on("error", () => undefined).on("close", () => clearTimeout(timer));
+  response.resume();
+}
+
+function authorityOf(host: string, port: number): string {
+  if (host === "") throw new Error("the pod has no address");
+  return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
 /** A number, or the name of one of the container's ports. @throws Error when the container has no such port */
-export function portNumber(port: number | string, container: Container): number {
+function portNumber(port: number | string, container: Container): number {
   if (typeof port === "number") return port;
-  const named = container.ports?.find((one) => one.name === port)?.containerPort ?? Number(port);
+  const named = container.ports?.find(({ name }) => name === port)?.containerPort ?? Number(port);
   if (Number.isInteger(named)) return named;
   throw new Error(`container ${container.name} has no port named "${port}"`);
 }

@@ -1,78 +1,85 @@
-// Startup, liveness and readiness probes of the running containers of one pod. Each probe has a timer of its own; a changed
-// outcome wakes the pod's worker. Readiness and liveness wait until the startup probe passed.
+// The startup, liveness and readiness probes of one pod's running containers. Each probe has its own timer, and a changed
+// outcome wakes the pod's worker. Liveness and readiness begin when the startup probe has passed.
 import type { Container, Probe } from "@triarch/apimachinery";
+import type { Clock, Timer, Timers } from "@triarch/base";
 import type { ProbeOutcome } from "../pods/pod-plan.ts";
-import { runCheck, type CheckResult, type ProbeTarget } from "./probe-check.ts";
+import { runProbe, type CheckResult, type ProbeTarget } from "./probe-check.ts";
 
-export type ProbeKind = "startup" | "liveness" | "readiness";
+export type ProbeKind = "Startup" | "Liveness" | "Readiness";
 
-export interface ProbeManagerOptions {
-  /** An outcome changed. */
-  changed(): void;
-  /** Checks fail: the first of a row, and every tenth; for the Unhealthy event. */
-  failed(container: Container, kind: ProbeKind, failure: string): void;
+export interface ProbedContainer extends ProbeTarget {
+  readonly startedAtMs: number;
+  /** What the status says about this container. A restarted kubelet continues from there. */
+  readonly reported: { readonly started: boolean; readonly ready: boolean };
 }
 
-/** Of failures in a row, one in so many is told: a probe each second would flood the API with events. */
-const toldFailures = 10;
+export interface ProbeManagerOptions {
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly check?: typeof runProbe;
+  /** An outcome changed. */
+  readonly changed: () => void;
+  /** For the Unhealthy event. */
+  readonly failed: (container: Container, message: string) => void;
+}
+
+/** Of consecutive failures, the first and every tenth are reported: a probe each second would flood the API. */
+const failuresPerEvent = 10;
 
 interface ProbeRun {
   readonly kind: ProbeKind;
   readonly probe: Probe;
-  timer: NodeJS.Timeout | undefined;
+  timer?: Timer;
   successes: number;
   failures: number;
-  /** Undefined until a threshold was reached. */
+  /** Undefined until a threshold is reached. */
   passed: boolean | undefined;
 }
 
 interface ContainerProbes {
-  readonly target: ProbeTarget;
-  readonly runs: readonly ProbeRun[];
-  readonly startedAtMs: number;
-  stopped: boolean;
+  readonly target: ProbedContainer;
+  readonly runs: ReadonlyMap<ProbeKind, ProbeRun>;
+  readonly stop: AbortController;
 }
 
 export class ProbeManager {
   readonly #options: ProbeManagerOptions;
   readonly #containers = new Map<string, ContainerProbes>();
+  #readinessOnly = false;
 
   constructor(options: ProbeManagerOptions) {
     this.#options = options;
   }
 
-  /** The containers that run now; probes of others stop. */
-  sync(targets: readonly ProbeTarget[]): void {
-    const wanted = new Set(targets.map((one) => one.containerId));
-    for (const [id, probes] of this.#containers) {
+  /** Probes exactly these containers. */
+  sync(targets: readonly ProbedContainer[]): void {
+    const wanted = new Set(targets.map(({ containerId }) => containerId));
+    for (const [id, { stop, runs }] of this.#containers) {
       if (wanted.has(id)) continue;
-      stop(probes);
+      stop.abort();
+      for (const run of runs.values()) run.timer?.cancel();
       this.#containers.delete(id);
     }
-    for (const target of targets) {
-      if (!this.#containers.has(target.containerId)) this.#start(target);
-    }
+    for (const target of targets) if (!this.#containers.has(target.containerId)) this.#start(target);
   }
 
-  /** Containers that are not probed (yet) count as started and ready unless a probe says otherwise. */
+  /** A terminating pod keeps its readiness probes, for endpoints that are serving while they terminate. */
+  keepReadinessOnly(): void {
+    this.#readinessOnly = true;
+  }
+
   outcome(containerId: string): ProbeOutcome {
     const probes = this.#containers.get(containerId);
     if (probes === undefined) return { started: false, ready: false };
-    const state = (kind: ProbeKind): boolean | undefined | "none" => {
-      const run = probes.runs.find((one) => one.kind === kind);
-      return run === undefined ? "none" : run.passed;
-    };
-    const startup = state("startup");
-    const started = startup === "none" || startup === true;
-    const readiness = state("readiness");
-    const failedKind = startup === false ? "startup" : state("liveness") === false ? "liveness" : undefined;
-    const name = probes.target.container.name;
+    const { runs, target } = probes;
+    const passed = (kind: ProbeKind): boolean => !runs.has(kind) || runs.get(kind)?.passed === true;
+    const outcome = { started: passed("Startup"), ready: passed("Startup") && passed("Readiness") };
+    const failed = [runs.get("Startup"), runs.get("Liveness")].find((run) => run?.passed === false);
+    if (failed === undefined) return outcome;
     return {
-      started,
-      ready: started && (readiness === "none" || readiness === true),
-      ...(failedKind === undefined
-        ? {}
-        : { failed: `Container ${name} failed ${failedKind} probe, will be restarted` }),
+      ...outcome,
+      failed: `Container ${target.container.name} failed ${failed.kind.toLowerCase()} probe, will be restarted`,
+      graceSeconds: failed.probe.terminationGracePeriodSeconds,
     };
   }
 
@@ -80,54 +87,59 @@ export class ProbeManager {
     this.sync([]);
   }
 
-  #start(target: ProbeTarget): void {
-    const { startupProbe, livenessProbe, readinessProbe } = target.container;
-    const run = (kind: ProbeKind, probe: Probe | undefined): ProbeRun[] =>
-      probe === undefined ? [] : [{ kind, probe, timer: undefined, successes: 0, failures: 0, passed: undefined }];
-    const probes: ContainerProbes = {
-      target,
-      runs: [...run("startup", startupProbe), ...run("liveness", livenessProbe), ...run("readiness", readinessProbe)],
-      startedAtMs: performance.now(),
-      stopped: false,
+  #start(target: ProbedContainer): void {
+    const { container, reported } = target;
+    const runs = new Map<ProbeKind, ProbeRun>();
+    const add = (kind: ProbeKind, probe: Probe | undefined, passed: boolean): void => {
+      if (probe !== undefined) runs.set(kind, { kind, probe, successes: 0, failures: 0, passed: passed || undefined });
     };
+    add("Startup", reported.started ? undefined : container.startupProbe, false);
+    add("Liveness", container.livenessProbe, false);
+    add("Readiness", container.readinessProbe, reported.ready);
+    const probes = { target, runs, stop: new AbortController() };
     this.#containers.set(target.containerId, probes);
-    for (const one of probes.runs) this.#schedule(probes, one, (one.probe.initialDelaySeconds ?? 0) * 1000);
+    this.#begin(probes, runs.has("Startup") ? ["Startup"] : ["Liveness", "Readiness"]);
+  }
+
+  /** The initial delay counts from the container's start. */
+  #begin(probes: ContainerProbes, kinds: readonly ProbeKind[]): void {
+    const ageMs = this.#options.clock.nowMs() - probes.target.startedAtMs;
+    for (const run of kinds.flatMap((kind) => probes.runs.get(kind) ?? [])) {
+      this.#schedule(probes, run, (run.probe.initialDelaySeconds ?? 0) * 1000 - ageMs);
+    }
   }
 
   #schedule(probes: ContainerProbes, run: ProbeRun, delayMs: number): void {
-    if (probes.stopped) return;
-    run.timer = setTimeout(() => void this.#once(probes, run), delayMs);
+    const boundedMs = Math.min(Math.max(0, delayMs), 2 ** 31 - 1);
+    run.timer = this.#options.timers.after(boundedMs, () => void this.#probe(probes, run));
   }
 
-  async #once(probes: ContainerProbes, run: ProbeRun): Promise<void> {
-    const periodMs = (run.probe.periodSeconds ?? 10) * 1000;
-    const startup = probes.runs.find((one) => one.kind === "startup");
-    // Others wait for the startup probe, which itself ends once it passed.
-    if (run.kind !== "startup" && startup !== undefined && startup.passed !== true) {
-      return this.#schedule(probes, run, Math.min(periodMs, 1000));
-    }
-    const result = await runCheck(run.probe, probes.target, (run.probe.timeoutSeconds ?? 1) * 1000);
-    if (probes.stopped) return;
+  async #probe(probes: ContainerProbes, run: ProbeRun): Promise<void> {
+    if (this.#readinessOnly && run.kind !== "Readiness") return;
+    const { clock, check = runProbe, changed, failed } = this.#options;
+    const { target, stop } = probes;
+    const nextAtMs = clock.monotonicMs() + (run.probe.periodSeconds || 10) * 1000;
+    const result = await check(run.probe, target, stop.signal);
+    if (stop.signal.aborted) return;
     const before = run.passed;
-    count(run, result);
-    if (!result.ok && (run.failures === 1 || run.failures % toldFailures === 0)) {
-      this.#options.failed(probes.target.container, run.kind, result.failure);
+    if (!result.ok && result.inconclusive === true) {
+      failed(target.container, `${run.kind} probe errored: ${result.failure}`);
+    } else {
+      count(run, result);
+      const isReported = run.failures === 1 || run.failures % failuresPerEvent === 0;
+      if (!result.ok && isReported) failed(target.container, `${run.kind} probe failed: ${result.failure}`);
     }
-    if (run.passed !== before) this.#options.changed();
-    const over = run.kind === "startup" && run.passed !== undefined;
-    if (!over) this.#schedule(probes, run, before === undefined ? Math.min(periodMs, 10_000) : periodMs);
+    if (run.passed !== before) changed();
+    if (run.kind === "Startup" && run.passed === true) this.#begin(probes, ["Liveness", "Readiness"]);
+    else if (run.kind === "Readiness" || run.passed !== false) {
+      this.#schedule(probes, run, nextAtMs - clock.monotonicMs());
+    }
   }
 }
 
-/** Applies the thresholds. Readiness is false from the start; a first success or failure threshold decides. */
 function count(run: ProbeRun, result: CheckResult): void {
   run.successes = result.ok ? run.successes + 1 : 0;
   run.failures = result.ok ? 0 : run.failures + 1;
-  if (result.ok && run.successes >= (run.probe.successThreshold ?? 1)) run.passed = true;
-  if (!result.ok && run.failures >= (run.probe.failureThreshold ?? 3)) run.passed = false;
-}
-
-function stop(probes: ContainerProbes): void {
-  probes.stopped = true;
-  for (const run of probes.runs) clearTimeout(run.timer);
+  if (run.successes >= (run.probe.successThreshold || 1)) run.passed = true;
+  if (run.failures >= (run.probe.failureThreshold || 3)) run.passed = false;
 }

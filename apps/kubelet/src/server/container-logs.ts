@@ -1,10 +1,11 @@
 // Finds the container that a log request means and opens its output.
 import { Transform, type Readable, type TransformCallback } from "node:stream";
 import { parseTime, type Pod } from "@triarch/apimachinery";
-import type { Lister } from "@triarch/informer";
 import type { ContainerRuntime } from "@triarch/cri";
+import { statusNamed } from "../pods/pod-containers.ts";
+import type { PodManager } from "../pods/pod-manager.ts";
 
-/** An answer for the caller; `message` is what kubectl prints. */
+/** An error response; `message` is what kubectl prints. */
 export class LogRequestError extends Error {
   override readonly name = "LogRequestError";
   readonly statusCode: number;
@@ -17,7 +18,7 @@ export class LogRequestError extends Error {
 
 /** @throws LogRequestError 400 or 404 */
 export async function openLogs(options: {
-  readonly pods: Lister<Pod>;
+  readonly pods: Pick<PodManager, "find">;
   readonly runtime: ContainerRuntime;
   readonly namespace: string;
   readonly name: string;
@@ -26,15 +27,13 @@ export async function openLogs(options: {
   readonly signal: AbortSignal;
 }): Promise<Readable> {
   const { namespace, name, container, query, runtime } = options;
-  const pod = options.pods.get(`${namespace}/${name}`);
+  const pod = options.pods.find(namespace, name);
   if (pod === undefined) throw new LogRequestError(404, `pod "${namespace}/${name}" is not on this node`);
   const record = await runtime.getPod(pod.metadata?.uid ?? "");
   const began = (record?.containers ?? []).filter((one) => one.name === container && one.state.kind !== "created");
   const previous = query.get("previous") === "true";
-  // While a container waits for its restart, the run before is the last one that there is.
-  const found = previous
-    ? began.find((one) => one.state.kind === "exited" && (one !== began[0] || began.length === 1))
-    : began[0];
+  const lastId = statusNamed(pod, container)?.lastState?.terminated?.containerID;
+  const found = previous ? began.find(({ id }) => `${runtime.scheme}://${id}` === lastId) : began[0];
   if (found === undefined) throw new LogRequestError(400, missing(pod, container, previous));
   const tail = numberOf(query, "tailLines");
   const sinceMs = since(query);
@@ -57,8 +56,8 @@ export async function openLogs(options: {
 function missing(pod: Pod, container: string, previous: boolean): string {
   const name = pod.metadata?.name ?? "";
   if (previous) return `previous terminated container "${container}" in pod "${name}" not found`;
-  const statuses = [...(pod.status?.containerStatuses ?? []), ...(pod.status?.initContainerStatuses ?? [])];
-  const waiting = statuses.find((one) => one.name === container)?.state?.waiting;
+  const { waiting, terminated } = statusNamed(pod, container)?.state ?? {};
+  if (terminated !== undefined) return `container "${container}" in pod "${name}" is terminated`;
   return `container "${container}" in pod "${name}" is waiting to start: ${waiting?.message ?? waiting?.reason ?? "ContainerCreating"}`;
 }
 

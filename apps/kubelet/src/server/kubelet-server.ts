@@ -1,15 +1,16 @@
-// HTTPS on the node's address, for the API server: logs, the list of pods, and the streams of exec, attach and
-// port-forward. Callers need a certificate of the cluster's
-// CA whose subject is the API server's kubelet client, or in the group system:masters.
+// HTTPS on the node's address: logs, pods, metrics and the streams of exec, attach and port-forward. The API server
+// authenticates and authorizes each caller, as in Kubernetes.
 import { createServer, type Server } from "node:https";
-import type { IncomingMessage, ServerResponse } from "node:http";
+import { STATUS_CODES, type IncomingMessage, type ServerResponse } from "node:http";
 import type { TLSSocket } from "node:tls";
-import type { Pod } from "@triarch/apimachinery";
-import type { Lister } from "@triarch/informer";
+import { kubeletAttributes, type Credentials, type DelegatedAuth } from "@triarch/auth";
 import type { ContainerRuntime } from "@triarch/cri";
 import { createStreamingServer } from "@triarch/streaming";
 import { watchKeyPair, type KeyPairPaths } from "@triarch/pki";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger, Registry } from "@triarch/telemetry";
+import type { PodManager } from "../pods/pod-manager.ts";
+import type { Sample } from "../resources/usage-monitor.ts";
+import { resourceMetrics, statsSummary } from "../resources/usage-reports.ts";
 import { LogRequestError, openLogs } from "./container-logs.ts";
 import { PodStreams } from "./streaming-target.ts";
 
@@ -20,7 +21,11 @@ export interface KubeletServerOptions {
   readonly key: string | Buffer;
   readonly clientCa: string | Buffer;
   readonly tlsFiles?: KeyPairPaths | undefined;
-  readonly pods: Lister<Pod>;
+  readonly nodeName: string;
+  readonly auth: DelegatedAuth;
+  readonly pods: Pick<PodManager, "find" | "pods">;
+  readonly usage: () => Sample | undefined;
+  readonly registry: Registry;
   readonly runtime: ContainerRuntime;
   readonly logger: Logger;
 }
@@ -30,26 +35,29 @@ export interface KubeletServer {
   close(): Promise<void>;
 }
 
+/** The API server has authorized its own caller already, so its requests need no review. */
 const apiServerName = "kube-apiserver-kubelet-client";
-const mastersGroup = "system:masters";
 
 /** @throws Error with `code` EADDRINUSE or EADDRNOTAVAIL */
 export async function startKubeletServer(options: KubeletServerOptions): Promise<KubeletServer> {
   const server: Server = createServer(
-    { cert: options.cert, key: options.key, ca: options.clientCa, requestCert: true, rejectUnauthorized: true },
+    { cert: options.cert, key: options.key, ca: options.clientCa, requestCert: true, rejectUnauthorized: false },
     (request, response) => {
       handle(options, request, response).catch((error: unknown) => {
         options.logger.warn({ path: request.url, error: String(error) }, "request failed");
         if (response.headersSent) response.destroy();
-        else answer(response, 500, error instanceof Error ? error.message : String(error));
+        else respond(response, 500, error instanceof Error ? error.message : String(error));
       });
     },
   );
   const streaming = createStreamingServer({ target: new PodStreams(options), logger: options.logger });
   server.on("upgrade", (request, socket, head) => {
-    if (isAllowed(socket as TLSSocket) && streaming.upgrade(request, socket, head)) return;
     socket.on("error", () => socket.destroy());
-    socket.end("HTTP/1.1 404 Not Found\r\nConnection: close\r\nContent-Length: 0\r\n\r\n");
+    void rejectionOf(options, request, "/exec").then((rejection) => {
+      if (rejection === undefined && !socket.destroyed && streaming.upgrade(request, socket, head)) return;
+      const code = rejection?.code ?? 404;
+      socket.end(`HTTP/1.1 ${code} ${STATUS_CODES[code]}\r\nConnection: close\r\nContent-Length: 0\r\n\r\n`);
+    });
   });
   await new Promise<void>((resolve, reject) => {
     server.once("error", reject);
@@ -81,23 +89,30 @@ async function handle(
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
-  if (!isAllowed(request.socket as TLSSocket)) {
-    return answer(response, 403, "Forbidden: only the API server and system:masters may ask the kubelet");
-  }
   const url = new URL(request.url ?? "/", "https://kubelet");
-  const [first, ...rest] = url.pathname.split("/").slice(1).map(decodeURIComponent);
-  if (request.method !== "GET") return answer(response, 405, "only GET is served here");
-  if (first === "healthz") return answer(response, 200, "ok");
-  if (first === "pods") {
-    const list = { kind: "PodList", apiVersion: "v1", metadata: {}, items: options.pods.list() };
-    response.writeHead(200, { "content-type": "application/json" }).end(JSON.stringify(list));
-    return;
+  const rejection = await rejectionOf(options, request, url.pathname);
+  if (rejection !== undefined) return respond(response, rejection.code, rejection.message);
+  if (request.method !== "GET") return respond(response, 405, "only GET is allowed");
+  const json = (body: object): void => respond(response, 200, JSON.stringify(body), "application/json");
+  const metrics = (text: string): void => respond(response, 200, text, options.registry.contentType);
+  switch (url.pathname.replace(/\/$/, "")) {
+    case "/healthz":
+      return respond(response, 200, "ok");
+    case "/pods":
+      return json({ kind: "PodList", apiVersion: "v1", metadata: {}, items: options.pods.pods() });
+    case "/stats/summary":
+      return json(statsSummary(options.nodeName, options.usage()));
+    case "/metrics":
+      return metrics(await options.registry.metrics());
+    case "/metrics/resource":
+      return metrics(resourceMetrics(options.usage()));
   }
+  const [first, ...rest] = url.pathname.split("/").slice(1);
   if (first === "containerLogs" && rest.length === 3) {
-    const [namespace = "", name = "", container = ""] = rest;
+    const [namespace = "", name = "", container = ""] = rest.map(decodeURIComponent);
     return sendLogs(options, response, { namespace, name, container, query: url.searchParams });
   }
-  answer(response, 404, `404 page not found: ${url.pathname}`);
+  respond(response, 404, `404 page not found: ${url.pathname}`);
 }
 
 async function sendLogs(
@@ -120,17 +135,30 @@ async function sendLogs(
     logs.pipe(response);
   } catch (error) {
     if (!(error instanceof LogRequestError)) throw error;
-    answer(response, error.statusCode, error.message);
+    respond(response, error.statusCode, error.message);
   }
 }
 
-function isAllowed(socket: TLSSocket): boolean {
-  if (!socket.authorized) return false;
-  const { subject } = socket.getPeerCertificate();
-  const groups = [subject?.O ?? []].flat();
-  return [subject?.CN ?? []].flat().includes(apiServerName) || groups.includes(mastersGroup);
+/** @param path the path that decides which permission is needed. Every upgrade needs that of exec. */
+async function rejectionOf(
+  { auth, nodeName }: KubeletServerOptions,
+  request: IncomingMessage,
+  path: string,
+): Promise<{ readonly code: number; readonly message: string } | undefined> {
+  const certificate = certificateOf(request.socket as TLSSocket);
+  if (typeof certificate === "object" && certificate.commonName === apiServerName) return undefined;
+  const attributes = kubeletAttributes({ nodeName, method: request.method ?? "", path });
+  const decision = await auth({ certificate, authorization: request.headers.authorization }, attributes);
+  return decision.allowed ? undefined : decision;
 }
 
-function answer(response: ServerResponse, statusCode: number, text: string): void {
-  response.writeHead(statusCode, { "content-type": "text/plain; charset=utf-8" }).end(text);
+function certificateOf(socket: TLSSocket): Credentials["certificate"] {
+  const subject = socket.getPeerCertificate()?.subject;
+  if (subject === undefined) return undefined;
+  if (!socket.authorized) return "untrusted";
+  return { commonName: [subject.CN ?? []].flat().at(-1) ?? "", organizations: [subject.O ?? []].flat() };
+}
+
+function respond(response: ServerResponse, statusCode: number, body: string, type = "text/plain; charset=utf-8"): void {
+  response.writeHead(statusCode, { "content-type": type }).end(body);
 }

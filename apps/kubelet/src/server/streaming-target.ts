@@ -1,7 +1,5 @@
 // exec, attach and port-forward of this node's pods: finds what is meant and hands the streams to the runtime.
 import type { Duplex } from "node:stream";
-import type { Pod } from "@triarch/apimachinery";
-import type { Lister } from "@triarch/informer";
 import type { ContainerRuntime, PodRecord } from "@triarch/cri";
 import {
   type CommandRequest,
@@ -10,6 +8,7 @@ import {
   StreamRefused,
   type StreamingTarget,
 } from "@triarch/streaming";
+import type { PodManager } from "../pods/pod-manager.ts";
 
 interface PodName {
   readonly namespace: string;
@@ -17,10 +16,10 @@ interface PodName {
 }
 
 export class PodStreams implements StreamingTarget {
-  readonly #pods: Lister<Pod>;
+  readonly #pods: Pick<PodManager, "find">;
   readonly #runtime: ContainerRuntime;
 
-  constructor(parts: { readonly pods: Lister<Pod>; readonly runtime: ContainerRuntime }) {
+  constructor(parts: { readonly pods: Pick<PodManager, "find">; readonly runtime: ContainerRuntime }) {
     this.#pods = parts.pods;
     this.#runtime = parts.runtime;
   }
@@ -58,7 +57,7 @@ export class PodStreams implements StreamingTarget {
   }
 
   async #record({ namespace, pod }: PodName): Promise<PodRecord | undefined> {
-    const found = this.#pods.get(`${namespace}/${pod}`);
+    const found = this.#pods.find(namespace, pod);
     if (found === undefined) throw new StreamRefused(404, "pod does not exist");
     return this.#runtime.getPod(found.metadata?.uid ?? "");
   }

@@ -3,12 +3,14 @@ import type { KeyToPath, Pod, Volume, VolumeProjection } from "@triarch/apimachi
 import { utf8 } from "@triarch/base";
 import { ConfigError, type ConfigSource } from "../containers/config-source.ts";
 import { fieldValue, resourceValue, type NodeFacts } from "../containers/downward-api.ts";
+import { allContainers } from "../pods/pod-containers.ts";
 
 export interface VolumeFile {
   /** Relative, may name folders. */
   readonly path: string;
   readonly content: Uint8Array;
   readonly mode: number;
+  readonly uid?: number | undefined;
 }
 
 const defaultModeUsual = 0o644;
@@ -19,32 +21,25 @@ interface Input {
   readonly volume: Volume;
   readonly source: ConfigSource;
   readonly node: NodeFacts;
-  readonly podIp: string;
 }
 
 export function isProjected(volume: Volume): boolean {
   return [volume.configMap, volume.secret, volume.downwardAPI, volume.projected].some((one) => one !== undefined);
 }
 
-/** @throws ConfigError naming what is missing */
+/** The volume's content in the form of a projected volume; empty for other kinds. */
+export function projectionsOf({ projected, configMap, secret, downwardAPI }: Volume): readonly VolumeProjection[] {
+  if (configMap !== undefined) return [{ configMap }];
+  if (secret !== undefined) return [{ secret: { ...secret, name: secret.secretName ?? "" } }];
+  return downwardAPI === undefined ? (projected?.sources ?? []) : [{ downwardAPI }];
+}
+
+/** Of two files with one path, the later wins. @throws ConfigError naming what is missing */
 export async function projectedFiles(input: Input): Promise<readonly VolumeFile[]> {
-  const { volume } = input;
-  const secret = volume.secret && {
-    ...(volume.secret.secretName === undefined ? {} : { name: volume.secret.secretName }),
-    ...(volume.secret.items === undefined ? {} : { items: volume.secret.items }),
-    ...(volume.secret.optional === undefined ? {} : { optional: volume.secret.optional }),
-  };
-  const sources: readonly VolumeProjection[] = volume.projected?.sources ?? [
-    {
-      ...(volume.configMap === undefined ? {} : { configMap: volume.configMap }),
-      ...(secret === undefined ? {} : { secret }),
-      ...(volume.downwardAPI === undefined ? {} : { downwardAPI: volume.downwardAPI }),
-    },
-  ];
-  const mode =
-    (volume.projected ?? volume.configMap ?? volume.secret ?? volume.downwardAPI)?.defaultMode ?? defaultModeUsual;
-  const files = await Promise.all(sources.map((source) => sourceFiles(input, source, mode)));
-  return files.flat();
+  const { projected, configMap, secret, downwardAPI } = input.volume;
+  const mode = (projected ?? configMap ?? secret ?? downwardAPI)?.defaultMode ?? defaultModeUsual;
+  const files = await Promise.all(projectionsOf(input.volume).map((source) => sourceFiles(input, source, mode)));
+  return [...new Map(files.flat().map((file) => [file.path, file])).values()];
 }
 
 async function sourceFiles(input: Input, from: VolumeProjection, mode: number): Promise<readonly VolumeFile[]> {
@@ -63,7 +58,7 @@ async function sourceFiles(input: Input, from: VolumeProjection, mode: number): 
       path: item.path,
       content: utf8(
         item.fieldRef !== undefined
-          ? fieldValue(pod, item.fieldRef, input.node, input.podIp)
+          ? fieldValue(pod, item.fieldRef, input.node, [])
           : resourceValue(pod, "", item.resourceFieldRef ?? { resource: "" }, input.node),
       ),
       mode: item.mode ?? mode,
@@ -72,9 +67,21 @@ async function sourceFiles(input: Input, from: VolumeProjection, mode: number): 
   if (from.serviceAccountToken !== undefined) {
     const { audience, expirationSeconds = tokenSecondsUsual, path } = from.serviceAccountToken;
     const request = { expirationSeconds, ...(audience === undefined ? {} : { audience }) };
-    return [{ path, content: utf8(await source.token(pod, request)), mode }];
+    const content = utf8(await source.token(pod, request));
+    const uid = commonUser(pod);
+    // If the pod's identity is known, only that identity may read the token.
+    const isPrivate = uid !== undefined || pod.spec?.securityContext?.fsGroup !== undefined;
+    return [{ path, content, mode: isPrivate ? 0o600 : mode, uid }];
   }
   throw new ConfigError(`volume "${volume.name}": this source of a projected volume is not supported`);
+}
+
+/** The `runAsUser` that all containers share, if there is one. */
+function commonUser(pod: Pod): number | undefined {
+  const podUser = pod.spec?.securityContext?.runAsUser;
+  const permanent = allContainers(pod).filter(({ role }) => role !== "ephemeral");
+  const users = new Set(permanent.map(({ container }) => container.securityContext?.runAsUser ?? podUser));
+  return users.size === 1 ? [...users][0] : undefined;
 }
 
 function pick(

@@ -26,7 +26,7 @@ const dataLink = "..data";
  */
 export async function writeVolumeFiles(folder: string, files: readonly VolumeFile[], fsGroup?: number): Promise<void> {
   for (const { path } of files) {
-    if (path === "" || path.startsWith("/") || path.split("/").includes("..")) {
+    if (path === "" || path.startsWith("/") || path.startsWith("..") || path.split("/").includes("..")) {
       throw new ConfigError(`file path "${path}" leaves the volume`);
     }
   }
@@ -34,23 +34,29 @@ export async function writeVolumeFiles(folder: string, files: readonly VolumeFil
   const before = await readlink(join(folder, dataLink)).catch(() => undefined);
   if (before !== undefined && (await sameFiles(join(folder, before), files))) return;
   const fresh = await mkdtemp(join(folder, "..new-"));
-  await chmod(fresh, 0o755);
-  for (const { path, content, mode } of files) {
+  const share = async (directory: string, mode: number): Promise<void> => {
+    if (fsGroup !== undefined) await chown(directory, -1, fsGroup);
+    await chmod(directory, fsGroup === undefined ? mode : mode | 0o2000);
+  };
+  await share(folder, 0o777);
+  await share(fresh, 0o755);
+  for (const { path, content, mode, uid } of files) {
     const file = join(fresh, path);
     await mkdir(dirname(file), { recursive: true });
+    for (let parent = dirname(file); parent !== fresh; parent = dirname(parent)) await share(parent, 0o755);
     await writeFile(file, content);
-    // The pod's group may read what it was given.
+    if ((uid ?? fsGroup) !== undefined) await chown(file, uid ?? -1, fsGroup ?? -1);
     await chmod(file, fsGroup === undefined ? mode : mode | 0o440);
-    if (fsGroup !== undefined) await chown(file, -1, fsGroup);
   }
   const link = join(folder, "..data-new");
   await rm(link, { force: true });
   await symlink(fresh.slice(folder.length + 1), link);
   await rename(link, join(folder, dataLink));
   const names = new Set(files.map(({ path }) => path.split("/")[0] ?? ""));
-  for (const name of await readdir(folder)) {
-    if (!name.startsWith("..") && !names.has(name)) await rm(join(folder, name), { force: true });
-    else names.delete(name);
+  for (const entry of await readdir(folder, { withFileTypes: true })) {
+    // Anything that is not a link is the mount point of another volume.
+    const isOutdated = !names.delete(entry.name) && entry.isSymbolicLink() && entry.name !== dataLink;
+    if (isOutdated) await rm(join(folder, entry.name));
   }
   for (const name of names) await symlink(join(dataLink, name), join(folder, name));
   if (before !== undefined) await rm(join(folder, before), { recursive: true, force: true });

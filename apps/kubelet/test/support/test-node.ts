@@ -1,6 +1,6 @@
 // A real API server (stand-alone) and a real kubelet as processes, for one test. What is started here is ended here.
 import { spawn, type ChildProcess } from "node:child_process";
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
@@ -8,6 +8,7 @@ import { fileURLToPath } from "node:url";
 import type { Node, Pod } from "@triarch/apimachinery";
 import { seededRng, systemClock } from "@triarch/base";
 import { createKubeClient, renderKubeconfig, resourceRefs, type ClusterAccess, type KubeClient } from "@triarch/client";
+import { removeMountedTree } from "@triarch/machine";
 import { ensureCa, issueCertificate, type CertificateRequest, type KeyPair } from "@triarch/pki";
 import { freePort } from "@triarch/test-ports";
 
@@ -23,31 +24,35 @@ export interface TestNode {
   /** Of the same authority, but not one that may ask the kubelet. */
   readonly strangerCertificate: { readonly cert: string; readonly key: string };
   readonly clientCertificate: { readonly cert: string; readonly key: string; readonly ca: string };
-  startKubelet(): Promise<void>;
+  readonly dataDir: string;
+  readonly kubeletPid: () => number | undefined;
+  /** Starts the process and waits for nothing. */
+  spawnKubelet(args?: readonly string[], env?: Readonly<Record<string, string>>): void;
+  startKubelet(args?: readonly string[], env?: Readonly<Record<string, string>>): Promise<void>;
   /** @returns the exit code */
-  stopKubelet(): Promise<number | null>;
+  stopKubelet(signal?: NodeJS.Signals): Promise<number | null>;
   stopApiServer(): Promise<number | null>;
   startApiServer(): void;
   close(): Promise<void>;
 }
 
-export async function startTestNode(runtime: "docker" | "hollow", podCidr: string): Promise<TestNode> {
+export async function startTestNode(runtime: "docker" | "hollow", podCidr: string, kubeletArgs: readonly string[] = []): Promise<TestNode> {
   const folder = await mkdtemp(join(tmpdir(), "kubelet-test-"));
   const file = (name: string): string => join(folder, name);
   const [apiPort, kubeletPort, healthPort] = await Promise.all([freePort(), freePort(), freePort()]);
   const name = "node-1";
   const clusterId = process.env["KUBELET_TEST_CLUSTER"] ?? `kubelet-test-${process.pid}`;
   const children = new Set<ChildProcess>();
-  const start = (program: string, args: readonly string[]): ChildProcess => {
-    const child = spawn(process.execPath, [program, ...args], { stdio: ["ignore", "ignore", "inherit"] });
+  const start = (program: string, args: readonly string[], env = {}): ChildProcess => {
+    const child = spawn(process.execPath, [program, ...args], { stdio: ["ignore", "ignore", "inherit"], env: { ...process.env, ...env } });
     children.add(child);
     child.once("exit", () => children.delete(child));
     return child;
   };
-  const stop = async (child: ChildProcess | undefined): Promise<number | null> => {
-    if (child === undefined || child.exitCode !== null) return child?.exitCode ?? null;
+  const stop = async (child: ChildProcess | undefined, signal: NodeJS.Signals = "SIGTERM"): Promise<number | null> => {
+    if (child === undefined || !children.has(child)) return child?.exitCode ?? null;
     const exited = new Promise<number | null>((resolve) => child.once("exit", resolve));
-    child.kill("SIGTERM");
+    child.kill(signal);
     return exited;
   };
 
@@ -94,20 +99,27 @@ export async function startTestNode(runtime: "docker" | "hollow", podCidr: strin
     kubeletPort,
     strangerCertificate: { cert: identity.certificatePem, key: identity.keyPem },
     clientCertificate: { cert: caller.certificatePem, key: caller.keyPem, ca: ca.certificatePem },
-    async startKubelet() {
+    dataDir: file("node"),
+    kubeletPid: () => kubelet?.pid,
+    spawnKubelet(args = [], env = {}) {
       kubelet = start(kubeletProgram, [
         ...["--node-name", name, "--node-ip", host, "--port", String(kubeletPort), "--kubeconfig", file("kubeconfig")],
         ...["--data-dir", file("node"), "--runtime", runtime, "--cluster-id", clusterId],
         ...["--health-port", String(healthPort), "--tls-cert", file("tls.crt"), "--tls-key", file("tls.key")],
         ...["--client-ca", file("ca.crt"), "--log-level", process.env["KUBELET_LOG"] ?? "error"],
-      ]);
+        ...kubeletArgs,
+        ...args,
+      ], env);
+    },
+    async startKubelet(args, env) {
+      node.spawnKubelet(args, env);
       await until("the node is registered", () =>
         client.get<Node>(resourceRefs.nodes, { name }).catch(() => undefined),
       );
       await client.patch(
         resourceRefs.nodes,
         { name },
-        { spec: { podCIDR: podCidr, podCIDRs: [podCidr] } },
+        { spec: { podCIDR: podCidr.split(",")[0], podCIDRs: podCidr.split(",") } },
         { type: "merge" },
       );
       // Its own word: what the API says may be left from the kubelet before.
@@ -120,7 +132,7 @@ export async function startTestNode(runtime: "docker" | "hollow", podCidr: strin
         return status?.conditions?.find((one) => one.type === "Ready")?.status === "True" ? true : undefined;
       });
     },
-    stopKubelet: () => stop(kubelet),
+    stopKubelet: (signal) => stop(kubelet, signal),
     stopApiServer: () => stop(apiServer),
     startApiServer() {
       apiServer = startApi();
@@ -130,7 +142,7 @@ export async function startTestNode(runtime: "docker" | "hollow", podCidr: strin
       await stop(apiServer);
       await client.close();
       for (const child of children) child.kill("SIGKILL");
-      await rm(folder, { recursive: true, force: true });
+      await removeMountedTree(folder);
     },
   };
   try {
@@ -150,7 +162,7 @@ export async function startTestNode(runtime: "docker" | "hollow", podCidr: strin
 export async function until<T>(
   what: string,
   ask: () => Promise<T | undefined> | T | undefined,
-  limitMs = 20_000,
+  limitMs = 60_000,
 ): Promise<T> {
   const deadline = performance.now() + limitMs;
   while (performance.now() < deadline) {

@@ -1,4 +1,5 @@
-import { dockerClient, dockerVersion, tryCommand } from "@triarch/machine";
+import { join } from "node:path";
+import { dockerClient, dockerVersion, tryCommand, unmountBelow } from "@triarch/machine";
 import { tearDownNetwork } from "../network/host-network.ts";
 import { programCommand } from "../programs.ts";
 import type { ClusterPaths, ClusterSpec } from "./cluster-spec.ts";
@@ -12,12 +13,14 @@ export async function takeDown(spec: ClusterSpec, paths: ClusterPaths): Promise<
   await tearDownNetwork(spec);
 }
 
-/** Removes the containers, rules and routes of this machine's stopped nodes. */
+/** Removes the containers, mounts, rules and routes of this machine's stopped nodes. */
 export async function cleanUpNodes({ runtime, clusterId, workers, hostProxy }: Topology): Promise<void> {
   if (runtime !== "docker") return;
   await Promise.all(
-    workers.map(async ({ name, enter }) => {
+    workers.map(async ({ name, enter, dataDir }) => {
       await removeContainers([`triarch.dev/cluster=${clusterId}`, `triarch.dev/node=${name}`]);
+      // Secrets go with the tmpfs. A subPath mount must go before anything deletes the directory.
+      for (const part of ["pods", "memory"]) await unmountBelow(join(dataDir, part));
       if (enter.length === 0) await run([...programCommand("kube-proxy"), "--cleanup"]);
     }),
   );

@@ -5,6 +5,8 @@ import { ownLabel } from "../state/labels.ts";
 import type { NodeState } from "../state/node-state.ts";
 import type { PodShape } from "../state/pod-shape.ts";
 
+type LabelledNode = Pick<NodeState, "name" | "labels">;
+
 const mismatch = unresolvable("node(s) didn't match Pod's node affinity/selector");
 const enforcedMismatch = unresolvable("node(s) didn't match scheduler-enforced node affinity");
 
@@ -32,18 +34,18 @@ export const nodeAffinityScores: ScorePlugin = ({ shape, args }, nodes) => {
 };
 
 /** Whether the node satisfies the pod's `nodeSelector` and required node affinity. */
-export function selectsNode({ spec }: PodShape, node: NodeState): boolean {
+export function selectsNode({ spec }: Pick<PodShape, "spec">, node: LabelledNode): boolean {
   for (const key in spec.nodeSelector) if (node.labels[key] !== spec.nodeSelector[key]) return false;
   return matchesNodeSelector(spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution, node);
 }
 
 /** An absent selector matches every node. */
-export function matchesNodeSelector(selector: NodeSelector | undefined, node: NodeState): boolean {
+export function matchesNodeSelector(selector: NodeSelector | undefined, node: LabelledNode): boolean {
   return selector === undefined || selector.nodeSelectorTerms.some((term) => matchesTerm(term, node));
 }
 
 /** An empty term matches nothing. */
-function matchesTerm(term: NodeSelectorTerm, node: NodeState): boolean {
+function matchesTerm(term: NodeSelectorTerm, node: LabelledNode): boolean {
   const expressions = term.matchExpressions ?? [];
   const fields = term.matchFields ?? [];
   if (expressions.length + fields.length === 0) return false;

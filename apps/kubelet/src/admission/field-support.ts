@@ -1,0 +1,164 @@
+// What the kubelet does with each field of PodSpec. A test walks the API schema and fails for a field that is not listed.
+
+export interface TypeSupport {
+  /** Implemented fields. `name:Type` continues in another entry. */
+  readonly implemented: string;
+  /** Fields that the API server, the scheduler or a controller acts on, or that apply to other platforms. */
+  readonly irrelevant?: string;
+  /** Fields that keep a pod from starting. */
+  readonly rejected?: readonly Rejection[];
+}
+
+export interface Rejection {
+  readonly fields: string;
+  /** Only this value is rejected, and the field is listed as implemented. A string matches as a prefix. */
+  readonly value?: string | boolean;
+  readonly remedy: string;
+}
+
+const noDynamicResources = "dynamic resource allocation is not implemented";
+const probes = "livenessProbe:Probe readinessProbe:Probe startupProbe:Probe";
+const container: TypeSupport = {
+  implemented: `name image command args workingDir ports:ContainerPort envFrom:EnvFromSource env:EnvVar
+    resources:ResourceRequirements resizePolicy:ContainerResizePolicy restartPolicy restartPolicyRules:ContainerRestartRule
+    volumeMounts:VolumeMount ${probes} lifecycle:Lifecycle terminationMessagePath terminationMessagePolicy imagePullPolicy
+    securityContext:SecurityContext stdin stdinOnce tty`,
+  rejected: [{ fields: "volumeDevices", remedy: "use a volume of volumeMode Filesystem" }],
+};
+const identity = `runAsUser runAsGroup runAsNonRoot seLinuxOptions:SELinuxOptions seccompProfile:SeccompProfile
+  appArmorProfile:AppArmorProfile`;
+const handlers = "exec:ExecAction httpGet:HTTPGetAction";
+
+const types: Readonly<Record<string, TypeSupport | string>> = {
+  PodSpec: {
+    implemented: `volumes:Volume initContainers:Container containers:Container ephemeralContainers:EphemeralContainer
+      restartPolicy terminationGracePeriodSeconds activeDeadlineSeconds dnsPolicy dnsConfig:PodDNSConfig serviceAccountName
+      nodeName nodeSelector hostNetwork hostPID hostIPC hostUsers shareProcessNamespace securityContext:PodSecurityContext
+      imagePullSecrets:LocalObjectReference hostname subdomain setHostnameAsFQDN hostnameOverride hostAliases:HostAlias
+      priority priorityClassName readinessGates:PodReadinessGate runtimeClassName enableServiceLinks overhead os:PodOS`,
+    // Admission at the node repeats the scheduler's checks of node affinity and NoExecute taints.
+    irrelevant: `serviceAccount automountServiceAccountToken affinity tolerations schedulerName preemptionPolicy
+      topologySpreadConstraints schedulingGates schedulingGroup`,
+    rejected: [
+      { fields: "hostUsers", value: false, remedy: "Docker cannot give a pod its own user namespace; use runAsNonRoot" },
+      { fields: "resources", remedy: "set resources on each container" },
+      { fields: "resourceClaims", remedy: noDynamicResources },
+    ],
+  },
+  PodSecurityContext: {
+    implemented: `${identity} supplementalGroups supplementalGroupsPolicy fsGroup fsGroupChangePolicy sysctls:Sysctl`,
+    irrelevant: "windowsOptions seLinuxChangePolicy",
+  },
+  Container: container,
+  EphemeralContainer: { ...container, implemented: `${container.implemented} targetContainerName` },
+  SecurityContext: {
+    implemented: `${identity} capabilities:Capabilities privileged readOnlyRootFilesystem allowPrivilegeEscalation procMount`,
+    irrelevant: "windowsOptions",
+    rejected: [{ fields: "procMount", value: "Unmasked", remedy: "it needs a user namespace; use Default" }],
+  },
+  ResourceRequirements: { implemented: "limits requests", rejected: [{ fields: "claims", remedy: noDynamicResources }] },
+  ContainerRestartRule: {
+    implemented: "action exitCodes:ContainerRestartRuleOnExitCodes",
+    rejected: [{ fields: "action", value: "RestartAllContainers", remedy: "use Restart" }],
+  },
+  Probe: `${handlers} tcpSocket:TCPSocketAction grpc:GRPCAction initialDelaySeconds timeoutSeconds periodSeconds
+    successThreshold failureThreshold terminationGracePeriodSeconds`,
+  LifecycleHandler: {
+    implemented: `${handlers} sleep:SleepAction`,
+    rejected: [{ fields: "tcpSocket", remedy: "Kubernetes does not run it either; use exec, httpGet or sleep" }],
+  },
+  Volume: {
+    implemented: `name hostPath:HostPathVolumeSource emptyDir:EmptyDirVolumeSource secret:SecretVolumeSource
+      configMap:ConfigMapVolumeSource downwardAPI:DownwardAPIVolumeSource projected:ProjectedVolumeSource
+      persistentVolumeClaim:PersistentVolumeClaimVolumeSource ephemeral:EphemeralVolumeSource image:ImageVolumeSource`,
+    rejected: [
+      {
+        fields: `awsElasticBlockStore azureDisk azureFile cephfs cinder csi fc flexVolume flocker gcePersistentDisk glusterfs
+          iscsi nfs photonPersistentDisk portworxVolume quobyte rbd scaleIO storageos vsphereVolume`,
+        remedy: "mount the storage on the node and use a local PersistentVolume",
+      },
+      { fields: "gitRepo", remedy: "clone into an emptyDir in an init container" },
+    ],
+  },
+  EmptyDirVolumeSource: {
+    implemented: "medium sizeLimit",
+    rejected: [{ fields: "medium", value: "HugePages", remedy: "use Memory" }],
+  },
+  EphemeralVolumeSource: { implemented: "", irrelevant: "volumeClaimTemplate" },
+  VolumeProjection: {
+    implemented: `secret:SecretProjection configMap:ConfigMapProjection downwardAPI:DownwardAPIProjection
+      serviceAccountToken:ServiceAccountTokenProjection`,
+    rejected: [{ fields: "clusterTrustBundle podCertificate", remedy: "use a ConfigMap or a Secret" }],
+  },
+  AppArmorProfile: "type localhostProfile",
+  Capabilities: "add drop",
+  ConfigMapEnvSource: "name optional",
+  ConfigMapKeySelector: "name key optional",
+  ConfigMapProjection: "name items:KeyToPath optional",
+  ConfigMapVolumeSource: "name items:KeyToPath defaultMode optional",
+  ContainerPort: "name hostPort containerPort protocol hostIP",
+  ContainerResizePolicy: "resourceName restartPolicy",
+  ContainerRestartRuleOnExitCodes: "operator values",
+  DownwardAPIProjection: "items:DownwardAPIVolumeFile",
+  DownwardAPIVolumeFile: "path fieldRef:ObjectFieldSelector resourceFieldRef:ResourceFieldSelector mode",
+  DownwardAPIVolumeSource: "items:DownwardAPIVolumeFile defaultMode",
+  EnvFromSource: "prefix configMapRef:ConfigMapEnvSource secretRef:SecretEnvSource",
+  EnvVar: "name value valueFrom:EnvVarSource",
+  EnvVarSource: `fieldRef:ObjectFieldSelector resourceFieldRef:ResourceFieldSelector configMapKeyRef:ConfigMapKeySelector
+    secretKeyRef:SecretKeySelector fileKeyRef:FileKeySelector`,
+  ExecAction: "command",
+  FileKeySelector: "volumeName path key optional",
+  GRPCAction: "port service",
+  HostAlias: "ip hostnames",
+  HostPathVolumeSource: "path type",
+  HTTPGetAction: "path port host scheme httpHeaders:HTTPHeader",
+  HTTPHeader: "name value",
+  ImageVolumeSource: "reference pullPolicy",
+  KeyToPath: "key path mode",
+  Lifecycle: "postStart:LifecycleHandler preStop:LifecycleHandler stopSignal",
+  LocalObjectReference: "name",
+  ObjectFieldSelector: { implemented: "fieldPath", irrelevant: "apiVersion" },
+  PersistentVolumeClaimVolumeSource: "claimName readOnly",
+  PodDNSConfig: "nameservers searches options:PodDNSConfigOption",
+  PodDNSConfigOption: "name value",
+  PodOS: "name",
+  PodReadinessGate: "conditionType",
+  ProjectedVolumeSource: "sources:VolumeProjection defaultMode",
+  ResourceFieldSelector: "containerName resource divisor",
+  SeccompProfile: "type localhostProfile",
+  SecretEnvSource: "name optional",
+  SecretKeySelector: "name key optional",
+  SecretProjection: "name items:KeyToPath optional",
+  SecretVolumeSource: "secretName items:KeyToPath defaultMode optional",
+  SELinuxOptions: "user role type level",
+  ServiceAccountTokenProjection: "audience expirationSeconds path",
+  SleepAction: "seconds",
+  Sysctl: "name value",
+  TCPSocketAction: "port host",
+  VolumeMount: "name readOnly recursiveReadOnly mountPath subPath mountPropagation subPathExpr",
+};
+
+export interface FieldSupport {
+  readonly support: "implemented" | "irrelevant" | "rejected";
+  /** The type of an implemented field that is an object or a list of objects. */
+  readonly type?: string | undefined;
+  readonly rejection?: Rejection | undefined;
+}
+
+/** By type name, then by field name. */
+export const fieldSupport: ReadonlyMap<string, ReadonlyMap<string, FieldSupport>> = new Map(
+  Object.entries(types).map(([name, entry]) => [name, fieldsOf(typeof entry === "string" ? { implemented: entry } : entry)]),
+);
+
+function fieldsOf({ implemented, irrelevant = "", rejected = [] }: TypeSupport): ReadonlyMap<string, FieldSupport> {
+  const words = (list: string): readonly string[] => list.match(/\S+/g) ?? [];
+  const fields = new Map<string, FieldSupport>();
+  for (const [name = "", type] of words(implemented).map((word) => word.split(":"))) {
+    fields.set(name, { support: "implemented", type });
+  }
+  for (const name of words(irrelevant)) fields.set(name, { support: "irrelevant" });
+  for (const rejection of rejected) {
+    for (const name of words(rejection.fields)) fields.set(name, { support: "rejected", ...fields.get(name), rejection });
+  }
+  return fields;
+}

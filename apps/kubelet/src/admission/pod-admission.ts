@@ -1,0 +1,57 @@
+// The pods that hold this node's resources.
+import type { Node, Pod } from "@triarch/apimachinery";
+import type { Waiting } from "../pods/container-status.ts";
+import { isStatic, uidOf, type PodFailure } from "../pods/pod-containers.ts";
+import { admissionFailure, shortages, shortageText, type NodeFitInput } from "./node-fit.ts";
+
+export interface PodAdmissionOptions {
+  /** The Node as far as it is known. */
+  readonly node: () => Node;
+  /** Reads the Node from the API. */
+  readonly freshNode: () => Promise<Node>;
+  readonly allowedUnsafeSysctls: readonly string[];
+}
+
+export class PodAdmission {
+  readonly #options: PodAdmissionOptions;
+  readonly #admitted = new Map<string, Pod>();
+
+  constructor(options: PodAdmissionOptions) {
+    this.#options = options;
+  }
+
+  /** Reserves the pod's resources if it fits. @throws Error if the decision needs the API, and it is unreachable */
+  async admit(pod: Pod): Promise<PodFailure | undefined> {
+    let failure = admissionFailure(pod, this.#input(pod, this.#options.node()));
+    // A rejection is final, and the cached Node may be older than what the scheduler saw.
+    if (failure !== undefined && !isStatic(pod)) {
+      failure = admissionFailure(pod, this.#input(pod, await this.#options.freshNode()));
+    }
+    if (failure === undefined) this.reserve(pod);
+    return failure;
+  }
+
+  /** Reserves an admitted pod's new resources if they fit. @returns otherwise the reason for PodResizePending */
+  resize(pod: Pod): Waiting | undefined {
+    const lacking = shortages(pod, this.#input(pod, this.#options.node())).filter(({ resource }) =>
+      ["cpu", "memory"].includes(resource),
+    );
+    const impossible = lacking.find(({ requested, capacity }) => requested > capacity);
+    const shortage = impossible ?? lacking[0];
+    if (shortage === undefined) return void this.reserve(pod);
+    return { reason: impossible === undefined ? "Deferred" : "Infeasible", message: shortageText(shortage) };
+  }
+
+  reserve(pod: Pod): void {
+    this.#admitted.set(uidOf(pod), pod);
+  }
+
+  release(uid: string): void {
+    this.#admitted.delete(uid);
+  }
+
+  #input(pod: Pod, node: Node): NodeFitInput {
+    const others = [...this.#admitted.values()].filter((other) => uidOf(other) !== uidOf(pod));
+    return { node, others, allowedUnsafeSysctls: this.#options.allowedUnsafeSysctls };
+  }
+}

@@ -1,0 +1,53 @@
+// Finds the fields of a pod that the kubelet would not honour. Pure.
+import type { Container, Pod } from "@triarch/apimachinery";
+import { ConfigError } from "../containers/config-source.ts";
+import { fieldSupport, type Rejection } from "./field-support.ts";
+
+export class UnsupportedFieldError extends ConfigError {}
+
+/**
+ * An ephemeral container counts only when it is the one to start, so that it cannot block the others.
+ * @throws UnsupportedFieldError naming each field and what to do instead
+ */
+export function rejectUnsupported({ spec }: Pod, starting?: Container): void {
+  const ephemeralContainers = (spec?.ephemeralContainers ?? []).map((container) => (container === starting ? container : {}));
+  const problems = [...problemsOf({ ...spec, ephemeralContainers }, "PodSpec", "spec")];
+  if (problems.length > 0) throw new UnsupportedFieldError(problems.join(". "));
+}
+
+function* problemsOf(value: unknown, type: string, path: string): Generator<string> {
+  if (Array.isArray(value)) {
+    for (const [index, item] of value.entries()) yield* problemsOf(item, type, `${path}[${index}]`);
+    return;
+  }
+  if (typeof value !== "object" || value === null) return yield `${path} must be an object`;
+  for (const [name, child] of Object.entries(value)) {
+    const field = fieldSupport.get(type)?.get(name);
+    if (field === undefined) yield `${path}.${name} is not a known field`;
+    else if (field.rejection !== undefined && isRejected(child, field.rejection)) {
+      const shown = field.rejection.value === undefined ? "" : `: ${String(child)}`;
+      yield `${path}.${name}${shown} is not supported; ${field.rejection.remedy}`;
+    } else if (field.type !== undefined) yield* problemsOf(child, field.type, `${path}.${name}`);
+  }
+}
+
+/** Charts often leave an empty list or object, which asks for nothing. */
+function isRejected(actual: unknown, { value }: Rejection): boolean {
+  if (typeof value === "string") return typeof actual === "string" && actual.startsWith(value);
+  return value === undefined ? Object.keys(actual ?? {}).length > 0 : actual === value;
+}
+
+/** The table of unsupported fields in docs/kubelet.md. */
+export function unsupportedFieldsTable(): string {
+  const rows = new Map<Rejection, Set<string>>();
+  for (const [type, fields] of fieldSupport) {
+    for (const [name, { rejection }] of fields) {
+      if (rejection === undefined || type === "EphemeralContainer") continue;
+      const names = rows.get(rejection) ?? new Set();
+      const prefix = names.size === 0 ? `${type}.` : "";
+      rows.set(rejection, names.add(`\`${prefix}${name}${rejection.value === undefined ? "" : `: ${rejection.value}`}\``));
+    }
+  }
+  const lines = [...rows].map(([{ remedy }, names]) => `| ${[...names].join(", ")} | ${remedy} |`);
+  return ["| field | note |", "| --- | --- |", ...lines].join("\n");
+}

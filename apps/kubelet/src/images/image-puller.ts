@@ -1,0 +1,126 @@
+// Provides one pod's images according to their pull policy, with a back-off for each image.
+import { readFile } from "node:fs/promises";
+import { homedir } from "node:os";
+import { join } from "node:path";
+import type { Pod } from "@triarch/apimachinery";
+import type { ImageInfo, RegistryCredentials } from "@triarch/cri";
+import { messageOf } from "../containers/config-source.ts";
+import type { EventSink, PodContext } from "../pods/pod-context.ts";
+import { RestartBackoff } from "../pods/restart-backoff.ts";
+import { credentialsFor } from "./pull-credentials.ts";
+
+/** The container has to wait; `reason` is what its status shows. */
+export class ImageError extends Error {
+  override readonly name = "ImageError";
+  readonly reason: "ErrImagePull" | "ImagePullBackOff" | "ErrImageNeverPull" | "InvalidImageName";
+
+  constructor(reason: ImageError["reason"], message: string, options?: ErrorOptions) {
+    super(message, options);
+    this.reason = reason;
+  }
+}
+
+export interface ImageRequest {
+  readonly pod: Pod;
+  readonly image: string;
+  readonly policy: string | undefined;
+  readonly event: EventSink;
+  readonly signal: AbortSignal;
+}
+
+type PullContext = Pick<PodContext, "runtime" | "source" | "clock" | "pulledImages">;
+
+export class ImagePuller {
+  readonly #context: PullContext;
+  readonly #backoff: RestartBackoff;
+  /** The last error of each image that is in back-off. */
+  readonly #errors = new Map<string, string>();
+
+  constructor(context: PullContext) {
+    this.#context = context;
+    this.#backoff = new RestartBackoff(context.clock, 0);
+  }
+
+  /** @throws ImageError */
+  async ensure(request: ImageRequest): Promise<ImageInfo> {
+    const { runtime, pulledImages } = this.#context;
+    const { image, event, policy = isLatest(image) ? "Always" : "IfNotPresent" } = request;
+    const present = await runtime.imageInfo(image).catch((cause: unknown) => {
+      if (!/invalid (image )?reference/.test(String(cause))) throw cause;
+      event("Warning", "InspectFailed", messageOf(cause));
+      throw new ImageError("InvalidImageName", messageOf(cause), { cause });
+    });
+    pulledImages?.used(image);
+    if (present !== undefined && policy !== "Always") {
+      event("Normal", "Pulled", `Container image "${image}" already present on machine`);
+      return present;
+    }
+    if (policy === "Never") {
+      const message = `Container image "${image}" is not present with pull policy of Never`;
+      event("Warning", "ErrImageNeverPull", message);
+      throw new ImageError("ErrImageNeverPull", message);
+    }
+    if (this.#backoff.waitUntilMs(image) !== undefined) {
+      event("Normal", "BackOff", `Back-off pulling image "${image}"`);
+      throw new ImageError("ImagePullBackOff", `Back-off pulling image "${image}": ${this.#errors.get(image)}`);
+    }
+    const id = await this.#pull(request);
+    await pulledImages?.pulled(image, id, present?.id);
+    const pulled = await runtime.imageInfo(image);
+    if (pulled === undefined) throw new ImageError("ErrImagePull", `image "${image}" was removed after the pull`);
+    return pulled;
+  }
+
+  async #pull(request: ImageRequest): Promise<string> {
+    const { image, event, signal } = request;
+    event("Normal", "Pulling", `Pulling image "${image}"`);
+    const candidates = await this.#credentials(request);
+    let cause: unknown;
+    for (const credentials of candidates.length === 0 ? [undefined] : candidates) {
+      try {
+        const id = await this.#context.runtime.pullImage(image, { credentials, signal });
+        this.#backoff.forget(image);
+        this.#errors.delete(image);
+        event("Normal", "Pulled", `Successfully pulled image "${image}"`);
+        return id;
+      } catch (error) {
+        signal.throwIfAborted();
+        cause ??= error;
+      }
+    }
+    this.#backoff.fail(image, this.#context.clock.nowMs());
+    this.#errors.set(image, messageOf(cause));
+    const message = `Failed to pull image "${image}": ${messageOf(cause)}`;
+    event("Warning", "Failed", message);
+    throw new ImageError("ErrImagePull", message, { cause });
+  }
+
+  /** From the pod's pull secrets, then from the node's `docker login`. */
+  async #credentials({ pod, image, event }: ImageRequest): Promise<readonly RegistryCredentials[]> {
+    const found: RegistryCredentials[] = [];
+    const add = async (origin: string, read: () => Promise<Uint8Array | undefined>): Promise<void> => {
+      try {
+        const file = await read();
+        if (file !== undefined) found.push(...credentialsFor(image, file));
+      } catch (error) {
+        event("Warning", "FailedToRetrieveImagePullSecret", `Unable to use ${origin}: ${messageOf(error)}`);
+      }
+    };
+    for (const { name = "" } of pod.spec?.imagePullSecrets ?? []) {
+      await add(`image pull secret "${name}"`, async () => {
+        const secret = await this.#context.source.secret(pod.metadata?.namespace ?? "", name);
+        const file = secret?.get(".dockerconfigjson") ?? secret?.get(".dockercfg");
+        if (file === undefined) throw new Error("it does not exist, or has no key .dockerconfigjson");
+        return file;
+      });
+    }
+    const nodeFile = join(process.env["DOCKER_CONFIG"] ?? join(homedir(), ".docker"), "config.json");
+    await add(nodeFile, () => readFile(nodeFile).catch(() => undefined));
+    return found;
+  }
+}
+
+function isLatest(image: string): boolean {
+  const last = image.slice(image.lastIndexOf("/") + 1);
+  return !last.includes("@") && (!last.includes(":") || last.endsWith(":latest"));
+}

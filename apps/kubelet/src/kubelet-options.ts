@@ -1,0 +1,37 @@
+import type { Clock, Rng } from "@triarch/base";
+import type { KubeClient } from "@triarch/client";
+import type { NodeRuntime } from "@triarch/cri";
+import type { KeyPairPaths } from "@triarch/pki";
+import type { Logger, Registry } from "@triarch/telemetry";
+import type { Registration } from "./node/node-status.ts";
+import type { Threshold } from "./resources/eviction-plan.ts";
+import type { Reserved } from "./resources/resource-flags.ts";
+import type { ClusterDns } from "./volumes/network-files.ts";
+
+export interface KubeletOptions extends Registration {
+  readonly client: KubeClient;
+  readonly runtime: NodeRuntime;
+  readonly clock: Clock;
+  readonly rng: Rng;
+  readonly logger: Logger;
+  readonly nodeName: string;
+  readonly nodeIp: string;
+  readonly port: number;
+  readonly healthPort: number;
+  readonly dataDir: string;
+  readonly maxPods: number;
+  readonly tls: { readonly cert: Buffer; readonly key: Buffer; readonly clientCa: Buffer };
+  /** Where renewed serving certificates appear. */
+  readonly tlsFiles?: KeyPairPaths;
+  readonly registry?: Registry;
+  readonly dns: ClusterDns;
+  readonly statusPeriodMs: number;
+  readonly leasePeriodMs: number;
+  readonly leaseDurationSeconds: number;
+  readonly podManifestPath?: string | undefined;
+  readonly allowedUnsafeSysctls?: readonly string[] | undefined;
+  readonly systemReserved?: Reserved | undefined;
+  readonly evictionThresholds?: readonly Threshold[] | undefined;
+  readonly pressureTransitionMs?: number | undefined;
+  readonly housekeepingMs?: number | undefined;
+}

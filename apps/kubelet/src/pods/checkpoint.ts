@@ -1,0 +1,43 @@
+// What a restarted kubelet needs in order to look after a pod while the API is unreachable. It holds Secret values, so it
+// lives on the tmpfs, and like the pod's sandbox it does not outlast the machine's boot.
+import { mkdir, readFile, rename, writeFile } from "node:fs/promises";
+import type { Pod } from "@triarch/apimachinery";
+import type { NodeDirectories } from "../volumes/node-directories.ts";
+import type { VolumePath } from "../volumes/pod-volumes.ts";
+import { uidOf } from "./pod-containers.ts";
+
+export interface Checkpoint {
+  /** With the status that the kubelet computed last, which the API may not have received. */
+  readonly pod: Pod;
+  readonly volumes: Readonly<Record<string, VolumePath>>;
+  /** The environment of each container's last start. */
+  readonly environments: Readonly<Record<string, readonly (readonly [string, string])[]>>;
+}
+
+const formatVersion = 1;
+const fileName = "checkpoint.json";
+
+/** @returns a function that saves a pod's checkpoint if it has changed. Calls must not overlap. */
+export function checkpointWriter(directories: NodeDirectories): (checkpoint: Checkpoint) => Promise<void> {
+  let saved = "";
+  return async (checkpoint) => {
+    const metadata = { ...checkpoint.pod.metadata, managedFields: undefined };
+    const text = JSON.stringify({ formatVersion, ...checkpoint, pod: { ...checkpoint.pod, metadata } });
+    if (text === saved) return;
+    const file = directories.memory(uidOf(checkpoint.pod), fileName);
+    await mkdir(directories.memory(uidOf(checkpoint.pod)), { recursive: true });
+    await writeFile(`${file}.new`, text, { mode: 0o600 });
+    await rename(`${file}.new`, file);
+    saved = text;
+  };
+}
+
+/** A pod without a usable checkpoint waits for the API. */
+export async function readCheckpoints(directories: NodeDirectories): Promise<readonly Checkpoint[]> {
+  const read = async (uid: string): Promise<Checkpoint[]> => {
+    const text = await readFile(directories.memory(uid, fileName), "utf8");
+    const stored = JSON.parse(text) as Checkpoint & { readonly formatVersion: number };
+    return stored.formatVersion === formatVersion ? [stored] : [];
+  };
+  return (await Promise.all([...(await directories.pods())].map((uid) => read(uid).catch(() => [])))).flat();
+}

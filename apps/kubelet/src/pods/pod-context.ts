@@ -1,0 +1,45 @@
+// What the workers of all pods share.
+import type { Node, Pod, Service } from "@triarch/apimachinery";
+import type { Clock, Timers } from "@triarch/base";
+import type { EventRecorder, KubeClient } from "@triarch/client";
+import type { NodeRuntime } from "@triarch/cri";
+import type { Lister } from "@triarch/informer";
+import type { Logger } from "@triarch/telemetry";
+import type { PodAdmission } from "../admission/pod-admission.ts";
+import type { ConfigSource } from "../containers/config-source.ts";
+import type { NodeFacts } from "../containers/downward-api.ts";
+import type { PulledImages } from "../images/pulled-images.ts";
+import type { ClusterDns } from "../volumes/network-files.ts";
+import type { NodeDirectories } from "../volumes/node-directories.ts";
+import type { ObjectWatches } from "../volumes/object-watches.ts";
+import { podReference } from "./pod-containers.ts";
+import type { StatusReporter } from "./status-reporter.ts";
+
+export interface PodContext {
+  readonly runtime: NodeRuntime;
+  /** Absent with the hollow runtime, which needs no files. */
+  readonly directories: NodeDirectories | undefined;
+  readonly pulledImages: PulledImages | undefined;
+  readonly client: Pick<KubeClient, "get">;
+  readonly source: ConfigSource;
+  readonly watches: Pick<ObjectWatches, "watch">;
+  readonly services: Pick<Lister<Service>, "list">;
+  /** False until the pods, Services and Node have been read from the API once. */
+  readonly isSynced: () => boolean;
+  readonly node: NodeFacts;
+  readonly nodeObject: () => Node;
+  readonly dns: ClusterDns;
+  readonly admission: PodAdmission;
+  readonly reporter: Pick<StatusReporter, "newest" | "report" | "forget">;
+  readonly recorder: Pick<EventRecorder, "event">;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly logger: Logger;
+}
+
+export type EventSink = (type: "Normal" | "Warning", reason: string, message: string) => void;
+
+/** Records events about a pod, or about one of its containers. */
+export function eventsOf({ recorder }: Pick<PodContext, "recorder">, pod: Pod, containerName?: string): EventSink {
+  return (type, reason, message) => recorder.event(podReference(pod, containerName), type, reason, message);
+}

@@ -1,0 +1,85 @@
+// What one pod's containers are made from: its images, its volumes and their environments.
+import { setTimeout as delay } from "node:timers/promises";
+import type { Container, Pod } from "@triarch/apimachinery";
+import { ConfigError } from "../containers/config-source.ts";
+import { readEnvFile } from "../containers/env-file.ts";
+import { environment } from "../containers/environment.ts";
+import { ImagePuller } from "../images/image-puller.ts";
+import { prepareClaim } from "../volumes/host-volumes.ts";
+import { PodVolumes } from "../volumes/pod-volumes.ts";
+import type { Checkpoint } from "./checkpoint.ts";
+import { eventsOf, type PodContext } from "./pod-context.ts";
+import { podIdentity } from "./sandbox-config.ts";
+
+/** A container that has run before waits this long for the API, and then starts with its previous environment. */
+const apiPatienceMs = 5_000;
+
+export class PodResources {
+  readonly images: ImagePuller;
+  /** Absent with the hollow runtime. */
+  readonly volumes: PodVolumes | undefined;
+  readonly #context: PodContext;
+  readonly #environments: Map<string, readonly (readonly [string, string])[]>;
+
+  constructor(context: PodContext, checkpoint: Checkpoint | undefined) {
+    const { directories, client, source, node, runtime } = context;
+    this.#context = context;
+    this.#environments = new Map(Object.entries(checkpoint?.environments ?? {}));
+    this.images = new ImagePuller(context);
+    this.volumes =
+      directories &&
+      new PodVolumes(
+        {
+          directories,
+          source,
+          node,
+          prepareClaim: (pod, volume) =>
+            prepareClaim({ client, node: context.nodeObject(), localPathRoot: directories.localPath }, pod, volume),
+          extractImage: async (pod, volume, directory, signal) => {
+            const { reference: image = "", pullPolicy: policy } = volume.image ?? {};
+            await this.images.ensure({ pod, image, policy, event: eventsOf(context, pod), signal });
+            await runtime.extractImage({ pod: podIdentity(pod), image, directory }, signal);
+          },
+        },
+        checkpoint?.volumes,
+      );
+  }
+
+  checkpoint(pod: Pod): Checkpoint {
+    return {
+      pod,
+      volumes: Object.fromEntries(this.volumes?.paths ?? []),
+      environments: Object.fromEntries(this.#environments),
+    };
+  }
+
+  /** @throws ConfigError if something that the container names does not exist */
+  async environment(pod: Pod, container: Container, podIps: readonly string[]): Promise<ReadonlyMap<string, string>> {
+    const { node, source, services, isSynced } = this.#context;
+    const previous = this.#environments.get(container.name);
+    if (previous !== undefined && !isSynced()) return new Map(previous);
+    const envFile = async (volumeName: string, path: string) => {
+      const volume = this.volumes?.paths.get(volumeName);
+      return volume && readEnvFile(volume.path, path);
+    };
+    const current = environment({ pod, container, podIps, node, source, services: services.list(), envFile });
+    const values = await (previous === undefined ? current : unlessUnreachable(current, new Map(previous)));
+    this.#environments.set(container.name, [...values]);
+    return values;
+  }
+
+  /** Drops the Secret values of a pod that will not run again. */
+  async release(uid: string): Promise<void> {
+    this.#environments.clear();
+    this.volumes?.paths.clear();
+    await this.#context.directories?.removeVolumes(uid);
+  }
+}
+
+function unlessUnreachable<T>(read: Promise<T>, fallback: T): Promise<T> {
+  const settled = read.catch((error: unknown) => {
+    if (error instanceof ConfigError) throw error;
+    return fallback;
+  });
+  return Promise.race([settled, delay(apiPatienceMs, fallback, { ref: false })]);
+}

@@ -1,0 +1,176 @@
+// Executes the plans of one pod, and holds what they leave behind for the next plan and the status.
+import type { Pod, RuntimeClass } from "@triarch/apimachinery";
+import { assertNever } from "@triarch/base";
+import { resourceRefs } from "@triarch/client";
+import type { ContainerRecord, PodRecord, Sandbox } from "@triarch/cri";
+import { rejectUnsupported, UnsupportedFieldError } from "../admission/unsupported-fields.ts";
+import { messageOf } from "../containers/config-source.ts";
+import { containerResources } from "../containers/container-resources.ts";
+import { terminationMessage } from "../containers/termination-message.ts";
+import { startContainer } from "./container-starter.ts";
+import { ContainerWaits } from "./container-waits.ts";
+import { allContainers, containerNamed, graceSecondsOf, uidOf } from "./pod-containers.ts";
+import { eventsOf, type PodContext } from "./pod-context.ts";
+import { withHistory, type KnownContainer } from "./pod-history.ts";
+import { killPod, stopContainer, type StopRequest } from "./pod-killer.ts";
+import { sandboxName, type PodAction } from "./pod-plan.ts";
+import type { PodResources } from "./pod-resources.ts";
+import { podIpsOf } from "./pod-status.ts";
+import { sandboxConfig } from "./sandbox-config.ts";
+
+/** A pod and what exists of it, at one moment. */
+export interface PodView {
+  readonly pod: Pod;
+  /** Newest first. */
+  readonly sandboxes: readonly Sandbox[];
+  /** Newest first. */
+  readonly containers: readonly KnownContainer[];
+}
+
+type Action<Kind extends PodAction["kind"]> = Extract<PodAction, { kind: Kind }>;
+
+export class PodRunner {
+  readonly waits: ContainerWaits;
+  /** Why the last resize failed. */
+  resizeError: string | undefined;
+  readonly #context: PodContext;
+  readonly #resources: PodResources;
+  /** These three are keyed by container id, and an entry goes when its container does. */
+  readonly #replacing = new Set<string>();
+  readonly #hooked = new Set<string>();
+  readonly #messages = new Map<string, string>();
+  /** The container whose start, including its postStart hook, is in progress. */
+  #starting: string | undefined;
+
+  constructor(context: PodContext, resources: PodResources) {
+    this.#context = context;
+    this.#resources = resources;
+    this.waits = new ContainerWaits(context.clock);
+  }
+
+  /** Combines the runtime's record with what only the kubelet knows. */
+  async view(pod: Pod, record: PodRecord | undefined): Promise<PodView> {
+    const records = await Promise.all((record?.containers ?? []).map((container) => this.#annotate(pod, container)));
+    const containers = withHistory(pod, records, this.#context.clock.nowMs());
+    return { pod, sandboxes: record?.sandboxes ?? [], containers };
+  }
+
+  /** @throws Error if the runtime fails to stop or remove something, or the signal aborts */
+  async perform(view: PodView, actions: readonly PodAction[], signal: AbortSignal): Promise<void> {
+    const { runtime } = this.#context;
+    for (const action of actions) {
+      signal.throwIfAborted();
+      if (action.kind === "removeSandbox") await runtime.removeSandbox(action.id);
+      else if (action.kind === "removeContainer") await this.#remove(action.id);
+      else if (action.kind === "createSandbox") await this.#createSandbox(view.pod, action, signal);
+      else if (action.kind === "startContainer") await this.#start(view, action, signal);
+      else if (action.kind === "resizeContainer") await this.#resize(view.pod, action);
+      else if (action.kind === "stopContainer") await this.#stop(view, action, signal);
+      else if (action.kind !== "tearDown") assertNever(action);
+    }
+  }
+
+  /** Stops everything and removes the sandbox and the volumes. Exited containers stay, for their logs. */
+  async terminate(view: PodView, deadlineMs: number, signal: AbortSignal): Promise<void> {
+    const uid = uidOf(view.pod);
+    await killPod(this.#context, uid, this.#stopRequest(view, deadlineMs, signal));
+    await this.#resources.release(uid);
+  }
+
+  /** Removes the rest of a terminated pod. */
+  async removeAll({ pod, containers }: PodView): Promise<void> {
+    for (const { id, missing } of containers) if (missing !== true) await this.#remove(id);
+    await this.#context.directories?.removePod(uidOf(pod));
+  }
+
+  async #annotate(pod: Pod, record: ContainerRecord): Promise<KnownContainer> {
+    const { directories, runtime } = this.#context;
+    const { id, name, state } = record;
+    const container = containerNamed(pod, name)?.container;
+    const awaitsHook = name === this.#starting && container?.lifecycle?.postStart !== undefined;
+    if (state.kind === "running" && awaitsHook) return { ...record, state: { kind: "created" } };
+    if (state.kind !== "exited" || container === undefined) return record;
+    if (directories !== undefined && !this.#messages.has(id)) {
+      this.#messages.set(id, await terminationMessage({ directories, runtime }, container, record));
+    }
+    const message = [state.message, this.#messages.get(id)].filter((part) => part).join(": ");
+    return { ...record, state: message === "" ? state : { ...state, message }, replacing: this.#replacing.has(id) };
+  }
+
+  async #remove(id: string): Promise<void> {
+    await this.#context.runtime.removeContainer(id);
+    for (const known of [this.#replacing, this.#hooked, this.#messages]) known.delete(id);
+  }
+
+  async #createSandbox(pod: Pod, { attempt }: Action<"createSandbox">, signal: AbortSignal): Promise<void> {
+    const { runtime, node, dns, directories } = this.#context;
+    const event = eventsOf(this.#context, pod);
+    let reason = "FailedMount";
+    try {
+      if (directories !== undefined) rejectUnsupported(pod);
+      await this.#resources.volumes?.setUp(pod, false, signal);
+      signal.throwIfAborted();
+      reason = "FailedCreatePodSandBox";
+      const runtimeHandler = await this.#runtimeHandler(pod);
+      await runtime.createSandbox(
+        sandboxConfig(pod, { attempt, nodeName: node.nodeName, domain: dns.domain, runtimeHandler }),
+      );
+      this.waits.stepSucceeded(sandboxName);
+    } catch (error) {
+      signal.throwIfAborted();
+      const message = messageOf(error);
+      this.waits.stepFailed(sandboxName);
+      if (error instanceof UnsupportedFieldError) {
+        const waiting = { reason: "UnsupportedField", message };
+        for (const { container } of allContainers(pod)) this.waits.reasons.set(container.name, waiting);
+        return event("Warning", waiting.reason, message);
+      }
+      event("Warning", reason, reason === "FailedMount" ? message : `Failed to create pod sandbox: ${message}`);
+    }
+  }
+
+  async #runtimeHandler({ spec }: Pod): Promise<string | undefined> {
+    const name = spec?.runtimeClassName ?? "";
+    if (name === "") return undefined;
+    return (await this.#context.client.get<RuntimeClass>(resourceRefs.runtimeClasses, { name })).handler;
+  }
+
+  async #start({ pod, sandboxes, containers }: PodView, action: Action<"startContainer">, signal: AbortSignal): Promise<void> {
+    const [sandbox] = sandboxes;
+    if (sandbox === undefined) return;
+    const { name } = action.container;
+    this.#starting = name;
+    try {
+      const request = { ...action, pod, sandbox, containers, resources: this.#resources, signal };
+      const waiting = await startContainer(this.#context, request);
+      if (waiting === undefined) this.waits.stepSucceeded(name);
+      else this.waits.stepFailed(name, waiting);
+    } finally {
+      this.#starting = undefined;
+    }
+  }
+
+  async #resize(pod: Pod, { container, id }: Action<"resizeContainer">): Promise<void> {
+    try {
+      await this.#context.runtime.updateContainer(id, containerResources(container));
+      this.resizeError = undefined;
+      this.waits.stepSucceeded(container.name);
+    } catch (error) {
+      this.resizeError = messageOf(error);
+      this.waits.stepFailed(container.name);
+      eventsOf(this.#context, pod, container.name)("Warning", "ResizeError", this.resizeError);
+    }
+  }
+
+  async #stop(view: PodView, action: Action<"stopContainer">, signal: AbortSignal): Promise<void> {
+    const { record, reason, replace, graceSeconds = graceSecondsOf(view.pod) } = action;
+    if (replace === true) this.#replacing.add(record.id);
+    const request = this.#stopRequest(view, this.#context.clock.monotonicMs() + graceSeconds * 1000, signal);
+    await stopContainer(this.#context, request, record, { reason });
+  }
+
+  #stopRequest({ pod, sandboxes }: PodView, deadlineMs: number, signal: AbortSignal): StopRequest {
+    const [podIp = ""] = podIpsOf(pod, sandboxes[0], this.#context.node.hostIp);
+    return { pod, podIp, deadlineMs, hooked: this.#hooked, signal };
+  }
+}

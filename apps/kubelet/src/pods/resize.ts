@@ -1,0 +1,48 @@
+// In-place resize. The spec holds the desired resources, the status those in force, and the node decides whether the
+// difference fits. Pure.
+import { amounts, type Container, type Pod, type ResourceRequirements } from "@triarch/apimachinery";
+import type { ContainerRecord } from "@triarch/cri";
+import { containerResources } from "../containers/container-resources.ts";
+import { allContainers, statusNamed } from "./pod-containers.ts";
+
+const resizable = ["cpu", "memory"];
+
+/** The pod with the resources that its status reports; undefined if they are those of the spec. */
+export function beforeResize(pod: Pod): Pod | undefined {
+  const reported = ({ name }: Container): ResourceRequirements | undefined => statusNamed(pod, name)?.resources;
+  const isResized = (container: Container): boolean =>
+    reported(container) !== undefined && changedResources(container.resources, reported(container)).length > 0;
+  if (pod.spec === undefined || !allContainers(pod).some(({ container }) => isResized(container))) return undefined;
+  const revert = (container: Container): Container =>
+    isResized(container) ? { ...container, resources: reported(container) ?? {} } : container;
+  const { containers, initContainers = [] } = pod.spec;
+  return { ...pod, spec: { ...pod.spec, containers: containers.map(revert), initContainers: initContainers.map(revert) } };
+}
+
+/** Stored with a container, to tell later which resources it was created with. */
+export function resourcesAnnotation({ resources = {} }: Container): string {
+  return JSON.stringify(resources);
+}
+
+/** What a running container needs in order to have the resources of its spec. */
+export function resizeStep(container: Container, record: ContainerRecord): "restart" | "update" | undefined {
+  if (record.resources === undefined) return undefined;
+  const createdWith = JSON.parse(record.annotation ?? resourcesAnnotation(container)) as ResourceRequirements;
+  const changed = changedResources(container.resources, createdWith);
+  const needsRestart = container.resizePolicy?.some(
+    ({ resourceName, restartPolicy }) => restartPolicy === "RestartContainer" && changed.includes(resourceName),
+  );
+  if (needsRestart === true) return "restart";
+  const wanted = containerResources(container);
+  const fields = ["cpuShares", "cpuQuotaMicros", "memoryLimitBytes"] as const;
+  // The runtime cannot lift a limit, and the API does not allow removing one.
+  return fields.some((field) => wanted[field] !== undefined && wanted[field] !== record.resources?.[field])
+    ? "update"
+    : undefined;
+}
+
+function changedResources(left: ResourceRequirements | undefined, right: ResourceRequirements | undefined): string[] {
+  return resizable.filter((name) =>
+    (["requests", "limits"] as const).some((side) => amounts(left?.[side]).get(name) !== amounts(right?.[side]).get(name)),
+  );
+}

@@ -1,0 +1,60 @@
+// Keeps a pod's projected volumes current: when a ConfigMap, a Secret or the pod changes, and each minute for tokens.
+// It runs beside the pod's syncs, which must not wait for the API.
+import type { Pod } from "@triarch/apimachinery";
+import type { PodVolumes } from "../volumes/pod-volumes.ts";
+import { allContainers } from "./pod-containers.ts";
+import { eventsOf, type PodContext } from "./pod-context.ts";
+import { SerialTask } from "./serial-task.ts";
+
+const refreshMs = 60_000;
+const retryMs = 10_000;
+
+export class VolumeRefresher {
+  readonly #context: PodContext;
+  readonly #volumes: PodVolumes | undefined;
+  readonly #objectChanged: () => void;
+  readonly #refreshes: SerialTask;
+  readonly #stop = new AbortController();
+  #pod: Pod | undefined;
+
+  /** @param objectChanged a ConfigMap or Secret changed, so a volume that could not be set up may work now */
+  constructor(context: PodContext, volumes: PodVolumes | undefined, objectChanged: () => void) {
+    this.#context = context;
+    this.#volumes = volumes;
+    this.#objectChanged = objectChanged;
+    this.#refreshes = new SerialTask(context.timers, () => this.#refresh());
+  }
+
+  update(pod: Pod): void {
+    if (this.#volumes === undefined) return;
+    const previous = this.#pod;
+    this.#pod = pod;
+    if (previous === undefined) this.#context.watches.watch(pod, () => this.#onObjectChange(), this.#stop.signal);
+    if (previous === undefined || downwardInputs(previous) !== downwardInputs(pod)) this.#refreshes.request();
+  }
+
+  /** No file is written once this resolves. It does not wait for a refresh that is waiting for the API. */
+  async close(): Promise<void> {
+    this.#stop.abort();
+    void this.#refreshes.close();
+    await this.#volumes?.settled();
+  }
+
+  #onObjectChange(): void {
+    this.#refreshes.request();
+    this.#objectChanged();
+  }
+
+  async #refresh(): Promise<number> {
+    const pod = this.#pod;
+    if (pod === undefined) return refreshMs;
+    const failures = (await this.#volumes?.refresh(pod, this.#stop.signal)) ?? [];
+    for (const { message } of failures) eventsOf(this.#context, pod)("Warning", "FailedMount", message);
+    return failures.length > 0 ? retryMs : refreshMs;
+  }
+}
+
+function downwardInputs(pod: Pod): string {
+  const resources = allContainers(pod).map(({ container }) => container.resources);
+  return JSON.stringify([pod.metadata?.labels, pod.metadata?.annotations, resources]);
+}

@@ -1,0 +1,94 @@
+// Samples the usage of the node and its containers. CPU rates are averages since the previous sample.
+import { statfs } from "node:fs/promises";
+import { cpus, freemem, totalmem, uptime } from "node:os";
+import { join } from "node:path";
+import type { Pod } from "@triarch/apimachinery";
+import type { Clock } from "@triarch/base";
+import type { ContainerUsage, NodeRuntime } from "@triarch/cri";
+import { tryCommand } from "@triarch/machine";
+import { uidOf } from "../pods/pod-containers.ts";
+import { newestByName } from "../pods/pod-history.ts";
+import type { NodeDirectories } from "../volumes/node-directories.ts";
+import type { Level, Levels, PodDiskUsage } from "./eviction-plan.ts";
+
+export interface Usage {
+  readonly startedAtMs: number;
+  readonly cpuNanos: number;
+  readonly nanoCores: number;
+  readonly workingSetBytes: number;
+}
+
+export interface Sample {
+  readonly atMs: number;
+  readonly node: Usage;
+  readonly levels: Levels;
+  readonly containers: readonly (ContainerUsage & Usage)[];
+}
+
+export class UsageMonitor {
+  /** Undefined before the first sample. */
+  latest: Sample | undefined;
+  readonly #runtime: NodeRuntime;
+  readonly #directories: NodeDirectories;
+  readonly #clock: Clock;
+
+  constructor(parts: { runtime: NodeRuntime; directories: NodeDirectories; clock: Clock }) {
+    this.#runtime = parts.runtime;
+    this.#directories = parts.directories;
+    this.#clock = parts.clock;
+  }
+
+  async sample(): Promise<Sample> {
+    const levels = await this.levels();
+    const containers = await this.#runtime.usage();
+    const atMs = this.#clock.nowMs();
+    const previous = this.latest;
+    const withRate = <T extends Omit<Usage, "nanoCores">>(now: T, before: Usage | undefined): T & Usage => {
+      const sinceMs = before === undefined || previous === undefined ? now.startedAtMs : previous.atMs;
+      const usedNanos = Math.max(0, now.cpuNanos - (before?.cpuNanos ?? 0));
+      return { ...now, nanoCores: Math.round(usedNanos / Math.max(1, (atMs - sinceMs) / 1000)) };
+    };
+    const busyMs = cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys + times.irq, 0);
+    const { capacity, available } = levels["memory.available"];
+    const node = { startedAtMs: atMs - uptime() * 1000, cpuNanos: busyMs * 1e6, workingSetBytes: capacity - available };
+    const before = new Map(previous?.containers.map((usage) => [usage.id, usage]));
+    return (this.latest = {
+      atMs,
+      levels,
+      node: withRate(node, previous?.node),
+      containers: containers.map((usage) => withRate(usage, before.get(usage.id))),
+    });
+  }
+
+  async levels(): Promise<Levels> {
+    const nodeFs = await statfs(this.#directories.root);
+    const { storageDir = this.#directories.root } = await this.#runtime.features();
+    const imageFs = await statfs(storageDir).catch(() => nodeFs);
+    const bytes = ({ bavail, blocks, bsize }: typeof nodeFs): Level => ({
+      available: bavail * bsize,
+      capacity: blocks * bsize,
+    });
+    return {
+      "memory.available": { available: freemem(), capacity: totalmem() },
+      "nodefs.available": bytes(nodeFs),
+      "nodefs.inodesFree": { available: nodeFs.ffree, capacity: nodeFs.files },
+      "imagefs.available": bytes(imageFs),
+    };
+  }
+
+  /** Walks the pod's files. */
+  async diskUsage(pod: Pod): Promise<PodDiskUsage> {
+    const containers = new Map<string, number>();
+    for (const [name, { id }] of newestByName((await this.#runtime.getPod(uidOf(pod)))?.containers ?? [])) {
+      containers.set(name, await this.#runtime.diskUsageBytes(id));
+    }
+    const emptyDirs = new Map<string, number>();
+    for (const { name, emptyDir } of pod.spec?.volumes ?? []) {
+      if (emptyDir === undefined || emptyDir.medium === "Memory") continue;
+      // du exits with an error if a file vanishes, and still prints the total.
+      const { stdout } = await tryCommand("du", ["-skx", join(this.#directories.disk(uidOf(pod), "volumes"), name)]);
+      emptyDirs.set(name, (parseInt(stdout, 10) || 0) * 1024);
+    }
+    return { containers, emptyDirs };
+  }
+}

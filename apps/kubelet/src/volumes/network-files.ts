@@ -1,0 +1,93 @@
+// A pod's host name, /etc/hosts and /etc/resolv.conf. Pure.
+import type { Pod } from "@triarch/apimachinery";
+import { ConfigError } from "../containers/config-source.ts";
+
+export interface ClusterDns {
+  /** Absent: pods get the node's resolv.conf whatever their policy. */
+  readonly address?: string;
+  readonly domain: string;
+  readonly resolvConf?: string | undefined;
+}
+
+interface Resolver {
+  readonly servers: readonly string[];
+  readonly searches: readonly string[];
+  readonly options: readonly string[];
+}
+
+const hostnameLengthMax = 64;
+/** The limits of glibc and of Kubernetes. */
+const serversMax = 3;
+const searchesMax = 32;
+
+/** What `hostname` prints in the pod. @throws ConfigError if the kernel cannot hold it */
+export function podHostname(pod: Pod, domain: string): string {
+  const { short, full = short } = namesOf(pod, domain);
+  const name = pod.spec?.setHostnameAsFQDN === true ? full : short;
+  if (name.length <= hostnameLengthMax) return name;
+  throw new ConfigError(
+    `FQDN ${name} is too long (${hostnameLengthMax} characters is the max, ${name.length} characters requested)`,
+  );
+}
+
+function namesOf({ metadata, spec }: Pod, domain: string): { readonly short: string; readonly full?: string } {
+  if (spec?.hostnameOverride !== undefined) return { short: spec.hostnameOverride };
+  const short = (spec?.hostname || (metadata?.name ?? "")).slice(0, 63).replace(/[-.]+$/, "");
+  return spec?.subdomain ? { short, full: `${short}.${spec.subdomain}.${metadata?.namespace}.svc.${domain}` } : { short };
+}
+
+/** @param nodeHosts the node's own file, for pods with host networking */
+export function hostsFile(pod: Pod, podIps: readonly string[], domain: string, nodeHosts: string): string {
+  const { short, full } = namesOf(pod, domain);
+  const aliases = (pod.spec?.hostAliases ?? []).map(({ ip, hostnames = [] }) => [ip, ...hostnames].join("\t"));
+  const own = [
+    "# Kubernetes-managed hosts file.",
+    "127.0.0.1\tlocalhost",
+    "::1\tlocalhost ip6-localhost ip6-loopback",
+    ...podIps.map((ip) => [ip, full ?? [], short].flat().join("\t")),
+  ];
+  const nodes = ["# Kubernetes-managed hosts file (host network).", nodeHosts.trimEnd()];
+  return [...(pod.spec?.hostNetwork === true ? nodes : own), ...aliases, ""].join("\n");
+}
+
+/** @param nodeFile the content of the node's resolv.conf */
+export function resolvConf(pod: Pod, dns: ClusterDns, nodeFile: string): string {
+  const base = baseResolver(pod, dns, parseResolvConf(nodeFile));
+  const { nameservers = [], searches: ownSearches = [], options: ownOptions = [] } = pod.spec?.dnsConfig ?? {};
+  const added = ownOptions.map(({ name = "", value }) => (value === undefined ? name : `${name}:${value}`));
+  const options = new Map([...base.options, ...added].map((option) => [option.split(":")[0], option]));
+  const searches = [...new Set([...base.searches, ...ownSearches])].slice(0, searchesMax);
+  const servers = [...new Set([...base.servers, ...nameservers])].slice(0, serversMax);
+  return [
+    ...(searches.length === 0 ? [] : [`search ${searches.join(" ")}`]),
+    ...servers.map((server) => `nameserver ${server}`),
+    ...(options.size === 0 ? [] : [`options ${[...options.values()].join(" ")}`]),
+    "",
+  ].join("\n");
+}
+
+function baseResolver({ metadata, spec }: Pod, { address, domain }: ClusterDns, node: Resolver): Resolver {
+  const policy = spec?.dnsPolicy ?? "ClusterFirst";
+  const hostNetwork = spec?.hostNetwork === true;
+  if (policy === "None") return { servers: [], searches: [], options: [] };
+  if (address === undefined) return node;
+  if (policy === "ClusterFirstWithHostNet" || (policy === "ClusterFirst" && !hostNetwork)) {
+    const searches = [`${metadata?.namespace}.svc.${domain}`, `svc.${domain}`, domain, ...node.searches];
+    return { servers: [address], searches, options: ["ndots:5"] };
+  }
+  // A pod cannot reach a resolver on the host's loopback interface, such as systemd-resolved. Cluster DNS forwards to it.
+  const servers = node.servers.filter((server) => !server.startsWith("127.") && server !== "::1");
+  return { ...node, servers: servers.length === 0 ? [address] : servers };
+}
+
+/** As the resolver reads it: the last `search` or `domain` line wins. */
+function parseResolvConf(text: string): Resolver {
+  const lines = text.split("\n").map((line) => line.replace(/[#;].*/, "").trim().split(/\s+/));
+  const values = (...keys: string[]): string[][] =>
+    lines.filter(([key = ""]) => keys.includes(key)).map((line) => line.slice(1));
+  return {
+    servers: values("nameserver").flatMap((line) => line.slice(0, 1)),
+    searches: (values("search", "domain").at(-1) ?? []).map((name) => name.replace(/\.$/, "")).filter((name) => name),
+    options: values("options").flat(),
+  };
+}

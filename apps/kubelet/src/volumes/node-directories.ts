@@ -1,0 +1,54 @@
+// The kubelet's data directory.
+//   pods/UID/           on disk: volumes/NAME, subpaths/CONTAINER/INDEX, messages/CONTAINER.ATTEMPT, etc/
+//   memory/UID/         on a tmpfs: volumes/NAME of Secrets, ConfigMaps and tokens, and the pod's checkpoint
+//   local-path/VOLUME/  persistent volumes
+//   seccomp/            profiles that the operator provides
+import { chmod, mkdir, readdir } from "node:fs/promises";
+import { join, resolve } from "node:path";
+import { mountTmpfs, removeMountedTree } from "@triarch/machine";
+
+export class NodeDirectories {
+  readonly root: string;
+  readonly localPath: string;
+  readonly seccomp: string;
+
+  constructor(dataDir: string) {
+    this.root = resolve(dataDir);
+    this.localPath = join(this.root, "local-path");
+    this.seccomp = join(this.root, "seccomp");
+  }
+
+  /** Needs root. Idempotent. */
+  async create(): Promise<void> {
+    for (const directory of [this.disk(""), this.memory(""), this.localPath]) {
+      await mkdir(directory, { recursive: true });
+      await chmod(directory, 0o700);
+    }
+    await mountTmpfs(this.memory(""), ["mode=0700", "nodev", "nosuid"]);
+  }
+
+  disk(podUid: string, ...parts: readonly string[]): string {
+    return join(this.root, "pods", podUid, ...parts);
+  }
+
+  memory(podUid: string, ...parts: readonly string[]): string {
+    return join(this.root, "memory", podUid, ...parts);
+  }
+
+  /** The uids of all pods that have files. */
+  async pods(): Promise<ReadonlySet<string>> {
+    return new Set([...(await readdir(this.disk(""))), ...(await readdir(this.memory("")))]);
+  }
+
+  /** Removes the volumes of a pod that will not run again. */
+  async removeVolumes(podUid: string): Promise<void> {
+    await removeMountedTree(this.disk(podUid, "subpaths"));
+    await removeMountedTree(this.disk(podUid, "volumes"));
+    await removeMountedTree(this.memory(podUid, "volumes"));
+  }
+
+  async removePod(podUid: string): Promise<void> {
+    await removeMountedTree(this.disk(podUid));
+    await removeMountedTree(this.memory(podUid));
+  }
+}

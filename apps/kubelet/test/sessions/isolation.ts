@@ -1,0 +1,89 @@
+// A pod gets the confinement that it asks for, or does not start.
+import { mkdir, mkdtemp, readdir, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import t from "tap";
+import { resourceRefs } from "@triarch/client";
+import { dockerClient } from "@triarch/machine";
+import { deriveImage, podsOn, shell } from "../support/pods.ts";
+import { removeContainers } from "../support/session.ts";
+import { startTestNode } from "../support/test-node.ts";
+
+const node = await startTestNode("docker", "10.99.7.0/24");
+const pods = podsOn(node);
+const nonRootImage = await deriveImage(`triarch/${node.clusterId}`, "USER 1234");
+t.teardown(async () => {
+  await node.close();
+  await removeContainers(node.clusterId);
+  await dockerClient().getImage(nonRootImage).remove();
+});
+t.jobs = 3;
+
+const work = { volumes: [{ name: "work", emptyDir: {} }] };
+const prepare = (script: string) => ({
+  ...work,
+  initContainers: [shell("prepare", script, { volumeMounts: [{ name: "work", mountPath: "/work" }] })],
+});
+const subPath = (path: string) => ({ volumeMounts: [{ name: "work", mountPath: "/data", subPath: path }] });
+
+t.test("a subPath cannot leave its volume", async (t) => {
+  const outside = await mkdtemp(join(tmpdir(), "outside-"));
+  const waiting = await pods.blocked("escape", "true", subPath("link/new"), prepare(`ln -s ${outside} /work/link`));
+  t.match(waiting, { reason: "CreateContainerConfigError", message: /leaves the volume/ });
+  t.same(await readdir(outside), []);
+});
+
+t.test("a subPath may follow a link inside its volume, and is writable", async (t) => {
+  const main = { ...subPath("link/new"), securityContext: { runAsUser: 1000 } };
+  const spec = prepare("mkdir /work/real && ln -s real /work/link");
+  t.equal(await pods.output("inside", "echo written > /data/f && cat /data/f", main, spec), "written");
+});
+
+t.test("users", async (t) => {
+  const waiting = await pods.blocked("root", "id", { securityContext: { runAsNonRoot: true } });
+  t.match(waiting, { reason: "CreateContainerConfigError", message: /image will run as root/ });
+  const main = { image: nonRootImage, securityContext: { runAsNonRoot: true, runAsGroup: 3000 } };
+  t.equal(await pods.output("group", "echo $(id -u):$(id -g)", main), "1234:3000");
+});
+
+t.test("an unsupported field is named, and nothing runs", async (t) => {
+  t.match(await pods.blocked("userns", "id", {}, { hostUsers: false }), { reason: "UnsupportedField" });
+  t.match(await pods.event("userns", "UnsupportedField"), "spec.hostUsers: false is not supported");
+  t.same(await pods.containers("userns", true), []);
+});
+
+t.test("Secrets and memory volumes are on tmpfs", async (t) => {
+  await pods.object(resourceRefs.secrets, "password", { stringData: { value: "hidden" } });
+  const volumes = [
+    { name: "secret", secret: { secretName: "password" } },
+    { name: "memory", emptyDir: { medium: "Memory", sizeLimit: "1Mi" } },
+  ];
+  const volumeMounts = volumes.map(({ name }) => ({ name, mountPath: `/${name}` }));
+  const script = "stat -f -c %T /secret /memory; cat /secret/value; head -c 2000000 /dev/zero >/memory/f 2>/dev/null || echo ' full'";
+  t.equal(await pods.output("memory", script, { volumeMounts }, { volumes }), "tmpfs\ntmpfs\nhidden full");
+});
+
+t.test("seccomp profiles", async (t) => {
+  const profile = { defaultAction: "SCMP_ACT_ALLOW", syscalls: [{ names: ["mkdir", "mkdirat"], action: "SCMP_ACT_ERRNO" }] };
+  await mkdir(join(node.dataDir, "seccomp"));
+  await writeFile(join(node.dataDir, "seccomp/no-mkdir.json"), `\uFEFF${JSON.stringify(profile)}\r\n`);
+  const using = (type: string, localhostProfile?: string) => ({
+    securityContext: { seccompProfile: { type, ...(localhostProfile && { localhostProfile }) } },
+  });
+  t.match(await pods.output("local", "mkdir /x", using("Localhost", "no-mkdir.json")), "Operation not permitted");
+  t.equal(await pods.output("unconfined", "grep Seccomp: /proc/1/status", using("Unconfined")), "Seccomp:\t0");
+  t.match(await pods.blocked("no-profile", "true", using("Localhost", "none.json")), { message: /cannot load seccomp/ });
+});
+
+t.test("a runtime class selects the runtime", async (t) => {
+  await pods.object(resourceRefs.runtimeClasses, "strong", { handler: "not-installed" });
+  await pods.create("sandboxed", "true", {}, { runtimeClassName: "strong" });
+  t.match(await pods.event("sandboxed", "FailedCreatePodSandBox"), "not-installed");
+});
+
+t.test("only safe sysctls are set", async (t) => {
+  const setting = (name: string) => ({ securityContext: { sysctls: [{ name, value: "1" }] } });
+  t.equal(await pods.output("safe", "cat /proc/sys/kernel/shm_rmid_forced", {}, setting("kernel/shm_rmid_forced")), "1");
+  await pods.create("unsafe", "true", {}, setting("kernel.msgmax"));
+  t.match((await pods.finished("unsafe")).status, { phase: "Failed", reason: "SysctlForbidden" });
+});

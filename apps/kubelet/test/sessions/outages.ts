@@ -1,0 +1,94 @@
+// The API, the kubelet and Docker fail in turn.
+import { once } from "node:events";
+import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
+import { existsSync } from "node:fs";
+import { connect, createServer } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import t from "tap";
+import type { Node } from "@triarch/apimachinery";
+import { resourceRefs } from "@triarch/client";
+import { dockerClient, localImage, unmountBelow } from "@triarch/machine";
+import { idle, mainStatus, namespace, podsOn } from "../support/pods.ts";
+import { removeContainers } from "../support/session.ts";
+import { isReady, podGone, startTestNode, until } from "../support/test-node.ts";
+
+const manifests = await mkdtemp(join(tmpdir(), "manifests-"));
+const node = await startTestNode("docker", "10.99.7.0/24", [`--pod-manifest-path=${manifests}`]);
+const { client } = node;
+const pods = podsOn(node);
+t.teardown(() => node.close());
+
+const runningId = (name: string, other?: string) =>
+  until(`a container of ${name}`, async () => (await pods.containers(name)).find(({ Id }) => Id !== other)?.Id);
+
+t.test("without the API, a restarted kubelet restarts containers and runs static pods", async (t) => {
+  await pods.object(resourceRefs.secrets, "password", { stringData: { value: "hidden" } });
+  await pods.start("web", `echo $PASSWORD $(cat /secret/value); ${idle}`, {
+    env: [{ name: "PASSWORD", valueFrom: { secretKeyRef: { name: "password", key: "value" } } }],
+    volumeMounts: [{ name: "secret", mountPath: "/secret" }],
+  }, { volumes: [{ name: "secret", secret: { secretName: "password" } }] });
+  const first = await runningId("web");
+  await node.stopApiServer();
+  await node.stopKubelet("SIGKILL");
+  await dockerClient().getContainer(first).kill();
+  const manifest = `apiVersion: v1
+kind: Pod
+metadata: { name: static }
+spec:
+  hostNetwork: true
+  terminationGracePeriodSeconds: 1
+  containers: [{ name: main, image: "${localImage}", command: [sh, -c, "echo static; ${idle}"] }]
+`;
+  await writeFile(join(manifests, "static.yaml"), `\uFEFF${manifest.replaceAll("\n", "\r\n")}`, "utf16le");
+  node.spawnKubelet();
+  await runningId("web", first);
+  t.equal(await pods.logged("web", "hidden"), "hidden hidden\n");
+  await runningId("static-node-1");
+
+  node.startApiServer();
+  await pods.where("web", (pod) => isReady(pod) && mainStatus(pod)?.restartCount === 1);
+  const mirror = await pods.where("static-node-1", isReady);
+  t.equal(await pods.logged("static-node-1", "static"), "static\n");
+  await client.delete(resourceRefs.pods, { namespace, name: "static-node-1" });
+  const again = await pods.where("static-node-1", (pod) => pod.metadata?.uid !== mirror.metadata?.uid && isReady(pod));
+  t.equal(mainStatus(again)?.containerID, mainStatus(mirror)?.containerID, "deleting the mirror does not stop the pod");
+  await rm(join(manifests, "static.yaml"));
+  await podGone(client, "static-node-1");
+});
+
+t.test("after all containers were removed, counts continue and nothing runs twice", async (t) => {
+  await pods.start("once", idle, {}, { restartPolicy: "Never" });
+  await node.stopKubelet();
+  await removeContainers(node.clusterId);
+  await unmountBelow(node.dataDir);
+  const orphan = join(node.dataDir, "pods/orphan");
+  await mkdir(orphan);
+  await node.startKubelet();
+  t.match(mainStatus(await pods.finished("once"))?.state?.terminated, { exitCode: 137, reason: "ContainerStatusUnknown" });
+  t.same(await pods.containers("once", true), []);
+  await pods.where("web", (pod) => isReady(pod) && mainStatus(pod)?.restartCount === 2);
+  await until("the orphaned directory is removed", () => (existsSync(orphan) ? undefined : true));
+});
+
+t.test("a hung engine makes the node NotReady until it responds again", async (t) => {
+  let hung = false;
+  const socket = join(manifests, "engine.sock");
+  const engine = process.env["DOCKER_HOST"]?.replace("unix://", "") ?? "/var/run/docker.sock";
+  const relay = createServer({ allowHalfOpen: true }, (caller) => {
+    caller.on("error", () => undefined).unref();
+    if (!hung) caller.pipe(connect(engine).on("error", () => caller.destroy()).unref()).pipe(caller);
+  });
+  await once(relay.listen(socket).unref(), "listening");
+  await node.stopKubelet();
+  await node.startKubelet(["--runtime-request-timeout=3s", "--status-period=0.5"], { DOCKER_HOST: `unix://${socket}` });
+  const ready = (status: string) =>
+    until(`Ready is ${status}`, async () => {
+      const conditions = (await client.get<Node>(resourceRefs.nodes, { name: node.name })).status?.conditions;
+      return conditions?.find((condition) => condition.type === "Ready" && condition.status === status);
+    });
+  hung = true;
+  t.match((await ready("False")).message, 'Docker did not respond to "version" within 3 s');
+  hung = false;
+  t.equal((await ready("True")).reason, "KubeletReady");
+});

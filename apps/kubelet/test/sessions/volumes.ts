@@ -1,0 +1,95 @@
+// Persistent, image and projected volumes.
+import { existsSync } from "node:fs";
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
+import t from "tap";
+import { localPath, type Node } from "@triarch/apimachinery";
+import { resourceRefs } from "@triarch/client";
+import { localImage, mountsBelow } from "@triarch/machine";
+import { namespace, podsOn, shell } from "../support/pods.ts";
+import { startTestNode, until } from "../support/test-node.ts";
+
+const node = await startTestNode("docker", "10.99.7.0/24");
+const { client } = node;
+const pods = podsOn(node);
+t.teardown(() => node.close());
+t.jobs = 3;
+
+const { configMaps, persistentVolumes, persistentVolumeClaims } = resourceRefs;
+const mounts = (...names: string[]) => ({ volumeMounts: names.map((name) => ({ name, mountPath: `/${name}` })) });
+
+t.test("a local-path volume keeps its data until it is released", async (t) => {
+  const size = { storage: "1Mi" };
+  const accessModes = ["ReadWriteOnce"];
+  const claim = await pods.object(persistentVolumeClaims, "data", {
+    spec: { accessModes, resources: { requests: size }, volumeName: "pvc-1" },
+  });
+  const annotations = { "pv.kubernetes.io/provisioned-by": localPath.provisioner, "volume.kubernetes.io/selected-node": node.name };
+  await pods.object(persistentVolumes, "pvc-1", {
+    metadata: { name: "pvc-1", annotations },
+    spec: {
+      accessModes,
+      capacity: size,
+      hostPath: { path: "/not/used" },
+      persistentVolumeReclaimPolicy: "Delete",
+      claimRef: { namespace, name: "data", uid: claim.metadata?.uid },
+    },
+  });
+  const status = { type: "merge", subresource: "status" } as const;
+  await client.patch(persistentVolumeClaims, { namespace, name: "data" }, { status: { phase: "Bound" } }, status);
+  const volumes = [{ name: "data", persistentVolumeClaim: { claimName: "data" } }];
+  await pods.output("writer", "umask 077; mkdir /data/d; echo kept > /data/d/f; ln -s /etc/passwd /data/link", mounts("data"), { volumes });
+  const securityContext = { runAsUser: 1000, fsGroup: 2000 };
+  const script = "cat /data/d/f; touch /data/d/new; stat -c %g /data/d/new /data/link";
+  t.equal(await pods.output("reader", script, mounts("data"), { volumes, securityContext }), "kept\n2000\n0");
+  const directory = join(node.dataDir, "local-path/pvc-1");
+  t.equal(await readFile(join(directory, "d/f"), "utf8"), "kept\n");
+  await client.patch(persistentVolumes, { name: "pvc-1" }, { status: { phase: "Released" } }, status);
+  const reclaimed = await until("the report", async () => {
+    const { metadata } = await client.get<Node>(resourceRefs.nodes, { name: node.name });
+    return metadata?.annotations?.[localPath.reclaimedAnnotation];
+  });
+  t.same([reclaimed, existsSync(directory)], ["pvc-1", false]);
+});
+
+t.test("an image is a read-only volume", async (t) => {
+  const volumes = [{ name: "image", image: { reference: localImage, pullPolicy: "Never" } }];
+  const script = "grep -c : /image/etc/passwd; touch /image/new 2>/dev/null || echo read-only";
+  t.equal(await pods.output("image", script, mounts("image"), { volumes }), "2\nread-only");
+});
+
+t.test("a ConfigMap's change arrives, also after another volume's has been deleted", async (t) => {
+  const volumes = ["gone", "live"].map((name) => ({ name, configMap: { name } }));
+  await pods.object(configMaps, "gone", { data: { key: "stays" } });
+  await pods.create("follower", "while true; do echo $(cat /gone/key /live/key); sleep 0.2; done", mounts("gone", "live"), { volumes });
+  t.match(await pods.event("follower", "FailedMount"), 'volume "live" : configmap "live" not found');
+  await pods.object(configMaps, "live", { data: { key: "-1" } });
+  await pods.logged("follower", "stays-1");
+  await client.delete(configMaps, { namespace, name: "gone" });
+  await client.patch(configMaps, { namespace, name: "live" }, { data: { key: "-2" } }, { type: "merge" });
+  t.match(await pods.logged("follower", "-2"), "stays-2");
+});
+
+t.test("mounts nest, and all go with the pod", async (t) => {
+  await pods.object(configMaps, "files", { data: { a: "A", b: "B" } });
+  const volumes = [
+    { name: "files", configMap: { name: "files" } },
+    { name: "work", emptyDir: { medium: "Memory" } },
+  ];
+  const main = {
+    volumeMounts: [
+      { name: "files", mountPath: "/files/" },
+      { name: "work", mountPath: "/files/work" },
+      { name: "files", mountPath: "/etc/single", subPath: "b" },
+    ],
+    env: [{ name: "C", valueFrom: { fileKeyRef: { volumeName: "work", path: "env", key: "C" } } }],
+  };
+  const initContainers = [shell("prepare", `echo "C='c'" > /work/env`, mounts("work"))];
+  const output = await pods.output("nested", "echo $(cat /files/a /etc/single) $C $(ls /files/work)", main, { volumes, initContainers });
+  t.equal(output, "AB c env");
+  const uid = (await pods.finished("nested")).metadata?.uid ?? "";
+  await client.delete(resourceRefs.pods, { namespace, name: "nested" });
+  const folders = ["pods", "memory"].map((part) => join(node.dataDir, part, uid));
+  await until("the files are removed", () => (folders.some((folder) => existsSync(folder)) ? undefined : true));
+  t.same((await mountsBelow(node.dataDir)).filter((path) => path.includes(uid)), []);
+});

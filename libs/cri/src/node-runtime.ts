@@ -1,0 +1,50 @@
+// What a kubelet needs beyond running containers: resizing, usage, image management and clean-up.
+import type { ContainerResources, ContainerRuntime, PodIdentity } from "./container-runtime.ts";
+
+export interface RuntimeFeatures {
+  readonly appArmor: boolean;
+  readonly seLinux: boolean;
+  readonly recursiveReadOnly: boolean;
+  /** Holds images and writable layers. */
+  readonly storageDir: string | undefined;
+}
+
+export interface ImageInfo {
+  readonly id: string;
+  /** The image's `USER`, empty for root. Undefined if the runtime does not read images. */
+  readonly user: string | undefined;
+}
+
+export interface ContainerUsage {
+  readonly id: string;
+  readonly pod: PodIdentity;
+  readonly name: string;
+  readonly startedAtMs: number;
+  /** CPU time since the container started. */
+  readonly cpuNanos: number;
+  readonly workingSetBytes: number;
+}
+
+export interface NodeRuntime extends ContainerRuntime {
+  features(): Promise<RuntimeFeatures>;
+  /** Changes the resources of a running container. */
+  updateContainer(id: string, resources: ContainerResources): Promise<void>;
+  /** One entry for each running container. */
+  usage(): Promise<readonly ContainerUsage[]>;
+  /** The container's writable layer and logs. This walks a file tree. */
+  diskUsageBytes(id: string): Promise<number>;
+
+  imageInfo(image: string): Promise<ImageInfo | undefined>;
+  /** @returns false if a container uses the image, which then stays */
+  removeImage(image: string): Promise<boolean>;
+  /** Copies an image's files into an existing, empty directory. */
+  extractImage(request: { pod: PodIdentity; image: string; directory: string }, signal: AbortSignal): Promise<void>;
+
+  /** Releases what a crash or another program left behind, such as the address of a removed sandbox. */
+  collectGarbage(): Promise<void>;
+}
+
+/** The command was still running at its timeout. Any other error of `exec` means that the runtime failed. */
+export class CommandTimeoutError extends Error {
+  override readonly name = "CommandTimeoutError";
+}

@@ -1,0 +1,89 @@
+// Pulls, inspects, extracts and removes images.
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { addAbortSignal, type Readable } from "node:stream";
+import { pipeline } from "node:stream/promises";
+import type { ImageInfo, PullOptions } from "@triarch/cri";
+import { jsonLines, statusCodeOf, unlessMissing, type Engine } from "./engine.ts";
+import { labelNames, type Labels } from "./labels.ts";
+
+/** A pull that reports no progress for this long is cancelled. */
+const pullStallMs = 120_000;
+const extractTimeoutMs = 600_000;
+
+export async function imageInfo(engine: Engine, image: string): Promise<ImageInfo | undefined> {
+  const found = await unlessMissing(engine.call("inspect image", () => engine.docker.getImage(checked(image)).inspect()));
+  return found && { id: found.Id, user: found.Config?.User ?? "" };
+}
+
+/** @throws Error with the registry's message, which Docker sends as a line of a successful response */
+export async function pullImage(engine: Engine, image: string, { credentials, signal }: PullOptions): Promise<string> {
+  const authconfig = credentials && {
+    username: credentials.username,
+    password: credentials.password,
+    identitytoken: credentials.identityToken,
+  };
+  const pull = (abortSignal: AbortSignal) => engine.docker.pull(withTag(checked(image)), { authconfig, abortSignal });
+  const stream = (await engine.call("pull image", pull, { signal })) as Readable;
+  if (signal !== undefined) addAbortSignal(signal, stream);
+  const stall = setTimeout(() => stream.destroy(new Error(`no progress for ${pullStallMs / 1000} s`)), pullStallMs);
+  try {
+    for await (const { error } of jsonLines<{ readonly error?: string }>(stream)) {
+      if (error !== undefined) throw new Error(error);
+      stall.refresh();
+    }
+  } finally {
+    clearTimeout(stall);
+  }
+  const pulled = await imageInfo(engine, image);
+  if (pulled === undefined) throw new Error(`image ${image} is missing after the pull`);
+  return pulled.id;
+}
+
+export async function removeImage(engine: Engine, image: string): Promise<boolean> {
+  try {
+    await unlessMissing(engine.call("remove image", () => engine.docker.getImage(checked(image)).remove()));
+    return true;
+  } catch (error) {
+    if (statusCodeOf(error) === 409) return false;
+    throw error;
+  }
+}
+
+/** Docker exports only containers, so this creates one that never starts. */
+export async function extractImage(
+  engine: Engine,
+  { image, directory, labels }: { readonly image: string; readonly directory: string; readonly labels: Labels },
+  cancel: AbortSignal,
+): Promise<void> {
+  const options = { Image: image, Entrypoint: ["/none"], Labels: { ...labels, [labelNames.kind]: "export" } };
+  const { id } = await engine.call("create container", (abortSignal) =>
+    engine.docker.createContainer({ ...options, abortSignal }),
+  );
+  try {
+    const archive = await engine.stream("export container", `/containers/${id}/export`, {});
+    const signal = AbortSignal.any([cancel, AbortSignal.timeout(extractTimeoutMs)]);
+    const args = ["-x", "--numeric-owner", "--anchored", "--exclude=dev/*", "--exclude=.dockerenv", "-C", directory];
+    const tar = spawn("tar", args, { stdio: ["pipe", "ignore", "pipe"], signal });
+    let problem = "";
+    tar.stderr.on("data", (chunk: Buffer) => (problem = (problem + chunk.toString()).slice(-500)));
+    const [copied] = await Promise.allSettled([pipeline(archive, tar.stdin, { signal }), once(tar, "close")]);
+    signal.throwIfAborted();
+    if (tar.exitCode !== 0) throw new Error(`cannot extract image ${image}: ${problem.trim()}`);
+    if (copied.status === "rejected") throw copied.reason;
+  } finally {
+    await engine.remove(id);
+  }
+}
+
+/** A reference becomes part of a URL path, so it must not be able to name another endpoint. */
+function checked(image: string): string {
+  if (/^[\w[][\w.:@/[\]-]*$/.test(image) && !image.includes("..")) return image;
+  throw new Error(`invalid image reference ${JSON.stringify(image)}`);
+}
+
+/** Docker pulls every tag of a name that has none. */
+function withTag(image: string): string {
+  const last = image.slice(image.lastIndexOf("/") + 1);
+  return last.includes(":") || last.includes("@") ? image : `${image}:latest`;
+}
