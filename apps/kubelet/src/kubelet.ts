@@ -85,14 +85,18 @@ async function assemble(
   await mkdir(dataDir, { recursive: true });
   if (isReal) await directories.create();
   await pulledImages.load().catch((error: unknown) => {
-    logger.warn({ error: String(error) }, "pulled-images.json is damaged; the images that it lists will not be collected");
+    logger.warn(
+      { error: String(error) },
+      "pulled-images.json is damaged; the images that it lists will not be collected",
+    );
   });
   const facts = await machineFacts(dataDir);
   const thresholds = isReal ? (options.evictionThresholds ?? parseThresholds(defaultThresholds)) : [];
   const allocatable = allocatableOf(facts, options, thresholds);
   const annotations = { [localPath.rootAnnotation]: directories.localPath };
   const agent = new NodeAgent({ ...options, timers, nodes: api.nodes.lister, facts, allocatable, annotations });
-  const freshNode = async (): Promise<Node> => agent.view(await client.get<Node>(resourceRefs.nodes, { name: nodeName }));
+  const freshNode = async (): Promise<Node> =>
+    agent.view(await client.get<Node>(resourceRefs.nodes, { name: nodeName }));
   const context: PodContext = {
     ...api,
     runtime,
@@ -163,7 +167,8 @@ function followNode(
     const { podCIDR, podCIDRs = podCIDR === undefined ? [] : [podCIDR] } = event.object.spec ?? {};
     if (podCIDRs.length > 0) runtime.setPodCidr(podCIDRs.join(","));
     const previous = event.type === "updated" ? event.previous : undefined;
-    const isSame = previous?.spec?.podCIDR === podCIDR && deepEqual(previous?.status?.capacity, event.object.status?.capacity);
+    const isSame =
+      previous?.spec?.podCIDR === podCIDR && deepEqual(previous?.status?.capacity, event.object.status?.capacity);
     if (!isSame) agent.changed();
     if (previous === undefined) statics.apiChanged();
   });

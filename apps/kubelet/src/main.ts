@@ -72,7 +72,11 @@ const command = componentCommand({ name: "kubelet", description: "runs the pods 
   .option("--allowed-unsafe-sysctls <list>", "sysctls that pods may set beyond the safe ones: NAME,PREFIX*,...")
   .option("--system-reserved <list>", "not available to pods: cpu=500m,memory=1Gi,ephemeral-storage=5Gi", reservedFlag)
   .option("--eviction-hard <list>", `evict pods below these levels (default: ${defaultThresholds})`, thresholdsFlag)
-  .option("--eviction-pressure-transition-period <duration>", "how long pressure is reported (default: 5m)", durationFlag)
+  .option(
+    "--eviction-pressure-transition-period <duration>",
+    "how long pressure is reported (default: 5m)",
+    durationFlag,
+  )
   .option("--housekeeping-interval <duration>", "time between usage samples (default: 10s)", durationFlag)
   .option("--runtime-request-timeout <duration>", "timeout of each Docker call (default: 2m)", durationFlag);
 

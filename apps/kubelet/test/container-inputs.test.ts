@@ -42,7 +42,15 @@ async function env(container: Partial<Container>, spec: Partial<PodSpec> = {}): 
   const headless = { metadata: { name: "h", namespace: "ns" }, spec: { clusterIP: "None", ports: [{ port: 1 }] } };
   const services = [api, db, headless];
   return Object.fromEntries(
-    await environment({ pod: given, container: own, podIps: ["10.244.1.5"], node, source, services, envFile: async () => undefined }),
+    await environment({
+      pod: given,
+      container: own,
+      podIps: ["10.244.1.5"],
+      node,
+      source,
+      services,
+      envFile: async () => undefined,
+    }),
   );
 }
 
@@ -117,7 +125,8 @@ t.test("security: the container's part wins", (t) => {
   t.equal(security.user, "7:2000");
   t.same([security.supplementalGroups, security.dropCapabilities], [[3000], ["ALL"]]);
   t.throws(
-    () => containerSecurity(given, { name: "c", securityContext: { runAsUser: 0, runAsNonRoot: true } }, { imageUser: "" }),
+    () =>
+      containerSecurity(given, { name: "c", securityContext: { runAsUser: 0, runAsNonRoot: true } }, { imageUser: "" }),
     new ConfigError("container's runAsUser breaks non-root policy"),
   );
   t.end();

@@ -59,7 +59,11 @@ t.test("a pod comes and goes", async (t) => {
 t.test("RBAC decides who may call the kubelet", async (t) => {
   const rbac = "rbac.authorization.k8s.io";
   const post = (resource: string, body: object) =>
-    client.raw({ method: "POST", path: `/apis/${rbac}/v1/${resource}`, body: { metadata: { name: "scrape" }, ...body } });
+    client.raw({
+      method: "POST",
+      path: `/apis/${rbac}/v1/${resource}`,
+      body: { metadata: { name: "scrape" }, ...body },
+    });
   await post("clusterroles", { rules: [{ apiGroups: [""], resources: ["nodes/metrics"], verbs: ["get"] }] });
   await post("clusterrolebindings", {
     roleRef: { apiGroup: rbac, kind: "ClusterRole", name: "scrape" },

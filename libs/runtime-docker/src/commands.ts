@@ -17,7 +17,11 @@ const outputBytesMax = 10 * 1024;
 export async function execute(
   engine: Engine,
   id: string,
-  request: { readonly command: readonly string[]; readonly timeoutMs: number; readonly signal: AbortSignal | undefined },
+  request: {
+    readonly command: readonly string[];
+    readonly timeoutMs: number;
+    readonly signal: AbortSignal | undefined;
+  },
 ): Promise<ExecResult> {
   const { command, timeoutMs } = request;
   let output = Buffer.alloc(0);

@@ -132,7 +132,8 @@ function securityOptions({ noNewPrivileges, seccomp, appArmor, seLinux }: Contai
 
 function mountSettings(mount: Mount, engineHasRecursion: boolean): MountSettings {
   // From API 1.44 on, read-only is recursive by default. In Kubernetes it is not.
-  const recursion = mount.recursiveReadOnly === true ? { ReadOnlyForceRecursive: true } : { ReadOnlyNonRecursive: true };
+  const recursion =
+    mount.recursiveReadOnly === true ? { ReadOnlyForceRecursive: true } : { ReadOnlyNonRecursive: true };
   const bindOptions = {
     // Without a mode Docker uses rprivate, or rslave where the source overlaps its own directory.
     ...(mount.propagation === undefined ? {} : { Propagation: mount.propagation }),

@@ -86,7 +86,8 @@ class DockerRuntime implements NodeRuntime {
       readonly SecurityOptions?: readonly string[] | null;
       readonly DockerRootDir?: string;
     };
-    const has = (name: string): boolean => info.SecurityOptions?.some((text) => text.startsWith(`name=${name}`)) === true;
+    const has = (name: string): boolean =>
+      info.SecurityOptions?.some((text) => text.startsWith(`name=${name}`)) === true;
     return (this.#features = {
       appArmor: has("apparmor"),
       seLinux: has("selinux"),
@@ -300,11 +301,17 @@ class DockerRuntime implements NodeRuntime {
 
   /** A container of the same name and node was left by a kubelet that exited between two steps, and is replaced. */
   async #create({ HostConfig: host, ...rest }: Docker.ContainerCreateOptions): Promise<string> {
-    const options = { ...rest, HostConfig: { ...host, OomScoreAdj: Math.max(oomScoreFloor(), host?.OomScoreAdj ?? 0) } };
+    const options = {
+      ...rest,
+      HostConfig: { ...host, OomScoreAdj: Math.max(oomScoreFloor(), host?.OomScoreAdj ?? 0) },
+    };
     const engine = this.#engine;
     const create = async (): Promise<string> =>
-      (await engine.call("create container", (abortSignal) => engine.docker.createContainer({ ...options, abortSignal })))
-        .id;
+      (
+        await engine.call("create container", (abortSignal) =>
+          engine.docker.createContainer({ ...options, abortSignal }),
+        )
+      ).id;
     try {
       return await create();
     } catch (error) {
@@ -318,7 +325,11 @@ class DockerRuntime implements NodeRuntime {
 
   async #followEvents(changed: (podUid: string) => void, signal: AbortSignal): Promise<void> {
     type DockerEvent = { readonly Actor?: { readonly Attributes?: Readonly<Record<string, string>> } };
-    const filters = { type: ["container"], label: nodeFilter(this.#options), event: ["start", "die", "destroy", "oom"] };
+    const filters = {
+      type: ["container"],
+      label: nodeFilter(this.#options),
+      event: ["start", "die", "destroy", "oom"],
+    };
     while (!signal.aborted) {
       try {
         const stream = await this.#engine.stream("watch events", "/events", { filters: JSON.stringify(filters) });

@@ -12,7 +12,9 @@ const pullStallMs = 120_000;
 const extractTimeoutMs = 600_000;
 
 export async function imageInfo(engine: Engine, image: string): Promise<ImageInfo | undefined> {
-  const found = await unlessMissing(engine.call("inspect image", () => engine.docker.getImage(checked(image)).inspect()));
+  const found = await unlessMissing(
+    engine.call("inspect image", () => engine.docker.getImage(checked(image)).inspect()),
+  );
   return found && { id: found.Id, user: found.Config?.User ?? "" };
 }
 

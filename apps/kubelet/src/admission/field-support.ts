@@ -40,7 +40,11 @@ const types: Readonly<Record<string, TypeSupport | string>> = {
     irrelevant: `serviceAccount automountServiceAccountToken affinity tolerations schedulerName preemptionPolicy
       topologySpreadConstraints schedulingGates schedulingGroup`,
     rejected: [
-      { fields: "hostUsers", value: false, remedy: "Docker cannot give a pod its own user namespace; use runAsNonRoot" },
+      {
+        fields: "hostUsers",
+        value: false,
+        remedy: "Docker cannot give a pod its own user namespace; use runAsNonRoot",
+      },
       { fields: "resources", remedy: "set resources on each container" },
       { fields: "resourceClaims", remedy: noDynamicResources },
     ],
@@ -56,7 +60,10 @@ const types: Readonly<Record<string, TypeSupport | string>> = {
     irrelevant: "windowsOptions",
     rejected: [{ fields: "procMount", value: "Unmasked", remedy: "it needs a user namespace; use Default" }],
   },
-  ResourceRequirements: { implemented: "limits requests", rejected: [{ fields: "claims", remedy: noDynamicResources }] },
+  ResourceRequirements: {
+    implemented: "limits requests",
+    rejected: [{ fields: "claims", remedy: noDynamicResources }],
+  },
   ContainerRestartRule: {
     implemented: "action exitCodes:ContainerRestartRuleOnExitCodes",
     rejected: [{ fields: "action", value: "RestartAllContainers", remedy: "use Restart" }],
@@ -147,7 +154,10 @@ export interface FieldSupport {
 
 /** By type name, then by field name. */
 export const fieldSupport: ReadonlyMap<string, ReadonlyMap<string, FieldSupport>> = new Map(
-  Object.entries(types).map(([name, entry]) => [name, fieldsOf(typeof entry === "string" ? { implemented: entry } : entry)]),
+  Object.entries(types).map(([name, entry]) => [
+    name,
+    fieldsOf(typeof entry === "string" ? { implemented: entry } : entry),
+  ]),
 );
 
 function fieldsOf({ implemented, irrelevant = "", rejected = [] }: TypeSupport): ReadonlyMap<string, FieldSupport> {
@@ -158,7 +168,8 @@ function fieldsOf({ implemented, irrelevant = "", rejected = [] }: TypeSupport):
   }
   for (const name of words(irrelevant)) fields.set(name, { support: "irrelevant" });
   for (const rejection of rejected) {
-    for (const name of words(rejection.fields)) fields.set(name, { support: "rejected", ...fields.get(name), rejection });
+    for (const name of words(rejection.fields))
+      fields.set(name, { support: "rejected", ...fields.get(name), rejection });
   }
   return fields;
 }

@@ -10,7 +10,9 @@ export class UnsupportedFieldError extends ConfigError {}
  * @throws UnsupportedFieldError naming each field and what to do instead
  */
 export function rejectUnsupported({ spec }: Pod, starting?: Container): void {
-  const ephemeralContainers = (spec?.ephemeralContainers ?? []).map((container) => (container === starting ? container : {}));
+  const ephemeralContainers = (spec?.ephemeralContainers ?? []).map((container) =>
+    container === starting ? container : {},
+  );
   const problems = [...problemsOf({ ...spec, ephemeralContainers }, "PodSpec", "spec")];
   if (problems.length > 0) throw new UnsupportedFieldError(problems.join(". "));
 }
@@ -45,7 +47,10 @@ export function unsupportedFieldsTable(): string {
       if (rejection === undefined || type === "EphemeralContainer") continue;
       const names = rows.get(rejection) ?? new Set();
       const prefix = names.size === 0 ? `${type}.` : "";
-      rows.set(rejection, names.add(`\`${prefix}${name}${rejection.value === undefined ? "" : `: ${rejection.value}`}\``));
+      rows.set(
+        rejection,
+        names.add(`\`${prefix}${name}${rejection.value === undefined ? "" : `: ${rejection.value}`}\``),
+      );
     }
   }
   const lines = [...rows].map(([{ remedy }, names]) => `| ${[...names].join(", ")} | ${remedy} |`);

@@ -13,7 +13,12 @@ export interface NodeFacts {
 }
 
 /** @throws ConfigError on a field path that is not offered */
-export function fieldValue(pod: Pod, selector: ObjectFieldSelector, node: NodeFacts, podIps: readonly string[]): string {
+export function fieldValue(
+  pod: Pod,
+  selector: ObjectFieldSelector,
+  node: NodeFacts,
+  podIps: readonly string[],
+): string {
   const { fieldPath } = selector;
   const keyed = /^metadata\.(labels|annotations)\['(.*)'\]$/.exec(fieldPath);
   if (keyed !== null) {

@@ -30,7 +30,12 @@ export async function terminationMessage(
   let tail = Buffer.alloc(0);
   try {
     const signal = AbortSignal.timeout(logTimeoutMs);
-    const log = await node.runtime.logs(record.id, { follow: false, timestamps: false, tailLines: logLinesMax, signal });
+    const log = await node.runtime.logs(record.id, {
+      follow: false,
+      timestamps: false,
+      tailLines: logLinesMax,
+      signal,
+    });
     for await (const chunk of log as AsyncIterable<Buffer>) tail = Buffer.concat([tail, chunk]).subarray(-logBytesMax);
   } catch {
     // A container that could not start has no log.

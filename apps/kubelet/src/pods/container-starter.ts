@@ -80,7 +80,12 @@ async function mountsOf(
 }
 
 /** @throws ConfigError if the node cannot provide the confinement that the pod requires */
-async function securityOf(context: PodContext, pod: Pod, container: Container, image: ImageInfo): Promise<ContainerSecurity> {
+async function securityOf(
+  context: PodContext,
+  pod: Pod,
+  container: Container,
+  image: ImageInfo,
+): Promise<ContainerSecurity> {
   const { directories, runtime } = context;
   if (directories === undefined) return containerSecurity(pod, container, { imageUser: image.user });
   const features = await runtime.features();
@@ -113,7 +118,11 @@ function targetOf({ container: { targetContainerName = "" }, containers }: Start
   return target.id;
 }
 
-async function postStart(context: PodContext, request: StartRequest, containerId: string): Promise<Waiting | undefined> {
+async function postStart(
+  context: PodContext,
+  request: StartRequest,
+  containerId: string,
+): Promise<Waiting | undefined> {
   const { runtime, node } = context;
   const { pod, container, sandbox, signal } = request;
   const hook = container.lifecycle?.postStart;

@@ -31,7 +31,11 @@ export interface ContainerStatusInput {
   readonly terminated: boolean;
 }
 
-export function containerStatus(entry: PodContainer, input: ContainerStatusInput, initialized: boolean): ContainerStatus {
+export function containerStatus(
+  entry: PodContainer,
+  input: ContainerStatusInput,
+  initialized: boolean,
+): ContainerStatus {
   const { container, role } = entry;
   const [record, previous] = input.containers.filter(({ name }) => name === container.name);
   const [current, before] = [stateOf(record, input.scheme), stateOf(previous, input.scheme)];
@@ -39,7 +43,8 @@ export function containerStatus(entry: PodContainer, input: ContainerStatusInput
   const idle = { reason: initialized ? "ContainerCreating" : "PodInitializing" };
   const waiting = input.waiting.get(container.name) ?? (record?.replacing === true ? idle : undefined);
   const neverRan = input.terminated && initialized ? { terminated: unknownExit } : { waiting: idle };
-  const state: ContainerState = waiting !== undefined && !isRunning && !input.terminated ? { waiting } : (current ?? neverRan);
+  const state: ContainerState =
+    waiting !== undefined && !isRunning && !input.terminated ? { waiting } : (current ?? neverRan);
   // A reason to wait hides the last exit, which becomes lastState.
   const lastState = state !== current && current !== undefined ? current : before;
   const probe = isRunning && record !== undefined ? input.probe(record.id) : undefined;

@@ -45,7 +45,11 @@ export class ContainerWaits {
   }
 
   /** Counts new exits. @param backingOff called once for each back-off */
-  noteExits(pod: Pod, containers: readonly KnownContainer[], backingOff: (name: string, message: string) => void): void {
+  noteExits(
+    pod: Pod,
+    containers: readonly KnownContainer[],
+    backingOff: (name: string, message: string) => void,
+  ): void {
     const newest = newestByName(containers);
     const podName = `${pod.metadata?.name}_${pod.metadata?.namespace}(${pod.metadata?.uid})`;
     for (const entry of allContainers(pod)) {

@@ -53,7 +53,14 @@ function pastRun(
     image: status.image,
     imageId: status.imageID,
     createdAtMs: startedAtMs,
-    state: { kind: "exited", startedAtMs, finishedAtMs, exitCode, reason, ...(message === undefined ? {} : { message }) },
+    state: {
+      kind: "exited",
+      startedAtMs,
+      finishedAtMs,
+      exitCode,
+      reason,
+      ...(message === undefined ? {} : { message }),
+    },
     missing: true,
   };
 }

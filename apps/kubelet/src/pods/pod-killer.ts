@@ -61,7 +61,12 @@ async function preStop(context: PodContext, request: StopRequest, { id, name }: 
   const timeoutMs = request.deadlineMs - context.clock.monotonicMs();
   if (container === undefined || hook === undefined || timeoutMs <= 0 || hooked.has(id)) return;
   hooked.add(id);
-  const result = await runHook(hook, { container, containerId: id, podIp, runtime: context.runtime }, signal, timeoutMs);
+  const result = await runHook(
+    hook,
+    { container, containerId: id, podIp, runtime: context.runtime },
+    signal,
+    timeoutMs,
+  );
   if (result.ok || signal.aborted) return;
   eventsOf(context, pod, name)("Warning", "FailedPreStopHook", `PreStopHook failed: ${result.failure}`);
 }

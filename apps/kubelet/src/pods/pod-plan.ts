@@ -148,7 +148,13 @@ function planRunning(planning: Planning, entry: PodContainer, record: KnownConta
     replace("definition changed, will be restarted");
   } else if (failed !== undefined) {
     // A container that exits with 0 on SIGTERM has still failed.
-    actions.push({ kind: "stopContainer", record, reason: failed, graceSeconds, replace: restartsAfter(pod, entry, 137) });
+    actions.push({
+      kind: "stopContainer",
+      record,
+      reason: failed,
+      graceSeconds,
+      replace: restartsAfter(pod, entry, 137),
+    });
   } else if (resize === "restart") {
     replace("resize requires restart");
   } else if (resize === "update" && isDue(planning, container.name)) {

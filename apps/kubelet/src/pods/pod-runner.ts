@@ -135,7 +135,11 @@ export class PodRunner {
     return (await this.#context.client.get<RuntimeClass>(resourceRefs.runtimeClasses, { name })).handler;
   }
 
-  async #start({ pod, sandboxes, containers }: PodView, action: Action<"startContainer">, signal: AbortSignal): Promise<void> {
+  async #start(
+    { pod, sandboxes, containers }: PodView,
+    action: Action<"startContainer">,
+    signal: AbortSignal,
+  ): Promise<void> {
     const [sandbox] = sandboxes;
     if (sandbox === undefined) return;
     const { name } = action.container;

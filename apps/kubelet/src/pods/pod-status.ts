@@ -119,7 +119,8 @@ function readyConditions(pod: Pod, phase: string, statuses: readonly ContainerSt
     { type: "Ready", ...ready },
     { type: "ContainersReady", ...containersReady },
   ];
-  if (isTerminal({ phase })) return both({ status: "False", reason: phase === "Failed" ? "PodFailed" : "PodCompleted" });
+  if (isTerminal({ phase }))
+    return both({ status: "False", reason: phase === "Failed" ? "PodFailed" : "PodCompleted" });
   const unready = statuses.filter(({ ready }) => !ready).map(({ name }) => name);
   if (unready.length > 0) {
     const message = `containers with unready status: [${unready.join(" ")}]`;
@@ -130,7 +131,10 @@ function readyConditions(pod: Pod, phase: string, statuses: readonly ContainerSt
     .filter((gate) => !pod.status?.conditions?.some(({ type, status }) => type === gate && status === "True"))
     .map((gate) => `corresponding condition of pod readiness gate "${gate}" does not exist or is not True.`);
   if (closedGates.length === 0) return both({ status: "True" });
-  return both({ status: "False", reason: "ReadinessGatesNotReady", message: closedGates.join(" ") }, { status: "True" });
+  return both(
+    { status: "False", reason: "ReadinessGatesNotReady", message: closedGates.join(" ") },
+    { status: "True" },
+  );
 }
 
 function resizeState(

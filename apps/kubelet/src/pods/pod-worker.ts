@@ -306,6 +306,8 @@ function probeTargets({ runtime, node }: PodContext, { pod, sandboxes, container
     if (state.kind !== "running" || container === undefined) return [];
     const status = statusNamed(pod, name);
     const { started = false, ready = false } = status?.containerID === `${runtime.scheme}://${id}` ? status : {};
-    return [{ container, containerId: id, podIp, runtime, startedAtMs: state.startedAtMs, reported: { started, ready } }];
+    return [
+      { container, containerId: id, podIp, runtime, startedAtMs: state.startedAtMs, reported: { started, ready } },
+    ];
   });
 }

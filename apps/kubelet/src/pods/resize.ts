@@ -16,7 +16,10 @@ export function beforeResize(pod: Pod): Pod | undefined {
   const revert = (container: Container): Container =>
     isResized(container) ? { ...container, resources: reported(container) ?? {} } : container;
   const { containers, initContainers = [] } = pod.spec;
-  return { ...pod, spec: { ...pod.spec, containers: containers.map(revert), initContainers: initContainers.map(revert) } };
+  return {
+    ...pod,
+    spec: { ...pod.spec, containers: containers.map(revert), initContainers: initContainers.map(revert) },
+  };
 }
 
 /** Stored with a container, to tell later which resources it was created with. */
@@ -43,6 +46,8 @@ export function resizeStep(container: Container, record: ContainerRecord): "rest
 
 function changedResources(left: ResourceRequirements | undefined, right: ResourceRequirements | undefined): string[] {
   return resizable.filter((name) =>
-    (["requests", "limits"] as const).some((side) => amounts(left?.[side]).get(name) !== amounts(right?.[side]).get(name)),
+    (["requests", "limits"] as const).some(
+      (side) => amounts(left?.[side]).get(name) !== amounts(right?.[side]).get(name),
+    ),
   );
 }

@@ -19,8 +19,7 @@ export interface ProbeTarget {
 
 /** `failure` is the text of the event. `inconclusive`: the runtime failed, which says nothing about the container. */
 export type CheckResult =
-  | { readonly ok: true }
-  | { readonly ok: false; readonly failure: string; readonly inconclusive?: boolean };
+  { readonly ok: true } | { readonly ok: false; readonly failure: string; readonly inconclusive?: boolean };
 
 const outputLengthMax = 1024;
 const redirectsMax = 10;

@@ -54,9 +54,9 @@ export class EvictionManager {
     const crossed = crossedSignals(thresholds, levels);
     this.#notePressure(crossed);
     // An eviction in progress may already free enough.
-    const isEvicting = manager.pods("terminating").some(({ status }) =>
-      status?.conditions?.some(({ reason }) => reason === "TerminationByKubelet"),
-    );
+    const isEvicting = manager
+      .pods("terminating")
+      .some(({ status }) => status?.conditions?.some(({ reason }) => reason === "TerminationByKubelet"));
     const [signal] = crossed;
     if (signal !== undefined && !isEvicting) await this.#evictFor(signal, { ...sample, levels });
     for (const pod of manager.pods("running").filter((pod) => hasStorageLimit(pod) && !isCritical(pod))) {

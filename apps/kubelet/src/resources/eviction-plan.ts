@@ -26,8 +26,7 @@ export interface PodDiskUsage {
   readonly emptyDirs: ReadonlyMap<string, number>;
 }
 
-export const defaultThresholds =
-  "memory.available<100Mi,nodefs.available<5%,nodefs.inodesFree<5%,imagefs.available<5%";
+export const defaultThresholds = "memory.available<100Mi,nodefs.available<5%,nodefs.inodesFree<5%,imagefs.available<5%";
 
 const storage = "ephemeral-storage";
 

@@ -64,5 +64,9 @@ function registerMetrics(registry: Registry, manager: PodManager): void {
   const statuses = () => manager.pods().flatMap(({ status }) => allStatuses(status));
   gauge("kubelet_pods", "pods on this node", () => manager.pods().length);
   gauge("kubelet_running_pods", "pods that are admitted and not terminating", () => manager.pods("running").length);
-  gauge("kubelet_running_containers", "running containers", () => statuses().filter(({ state }) => state?.running).length);
+  gauge(
+    "kubelet_running_containers",
+    "running containers",
+    () => statuses().filter(({ state }) => state?.running).length,
+  );
 }

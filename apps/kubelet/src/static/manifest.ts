@@ -23,7 +23,11 @@ export function staticPod(file: Uint8Array, nodeName: string): Pod {
     apiVersion,
     kind,
     metadata: { name: `${name}-${nodeName}`, namespace, uid, labels, annotations: { ...annotations, ...own } },
-    spec: { ...spec, nodeName, tolerations: [...(spec.tolerations ?? []), { operator: "Exists", effect: "NoExecute" }] },
+    spec: {
+      ...spec,
+      nodeName,
+      tolerations: [...(spec.tolerations ?? []), { operator: "Exists", effect: "NoExecute" }],
+    },
   };
   validate(pod, name);
   return pod;
@@ -75,7 +79,9 @@ function validate(pod: Pod, name: string): void {
     ...volumes.map((volume) => volume.persistentVolumeClaim ?? volume.ephemeral),
     ...volumes.flatMap(projectionsOf).map((source) => source.configMap ?? source.secret ?? source.serviceAccountToken),
     ...containers.flatMap(({ envFrom = [] }) => envFrom),
-    ...containers.flatMap(({ env = [] }) => env.map(({ valueFrom }) => valueFrom?.configMapKeyRef ?? valueFrom?.secretKeyRef)),
+    ...containers.flatMap(({ env = [] }) =>
+      env.map(({ valueFrom }) => valueFrom?.configMapKeyRef ?? valueFrom?.secretKeyRef),
+    ),
   ];
   if (references.some((reference) => reference !== undefined)) {
     throw new Error("a static pod cannot use a service account, Secret, ConfigMap or claim; use hostPath or env");

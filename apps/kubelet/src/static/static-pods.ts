@@ -86,7 +86,8 @@ export class StaticPods {
       }
     }
     for (const [name, error] of problems) {
-      if (this.#problems.get(name) !== error) logger.error({ file: join(directory, name), error }, "invalid static pod");
+      if (this.#problems.get(name) !== error)
+        logger.error({ file: join(directory, name), error }, "invalid static pod");
     }
     const missingFrom = (from: Map<string, Pod>, all: Map<string, Pod>): Pod[] =>
       [...all.values()].filter((pod) => ![...from.values()].some((other) => uidOf(other) === uidOf(pod)));
@@ -108,7 +109,10 @@ export class StaticPods {
       .filter((pod) => isMirror(pod) && (!current.has(pod) || pod.metadata?.deletionTimestamp !== undefined));
     const results = await Promise.allSettled([
       ...outdated.map((pod) =>
-        client.delete(resourceRefs.pods, splitKey(objectKey(pod)), { gracePeriodSeconds: 0, preconditions: { uid: uidOf(pod) } }),
+        client.delete(resourceRefs.pods, splitKey(objectKey(pod)), {
+          gracePeriodSeconds: 0,
+          preconditions: { uid: uidOf(pod) },
+        }),
       ),
       ...pods
         .filter((pod) => apiPods.get(objectKey(pod)) === undefined)

@@ -33,7 +33,9 @@ export function podHostname(pod: Pod, domain: string): string {
 function namesOf({ metadata, spec }: Pod, domain: string): { readonly short: string; readonly full?: string } {
   if (spec?.hostnameOverride !== undefined) return { short: spec.hostnameOverride };
   const short = (spec?.hostname || (metadata?.name ?? "")).slice(0, 63).replace(/[-.]+$/, "");
-  return spec?.subdomain ? { short, full: `${short}.${spec.subdomain}.${metadata?.namespace}.svc.${domain}` } : { short };
+  return spec?.subdomain
+    ? { short, full: `${short}.${spec.subdomain}.${metadata?.namespace}.svc.${domain}` }
+    : { short };
 }
 
 /** @param nodeHosts the node's own file, for pods with host networking */
@@ -82,7 +84,12 @@ function baseResolver({ metadata, spec }: Pod, { address, domain }: ClusterDns, 
 
 /** As the resolver reads it: the last `search` or `domain` line wins. */
 function parseResolvConf(text: string): Resolver {
-  const lines = text.split("\n").map((line) => line.replace(/[#;].*/, "").trim().split(/\s+/));
+  const lines = text.split("\n").map((line) =>
+    line
+      .replace(/[#;].*/, "")
+      .trim()
+      .split(/\s+/),
+  );
   const values = (...keys: string[]): string[][] =>
     lines.filter(([key = ""]) => keys.includes(key)).map((line) => line.slice(1));
   return {

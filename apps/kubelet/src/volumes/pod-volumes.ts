@@ -118,7 +118,9 @@ export class PodVolumes {
     await chmod(path, 0o777);
     if (emptyDir.medium === "Memory") {
       const { sizeLimit = "0" } = emptyDir;
-      const limits = [amounts({ sizeLimit }).get("sizeLimit"), podLimit(pod, "memory")].map((bytes) => bytes || Infinity);
+      const limits = [amounts({ sizeLimit }).get("sizeLimit"), podLimit(pod, "memory")].map(
+        (bytes) => bytes || Infinity,
+      );
       const sizeBytes = Math.min(...limits, this.#options.node.allocatable.memoryBytes);
       await mountTmpfs(path, [`size=${sizeBytes}`, "mode=0777"]);
     }

@@ -18,7 +18,10 @@ const conditionOf = (pod: Pod, type: string) => pod.status?.conditions?.find((co
 t.test("a sidecar shares the process namespace, and stops after the main container", async (t) => {
   const initContainers = [shell("side", "exec sleep 4242", { restartPolicy: "Always" })];
   t.match(await pods.output("job", "ps", {}, { initContainers, shareProcessNamespace: true }), "sleep 4242");
-  t.match((await pods.finished("job")).status, { phase: "Succeeded", initContainerStatuses: [{ state: { terminated: {} } }] });
+  t.match((await pods.finished("job")).status, {
+    phase: "Succeeded",
+    initContainerStatuses: [{ state: { terminated: {} } }],
+  });
 });
 
 t.test("an ephemeral container sees its target's processes", async (t) => {
@@ -35,7 +38,10 @@ t.test("termination messages", async (t) => {
   const messageOf = async (name: string) => mainStatus(await pods.finished(name))?.state?.terminated?.message;
   await pods.output("file", "printf done > /dev/termination-log", { securityContext: { runAsUser: 1000 } });
   t.equal(await messageOf("file"), "done");
-  const log = await pods.output("log", "printf '{}'; exit 1", { terminationMessagePolicy: "FallbackToLogsOnError", tty: true });
+  const log = await pods.output("log", "printf '{}'; exit 1", {
+    terminationMessagePolicy: "FallbackToLogsOnError",
+    tty: true,
+  });
   t.same([log, await messageOf("log")], ["{}", "{}"], "a log that is valid JSON stays text");
 });
 
@@ -48,7 +54,9 @@ t.test("a resize applies in place, unless it cannot fit", async (t) => {
   const resized = await pods.where("sized", (pod) => mainStatus(pod)?.resources?.limits?.["cpu"] === "200m");
   t.same([mainStatus(resized)?.restartCount, conditionOf(resized, "PodResizeInProgress")], [0, undefined]);
   const [container] = await pods.containers("sized");
-  const { HostConfig } = await dockerClient().getContainer(container?.Id ?? "").inspect();
+  const { HostConfig } = await dockerClient()
+    .getContainer(container?.Id ?? "")
+    .inspect();
   t.has(HostConfig, { CpuQuota: 20_000, Memory: 48 * 1024 * 1024 });
   await resize("4000", "48Mi");
   const pending = await pods.where("sized", (pod) => conditionOf(pod, "PodResizePending"));
@@ -66,7 +74,12 @@ t.test("host namespaces are the node's", async (t) => {
 });
 
 t.test("deletion cancels a hook that never ends", async (t) => {
-  await pods.create("hooked", `echo begun; ${idle}`, { lifecycle: { postStart: { sleep: { seconds: 3000 } } } }, { terminationGracePeriodSeconds: 3000 });
+  await pods.create(
+    "hooked",
+    `echo begun; ${idle}`,
+    { lifecycle: { postStart: { sleep: { seconds: 3000 } } } },
+    { terminationGracePeriodSeconds: 3000 },
+  );
   await pods.logged("hooked", "begun");
   t.equal(mainStatus(await pods.where("hooked", mainStatus))?.state?.waiting?.reason, "ContainerCreating");
   await node.client.delete(resourceRefs.pods, { namespace, name: "hooked" });
@@ -85,11 +98,18 @@ t.test("the previous log is that of the last exit", async (t) => {
 
 t.test("usage is measured", async (t) => {
   await pods.start("busy", "while true; do :; done", { resources: { limits: { cpu: "50m" } } });
-  type Summary = { pods: { podRef: { name: string }; cpu: { usageNanoCores: number }; memory: { workingSetBytes: number } }[] };
+  type Summary = {
+    pods: { podRef: { name: string }; cpu: { usageNanoCores: number }; memory: { workingSetBytes: number } }[];
+  };
   const usage = await until("a sample", async () => {
-    const found = (JSON.parse(await pods.get("/stats/summary")) as Summary).pods.find(({ podRef }) => podRef.name === "busy");
+    const found = (JSON.parse(await pods.get("/stats/summary")) as Summary).pods.find(
+      ({ podRef }) => podRef.name === "busy",
+    );
     return (found?.cpu.usageNanoCores ?? 0) > 10e6 ? found : undefined;
   });
   t.ok(usage.memory.workingSetBytes > 0);
-  t.match(await pods.get("/metrics/resource"), /^container_cpu_usage_seconds_total\{container="main",namespace="default",pod="busy"\} [\d.]+ \d{13}$/m);
+  t.match(
+    await pods.get("/metrics/resource"),
+    /^container_cpu_usage_seconds_total\{container="main",namespace="default",pod="busy"\} [\d.]+ \d{13}$/m,
+  );
 });

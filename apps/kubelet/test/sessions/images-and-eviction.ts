@@ -21,12 +21,23 @@ const images: string[] = [];
 t.teardown(async () => {
   await node.close();
   await removeContainers(node.clusterId);
-  for (const image of images) await docker.getImage(image).remove().catch(() => undefined);
+  for (const image of images)
+    await docker
+      .getImage(image)
+      .remove()
+      .catch(() => undefined);
 });
 
 const credentials = { username: "reader", password: "pass:word" };
 const skip = (await hasCommand("docker-registry")) ? false : "needs the Debian package docker-registry";
-const exists = (image: string) => docker.getImage(image).inspect().then(() => true, () => false);
+const exists = (image: string) =>
+  docker
+    .getImage(image)
+    .inspect()
+    .then(
+      () => true,
+      () => false,
+    );
 
 async function startRegistry(): Promise<{ address: string; stop: () => void }> {
   const folder = await mkdtemp(join(tmpdir(), "registry-"));
@@ -58,7 +69,11 @@ t.test("private images", { skip }, async (t) => {
   const [pulled = "", own = ""] = images;
   await docker.getImage(pulled).remove();
   const denied = await pods.blocked("denied", "true", { image: own, imagePullPolicy: "Always" });
-  t.match(denied, { reason: /ErrImagePull|ImagePullBackOff/, message: /no basic auth credentials/ }, "a local copy hides no failure");
+  t.match(
+    denied,
+    { reason: /ErrImagePull|ImagePullBackOff/, message: /no basic auth credentials/ },
+    "a local copy hides no failure",
+  );
 
   const auth = Buffer.from(`${credentials.username}:${credentials.password}`).toString("base64");
   const stringData = { ".dockerconfigjson": JSON.stringify({ auths: { [`https://${address}`]: { auth } } }) };
@@ -67,7 +82,9 @@ t.test("private images", { skip }, async (t) => {
   t.equal(await pods.output("pulled", "echo $NAME", { image: pulled }, spec), "pulled");
   t.equal(await pods.output("own", "echo $NAME", { image: own, imagePullPolicy: "Always" }, spec), "own");
   t.match(await pods.event("pulled", "FailedToRetrieveImagePullSecret"), '"absent"');
-  t.match(await pods.blocked("missing", "true", { image: `${address}/team/none:1` }, spec), { message: /not found|unknown/ });
+  t.match(await pods.blocked("missing", "true", { image: `${address}/team/none:1` }, spec), {
+    message: /not found|unknown/,
+  });
   t.match(await pods.blocked("invalid", "true", { image: "../containers/json?" }), { reason: "InvalidImageName" });
   for (const name of ["denied", "pulled", "own", "missing", "invalid"]) {
     await node.client.delete(resourceRefs.pods, { namespace: "default", name });
@@ -80,7 +97,10 @@ t.test("storage limits evict their pod", async (t) => {
   await pods.create("volume", fill("/work/f"), { volumeMounts: [{ name: "work", mountPath: "/work" }] }, { volumes });
   await pods.create("layer", fill("/f"), { resources: { limits: { "ephemeral-storage": "1Mi" } } });
   t.match((await pods.finished("volume")).status, { reason: "Evicted", message: 'EmptyDir volume "work" exceeds' });
-  t.match((await pods.finished("layer")).status, { reason: "Evicted", message: "exceeded its local ephemeral storage" });
+  t.match((await pods.finished("layer")).status, {
+    reason: "Evicted",
+    message: "exceeded its local ephemeral storage",
+  });
 });
 
 t.test("disk pressure collects pulled images, evicts and rejects pods, and spares critical ones", async (t) => {
@@ -90,13 +110,17 @@ t.test("disk pressure collects pulled images, evicts and rejects pods, and spare
   await node.startKubelet(["--eviction-hard=imagefs.available<100%"]);
   const { status } = await pods.finished("ordinary");
   t.match(status, { phase: "Failed", reason: "Evicted", message: "low on resource: ephemeral-storage" });
-  t.match(status?.conditions?.find(({ type }) => type === "DisruptionTarget"), { reason: "TerminationByKubelet" });
+  t.match(
+    status?.conditions?.find(({ type }) => type === "DisruptionTarget"),
+    { reason: "TerminationByKubelet" },
+  );
   const { conditions } = (await node.client.get<Node>(resourceRefs.nodes, { name: node.name })).status ?? {};
   t.equal(conditions?.find(({ type }) => type === "DiskPressure")?.status, "True");
   await pods.create("late", idle);
   t.match((await pods.finished("late")).status?.message, "The node had condition: [DiskPressure]");
   t.ok(mainStatus(await pods.where("critical", mainStatus))?.state?.running);
   const [pulled, own = localImage] = images;
-  if (pulled !== undefined) await until("the pulled image is removed", async () => ((await exists(pulled)) ? undefined : true));
+  if (pulled !== undefined)
+    await until("the pulled image is removed", async () => ((await exists(pulled)) ? undefined : true));
   t.ok(await exists(own), "an image that the machine already had stays");
 });

@@ -59,12 +59,16 @@ t.test("Secrets and memory volumes are on tmpfs", async (t) => {
     { name: "memory", emptyDir: { medium: "Memory", sizeLimit: "1Mi" } },
   ];
   const volumeMounts = volumes.map(({ name }) => ({ name, mountPath: `/${name}` }));
-  const script = "stat -f -c %T /secret /memory; cat /secret/value; head -c 2000000 /dev/zero >/memory/f 2>/dev/null || echo ' full'";
+  const script =
+    "stat -f -c %T /secret /memory; cat /secret/value; head -c 2000000 /dev/zero >/memory/f 2>/dev/null || echo ' full'";
   t.equal(await pods.output("memory", script, { volumeMounts }, { volumes }), "tmpfs\ntmpfs\nhidden full");
 });
 
 t.test("seccomp profiles", async (t) => {
-  const profile = { defaultAction: "SCMP_ACT_ALLOW", syscalls: [{ names: ["mkdir", "mkdirat"], action: "SCMP_ACT_ERRNO" }] };
+  const profile = {
+    defaultAction: "SCMP_ACT_ALLOW",
+    syscalls: [{ names: ["mkdir", "mkdirat"], action: "SCMP_ACT_ERRNO" }],
+  };
   await mkdir(join(node.dataDir, "seccomp"));
   await writeFile(join(node.dataDir, "seccomp/no-mkdir.json"), `\uFEFF${JSON.stringify(profile)}\r\n`);
   const using = (type: string, localhostProfile?: string) => ({
@@ -72,7 +76,9 @@ t.test("seccomp profiles", async (t) => {
   });
   t.match(await pods.output("local", "mkdir /x", using("Localhost", "no-mkdir.json")), "Operation not permitted");
   t.equal(await pods.output("unconfined", "grep Seccomp: /proc/1/status", using("Unconfined")), "Seccomp:\t0");
-  t.match(await pods.blocked("no-profile", "true", using("Localhost", "none.json")), { message: /cannot load seccomp/ });
+  t.match(await pods.blocked("no-profile", "true", using("Localhost", "none.json")), {
+    message: /cannot load seccomp/,
+  });
 });
 
 t.test("a runtime class selects the runtime", async (t) => {
@@ -83,7 +89,10 @@ t.test("a runtime class selects the runtime", async (t) => {
 
 t.test("only safe sysctls are set", async (t) => {
   const setting = (name: string) => ({ securityContext: { sysctls: [{ name, value: "1" }] } });
-  t.equal(await pods.output("safe", "cat /proc/sys/kernel/shm_rmid_forced", {}, setting("kernel/shm_rmid_forced")), "1");
+  t.equal(
+    await pods.output("safe", "cat /proc/sys/kernel/shm_rmid_forced", {}, setting("kernel/shm_rmid_forced")),
+    "1",
+  );
   await pods.create("unsafe", "true", {}, setting("kernel.msgmax"));
   t.match((await pods.finished("unsafe")).status, { phase: "Failed", reason: "SysctlForbidden" });
 });

@@ -24,10 +24,15 @@ const runningId = (name: string, other?: string) =>
 
 t.test("without the API, a restarted kubelet restarts containers and runs static pods", async (t) => {
   await pods.object(resourceRefs.secrets, "password", { stringData: { value: "hidden" } });
-  await pods.start("web", `echo $PASSWORD $(cat /secret/value); ${idle}`, {
-    env: [{ name: "PASSWORD", valueFrom: { secretKeyRef: { name: "password", key: "value" } } }],
-    volumeMounts: [{ name: "secret", mountPath: "/secret" }],
-  }, { volumes: [{ name: "secret", secret: { secretName: "password" } }] });
+  await pods.start(
+    "web",
+    `echo $PASSWORD $(cat /secret/value); ${idle}`,
+    {
+      env: [{ name: "PASSWORD", valueFrom: { secretKeyRef: { name: "password", key: "value" } } }],
+      volumeMounts: [{ name: "secret", mountPath: "/secret" }],
+    },
+    { volumes: [{ name: "secret", secret: { secretName: "password" } }] },
+  );
   const first = await runningId("web");
   await node.stopApiServer();
   await node.stopKubelet("SIGKILL");
@@ -65,7 +70,10 @@ t.test("after all containers were removed, counts continue and nothing runs twic
   const orphan = join(node.dataDir, "pods/orphan");
   await mkdir(orphan);
   await node.startKubelet();
-  t.match(mainStatus(await pods.finished("once"))?.state?.terminated, { exitCode: 137, reason: "ContainerStatusUnknown" });
+  t.match(mainStatus(await pods.finished("once"))?.state?.terminated, {
+    exitCode: 137,
+    reason: "ContainerStatusUnknown",
+  });
   t.same(await pods.containers("once", true), []);
   await pods.where("web", (pod) => isReady(pod) && mainStatus(pod)?.restartCount === 2);
   await until("the orphaned directory is removed", () => (existsSync(orphan) ? undefined : true));
@@ -77,7 +85,14 @@ t.test("a hung engine makes the node NotReady until it responds again", async (t
   const engine = process.env["DOCKER_HOST"]?.replace("unix://", "") ?? "/var/run/docker.sock";
   const relay = createServer({ allowHalfOpen: true }, (caller) => {
     caller.on("error", () => undefined).unref();
-    if (!hung) caller.pipe(connect(engine).on("error", () => caller.destroy()).unref()).pipe(caller);
+    if (!hung)
+      caller
+        .pipe(
+          connect(engine)
+            .on("error", () => caller.destroy())
+            .unref(),
+        )
+        .pipe(caller);
   });
   await once(relay.listen(socket).unref(), "listening");
   await node.stopKubelet();

@@ -7,5 +7,8 @@ import { checkRuntimeContract } from "../support/runtime-contract.ts";
 const clusterId = process.env["KUBELET_TEST_CLUSTER"] ?? "";
 
 t.test("the Docker runtime", (t) =>
-  checkRuntimeContract(t, createDockerRuntime({ clusterId, nodeName: "n1", stateDir: tmpdir(), pause: { image: localImage } })),
+  checkRuntimeContract(
+    t,
+    createDockerRuntime({ clusterId, nodeName: "n1", stateDir: tmpdir(), pause: { image: localImage } }),
+  ),
 );

@@ -24,7 +24,10 @@ t.test("a local-path volume keeps its data until it is released", async (t) => {
   const claim = await pods.object(persistentVolumeClaims, "data", {
     spec: { accessModes, resources: { requests: size }, volumeName: "pvc-1" },
   });
-  const annotations = { "pv.kubernetes.io/provisioned-by": localPath.provisioner, "volume.kubernetes.io/selected-node": node.name };
+  const annotations = {
+    "pv.kubernetes.io/provisioned-by": localPath.provisioner,
+    "volume.kubernetes.io/selected-node": node.name,
+  };
   await pods.object(persistentVolumes, "pvc-1", {
     metadata: { name: "pvc-1", annotations },
     spec: {
@@ -38,7 +41,12 @@ t.test("a local-path volume keeps its data until it is released", async (t) => {
   const status = { type: "merge", subresource: "status" } as const;
   await client.patch(persistentVolumeClaims, { namespace, name: "data" }, { status: { phase: "Bound" } }, status);
   const volumes = [{ name: "data", persistentVolumeClaim: { claimName: "data" } }];
-  await pods.output("writer", "umask 077; mkdir /data/d; echo kept > /data/d/f; ln -s /etc/passwd /data/link", mounts("data"), { volumes });
+  await pods.output(
+    "writer",
+    "umask 077; mkdir /data/d; echo kept > /data/d/f; ln -s /etc/passwd /data/link",
+    mounts("data"),
+    { volumes },
+  );
   const securityContext = { runAsUser: 1000, fsGroup: 2000 };
   const script = "cat /data/d/f; touch /data/d/new; stat -c %g /data/d/new /data/link";
   t.equal(await pods.output("reader", script, mounts("data"), { volumes, securityContext }), "kept\n2000\n0");
@@ -61,7 +69,12 @@ t.test("an image is a read-only volume", async (t) => {
 t.test("a ConfigMap's change arrives, also after another volume's has been deleted", async (t) => {
   const volumes = ["gone", "live"].map((name) => ({ name, configMap: { name } }));
   await pods.object(configMaps, "gone", { data: { key: "stays" } });
-  await pods.create("follower", "while true; do echo $(cat /gone/key /live/key); sleep 0.2; done", mounts("gone", "live"), { volumes });
+  await pods.create(
+    "follower",
+    "while true; do echo $(cat /gone/key /live/key); sleep 0.2; done",
+    mounts("gone", "live"),
+    { volumes },
+  );
   t.match(await pods.event("follower", "FailedMount"), 'volume "live" : configmap "live" not found');
   await pods.object(configMaps, "live", { data: { key: "-1" } });
   await pods.logged("follower", "stays-1");
@@ -85,11 +98,17 @@ t.test("mounts nest, and all go with the pod", async (t) => {
     env: [{ name: "C", valueFrom: { fileKeyRef: { volumeName: "work", path: "env", key: "C" } } }],
   };
   const initContainers = [shell("prepare", `echo "C='c'" > /work/env`, mounts("work"))];
-  const output = await pods.output("nested", "echo $(cat /files/a /etc/single) $C $(ls /files/work)", main, { volumes, initContainers });
+  const output = await pods.output("nested", "echo $(cat /files/a /etc/single) $C $(ls /files/work)", main, {
+    volumes,
+    initContainers,
+  });
   t.equal(output, "AB c env");
   const uid = (await pods.finished("nested")).metadata?.uid ?? "";
   await client.delete(resourceRefs.pods, { namespace, name: "nested" });
   const folders = ["pods", "memory"].map((part) => join(node.dataDir, part, uid));
   await until("the files are removed", () => (folders.some((folder) => existsSync(folder)) ? undefined : true));
-  t.same((await mountsBelow(node.dataDir)).filter((path) => path.includes(uid)), []);
+  t.same(
+    (await mountsBelow(node.dataDir)).filter((path) => path.includes(uid)),
+    [],
+  );
 });

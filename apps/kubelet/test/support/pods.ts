@@ -31,7 +31,12 @@ export function podsOn(node: TestNode) {
   const create = (name: string, script: string, main: Partial<Container> = {}, spec: Partial<PodSpec> = {}) =>
     client.create<Pod>(resourceRefs.pods, {
       metadata: { name, namespace },
-      spec: { nodeName: node.name, terminationGracePeriodSeconds: 1, containers: [shell("main", script, main)], ...spec },
+      spec: {
+        nodeName: node.name,
+        terminationGracePeriodSeconds: 1,
+        containers: [shell("main", script, main)],
+        ...spec,
+      },
     });
   const get = (path: string) =>
     new Promise<string>((resolve, reject) => {
@@ -40,7 +45,8 @@ export function podsOn(node: TestNode) {
         .on("error", reject)
         .end();
     });
-  const logs = (name: string, container = "main", query = "") => get(`/containerLogs/${namespace}/${name}/${container}?${query}`);
+  const logs = (name: string, container = "main", query = "") =>
+    get(`/containerLogs/${namespace}/${name}/${container}?${query}`);
   const finished = (name: string) => where(name, ({ status }) => /Succeeded|Failed/.test(status?.phase ?? ""));
   return {
     where,
@@ -82,7 +88,11 @@ export function podsOn(node: TestNode) {
       dockerClient().listContainers({
         all,
         filters: {
-          label: [`triarch.dev/cluster=${node.clusterId}`, `triarch.dev/pod-name=${name}`, "triarch.dev/kind=container"],
+          label: [
+            `triarch.dev/cluster=${node.clusterId}`,
+            `triarch.dev/pod-name=${name}`,
+            "triarch.dev/kind=container",
+          ],
         },
       }),
   };

@@ -17,10 +17,14 @@ export async function runSession(name: string): Promise<void> {
   const clusterId = `kubelet-${process.pid}`;
   const folder = await mkdtemp(join(tmpdir(), "kubelet-session-"));
   const program = join(import.meta.dirname, "../sessions", `${name}.ts`);
-  const child = spawn("unshare", ["--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh", process.execPath, program], {
-    stdio: "inherit",
-    env: { TAP_TIMEOUT: "120", ...process.env, PATH: commandPath(), KUBELET_TEST_CLUSTER: clusterId, TMPDIR: folder },
-  });
+  const child = spawn(
+    "unshare",
+    ["--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh", process.execPath, program],
+    {
+      stdio: "inherit",
+      env: { TAP_TIMEOUT: "120", ...process.env, PATH: commandPath(), KUBELET_TEST_CLUSTER: clusterId, TMPDIR: folder },
+    },
+  );
   for (const signal of ["SIGINT", "SIGTERM"] as const) process.on(signal, () => child.kill(signal));
   const [code] = (await once(child, "exit")) as [number | null];
   await removeContainers(clusterId);

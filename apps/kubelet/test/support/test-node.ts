@@ -36,7 +36,11 @@ export interface TestNode {
   close(): Promise<void>;
 }
 
-export async function startTestNode(runtime: "docker" | "hollow", podCidr: string, kubeletArgs: readonly string[] = []): Promise<TestNode> {
+export async function startTestNode(
+  runtime: "docker" | "hollow",
+  podCidr: string,
+  kubeletArgs: readonly string[] = [],
+): Promise<TestNode> {
   const folder = await mkdtemp(join(tmpdir(), "kubelet-test-"));
   const file = (name: string): string => join(folder, name);
   const [apiPort, kubeletPort, healthPort] = await Promise.all([freePort(), freePort(), freePort()]);
@@ -44,7 +48,10 @@ export async function startTestNode(runtime: "docker" | "hollow", podCidr: strin
   const clusterId = process.env["KUBELET_TEST_CLUSTER"] ?? `kubelet-test-${process.pid}`;
   const children = new Set<ChildProcess>();
   const start = (program: string, args: readonly string[], env = {}): ChildProcess => {
-    const child = spawn(process.execPath, [program, ...args], { stdio: ["ignore", "ignore", "inherit"], env: { ...process.env, ...env } });
+    const child = spawn(process.execPath, [program, ...args], {
+      stdio: ["ignore", "ignore", "inherit"],
+      env: { ...process.env, ...env },
+    });
     children.add(child);
     child.once("exit", () => children.delete(child));
     return child;
@@ -102,14 +109,27 @@ export async function startTestNode(runtime: "docker" | "hollow", podCidr: strin
     dataDir: file("node"),
     kubeletPid: () => kubelet?.pid,
     spawnKubelet(args = [], env = {}) {
-      kubelet = start(kubeletProgram, [
-        ...["--node-name", name, "--node-ip", host, "--port", String(kubeletPort), "--kubeconfig", file("kubeconfig")],
-        ...["--data-dir", file("node"), "--runtime", runtime, "--cluster-id", clusterId],
-        ...["--health-port", String(healthPort), "--tls-cert", file("tls.crt"), "--tls-key", file("tls.key")],
-        ...["--client-ca", file("ca.crt"), "--log-level", process.env["KUBELET_LOG"] ?? "error"],
-        ...kubeletArgs,
-        ...args,
-      ], env);
+      kubelet = start(
+        kubeletProgram,
+        [
+          ...[
+            "--node-name",
+            name,
+            "--node-ip",
+            host,
+            "--port",
+            String(kubeletPort),
+            "--kubeconfig",
+            file("kubeconfig"),
+          ],
+          ...["--data-dir", file("node"), "--runtime", runtime, "--cluster-id", clusterId],
+          ...["--health-port", String(healthPort), "--tls-cert", file("tls.crt"), "--tls-key", file("tls.key")],
+          ...["--client-ca", file("ca.crt"), "--log-level", process.env["KUBELET_LOG"] ?? "error"],
+          ...kubeletArgs,
+          ...args,
+        ],
+        env,
+      );
     },
     async startKubelet(args, env) {
       node.spawnKubelet(args, env);

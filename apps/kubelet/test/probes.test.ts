@@ -1,0 +1,117 @@
+import { once } from "node:events";
+import { createServer } from "node:http";
+import { createServer as createHttp2Server } from "node:http2";
+import type { AddressInfo, Server } from "node:net";
+import { buffer } from "node:stream/consumers";
+import t, { type Test } from "tap";
+import type { Container, Probe } from "@triarch/apimachinery";
+import { CommandTimeoutError } from "@triarch/cri";
+import { runHook, runProbe, type CheckResult } from "../src/probes/probe-check.ts";
+import { ProbeManager } from "../src/probes/probe-manager.ts";
+import { ManualTimers } from "./support/manual-timers.ts";
+
+const { signal } = new AbortController();
+const failure = { ok: false, failure: "no" };
+
+function target(container: Partial<Container> = {}, error = new Error("engine is down")) {
+  const runtime = { scheme: "docker", exec: () => Promise.reject(error) };
+  return { container: { name: "c", ...container }, containerId: "id", podIp: "127.0.0.1", runtime };
+}
+
+function probed(container: Partial<Container>, result: () => CheckResult, { ageMs = 0, reported = false } = {}) {
+  const time = new ManualTimers();
+  const seconds: number[] = [];
+  const check = async () => (seconds.push(time.monotonicMs() / 1000), result());
+  const manager = new ProbeManager({
+    clock: time,
+    timers: time,
+    check,
+    changed: () => undefined,
+    failed: () => undefined,
+  });
+  const startedAtMs = time.nowMs() - ageMs;
+  manager.sync([{ ...target(container), startedAtMs, reported: { started: reported, ready: reported } }]);
+  return { time, seconds, outcome: () => manager.outcome("id") };
+}
+
+async function listen(t: Test, server: Server): Promise<number> {
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.teardown(() => void server.close());
+  return (server.address() as AddressInfo).port;
+}
+
+t.test("a startup probe gets its whole budget", async (t) => {
+  const startupProbe = { periodSeconds: 30, failureThreshold: 3, terminationGracePeriodSeconds: 7 };
+  const { time, seconds, outcome } = probed({ startupProbe, livenessProbe: {} }, () => failure);
+  await time.pass(59_000);
+  t.equal(outcome().failed, undefined);
+  await time.pass(100_000);
+  t.same(seconds, [0, 30, 60], "liveness never ran");
+  t.match(outcome(), { failed: /failed startup probe/, graceSeconds: 7 });
+});
+
+t.test("a restarted kubelet keeps readiness, and counts the delay from the container's start", async (t) => {
+  const container = { startupProbe: {}, readinessProbe: { initialDelaySeconds: 20, failureThreshold: 2 } };
+  const { time, seconds, outcome } = probed(container, () => failure, { ageMs: 15_000, reported: true });
+  await time.pass(14_000);
+  t.same(outcome(), { started: true, ready: true });
+  await time.pass(1_000);
+  t.same([seconds, outcome().ready], [[5, 15], false]);
+});
+
+t.test("a failing runtime does not kill containers, but a slow command does", async (t) => {
+  const probe = { exec: { command: ["true"] } };
+  const [down, slow] = await Promise.all(
+    [new Error("down"), new CommandTimeoutError("slow")].map((error) => runProbe(probe, target({}, error), signal)),
+  );
+  for (const [result = failure, isKilled] of [
+    [down, false],
+    [slow, true],
+  ] as const) {
+    const { time, outcome } = probed({ livenessProbe: {} }, () => result);
+    await time.pass(100_000);
+    t.equal(outcome().failed !== undefined, isKilled);
+  }
+});
+
+t.test("HTTP probes follow redirects on the same host only", async (t) => {
+  const locations: Record<string, string> = { "/local": "/broken", "/away": "http://localhost/", "/loop": "/loop" };
+  const server = createServer(({ url = "", headers }, response) => {
+    const location = locations[url];
+    if (location !== undefined) response.writeHead(302, { location }).end();
+    else if (url !== "/hang") response.writeHead(headers["x-token"] === "a, b" ? 200 : 500).end();
+  });
+  const port = await listen(t, server);
+  const run = (path: string, more: Probe = { timeoutSeconds: 60 }) =>
+    runProbe({ httpGet: { port, path }, ...more }, target(), signal);
+  t.same(await run("/local"), { ok: false, failure: "HTTP probe failed with statuscode: 500" });
+  t.same(await run("/away"), { ok: true });
+  t.same(await run("/loop"), { ok: false, failure: "stopped after 10 redirects" });
+  t.same(await run("/hang", {}), { ok: false, failure: "timed out after 1 s" });
+  const httpHeaders = ["a", "b"].map((value) => ({ name: "X-Token", value }));
+  t.same(await run("", { httpGet: { port, httpHeaders }, timeoutSeconds: 60 }), { ok: true });
+  t.same(await runHook({ httpGet: { port } }, target(), signal, 59_999.5), { ok: true }, "a hook accepts any response");
+});
+
+t.test("gRPC probes", async (t) => {
+  const long = "s".repeat(200);
+  const statuses = new Map([
+    ["", 1],
+    ["down", 2],
+    [long, 1],
+  ]);
+  const server = createHttp2Server((request, response) => {
+    void buffer(request).then((frame) => {
+      const status = statuses.get(frame.subarray(frame.length > 135 ? 8 : 7).toString());
+      response.addTrailers({ "grpc-status": status === undefined ? "5" : "0" });
+      response.end(Buffer.from(status === undefined ? [] : [0, 0, 0, 0, 2, 8, status]));
+    });
+  });
+  const port = await listen(t, server);
+  const run = (service: string) => runProbe({ grpc: { port, service }, timeoutSeconds: 60 }, target(), signal);
+  t.same([await run(""), await run(long)], [{ ok: true }, { ok: true }]);
+  t.match(await run("down"), { ok: false, failure: "NOT_SERVING" });
+  t.match(await run("unknown"), { ok: false, failure: "code 5" });
+  await new Promise((resolve) => server.close(resolve));
+  t.match(await run(""), { ok: false, failure: "ECONNREFUSED" });
+});

@@ -1,0 +1,10 @@
+// Rewrites the table of unsupported pod fields in docs/kubelet.md.
+import { readFileSync, writeFileSync } from "node:fs";
+import { unsupportedFieldsTable } from "../../apps/kubelet/src/admission/unsupported-fields.ts";
+
+const page = new URL("../../docs/kubelet.md", import.meta.url);
+const table = /^\| field \| note \|\n(?:\|.*\n)+/m;
+writeFileSync(
+  page,
+  readFileSync(page, "utf8").replace(table, () => `${unsupportedFieldsTable()}\n`),
+);
