@@ -5,6 +5,7 @@
 //           with --only "check perf" what etcdctl measures itself, loads m and l, a minute each
 //   api     creates, gets, lists, watches, memory and start of whole masters; creates and gets
 //           also beside three kube-apiservers, if that program and etcd are on the PATH
+//   node    pod creation to Ready beside docker run; CPU of a kubelet with 50 idle pods
 //   proxy   full sync and one endpoint change with 5,000 Services, beside the real kube-proxy
 //   footprint  start time and idle memory of the default cluster, beside the checkout named by --baseline DIR
 //   controllers  pods created and collected per second, CPU and memory, beside kube-controller-manager if on the PATH
@@ -14,6 +15,7 @@ import { benchApi } from "./api/bench-api.ts";
 import { benchControllers } from "./controllers/bench-controllers.ts";
 import { benchEtcd } from "./etcd/bench-etcd.ts";
 import { benchFootprint } from "./footprint.ts";
+import { benchNode } from "./node/bench-node.ts";
 import { benchProxy } from "./proxy/bench-proxy.ts";
 import { benchRaft } from "./raft/bench-raft.ts";
 import { benchRestore } from "./restore/bench-restore.ts";
@@ -42,6 +44,7 @@ const options = {
 };
 
 const benchmarks: Readonly<Record<string, () => Promise<string>>> = {
+  node: () => benchNode(options),
   proxy: () => benchProxy(options),
   raft: () => benchRaft(options),
   controllers: () => benchControllers(options),

@@ -5,7 +5,10 @@ import { parseArgs } from "node:util";
 import { tryCommand } from "@triarch/machine";
 import { TestCluster, top } from "../../test/support/cluster.ts";
 import { prepareImages } from "./images.ts";
-import { junitOf, listTests, runTest, type Result } from "./suite.ts";
+import { junitOf, listTests, runTests, type Result } from "./suite.ts";
+
+const batchMax = 10;
+const killIntervalMs = 60_000;
 
 const { values } = parseArgs({
   options: {
@@ -13,6 +16,7 @@ const { values } = parseArgs({
     skip: { type: "string", default: "^$" },
     jobs: { type: "string", default: "8" },
     cap: { type: "string", default: "900" },
+    "kill-masters": { type: "boolean", default: false },
     offline: { type: "boolean", default: false },
     out: { type: "string", default: join(top, ".test-results/conformance") },
   },
@@ -37,26 +41,36 @@ const results: Result[] = [];
 let interrupted = false;
 for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => (interrupted = true));
 
+let kills = 0;
+/** The supervisor restarts it. */
+async function killNextMaster(): Promise<void> {
+  const name = `m${(kills++ % 3) + 1}`;
+  console.log(await cluster.kill(name).then(() => `killed ${name}`, String));
+}
+
 try {
   await cluster.up(["--no-example"]);
   const images = await prepareImages(e2e, values.offline);
   const names = (await listTests(suite)).filter((name) => focus.test(name) && !skip.test(name));
   console.log(`${names.length} tests, ${images} images, results in ${values.out}`);
-  const drain = async (queue: string[]): Promise<void> => {
-    for (let name = queue.shift(); name !== undefined && !interrupted; name = queue.shift()) {
-      const result = await runTest(suite, name);
-      results.push(result);
+  const drain = async (queue: string[], workers: number): Promise<void> => {
+    while (queue.length > 0 && !interrupted) {
+      // Batches shrink towards the end, so that the workers finish together.
+      const batch = queue.splice(0, Math.min(batchMax, Math.ceil(queue.length / workers / 2)));
+      for (const result of await runTests(suite, batch)) {
+        results.push(result);
+        const outcome = result.passed ? "ok" : `FAIL ${result.logFile}`;
+        console.log(`[${results.length}/${names.length}] ${outcome} ${result.seconds} s ${result.name}`);
+      }
       writeFileSync(join(values.out, "junit.xml"), junitOf(results, images));
-      console.log(
-        `[${results.length}/${names.length}] ${result.passed ? "ok" : `FAIL ${result.logFile}`} ${result.seconds} s ${name}`,
-      );
     }
   };
   const { serial = [], parallel = [] } = Object.groupBy(names, (name) =>
     name.includes("[Serial]") ? "serial" : "parallel",
   );
-  await Promise.all(Array.from({ length: jobs }, () => drain(parallel)));
-  await drain(serial);
+  const killer = values["kill-masters"] ? setInterval(() => void killNextMaster(), killIntervalMs) : undefined;
+  await Promise.all(Array.from({ length: jobs }, () => drain(parallel, jobs))).finally(() => clearInterval(killer));
+  await drain(serial, 1);
   const passed = results.filter((result) => result.passed).length;
   console.log(`${passed} passed, ${results.length - passed} failed, ${names.length - results.length} skipped`);
   process.exitCode = passed === names.length && passed > 0 ? 0 : 1;

@@ -1,6 +1,6 @@
-// Lists and runs the tests of an unmodified e2e.test, each in its own process so that it has its own time limit.
+// Lists and runs the tests of an unmodified e2e.test. Starting it takes seconds of CPU, so each process runs a batch.
 import { hash } from "node:crypto";
-import { readFile, writeFile } from "node:fs/promises";
+import { readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { runCommand, tryCommand } from "@triarch/machine";
 import { escapeMarkup } from "../../apps/triarch/src/drill/report-text.ts";
@@ -25,6 +25,7 @@ interface SpecReport {
   readonly LeafNodeText: string;
   readonly LeafNodeType: string;
   readonly State: string;
+  readonly RunTime: number;
 }
 
 function commonFlags({ kubeconfig, kubectl }: Suite): string[] {
@@ -49,31 +50,41 @@ export async function listTests(suite: Suite): Promise<string[]> {
     "--ginkgo.focus=\\[Conformance\\]",
     `--ginkgo.json-report=${file}`,
   ]);
-  const [{ SpecReports }] = JSON.parse(await readFile(file, "utf8")) as [{ SpecReports: SpecReport[] }];
-  return SpecReports.filter((spec) => spec.LeafNodeType === "It" && spec.State === "passed")
-    .map((spec) => [...spec.ContainerHierarchyTexts, spec.LeafNodeText].join(" "))
+  const specs = await takeReport(file);
+  return [...specs.keys()]
+    .filter((name) => specs.get(name)?.State === "passed")
     .sort((a, b) => hash("sha1", a).localeCompare(hash("sha1", b)));
 }
 
-export async function runTest(suite: Suite, name: string): Promise<Result> {
-  const startedAtMs = performance.now();
+/** Runs the tests one after another. They share a time limit of `capSeconds` for each. */
+export async function runTests(suite: Suite, names: readonly string[]): Promise<Result[]> {
+  const stem = join(suite.folder, hash("sha1", names.join()).slice(0, 8));
+  const limitSeconds = suite.capSeconds * names.length;
   const flags = [
-    `--ginkgo.focus=${name.replace(/[^\w\s-]/g, "\\$&")}`,
-    `--ginkgo.timeout=${suite.capSeconds}s`,
+    `--ginkgo.focus=${names.map((name) => name.replace(/[^\w\s-]/g, "\\$&")).join("|")}`,
+    `--ginkgo.timeout=${limitSeconds}s`,
     "--ginkgo.grace-period=10s",
+    `--ginkgo.json-report=${stem}.json`,
   ];
   const { stdout, stderr } = await tryCommand(suite.e2e, [...commonFlags(suite), ...flags], {
-    timeoutMs: (suite.capSeconds + 60) * 1000,
+    timeoutMs: (limitSeconds + 120) * 1000,
   });
-  const logFile = join(suite.folder, `${hash("sha1", name).slice(0, 8)}.log`);
+  const logFile = `${stem}.log`;
   await writeFile(logFile, stdout + stderr);
-  // A test that skips itself has not passed.
-  return {
-    name,
-    logFile,
-    passed: /SUCCESS! -- [1-9]/.test(stdout),
-    seconds: Math.round((performance.now() - startedAtMs) / 1000),
-  };
+  const specs = await takeReport(`${stem}.json`).catch(() => undefined);
+  return names.map((name) => {
+    // A test that skips itself, or that a crash kept from reporting, has not passed.
+    const { State, RunTime = 0 } = specs?.get(name) ?? {};
+    return { name, logFile, passed: State === "passed", seconds: Math.round(RunTime / 1e9) };
+  });
+}
+
+/** Reads a report by test name, and deletes it: it lists all of the program's thousands of tests. */
+async function takeReport(file: string): Promise<ReadonlyMap<string, SpecReport>> {
+  const [{ SpecReports }] = JSON.parse(await readFile(file, "utf8")) as [{ SpecReports: SpecReport[] }];
+  await rm(file);
+  const tests = SpecReports.filter((spec) => spec.LeafNodeType === "It");
+  return new Map(tests.map((spec) => [[...spec.ContainerHierarchyTexts, spec.LeafNodeText].join(" "), spec]));
 }
 
 export function junitOf(results: readonly Result[], images: string): string {

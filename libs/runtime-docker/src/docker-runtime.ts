@@ -30,8 +30,8 @@ import { containerRecord } from "./inspect.ts";
 import { labelNames, nodeFilter, podLabels, podOf, type NodeLabels } from "./labels.ts";
 import { LogFrames } from "./log-stream.ts";
 import { nodeNamespacePath, untilInNodeNamespace } from "./node-network.ts";
-import { oomScoreFloor } from "./oom-floor.ts";
 import { connectInPod } from "./pod-connections.ts";
+import { readHostLimits, withinHostLimits, type HostLimits } from "./restricted-host.ts";
 import { UsageReader } from "./usage.ts";
 
 export interface DockerRuntimeOptions extends NodeLabels {
@@ -52,6 +52,7 @@ export interface DockerRuntimeOptions extends NodeLabels {
 const eventsRetryMs = 1_000;
 /** The container of an image export that is older than this was left by a crash. */
 const exportAgeMaxMs = 900_000;
+const adaptivePrivilegesApiMinor = 42;
 const recursiveReadOnlyApiMinor = 44;
 
 export function createDockerRuntime(options: DockerRuntimeOptions): NodeRuntime {
@@ -66,6 +67,7 @@ class DockerRuntime implements NodeRuntime {
   readonly #usage: UsageReader;
   #podCidrs: readonly string[] | undefined;
   #features: RuntimeFeatures | undefined;
+  #limits: HostLimits | undefined;
 
   constructor(options: DockerRuntimeOptions) {
     const { stateDir, cniPluginDir: pluginDir, cniConfDir: confDir, nodeIp } = options;
@@ -300,12 +302,10 @@ class DockerRuntime implements NodeRuntime {
   }
 
   /** A container of the same name and node was left by a kubelet that exited between two steps, and is replaced. */
-  async #create({ HostConfig: host, ...rest }: Docker.ContainerCreateOptions): Promise<string> {
-    const options = {
-      ...rest,
-      HostConfig: { ...host, OomScoreAdj: Math.max(oomScoreFloor(), host?.OomScoreAdj ?? 0) },
-    };
+  async #create({ HostConfig: host = {}, ...rest }: Docker.ContainerCreateOptions): Promise<string> {
     const engine = this.#engine;
+    const engineAdapts = await engine.speaks(adaptivePrivilegesApiMinor);
+    const options = { ...rest, HostConfig: withinHostLimits(host, (this.#limits ??= readHostLimits()), engineAdapts) };
     const create = async (): Promise<string> =>
       (
         await engine.call("create container", (abortSignal) =>

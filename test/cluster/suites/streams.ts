@@ -77,5 +77,24 @@ export function streamsWork(t: Test, cluster: TestCluster): void {
     t.equal(service, "hello\n");
     const node = await cluster.mustKubectl(["get", "pod/streams", "-o", "jsonpath={.spec.nodeName}"]);
     t.equal(await raw(`/api/v1/nodes/${node}/proxy/healthz`), "ok");
+    t.match(await raw(`/api/v1/nodes/${node}/proxy/metrics`), /^kubelet_running_pods/m);
+  });
+
+  t.test("kubectl run -i, debug and top", { timeout: 180_000 }, async (t) => {
+    const image = "--image=triarch/busybox:local";
+    const slow = { timeoutMs: 90_000 };
+    t.teardown(() => cluster.kubectl(["delete", "--grace-period=1", "pod/piped", "pod/subject"], slow));
+    const piped = ["run", "piped", image, "--restart=Never", "--quiet", "-i", "--", "wc", "-l"];
+    t.equal(await cluster.mustKubectl(piped, { ...slow, input: "a\nb\n" }), "2\n", "the end of the input arrives");
+
+    await cluster.mustKubectl(["run", "subject", image, "--", "sleep", "4242"]);
+    await cluster.mustKubectl(["wait", "--for=condition=Ready", "pod/subject", "--timeout=60s"], slow);
+    const debug = ["debug", "subject", image, "--target=subject", "--profile=general", "--container=debug", "--", "ps"];
+    await cluster.mustKubectl(debug);
+    const output = (...args: string[]) =>
+      until(args.join(" "), 60_000, async () => (await cluster.mustKubectl(args)) || undefined);
+    t.match(await output("logs", "subject", "--container=debug"), "sleep 4242");
+    t.match(await output("top", "pod", "subject"), /subject +\d+m +\d+Mi/);
+    t.match(await output("top", "nodes"), /w1 +\d+m +\d+%/);
   });
 }

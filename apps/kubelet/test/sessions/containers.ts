@@ -1,6 +1,5 @@
 // Sidecars, ephemeral containers, hooks, resizes, namespaces and metrics.
 import { readlink } from "node:fs/promises";
-import { hostname } from "node:os";
 import t from "tap";
 import type { Pod } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
@@ -70,7 +69,7 @@ t.test("host namespaces are the node's", async (t) => {
   const script = "hostname; for ns in net ipc pid; do readlink /proc/self/ns/$ns; done";
   const output = await pods.output("host", script, {}, { hostNetwork: true, hostIPC: true, hostPID: true });
   const own = await Promise.all(["net", "ipc", "pid"].map((name) => readlink(`/proc/self/ns/${name}`)));
-  t.same(output.split("\n"), [node.name, ...own], `on ${hostname()}`);
+  t.same(output.split("\n"), [node.name, ...own]);
 });
 
 t.test("deletion cancels a hook that never ends", async (t) => {

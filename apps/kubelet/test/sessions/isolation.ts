@@ -81,6 +81,12 @@ t.test("seccomp profiles", async (t) => {
   });
 });
 
+t.test("only a privileged container may mount and sees the host's devices", async (t) => {
+  const script = "mount -t tmpfs tmpfs /tmp 2>/dev/null && ls /dev/kmsg || echo denied";
+  t.equal(await pods.output("privileged", script, { securityContext: { privileged: true } }), "/dev/kmsg");
+  t.equal(await pods.output("unprivileged", script), "denied");
+});
+
 t.test("a runtime class selects the runtime", async (t) => {
   await pods.object(resourceRefs.runtimeClasses, "strong", { handler: "not-installed" });
   await pods.create("sandboxed", "true", {}, { runtimeClassName: "strong" });

@@ -1,0 +1,76 @@
+// Runs inside the node's network namespace, and prints its figures as JSON. Usage: measure.ts ROUNDS
+import { readFile } from "node:fs/promises";
+import { setTimeout as delay } from "node:timers/promises";
+import type { Pod } from "@triarch/apimachinery";
+import { resourceRefs } from "@triarch/client";
+import { localImage, runCommand } from "@triarch/machine";
+import { idle, namespace, podsOn } from "../../../apps/kubelet/test/support/pods.ts";
+import { removeContainers } from "../../../apps/kubelet/test/support/session.ts";
+import { isReady, startTestNode } from "../../../apps/kubelet/test/support/test-node.ts";
+import { median, progress } from "../figures.ts";
+
+export interface NodeFigures {
+  readonly podMs: number;
+  readonly bothMs: number;
+  readonly singleMs: number;
+  readonly idlePercent: number;
+}
+
+const idlePods = 50;
+/** One full cycle of the kubelet's periodic work. */
+const idleSeconds = 60;
+const ticksPerSecond = 100;
+
+const node = await startTestNode("docker", "10.99.7.0/24");
+const pods = podsOn(node);
+
+async function timed(work: () => Promise<unknown>): Promise<number> {
+  const startedAtMs = performance.now();
+  await work();
+  return performance.now() - startedAtMs;
+}
+
+async function startPod(name: string): Promise<void> {
+  const resourceVersion = (await pods.create(name, idle)).metadata?.resourceVersion ?? "";
+  const select = { namespace, fieldSelector: `metadata.name=${name}`, resourceVersion, timeoutSeconds: 120 };
+  for await (const event of node.client.watch<Pod>(resourceRefs.pods, select)) {
+    if (event.type === "MODIFIED" && isReady(event.object)) return;
+  }
+  throw new Error(`pod ${name} did not become ready`);
+}
+
+async function dockerRun(...options: readonly string[]): Promise<string> {
+  const label = `--label=triarch.dev/cluster=${node.clusterId}-peer`;
+  return (await runCommand("docker", ["run", "--detach", label, ...options, localImage, "sh", "-c", idle])).trim();
+}
+
+/** User and system time of the kubelet and of the programs that it ran. */
+async function cpuSeconds(): Promise<number> {
+  const stat = await readFile(`/proc/${node.kubeletPid()}/stat`, "utf8");
+  const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
+  return fields.slice(11, 15).reduce((sum, ticks) => sum + Number(ticks), 0) / ticksPerSecond;
+}
+
+try {
+  const rounds: Omit<NodeFigures, "idlePercent">[] = [];
+  await startPod("warm-up");
+  while (rounds.length < Math.min(Number(process.argv[2]), idlePods - 1)) {
+    rounds.push({
+      podMs: await timed(() => startPod(`timed-${rounds.length}`)),
+      bothMs: await timed(async () => dockerRun(`--network=container:${await dockerRun()}`)),
+      singleMs: await timed(() => dockerRun()),
+    });
+  }
+  await removeContainers(`${node.clusterId}-peer`);
+  progress(`starting ${idlePods} pods, then waiting ${idleSeconds} s`);
+  for (let count = rounds.length + 1; count < idlePods; count++) await startPod(`idle-${count}`);
+  const before = await cpuSeconds();
+  await delay(idleSeconds * 1000);
+  const of = (key: keyof (typeof rounds)[number]): number => median(rounds.map((round) => round[key]));
+  const idlePercent = (((await cpuSeconds()) - before) / idleSeconds) * 100;
+  const figures: NodeFigures = { podMs: of("podMs"), bothMs: of("bothMs"), singleMs: of("singleMs"), idlePercent };
+  console.log(JSON.stringify(figures));
+} finally {
+  await node.close();
+  for (const suffix of ["", "-peer"]) await removeContainers(`${node.clusterId}${suffix}`);
+}
