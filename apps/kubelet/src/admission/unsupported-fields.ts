@@ -22,7 +22,10 @@ function* problemsOf(value: unknown, type: string, path: string): Generator<stri
     for (const [index, item] of value.entries()) yield* problemsOf(item, type, `${path}[${index}]`);
     return;
   }
-  if (typeof value !== "object" || value === null) return yield `${path} must be an object`;
+  if (typeof value !== "object" || value === null) {
+    yield `${path} must be an object`;
+    return;
+  }
   for (const [name, child] of Object.entries(value)) {
     const field = fieldSupport.get(type)?.get(name);
     if (field === undefined) yield `${path}.${name} is not a known field`;
