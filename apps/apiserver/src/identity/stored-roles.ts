@@ -14,7 +14,7 @@ import {
 } from "@triarch/api";
 import { type PolicyRule, serviceAccountUserName, type UserInfo } from "@triarch/auth";
 import { assertDefined } from "@triarch/base";
-import { isReadable, type EncodedObject, type ResourceStore } from "@triarch/api-storage";
+import { isCorruptRow, type EncodedObject, type ResourceStore } from "@triarch/api-storage";
 
 const group = "rbac.authorization.k8s.io";
 
@@ -49,13 +49,13 @@ export function storedRoles(store: Pick<ResourceStore, "peek" | "peekAll" | "pee
 
   /** A role that is put together from others has theirs. Each counts once, so roles may name each other. */
   const rulesIn = (role: EncodedObject, seen: Set<string>): readonly PolicyRule[] => {
-    const { rules, selectors } = readRole(role);
+    const { rules = [], selectors } = readRole(role) ?? {};
     if (selectors === undefined) return rules;
     seen.add(role.name);
     const matchers = selectors.map((one) => labelSelectorMatcher(one));
     return store
       .peekAll(clusterRoles, "")
-      .filter((one) => isReadable(one) && matchers.some((matcher) => matcher.matches(one.labels())))
+      .filter((one) => readRole(one) !== undefined && matchers.some((matcher) => matcher.matches(one.labels())))
       .flatMap((one) => (seen.has(one.name) ? [] : rulesIn(one, seen)));
   };
 
@@ -77,8 +77,7 @@ export function storedRoles(store: Pick<ResourceStore, "peek" | "peekAll" | "pee
     if (known !== undefined) return known;
     const bound = new Map<string, Set<readonly PolicyRule[]>>();
     const all = namespace === "" ? store.peekAll(clusterBindings, "") : store.peekAll(bindings, namespace);
-    for (const binding of all.filter(isReadable)) {
-      const { subjects, roleRef } = readBinding(binding);
+    for (const { subjects, roleRef } of all.flatMap((binding) => readBinding(binding) ?? [])) {
       const rules = rulesOf(roleRef, namespace);
       if (rules === undefined) continue;
       for (const subject of subjects) bound.set(subject, (bound.get(subject) ?? new Set()).add(rules));
@@ -105,15 +104,18 @@ function joined(lists: readonly (readonly PolicyRule[])[]): readonly PolicyRule[
 
 type Info = NonNullable<ReturnType<typeof findResource>>;
 
-/** Objects are immutable: what was read from one holds for its life. */
-function oncePerVersion<T extends object>(read: (object: EncodedObject) => T): (object: EncodedObject) => T {
-  const known = new WeakMap<EncodedObject, T>();
+/** Objects are immutable, so each is decoded once. A row that cannot be decoded gives undefined and grants nothing. */
+function oncePerVersion<T>(read: (object: EncodedObject) => T): (object: EncodedObject) => T | undefined {
+  const known = new WeakMap<EncodedObject, T | undefined>();
   return (object) => {
-    const before = known.get(object);
-    if (before !== undefined) return before;
-    const value = read(object);
-    known.set(object, value);
-    return value;
+    if (known.has(object)) return known.get(object);
+    try {
+      known.set(object, read(object));
+    } catch (error) {
+      if (!isCorruptRow(error)) throw error;
+      known.set(object, undefined);
+    }
+    return known.get(object);
   };
 }
 
@@ -124,7 +126,7 @@ interface ReadRole {
 }
 
 function roleIn(role: EncodedObject): ReadRole {
-  const { rules = [], aggregationRule } = typed<ClusterRole>(isReadable(role) ? role.object() : {});
+  const { rules = [], aggregationRule } = typed<ClusterRole>(role.object());
   const selectors = aggregationRule === undefined ? undefined : (aggregationRule.clusterRoleSelectors ?? []);
   return { rules: rules.map(ruleOf), selectors };
 }
