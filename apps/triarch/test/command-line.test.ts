@@ -80,10 +80,9 @@ t.test("what the network plan makes the other plan takes away, and every name ca
       `${name} is removed`,
     );
   }
-  t.equal(
-    up.filter((line) => line.includes("iptables -w -I")).length,
-    down.filter((line) => line.includes("iptables -w -D")).length,
-  );
+  const rules = up.filter((line) => line.startsWith("iptables -w -I"));
+  t.not(rules.length, 0);
+  for (const rule of rules) t.ok(down.includes(rule.replace(" -I ", " -D ")), `${rule} is removed`);
 });
 
 t.test("a process that dies is started again, a held one is not, a stopped one is gone", async (t) => {
