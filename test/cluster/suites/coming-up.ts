@@ -7,7 +7,7 @@ import type { TestCluster } from "../../support/cluster.ts";
 const headings = {
   members: /^MEMBER +ROLE +TERM +REVISION +APPLIED +LAG +PID +API +ETCD$/m,
   components: /^COMPONENT +LEADER +RENEWED$/m,
-  nodes: /^NODE +STATUS +ADDRESS +PODS +RUNTIME$/m,
+  nodes: /^NODE +STATUS +ADDRESS +POD CIDR +RUNTIME$/m,
 };
 
 export function comingUp(t: Test, cluster: TestCluster): void {
