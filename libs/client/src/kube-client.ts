@@ -91,7 +91,8 @@ function typedClient(
     parse(successBody(await send(method, path, parts)).toString("utf8")) as T;
 
   return {
-    get: (ref, key) => call("GET", resourcePath(ref, key), { idempotent: true }),
+    get: (ref, key, getOptions) =>
+      call("GET", resourcePath(ref, key), { idempotent: true, signal: getOptions?.signal }),
 
     async list<T extends KubeObject>(ref: ResourceRef, listOptions: ListOptions = {}): Promise<ObjectList<T>> {
       return call("GET", resourcePath(ref, { namespace: listOptions.namespace }), {
@@ -120,7 +121,8 @@ function typedClient(
       const path = resourcePath(ref, { namespace, name, subresource: updateOptions?.subresource });
       // With a resourceVersion, a repeated write can only conflict; it cannot undo a later one.
       const idempotent = object.metadata?.resourceVersion !== undefined;
-      return call("PUT", path, { query: new URLSearchParams({ fieldManager: options.userAgent }), body, idempotent });
+      const query = new URLSearchParams({ fieldManager: options.userAgent });
+      return call("PUT", path, { query, body, idempotent, signal: updateOptions?.signal });
     },
 
     patch(ref, key, patch, patchOptions) {

@@ -94,11 +94,15 @@ export type PatchType = "json" | "merge" | "strategic" | "apply";
  * retried on another master at once, others only when provably not sent. Rejects with `ApiError` or `TransportError`.
  */
 export interface KubeClient {
-  get<T extends KubeObject>(ref: ResourceRef, key: ObjectKey): Promise<T>;
+  get<T extends KubeObject>(ref: ResourceRef, key: ObjectKey, options?: { readonly signal?: AbortSignal }): Promise<T>;
   list<T extends KubeObject>(ref: ResourceRef, options?: ListOptions): Promise<ObjectList<T>>;
   create<T extends KubeObject>(ref: ResourceRef, object: T, options?: { readonly dryRun?: boolean }): Promise<T>;
   /** PUT. `metadata.resourceVersion` guards against lost updates. */
-  update<T extends KubeObject>(ref: ResourceRef, object: T, options?: { readonly subresource?: string }): Promise<T>;
+  update<T extends KubeObject>(
+    ref: ResourceRef,
+    object: T,
+    options?: { readonly subresource?: string; readonly signal?: AbortSignal },
+  ): Promise<T>;
   patch<T extends KubeObject>(
     ref: ResourceRef,
     key: ObjectKey,

@@ -50,7 +50,7 @@ export async function runLeaderElection(
   stop: AbortSignal,
 ): Promise<"stopped" | "lost"> {
   const { leaseDurationMs, renewDeadlineMs, retryPeriodMs } = timingsOf(options);
-  const record = new LeaseRecord({ ...options, leaseDurationMs });
+  const record = new LeaseRecord({ ...options, leaseDurationMs, requestTimeoutMs: Math.ceil(renewDeadlineMs / 2) });
   const pause = (signal: AbortSignal): Promise<void> =>
     delay(retryPeriodMs * (0.9 + options.rng.next() / 5), undefined, { signal }).catch(() => undefined);
   const leftMs = (): number => record.writtenAtMs + renewDeadlineMs - options.clock.monotonicMs();
@@ -70,12 +70,15 @@ export async function runLeaderElection(
     failure = error instanceof Error ? error : new Error("the leader's work failed", { cause: error });
     leading.abort();
   });
+  // The period runs during an attempt, so that one that timed out is repeated at once.
+  let period = pause(ended);
   const renew = async (): Promise<void> => {
-    await pause(ended);
+    await period;
+    period = pause(ended);
     if (!ended.aborted) await unlessAborted(record.tryAcquireOrRenew(), ended);
   };
   while (!ended.aborted) {
-    // The client retries for longer than a Lease lasts, so the deadline must not wait for it.
+    // An attempt may outlast the deadline, which must not wait for it.
     if ((await endsWithin(renew(), leftMs())) && !record.heldByOther) continue;
     leading.abort();
     options.logger?.warn({ lease: options.name }, "lost leadership");

@@ -5,7 +5,11 @@ import type { LeaderElectionOptions } from "./leader-election.ts";
 /** A release conflicts only with a renewal that was still in flight. */
 const releaseAttemptsMax = 3;
 
-type LeaseRecordOptions = LeaderElectionOptions & { readonly leaseDurationMs: number };
+type LeaseRecordOptions = LeaderElectionOptions & {
+  readonly leaseDurationMs: number;
+  /** A request that is stuck on a master that passes its health checks must leave time for another. */
+  readonly requestTimeoutMs: number;
+};
 
 /** The Lease as last seen, and when it was last seen to change. */
 export class LeaseRecord {
@@ -62,40 +66,55 @@ export class LeaseRecord {
 
   async #attempt(): Promise<boolean> {
     const { client, identity } = this.#options;
+    if (this.#lease?.spec?.holderIdentity === identity) {
+      // The holder renews with one request. A conflict means that the Lease must be read again.
+      try {
+        await this.#claim(this.#lease);
+        return true;
+      } catch (error) {
+        if (!(error instanceof ApiError) || (error.code !== 409 && error.code !== 404)) throw error;
+      }
+    }
     const key = { namespace: this.#options.namespace ?? "kube-system", name: this.#options.name };
-    const durationMs = this.#options.leaseDurationMs;
-    const leaseDurationSeconds = Math.max(1, Math.ceil(durationMs / 1_000));
-    const now = this.#now();
     let current: Lease;
     try {
-      current = await client.get<Lease>(resourceRefs.leases, key);
+      current = await client.get<Lease>(resourceRefs.leases, key, this.#bounded());
     } catch (error) {
       if (!(error instanceof ApiError) || error.code !== 404) throw error;
       // The holder of a deleted Lease still believes that it leads.
       if (this.#validForOther()) return false;
-      const spec = {
-        holderIdentity: identity,
-        leaseDurationSeconds,
-        acquireTime: now,
-        renewTime: now,
-        leaseTransitions: 0,
-      };
+      const spec = { ...this.#claimedSpec(undefined), leaseTransitions: 0 };
       await this.#write(() => client.create<Lease>(resourceRefs.leases, { metadata: key, spec }));
       return true;
     }
     if (current.metadata?.resourceVersion !== this.#lease?.metadata?.resourceVersion) this.#observe(current);
     if (this.#validForOther()) return false;
-    const own = current.spec?.holderIdentity === identity;
-    const spec = {
-      ...current.spec,
-      holderIdentity: identity,
-      leaseDurationSeconds,
-      renewTime: now,
-      acquireTime: own ? (current.spec?.acquireTime ?? now) : now,
-      leaseTransitions: (current.spec?.leaseTransitions ?? 0) + (own ? 0 : 1),
-    };
-    await this.#write(() => client.update<Lease>(resourceRefs.leases, { ...current, spec }));
+    await this.#claim(current);
     return true;
+  }
+
+  /** The update is conditional on the resourceVersion of `current`. */
+  #claim(current: Lease): Promise<void> {
+    const claimed = { ...current, spec: this.#claimedSpec(current.spec) };
+    return this.#write(() => this.#options.client.update<Lease>(resourceRefs.leases, claimed, this.#bounded()));
+  }
+
+  #claimedSpec(spec: Lease["spec"]): NonNullable<Lease["spec"]> {
+    const { identity, leaseDurationMs } = this.#options;
+    const own = spec?.holderIdentity === identity;
+    const now = this.#now();
+    return {
+      ...spec,
+      holderIdentity: identity,
+      leaseDurationSeconds: Math.max(1, Math.ceil(leaseDurationMs / 1_000)),
+      renewTime: now,
+      acquireTime: own ? (spec.acquireTime ?? now) : now,
+      leaseTransitions: (spec?.leaseTransitions ?? 0) + (own ? 0 : 1),
+    };
+  }
+
+  #bounded(): { readonly signal: AbortSignal } {
+    return { signal: AbortSignal.timeout(this.#options.requestTimeoutMs) };
   }
 
   #validForOther(): boolean {

@@ -1,8 +1,9 @@
 import { EventEmitter, on } from "node:events";
+import { setTimeout as delay } from "node:timers/promises";
 import t from "tap";
 import { seededRng, systemClock } from "@triarch/base";
 import type { Lease } from "@triarch/apimachinery";
-import { ApiError, TransportError, type KubeClient } from "@triarch/client";
+import { ApiError, resourceRefs, TransportError, type KubeClient } from "@triarch/client";
 import { runLeaderElection } from "@triarch/leader-election";
 
 /** One Lease with optimistic concurrency, as an API server keeps it. */
@@ -172,4 +173,39 @@ t.test("a standby takes a released Lease without polling", async (t) => {
   first.stop.abort();
   await second.started;
   t.equal(store.holder(), "master-2_uuid");
+});
+
+t.test("a leader survives one stuck renewal, and renews without reading", async (t) => {
+  const store = leaseStore();
+  const direct = store.clientOf("leader");
+  const renewed = Promise.withResolvers<string>();
+  const requests = { gets: 0, updates: 0 };
+  const client: KubeClient = {
+    ...direct,
+    get: (ref, key) => {
+      requests.gets += 1;
+      return direct.get(ref, key);
+    },
+    update: async (ref, object, options) => {
+      requests.updates += 1;
+      if (requests.updates === 1) await delay(60_000, undefined, { signal: options?.signal });
+      if (requests.updates === 3) renewed.resolve("renewed");
+      return direct.update(ref, object);
+    },
+  };
+  const leader = candidate({ ...store, clientOf: () => client }, "leader", new Set(), 1, 4);
+  t.teardown(() => leader.stop.abort());
+  t.equal(await Promise.race([renewed.promise, leader.ended]), "renewed");
+  t.equal(requests.gets, 1);
+});
+
+t.test("a leader that finds another holder steps down at its next renewal", async (t) => {
+  const store = leaseStore();
+  const leader = candidate(store, "leader", new Set(), 1, 100);
+  await leader.started;
+  const other = store.clientOf("other");
+  const lease = await other.get<Lease>(resourceRefs.leases, { name: "test" });
+  await other.update(resourceRefs.leases, { ...lease, spec: { ...lease.spec, holderIdentity: "other" } });
+  t.equal(await leader.ended, "lost");
+  t.equal(store.holder(), "other");
 });
