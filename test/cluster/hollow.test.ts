@@ -3,6 +3,8 @@
 import { chown, mkdir } from "node:fs/promises";
 import { hasCommand } from "@triarch/machine";
 import t from "tap";
+import type { SupervisorState } from "../../apps/triarch/src/supervisor/process-spec.ts";
+import { isRunning } from "../../apps/triarch/src/supervisor/running-process.ts";
 import { must, TestCluster, top } from "../support/cluster.ts";
 import { remainsOf } from "../support/machine-state.ts";
 import { needsKubectl } from "../support/requirements.ts";
@@ -53,11 +55,27 @@ function onHollowRuntime(cluster: TestCluster): void {
 
   badRequests(t, cluster);
 
-  t.test("a hollow cluster goes down without a trace", async (t) => {
+  t.test("status and up are right after the supervisor was killed", async (t) => {
+    await killSupervisor(cluster);
+    const orphaned = await cluster.status();
+    t.match(orphaned.problems[0], "the supervisor is gone");
+    t.equal(orphaned.members.filter(({ role, pid }) => role !== "unreachable" && pid !== null).length, 3);
+    t.match((await cluster.up()).stderr, "Stopping unsupervised processes");
+    t.strictSame((await cluster.status()).problems, []);
+  });
+
+  t.test("a hollow cluster goes down without a trace, even without its supervisor", async (t) => {
     const { clusterId } = await cluster.status();
+    await killSupervisor(cluster);
     await cluster.mustTriarch(["down", "--delete-data"]);
     t.same(await remainsOf({ clusterId, dataDir: cluster.dataDir, containers: false }), []);
   });
+}
+
+async function killSupervisor(cluster: TestCluster): Promise<void> {
+  const { supervisor } = JSON.parse(await cluster.readText("run/processes.json")) as SupervisorState;
+  process.kill(supervisor.pid, "SIGKILL");
+  await until("the supervisor to exit", 10_000, async () => (isRunning(supervisor) ? undefined : true));
 }
 
 const asNobody = process.getuid?.() === 0 && (await hasCommand("setpriv"));
