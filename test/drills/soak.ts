@@ -6,6 +6,7 @@ import { parseArgs } from "node:util";
 import { seededRng } from "@triarch/base";
 import type { DrillReport } from "../../apps/triarch/src/drill/report.ts";
 import { scenarios } from "../../apps/triarch/src/drill/scenarios.ts";
+import type { SupervisorState } from "../../apps/triarch/src/supervisor/process-spec.ts";
 import { table } from "../../tools/bench/figures.ts";
 import { TestCluster } from "../support/cluster.ts";
 
@@ -28,9 +29,10 @@ let interrupted = false;
 for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => (interrupted = true));
 
 async function sampleMemory(): Promise<void> {
-  for (const { name, pid } of (await cluster.status()).processes) {
+  const { supervisor, processes } = JSON.parse(await cluster.readText("run/processes.json")) as SupervisorState;
+  for (const { name, pid } of [supervisor, ...processes]) {
     const rss = /VmRSS:\s+(\d+)/.exec(await readFile(`/proc/${pid}/status`, "utf8").catch(() => ""))?.[1];
-    if (pid !== undefined && rss !== undefined)
+    if (rss !== undefined)
       memory.set(name, [...(memory.get(name) ?? []), { pid, rssMiB: Math.round(Number(rss) / 1024) }]);
   }
 }

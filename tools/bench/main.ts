@@ -7,12 +7,14 @@
 //           also beside three kube-apiservers, if that program and etcd are on the PATH
 //   node    pod creation to Ready beside docker run; CPU of a kubelet with 50 idle pods
 //   proxy   full sync and one endpoint change with 5,000 Services, beside the real kube-proxy
+//   drills  write gap, election and takeover times of repeated single-fault drills on a hollow cluster
 //   footprint  start time and idle memory of the default cluster, beside the checkout named by --baseline DIR
 //   controllers  pods created and collected per second, CPU and memory, beside kube-controller-manager if on the PATH
 // Each figure is a median of the rounds. Machines are shared and noisy: compare only within one run.
 import { parseArgs } from "node:util";
 import { benchApi } from "./api/bench-api.ts";
 import { benchControllers } from "./controllers/bench-controllers.ts";
+import { benchDrills } from "./drills.ts";
 import { benchEtcd } from "./etcd/bench-etcd.ts";
 import { benchFootprint } from "./footprint.ts";
 import { benchNode } from "./node/bench-node.ts";
@@ -48,6 +50,7 @@ const benchmarks: Readonly<Record<string, () => Promise<string>>> = {
   proxy: () => benchProxy(options),
   raft: () => benchRaft(options),
   controllers: () => benchControllers(options),
+  drills: () => benchDrills(options),
   etcd: () => benchEtcd(options),
   footprint: () => benchFootprint({ ...options, baseline: values.baseline }),
   restore: () => benchRestore(options),
