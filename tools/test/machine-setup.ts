@@ -9,13 +9,16 @@ import {
   hasCommand,
   installPackages,
   missingPackages,
+  runCommand,
   startDockerEngine,
   testPackages,
   workerPackages,
 } from "@triarch/machine";
 import { ensureClientPrograms } from "./client-programs.ts";
+import { triarchProgram } from "./test-clusters.ts";
 
 const engineStopMs = 20_000;
+const buildTimeoutMs = 300_000;
 
 export interface MachineSetup {
   /** Ends what the set-up started. */
@@ -58,6 +61,11 @@ export async function setUpMachine(
       (await ensureLocalImage(dockerClient())) ? "local image built" : undefined,
     );
   }
+  // Otherwise the first test that runs `triarch` would build it within its own time limit.
+  await attempt("bundle", async () => {
+    await runCommand(process.execPath, [triarchProgram(top), "--version"], { timeoutMs: buildTimeoutMs });
+    return undefined;
+  });
   await attempt("kubectl and helm", async () => {
     for (const line of await ensureClientPrograms(top, options)) say(line);
     return undefined;
