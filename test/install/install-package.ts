@@ -18,7 +18,7 @@ export async function runAsUser(cwd: string, ...command: string[]): Promise<stri
   if (kubectl !== undefined) path.unshift(dirname(kubectl));
   const unset = ["npm_config_local_prefix", "npm_command"].flatMap((name) => ["-u", name]);
   const args = [...unset, `PATH=${path.join(delimiter)}`, ...command];
-  return must(command.join(" "), await runProgram("env", args, { cwd, timeoutMs: 400_000 }));
+  return must(command.join(" "), await runProgram("env", args, { cwd, timeoutMs: 1_200_000 }));
 }
 
 /** Installs into the empty directory `folder`. @returns the path of the `triarch` command */

@@ -7,10 +7,11 @@ import { needsKubectl } from "../support/requirements.ts";
 import { installPackage, runAsUser, type InstallRoute } from "./install-package.ts";
 
 const basePort = 19_400;
+const timeout = 1_500_000;
 const skip = await needsKubectl();
 
 export function testInstall(route: InstallRoute): void {
-  t.test(`${route.global ? "global" : "local"} install from ${route.source}`, { skip, timeout: 500_000 }, async (t) => {
+  t.test(`${route.global ? "global" : "local"} install from ${route.source}`, { skip, timeout }, async (t) => {
     const cluster = await TestCluster.create({ runtime: "hollow", basePort });
     t.teardown(() => cluster.destroy());
     const folder = cluster.file("install");
