@@ -9,8 +9,8 @@ import {
   type RestoreResult,
 } from "@triarch/etcd-server";
 import { ensurePrivateDirectory, writePrivateFile } from "@triarch/pki";
-import { CommandFailure, messageOf } from "../errors.ts";
 import type { Settings } from "../settings/settings.ts";
+import { fullDiskFailure } from "./full-disk.ts";
 import type { Target } from "./target.ts";
 import { storeFolders, type Workspace } from "./workspace.ts";
 
@@ -29,11 +29,7 @@ export async function stageStores(
     }
     return result;
   } catch (error) {
-    if (!/no space left|quota exceeded/i.test(messageOf(error))) throw error;
-    throw new CommandFailure(`the disk of ${root} is full`, {
-      remedy: "free some space or use another --data-dir; nothing was changed",
-      cause: error,
-    });
+    throw fullDiskFailure(root, error) ?? error;
   }
 }
 

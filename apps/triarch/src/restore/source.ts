@@ -14,6 +14,7 @@ import {
 import { BboltError, hasTrailer, openBbolt, verifyTrailer, type BboltReader, type ByteSource } from "@triarch/bbolt";
 import { openSnapshotSource, quotaBytesDefault, unsealFile } from "@triarch/etcd-server";
 import { CommandFailure, messageOf } from "../errors.ts";
+import { fullDiskFailure } from "./full-disk.ts";
 
 export interface S3Options {
   readonly s3Endpoint?: string;
@@ -63,8 +64,8 @@ export async function openSnapshot(
   context: Context = {},
 ): Promise<OpenSnapshot> {
   await using cleanup = new AsyncDisposableStack();
+  const parent = context.scratchDir ?? tmpdir();
   try {
-    const parent = context.scratchDir ?? tmpdir();
     await mkdir(parent, { recursive: true, mode: 0o700 });
     const scratchDir = cleanup.use(await mkdtempDisposable(join(parent, "triarch-snapshot-"))).path;
     const sizeBytesMax = Number(options.quotaBackendBytes) || quotaBytesDefault;
@@ -80,10 +81,10 @@ export async function openSnapshot(
     return { ...unpacked, source, reader, [Symbol.asyncDispose]: () => resources.disposeAsync() };
   } catch (error) {
     if (error instanceof CommandFailure || error instanceof BboltError) throw snapshotFailure(location, error);
-    throw new CommandFailure(`cannot read ${location}: ${messageOf(error)}`, {
-      remedy: "nothing was changed",
-      cause: error,
-    });
+    const message = `cannot read ${location}: ${messageOf(error)}`;
+    throw (
+      fullDiskFailure(parent, error) ?? new CommandFailure(message, { remedy: "nothing was changed", cause: error })
+    );
   }
 }
 
