@@ -6,10 +6,20 @@ import { triarchProgram } from "../../tools/test/test-clusters.ts";
 import { must, TestCluster, top } from "../support/cluster.ts";
 import { runProgram, startProgram } from "../support/command.ts";
 
+/** The shell block below each heading that has one. */
+export function runbookProcedures(): ReadonlyMap<string, string> {
+  const sections = readFileSync(join(top, "docs/recovery-runbook.md"), "utf8").split(/^#+ /m);
+  return new Map(
+    sections.flatMap((section) => {
+      const [, heading, script] = /^([^\n]+)\n.*?```sh\n(.*?)```/s.exec(section) ?? [];
+      return heading === undefined || script === undefined ? [] : [[heading, script]];
+    }),
+  );
+}
+
 /** Runs the shell block below a heading, with `variables` in the environment. @returns its standard output */
 export async function runProcedure(heading: string, variables: Readonly<Record<string, string>>): Promise<string> {
-  const sections = readFileSync(join(top, "docs/recovery-runbook.md"), "utf8").split(/^#+ /m);
-  const script = /```sh\n(.*?)```/s.exec(sections.find((section) => section.startsWith(`${heading}\n`)) ?? "")?.[1];
+  const script = runbookProcedures().get(heading);
   if (script === undefined) throw new Error(`the runbook has no procedure "${heading}"`);
   const prelude = 'triarch() { "$TEST_NODE" "$TEST_TRIARCH" "$@"; }\n';
   const env = { ...variables, TEST_NODE: process.execPath, TEST_TRIARCH: triarchProgram(top) };
