@@ -1,7 +1,9 @@
-import { cp, readdir, rename, rm } from "node:fs/promises";
+import { cp, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import t from "tap";
-import { salvageMember } from "@triarch/etcd-server";
+import { liveRows, memberDataDir, salvageMember } from "@triarch/etcd-server";
+import { nodeWalDisk, openWal, verifyWal } from "@triarch/wal";
+import { openSnapshot } from "../../apps/triarch/src/restore/source.ts";
 import { until } from "../support/until.ts";
 import { configMaps, exerciseWrites, kubectl, runProcedure, scratchCluster } from "./runbook.ts";
 
@@ -11,6 +13,34 @@ const DIR = cluster.dataDir;
 const masters = ["m1", "m2", "m3"];
 const written: string[] = [];
 const wipe = (path: string): Promise<void> => rm(path, { recursive: true, force: true });
+
+/** Appends an entry whose first and last sectors reached the disk, and one in between did not. */
+async function appendWithGap(directory: string): Promise<void> {
+  const disk = nodeWalDisk(directory);
+  const { metadata, lastIndex, hardState } = await verifyWal(disk);
+  const { wal } = await openWal({ disk, metadata });
+  const data = Buffer.alloc(8_192, "unacknowledged");
+  await wal.append({ entries: [{ index: lastIndex + 1, term: hardState.term, type: "normal", data }], sync: true });
+  await wal.close();
+  const file = join(directory, (await readdir(directory)).sort().at(-1) ?? "");
+  const content = await readFile(file);
+  const sector = Math.ceil(content.indexOf(data) / 512) * 512;
+  await writeFile(file, content.fill(0, sector, sector + 512));
+}
+
+/** A stopped member's state, with the key and revision of each row. */
+async function stateOf(name: string) {
+  const output = cluster.file("state.db");
+  await wipe(output);
+  const state = await salvageMember({ dataDir: join(DIR, name), scratchDir: cluster.file("scratch"), output });
+  await using snapshot = await openSnapshot(output, {});
+  const rows = await Array.fromAsync(
+    liveRows(snapshot.reader, () => true),
+    (row) => `${row.key} ${row.modRevision}`,
+  );
+  return { ...state, rows };
+}
+
 await cluster.up();
 
 for (const survivor of masters) {
@@ -28,6 +58,15 @@ for (const survivor of masters) {
     await exerciseWrites(cluster);
   });
 }
+
+t.test("a power cut leaves a gap in the last write of every WAL", async (t) => {
+  await cluster.mustTriarch(["down"]);
+  for (const name of masters) await appendWithGap(memberDataDir(join(DIR, name)).log);
+  const output = await runProcedure("Recover the quorum", { DIR });
+  t.equal(output.match(/\.wal is damaged at byte/g)?.length, 3);
+  t.same(await configMaps(cluster), written);
+  await exerciseWrites(cluster);
+});
 
 t.test("a master that returns with its old disk is fenced out, and can be replaced", async (t) => {
   await rename(join(DIR, "m2"), cluster.file("current"));
@@ -49,8 +88,7 @@ t.test("kill -9 after each step, then the same command again", async (t) => {
   for (const name of await readdir(DIR))
     if (/^(before-|run$)/.test(name) || names.slice(1).includes(name)) await wipe(join(DIR, name));
   await cp(DIR, cluster.file("lost"), { recursive: true });
-  const stateOf = (name = "") => salvageMember({ dataDir: join(DIR, name), scratchDir: cluster.file("scratch") });
-  const { revision } = await stateOf(names[0]);
+  const original = await stateOf(names[0] ?? "");
   let step = 1;
   for (; step < 30; step++) {
     await wipe(DIR);
@@ -62,9 +100,11 @@ t.test("kill -9 after each step, then the same command again", async (t) => {
     if ((await cluster.triarch(["recover", "--yes"], { env })).exitCode === 0) break;
     await cluster.mustTriarch(["recover", "--yes"]);
     const description = await cluster.readText("cluster.json");
+    const { revision } = await stateOf(names[0] ?? "");
+    t.ok(revision > original.revision);
     for (const name of names) {
       const state = await stateOf(name);
-      t.equal(state.revision, revision + 1_000_000_000, `step ${step}, ${name}`);
+      t.same([state.revision, state.rows], [revision, original.rows], `step ${step}, ${name}`);
       t.ok(state.members.every(({ id }) => description.includes(id.toString(16))));
     }
   }

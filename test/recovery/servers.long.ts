@@ -1,12 +1,12 @@
 // Separate hosts, each on its own loopback address.
-import { readdir } from "node:fs/promises";
+import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import t from "tap";
 import type { TestCluster } from "../support/cluster.ts";
 import { until } from "../support/until.ts";
 import { configMaps, exerciseWrites, kubectl, runProcedure, scratchCluster, startHost } from "./runbook.ts";
 
-t.setTimeout(600_000);
+t.setTimeout(900_000);
 const host = (): Promise<TestCluster> => scratchCluster(t, 23_600);
 const [first, second, third, agent, rebuilt] = [await host(), await host(), await host(), await host(), await host()];
 const urlOf = (n: number): string => `https://127.0.0.2${n}:23600`;
@@ -59,6 +59,18 @@ t.test("a survivor recovers, the others rejoin, and the pod keeps running", asyn
   t.same(await configMaps(first), ["kept", "late"]);
   await runPod(first, "after-recovery");
   t.equal(await container(first), original);
+});
+
+t.test("a server without its store recovers from a survivor on another host", async (t) => {
+  await kubectl(second, "create configmap latest");
+  await first.mustTriarch(["down"]);
+  await rm(join(first.dataDir, "store"), { recursive: true });
+  t.match(await runProcedure("Recover a server", { DIR: first.dataDir }), "rebuilt from h2");
+  await second.mustTriarch(["down"]);
+  await runProcedure("Rejoin the other servers", { DIR: second.dataDir, URL: urlOf(1) });
+  t.same(await configMaps(second), ["kept", "late", "latest"]);
+  await runPod(second, "after-remote-recovery");
+  t.equal(await container(second), original);
 });
 
 t.test("one server restores, the others rejoin, and the pod keeps running", async (t) => {

@@ -8,6 +8,7 @@ import { ageEncrypter, chunksOf, generateAgeKey, writeChunks } from "@triarch/ba
 import { utf8 } from "@triarch/base";
 import { planSnapshot } from "@triarch/bbolt";
 import { KeyValue } from "@triarch/etcd-proto";
+import { salvageMember } from "@triarch/etcd-server";
 import { encodeRevisionKey } from "@triarch/mvcc";
 import { ensureCa } from "@triarch/pki";
 import { triarchProgram } from "../../tools/test/test-clusters.ts";
@@ -87,6 +88,16 @@ t.test("gzip, zip and a copied database restore", async (t) => {
     const { exitCode, stdout, stderr } = await cluster.triarch(["snapshot", "restore", ...source, ...shape]);
     t.match({ exitCode, output: stdout + stderr }, { exitCode: 0, output: /200 rows, revision 201/ }, source[0]);
   }
+});
+
+t.test("revisions never go back when the same snapshot is restored again", async (t) => {
+  const restoredRevision = async (): Promise<number> => {
+    await cluster.mustTriarch(["snapshot", "restore", goodFile]);
+    return (await salvageMember({ dataDir: join(cluster.dataDir, "m1"), scratchDir: cluster.file("scratch") }))
+      .revision;
+  };
+  const [first, second] = [await restoredRevision(), await restoredRevision()];
+  t.ok(second > first + 1_000, `${second} is above the writes that followed ${first}`);
 });
 
 t.test("a rejected snapshot changes nothing", async (t) => {

@@ -14,6 +14,13 @@ import { fullDiskFailure } from "./full-disk.ts";
 import type { Target } from "./target.ts";
 import { storeFolders, type Workspace } from "./workspace.ts";
 
+/**
+ * A rebuilt store continues at the current time multiplied by this rate, which no cluster sustains. A fixed bump is not
+ * enough: after an earlier restore or recovery, clients hold revisions above the snapshot's plus the bump, and their
+ * watches would wait for a future revision and miss every event. The lost stores cannot tell how far they got.
+ */
+const revisionsPerMs = 100;
+
 /** Writes the first store from a snapshot whose checksum has been verified, and copies it for the other members. */
 export async function stageStores(
   { root, staged }: Workspace,
@@ -22,7 +29,14 @@ export async function stageStores(
 ): Promise<RestoreResult> {
   const [dataDir = staged, ...others] = stores.map((store) => join(staged, store));
   try {
-    const result = await restoreIntoDataDir({ ...options, dataDir, members, clusterToken, skipHashCheck: true });
+    const result = await restoreIntoDataDir({
+      ...options,
+      dataDir,
+      members,
+      clusterToken,
+      skipHashCheck: true,
+      continueAtRevision: Date.now() * revisionsPerMs,
+    });
     for (const other of others) {
       await ensurePrivateDirectory(memberDataDir(other).root);
       await copyDatabase({ from: memberDataDir(dataDir).database, to: memberDataDir(other).database });

@@ -29,6 +29,8 @@ export interface RestoreOptions {
    * was undone. Default `restoreRevisionBumpDefault`; 0: neither.
    */
   readonly bumpRevision?: number;
+  /** The revision to continue at, in place of the bump. It is ignored unless it is above the snapshot's. */
+  readonly continueAtRevision?: number;
   /** For a file without the checksum at its end, such as a copied `member/snap/db`. */
   readonly skipHashCheck?: boolean;
   /** For an encrypted file. */
@@ -147,8 +149,9 @@ async function fillDatabase(reader: BboltReader, level: LevelStore, options: Wri
   const bump = options.bumpRevision ?? restoreRevisionBumpDefault;
   const old = await compactRevisions(reader);
   snapshotRevision = Math.max(snapshotRevision, revisionOf(old.scheduled));
-  const revision = snapshotRevision + bump;
-  const scheduled = bump > 0 ? encodeRevisionKey(revision, 0) : old.scheduled;
+  const { continueAtRevision = 0 } = options;
+  const revision = continueAtRevision > snapshotRevision ? continueAtRevision : snapshotRevision + bump;
+  const scheduled = revision > snapshotRevision ? encodeRevisionKey(revision, 0) : old.scheduled;
   const meta: BucketRow[] = [];
   if (scheduled !== undefined) meta.push({ bucket: "meta", key: metaKeys.scheduledCompactRevision, value: scheduled });
   if (old.finished !== undefined)
