@@ -10,6 +10,7 @@
 //   drills  write gap, election and takeover times of repeated single-fault drills on a hollow cluster
 //   footprint  start time and idle memory of the default cluster, beside the checkout named by --baseline DIR
 //   controllers  pods created and collected per second, CPU and memory, beside kube-controller-manager if on the PATH
+//   scheduler    pods bound per second, CPU and memory, beside Kubernetes if on the PATH; cost per pod as the cluster fills
 // Each figure is a median of the rounds. Machines are shared and noisy: compare only within one run.
 import { parseArgs } from "node:util";
 import { benchApi } from "./api/bench-api.ts";

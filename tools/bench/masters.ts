@@ -25,10 +25,10 @@ export interface MasterCluster {
   close(): Promise<void>;
 }
 
-export async function startMasters(basePort: number): Promise<MasterCluster> {
+export async function startMasters(basePort: number, upFlags: readonly string[] = []): Promise<MasterCluster> {
   const folder = await mkdtemp(join(tmpdir(), "triarch-bench-"));
   const dataDir = join(folder, "cluster");
-  const shape = ["--runtime", "hollow", "--workers", "0", "--no-example", "--log-level", "warn"];
+  const shape = ["--runtime", "hollow", "--workers", "0", "--no-example", "--log-level", "warn", ...upFlags];
   await runCommand(
     process.execPath,
     [program, "up", "--data-dir", dataDir, "--base-port", String(basePort), "--detach", ...shape],

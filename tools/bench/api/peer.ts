@@ -62,6 +62,11 @@ export class Peer {
     };
   }
 
+  /** Of the API servers and the etcd members. */
+  get pids(): readonly number[] {
+    return [...this.#servers.flatMap(({ pid }) => pid ?? []), ...this.#etcd.pids];
+  }
+
   async close(): Promise<void> {
     await this.load.close();
     for (const server of this.#servers) server.kill("SIGKILL");

@@ -5,7 +5,7 @@ import { seededRng, systemClock } from "@triarch/base";
 import { kubeClientFromFile, resourceRefs, type KubeClient, type ResourceRef } from "@triarch/client";
 import { createInformer, namespaceIndex } from "@triarch/informer";
 import { median, progress, short, table } from "../figures.ts";
-import { cpuMs, residentBytes } from "../processes.ts";
+import { cpuMs, loadAverage, residentBytes } from "../processes.ts";
 import { startKubernetes, startTriarch, type ControlPlane } from "./control-planes.ts";
 
 const namespace = "default";
@@ -26,7 +26,7 @@ export async function benchControllers(options: { readonly rounds: number; reado
       [startKubernetes, theirs],
     ] as const) {
       await using resources = new AsyncDisposableStack();
-      const plane = await start(resources);
+      const plane = await start(resources, { withScheduler: false });
       if (plane === undefined) progress("Kubernetes is not on the PATH: no comparison");
       else results.push(await measure(plane, size, resources));
     }
@@ -50,7 +50,7 @@ export async function benchControllers(options: { readonly rounds: number; reado
 }
 
 async function measure(
-  { kubeconfig, managerPid }: ControlPlane,
+  { kubeconfig, pids }: ControlPlane,
   size: number,
   resources: AsyncDisposableStack,
 ): Promise<Figures> {
@@ -81,6 +81,7 @@ async function measure(
   await podsPerSecond(1, () => create(client, deployments, "warm-up", {}));
   await podsPerSecond(-1, () => client.delete(deployments, { namespace, name: "warm-up" }));
 
+  const [managerPid = 0] = pids["controller manager"];
   const third = Math.floor(size / 3);
   const cpuBeforeMs = await cpuMs(managerPid);
   const figures: Figures = {};
@@ -109,6 +110,7 @@ async function measure(
   figures[`DaemonSet on ${nodes} nodes, pods/s`] = await podsPerSecond(nodes, () =>
     create(client, daemonSets, "agent", {}),
   );
+  figures["load average"] = await loadAverage();
   return figures;
 }
 

@@ -1,4 +1,4 @@
-// The two sides of the comparison: three masters and an active controller manager, without a scheduler.
+// The two sides of the comparison: three masters, one controller manager and optionally one scheduler.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
@@ -9,23 +9,45 @@ import { hasCommand } from "@triarch/machine";
 import { Peer } from "../api/peer.ts";
 import { freeBasePort, startMasters } from "../masters.ts";
 
+/** The benchmarks' nodes have no kubelet. Without this, the slower side would also pay for marking them unreachable. */
+const nodeGracePeriod = "1h";
+
 export interface ControlPlane {
   readonly kubeconfig: string;
-  readonly managerPid: number;
+  /** A Kubernetes master is a kube-apiserver and an etcd member. */
+  readonly pids: Readonly<Record<"scheduler" | "controller manager" | "masters", readonly number[]>>;
 }
 
-/** Only the first controller manager keeps running, so that it is the leader. */
-export async function startTriarch(resources: AsyncDisposableStack): Promise<ControlPlane> {
-  const masters = await startMasters(await freeBasePort([24_100, 24_400, 24_700]));
+export type StartControlPlane = (
+  resources: AsyncDisposableStack,
+  options: { readonly withScheduler: boolean },
+) => Promise<ControlPlane | undefined>;
+
+/** The standbys are stopped, so that the measured processes are the leaders. */
+export const startTriarch: StartControlPlane = async (resources, { withScheduler }) => {
+  const masters = await startMasters(await freeBasePort([24_100, 24_400, 24_700]), [
+    "--controller-manager-arg",
+    `node-monitor-grace-period=${nodeGracePeriod}`,
+  ]);
   resources.defer(() => masters.close());
   const processes = await masters.processes();
-  for (const name of processes.keys())
-    if (/^(scheduler-|controller-manager-[23])/.test(name)) await masters.order("stop", name);
-  return { kubeconfig: masters.kubeconfig, managerPid: processes.get("controller-manager-1") ?? 0 };
-}
+  for (const name of processes.keys()) {
+    const isStandby = /^(scheduler|controller-manager)-[23]$/.test(name);
+    if (isStandby || (name === "scheduler-1" && !withScheduler)) await masters.order("stop", name);
+  }
+  const pidsOf = (...names: string[]): number[] => names.flatMap((name) => processes.get(name) ?? []);
+  return {
+    kubeconfig: masters.kubeconfig,
+    pids: {
+      scheduler: withScheduler ? pidsOf("scheduler-1") : [],
+      "controller manager": pidsOf("controller-manager-1"),
+      masters: pidsOf("m1", "m2", "m3"),
+    },
+  };
+};
 
-/** With the client's rate limit lifted. Undefined unless the Kubernetes programs and etcd are on the PATH. */
-export async function startKubernetes(resources: AsyncDisposableStack): Promise<ControlPlane | undefined> {
+/** With the clients' rate limits lifted. Undefined unless the Kubernetes programs and etcd are on the PATH. */
+export const startKubernetes: StartControlPlane = async (resources, { withScheduler }) => {
   if (!(await hasCommand("kube-controller-manager"))) return undefined;
   const dir = await mkdtemp(join(tmpdir(), "triarch-bench-"));
   resources.defer(() => rm(dir, { recursive: true, force: true }));
@@ -37,18 +59,26 @@ export async function startKubernetes(resources: AsyncDisposableStack): Promise<
     kubeconfig,
     renderKubeconfig({ cluster: "peer", user: "admin" }, peer.access.servers[0] ?? "", peer.access),
   );
-  const flags = [
+  const manager = await startComponent(resources, "kube-controller-manager", [
     `--kubeconfig=${kubeconfig}`,
-    "--kube-api-qps=100000",
-    "--kube-api-burst=100000",
-    "--secure-port=0",
-    "--leader-elect=false",
-  ];
-  const manager = spawn("kube-controller-manager", flags, { stdio: "ignore" });
-  const closed = once(manager, "close");
+    `--node-monitor-grace-period=${nodeGracePeriod}`,
+    `--node-startup-grace-period=${nodeGracePeriod}`,
+  ]);
+  const scheduler = withScheduler
+    ? [await startComponent(resources, "kube-scheduler", [`--kubeconfig=${kubeconfig}`])]
+    : [];
+  return { kubeconfig, pids: { scheduler, "controller manager": [manager], masters: peer.pids } };
+};
+
+/** @returns the process id */
+async function startComponent(resources: AsyncDisposableStack, program: string, flags: string[]): Promise<number> {
+  const common = ["--kube-api-qps=100000", "--kube-api-burst=100000", "--secure-port=0", "--leader-elect=false"];
+  const child = spawn(program, [...flags, ...common], { stdio: "ignore" });
+  await once(child, "spawn");
+  const closed = once(child, "close");
   resources.defer(async () => {
-    manager.kill("SIGKILL");
+    child.kill("SIGKILL");
     await closed;
   });
-  return { kubeconfig, managerPid: manager.pid ?? 0 };
+  return child.pid ?? 0;
 }

@@ -92,6 +92,10 @@ export class BenchCluster {
     return this.#configs.map(({ clientPort }) => `https://127.0.0.1:${clientPort}`);
   }
 
+  get pids(): readonly number[] {
+    return this.#processes.flatMap(({ pid }) => pid ?? []);
+  }
+
   connections(count: number): Promise<LoadConnection[]> {
     return Promise.all(
       Array.from({ length: count }, async (_, i) => {
