@@ -55,7 +55,12 @@ const typeNames: Readonly<Record<string, SimpleKind>> = {
   "google.protobuf.Duration": "duration",
   "google.protobuf.Timestamp": "timestamp",
 };
-const containerTypes: Readonly<Record<string, CelType | undefined>> = { list: listOf(dyn), map: mapOf(dyn, dyn) };
+const containerTypes: Readonly<Record<string, CelType | undefined>> = {
+  list: listOf(dyn),
+  map: mapOf(dyn, dyn),
+  optional_type: optionalOf(dyn),
+  type: { kind: "type", name: "type", parameters: [dyn] },
+};
 const literalTypes = { null: "null_type" } as const;
 
 /** Cost: O(size) times the overloads of the functions that it calls. */

@@ -6,8 +6,8 @@ import { type CelValue, type CelVersion, isList, isMap, isTagged, kindOf } from 
 export function equalValues(left: CelValue, right: CelValue): boolean {
   step();
   if (left === right) return true;
-  const numbers = [numberOf(left), numberOf(right)] as const;
-  if (numbers[0] !== undefined && numbers[1] !== undefined) return isSameNumber(numbers[0], numbers[1]);
+  const numbers = numbersOf(left, right);
+  if (numbers !== undefined) return numbers[0] === numbers[1];
   if (isList(left) && isList(right)) {
     return left.length === right.length && left.every((item, i) => equalValues(item, right[i] as CelValue));
   }
@@ -27,9 +27,11 @@ export function equalValues(left: CelValue, right: CelValue): boolean {
   return compareValues(left, right) === 0;
 }
 
-/** Also of a `bigint` and a `number`: 1 is 1.0. */
-function isSameNumber(left: number | bigint, right: number | bigint): boolean {
-  return left <= right && left >= right;
+/** Two numeric values in one representation. As in Kubernetes, an integer beside a double is rounded to a double. */
+function numbersOf(left: CelValue, right: CelValue): readonly [number | bigint, number | bigint] | undefined {
+  const [a, b] = [numberOf(left), numberOf(right)];
+  if (a === undefined || b === undefined) return undefined;
+  return typeof a === typeof b ? [a, b] : [Number(a), Number(b)];
 }
 
 function sameAt(left: CelValue | undefined, right: CelValue | undefined): boolean {
@@ -43,10 +45,10 @@ function numberOf(value: CelValue): number | bigint | undefined {
 
 /** Negative, zero or positive; NaN is neither. `undefined` where there is no order between them. */
 export function compareValues(left: CelValue, right: CelValue): number | undefined {
-  const numbers = [numberOf(left), numberOf(right)] as const;
-  if (numbers[0] !== undefined && numbers[1] !== undefined) {
+  const numbers = numbersOf(left, right);
+  if (numbers !== undefined) {
     if (numbers[0] < numbers[1]) return -1;
-    return numbers[0] > numbers[1] ? 1 : isSameNumber(numbers[0], numbers[1]) ? 0 : Number.NaN;
+    return numbers[0] > numbers[1] ? 1 : numbers[0] === numbers[1] ? 0 : Number.NaN;
   }
   if (kindOf(left) !== kindOf(right)) return undefined;
   if (typeof left === "string" && typeof right === "string") return compareTexts(left, right);

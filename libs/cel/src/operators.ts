@@ -224,8 +224,8 @@ function toTimestamp(value: CelValue = null): CelValue {
   if (isTagged(value, "timestamp")) return value;
   if (typeof value === "bigint") return timestamp(value * 1_000_000_000n);
   if (typeof value !== "string") return noOverload;
-  const isWhole = value.includes("T");
-  return (isWhole ? parseTimestamp(value) : undefined) ?? failed(`parsing time ${JSON.stringify(value)}: cannot parse`);
+  const parsed = value.includes("T") ? parseTimestamp(value) : undefined;
+  return parsed === undefined ? failed(`parsing time ${JSON.stringify(value)}: cannot parse`) : timestamp(parsed.nanos);
 }
 
 function toDuration(value: CelValue = null): CelValue {

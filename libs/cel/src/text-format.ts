@@ -72,6 +72,11 @@ function formatted(clause: string, value: CelValue, precision: number): CelValue
 
 function fixed(value: number, precision: number): string {
   if (Math.abs(value) >= 1e21) return `${BigInt(value)}${precision === 0 ? "" : `.${"0".repeat(precision)}`}`;
+  // `toFixed` rounds a tie away from zero, and CEL to the even digit.
+  if (precision < 100 && (Math.abs(value) * 2 ** (precision + 1)) % 2 === 1) {
+    const truncated = value.toFixed(precision + 1).replace(/\.?5$/, "");
+    if (/[02468]$/.test(truncated)) return truncated;
+  }
   const text = value.toFixed(Math.min(precision, 100));
   return precision > 100 ? text + "0".repeat(precision - 100) : text;
 }

@@ -115,7 +115,7 @@ export const textFunctions: FunctionTable = {
   upperAscii: ofText((text) => text.replace(/[a-z]/g, (letter) => letter.toUpperCase())),
   replace: ofTexts(replace),
   split: ofTexts((text, by, count = -1n) => (typeof count === "bigint" ? splitText(text, by, count) : noOverload)),
-  trim: ofText((text) => text.trim()),
+  trim: ofText(trim),
   join,
   format: ofText((text, args) => (isList(args) ? formatText(text, args) : noOverload)),
   "strings.quote": ofText((text) => {
@@ -154,4 +154,13 @@ function isZeroValue(value: CelValue): boolean {
   if (isList(value) || value instanceof Uint8Array) return value.length === 0;
   if (isTagged(value, "map")) return value.size === 0;
   return isTagged(value, "uint") ? value.value === 0n : isTagged(value, "duration") && value.nanos === 0n;
+}
+
+/** Removes Unicode white space, as Go does. JavaScript's `trim` keeps U+0085 and removes U+FEFF. */
+function trim(text: string): string {
+  const isSpace = (offset: number): boolean => /\p{White_Space}/u.test(text.charAt(offset));
+  let [start, end] = [0, text.length];
+  while (start < end && isSpace(start)) start++;
+  while (end > start && isSpace(end - 1)) end--;
+  return text.slice(start, end);
 }

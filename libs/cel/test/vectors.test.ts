@@ -22,23 +22,12 @@ const differences: Readonly<Record<string, readonly string[]>> = {
     "split_ternary_invalid_argument",
     "substring_ternary_invalid_argument",
   ],
-  "integers and doubles are compared exactly, without rounding": [
-    "not_lt_dyn_int_big_lossy_double",
-    "not_gt_dyn_big_double_int",
-    "lte_dyn_big_double_int",
-    "gte_dyn_int_big_lossy_double",
+  "`dyn` is an identifier, so that stored rules that use it keep working": ["dyn_no_denotation"],
+  "as in Kubernetes, selecting a field of an optional scalar gives none": [
+    "map_null_entry_no_such_key",
+    "map_present_key_invalid_field",
   ],
-  "`dyn` is an identifier, and `type` and `optional_type` are not": [
-    "dyn_no_denotation",
-    "type_denotation",
-    "type_type",
-    "type",
-  ],
-  "selecting a field of an optional scalar gives none": ["map_null_entry_no_such_key", "map_present_key_invalid_field"],
-  "searching past the end of a string gives -1": ["indexof_out_of_range", "lastindexof_out_of_range"],
-  "trim() uses JavaScript's set of white space": ["unicode_space_chars_1", "unicode_no_trim"],
-  "%f rounds a tie away from zero": ["format_%f_halfway_truncate_to_nearest_even"],
-  "timestamp() accepts the year 0": ["from_string_under"],
+  "as in Kubernetes, searching past the end of a string gives -1": ["indexof_out_of_range", "lastindexof_out_of_range"],
 };
 
 const vectors = (tests.suites ?? []).flatMap((file) =>
