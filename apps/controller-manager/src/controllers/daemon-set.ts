@@ -2,9 +2,11 @@ import type { ControllerRevision, DaemonSet, Node, Pod } from "@triarch/apimachi
 import { resourceRefs } from "@triarch/client";
 import { objectKey } from "@triarch/informer";
 import {
+  controllerOf,
   daemonPlacement,
   daemonPod,
   isBeingDeleted,
+  nameOf,
   planDaemonSet,
   revisionLabel,
   soonest,
@@ -12,7 +14,7 @@ import {
   targetNodeOf,
   uidOf,
 } from "@triarch/reconcile";
-import type { Controller, ControllerContext } from "../controller.ts";
+import { nodeIndex, type Controller, type ControllerContext } from "../controller.ts";
 import { settleAll } from "../toolkit/errors.ts";
 import { pruneRevisions, recordRevision } from "../toolkit/history-control.ts";
 import type { OwnerControl } from "../toolkit/owner-control.ts";
@@ -69,6 +71,11 @@ export function daemonSetController(context: ControllerContext): Controller {
     return 0;
   }
 
+  function hasPodOn(set: DaemonSet, node: Node): boolean {
+    const bound = informers.get<Pod>(resourceRefs.pods).lister.byIndex(nodeIndex, nameOf(node));
+    return bound.some((pod) => controllerOf(pod)?.uid === uidOf(set));
+  }
+
   const controller = ownerController<DaemonSet>(context, {
     name: "daemonset",
     ref: resourceRefs.daemonSets,
@@ -81,6 +88,8 @@ export function daemonSetController(context: ControllerContext): Controller {
     for (const set of informers.get<DaemonSet>(resourceRefs.daemonSets).lister.list()) {
       // A NoSchedule taint neither adds nor removes a pod. As in Kubernetes, the status follows with the next reconcile.
       if (event.type === "updated" && daemonPlacement(set)(event.object) === "keep") continue;
+      // Likewise, a deleted node counts until the pod garbage collector has removed its pod.
+      if (event.type === "deleted" && hasPodOn(set, event.object)) continue;
       controller.queue.addAfter(objectKey(set), nodeBatchMs);
     }
   });
