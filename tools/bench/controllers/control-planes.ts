@@ -11,6 +11,8 @@ import { freeBasePort, startMasters } from "../masters.ts";
 
 /** The benchmarks' nodes have no kubelet. Without this, the slower side would also pay for marking them unreachable. */
 const nodeGracePeriod = "1h";
+/** Kubernetes runs without leader election here, so a saturated machine must not cost triarch's leaders their Leases. */
+const patientElection = ["leader-elect-lease-duration=120s", "leader-elect-renew-deadline=100s"];
 
 export interface ControlPlane {
   readonly kubeconfig: string;
@@ -28,6 +30,7 @@ export const startTriarch: StartControlPlane = async (resources, { withScheduler
   const masters = await startMasters(await freeBasePort([24_100, 24_400, 24_700]), [
     "--controller-manager-arg",
     `node-monitor-grace-period=${nodeGracePeriod}`,
+    ...patientElection.flatMap((flag) => ["--controller-manager-arg", flag, "--scheduler-arg", flag]),
   ]);
   resources.defer(() => masters.close());
   const processes = await masters.processes();

@@ -4,8 +4,8 @@ import { seededRng, systemClock } from "@triarch/base";
 import { type KubeClient, kubeClientFromFile, resourceRefs } from "@triarch/client";
 import { createInformer, namespaceIndex } from "@triarch/informer";
 import type { ControlPlane, StartControlPlane } from "../controllers/control-planes.ts";
-import { progress } from "../figures.ts";
-import { cpuMs, residentBytes } from "../processes.ts";
+import { progress, short } from "../figures.ts";
+import { cpuMs, loadAverage, residentBytes } from "../processes.ts";
 import { benchNode, benchTemplate } from "./workloads.ts";
 
 const namespace = "default";
@@ -72,6 +72,7 @@ export class MeasuredCluster {
       await delay(10);
     }
     const figures: Figures = { "pods/s": (pods * 1_000) / (performance.now() - startedMs) };
+    progress(`${short(figures["pods/s"] ?? 0)} pods/s at load average ${await loadAverage()}`);
     await this.#untilIdle();
     for (const [component, afterMs] of Object.entries(await this.#byComponent(cpuMs)))
       figures[`${component} CPU per pod, ms`] = (afterMs - (cpuBeforeMs[component] ?? 0)) / pods;
