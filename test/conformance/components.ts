@@ -1,4 +1,4 @@
-// Our controller manager and scheduler beside one `triarch api`, for tests of what controllers do.
+// Our controller manager and scheduler beside one `triarch api`, whose start has built their bundle.
 import { join } from "node:path";
 import type { ApiClient } from "./api-client.ts";
 import { top } from "../support/cluster.ts";
@@ -12,7 +12,7 @@ const stopTimeoutMs = 10_000;
 export async function startComponents(api: ApiClient): Promise<() => Promise<void>> {
   const { kubeconfig, caFile } = api.server;
   const start = async (app: string, ...more: readonly string[]): Promise<BackgroundProgram> => {
-    const args = [join(top, "apps", app, "src", "main.ts"), "--kubeconfig", kubeconfig, ...more];
+    const args = [join(top, "dist", `${app}.js`), "--kubeconfig", kubeconfig, ...more];
     return startProgram(process.execPath, [...args, "--health-port", "0"]);
   };
   const programs = [await start("controller-manager", "--root-ca-file", caFile), await start("scheduler")];
