@@ -30,7 +30,8 @@ t.test("a server and an agent", { timeout, skip: await needsKubectl() }, async (
   const created = await server.try("token", "create", "--role", "agent");
   const token = created.stdout.trim();
   t.match(created.stderr, `triarch agent --join ${url} --token ${token}`);
-  await agent.start("agent", "--join", url, "--token", token, ...agent.onLoopback, "--zone", "east");
+  await writeFile(join(agent.folder, "agent.yaml"), "zone: east\n");
+  await agent.start("agent", "--join", url, "--token", token, ...agent.onLoopback, "--config", "agent.yaml");
   t.equal(await server.kubectl("get", "nodes", "-l", "topology.kubernetes.io/zone=east", "-o", "name"), "node/a1");
   t.equal(await server.kubectl("get", "service", "kubernetes", "-o", "jsonpath={.spec.clusterIP}"), "10.50.0.1");
   t.notOk((await readdir(join(agent.dataDir, "pki"))).includes("ca.key"), "an agent has no CA key");

@@ -1,4 +1,5 @@
 // Connects the OIDC verifier to its provider over HTTPS.
+import { Agent, request } from "undici";
 import { type OidcEnvironment, type OidcSettings, oidcVerifier, type TokenVerifier } from "@triarch/auth";
 import type { Logger } from "@triarch/telemetry";
 
@@ -19,7 +20,6 @@ export function oidcLogin(
 }
 
 async function getJson(url: string, ca: string | undefined): Promise<unknown> {
-  const { Agent, request } = await import("undici");
   const dispatcher = new Agent({ maxResponseSize: responseBytesMax, connect: { ca } });
   try {
     const { statusCode, body } = await request(url, { dispatcher, signal: AbortSignal.timeout(requestTimeoutMs) });

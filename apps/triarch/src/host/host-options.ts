@@ -1,6 +1,7 @@
 // The input of `server` and `agent`. Flags override the configuration file, which overrides stored settings.
 import { readFile } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
+import { parseDocument } from "yaml";
 import { decodeText } from "@triarch/base";
 import { defaultHostDataDir } from "../data-dir/defaults.ts";
 import { CommandFailure, messageOf } from "../errors.ts";
@@ -37,8 +38,7 @@ export type ConfigFile = Readonly<Record<string, unknown>>;
 /** Every scalar is read as a string, exactly as a flag would be. */
 export async function readConfigFile(file: string | undefined): Promise<ConfigFile> {
   if (file === undefined) return {};
-  const [{ parseDocument }, content] = await Promise.all([import("yaml"), readUserFile(file, "--config")]);
-  const document = parseDocument(content, { schema: "failsafe" });
+  const document = parseDocument(await readUserFile(file, "--config"), { schema: "failsafe" });
   const [error] = document.errors;
   if (error !== undefined) throw usageError(`${file}: ${error.message.split("\n")[0]}`);
   const value: unknown = document.toJS() ?? {};
