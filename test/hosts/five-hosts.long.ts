@@ -2,18 +2,22 @@
 // a `triarch` command that is already installed.
 import assert from "node:assert/strict";
 import { mkdtemp, readFile, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { loadavg, tmpdir } from "node:os";
 import { join } from "node:path";
-import t from "tap";
+import { setTimeout as delay } from "node:timers/promises";
+import t, { type Test } from "tap";
 import { installPackage } from "../install/install-package.ts";
 import { must, top } from "../support/cluster.ts";
 import { needs, needsContainers, needsKubectl } from "../support/requirements.ts";
 import { until } from "../support/until.ts";
+import { startExtension } from "./extension.ts";
 import { Lab } from "./lab.ts";
 import { patienceMs, type TestHost } from "./test-host.ts";
 import { startWriter } from "./writer.ts";
 
 const timeout = 1_200_000;
+/** Memory is measured after this time without requests. */
+const idleMs = 60_000;
 const guide = await readFile(join(top, "docs/install.md"), "utf8");
 
 /** The arguments of a command that the guide must contain. */
@@ -36,9 +40,22 @@ async function served(server: TestHost): Promise<void> {
   );
 }
 
-async function residentMegabytes(host: TestHost): Promise<string> {
+/** Every server calls a webhook and an aggregated API in a pod on a2, which only s3 reaches without VXLAN. */
+async function checkExtension(t: Test, first: TestHost, ...others: TestHost[]): Promise<void> {
+  const onA2 = ["--field-selector=spec.nodeName=a2", "-o", "jsonpath={.items[0].metadata.name}"];
+  await using extension = await startExtension(first, await first.kubectl("get", "pods", ...onA2));
+  for (const server of [first, ...others]) {
+    const whoami = () => server.kubectl("get", "--raw", `${extension.apiPath}/whoami`);
+    t.match(JSON.parse(await until("the aggregated API", patienceMs, whoami)), { user: /admin/ }, server.name);
+    await t.rejects(server.kubectl("create", "quota", "denied", "--hard=pods=9"), /denied in a pod/, server.name);
+  }
+}
+
+async function checkResidentMemory(t: Test, host: TestHost, megabytesMax: number): Promise<void> {
   const statuses = await Promise.all((await host.pids()).map((pid) => readFile(`/proc/${pid}/status`, "utf8")));
-  return `${host.name} ${statuses.map((status) => Math.round(Number(/VmRSS:\s+(\d+)/.exec(status)?.[1]) * 0.001024)).join("+")}`;
+  const sizes = statuses.map((status) => Math.round(Number(/VmRSS:\s+(\d+)/.exec(status)?.[1]) * 0.001024));
+  const total = sizes.reduce((sum, size) => sum + size);
+  t.ok(total <= megabytesMax, `idle RSS of ${host.name}: ${sizes.join(" + ")} = ${total} MB, at most ${megabytesMax}`);
 }
 
 t.setTimeout(timeout);
@@ -85,7 +102,11 @@ t.test(
     await served(s1);
     const nodes = await s1.kubectl("get", "pods", "-o", "jsonpath={.items[*].spec.nodeName}");
     t.same(nodes.split(" ").sort(), ["a1", "a2"], `the workload is served across subnets after ${elapsed()}`);
-    t.comment(`RSS in MB: ${(await Promise.all([s1, s2, s3, a1, a2].map(residentMegabytes))).join(", ")}`);
+    t.comment(`load average ${loadavg()[0]}`);
+    await delay(idleMs);
+    for (const server of [s1, s2, s3]) await checkResidentMemory(t, server, 400);
+    for (const agent of [a1, a2]) await checkResidentMemory(t, agent, 200);
+    await checkExtension(t, s1, s2, s3);
 
     const writer = startWriter(s2.kubeconfig, lab.enter());
     t.teardown(() => writer.stop());

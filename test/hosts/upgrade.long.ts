@@ -19,7 +19,7 @@ const basePort = 21_800;
 async function checkOutRelease(folder: string): Promise<string> {
   await runAsUser(top, "git", "clone", "--quiet", "--no-checkout", top, folder);
   await runAsUser(folder, "git", "checkout", "--quiet", releaseCommit);
-  await runAsUser(folder, "npm", "ci", "--prefer-offline", "--no-audit");
+  await runAsUser(folder, "npm", "ci", "--prefer-offline", "--no-audit", "--ignore-scripts");
   return folder;
 }
 

@@ -1,7 +1,7 @@
 // Time from a snapshot file to an API that lists its objects: triarch, and etcd with kube-apiserver, in turns.
 import { createHash, randomBytes, randomUUID } from "node:crypto";
 import { mkdtempDisposable, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { loadavg, tmpdir } from "node:os";
 import { join } from "node:path";
 import { encodeProtobuf } from "@triarch/api";
 import { utf8 } from "@triarch/base";
@@ -30,14 +30,17 @@ export async function benchRestore(options: {
     await writeSnapshot(snapshot, objects);
     const [ours, theirs]: [number[], number[]] = [[], []];
     for (let round = 1; round <= options.rounds; round++) {
-      progress(`${objects} objects, round ${round}`);
-      ours.push(await timeTriarch({ snapshot, pki }, objects));
+      const report = (system: string, timeMs: number): number => {
+        progress(`${objects} objects, round ${round}, ${system}: ${short(timeMs)} ms, load average ${loadavg()[0]}`);
+        return timeMs;
+      };
+      ours.push(report("triarch", await timeTriarch({ snapshot, pki }, objects)));
       if (programs === undefined) continue;
       await rm(dataDir, { recursive: true, force: true });
       const startMs = performance.now();
       await using kubernetes = await startKubernetes(programs, { dataDir, pki, snapshot });
       await waitUntilServed(kubernetes, objects);
-      theirs.push(performance.now() - startMs);
+      theirs.push(report("etcd and kube-apiserver", performance.now() - startMs));
     }
     results.push({ objects, triarchMs: median(ours), kubernetesMs: programs && median(theirs) });
   }
