@@ -133,3 +133,10 @@ t.test("a watch that outlives its timeout is reopened", async (t) => {
   await reopened.promise;
   t.same(api.watchedFrom, ["10", "10"]);
 });
+
+t.test("an empty list whose items are null syncs", async (t) => {
+  const api = scripted([], [[{ type: "ADDED", object: map("a", "11") }]]);
+  const list = () => Promise.resolve({ metadata: { resourceVersion: "10" }, items: null });
+  const { events } = await run({ ...api, client: { ...api.client, list } as unknown as KubeClient }, t);
+  t.strictSame(events, ["added a 11"]);
+});
