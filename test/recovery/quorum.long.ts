@@ -34,10 +34,8 @@ async function stateOf(name: string) {
   await wipe(output);
   const state = await salvageMember({ dataDir: join(DIR, name), scratchDir: cluster.file("scratch"), output });
   await using snapshot = await openSnapshot(output, {});
-  const rows = await Array.fromAsync(
-    liveRows(snapshot.reader, () => true),
-    (row) => `${row.key} ${row.modRevision}`,
-  );
+  const rows: string[] = [];
+  for await (const row of liveRows(snapshot.reader, () => true)) rows.push(`${row.key} ${row.modRevision}`);
   return { ...state, rows };
 }
 

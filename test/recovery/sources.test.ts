@@ -86,7 +86,7 @@ t.test("gzip, zip and a copied database restore", async (t) => {
     [copiedFile, "--skip-hash-check"],
   ]) {
     const { exitCode, stdout, stderr } = await cluster.triarch(["snapshot", "restore", ...source, ...shape]);
-    t.match({ exitCode, output: stdout + stderr }, { exitCode: 0, output: /200 rows, revision 201/ }, source[0]);
+    t.match({ exitCode, output: stdout + stderr }, { exitCode: 0, output: /200 rows, revision 201/ }, source.join());
   }
 });
 
