@@ -2,7 +2,7 @@
 import { hash } from "node:crypto";
 import { stringify } from "yaml";
 import { apiVersionOf, convertToVersion } from "@triarch/api";
-import { objectAt, type JsonObject, type JsonValue } from "@triarch/apimachinery";
+import { exactJson, objectAt, type JsonObject, type JsonValue } from "@triarch/apimachinery";
 import { CommandFailure } from "../errors.ts";
 import { renderTable } from "../output/table.ts";
 import { diffObjects, type FieldChange } from "../restore/object-diff.ts";
@@ -57,7 +57,7 @@ export async function snapshotGetCommand(
   const document = name !== undefined && items.length === 1 ? items[0] : { apiVersion: "v1", kind: "List", items };
   const columns = [...(resource.namespaced ? ["namespace"] : []), "name", "creationTimestamp"];
   const formats = {
-    json: () => JSON.stringify(document, undefined, 2),
+    json: () => exactJson(document, 2),
     yaml: () => stringify(document, { version: "1.1", aliasDuplicateObjects: false }).slice(0, -1),
     name: () => items.map((item) => `${qualifiedName(resource)}/${metadataField(item, "name")}`).join("\n"),
     table: () =>
@@ -126,7 +126,7 @@ export async function snapshotDiffCommand(
   );
   console.log(
     options.output === "json"
-      ? JSON.stringify(differences, undefined, 2)
+      ? exactJson(differences, 2)
       : differences.map(renderDifference).join("\n") || "No differences.",
   );
   return options.exitCode === true && differences.length > 0 ? 1 : 0;
@@ -176,7 +176,7 @@ function titleOf({ resource, namespace, name }: Difference): string {
 function renderDifference(difference: Difference): string {
   const { change, fields } = difference;
   const shown = (value: JsonValue | undefined): string =>
-    value === undefined ? "(absent)" : JSON.stringify(value).replace(/(?<=^.{120}).+/, "...");
+    value === undefined ? "(absent)" : exactJson(value).replace(/(?<=^.{120}).+/, "...");
   const details =
     fields?.map(({ path, before, after }) => `${path}: ${shown(before)} -> ${shown(after)}`) ??
     (change === "changed" ? ["(encrypted or unreadable)"] : []);

@@ -1,6 +1,6 @@
 // Turns rows of the store into Kubernetes objects, the way the API server reads them.
 import { decodeStored, findKind, isProtobuf, resources, type ResourceInfo } from "@triarch/api";
-import { isObject, objectAt, textAt, type JsonObject, type JsonValue } from "@triarch/apimachinery";
+import { isObject, objectAt, parseExactJson, textAt, type JsonObject, type JsonValue } from "@triarch/apimachinery";
 import { utf8TextStrict } from "@triarch/base";
 import { encryptionOf, transformerFor, type EncryptionConfiguration, type Transformer } from "@triarch/encryption";
 
@@ -80,7 +80,7 @@ function isServed({ kind }: KeyResource, object: JsonObject): boolean {
 
 function parseObject(value: Uint8Array): JsonObject {
   try {
-    const parsed = JSON.parse(utf8TextStrict(value)) as JsonValue;
+    const parsed = parseExactJson(utf8TextStrict(value)) as JsonValue;
     if (isObject(parsed)) return parsed;
   } catch {
     // The parser's message quotes the value, which may be a Secret.
