@@ -80,15 +80,15 @@ t.test("a server and an agent", { timeout, skip: await needsKubectl() }, async (
     "10 10",
   );
 
-  const [supervisor = NaN, orphan = NaN] = await agent.pids();
+  const [supervisor = NaN, orphan = NaN] = await server.pids();
   process.kill(supervisor, "SIGKILL");
-  await agent.stop();
-  t.match(await agent.status(), {
+  await server.stop();
+  t.match(await server.status(), {
     problems: [/the supervisor is gone/],
-    processes: [{ name: "kubelet", pid: orphan }],
+    processes: [{ name: "apiserver", pid: orphan }],
   });
-  await agent.start("agent");
-  t.match(await agent.try("agent"), { exitCode: 1, stderr: /already running/ });
+  await server.start("server");
+  t.match(await server.try("server"), { exitCode: 1, stderr: /already running/ });
   t.equal(await agent.stop(), 0);
   t.equal(await server.stop(), 0);
 });

@@ -16,7 +16,8 @@ export function hostTopology(spec: HostSpec, paths: HostPaths, busyHealthPorts: 
   const component = (process: keyof typeof healthPorts): ComponentPlan => ({
     process,
     healthPort: busyHealthPorts.includes(healthPorts[process]) ? 0 : healthPorts[process],
-    thread: process !== "kubelet",
+    // On a server, a kubelet that runs out of memory or descriptors must not take the control plane with it.
+    thread: process !== "kubelet" || spec.role === "agent",
   });
   const servers =
     spec.role === "server"
