@@ -15,7 +15,7 @@ const apiPath = `/apis/${group}/v1`;
 /** Serves beside `pod` and registers with the cluster. The webhook denies every new ResourceQuota. */
 export async function startExtension(server: TestHost, pod: string): Promise<AsyncDisposable & { apiPath: string }> {
   const validity = { nowMs: Date.now(), validityDays: 1 };
-  const ca = await ensureCa(server.folder, "extension-ca", { commonName: "extension", ...validity });
+  const ca = await ensureCa(server.folder, "extension-ca", { commonName: "extension-ca", ...validity });
   const subject = { commonName: "extension", dnsNames: ["extension.default.svc"], ...validity };
   await ensureCertificate(server.folder, "extension", ca, { ...subject, usages: ["server"] });
   const network = await namespaceFile(await server.kubectl("exec", pod, "--", "readlink", "/proc/self/ns/net"));

@@ -44,6 +44,11 @@ async function served(server: TestHost): Promise<void> {
 async function checkExtension(t: Test, first: TestHost, ...others: TestHost[]): Promise<void> {
   const onA2 = ["--field-selector=spec.nodeName=a2", "-o", "jsonpath={.items[0].metadata.name}"];
   await using extension = await startExtension(first, await first.kubectl("get", "pods", ...onA2));
+  const state = ["apiservice/v1.extension.example.com", "-o", "jsonpath={.status.conditions[0].message}"];
+  await until("the APIService", patienceMs, async () => {
+    assert.equal(await first.kubectl("get", ...state), "all checks passed");
+    return true;
+  });
   for (const server of [first, ...others]) {
     const whoami = () => server.kubectl("get", "--raw", `${extension.apiPath}/whoami`);
     t.match(JSON.parse(await until("the aggregated API", patienceMs, whoami)), { user: /admin/ }, server.name);
