@@ -101,15 +101,9 @@ t.test("with TLS of its own: the administrator's certificate is in the data dire
   const url = `https://127.0.0.1:${port}`;
   const server = start(port);
   const files = standaloneFiles(folder);
-  await until("certificates", () =>
-    readFile(files.adminKey).then(
-      () => true,
-      () => false,
-    ),
-  );
-  const [ca, cert, key] = await Promise.all(
-    [files.ca, files.adminCert, files.adminKey].map((file) => readFile(file, "utf8")),
-  );
+  const read = () => Promise.all([files.ca, files.adminCert, files.adminKey].map((file) => readFile(file, "utf8")));
+  await until("certificates", () => read().then(Boolean, () => false));
+  const [ca, cert, key] = await read();
   const dispatcher = new Agent({ connect: { ca: ca ?? "", cert: cert ?? "", key: key ?? "" } });
   t.teardown(() => dispatcher.destroy());
   await ready(url, dispatcher);

@@ -70,7 +70,10 @@ export class Engine {
     const timeoutMs = Math.min(versionTimeoutMs, this.#timeoutMs);
     const modem = this.docker.modem as { version?: string | undefined };
     modem.version = undefined;
-    const response = withTimeout("version", () => this.docker.version(), timeoutMs, undefined);
+    // dockerode accepts a signal here, although its types do not say so.
+    const docker: { version(options: object): unknown } = this.docker;
+    const request = (abortSignal: AbortSignal) => docker.version({ abortSignal }) as Promise<Docker.DockerVersion>;
+    const response = withTimeout("version", request, timeoutMs, undefined);
     if (this.#apiMinor !== undefined) modem.version = `v1.${this.#apiMinor}`;
     const version = await response;
     this.#apiMinor = negotiateApiMinor(version);

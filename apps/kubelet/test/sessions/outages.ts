@@ -84,15 +84,11 @@ t.test("a hung engine makes the node NotReady until it responds again", async (t
   const socket = join(manifests, "engine.sock");
   const engine = process.env["DOCKER_HOST"]?.replace("unix://", "") ?? "/var/run/docker.sock";
   const relay = createServer({ allowHalfOpen: true }, (caller) => {
-    caller.on("error", () => undefined).unref();
-    if (!hung)
-      caller
-        .pipe(
-          connect(engine)
-            .on("error", () => caller.destroy())
-            .unref(),
-        )
-        .pipe(caller);
+    const upstream = connect(engine).unref();
+    upstream.on("error", () => caller.destroy()).pipe(caller);
+    caller.on("error", () => upstream.destroy()).unref();
+    // Connections are reused, so requests are dropped on the open ones too.
+    caller.on("data", (chunk: Buffer) => hung || upstream.write(chunk)).on("end", () => upstream.end());
   });
   await once(relay.listen(socket).unref(), "listening");
   await node.stopKubelet();
