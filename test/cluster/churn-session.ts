@@ -51,6 +51,8 @@ t.test("pod churn", { timeout: timeoutMs }, async (t) => {
   await pods.start("steady", idle);
 
   for (let round = 0; round < kills; round++) {
+    // On a slow machine, unfinished pods would otherwise pile up and every kill would hit the same step.
+    if (round >= 2) await pods.finished(`once-${round - 2}`);
     await pods.create(
       `once-${round}`,
       `echo once-${round} >> /runs/log`,
