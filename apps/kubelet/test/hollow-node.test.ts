@@ -9,11 +9,11 @@ const node = await startTestNode("hollow", "10.98.3.0/24");
 t.teardown(() => node.close());
 const { client } = node;
 
-const ask = (path: string, by: "server" | "stranger" | "nobody" = "server"): Promise<{ code: number; text: string }> =>
+const get = (path: string, by: "server" | "node" | "nobody" = "server"): Promise<{ code: number; text: string }> =>
   new Promise((resolve, reject) => {
     const { cert, key, ca } = node.clientCertificate;
     const options = { host: "127.0.0.1", port: node.kubeletPort, path, ca, agent: false };
-    const certificate = by === "server" ? { cert, key } : by === "stranger" ? node.strangerCertificate : {};
+    const certificate = by === "server" ? { cert, key } : by === "node" ? node.nodeCertificate : {};
     request({ ...options, ...certificate }, (answer) => {
       let text = "";
       answer.setEncoding("utf8").on("data", (chunk: string) => (text += chunk));
@@ -45,13 +45,13 @@ t.test("a pod comes and goes", async (t) => {
   const ready = await podWhere(client, "sim", "is ready", isReady);
   t.match(ready.status, { phase: "Running", podIP: /^10\.98\.3\./, hostIP: "127.0.0.1" });
   t.match(ready.status?.containerStatuses?.[0]?.containerID, /^hollow:\/\//);
-  const log = await ask("/containerLogs/default/sim/main");
+  const log = await get("/containerLogs/default/sim/main");
   t.match(log, { code: 200, text: /hollow container main/ });
-  t.match(await ask("/containerLogs/default/none/main"), { code: 404 });
-  t.match(await ask("/containerLogs/default/sim/main?tailLines=x"), { code: 400 });
-  t.match(JSON.parse((await ask("/pods")).text), { kind: "PodList", items: [{ metadata: { name: "sim" } }] });
-  t.match(await ask("/pods", "stranger"), { code: 403 });
-  t.match(await ask("/pods", "nobody"), { code: 401 });
+  t.match(await get("/containerLogs/default/none/main"), { code: 404 });
+  t.match(await get("/containerLogs/default/sim/main?tailLines=x"), { code: 400 });
+  t.match(JSON.parse((await get("/pods")).text), { kind: "PodList", items: [{ metadata: { name: "sim" } }] });
+  t.match(await get("/pods", "node"), { code: 403 });
+  t.match(await get("/pods", "nobody"), { code: 401 });
   await client.delete(resourceRefs.pods, { namespace: "default", name: "sim" });
   await podGone(client, "sim");
 });
@@ -70,12 +70,12 @@ t.test("RBAC decides who may call the kubelet", async (t) => {
     subjects: [{ apiGroup: rbac, kind: "User", name: `system:node:${node.name}` }],
   });
   const metrics = await until("the grant applies", async () => {
-    const response = await ask("/metrics", "stranger");
+    const response = await get("/metrics", "node");
     return response.code === 200 ? response.text : undefined;
   });
   t.match(metrics, /^kubelet_running_pods/m);
-  t.match(await ask("/stats/summary", "stranger"), { code: 403, text: /subresource=stats/ });
-  t.match(await ask("/metrics/../pods", "stranger"), { code: 403, text: /subresource=proxy/ });
+  t.match(await get("/stats/summary", "node"), { code: 403, text: /subresource=stats/ });
+  t.match(await get("/metrics/../pods", "node"), { code: 403, text: /subresource=proxy/ });
 });
 
 t.test("a pod that does not fit is rejected", async (t) => {

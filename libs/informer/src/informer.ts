@@ -138,7 +138,8 @@ class ReflectedInformer<T extends KubeObject> implements SharedInformer<T> {
         ...(next === undefined ? {} : { continue: next }),
       });
       // kube-apiserver encodes an empty metadata-only list with `items: null`.
-      for (const object of (page.items as readonly T[] | null) ?? []) found.set(objectKey(object), this.#transform(object));
+      for (const object of (page.items as readonly T[] | null) ?? [])
+        found.set(objectKey(object), this.#transform(object));
       next = page.metadata.continue === "" ? undefined : page.metadata.continue;
     } while (next !== undefined);
     for (const key of [...this.#indexer.keys()]) if (!found.has(key)) this.#remove(key);

@@ -21,8 +21,8 @@ export interface TestNode {
   readonly name: string;
   readonly clusterId: string;
   readonly kubeletPort: number;
-  /** Of the same authority, but not one that may ask the kubelet. */
-  readonly strangerCertificate: { readonly cert: string; readonly key: string };
+  /** The node's own, which has no access to the kubelet API. */
+  readonly nodeCertificate: { readonly cert: string; readonly key: string };
   readonly clientCertificate: { readonly cert: string; readonly key: string; readonly ca: string };
   readonly dataDir: string;
   readonly kubeletPid: () => number | undefined;
@@ -104,7 +104,7 @@ export async function startTestNode(
     name,
     clusterId,
     kubeletPort,
-    strangerCertificate: { cert: identity.certificatePem, key: identity.keyPem },
+    nodeCertificate: { cert: identity.certificatePem, key: identity.keyPem },
     clientCertificate: { cert: caller.certificatePem, key: caller.keyPem, ca: ca.certificatePem },
     dataDir: file("node"),
     kubeletPid: () => kubelet?.pid,
