@@ -125,6 +125,8 @@ export class PodNetwork {
       const verified = netns !== undefined && netns.identity === attachment.netnsIdentity;
       await this.#run("DEL", attachment, verified ? netns.path : "");
     }
+    // A crash during a write leaves the temporary file.
+    await rm(`${this.#file(containerId)}.new`, { force: true });
     await rm(this.#file(containerId), { force: true });
   }
 

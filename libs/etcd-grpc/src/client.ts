@@ -40,10 +40,15 @@ export interface EtcdClient {
 export function connectEtcd(options: EtcdClientOptions): EtcdClient {
   const timeoutMs = options.timeoutMs ?? 5_000;
   let session: ClientHttp2Session | undefined;
+  /** Destroys the session's socket. */
+  let disconnect = new AbortController();
 
   function open(path: string): ClientHttp2Stream {
     if (session === undefined || session.closed || session.destroyed) {
+      disconnect = new AbortController();
+      const abortable: object = { signal: disconnect.signal };
       session = connect(options.url, {
+        ...abortable,
         ...(options.tls === undefined
           ? {}
           : { ca: options.tls.caPem, cert: options.tls.certificatePem, key: options.tls.keyPem }),
@@ -164,7 +169,10 @@ export function connectEtcd(options: EtcdClientOptions): EtcdClient {
       new Promise((resolve) => {
         if (session === undefined || session.destroyed) return resolve();
         session.once("close", () => resolve());
+        const isConnecting = session.connecting;
         session.destroy();
+        // The session would wait for its socket to flush, which takes minutes if the host is gone.
+        if (isConnecting) disconnect.abort();
       }),
   };
 }
