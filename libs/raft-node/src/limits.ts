@@ -49,6 +49,6 @@ export const transportLimits = {
 
 export const handOverTimeoutMs = 1_000;
 /** Members that lost the same leader campaign up to this far apart. */
-export const fastElectionStaggerMs = 30;
+export const fastElectionStaggerMs = 10;
 /** Then ordinary election timeouts take over. */
 export const fastElectionAttemptsMax = 4;

@@ -91,6 +91,9 @@ export function answerVoteRequest(raft: Raft, message: Message): void {
     raft.electionElapsed = 0;
     raft.vote = message.from;
   }
+  // Two pre-candidates that grant each other's request would split the vote, so the one with the higher id withdraws.
+  if (granted && pre && raft.role === "preCandidate" && message.from < raft.id)
+    raft.becomeFollower(raft.term, noMember);
   if (raft.logs) {
     const verdict = granted ? "granted" : "refused";
     raft.logText(
