@@ -13,6 +13,7 @@ import {
 } from "@triarch/client";
 import type { Logger } from "@triarch/telemetry";
 import { Indexer, objectKey, type IndexFunction } from "./indexer.ts";
+import { resumeDelayMs } from "./resume-delay.ts";
 import type { InformerEvent, SharedInformer } from "./types.ts";
 
 /** Objects per page of the list. */
@@ -50,6 +51,8 @@ class ReflectedInformer<T extends KubeObject> implements SharedInformer<T> {
   readonly #indexer: Indexer<T>;
   #handlers: ((event: InformerEvent<T>) => void)[] = [];
   #synced = false;
+  /** When the current watch started or last delivered a change. */
+  #activeAtMs = 0;
   /** Where the next watch starts; undefined: list first. */
   #resourceVersion: string | undefined;
 
@@ -94,6 +97,7 @@ class ReflectedInformer<T extends KubeObject> implements SharedInformer<T> {
       let watchedFrom: string | undefined;
       let failure: unknown;
       const startedMs = clock.monotonicMs();
+      const timeoutSeconds = watchSeconds + rng.int(watchSeconds);
       try {
         if (this.#resourceVersion === undefined) {
           await this.#list(signal);
@@ -101,7 +105,7 @@ class ReflectedInformer<T extends KubeObject> implements SharedInformer<T> {
           onSynced();
         }
         watchedFrom = this.#resourceVersion;
-        await this.#watch(signal);
+        await this.#watch(timeoutSeconds, signal);
       } catch (error) {
         failure = error;
       }
@@ -113,7 +117,10 @@ class ReflectedInformer<T extends KubeObject> implements SharedInformer<T> {
       rejections = !wasHealthy && failure instanceof ApiError && failure.code !== 429 ? rejections + 1 : 0;
       if (isExpired(failure) || rejections >= rejectionsMax) this.#resourceVersion = undefined;
       if (failure !== undefined) this.#logFailure(watchedFrom === undefined ? "list" : "watch", failure, wasHealthy);
-      await delay(backoffMs * (0.5 + rng.next()), undefined, { signal }).catch(() => undefined);
+      const nowMs = clock.monotonicMs();
+      const wasCutOff = watchedFrom !== undefined && nowMs - startedMs < timeoutSeconds * 1_000;
+      const waitMs = resumeDelayMs(backoffMs, wasCutOff ? nowMs - this.#activeAtMs : undefined, rng);
+      await delay(waitMs, undefined, { signal }).catch(() => undefined);
       backoffMs = Math.min(backoffMaxMs, backoffMs * 2);
     }
   }
@@ -148,10 +155,10 @@ class ReflectedInformer<T extends KubeObject> implements SharedInformer<T> {
   }
 
   /** Returns when the server ends the watch as planned. */
-  async #watch(signal: AbortSignal): Promise<void> {
-    const { client, ref, select, rng, timers = systemTimers } = this.#options;
+  async #watch(timeoutSeconds: number, signal: AbortSignal): Promise<void> {
+    const { client, ref, select, clock, timers = systemTimers } = this.#options;
     signal.throwIfAborted();
-    const timeoutSeconds = watchSeconds + rng.int(watchSeconds);
+    this.#activeAtMs = clock.monotonicMs();
     const stop = new AbortController();
     const deadline = timers.after((timeoutSeconds + watchOverdueSeconds) * 1_000, () =>
       stop.abort(new Error("the server did not end the watch at its timeout")),
@@ -189,6 +196,7 @@ class ReflectedInformer<T extends KubeObject> implements SharedInformer<T> {
         case "ERROR":
           throw new ApiError(event.object.code ?? 500, event.object);
       }
+      if (event.type !== "BOOKMARK") this.#activeAtMs = this.#options.clock.monotonicMs();
       this.#resourceVersion = event.object.metadata?.resourceVersion ?? this.#resourceVersion;
     }
   }
