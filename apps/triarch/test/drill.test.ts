@@ -58,6 +58,12 @@ const reportOf = (planted: Partial<Evidence>, drill = "rolling-restart") =>
     { longestGapMs: 300 },
   );
 
+t.test("a request that times out after the load has ended is not a write gap", async (t) => {
+  const straggler = { ...sample(1, 100, "unknown"), endMs: 10_000 };
+  t.hasStrict(reportOf({ writes: [sample(0, 0), sample(2, 200), straggler] }), { longestGapMs: 200, unknownWrites: 1 });
+  t.equal(reportOf({ writes: [sample(0, 0), straggler] }).longestGapMs, 9_990, "unless no later request succeeded");
+});
+
 t.test("each planted fault fails its own check", async (t) => {
   t.hasStrict(reportOf({}), { passed: true, longestGapMs: 300, writeP99Ms: 10, acknowledgedAtMs: [-90, 210] });
   t.ok(reportOf({}, "quorum-loss").passed);

@@ -57,8 +57,14 @@ export function figuresOf(evidence: Evidence): Figures {
   };
 }
 
-/** The longest time without a success, from the first response to the last. */
-function longestGap(samples: readonly Sample[]): number | null {
+/**
+ * The longest time without a success, from the first response to the last. Once the last request to start has
+ * succeeded, no load is offered, so the wait for a straggler is not a gap.
+ */
+function longestGap(all: readonly Sample[]): number | null {
+  const lastId = all.reduce((last, { id }) => Math.max(last, id), 0);
+  const end = all.findIndex((sample) => sample.id === lastId && succeeded(sample));
+  const samples = end === -1 ? all : all.slice(0, end + 1);
   const times = samples
     .filter((sample, i) => succeeded(sample) || i === 0 || i === samples.length - 1)
     .map(({ endMs }) => endMs);
