@@ -59,6 +59,21 @@ t.test("a budget's disruptions are taken one by one", async (t) => {
   t.equal((await server.call("GET", `${pods}/web-2`)).statusCode, 200, "and the pod is there");
 });
 
+t.test("an evicted pod gets the DisruptionTarget condition, unless the eviction is a dry run or fails", async (t) => {
+  await runningPod("marked", {}, { nodeName: "n1", terminationGracePeriodSeconds: 30 });
+  const before = (await server.call("GET", `${pods}/marked`)).body;
+  t.equal((await evict("marked", { dryRun: ["All"] })).statusCode, 201);
+  t.equal((await evict("marked", { preconditions: { resourceVersion: "1" } })).statusCode, 409);
+  t.strictSame((await server.call("GET", `${pods}/marked`)).body, before);
+  const { resourceVersion } = before["metadata"] as JsonObject;
+  t.equal((await evict("marked", { preconditions: { resourceVersion } } as JsonObject)).statusCode, 201);
+  const after = (await server.call("GET", `${pods}/marked`)).body;
+  const mark = { type: "DisruptionTarget", status: "True", reason: "EvictionByEvictionAPI" };
+  t.match(after, { metadata: { deletionTimestamp: String }, status: { conditions: [{ type: "Ready" }, mark] } });
+  t.equal((await evict("marked")).statusCode, 201);
+  t.strictSame((await server.call("GET", `${pods}/marked`)).body["status"], after["status"], "and only once");
+});
+
 t.test("a budget that its controller has not seen yet says: later", async (t) => {
   await budget("fresh", "db", { observedGeneration: 0 });
   await runningPod("db-1", { app: "db" });

@@ -1,6 +1,20 @@
-// pods/eviction: a delete that disruption budgets may refuse.
-import { badRequest, forbiddenRequest, isObject, type JsonObject, objectAt, StatusError, textAt } from "@triarch/api";
+// pods/eviction: a delete that disruption budgets may reject.
+import {
+  badRequest,
+  childOf,
+  deepCopy,
+  forbiddenRequest,
+  isObject,
+  type JsonObject,
+  listAt,
+  objectAt,
+  StatusError,
+  textAt,
+  timeText,
+} from "@triarch/api";
+import type { Decide, Preconditions } from "@triarch/api-storage";
 import { nodeNameOf } from "@triarch/auth";
+import { assertDefined } from "@triarch/base";
 import { withStatusErrors } from "../request/failures.ts";
 import { type Answer, jsonAnswer } from "../request/answer.ts";
 import { decodeBody, type ExpectedKind } from "../codec/body.ts";
@@ -17,6 +31,13 @@ const evictionKind: ExpectedKind = {
   anyVersion: true,
 };
 
+const evicted = {
+  type: "DisruptionTarget",
+  status: "True",
+  reason: "EvictionByEvictionAPI",
+  message: "Eviction API: evicting",
+} as const;
+
 export async function handleEviction(call: ResourceCall): Promise<Answer> {
   const { api, request, info, resource } = call;
   const { dryRun, fieldValidation } = readWriteOptions(request.query, "CreateOptions");
@@ -28,29 +49,38 @@ export async function handleEviction(call: ResourceCall): Promise<Answer> {
   const pod = await withStatusErrors({ resource, name }, () => api.registry.store.get(resource, { namespace, name }));
   const object = pod.object();
   checkNode(call, object);
-  if (countsAsDisruption(object)) {
-    // A dry run first: a delete that admission or a precondition rejects must not use up the budget.
-    await deleteObject(api.registry, {
-      resource,
-      namespace,
-      name,
-      user: request.user,
-      options: { ...options, dryRun: true },
-    });
-    await takeDisruption(api.registry, object, options.dryRun);
+  const deletion = { resource, namespace, name, user: request.user };
+  // A dry run first: a delete that admission or a precondition rejects must neither use the budget nor mark the pod.
+  await deleteObject(api.registry, { ...deletion, options: { ...options, dryRun: true } });
+  if (countsAsDisruption(object)) await takeDisruption(api.registry, object, options.dryRun);
+  if (!options.dryRun) {
     // What the budget allowed is this pod, not another one of its name.
-    const preconditions = { uid: textAt(objectAt(object, "metadata"), "uid"), ...options.preconditions };
-    await deleteObject(api.registry, {
-      resource,
-      namespace,
-      name,
-      user: request.user,
-      options: { ...options, preconditions },
-    });
-  } else {
-    await deleteObject(api.registry, { resource, namespace, name, user: request.user, options });
+    const checked = { ...options.preconditions, uid: textAt(objectAt(object, "metadata"), "uid") };
+    const resourceVersion = await markAsEvicted(call, checked);
+    const preconditions = { ...checked, ...(checked.resourceVersion !== undefined && { resourceVersion }) };
+    await deleteObject(api.registry, { ...deletion, options: { ...options, preconditions } });
   }
   return jsonAnswer({ kind: "Status", apiVersion: "v1", metadata: {}, status: "Success", code: 201 }, 201);
+}
+
+/** Sets the DisruptionTarget condition, which a Job's failure policy can match. @returns the pod's resource version */
+async function markAsEvicted({ api, resource, info }: ResourceCall, preconditions: Preconditions): Promise<string> {
+  const { store, clock } = api.registry;
+  const { namespace, name } = info;
+  const mark: Decide = (current) => {
+    const pod = deepCopy(assertDefined(current, "an update is given the current object").object());
+    const status = childOf(pod, "status");
+    const conditions = listAt(status, "conditions").filter(isObject);
+    const previous = conditions.find(({ type }) => type === evicted.type);
+    const since = previous?.["status"] === "True" ? textAt(previous, "lastTransitionTime") : "";
+    const condition = { ...evicted, lastProbeTime: null, lastTransitionTime: since || timeText(clock.nowMs()) };
+    status["conditions"] = [...conditions.filter((other) => other !== previous), condition];
+    return { kind: "put", object: pod };
+  };
+  const { object } = await withStatusErrors({ resource, name }, () =>
+    store.update(resource, { namespace, name }, mark, { preconditions }),
+  );
+  return String(object.modRevision);
 }
 
 /** Runs before the budget is charged, so that a rejected eviction costs no disruption. */
