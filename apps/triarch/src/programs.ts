@@ -3,6 +3,15 @@ import { fileURLToPath } from "node:url";
 
 const fromSource = import.meta.url.endsWith(".ts");
 const node = [process.execPath, "--disable-warning=ExperimentalWarning"] as const;
+/**
+ * The scheduler and the controller manager mostly hold caches. By default, V8 lets a heap grow to four times its live
+ * size before it collects, and adds a large young generation.
+ */
+const smallHeap = ["--max-semi-space-size=4", "--heap-growing-percent=40"];
+const heapFlags: Readonly<Record<string, readonly string[]>> = {
+  scheduler: smallHeap,
+  "controller-manager": smallHeap,
+};
 
 /** The command that runs this command line, without arguments. */
 export function ownProgram(): readonly [string, ...string[]] {
@@ -11,5 +20,6 @@ export function ownProgram(): readonly [string, ...string[]] {
 
 /** The command that runs a component such as `apiserver` or `kubelet`, without arguments. */
 export function programCommand(name: string): readonly [string, ...string[]] {
-  return [...node, fileURLToPath(import.meta.resolve(fromSource ? `@triarch/${name}` : `./${name}.js`))];
+  const script = fileURLToPath(import.meta.resolve(fromSource ? `@triarch/${name}` : `./${name}.js`));
+  return [...node, ...(heapFlags[name] ?? []), script];
 }
