@@ -1,5 +1,6 @@
 // `npm run conformance`: Kubernetes' own suite against a three-master Docker cluster. See docs/conformance.md.
 import { mkdirSync, writeFileSync } from "node:fs";
+import { cp } from "node:fs/promises";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { tryCommand } from "@triarch/machine";
@@ -65,15 +66,23 @@ try {
       writeFileSync(join(values.out, "junit.xml"), junitOf(results, images));
     }
   };
-  const { serial = [], parallel = [] } = Object.groupBy(names, (name) =>
-    name.includes("[Serial]") ? "serial" : "parallel",
+  const {
+    serial = [],
+    slow = [],
+    parallel = [],
+  } = Object.groupBy(names, (name) =>
+    name.includes("[Serial]") ? "serial" : name.includes("[Slow]") ? "slow" : "parallel",
   );
   const killer = values["kill-masters"] ? setInterval(() => void killNextMaster(), killIntervalMs) : undefined;
-  await Promise.all(Array.from({ length: jobs }, () => drain(parallel, jobs))).finally(() => clearInterval(killer));
+  // Slow tests mostly wait, so each gets its own process from the start.
+  const waiting = slow.map((name) => drain([name], 1));
+  const working = Array.from({ length: jobs }, () => drain(parallel, jobs));
+  await Promise.all([...waiting, ...working]).finally(() => clearInterval(killer));
   await drain(serial, 1);
   const passed = results.filter((result) => result.passed).length;
   console.log(`${passed} passed, ${results.length - passed} failed, ${names.length - results.length} skipped`);
   process.exitCode = passed === names.length && passed > 0 ? 0 : 1;
 } finally {
+  await cp(cluster.file("logs"), join(values.out, "cluster"), { recursive: true }).catch(console.error);
   await cluster.destroy();
 }

@@ -64,6 +64,7 @@ export async function runTests(suite: Suite, names: readonly string[]): Promise<
     `--ginkgo.focus=${names.map((name) => name.replace(/[^\w\s-]/g, "\\$&")).join("|")}`,
     `--ginkgo.timeout=${limitSeconds}s`,
     "--ginkgo.grace-period=10s",
+    "--ginkgo.v",
     `--ginkgo.json-report=${stem}.json`,
   ];
   const { stdout, stderr } = await tryCommand(suite.e2e, [...commonFlags(suite), ...flags], {
