@@ -46,7 +46,10 @@ export class WriteBarrier {
     while (this.#checks.at(-1)?.() === true) this.#checks.pop();
     const nowMs = this.#context.clock.monotonicMs();
     this.#deadlineMs ??= nowMs + waitMaxMs;
-    return this.#checks.length === 0 || nowMs >= this.#deadlineMs;
+    if (this.#checks.length === 0) return true;
+    if (nowMs < this.#deadlineMs) return false;
+    this.#context.logger.warn({ waitedMs: waitMaxMs }, "a write did not appear in the cache, continuing without it");
+    return true;
   }
 
   #readLater(ref: ResourceRef, target: KubeObject): void {
