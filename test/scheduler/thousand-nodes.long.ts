@@ -70,11 +70,18 @@ t.test(`${nodeCount} nodes with ${podCount} pods survive the loss of the leader`
   });
   await Promise.all([nodes.start(signal), pods.start(signal)]);
 
-  await client.create(clusterRoleBindings, {
-    metadata: { name: "hollow-nodes" },
-    roleRef: { apiGroup: "rbac.authorization.k8s.io", kind: "ClusterRole", name: "system:node" },
-    subjects: [{ kind: "User", name: "hollow-nodes" }],
+  // The Node authorizer lets a kubelet with its own identity list volumes; the role system:node does not.
+  await client.create(resourceRefs.clusterRoles, {
+    metadata: { name: "volume-reader" },
+    rules: [{ apiGroups: [""], resources: ["persistentvolumes"], verbs: ["list", "watch"] }],
   });
+  for (const name of ["system:node", "volume-reader"]) {
+    await client.create(clusterRoleBindings, {
+      metadata: { name: `hollow-nodes:${name}` },
+      roleRef: { apiGroup: "rbac.authorization.k8s.io", kind: "ClusterRole", name },
+      subjects: [{ kind: "User", name: "hollow-nodes" }],
+    });
+  }
   for (let first = 0; first < nodeCount; first += nodesPerProcess) {
     const count = Math.min(nodesPerProcess, nodeCount - first);
     resources.use(startNodes(cluster, first, count));

@@ -19,6 +19,8 @@ export interface HttpResponse {
 export class Exchange implements Dispatcher.DispatchHandler {
   readonly #result = Promise.withResolvers<HttpResponse>();
   readonly response = this.#result.promise;
+  /** Told when the request is written, and once when the pool is done with it. */
+  observer: { started(): void; ended(): void } | undefined;
   readonly #streaming: boolean;
   readonly #chunks: Buffer[] = [];
   #sizeBytes = 0;
@@ -55,8 +57,10 @@ export class Exchange implements Dispatcher.DispatchHandler {
   };
 
   onRequestStart(controller: Dispatcher.DispatchController): void {
-    if (this.#abortReason === undefined) this.#controller = controller;
-    else controller.abort(this.#abortReason);
+    // Throwing withdraws the request and keeps the connection; `controller.abort` would close it.
+    if (this.#abortReason !== undefined) throw this.#abortReason;
+    if (!this.sent) this.observer?.started();
+    this.#controller = controller;
   }
 
   onResponseStart(
@@ -83,14 +87,19 @@ export class Exchange implements Dispatcher.DispatchHandler {
   }
 
   onResponseEnd(): void {
-    this.#ended = true;
+    this.#end();
     if (this.#stream === undefined) this.#result.resolve({ ...this.#head, body: Buffer.concat(this.#chunks) });
     else this.#stream.push(null);
   }
 
   onResponseError(_controller: Dispatcher.DispatchController, error: Error): void {
-    this.#ended = true;
+    this.#end();
     this.#fail(error);
+  }
+
+  #end(): void {
+    if (!this.#ended) this.observer?.ended();
+    this.#ended = true;
   }
 
   #fail(error: Error): void {

@@ -6,6 +6,7 @@ import type { ClusterAccess } from "./cluster-access.ts";
 import { CredentialSource, type Credentials } from "./credentials.ts";
 import { Exchange } from "./exchange.ts";
 import type { ProbeResult } from "./health-monitor.ts";
+import { RequestQueue } from "./request-queue.ts";
 
 /** Connections per master. Further requests wait for one, within their deadline. */
 const connectionsMax = { request: 64, lease: 8, stream: 8_192, probe: 2 } as const;
@@ -25,7 +26,7 @@ export interface OutgoingRequest {
 interface Server {
   readonly origin: string;
   readonly pathPrefix: string;
-  readonly pools: Partial<Record<Lane, Dispatcher>>;
+  readonly queues: Partial<Record<Lane, RequestQueue>>;
 }
 
 interface TransportOptions {
@@ -72,7 +73,7 @@ export class Transport {
 
   /** @throws Error when the URL, certificate or key is malformed */
   send(url: string, lane: Lane, request: OutgoingRequest): Exchange {
-    const { origin, pathPrefix, pools } = this.#server(url);
+    const { origin, pathPrefix, queues } = this.#server(url);
     const { tlsServerName } = this.#access;
     const exchange = new Exchange({ streaming: lane === "stream" });
     const headers = {
@@ -81,19 +82,16 @@ export class Transport {
       ...this.#credentials.headers,
       ...request.headers,
     };
-    (pools[lane] ??= this.#newPool(origin, lane)).dispatch(
-      {
-        origin,
-        method: request.method,
-        path: pathPrefix + request.path,
-        headers,
-        body: request.body ?? null,
-        headersTimeout: 0,
-        bodyTimeout: 0,
-        ...(tlsServerName !== undefined && { servername: tlsServerName }),
-      },
-      exchange,
-    );
+    (queues[lane] ??= new RequestQueue(this.#newPool(origin, lane), connectionsMax[lane])).add(exchange, {
+      origin,
+      method: request.method,
+      path: pathPrefix + request.path,
+      headers,
+      body: request.body ?? null,
+      headersTimeout: 0,
+      bodyTimeout: 0,
+      ...(tlsServerName !== undefined && { servername: tlsServerName }),
+    });
     return exchange;
   }
 
@@ -114,17 +112,20 @@ export class Transport {
   }
 
   async close(): Promise<void> {
-    const pools = [...this.#pools(), ...this.#retired];
+    const pools = [...this.#flushedPools(), ...this.#retired];
     this.#servers.clear();
     await Promise.all(pools.map((pool) => pool.destroy()));
   }
 
-  #pools(): Dispatcher[] {
-    return [...this.#servers.values()].flatMap(({ pools }) => Object.values(pools));
+  /** The current pools, each with all of its requests. */
+  #flushedPools(): Dispatcher[] {
+    const all = [...this.#servers.values()].flatMap(({ queues }) => Object.values(queues));
+    for (const queue of all) queue.flush();
+    return all.map(({ pool }) => pool);
   }
 
   #reconnect(): void {
-    for (const pool of this.#pools()) {
+    for (const pool of this.#flushedPools()) {
       this.#retired.add(pool);
       pool.close(() => this.#retired.delete(pool));
     }
@@ -136,7 +137,7 @@ export class Transport {
     let server = this.#servers.get(url);
     if (server === undefined) {
       const { origin, pathname } = new URL(url);
-      server = { origin, pathPrefix: pathname.replace(/\/+$/, ""), pools: {} };
+      server = { origin, pathPrefix: pathname.replace(/\/+$/, ""), queues: {} };
       this.#servers.set(url, server);
     }
     return server;
