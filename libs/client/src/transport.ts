@@ -9,7 +9,7 @@ import type { ProbeResult } from "./health-monitor.ts";
 import { RequestQueue } from "./request-queue.ts";
 
 /** Connections per master. Further requests wait for one, within their deadline. */
-const connectionsMax = { request: 64, lease: 8, stream: 8_192, probe: 2 } as const;
+const connectionsMax = { request: 64, lease: 64, stream: 8_192, probe: 2 } as const;
 const probeTimeoutMs = 5_000;
 /** TCP keep-alive ends a watch whose connection is half-open. */
 const socketOptions = { timeout: 10_000, keepAlive: true, keepAliveInitialDelay: 15_000 } as const;
