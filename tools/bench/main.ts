@@ -9,6 +9,8 @@
 //   proxy   full sync and one endpoint change with 5,000 Services, beside the real kube-proxy
 //   drills  write gap, election and takeover times of repeated single-fault drills on a hollow cluster
 //   footprint  start time and idle memory of the default cluster, beside the checkout named by --baseline DIR
+//   regression  API and store throughput beside the checkout named by --baseline DIR
+//   restore      snapshot file to serving API, beside etcd and kube-apiserver
 //   controllers  pods created and collected per second, CPU and memory, beside kube-controller-manager if on the PATH
 //   scheduler    pods bound per second, CPU and memory, beside Kubernetes if on the PATH; cost per pod as the cluster fills
 // Each figure is a median of the rounds. Machines are shared and noisy: compare only within one run.
@@ -21,6 +23,7 @@ import { benchFootprint } from "./footprint.ts";
 import { benchNode } from "./node/bench-node.ts";
 import { benchProxy } from "./proxy/bench-proxy.ts";
 import { benchRaft } from "./raft/bench-raft.ts";
+import { benchRegression } from "./regression.ts";
 import { benchRestore } from "./restore/bench-restore.ts";
 import { benchScheduler } from "./scheduler/bench-scheduler.ts";
 
@@ -54,6 +57,7 @@ const benchmarks: Readonly<Record<string, () => Promise<string>>> = {
   drills: () => benchDrills(options),
   etcd: () => benchEtcd(options),
   footprint: () => benchFootprint({ ...options, baseline: values.baseline }),
+  regression: () => benchRegression({ ...options, baseline: values.baseline }),
   restore: () => benchRestore(options),
   scheduler: () => benchScheduler(options),
   api: () => benchApi(options),

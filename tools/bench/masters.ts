@@ -8,7 +8,7 @@ import { Client } from "undici";
 import { parse } from "yaml";
 import type { LoadTls } from "./etcd/grpc-load.ts";
 
-const program = new URL("../../apps/triarch/bin/triarch.js", import.meta.url).pathname;
+const thisCheckout = join(import.meta.dirname, "../..");
 
 export interface MasterCluster {
   readonly dataDir: string;
@@ -25,7 +25,12 @@ export interface MasterCluster {
   close(): Promise<void>;
 }
 
-export async function startMasters(basePort: number, upFlags: readonly string[] = []): Promise<MasterCluster> {
+export async function startMasters(
+  basePort: number,
+  upFlags: readonly string[] = [],
+  checkout = thisCheckout,
+): Promise<MasterCluster> {
+  const program = join(checkout, "node_modules/.bin/triarch");
   const folder = await mkdtemp(join(tmpdir(), "triarch-bench-"));
   const dataDir = join(folder, "cluster");
   const shape = ["--runtime", "hollow", "--workers", "0", "--no-example", "--log-level", "warn", ...upFlags];

@@ -33,8 +33,8 @@ export class BenchBed {
     for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, this.#interrupt);
   }
 
-  static async start(basePort: number): Promise<BenchBed> {
-    return new BenchBed(await startMasters(basePort));
+  static async start(basePort: number, checkout?: string): Promise<BenchBed> {
+    return new BenchBed(await startMasters(basePort, [], checkout));
   }
 
   /** Numbers that no object has had: so many from the returned one. */

@@ -95,7 +95,7 @@ async function measureLoop(
 ): Promise<Figure> {
   try {
     for (const side of peer === undefined ? [bed] : [peer, bed]) {
-      if (loop.held !== undefined) await fill(side, createMap, loop.held);
+      await fillFor(side, loop);
       const warmUp = orderOf(bed, loop, { round: 0, durationMs: warmUpMs });
       await side.load.run({ ...warmUp, connections: warmUpConnections });
     }
@@ -123,6 +123,11 @@ interface Round {
   readonly etcd: LoadFigures | undefined;
 }
 
+/** Creates the objects that a loop reads. */
+export async function fillFor(bed: Pick<BenchBed, "load">, { held }: LoopCase): Promise<void> {
+  if (held !== undefined) await fill(bed, createMap, held);
+}
+
 /** Objects with the numbers from 0, or those from `firstNumber`. */
 export function fill(
   bed: Pick<BenchBed, "load">,
@@ -135,7 +140,7 @@ export function fill(
 }
 
 /** A single connection goes to another master each round: one of them leads, two ask it. */
-function orderOf(
+export function orderOf(
   bed: BenchBed,
   { request, connections, held }: LoopCase,
   { round, durationMs }: { readonly round: number; readonly durationMs: number },
@@ -179,7 +184,7 @@ function besidePeer(of: LoopCase["of"], done: readonly Round[]): Figure["beside"
   };
 }
 
-const ratePerSecond = ({ count, elapsedMs }: LoopResult): number => (count * 1_000) / elapsedMs;
+export const ratePerSecond = ({ count, elapsedMs }: LoopResult): number => (count * 1_000) / elapsedMs;
 
 const difference = (before: CpuUse, after: CpuUse): CpuUse => ({
   api: after.api - before.api,
