@@ -1,6 +1,5 @@
-// Registers the Node, updates its status and renews its Lease. The Lease is the small, frequent heartbeat.
-import { setTimeout as delay } from "node:timers/promises";
-import { type Lease, microTimeText, type Node } from "@triarch/apimachinery";
+// Registers the Node, updates its status and keeps its Lease renewed.
+import type { Node } from "@triarch/apimachinery";
 import type { Clock, Timers } from "@triarch/base";
 import { ApiError, resourceRefs, type KubeClient } from "@triarch/client";
 import type { Lister } from "@triarch/informer";
@@ -9,6 +8,7 @@ import type { Logger } from "@triarch/telemetry";
 import { messageOf } from "../containers/config-source.ts";
 import { SerialTask } from "../pods/serial-task.ts";
 import type { Pressure } from "../resources/eviction-manager.ts";
+import { keepNodeLease } from "./node-lease.ts";
 import {
   newNode,
   nodeLabels,
@@ -18,7 +18,6 @@ import {
   type Registration,
 } from "./node-status.ts";
 
-const leaseNamespace = "kube-node-lease";
 const retryMs = 1_000;
 
 export interface NodeAgentOptions extends Registration {
@@ -85,7 +84,7 @@ export class NodeAgent {
 
   async run(signal: AbortSignal): Promise<void> {
     this.changed();
-    await this.#keepLease(signal);
+    await keepNodeLease(this.#options, signal);
     void this.#statusUpdates.close();
   }
 
@@ -141,45 +140,6 @@ export class NodeAgent {
     } catch (error) {
       if (error instanceof ApiError && error.code === 404) return undefined;
       throw error;
-    }
-  }
-
-  async #keepLease(signal: AbortSignal): Promise<void> {
-    const { logger, leasePeriodMs } = this.#options;
-    let lease: Lease | undefined;
-    while (!signal.aborted) {
-      try {
-        lease = await this.#renewLease(lease);
-      } catch (error) {
-        // It was changed or deleted, so the next round reads it again.
-        lease = undefined;
-        logger.warn({ error: String(error) }, "failed to renew node lease, retrying");
-      }
-      await delay(leasePeriodMs, undefined, { signal }).catch(() => undefined);
-    }
-  }
-
-  async #renewLease(known: Lease | undefined): Promise<Lease> {
-    const { client, clock, nodeName, leaseDurationSeconds } = this.#options;
-    const spec = {
-      holderIdentity: nodeName,
-      leaseDurationSeconds,
-      renewTime: microTimeText(clock.nowMs()),
-    };
-    if (known !== undefined) return client.update<Lease>(resourceRefs.leases, { ...known, spec });
-    const key = { namespace: leaseNamespace, name: nodeName };
-    try {
-      const present = await client.get<Lease>(resourceRefs.leases, key);
-      return await client.update<Lease>(resourceRefs.leases, { ...present, spec });
-    } catch (error) {
-      if (!(error instanceof ApiError) || error.code !== 404) throw error;
-      const node = await this.#find();
-      const owners =
-        node?.metadata?.uid === undefined
-          ? {}
-          : { ownerReferences: [{ apiVersion: "v1", kind: "Node", name: nodeName, uid: node.metadata.uid }] };
-      const fresh = { apiVersion: "coordination.k8s.io/v1", kind: "Lease", metadata: { ...key, ...owners }, spec };
-      return client.create<Lease>(resourceRefs.leases, fresh);
     }
   }
 }
