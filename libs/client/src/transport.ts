@@ -10,7 +10,9 @@ import { RequestQueue } from "./request-queue.ts";
 
 /** Connections per master. Further requests wait for one, within their deadline. */
 const connectionsMax = { request: 64, lease: 64, stream: 8_192, probe: 2 } as const;
-const probeTimeoutMs = 5_000;
+/** A probe times out after 5 s, counted in ticks so that a pause of this process is not blamed on the master. */
+const probeTickMs = 100;
+const probeTicksMax = 50;
 /** TCP keep-alive ends a watch whose connection is half-open. */
 const socketOptions = { timeout: 10_000, keepAlive: true, keepAliveInitialDelay: 15_000 } as const;
 
@@ -98,7 +100,10 @@ export class Transport {
   /** Checks `/readyz`. A closed port means "not ready": a draining master still finishes its requests. */
   async probe(url: string): Promise<ProbeResult> {
     const exchange = this.send(url, "probe", { method: "GET", path: "/readyz" });
-    const timer = setTimeout(() => exchange.abort(new Error("the health check timed out")), probeTimeoutMs);
+    let ticks = 0;
+    const timer = setInterval(() => {
+      if (++ticks >= probeTicksMax) exchange.abort(new Error("the health check timed out"));
+    }, probeTickMs);
     try {
       const { statusCode, body } = await exchange.response;
       if (statusCode < 500) return true;
@@ -107,7 +112,7 @@ export class Transport {
       if (error instanceof Error && "code" in error && error.code === "ECONNREFUSED") return false;
       throw error;
     } finally {
-      clearTimeout(timer);
+      clearInterval(timer);
     }
   }
 
