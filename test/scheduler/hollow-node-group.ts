@@ -33,13 +33,13 @@ const access = {
 const client = createKubeClient({ access, clock, rng: seededRng(first), userAgent: "kubelet" });
 const logger = createLogger({ component: "kubelet", levels: "error" });
 const tls = { cert: Buffer.from(certificatePem), key: Buffer.from(keyPem), clientCa: Buffer.from(ca.certificatePem) };
-const { signal } = new AbortController();
-setMaxListeners(0, signal);
 process.once("disconnect", () => process.exit());
 
 async function runNode(index: number): Promise<void> {
   // Spreads the heartbeats evenly.
   await delay(((index - first) / count) * heartbeats.leasePeriodMs);
+  const { signal } = new AbortController();
+  setMaxListeners(0, signal);
   const nodeName = `hollow-${index}`;
   await runKubelet(
     {

@@ -117,6 +117,8 @@ function startNodes(cluster: TestCluster, first: number, count: number): AsyncDi
   const program = join(import.meta.dirname, "hollow-node-group.ts");
   const child = fork(program, [cluster.dataDir, cluster.file("nodes"), String(first), String(count)], {
     stdio: ["ignore", process.stderr, process.stderr, "ipc"],
+    // Linux shares CPU time among sessions. Each of the cluster's processes has its own, so each group gets one too.
+    detached: true,
   });
   const exited = once(child, "exit");
   return {
