@@ -7,7 +7,7 @@ const node = [process.execPath, "--disable-warning=ExperimentalWarning"] as cons
  * The scheduler and the controller manager mostly hold caches. By default, V8 lets a heap grow to four times its live
  * size before it collects, and adds a large young generation.
  */
-const smallHeap = ["--max-semi-space-size=4", "--heap-growing-percent=40"];
+const smallHeap = ["--max-semi-space-size=8", "--heap-growing-percent=50"];
 const heapFlags: Readonly<Record<string, readonly string[]>> = {
   scheduler: smallHeap,
   "controller-manager": smallHeap,
