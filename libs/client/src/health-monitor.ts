@@ -2,6 +2,7 @@
 // probe goes without a response, the more work is moved off the master, starting with what is cheapest to move.
 import type { Clock, Rng } from "@triarch/base";
 import { Balancer, isHealthy, type Master } from "./balancer.ts";
+import { Congestion } from "./congestion.ts";
 
 /** Ready, not ready (starting or draining), or running without a quorum. */
 export type ProbeResult = boolean | "noQuorum";
@@ -28,6 +29,8 @@ interface Observation {
   readonly work: Set<Work>;
   probing: boolean;
   probedAtMs: number;
+  /** The age of the current probe, and the time since any response. */
+  probeMs: number;
   silentMs: number;
   unreadySinceMs: number | undefined;
   healthy: boolean;
@@ -48,6 +51,7 @@ export class HealthMonitor {
   readonly balancer: Balancer;
   readonly #options: HealthMonitorOptions;
   readonly #observations = new Map<Master, Observation>();
+  readonly #congestion = new Congestion();
   #slowest = { latencyMs: 0, atMs: 0 };
   #timer: NodeJS.Timeout | undefined;
   #closed = false;
@@ -112,6 +116,7 @@ export class HealthMonitor {
     const observation = this.#observationOf(master);
     if (observation.probing || this.#closed) return;
     observation.probing = true;
+    observation.probeMs = 0;
     observation.probedAtMs = this.#options.clock.monotonicMs();
     const ticker = setInterval(() => this.#onSilence(master, observation), tickMs).unref();
     const result = await this.#options.probe(master.url).catch(() => undefined);
@@ -124,12 +129,13 @@ export class HealthMonitor {
   }
 
   #onSilence(master: Master, observation: Observation): void {
+    observation.probeMs += tickMs;
     observation.silentMs += tickMs;
     const overdueMs = observation.silentMs - this.#slackMs();
     if (overdueMs < patienceMs.retryable) return;
     master.suspected = true;
     if (overdueMs >= patienceMs.resumable) this.#report(master);
-    this.#evacuate(master, overdueMs, `no response for ${observation.silentMs} ms`);
+    this.#evacuate(master, this.#discounted(overdueMs), `no response for ${observation.silentMs} ms`);
   }
 
   #onFailure(master: Master): void {
@@ -145,6 +151,7 @@ export class HealthMonitor {
     if (master.failures === 0 && latencyMs > this.#slackMs()) {
       this.#slowest = { latencyMs, atMs: this.#options.clock.monotonicMs() };
     }
+    this.#congestion.observe(observation.probeMs);
     observation.silentMs = 0;
     this.balancer.answered(master, result === true);
     if (result === true) {
@@ -152,8 +159,14 @@ export class HealthMonitor {
       return;
     }
     const unreadyMs = this.#unreadyForMs(observation);
-    if (result === "noQuorum") this.#evacuate(master, patienceMs.resumable + unreadyMs, "it has no quorum");
+    if (result === "noQuorum")
+      this.#evacuate(master, this.#discounted(patienceMs.resumable + unreadyMs), "it has no quorum");
     else if (unreadyMs >= drainMaxMs) this.#evacuate(master, Infinity, "it is not ready");
+  }
+
+  /** On a saturated cluster, only work that is cheap to move leaves on time. */
+  #discounted(overdueMs: number): number {
+    return Math.max(patienceMs.retryable, overdueMs - this.#congestion.graceMs);
   }
 
   #unreadyForMs(observation: Observation): number {
@@ -193,6 +206,7 @@ export class HealthMonitor {
         work: new Set(),
         probing: false,
         probedAtMs: -Infinity,
+        probeMs: 0,
         silentMs: 0,
         unreadySinceMs: undefined,
         healthy: true,
