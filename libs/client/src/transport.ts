@@ -13,6 +13,8 @@ const connectionsMax = { request: 64, lease: 64, stream: 8_192, probe: 2 } as co
 /** A probe times out after 5 s, counted in ticks so that a pause of this process is not blamed on the master. */
 const probeTickMs = 100;
 const probeTicksMax = 50;
+/** Well within the time after which an idle connection is closed. */
+const leaseWarmUpMs = 10_000;
 /** TCP keep-alive ends a watch whose connection is half-open. */
 const socketOptions = { timeout: 10_000, keepAlive: true, keepAliveInitialDelay: 15_000 } as const;
 
@@ -29,6 +31,8 @@ interface Server {
   readonly origin: string;
   readonly pathPrefix: string;
   readonly queues: Partial<Record<Lane, RequestQueue>>;
+  /** Infinity while a warm-up is in flight. */
+  warmUpDueMs: number;
 }
 
 interface TransportOptions {
@@ -47,6 +51,7 @@ export class Transport {
   #source: CredentialSource;
   #credentials: Credentials = { headers: {} };
   #secureContext: SecureContext | undefined;
+  #usesLeases = false;
 
   constructor(options: TransportOptions) {
     this.#options = options;
@@ -77,6 +82,7 @@ export class Transport {
   send(url: string, lane: Lane, request: OutgoingRequest): Exchange {
     const { origin, pathPrefix, queues } = this.#server(url);
     const { tlsServerName } = this.#access;
+    this.#usesLeases ||= lane === "lease";
     const exchange = new Exchange({ streaming: lane === "stream" });
     const headers = {
       "user-agent": this.#options.userAgent,
@@ -106,7 +112,10 @@ export class Transport {
     }, probeTickMs);
     try {
       const { statusCode, body } = await exchange.response;
-      if (statusCode < 500) return true;
+      if (statusCode < 500) {
+        this.#warmLeaseLane(url);
+        return true;
+      }
       return body.includes("[-]etcd ") ? "noQuorum" : false;
     } catch (error) {
       if (error instanceof Error && "code" in error && error.code === "ECONNREFUSED") return false;
@@ -120,6 +129,16 @@ export class Transport {
     const pools = [...this.#flushedPools(), ...this.#retired];
     this.#servers.clear();
     await Promise.all(pools.map((pool) => pool.destroy()));
+  }
+
+  /** A busy master serves open connections long before it accepts new ones, so a renewal must find one open. */
+  #warmLeaseLane(url: string): void {
+    const { clock } = this.#options;
+    const server = this.#servers.get(url);
+    if (!this.#usesLeases || server === undefined || clock.monotonicMs() < server.warmUpDueMs) return;
+    server.warmUpDueMs = Infinity;
+    const schedule = (): void => void (server.warmUpDueMs = clock.monotonicMs() + leaseWarmUpMs);
+    this.send(url, "lease", { method: "GET", path: "/readyz" }).response.then(schedule, schedule);
   }
 
   /** The current pools, each with all of its requests. */
@@ -142,7 +161,7 @@ export class Transport {
     let server = this.#servers.get(url);
     if (server === undefined) {
       const { origin, pathname } = new URL(url);
-      server = { origin, pathPrefix: pathname.replace(/\/+$/, ""), queues: {} };
+      server = { origin, pathPrefix: pathname.replace(/\/+$/, ""), queues: {}, warmUpDueMs: 0 };
       this.#servers.set(url, server);
     }
     return server;

@@ -4,9 +4,11 @@ import { createServer, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import t, { type Test } from "tap";
 import { buildConnector, Pool } from "undici";
+import { systemClock } from "@triarch/base";
 import { Exchange } from "../src/exchange.ts";
 import { RequestQueue } from "../src/request-queue.ts";
-import { until } from "./support.ts";
+import { Transport } from "../src/transport.ts";
+import { fakeMaster, until } from "./support.ts";
 
 /** Handshakes and responses wait until the test releases them. */
 async function slowMaster(t: Test, connections: number) {
@@ -67,4 +69,20 @@ t.test("a burst opens a few connections at a time, up to the limit", async (t) =
   }
   await Promise.all(burst.map(({ response }) => response));
   t.equal(handshakes.length, 10);
+});
+
+t.test("a client that uses Leases keeps a connection for them open to every master", async (t) => {
+  const master = await fakeMaster((_, response) => response.end());
+  const other = await fakeMaster((_, response) => response.end());
+  const access = { servers: [master.url, other.url], insecureSkipTlsVerify: false };
+  const transport = new Transport({ access, clock: systemClock, userAgent: "test" });
+  t.teardown(() => Promise.all([transport.close(), master.kill(), other.kill()]));
+  await transport.probe(master.url);
+  await transport.send(other.url, "lease", { method: "GET", path: "/lease" }).response;
+  t.equal(master.probes, 1);
+  await transport.probe(master.url);
+  await until(() => master.probes === 3);
+  await transport.probe(master.url);
+  master.stopAccepting();
+  t.equal((await transport.send(master.url, "lease", { method: "GET", path: "/lease" }).response).statusCode, 200);
 });

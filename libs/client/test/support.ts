@@ -10,6 +10,8 @@ export interface FakeMaster {
   fault?: "hung" | "noQuorum";
   probes: number;
   handle: (request: IncomingMessage, response: ServerResponse) => void;
+  /** Open connections keep working; new ones are reset. */
+  stopAccepting(): void;
   /** As when its process is killed: the port closes and every connection is reset. */
   kill(): Promise<void>;
 }
@@ -37,6 +39,7 @@ export async function fakeMaster(handle: FakeMaster["handle"]): Promise<FakeMast
     ready: true,
     probes: 0,
     handle,
+    stopAccepting: () => void server.on("connection", (socket) => socket.resetAndDestroy()),
     kill: () =>
       new Promise((resolve) => {
         server.close(() => resolve());
