@@ -66,7 +66,7 @@ t.test("an evicted pod gets the DisruptionTarget condition, unless the eviction 
   t.equal((await evict("marked", { preconditions: { resourceVersion: "1" } })).statusCode, 409);
   t.strictSame((await server.call("GET", `${pods}/marked`)).body, before);
   const { resourceVersion } = before["metadata"] as JsonObject;
-  t.equal((await evict("marked", { preconditions: { resourceVersion } } as JsonObject)).statusCode, 201);
+  t.equal((await evict("marked", { preconditions: { resourceVersion } })).statusCode, 201);
   const after = (await server.call("GET", `${pods}/marked`)).body;
   const mark = { type: "DisruptionTarget", status: "True", reason: "EvictionByEvictionAPI" };
   t.match(after, { metadata: { deletionTimestamp: String }, status: { conditions: [{ type: "Ready" }, mark] } });

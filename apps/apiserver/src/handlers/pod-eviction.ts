@@ -74,7 +74,7 @@ async function markAsEvicted({ api, resource, info }: ResourceCall, precondition
     const previous = conditions.find(({ type }) => type === evicted.type);
     const since = previous?.["status"] === "True" ? textAt(previous, "lastTransitionTime") : "";
     const condition = { ...evicted, lastProbeTime: null, lastTransitionTime: since || timeText(clock.nowMs()) };
-    status["conditions"] = [...conditions.filter((other) => other !== previous), condition];
+    status["conditions"] = [...conditions.filter((other) => other !== previous).map(deepCopy), condition];
     return { kind: "put", object: pod };
   };
   const { object } = await withStatusErrors({ resource, name }, () =>
