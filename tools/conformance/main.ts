@@ -83,6 +83,6 @@ try {
   console.log(`${passed} passed, ${results.length - passed} failed, ${names.length - results.length} skipped`);
   process.exitCode = passed === names.length && passed > 0 ? 0 : 1;
 } finally {
-  await cp(cluster.file("logs"), join(values.out, "cluster"), { recursive: true }).catch(console.error);
+  await cp(join(cluster.dataDir, "logs"), join(values.out, "cluster"), { recursive: true }).catch(console.error);
   await cluster.destroy();
 }
