@@ -1,4 +1,4 @@
-// Several addresses, one server: each address has a listener of its own that hands its connections to the server.
+// Several addresses, one server: each address has its own listening sockets, which hand their connections to the server.
 import { createServer, type AddressInfo, type Server, type Socket } from "node:net";
 
 export interface ListenAddress {
@@ -19,6 +19,11 @@ export interface Listeners {
 
 /** Idle time before TCP keep-alive probes start. */
 const keepAliveMs = 30_000;
+/**
+ * Node accepts one connection per listening socket in each turn of the event loop. On a busy master that is a few per
+ * second, while a failover brings thousands, so Linux spreads them over this many sockets.
+ */
+const socketsPerAddress = 16;
 
 /** @throws Error naming the address: the port is taken, or the address is not this machine's */
 export async function listen(
@@ -41,21 +46,29 @@ export async function listen(
   const stop = async (): Promise<void> => {
     for (const server of servers) server.close();
   };
-  for (const address of addresses) {
+  const open = async (address: ListenAddress, reusePort: boolean): Promise<Server> => {
     const server = createServer({ pauseOnConnect: false }, accept);
-    try {
-      await bind(server, address);
-    } catch (error) {
-      await stop();
-      throw error;
-    }
     servers.push(server);
+    await bind(server, address, reusePort);
+    return server;
+  };
+  const bound: ListenAddress[] = [];
+  try {
+    for (const address of addresses) {
+      // An exclusive bind comes first, because a shared one succeeds on a port that another master holds.
+      const exclusive = await open(address, false);
+      bound.push({ host: address.host, port: (exclusive.address() as AddressInfo).port });
+      // A port that the kernel chose could be given to someone else once it is closed.
+      if (process.platform !== "linux" || address.port === 0) continue;
+      exclusive.close();
+      for (let i = 0; i < socketsPerAddress; i++) await open(address, true);
+    }
+  } catch (error) {
+    await stop();
+    throw error;
   }
   return {
-    addresses: servers.map((server, i) => ({
-      host: (addresses[i] as ListenAddress).host,
-      port: (server.address() as AddressInfo).port,
-    })),
+    addresses: bound,
     stop,
     connectionsEnded: async (withinMs) => {
       if (sockets.size === 0) return;
@@ -75,12 +88,12 @@ export async function listen(
   };
 }
 
-async function bind(server: Server, { host, port }: ListenAddress): Promise<void> {
+async function bind(server: Server, { host, port }: ListenAddress, reusePort: boolean): Promise<void> {
   await new Promise<void>((resolve, reject) => {
     server.once("error", (error: NodeJS.ErrnoException) =>
       reject(new Error(bindProblem(error, host, port), { cause: error })),
     );
-    server.listen({ host, port }, resolve);
+    server.listen({ host, port, reusePort }, resolve);
   });
 }
 
