@@ -6,6 +6,7 @@ const sampleWeight = 1 / 32;
 const averageMinMs = 25;
 const graceFactor = 50;
 const graceMaxMs = 5_000;
+const probeSpacingShare = 0.1;
 
 /** A moving average of health check latency. */
 export class Congestion {
@@ -15,8 +16,13 @@ export class Congestion {
     this.#averageMs += (Math.min(latencyMs, sampleMaxMs) - this.#averageMs) * sampleWeight;
   }
 
-  /** Extra time before watches and writes leave a slow master. Moving them costs handshakes, which add to the load. */
+  /** Extra time before work leaves a slow master. Moving it costs handshakes, which add to the load. */
   get graceMs(): number {
     return Math.min(graceMaxMs, Math.max(0, this.#averageMs - averageMinMs) * graceFactor);
+  }
+
+  /** Extra time between the checks that slow requests trigger, since on a saturated cluster every request is slow. */
+  get probeSpacingMs(): number {
+    return this.graceMs * probeSpacingShare;
   }
 }

@@ -92,7 +92,8 @@ export class HealthMonitor {
   /** A request is slow: probes its master ahead of schedule, unless there is no other or that was just done. */
   probeSoon(master: Master): void {
     const sinceMs = this.#options.clock.monotonicMs() - this.#observationOf(master).probedAtMs;
-    if (sinceMs >= tickMs && this.balancer.masters.length > 1) void this.#probe(master);
+    const spacingMs = tickMs + this.#congestion.probeSpacingMs;
+    if (sinceMs >= spacingMs && this.balancer.masters.length > 1) void this.#probe(master);
   }
 
   /** Stops probing and aborts all work. */
@@ -164,9 +165,9 @@ export class HealthMonitor {
     else if (unreadyMs >= drainMaxMs) this.#evacuate(master, Infinity, "it is not ready");
   }
 
-  /** On a saturated cluster, only work that is cheap to move leaves on time. */
+  /** On a saturated cluster work waits longer, because aborting a request closes its connection. */
   #discounted(overdueMs: number): number {
-    return Math.max(patienceMs.retryable, overdueMs - this.#congestion.graceMs);
+    return overdueMs - this.#congestion.graceMs;
   }
 
   #unreadyForMs(observation: Observation): number {

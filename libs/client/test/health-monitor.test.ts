@@ -1,0 +1,63 @@
+import { mock } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import t from "tap";
+import { seededRng } from "@triarch/base";
+import { HealthMonitor } from "../src/health-monitor.ts";
+
+const stepMs = 50;
+
+/** Two masters whose checks have taken `latencyMs` for a minute. The first then hangs with one safe request in flight. */
+async function hangAfter(latencyMs: number) {
+  mock.timers.enable({ apis: ["setInterval", "setTimeout"] });
+  let nowMs = 0;
+  let hung = false;
+  let probes = 0;
+  const monitor = new HealthMonitor(["https://a", "https://b"], {
+    clock: { nowMs: () => nowMs, monotonicMs: () => nowMs },
+    rng: seededRng(1),
+    probe: (url) =>
+      new Promise((resolve) => {
+        if (url === "https://a") probes += 1;
+        if (url === "https://a" && hung) return;
+        if (latencyMs === 0) resolve(true);
+        else setTimeout(() => resolve(true), latencyMs);
+      }),
+  });
+  const master = monitor.balancer.masters[0]!;
+  const step = async () => {
+    nowMs += stepMs;
+    mock.timers.tick(stepMs);
+    await nextTurn();
+  };
+  monitor.start();
+  while (nowMs < 60_000) await step();
+
+  probes = 0;
+  for (; nowMs < 70_000; await step()) monitor.probeSoon(master);
+  const probesPerSecond = probes / 10;
+
+  hung = true;
+  let movedAfterMs: number | undefined;
+  monitor.track(
+    master,
+    () => (movedAfterMs ??= nowMs - 70_000),
+    () => "retryable",
+  );
+  for (; nowMs < 80_000; await step()) monitor.probeSoon(master);
+  const result = { probesPerSecond, movedAfterMs: movedAfterMs ?? Infinity };
+  monitor.close();
+  mock.timers.reset();
+  return result;
+}
+
+t.test("on an idle cluster, a slow request triggers a check and leaves a hung master at once", async (t) => {
+  const { probesPerSecond, movedAfterMs } = await hangAfter(0);
+  t.ok(probesPerSecond >= 19, `${probesPerSecond} checks a second`);
+  t.ok(movedAfterMs <= 200, `moved after ${movedAfterMs} ms`);
+});
+
+t.test("on a saturated cluster, failover adds little load but still happens", async (t) => {
+  const { probesPerSecond, movedAfterMs } = await hangAfter(200);
+  t.ok(probesPerSecond <= 2.5, `${probesPerSecond} checks a second`);
+  t.ok(movedAfterMs >= 4_000 && movedAfterMs <= 7_000, `moved after ${movedAfterMs} ms`);
+});
