@@ -25,6 +25,7 @@ async function hangAfter(latencyMs: number) {
   });
   const master = monitor.balancer.masters[0]!;
   const step = async () => {
+    await nextTurn();
     nowMs += stepMs;
     mock.timers.tick(stepMs);
     await nextTurn();
