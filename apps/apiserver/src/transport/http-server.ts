@@ -20,6 +20,7 @@ import { listen, type ListenAddress, type Listeners } from "./listeners.ts";
 import { acceptsGzip, compressedBytesMin, compressedHeaders } from "./compression.ts";
 import { certificateOf } from "./peer.ts";
 import { addProxyRoutes } from "./proxy-routes.ts";
+import { sendHead, type HeaderValue } from "./send-head.ts";
 import { sendCompressed, sendParts, withFirst } from "./send-parts.ts";
 import { responseSink, webSocketSink } from "./stream-sinks.ts";
 import { Tunnels } from "./tunnels.ts";
@@ -278,8 +279,7 @@ class HttpFront implements HttpServer {
     warnings: readonly string[],
     headers: Readonly<Record<string, string | string[]>>,
   ): void {
-    // Name, value, name, value: Node writes them out as they are, where it would first collect what comes one by one.
-    const head: (string | string[])[] = ["audit-id", id];
+    const head: HeaderValue[] = ["audit-id", id];
     if (headers["cache-control"] === undefined) head.push("cache-control", "no-cache, private");
     if (this.#draining && response.req.httpVersionMajor === 1) head.push("connection", "close");
     if (warnings.length > 0) head.push("warning", warningHeaders(warnings));
@@ -287,7 +287,7 @@ class HttpFront implements HttpServer {
       const value = headers[name];
       if (value !== undefined) head.push(name, value);
     }
-    response.writeHead(statusCode, head);
+    sendHead(response, statusCode, head);
   }
 }
 
