@@ -6,7 +6,9 @@ import { memberIdText } from "./members/member-ids.ts";
 import { MembershipRequests } from "./members/membership-requests.ts";
 import type { Local } from "./open-local.ts";
 import { autoCompactionDefault } from "./server/auto-compaction.ts";
+import { CompactionProgressFile } from "./server/compaction-progress.ts";
 import { CorruptionMonitor } from "./server/corruption-monitor.ts";
+import { memberDataDir } from "./server/data-dir.ts";
 import { DiskMonitor } from "./server/disk-monitor.ts";
 import { Housekeeping } from "./server/housekeeping.ts";
 import { LeaseRequests } from "./server/lease-requests.ts";
@@ -34,6 +36,7 @@ export function runServer(options: StoreOptions, identity: Identity, local: Loca
   const maintenance = new Maintenance(shared);
   const guard = new SpaceGuard({ quotaBytes, clock: local.clock });
   const space = new SpaceKeeper({ ...shared, guard, maintenance, diskMonitor: new DiskMonitor(shared) });
+  const compactionProgress = new CompactionProgressFile(memberDataDir(options.dataDir).compactionProgress, logger);
   const housekeeping = new Housekeeping({
     ...shared,
     proposer,
@@ -41,6 +44,7 @@ export function runServer(options: StoreOptions, identity: Identity, local: Loca
     clientUrls: options.clientUrls ?? [],
     leaseExtensionMs: electionTimeoutMs(options.timing),
     autoCompaction: options.autoCompaction ?? autoCompactionDefault,
+    compactionProgress,
   });
   const corruption = new CorruptionMonitor({
     ...shared,
@@ -65,6 +69,7 @@ export function runServer(options: StoreOptions, identity: Identity, local: Loca
     await node.stop({ handOver: true });
     await local.machine.close();
     housekeeping.close();
+    await compactionProgress.close();
     local.removal.close();
     corruption.close();
     await snapshots.close();

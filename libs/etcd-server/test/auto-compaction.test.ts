@@ -27,6 +27,26 @@ t.test("periodic over an hour: each hour, once the first period is over", (t) =>
   t.end();
 });
 
+t.test("periodic: restarts neither stop compaction nor shorten the history", async (t) => {
+  const policy = { mode: "periodic", retentionMs: 10 * minuteMs } as const;
+  const done: string[] = [];
+  let compactor = autoCompactor(policy, 0);
+  for (let minute = 1; minute <= 41; minute++) {
+    const uptimeMs = (((minute - 1) % 3) + 1) * minuteMs;
+    const revision = compactor.look({ nowMs: uptimeMs, revision: 1 + minute, leads: true });
+    if (revision !== undefined) {
+      done.push(`${minute}:${revision}`);
+      compactor.compacted(revision, uptimeMs);
+    }
+    if (minute % 3 === 0) compactor = autoCompactor(policy, 0, compactor.progress?.(uptimeMs));
+  }
+  t.strictSame(done, run(policy, 41));
+
+  const saved = { retentionMs: minuteMs, dueInMs: 0, revisions: [5] };
+  const look = { nowMs: minuteMs, revision: 9, leads: true };
+  t.equal(autoCompactor(policy, 0, saved).look(look), undefined, "progress under another retention is ignored");
+});
+
 t.test("by revision: every five minutes all but the newest", (t) => {
   t.strictSame(run({ mode: "revision", retentionRevisions: 7 }, 21), ["10:4", "15:9", "20:14"]);
   t.end();

@@ -15,6 +15,14 @@ export type AutoCompactionPolicy =
   | { readonly mode: "periodic"; readonly retentionMs: number }
   | { readonly mode: "revision"; readonly retentionRevisions: number };
 
+/** What a periodic compactor needs to continue after a restart. Downtime does not count, so it only keeps more history. */
+export interface CompactionProgress {
+  readonly retentionMs: number;
+  readonly dueInMs: number;
+  /** One per look, oldest first. */
+  readonly revisions: readonly number[];
+}
+
 export interface AutoCompactor {
   /** 0: there is nothing to look for. */
   readonly lookIntervalMs: number;
@@ -22,6 +30,7 @@ export interface AutoCompactor {
   look(at: { readonly nowMs: number; readonly revision: number; readonly leads: boolean }): number | undefined;
   /** It was done, or had been done before. */
   compacted(revision: number, nowMs: number): void;
+  progress?(nowMs: number): CompactionProgress;
 }
 
 const hourMs = 60 * 60 * 1000;
@@ -32,12 +41,20 @@ const looksPerInterval = 10;
 export const autoCompactionDefault: AutoCompactionPolicy = { mode: "periodic", retentionMs: 5 * 60 * 1000 };
 
 /** @param startMs now, by the clock that `look` is given */
-export function autoCompactor(policy: AutoCompactionPolicy, startMs: number): AutoCompactor {
+export function autoCompactor(
+  policy: AutoCompactionPolicy,
+  startMs: number,
+  saved?: CompactionProgress,
+): AutoCompactor {
   switch (policy.mode) {
     case "off":
       return { lookIntervalMs: 0, look: () => undefined, compacted: () => undefined };
     case "periodic":
-      return new PeriodicCompactor(policy.retentionMs, startMs);
+      return new PeriodicCompactor(
+        policy.retentionMs,
+        startMs,
+        saved?.retentionMs === policy.retentionMs ? saved : undefined,
+      );
     case "revision":
       return new RevisionCompactor(policy.retentionRevisions);
   }
@@ -67,20 +84,23 @@ export function parseAutoCompaction(mode: string, retention: string): AutoCompac
 
 class PeriodicCompactor implements AutoCompactor {
   readonly lookIntervalMs: number;
+  readonly #retentionMs: number;
   readonly #intervalMs: number;
   readonly #kept: number;
-  readonly #revisions: number[] = [];
+  readonly #revisions: number[];
   #lastMs: number;
   #lastRevision = 0;
   /** The first time waits for a whole period. */
   #waitMs: number;
 
-  constructor(retentionMs: number, startMs: number) {
+  constructor(retentionMs: number, startMs: number, saved: CompactionProgress | undefined) {
+    this.#retentionMs = retentionMs;
     this.#intervalMs = Math.min(retentionMs, hourMs);
     this.lookIntervalMs = this.#intervalMs / looksPerInterval;
     this.#kept = Math.floor(retentionMs / this.lookIntervalMs) + 1;
     this.#lastMs = startMs;
-    this.#waitMs = retentionMs;
+    this.#waitMs = saved?.dueInMs ?? retentionMs;
+    this.#revisions = saved?.revisions.slice(-this.#kept) ?? [];
   }
 
   look({ nowMs, revision, leads }: Parameters<AutoCompactor["look"]>[0]): number | undefined {
@@ -96,6 +116,11 @@ class PeriodicCompactor implements AutoCompactor {
     this.#lastRevision = revision;
     this.#lastMs = nowMs;
     this.#waitMs = this.#intervalMs;
+  }
+
+  progress(nowMs: number): CompactionProgress {
+    const dueInMs = Math.max(0, this.#lastMs + this.#waitMs - nowMs);
+    return { retentionMs: this.#retentionMs, dueInMs, revisions: [...this.#revisions] };
   }
 }
 

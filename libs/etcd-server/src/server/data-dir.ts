@@ -13,6 +13,8 @@ export interface MemberDataDir {
   readonly damaged: string;
   /** Says that the database is to be replaced by another member's before anything else. */
   readonly reseedMark: string;
+  /** How far the period of automatic compaction has come. */
+  readonly compactionProgress: string;
   readonly log: string;
 }
 
@@ -25,6 +27,7 @@ export function memberDataDir(dataDir: string): MemberDataDir {
     ready: join(root, "db.ready"),
     damaged: join(root, "db.damaged"),
     reseedMark: join(root, "reseed.json"),
+    compactionProgress: join(root, "compaction.json"),
     log: join(root, "wal"),
   };
 }

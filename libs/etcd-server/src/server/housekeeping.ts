@@ -5,6 +5,7 @@ import type { Logger } from "@triarch/telemetry";
 import type { AppliedWaiter } from "./applied-waiter.ts";
 import type { ReplicatedState } from "./applier.ts";
 import { autoCompactor, type AutoCompactionPolicy, type AutoCompactor } from "./auto-compaction.ts";
+import type { CompactionProgressFile } from "./compaction-progress.ts";
 import type { Consensus } from "./consensus.ts";
 import type { LeaderWaiter } from "./leader-waiter.ts";
 import { revokesPerSweepMax, sweepIntervalMs } from "./limits.ts";
@@ -27,6 +28,7 @@ export interface HousekeepingOptions {
   /** Added to each lease when this member starts to lead: what the election may have taken. */
   readonly leaseExtensionMs: number;
   readonly autoCompaction: AutoCompactionPolicy;
+  readonly compactionProgress: CompactionProgressFile;
   readonly logger: Logger;
 }
 
@@ -50,7 +52,8 @@ export class Housekeeping {
     this.#stopLeaderWatch = consensus.onLeaderChange(() => this.#followLeadership());
     this.#followLeadership();
     this.#sweeper = setInterval(() => this.#sweep(), sweepIntervalMs);
-    this.#autoCompactor = autoCompactor(autoCompaction, clock.monotonicMs());
+    const saved = options.compactionProgress.read(options.state.mvcc.revision);
+    this.#autoCompactor = autoCompactor(autoCompaction, clock.monotonicMs(), saved);
     const { lookIntervalMs } = this.#autoCompactor;
     if (lookIntervalMs > 0) this.#compactor = setInterval(() => this.#compact(), lookIntervalMs);
   }
@@ -97,6 +100,8 @@ export class Housekeeping {
     const { consensus, state, clock } = this.#options;
     const nowMs = clock.monotonicMs();
     const revision = this.#autoCompactor.look({ nowMs, revision: state.mvcc.revision, leads: consensus.isLeader });
+    const progress = this.#autoCompactor.progress?.(nowMs);
+    if (progress !== undefined) this.#options.compactionProgress.save(progress);
     if (revision === undefined || revision <= 1) return;
     if (revision <= state.mvcc.compactRevision) return this.#autoCompactor.compacted(revision, nowMs);
     this.#propose("compaction", { compaction: { revision, physical: false } }, (error) => {
