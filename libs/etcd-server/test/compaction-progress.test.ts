@@ -26,7 +26,7 @@ t.test("a member that never runs for a whole period still compacts", async (t) =
     await running.server.readBarrier();
     for (let i = 0; i < 2; i++) await running.server.put({ key, value: key });
     await delay(450);
-    compacted = await running.server.range({ key, revision: 2n }).then(
+    compacted = await running.server.range({ key, revision: 2 }).then(
       () => false,
       (error: Error) => error.message.includes("compacted"),
     );
