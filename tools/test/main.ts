@@ -1,18 +1,21 @@
-// `npm test`: prepares the machine, then type check, lint, unit tests of all packages, and the test files under test/
-// one at a time; ends with the line `N passed, N failed, N skipped`. `npm run test:long` (--long) runs test/**/*.long.ts
+// `npm test`: prepares the machine, then type check, lint, unit tests of all packages, and the test files under test/;
+// it ends with the line `N passed, N failed, N skipped`. `npm run test:long` (--long) runs test/**/*.long.ts
 // instead. Usage: main.ts [--long] [--only PART] [--no-system-packages]
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { setUpMachine } from "./machine-setup.ts";
 import { unitStep, workspaceStep } from "./nx-steps.ts";
+import { runSteps } from "./run-steps.ts";
 import { runTestFile } from "./run-test-file.ts";
-import { sumOf, type Outcome, type Step } from "./step.ts";
+import type { Outcome, Step } from "./step.ts";
 import { takeDownLeftOvers } from "./test-clusters.ts";
 
 const top = join(import.meta.dirname, "..", "..");
 const fileTimeoutMs = 540_000;
 const longFileTimeoutMs = 5_400_000;
+/** These tests start only API servers on free ports. */
+const sharingFiles = /^test\/(clients|conformance)\/.*\.test\.ts$/;
 
 interface Options {
   readonly long: boolean;
@@ -55,6 +58,7 @@ function plan(options: Options): readonly Step[] {
 function fileStep(file: string, timeoutMs: number): Step {
   return {
     name: file,
+    sharesMachine: sharingFiles.test(file),
     run: (note, signal) =>
       runTestFile(file, {
         cwd: top,
@@ -63,22 +67,6 @@ function fileStep(file: string, timeoutMs: number): Step {
         onTest: (name, ok) => note(`${ok ? "ok  " : "FAIL"} ${name}`),
       }),
   };
-}
-
-async function runSteps(steps: readonly Step[], signal: AbortSignal): Promise<Outcome> {
-  const outcomes: Outcome[] = [];
-  for (const [i, step] of steps.entries()) {
-    if (signal.aborted) break;
-    const startedAt = performance.now();
-    console.log(`[${i + 1}/${steps.length}] ${step.name}`);
-    const outcome = await step.run((line) => console.log(`      ${line}`), signal);
-    const seconds = ((performance.now() - startedAt) / 1000).toFixed(1);
-    const counts = `${outcome.passed} passed, ${outcome.failed} failed, ${outcome.skipped.length} skipped`;
-    if (outcome.failed > 0) console.log(outcome.output);
-    console.log(`      ${outcome.failed > 0 ? "FAILED" : "ok"}: ${counts}, ${seconds} s`);
-    outcomes.push(outcome);
-  }
-  return sumOf(outcomes);
 }
 
 async function main(): Promise<void> {

@@ -10,6 +10,8 @@ export interface Outcome {
 export interface Step {
   /** What `--only` matches. */
   readonly name: string;
+  /** It may run beside another such step. */
+  readonly sharesMachine?: boolean;
   /** @param note shows a line of progress
    *  @param signal ends the step early; it leaves no process behind */
   run(note: (line: string) => void, signal: AbortSignal): Promise<Outcome>;
