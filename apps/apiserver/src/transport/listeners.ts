@@ -20,8 +20,8 @@ export interface Listeners {
 /** Idle time before TCP keep-alive probes start. */
 const keepAliveMs = 30_000;
 /**
- * Node accepts one connection per listening socket in each turn of the event loop. On a busy master that is a few per
- * second, while a failover brings thousands, so Linux spreads them over this many sockets.
+ * Node accepts one connection per listening socket in each turn of the event loop. A busy master's turns are long,
+ * and a failover brings thousands of connections, so Linux spreads them over this many sockets.
  */
 const socketsPerAddress = 16;
 
