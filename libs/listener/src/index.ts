@@ -1,0 +1,2 @@
+export { ConnectionBudget, limitConnections } from "./connection-budget.ts";
+export type { Connection } from "./connection-budget.ts";
