@@ -1,0 +1,52 @@
+// A minute of fuzzing with a fixed seed, and proof that the fuzzer finds planted faults. `npm run fuzz` runs longer.
+import t from "tap";
+import { utf8Text } from "@triarch/base";
+import { Fuzzer } from "./fuzzer.ts";
+import { loadTargets } from "./load-targets.ts";
+import type { FuzzTarget } from "./target.ts";
+
+const seed = 1;
+const durationMs = 60_000;
+/** A faster machine stops here, so that it runs no input that a slower one has never run. */
+const roundsMax = 40;
+t.setTimeout(400_000);
+
+async function findingsOf(run: (text: string) => unknown) {
+  const planted: FuzzTarget = {
+    name: "planted",
+    seeds: ["a,b,c,d"],
+    dictionary: ["!", ","],
+    inputBytesMax: 200_000,
+    run: (input) => run(utf8Text(input)),
+    isRejection: (error) => error instanceof SyntaxError,
+  };
+  const fuzzer = new Fuzzer(planted, seed);
+  for (let round = 0; round < 20 && fuzzer.findings.length === 0; round++) await fuzzer.round();
+  return fuzzer.findings.map(({ kind }) => kind);
+}
+
+t.test("the fuzzer finds a planted crash and planted quadratic cost, and accepts a rejection", async (t) => {
+  const failOn = (error: Error) => (text: string) => {
+    if (text.includes("!,")) throw error;
+  };
+  t.strictSame(await findingsOf(failOn(new TypeError("planted"))), ["crash"]);
+  t.strictSame(await findingsOf(failOn(new SyntaxError("bad input"))), []);
+  const quadratic = (text: string) => text.split(",").filter((_, __, items) => items.lastIndexOf("absent") >= 0);
+  t.strictSame(await findingsOf(quadratic), ["growth"]);
+});
+
+const targets = await loadTargets();
+for (const target of targets) {
+  t.test(target.name, async (t) => {
+    for (const input of target.seeds) await target.run(new Uint8Array(Buffer.from(input)));
+    const fuzzer = new Fuzzer(target, seed);
+    await fuzzer.start();
+    const deadlineMs = performance.now() + durationMs / targets.length;
+    for (let round = 0; round < roundsMax && performance.now() < deadlineMs; round++) await fuzzer.round();
+    t.strictSame(
+      fuzzer.findings.map(({ description }) => description),
+      [],
+      `replay with: npm run fuzz -- --seed ${seed} --only "${target.name}"`,
+    );
+  });
+}
