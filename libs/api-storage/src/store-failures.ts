@@ -40,6 +40,10 @@ export async function withLeader<T>(
     try {
       return await operation();
     } catch (error) {
+      if (what === "write" && error instanceof StoreError && error.failure.code === "stopped") {
+        const message = "the store stopped, and the write may have been applied";
+        throw new StorageError({ code: "timeout", message }, { cause: error });
+      }
       const mayPass = error instanceof StoreError && repeatable.has(error.failure.code);
       if (!mayPass || parts.clock.monotonicMs() >= giveUpAtMs) throw storageError(error);
       if (!(await pause(parts.timers, leaderPollMs, parts.signal))) throw storageError(error);

@@ -120,7 +120,7 @@ function typedClient(
       const body = { apiVersion: apiVersionOf(ref), kind: ref.kind, ...object };
       const path = resourcePath(ref, { namespace, name, subresource: updateOptions?.subresource });
       // With a resourceVersion, a repeated write can only conflict; it cannot undo a later one.
-      const idempotent = object.metadata?.resourceVersion !== undefined;
+      const idempotent = isPrecondition(object.metadata?.resourceVersion);
       const query = new URLSearchParams({ fieldManager: options.userAgent });
       return call("PUT", path, { query, body, idempotent, signal: updateOptions?.signal });
     },
@@ -132,7 +132,7 @@ function typedClient(
         query,
         body: patch,
         contentType: patchContentTypes[patchOptions.type],
-        idempotent: Boolean((patch as KubeObject | null)?.metadata?.resourceVersion),
+        idempotent: isPrecondition((patch as KubeObject | null)?.metadata?.resourceVersion),
       });
     },
 
@@ -211,4 +211,9 @@ function listQuery(options: ListOptions): URLSearchParams {
   if (options.limit !== undefined) query.set("limit", String(options.limit));
   if (options.continue !== undefined) query.set("continue", options.continue);
   return query;
+}
+
+/** A write whose resourceVersion is empty or zero is unconditional. */
+function isPrecondition(resourceVersion: string | undefined): boolean {
+  return Number(resourceVersion) > 0;
 }

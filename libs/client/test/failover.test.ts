@@ -133,3 +133,29 @@ t.test("the retry budget and the back-off are bounded", async (t) => {
   t.ok(waitsMs.every((waitMs) => waitMs >= 10 && waitMs <= 750));
   t.equal(new Set(waitsMs).size, 50, "jittered");
 });
+
+t.test("a write that may have been applied is sent once", async (t) => {
+  const failures: Record<string, FakeMaster["handle"]> = {
+    reset: (request) => request.socket.resetAndDestroy(),
+    close: (request) => request.socket.end(),
+    429: (_request, response) => json(response, 429, {}),
+    503: (_request, response) => json(response, 503, {}),
+    504: (_request, response) => json(response, 504, {}),
+  };
+  const at = (resourceVersion: string) => ({ metadata: { ...key, resourceVersion } });
+  const writes: Record<string, (client: KubeClient) => Promise<unknown>> = {
+    create: (client) => client.create(pods, pod),
+    update: (client) => client.update(pods, pod),
+    "update at an empty version": (client) => client.update(pods, at("")),
+    "update at version 0": (client) => client.update(pods, at("0")),
+    "patch at version 0": (client) => client.patch(pods, key, at("0"), { type: "merge" }),
+  };
+  for (const [failure, handle] of Object.entries(failures)) {
+    for (const [name, write] of Object.entries(writes)) {
+      const { client, first } = await cluster(t, { requestTimeoutMs: 5_000 });
+      first.handle = handle;
+      await t.rejects(write(client));
+      t.equal(first.seen.length, 1, `${name}, ${failure}`);
+    }
+  }
+});

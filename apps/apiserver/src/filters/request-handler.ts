@@ -16,7 +16,7 @@ import { refusedRequest } from "../identity/refusal.ts";
 import { StorageError } from "@triarch/api-storage";
 import type { Answer, ApiRequest } from "../request/answer.ts";
 import { failureAnswer } from "../codec/encode.ts";
-import { expectedStatus, statusOfStorageError } from "../request/failures.ts";
+import { expectedStatus, statusOfStorageError, withoutUnsafeRetry } from "../request/failures.ts";
 import type { Handle, Handled, RawRequest } from "../request/raw-request.ts";
 import { indentAnswer, isForPeople } from "../codec/indent-json.ts";
 import type { RequestMetrics } from "./request-metrics.ts";
@@ -82,7 +82,11 @@ export function requestHandler(options: RequestHandlerOptions): Handle {
       };
       return info.kind === "path" ? options.paths(request) : handleResource(options.api, request, info);
     };
-    const failed = (error: unknown): Answer => failureAnswer(statusOf(error, options, raw), raw.headers.accept);
+    const failed = (error: unknown): Answer =>
+      failureAnswer(
+        withoutUnsafeRetry(statusOf(error, options, raw), error, { method: raw.method, verb: info.verb }),
+        raw.headers.accept,
+      );
     const answer = await work().catch(failed);
     audited?.answered(answer, auditAnnotations);
     const elapsedMs = options.clock.monotonicMs() - startedMs;

@@ -83,3 +83,22 @@ export function expectedStatus(error: unknown): FailureStatus | undefined {
   if (error instanceof URIError) return badRequest(`the path can't be decoded: ${error.message}`);
   return undefined;
 }
+
+/**
+ * Clients resend any request whose 429 or 5xx response has Retry-After. A write can take several store operations, so
+ * when one of them fails, or a collection's deletion does, an earlier one may have been applied.
+ */
+export function withoutUnsafeRetry(
+  status: FailureStatus,
+  error: unknown,
+  request: { readonly method: string; readonly verb: string },
+): FailureStatus {
+  const { retryAfterSeconds, ...details } = status.details ?? {};
+  const isResent = retryAfterSeconds !== undefined && (status.code === 429 || status.code >= 500);
+  if (!isResent || request.method === "GET" || request.method === "HEAD") return status;
+  return request.verb === "deletecollection" || isCausedByStorage(error) ? { ...status, details } : status;
+}
+
+function isCausedByStorage(error: unknown): boolean {
+  return error instanceof StorageError || (error instanceof Error && isCausedByStorage(error.cause));
+}

@@ -1,0 +1,160 @@
+// The response side of one gRPC call: its deadline, messages and status.
+import { once } from "node:events";
+import { constants, type ServerHttp2Stream } from "node:http2";
+import { encodeFrame, frameHeader, messageBytes } from "./frames.ts";
+import { answered } from "./ping-guard.ts";
+import { mayWrite, writeDeadlineGraceMs, writeFailure } from "./resend-safety.ts";
+import { encodeGrpcMessage, GrpcError, grpcCodes, grpcErrorOf } from "./status.ts";
+
+/** Bytes waiting in a stream towards a slow client; past it `Outgoing.send` says so. */
+export const sendBufferBytesMax = 1024 * 1024;
+/** Messages up to this leave in one piece. */
+const wholeBytesMax = 64 * 1024;
+/** A client that still sends this long after its call has failed is cut off; until then what it sends is thrown away. */
+const lingerMs = 5_000;
+
+/** Messages to the client of a streaming method. */
+export interface Outgoing<T> {
+  /** False: the client is slow; hold back until `onDrain`. The message was taken all the same. */
+  send(message: T): boolean;
+  onDrain(handler: () => void): void;
+}
+
+/** A message's bytes; a long one may come in pieces. */
+export type Encode = (message: never) => Uint8Array | readonly Uint8Array[];
+
+export function piecesOf(encoded: Uint8Array | readonly Uint8Array[]): readonly Uint8Array[] {
+  return encoded instanceof Uint8Array ? [encoded] : encoded;
+}
+
+/** One call's response: headers once, frames, then trailers once. */
+export class Call {
+  readonly stream: ServerHttp2Stream;
+  readonly #mayWrite: boolean;
+  readonly #onFinished: (code: number) => void;
+  /** Made when it is asked for: few methods do, and an abort costs as much as the rest of a call's end. */
+  #abort: AbortController | undefined;
+  #deadline: NodeJS.Timeout | undefined;
+  #linger: NodeJS.Timeout | undefined;
+  #trailers: Record<string, string> | undefined;
+  ended = false;
+
+  constructor(stream: ServerHttp2Stream, path: string, onFinished: (code: number) => void) {
+    this.stream = stream;
+    this.#mayWrite = mayWrite(path);
+    this.#onFinished = onFinished;
+    stream.once("aborted", () => stream.destroy()); // else one that is paused would wait to be read
+    stream.once("close", () => {
+      clearTimeout(this.#deadline);
+      clearTimeout(this.#linger);
+      this.#abort?.abort();
+      this.#end(grpcCodes.cancelled);
+    });
+  }
+
+  get signal(): AbortSignal {
+    if (this.#abort === undefined) {
+      this.#abort = new AbortController();
+      if (this.stream.closed || this.stream.destroyed) this.#abort.abort();
+    }
+    return this.#abort.signal;
+  }
+
+  setDeadline(text: string | string[] | undefined): void {
+    if (typeof text !== "string") return;
+    const ms = grpcTimeoutMs(text);
+    if (ms === undefined) throw new GrpcError(grpcCodes.internal, `grpc: malformed grpc-timeout "${text}"`);
+    const delayMs = Math.ceil(ms) + (this.#mayWrite ? writeDeadlineGraceMs : 0);
+    if (delayMs > 2 ** 31 - 1) return;
+    this.#deadline = setTimeout(
+      () => this.fail(new GrpcError(grpcCodes.deadlineExceeded, "context deadline exceeded")),
+      delayMs,
+    );
+  }
+
+  begin(): void {
+    if (this.stream.headersSent || this.stream.destroyed) return;
+    answered(this.stream.session);
+    this.stream.respond({ ":status": 200, "content-type": "application/grpc" }, { waitForTrailers: true });
+    this.stream.once("wantTrailers", () => this.stream.sendTrailers(this.#trailers ?? { "grpc-status": "0" }));
+  }
+
+  outgoing<T>(encode: Encode): Outgoing<T> {
+    return {
+      send: (message) => {
+        if (this.ended || this.stream.destroyed) return false;
+        this.begin();
+        answered(this.stream.session);
+        this.stream.write(encodeFrame(...piecesOf(encode(message as never))));
+        return this.stream.writableLength < sendBufferBytesMax;
+      },
+      onDrain: (handler) => this.stream.on("drain", handler),
+    };
+  }
+
+  /** A long message leaves piece by piece, as fast as the client takes it: the event loop stays free. */
+  async sendLast(pieces: readonly Uint8Array[]): Promise<void> {
+    if (this.ended || this.stream.destroyed) return;
+    this.begin();
+    const length = messageBytes(pieces);
+    if (length > wholeBytesMax) {
+      this.stream.write(frameHeader(length));
+      for (const piece of pieces) if (!(await this.#written(piece))) return;
+    }
+    this.#end(grpcCodes.ok);
+    if (length > wholeBytesMax) this.stream.end();
+    else this.stream.end(encodeFrame(...pieces));
+  }
+
+  /** @returns false: the call has ended meanwhile */
+  async #written(piece: Uint8Array): Promise<boolean> {
+    if (!this.ended && !this.stream.write(piece)) {
+      await once(this.stream, "drain", { signal: this.signal }).catch(() => undefined); // the client is gone
+    }
+    return !this.ended;
+  }
+
+  finish(): void {
+    if (this.ended || this.stream.destroyed) return;
+    this.begin();
+    this.#end(grpcCodes.ok);
+    this.stream.end();
+  }
+
+  fail(error: unknown): void {
+    if (this.ended || this.stream.destroyed) return;
+    const failure = this.#mayWrite ? writeFailure(grpcErrorOf(error)) : grpcErrorOf(error);
+    const trailers = { "grpc-status": String(failure.code), "grpc-message": encodeGrpcMessage(failure.message) };
+    this.#end(failure.code);
+    if (this.stream.headersSent) {
+      this.#trailers = trailers;
+      this.stream.end();
+    } else {
+      this.stream.respond({ ":status": 200, "content-type": "application/grpc", ...trailers }, { endStream: true });
+    }
+    this.#discardRequest();
+  }
+
+  /** A reset would overtake the status in the send queue, and the client would see the reset alone. */
+  #discardRequest(): void {
+    this.stream.removeAllListeners("data").resume();
+    if (this.stream.readableEnded) return;
+    this.#linger = setTimeout(() => this.stream.close(constants.NGHTTP2_NO_ERROR), lingerMs);
+  }
+
+  #end(code: number): void {
+    if (this.ended) return;
+    this.ended = true;
+    clearTimeout(this.#deadline);
+    this.#onFinished(code);
+  }
+}
+
+const timeoutUnitsMs: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1_000, m: 1, u: 1e-3, n: 1e-6 };
+
+/** @returns undefined when malformed */
+export function grpcTimeoutMs(text: string): number | undefined {
+  const match = /^(\d{1,8})([HMSmun])$/.exec(text);
+  const unit = timeoutUnitsMs[match?.[2] ?? ""];
+  return match === null || unit === undefined ? undefined : Number(match[1]) * unit;
+}
