@@ -1,5 +1,6 @@
 import { isMainThread } from "node:worker_threads";
 import { pino, type DestinationStream } from "pino";
+import { withErrorsDescribed } from "./error-fields.ts";
 
 /**
  * One structured line (JSON) per event. The first argument holds fields, the second a short constant text, so that
@@ -50,15 +51,24 @@ export interface LoggerOptions {
 
 export function createLogger(options: LoggerOptions): Logger {
   const levels = parseLogLevels(options.levels ?? "info");
-  return pino(
+  const logger = pino(
     {
       base: { component: options.component },
       level: levels.components.get(options.component) ?? levels.level,
       timestamp: pino.stdTimeFunctions.isoTime,
-      formatters: { level: (label) => ({ level: label }) },
+      formatters: { level: (label) => ({ level: label }), log: withErrorsDescribed },
+      // pino would describe the key `err` a second time.
+      serializers: { err: (value: unknown) => value },
     },
     options.destination ?? pino.destination({ fd: logFd(), sync: true }),
   );
+  // pino does not format the fields of a child. Children inherit this method.
+  const { child } = logger as { child: (this: Logger, fields: object) => Logger };
+  return Object.assign(logger as Logger, {
+    child(this: Logger, fields: object): Logger {
+      return child.call(this, withErrorsDescribed(fields));
+    },
+  });
 }
 
 /** A component that runs as a thread of the supervisor is given its own log file. */
