@@ -43,9 +43,7 @@ async function run(): Promise<() => Promise<void>> {
       if (options.etcd === undefined || waiting !== undefined) return;
       const { listen } = options.etcd;
       waiting = startWaitingPort({ ...listen, tls, logger, reason: `${reason}; waiting to start` });
-      waiting.catch((error: unknown) =>
-        logger.warn({ error: String(error) }, "failed to open the etcd port while waiting to start"),
-      );
+      waiting.catch((error: unknown) => logger.warn({ error }, "failed to open the etcd port while waiting to start"));
     },
     onFatal: (error) => report({ kind: "fatal", message: `fatal store error: ${error.message}` }),
   });

@@ -3,12 +3,14 @@
 import { once } from "node:events";
 import { connect, createServer, type AddressInfo, type Socket } from "node:net";
 import { systemClock, type Clock, type Rng } from "@triarch/base";
+import { limitConnections } from "@triarch/listener";
 import { isHealthy, type Master } from "./balancer.ts";
 import { HealthMonitor, type ProbeResult } from "./health-monitor.ts";
 
-/** Further connections are closed immediately. */
+/** Shared among source addresses, see `limitConnections`. */
 const connectionsMax = 4_096;
 const dialTimeoutMs = 5_000;
+const clientTimeoutMsDefault = 30_000;
 /** A handshake that takes this long triggers a probe of its master. */
 const slowHandshakeMs = 75;
 /** The first byte of a TLS ClientHello, and how much of one is kept for replay. */
@@ -28,6 +30,8 @@ export interface RelayOptions {
    */
   readonly probe: (url: string) => Promise<ProbeResult>;
   readonly probeIntervalMs?: number;
+  /** How long a client has to get its first byte from a master, and to close after the master has. Default: 30 s. */
+  readonly clientTimeoutMs?: number;
   readonly rng: Rng;
   readonly clock?: Clock;
   /** A master became healthy or unhealthy. */
@@ -53,9 +57,9 @@ export async function startRelay(options: RelayOptions): Promise<ReloadableRelay
   const server = createServer({ ...socketOptions, pauseOnConnect: true }, (client) => {
     clients.add(client);
     client.once("close", () => clients.delete(client));
-    new RelayedConnection(client, monitor).dial();
+    new RelayedConnection(client, monitor, options.clientTimeoutMs ?? clientTimeoutMsDefault).dial();
   });
-  server.maxConnections = connectionsMax;
+  limitConnections(server, connectionsMax);
   await once(server.listen(options.port, options.host), "listening");
   monitor.start();
   return {
@@ -76,13 +80,19 @@ class RelayedConnection {
   readonly #client: Socket;
   readonly #monitor: HealthMonitor;
   readonly #tried = new Set<Master>();
+  readonly #timeoutMs: number;
+  /** Runs until the master's first byte and after its last. In between, the master's own timeouts apply. */
+  #deadline: NodeJS.Timeout | undefined;
   #backend: Socket | undefined;
   /** What the client has sent; undefined once it is no longer safe to send that to another master. */
   #hello: Buffer | undefined = Buffer.alloc(0);
 
-  constructor(client: Socket, monitor: HealthMonitor) {
+  constructor(client: Socket, monitor: HealthMonitor, timeoutMs: number) {
     this.#client = client;
     this.#monitor = monitor;
+    this.#timeoutMs = timeoutMs;
+    this.#startDeadline();
+    client.once("close", () => clearTimeout(this.#deadline));
     client.on("error", () => client.destroy()).once("close", () => this.#backend?.destroy());
     client.on("data", (chunk: Buffer) => {
       if (this.#hello === undefined) return;
@@ -113,7 +123,11 @@ class RelayedConnection {
         this.#hello = undefined;
         monitor.heardFrom(master);
       });
-      backend.once("end", () => (this.#hello = undefined));
+      backend.once("data", () => clearTimeout(this.#deadline));
+      backend.once("end", () => {
+        this.#hello = undefined;
+        this.#startDeadline();
+      });
       client.pipe(backend).pipe(client);
     });
     backend.on("error", () => {
@@ -126,6 +140,11 @@ class RelayedConnection {
       clearTimeout(slow);
       untrack();
     });
+  }
+
+  #startDeadline(): void {
+    clearTimeout(this.#deadline);
+    this.#deadline = setTimeout(() => this.#client.destroy(), this.#timeoutMs).unref();
   }
 }
 

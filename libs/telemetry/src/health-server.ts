@@ -1,6 +1,12 @@
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
+import { limitConnections } from "@triarch/listener";
 import type { Registry } from "prom-client";
+
+const connectionsMax = 256;
+const requestTimeoutMsDefault = 10_000;
+/** A late request is noticed within this part of its timeout. */
+const timeoutCheckShare = 1 / 10;
 
 /** A named condition; returns undefined when it holds, or why it does not. */
 export interface HealthCheck {
@@ -15,6 +21,8 @@ export interface HealthServerOptions {
   readonly registry: Registry;
   readonly livez?: readonly HealthCheck[];
   readonly readyz?: readonly HealthCheck[];
+  /** How long a client has to send a whole request. Default: 10 s. */
+  readonly requestTimeoutMs?: number;
 }
 
 /** Serves `/metrics`, `/livez`, `/readyz` and `/healthz` over plain HTTP, meant for loopback. */
@@ -38,7 +46,13 @@ export function healthReport(name: string, checks: readonly HealthCheck[]): { st
 
 /** @throws Error with `code` EADDRINUSE, naming host and port, when the port is taken */
 export async function startHealthServer(options: HealthServerOptions): Promise<HealthServer> {
-  const server: Server = createServer((request, response) => {
+  const timeoutMs = options.requestTimeoutMs ?? requestTimeoutMsDefault;
+  const timeouts = {
+    headersTimeout: timeoutMs,
+    requestTimeout: timeoutMs,
+    connectionsCheckingInterval: Math.ceil(timeoutMs * timeoutCheckShare),
+  };
+  const server: Server = createServer(timeouts, (request, response) => {
     const path = (request.url ?? "/").split("?")[0];
     if (request.method !== "GET") {
       response.writeHead(405).end("only GET is served here\n");
@@ -55,7 +69,7 @@ export async function startHealthServer(options: HealthServerOptions): Promise<H
       response.writeHead(404).end("not found: /metrics, /livez, /readyz and /healthz are served here\n");
     }
   });
-  server.requestTimeout = 5_000;
+  limitConnections(server, connectionsMax);
   await new Promise<void>((resolve, reject) => {
     server.once("error", reject);
     server.listen(options.port, options.host, resolve);

@@ -1,3 +1,4 @@
+import { connect } from "node:net";
 import t from "tap";
 import { Counter, createLogger, createRegistry, parseLogLevels, startHealthServer } from "@triarch/telemetry";
 
@@ -45,4 +46,42 @@ t.test("health endpoints answer, name what failed, and show metrics", async (t) 
 t.test("a registry without a component: figures stand without labels, as etcdctl reads them", async (t) => {
   t.match(await createRegistry().metrics(), /\nprocess_resident_memory_bytes \d+\n/);
   t.match(await createRegistry("c").metrics(), /\nprocess_resident_memory_bytes\{component="c"\} \d+\n/);
+});
+
+t.test("an error is logged with message, stack and cause, under any key", async (t) => {
+  const lines: string[] = [];
+  const logger = createLogger({ component: "c", destination: { write: (line: string) => void lines.push(line) } });
+  const cause = Object.assign(new RangeError("inner"), { code: "E_INNER", request: { authorization: "secret" } });
+  const error = new Error("outer", { cause });
+  const fields = { error, err: error, nested: { all: [new AggregateError([cause], "several")] } };
+  logger.child({ first: error }).child({ second: error }).error(fields, "failed");
+  const described = {
+    type: "Error",
+    message: "outer",
+    stack: /telemetry\.test\.ts/,
+    cause: { type: "RangeError", message: "inner", code: "E_INNER" },
+  };
+  t.match(JSON.parse(lines[0] ?? ""), {
+    first: described,
+    second: described,
+    error: described,
+    err: described,
+    nested: { all: [{ errors: [described.cause] }] },
+  });
+  t.notMatch(lines[0], /secret/);
+  t.equal(fields.error, error, "the caller's fields are unchanged");
+  cause.cause = error;
+  logger.error({ error }, "a cycle of causes ends");
+  t.equal(lines.length, 2);
+});
+
+t.test("the health port cuts silent and slow clients", async (t) => {
+  const options = { host: "127.0.0.1", port: 0, registry: createRegistry(), requestTimeoutMs: 100 };
+  const server = await startHealthServer(options);
+  t.teardown(() => server.close());
+  for (const sent of ["", "GET /livez HTTP/1.1\r\n"]) {
+    const socket = connect(server.port, "127.0.0.1");
+    socket.write(sent);
+    t.match(Buffer.concat((await socket.toArray()) as Buffer[]).toString(), /^HTTP\/1.1 408 /);
+  }
 });

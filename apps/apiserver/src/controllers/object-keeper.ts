@@ -107,7 +107,7 @@ class Keeper implements ObjectKeeper {
       return await keep(object.object());
     } catch (error) {
       if (this.#closed) return undefined;
-      logger.warn({ resource: resource.resource, name, error: String(error) }, "failed to update an object's status");
+      logger.warn({ resource: resource.resource, name, error }, "failed to update an object's status");
       return retryMs;
     }
   }

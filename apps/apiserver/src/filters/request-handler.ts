@@ -17,7 +17,7 @@ import { StorageError } from "@triarch/api-storage";
 import type { Answer, ApiRequest } from "../request/answer.ts";
 import { failureAnswer } from "../codec/encode.ts";
 import { expectedStatus, statusOfStorageError, withoutUnsafeRetry } from "../request/failures.ts";
-import type { Handle, Handled, RawRequest } from "../request/raw-request.ts";
+import type { Handle, Handled, Identify, RawRequest } from "../request/raw-request.ts";
 import { indentAnswer, isForPeople } from "../codec/indent-json.ts";
 import type { RequestMetrics } from "./request-metrics.ts";
 import { attributesOf, parseRequestInfo, type RequestInfo } from "../request/request-info.ts";
@@ -105,6 +105,13 @@ export function requestHandler(options: RequestHandlerOptions): Handle {
     );
     const isRead = isForPeople(searchParams, raw.headers["user-agent"]) && !pathname.startsWith("/openapi/");
     return { answer: isRead ? indentAnswer(answer) : answer, warnings: [...new Set(warnings)] } satisfies Handled;
+  };
+}
+
+export function identifyUser({ identity }: Pick<Api, "identity">): Identify {
+  return async ({ certificate, headers }) => {
+    const result = await identity.authenticator.authenticate({ certificate, authorization: headers.authorization });
+    return result.kind === "refused" || result.user.name === "system:anonymous" ? undefined : result.user.name;
   };
 }
 

@@ -75,7 +75,7 @@ class Follower implements ConfigurationFollower {
         await this.#look();
       } catch (error) {
         if (this.#isClosed) return;
-        this.#options.logger.warn({ error: String(error) }, "failed to watch flow schemas and priority levels");
+        this.#options.logger.warn({ error }, "failed to watch flow schemas and priority levels");
         this.#pauseUpkeep();
       }
     }

@@ -29,3 +29,6 @@ export interface Handled {
 }
 
 export type Handle = (request: RawRequest) => Promise<Handled>;
+
+/** The name of the user whom the credentials authenticate; undefined for anonymous and rejected ones. */
+export type Identify = (request: Pick<RawRequest, "certificate" | "headers">) => Promise<string | undefined>;

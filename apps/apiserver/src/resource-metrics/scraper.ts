@@ -49,7 +49,7 @@ export class Scraper {
     const entry = this.#cache.get(name) ?? {
       atMs,
       sample: this.#scrape(node).catch((error: unknown) => {
-        this.#options.logger.warn({ node: name, error: String(error) }, "failed to scrape kubelet");
+        this.#options.logger.warn({ node: name, error }, "failed to scrape kubelet");
         return undefined;
       }),
     };

@@ -34,7 +34,8 @@ import { pathHandler } from "../handlers/paths.ts";
 import type { ServerTls } from "../transport/app.ts";
 import { type HttpServer, startHttpServer } from "../transport/http-server.ts";
 import type { ListenAddress } from "../transport/listeners.ts";
-import { requestHandler } from "../filters/request-handler.ts";
+import type { TransportLimits } from "../transport/limits.ts";
+import { identifyUser, requestHandler } from "../filters/request-handler.ts";
 import { requestMetrics } from "../filters/request-metrics.ts";
 import { createIdentity, type Identity, type ServiceAccountKeys } from "../identity/identity.ts";
 import { kubeletAccess, type KubeletCredentials } from "../kubelet/kubelet-access.ts";
@@ -75,6 +76,8 @@ export interface ServeApiOptions extends SecurityOptions {
   readonly serviceCidr: string;
   /** Seats of all priority levels. Default: 600. */
   readonly seatsTotal?: number | undefined;
+  /** Overrides timeouts and budgets of the API port. */
+  readonly transportLimits?: Partial<TransportLimits> | undefined;
   readonly defaultTolerationSeconds?: number | undefined;
   /** Undefined: no audit log. */
   readonly audit?: AuditOptions | undefined;
@@ -187,6 +190,8 @@ class RunningApiServer implements ApiServer {
       addresses: listen,
       tls,
       logger,
+      limits: this.#options.transportLimits,
+      identify: identifyUser(api),
       handle: requestHandler({
         api,
         paths: pathHandler({
@@ -332,7 +337,7 @@ class RunningApiServer implements ApiServer {
 
   async #handOver(): Promise<void> {
     await this.#options.store.handOverLeadership().catch((error: unknown) => {
-      this.#options.logger.warn({ error: String(error) }, "leadership transfer failed");
+      this.#options.logger.warn({ error }, "leadership transfer failed");
     });
   }
 }

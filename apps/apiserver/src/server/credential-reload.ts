@@ -81,7 +81,7 @@ export class CredentialReloader {
       watchFiles(files, {
         onChange: (contents) => apply(contents.map((content) => decodeText(content))),
         onError: (error) =>
-          this.#logger.error({ files, error: String(error) }, "cannot reload credentials; keeping the previous ones"),
+          this.#logger.error({ files, error }, "cannot reload credentials; keeping the previous ones"),
       }),
     );
   }

@@ -1,11 +1,15 @@
 // How fastify is set up: one instance for TLS with ALPN or for plain HTTP, bodies as bytes, limits, and what is answered
 // before a handler runs.
 import { randomUUID } from "node:crypto";
-import type { IncomingHttpHeaders } from "node:http";
+import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
 import websocket from "@fastify/websocket";
-import { failure, type FailureStatus, requestEntityTooLarge } from "@triarch/api";
+import { failure, type FailureStatus, StatusError } from "@triarch/api";
 import { followSecureContext } from "@triarch/pki";
 import { fastify, type FastifyInstance } from "fastify";
+import { closeIfUnfinished, http2StreamOf } from "./deadlines.ts";
+import { bodyBytesMax, type TransportLimits } from "./limits.ts";
+import { readBody, type ReadBodyOptions } from "./read-body.ts";
+import { UploadBudget } from "./upload-budget.ts";
 
 export interface ServerTls {
   readonly certificatePem: string;
@@ -14,12 +18,6 @@ export interface ServerTls {
   readonly clientCaPem: string | undefined;
 }
 
-/** Largest body read; past it 413. A single object has a lower limit, see the registry. */
-export const bodyBytesMax = 3 * 1024 * 1024;
-/** A request whose head or body takes longer than this to arrive is cut (408). */
-const requestReadTimeoutMs = 60_000;
-/** An idle connection is kept this long: longer than clients keep theirs, so that it is they who close. */
-const keepAliveTimeoutMs = 90_000;
 /** Requests of one HTTP/2 session at once; more wait in the client. */
 const concurrentStreamsMax = 250;
 /**
@@ -29,20 +27,31 @@ const concurrentStreamsMax = 250;
 const sessionMemoryMegabytesMax = 128;
 const webSocketProtocols: ReadonlySet<string> = new Set(["base64.binary.k8s.io", "binary.k8s.io"]);
 
-export async function createApp(tls: ServerTls | undefined): Promise<FastifyInstance> {
-  const app = newApp(tls);
-  Object.assign(app.server, { requestTimeout: requestReadTimeoutMs, keepAliveTimeout: keepAliveTimeoutMs });
-  prepareHttp2Bodies(app);
+export async function createApp(
+  tls: ServerTls | undefined,
+  limits: TransportLimits,
+  identify: ReadBodyOptions["identify"],
+): Promise<FastifyInstance> {
+  const app = newApp(tls, limits);
+  const budget = new UploadBudget({
+    bytesMax: limits.uploadBytesMax,
+    anonymousBytesMax: limits.anonymousUploadBytesMax,
+  });
+  const reading = { budget, identify, timeoutMs: limits.requestReadTimeoutMs };
+  app.addHook("onRequest", (request, reply, done) => {
+    announceHttp2Body(request.raw);
+    closeIfUnfinished(request.raw, reply.raw, limits.lingerMs);
+    done();
+  });
   app.removeAllContentTypeParsers();
-  app.addContentTypeParser("*", { parseAs: "buffer" }, (_request, body, done) => done(null, body));
+  app.addContentTypeParser("*", (request, _payload, done) => readBody(request.raw, reading, done));
   await app.register(websocket, { options: { maxPayload: bodyBytesMax, handleProtocols: chooseProtocol } });
   return app;
 }
 
-function newApp(tls: ServerTls | undefined): FastifyInstance {
+function newApp(tls: ServerTls | undefined, limits: TransportLimits): FastifyInstance {
   const common = {
     logger: false,
-    bodyLimit: bodyBytesMax,
     genReqId: ({ headers }: { readonly headers: IncomingHttpHeaders }) =>
       givenAuditId(headers["audit-id"]) ?? randomUUID(),
     exposeHeadRoutes: false,
@@ -52,8 +61,11 @@ function newApp(tls: ServerTls | undefined): FastifyInstance {
   const secure = fastify({
     ...common,
     http2: true,
+    // This timeout would also close a session whose watches are quiet. See `closeWhenIdle`.
+    http2SessionTimeout: 0,
     https: {
       allowHTTP1: true,
+      handshakeTimeout: limits.handshakeTimeoutMs,
       key: tls.keyPem,
       cert: tls.certificatePem,
       minVersion: "TLSv1.2",
@@ -79,7 +91,7 @@ function givenAuditId(header: string | readonly string[] | undefined): string | 
 
 /** What went wrong while a request was read. */
 export function transportStatus(error: Error & { readonly statusCode?: number }): FailureStatus {
-  if (error.statusCode === 413) return requestEntityTooLarge(`limit is ${bodyBytesMax}`);
+  if (error instanceof StatusError) return error.status;
   const code = error.statusCode ?? 500;
   return code < 500 ? failure(code, "BadRequest", error.message) : failure(500, "InternalError", error.message);
 }
@@ -105,29 +117,11 @@ function warningHeader(text: string): string {
   return `299 - "${safe}"`;
 }
 
-/**
- * Node's own time-out for reading a request covers HTTP/1.1 only. And HTTP/2 needs no header for a body to follow, while
- * fastify reads one without Content-Type only when HTTP/1.1's headers say that it comes: so they are made to say it.
- */
-function prepareHttp2Bodies(app: FastifyInstance): void {
-  const timers = new WeakMap<object, NodeJS.Timeout>();
-  app.addHook("onRequest", (request, reply, done) => {
-    const { raw } = request;
-    if (raw.httpVersionMajor === 2) {
-      const timer = setTimeout(() => raw.destroy(), requestReadTimeoutMs);
-      timers.set(request, timer);
-      reply.raw.once("close", () => clearTimeout(timer));
-      const { stream } = raw as unknown as { readonly stream?: { readonly endAfterHeaders?: boolean } };
-      if (stream?.endAfterHeaders === false && raw.headers["content-length"] === undefined) {
-        raw.headers["transfer-encoding"] = "chunked";
-      }
-    }
-    done();
-  });
-  app.addHook("preValidation", (request, _reply, done) => {
-    if (request.raw.httpVersionMajor === 2) clearTimeout(timers.get(request));
-    done();
-  });
+/** HTTP/2 needs no header for a body to follow, but without Content-Type fastify reads one only if a header announces it. */
+function announceHttp2Body(request: IncomingMessage): void {
+  if (http2StreamOf(request)?.endAfterHeaders === false && request.headers["content-length"] === undefined) {
+    request.headers["transfer-encoding"] = "chunked";
+  }
 }
 
 function chooseProtocol(protocols: Set<string>): string | false {

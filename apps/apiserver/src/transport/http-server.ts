@@ -16,6 +16,8 @@ import { Activity } from "./activity.ts";
 import { createApp, type ServerTls, transportStatus, warningHeaders } from "./app.ts";
 import { ClientSignal, isOver } from "./client-signal.ts";
 import { Cohorts } from "./cohorts.ts";
+import { closeAfterEnd, closeWhenIdle, enforceHttp1Deadlines } from "./deadlines.ts";
+import { defaultTransportLimits, type TransportLimits } from "./limits.ts";
 import { listen, type ListenAddress, type Listeners } from "./listeners.ts";
 import { acceptsGzip, compressedBytesMin, compressedHeaders } from "./compression.ts";
 import { certificateOf } from "./peer.ts";
@@ -25,12 +27,15 @@ import { sendCompressed, sendParts, withFirst } from "./send-parts.ts";
 import { responseSink, webSocketSink } from "./stream-sinks.ts";
 import { Tunnels } from "./tunnels.ts";
 import { isProxyPath, takeUpgrades } from "./upgrades.ts";
-import type { Handle, RawRequest } from "../request/raw-request.ts";
+import type { Handle, Identify, RawRequest } from "../request/raw-request.ts";
 
 export interface HttpServerOptions {
   readonly addresses: readonly ListenAddress[];
   readonly tls: ServerTls | undefined;
   readonly handle: Handle;
+  /** Decides whose share of memory a large body takes. Default: every client is anonymous. */
+  readonly identify?: Identify;
+  readonly limits?: Partial<TransportLimits> | undefined;
   readonly logger: Logger;
 }
 
@@ -57,7 +62,11 @@ const goAwayMs = 250;
 export const streamsMax = 20_000;
 
 export async function startHttpServer(options: HttpServerOptions): Promise<HttpServer> {
-  const front = new HttpFront(options, await createApp(options.tls));
+  const limits = { ...defaultTransportLimits(), ...options.limits };
+  const app = await createApp(options.tls, limits, async (request) =>
+    options.identify?.({ certificate: certificateOf(request), headers: request.headers }),
+  );
+  const front = new HttpFront(options, app, limits);
   await front.start();
   return front;
 }
@@ -65,6 +74,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
 class HttpFront implements HttpServer {
   readonly #options: HttpServerOptions;
   readonly #app: FastifyInstance;
+  readonly #limits: TransportLimits;
   readonly #sessions = new Set<ServerHttp2Session>();
   readonly #cut = new AbortController();
   readonly #upgrades = new WeakMap<FastifyRequest, { readonly answer: StreamAnswer; readonly signal: ClientSignal }>();
@@ -73,7 +83,8 @@ class HttpFront implements HttpServer {
   #listeners: Listeners | undefined;
   #draining = false;
 
-  constructor(options: HttpServerOptions, app: FastifyInstance) {
+  constructor(options: HttpServerOptions, app: FastifyInstance, limits: TransportLimits) {
+    this.#limits = limits;
     this.#options = options;
     this.#app = app;
   }
@@ -87,6 +98,7 @@ class HttpFront implements HttpServer {
     const server = app.server as unknown as Http2SecureServer;
     server.on("session", (session: ServerHttp2Session) => {
       this.#sessions.add(session);
+      closeWhenIdle(session, this.#limits);
       session.once("close", () => {
         this.#sessions.delete(session);
         this.#activity.changed();
@@ -119,7 +131,10 @@ class HttpFront implements HttpServer {
     await app.ready();
     const tunnels = new Tunnels({ ...this.#options, cut: this.#cut.signal });
     takeUpgrades(app.server, (request, socket, head) => tunnels.take(request, { socket, head }));
-    this.#listeners = await listen(this.#options.addresses, (socket: Socket) => server.emit("connection", socket));
+    app.server.on("upgrade", (_request, socket: Socket) => closeAfterEnd(socket, this.#limits.lingerMs));
+    enforceHttp1Deadlines(server, this.#limits);
+    const accept = (socket: Socket): void => void server.emit("connection", socket);
+    this.#listeners = await listen(this.#options.addresses, accept, this.#limits.connectionsMax);
   }
 
   async connectionsEnded(withinMs: number): Promise<void> {
@@ -143,6 +158,7 @@ class HttpFront implements HttpServer {
     this.#cut.abort();
     await this.#activity.until(() => this.#sessions.size === 0, Math.min(withinMs, goAwayMs));
     this.#listeners?.destroyConnections();
+    this.#app.server.close();
     await this.#app.close();
   }
 
@@ -169,7 +185,7 @@ class HttpFront implements HttpServer {
 
   /** Ends a request whose response is invalid HTTP, such as one with a bad status code or header. */
   #giveUp(reply: FastifyReply, error: unknown): void {
-    this.#options.logger.error({ id: reply.request.id, error: String(error) }, "failed to send a response");
+    this.#options.logger.error({ id: reply.request.id, error }, "failed to send a response");
     const response = reply.raw;
     if (response.headersSent) return void response.destroy();
     for (const name of response.getHeaderNames()) response.removeHeader(name);
@@ -215,7 +231,7 @@ class HttpFront implements HttpServer {
     const sent = isCompressed ? sendCompressed(response, all) : sendParts(response, all);
     sent.catch((error: unknown) => {
       if (this.#cut.signal.aborted) return;
-      this.#options.logger.error({ error: String(error) }, "list response was interrupted");
+      this.#options.logger.error({ error }, "list response was interrupted");
     });
   }
 
@@ -267,7 +283,7 @@ class HttpFront implements HttpServer {
     try {
       answer.run(sink);
     } catch (error) {
-      this.#options.logger.error({ error: String(error) }, "a stream could not start");
+      this.#options.logger.error({ error }, "a stream could not start");
       sink.abort();
     }
   }

@@ -1,5 +1,6 @@
 // Several addresses, one server: each address has its own listening sockets, which hand their connections to the server.
 import { createServer, type AddressInfo, type Server, type Socket } from "node:net";
+import { ConnectionBudget } from "@triarch/listener";
 
 export interface ListenAddress {
   readonly host: string;
@@ -29,10 +30,13 @@ const socketsPerAddress = 16;
 export async function listen(
   addresses: readonly ListenAddress[],
   onConnection: (socket: Socket) => void,
+  connectionsMax = Infinity,
 ): Promise<Listeners> {
+  const budget = new ConnectionBudget(connectionsMax);
   const sockets = new Set<Socket>();
   const waiting = new Set<() => void>();
   const accept = (socket: Socket): void => {
+    if (!budget.admit(socket)) return;
     sockets.add(socket);
     socket.once("close", () => {
       sockets.delete(socket);

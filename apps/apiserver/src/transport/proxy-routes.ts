@@ -1,6 +1,7 @@
 // The paths of proxies have routes of their own, because their bodies are not read here: they are passed on as they come,
 // however long they are.
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
+import { http2StreamOf } from "./deadlines.ts";
 
 const places = [
   "/api/v1/nodes/:name/proxy",
@@ -15,6 +16,11 @@ export async function addProxyRoutes(
   await app.register(async (own) => {
     own.removeAllContentTypeParsers();
     own.addContentTypeParser("*", (_request, _payload, done) => done(null, undefined));
+    own.addHook("onRequest", ({ raw }, _reply, done) => {
+      // Node would end the body of a reset HTTP/2 stream normally, and the backend would take the part for the whole.
+      http2StreamOf(raw)?.once("aborted", () => raw.destroy());
+      done();
+    });
     for (const place of places) {
       for (const url of [place, `${place}/*`]) {
         own.route({ method: ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"], url, handler: serve });

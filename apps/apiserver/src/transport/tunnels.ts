@@ -37,7 +37,7 @@ export class Tunnels {
     this.#open += 1;
     socket.once("close", () => (this.#open -= 1));
     this.#answer(request, client).catch((error: unknown) => {
-      this.#options.logger.error({ url: request.url, error: String(error) }, "a tunnel could not be opened");
+      this.#options.logger.error({ url: request.url, error }, "a tunnel could not be opened");
       if (!socket.destroyed) writeDocument(socket, statusAnswer(internalError("the tunnel could not be opened")));
     });
   }
