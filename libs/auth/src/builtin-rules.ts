@@ -85,6 +85,7 @@ const controllerManager: readonly PolicyRule[] = [
 
 const kubeProxy: readonly PolicyRule[] = [
   ...everyComponent,
+  // Of pods, the API server serves this user only the fields that NetworkPolicy needs.
   { verbs: read, apiGroups: [""], resources: ["services", "endpoints", "nodes", "pods", "namespaces"] },
   { verbs: read, apiGroups: ["networking.k8s.io"], resources: ["servicecidrs", "networkpolicies"] },
 ];

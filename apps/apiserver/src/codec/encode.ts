@@ -24,6 +24,8 @@ import { yamlText } from "./yaml-text.ts";
 export interface ViewOptions {
   readonly nowMs: number;
   readonly includeObject: string;
+  /** Reduces each stored object to what the caller may read. */
+  readonly project?: ((object: JsonObject) => JsonObject) | undefined;
 }
 
 /** One stored object in the form the client wants. */
@@ -33,6 +35,9 @@ export function storedAnswer(
   form: Form,
   options: ViewOptions & { readonly statusCode?: number },
 ): DocumentAnswer {
+  if (options.project !== undefined) {
+    return objectAnswer(resource, options.project(servedObject(resource, object.object())), form, options);
+  }
   if (form.encoding === "json" && form.view.kind === "plain" && !isConverted(resource)) {
     return answer(object.json(), "json", options.statusCode);
   }
@@ -71,9 +76,12 @@ const wholeItemsMax = 50;
 export function listAnswer(resource: ResourceInfo, list: ListResult, form: Form, options: ViewOptions): DocumentAnswer {
   // What can't be read makes the answer a failure, as long as nothing of it has left.
   for (const item of list.items) item.itemTail();
-  const shape = listShape(resource, decodedItems(resource, list), form, { ...options, listMeta: listMetaOf(list) });
-  const isCopied = form.view.kind === "plain" && form.encoding === "json" && !isConverted(resource);
-  const messageOf = messageOfStored(resource, form);
+  const { project } = options;
+  const isWhole = project === undefined;
+  const objects = isWhole ? decodedItems(resource, list) : mapped(decodedItems(resource, list), project);
+  const shape = listShape(resource, objects, form, { ...options, listMeta: listMetaOf(list) });
+  const isCopied = isWhole && form.view.kind === "plain" && form.encoding === "json" && !isConverted(resource);
+  const messageOf = isWhole ? messageOfStored(resource, form) : undefined;
   const parts = (): Iterable<Uint8Array> => {
     if (isCopied) return jsonListParts(shape, copiedItems(list));
     return messageOf === undefined

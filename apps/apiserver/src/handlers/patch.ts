@@ -18,6 +18,7 @@ import { fieldManagerOf, readWriteOptions, type WriteOptions } from "../codec/wr
 import { updateObject } from "../registry/update.ts";
 import { checkMayCreate, kindOf, type ResourceCall, viewOptions, writeRequest } from "./api.ts";
 import { readPatch } from "./patched-document.ts";
+import { rejectForeignPod } from "./pod-projection.ts";
 import type { WriteTarget } from "./write.ts";
 
 const applyType = "application/apply-patch+yaml";
@@ -36,6 +37,7 @@ export async function handlePatch(call: ResourceCall, target: WriteTarget): Prom
     uidIsPrecondition: false,
     produce: (current) => {
       if (current === undefined) throw new StatusError(notFound(resource, info.name));
+      rejectForeignPod(call, current);
       return patch(current);
     },
   });
@@ -46,6 +48,7 @@ async function handleApply(call: ResourceCall, target: WriteTarget): Promise<Ans
   const { api, request, info, resource } = call;
   const form = negotiate(request.headers.accept, resource);
   const options = readWriteOptions(request.query, "PatchOptions", true);
+  const apply = readApply(call, resource, options);
   const { object, created } = await updateObject(api.registry, {
     ...writeRequest(call, options.dryRun),
     fieldManager: undefined,
@@ -54,7 +57,10 @@ async function handleApply(call: ResourceCall, target: WriteTarget): Promise<Ans
     createIfAbsent: target === "main",
     mayCreate: () => checkMayCreate(call),
     uidIsPrecondition: false,
-    produce: readApply(call, resource, options),
+    produce: (current) => {
+      if (current !== undefined) rejectForeignPod(call, current);
+      return apply(current);
+    },
   });
   return objectAnswer(resource, object, form, { ...viewOptions(call), statusCode: created ? 201 : 200 });
 }

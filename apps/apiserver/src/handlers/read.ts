@@ -8,6 +8,7 @@ import { isTrue } from "../request/request-info.ts";
 import { storedResource } from "../resources/stored-version.ts";
 import { type ResourceCall, viewOptions } from "./api.ts";
 import { readListOptions } from "./list-options.ts";
+import { podProjection } from "./pod-projection.ts";
 import { selectItems } from "../resources/converted-selection.ts";
 
 export async function handleGet(call: ResourceCall): Promise<Answer> {
@@ -22,7 +23,7 @@ export async function handleGet(call: ResourceCall): Promise<Answer> {
     api.registry.store.get(storedResource(resource), key, { resourceVersion }),
   );
   const shown = await api.registry.conversions.prepare(resource, [object]);
-  return storedAnswer(shown, object, form, viewOptions(call));
+  return storedAnswer(shown, object, form, { ...viewOptions(call), project: podProjection(call) });
 }
 
 export async function handleList(call: ResourceCall): Promise<Answer> {
@@ -33,5 +34,6 @@ export async function handleList(call: ResourceCall): Promise<Answer> {
     api.registry.store.list(storedResource(resource), { namespace: info.namespace, ...options }),
   );
   const shown = await api.registry.conversions.prepare(resource, list.items);
-  return listAnswer(shown, selectItems(options.convertedSelector, shown, list), form, viewOptions(call));
+  const view = { ...viewOptions(call), project: podProjection(call) };
+  return listAnswer(shown, selectItems(options.convertedSelector, shown, list), form, view);
 }

@@ -22,6 +22,7 @@ import { isConverted, servedObject, storedResource } from "../resources/stored-v
 import type { FieldMatcher, StorageError, WatchEnd, WatchEvent, WatchSubscription } from "@triarch/api-storage";
 import { type ResourceCall, viewOptions } from "./api.ts";
 import { type ParsedListOptions, readListOptions } from "./list-options.ts";
+import { podProjection } from "./pod-projection.ts";
 import { objectsOfEvent, selectEvent } from "../resources/converted-selection.ts";
 
 const nameField = "metadata.name";
@@ -140,17 +141,20 @@ function eventWriter(
 ): (event: WatchEvent, shown: ResourceInfo) => Uint8Array | undefined {
   const { resource } = call;
   const { view, encoding } = form;
-  if (view.kind === "plain" && encoding === "json" && !isConverted(resource)) return (event) => event.line();
+  const project = podProjection(call);
+  const isWhole = project === undefined;
+  if (isWhole && view.kind === "plain" && encoding === "json" && !isConverted(resource)) return (event) => event.line();
   let first = true;
   return (event, shown) => {
-    const frame = selector === undefined ? sharedFrame(resource, form, event) : undefined;
+    const frame = isWhole && selector === undefined ? sharedFrame(resource, form, event) : undefined;
     if (frame !== undefined) return frame;
     const selected =
       event.kind === "bookmark"
         ? { type: "BOOKMARK", object: servedObject(shown, bookmarkOf(event)) }
         : selectEvent(selector, shown, event);
     if (selected === undefined) return undefined;
-    const { type, object } = selected;
+    const { type } = selected;
+    const object = isWhole || event.kind === "bookmark" ? selected.object : project(selected.object);
     const columns = first;
     first = false;
     return encodeEvent(form, type, viewed(call, form, object, columns));
