@@ -8,6 +8,7 @@
 import { existsSync } from "node:fs";
 import { mkdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { confinedPath } from "@triarch/base";
 import { BackupError } from "./errors.ts";
 import { syncPath, syncTree } from "./files.ts";
 
@@ -29,6 +30,7 @@ export function replacementPaths(root: string) {
 /** Commits to the replacement and carries it out. @returns the folder with the old content, if there was any */
 export async function commitReplacement(root: string, replacement: Replacement): Promise<string | undefined> {
   const { staged, journal } = replacementPaths(root);
+  requireConfined(root, replacement);
   await syncTree(staged);
   await writeFile(`${journal}.new`, JSON.stringify({ formatVersion: 1, ...replacement }), { flush: true });
   await move(root, { from: `${journal}.new`, to: journal }); // I1
@@ -46,6 +48,7 @@ export async function finishReplacement(root: string): Promise<boolean> {
   };
   if (formatVersion !== 1)
     throw new BackupError(`${journal} was written by a newer version of triarch; use that version`);
+  requireConfined(root, { keptIn, remove, install });
   const pending = install.filter((path) => existsSync(join(staged, path))); // I2
   for (const path of [...pending.toReversed(), ...remove]) {
     if (existsSync(join(root, path))) await move(root, { from: join(root, path), to: join(root, keptIn, path) }); // I3
@@ -54,6 +57,11 @@ export async function finishReplacement(root: string): Promise<boolean> {
   await rm(journal);
   await syncPath(work);
   return true;
+}
+
+/** @throws PathError, before anything is moved, if a path is not below the directory */
+function requireConfined(root: string, { keptIn, remove, install }: Replacement): void {
+  for (const path of [keptIn, ...remove, ...install]) confinedPath(root, path);
 }
 
 async function move(root: string, { from, to }: { readonly from: string; readonly to: string }): Promise<void> {

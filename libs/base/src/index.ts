@@ -16,6 +16,8 @@ export {
 } from "./bytes.ts";
 export { ManualClock, systemClock } from "./clock.ts";
 export type { Clock } from "./clock.ts";
+export { confinedNames, confinedPath, isFileName, PathError } from "./confined-path.ts";
+export type { PathErrorCode } from "./confined-path.ts";
 export { crc32c } from "./crc32c.ts";
 export { decodeText } from "./decode-text.ts";
 export { parseDurationMs, parseGoDurationNanos } from "./duration.ts";

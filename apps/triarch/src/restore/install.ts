@@ -1,6 +1,6 @@
 // Builds new stores beside the old ones, then switches to them in one crash-safe step.
-import { join } from "node:path";
 import { commitReplacement } from "@triarch/backup";
+import { confinedPath } from "@triarch/base";
 import {
   copyDatabase,
   memberDataDir,
@@ -27,7 +27,7 @@ export async function stageStores(
   { members, clusterToken, stores }: Target,
   options: Pick<RestoreOptions, "file" | "review" | "onProgress">,
 ): Promise<RestoreResult> {
-  const [dataDir = staged, ...others] = stores.map((store) => join(staged, store));
+  const [dataDir = staged, ...others] = stores.map((store) => confinedPath(staged, store, { allowRoot: true }));
   try {
     const result = await restoreIntoDataDir({
       ...options,
@@ -67,7 +67,7 @@ export async function installStores(
     const spec = { ...description.spec, settings: { ...description.spec.settings, ...changes.settings } };
     files.set(description.file, `${JSON.stringify(spec, undefined, 2)}\n`);
   }
-  for (const [path, content] of files) await writePrivateFile(join(staged, path), content);
+  for (const [path, content] of files) await writePrivateFile(confinedPath(staged, path), content);
   const install = [...stores.map((store) => memberDataDir(store).root), ...files.keys()];
   const remove = [...(await storeFolders(root)), ...(changes.remove ?? [])].filter((path) => !install.includes(path));
   const keptIn = `before-${changes.operation}-${new Date().toISOString().replaceAll(/[:.]/g, "-")}`;
