@@ -30,6 +30,8 @@ export interface KubeletOptions extends Registration {
   readonly leaseDurationSeconds: number;
   readonly podManifestPath?: string | undefined;
   readonly allowedUnsafeSysctls?: readonly string[] | undefined;
+  /** TCP ports that no hostPort may take, beside the kubelet's own. */
+  readonly reservedPorts?: readonly number[] | undefined;
   readonly systemReserved?: Reserved | undefined;
   readonly evictionThresholds?: readonly Threshold[] | undefined;
   readonly pressureTransitionMs?: number | undefined;

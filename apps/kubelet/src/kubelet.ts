@@ -112,6 +112,7 @@ async function assemble(
     node: { nodeName, hostIp: options.nodeIp, memoryBytes: facts.memoryBytes, allocatable },
     nodeObject: () => agent.view(),
     dns: options.dns,
+    reservedPorts: [options.port, options.healthPort, ...(options.reservedPorts ?? [])],
     admission: new PodAdmission({ node: () => agent.view(), freshNode, allowedUnsafeSysctls }),
     recorder: createEventRecorder({ client, component: "kubelet", host: nodeName, clock, rng }),
   };

@@ -1,6 +1,13 @@
 // kubelet: one process per node, inside the node's network namespace (Docker) or anywhere (hollow).
 import type { Taint } from "@triarch/apimachinery";
-import { componentCommand, durationFlag, runComponent, type Component, type ComponentFlags } from "@triarch/component";
+import {
+  componentCommand,
+  durationFlag,
+  portsFlag,
+  runComponent,
+  type Component,
+  type ComponentFlags,
+} from "@triarch/component";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { systemClock } from "@triarch/base";
@@ -20,6 +27,7 @@ interface Options extends ComponentFlags {
   readonly podManifestPath?: string;
   readonly cniConfDir?: string;
   readonly allowedUnsafeSysctls?: string;
+  readonly reservedPorts?: readonly number[];
   readonly systemReserved?: Reserved;
   readonly evictionHard?: readonly Threshold[];
   readonly evictionPressureTransitionPeriod?: number;
@@ -70,6 +78,7 @@ const command = componentCommand({ name: "kubelet", description: "runs the pods 
   .option("--pod-manifest-path <folder>", "directory of static pod manifests")
   .option("--cni-conf-dir <folder>", "directory of a third-party CNI configuration, instead of the built-in network")
   .option("--allowed-unsafe-sysctls <list>", "sysctls that pods may set beyond the safe ones: NAME,PREFIX*,...")
+  .option("--reserved-ports <list>", "TCP ports of the control plane, which no hostPort may take", portsFlag)
   .option("--system-reserved <list>", "not available to pods: cpu=500m,memory=1Gi,ephemeral-storage=5Gi", reservedFlag)
   .option("--eviction-hard <list>", `evict pods below these levels (default: ${defaultThresholds})`, thresholdsFlag)
   .option(
@@ -105,6 +114,7 @@ async function run(options: Options, { logger, rng, registry, signal, connect }:
       registry,
       podManifestPath: options.podManifestPath,
       allowedUnsafeSysctls: options.allowedUnsafeSysctls?.split(","),
+      reservedPorts: options.reservedPorts,
       systemReserved: options.systemReserved,
       evictionThresholds: options.evictionHard,
       pressureTransitionMs: options.evictionPressureTransitionPeriod,

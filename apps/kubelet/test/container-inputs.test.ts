@@ -10,7 +10,8 @@ import { containerResources, oomScoreAdjust } from "../src/containers/container-
 import { containerSecurity } from "../src/containers/container-security.ts";
 import { parseEnvFile } from "../src/containers/env-file.ts";
 import { apiConfigSource, ConfigError, type ConfigSource } from "../src/containers/config-source.ts";
-import { environment, expand } from "../src/containers/environment.ts";
+import { environment } from "../src/containers/environment.ts";
+import { expand } from "../src/containers/expansion.ts";
 import { hostsFile, podHostname, resolvConf } from "../src/volumes/network-files.ts";
 import { writeVolumeFiles } from "../src/volumes/volume-writer.ts";
 

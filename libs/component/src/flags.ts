@@ -9,6 +9,11 @@ export function portFlag(value: string): number {
   return Number(value);
 }
 
+/** Ports separated by commas. */
+export function portsFlag(value: string): number[] {
+  return value === "" ? [] : value.split(",").map(portFlag);
+}
+
 /** A positive duration, in milliseconds. */
 export function durationFlag(value: string): number {
   const durationMs = parseDurationMs(value) ?? 0;

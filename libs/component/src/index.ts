@@ -2,4 +2,4 @@ export { componentCommand, runComponent } from "./component.ts";
 export type { Component, ComponentFlags } from "./component.ts";
 export { addLeaderElectionFlags, runElected } from "./elected.ts";
 export type { LeaderElectionFlags } from "./elected.ts";
-export { booleanFlag, durationFlag, portFlag } from "./flags.ts";
+export { booleanFlag, durationFlag, portFlag, portsFlag } from "./flags.ts";

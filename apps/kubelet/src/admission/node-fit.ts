@@ -20,6 +20,8 @@ export interface Shortage {
   readonly capacity: number;
 }
 
+const anyIp = "0.0.0.0";
+
 /** Namespaced, and without effect on other pods. */
 const safeSysctls = [
   "kernel.shm_rmid_forced",
@@ -111,14 +113,11 @@ function placementFailure(pod: Pod, { node, others }: NodeFitInput): PodFailure 
   if (!isStatic(pod) && untoleratedTaint(pod, node.spec?.taints ?? [], ["NoExecute"]) !== undefined) {
     return failed("TaintToleration", "node(s) had taints that the pod didn't tolerate");
   }
-  const taken = others.flatMap(hostPorts);
-  const conflicts = hostPorts(pod).some(({ hostPort, protocol, hostIp = "0.0.0.0" }) =>
-    taken.some(
-      ({ hostIp: otherIp = "0.0.0.0", ...other }) =>
-        other.hostPort === hostPort &&
-        other.protocol === protocol &&
-        (otherIp === hostIp || [otherIp, hostIp].includes("0.0.0.0")),
-    ),
-  );
+  const taken = Map.groupBy(others.flatMap(hostPorts), ({ hostPort, protocol }) => `${hostPort}/${protocol}`);
+  const takenIps = new Map([...taken].map(([port, all]) => [port, new Set(all.map(({ hostIp = anyIp }) => hostIp))]));
+  const conflicts = hostPorts(pod).some(({ hostPort, protocol, hostIp = anyIp }) => {
+    const ips = takenIps.get(`${hostPort}/${protocol}`);
+    return ips !== undefined && (hostIp === anyIp || ips.has(anyIp) || ips.has(hostIp));
+  });
   return conflicts ? failed("NodePorts", "node(s) didn't have free ports for the requested pod ports") : undefined;
 }

@@ -3,7 +3,7 @@ import type { Container, Pod } from "@triarch/apimachinery";
 import type { ContainerConfig, ContainerSecurity, Mount } from "@triarch/cri";
 import { resourcesAnnotation } from "../pods/resize.ts";
 import { containerResources, oomScoreAdjust } from "./container-resources.ts";
-import { expand } from "./environment.ts";
+import { expandAll } from "./expansion.ts";
 
 export function containerConfig(options: {
   readonly pod: Pod;
@@ -21,8 +21,8 @@ export function containerConfig(options: {
     name: container.name,
     attempt,
     image: container.image ?? "",
-    ...(command.length === 0 ? {} : { command: command.map((part) => expand(part, env)) }),
-    ...(args.length === 0 ? {} : { args: args.map((part) => expand(part, env)) }),
+    ...(command.length === 0 ? {} : { command: expandAll(command, env) }),
+    ...(args.length === 0 ? {} : { args: expandAll(args, env) }),
     ...(workingDir === "" ? {} : { workingDir }),
     env: [...env].map(([name, value]) => ({ name, value })),
     mounts,

@@ -1,9 +1,9 @@
-// A container's environment: services of the namespace, envFrom, then env; `$(NAME)` in values, commands and arguments
-// stands for a variable that was set before, `$$` for `$`.
+// A container's environment: services of the namespace, envFrom, then env. A value can name earlier variables.
 import type { Container, EnvVar, Pod, Service } from "@triarch/apimachinery";
 import { utf8Text } from "@triarch/base";
 import { ConfigError, type ConfigSource } from "./config-source.ts";
 import { fieldValue, resourceValue, type NodeFacts } from "./downward-api.ts";
+import { expand, requireStartable } from "./expansion.ts";
 
 export interface EnvironmentInput {
   readonly pod: Pod;
@@ -20,24 +20,24 @@ export interface EnvironmentInput {
 /** @throws ConfigError when a name that is not optional does not exist */
 export async function environment(input: EnvironmentInput): Promise<ReadonlyMap<string, string>> {
   const values = new Map<string, string>();
+  let length = 0;
+  const set = (name: string, value: string): void => {
+    const replaced = values.get(name);
+    length += replaced === undefined ? name.length + value.length : value.length - replaced.length;
+    requireStartable(length);
+    values.set(name, value);
+  };
   const links = serviceVariables(input);
-  for (const [name, value] of links) values.set(name, value);
+  for (const [name, value] of links) set(name, value);
   for (const from of input.container.envFrom ?? []) {
     const found = await envFromValues(input, from);
-    for (const [key, value] of found) values.set(`${from.prefix ?? ""}${key}`, utf8Text(value));
+    for (const [key, value] of found) set(`${from.prefix ?? ""}${key}`, utf8Text(value));
   }
   for (const variable of input.container.env ?? []) {
     const value = await variableValue(input, variable, values);
-    if (value !== undefined) values.set(variable.name, value);
+    if (value !== undefined) set(variable.name, value);
   }
   return values;
-}
-
-/** An unknown name stays as it is written. */
-export function expand(text: string, values: Pick<ReadonlyMap<string, string>, "get">): string {
-  return text.replaceAll(/\$\$|\$\(([^)]*)\)/g, (whole, name: string | undefined) =>
-    name === undefined ? "$" : (values.get(name) ?? whole),
-  );
 }
 
 type EnvFrom = NonNullable<Container["envFrom"]>[number];

@@ -10,6 +10,13 @@ interface AuthEntry {
   readonly identitytoken?: string;
 }
 
+interface Repository {
+  readonly host: string;
+  readonly path: readonly string[];
+}
+
+/** A DNS name with a port. A longer host matches no entry, which bounds the cost of each comparison. */
+const hostLengthMax = 260;
 const dockerHub = "docker.io";
 const dockerHubAliases = ["index.docker.io", "registry-1.docker.io"];
 
@@ -21,8 +28,9 @@ const dockerHubAliases = ["index.docker.io", "registry-1.docker.io"];
 export function credentialsFor(image: string, file: Uint8Array): readonly RegistryCredentials[] {
   try {
     const config = JSON.parse(decodeText(file)) as { readonly auths?: Record<string, AuthEntry> };
+    const repository = repositoryOf(image);
     return Object.entries(config.auths ?? (config as Record<string, AuthEntry>))
-      .filter(([registry]) => matches(registry, image))
+      .filter(([registry]) => matches(registry, repository))
       .sort(([left], [right]) => right.length - left.length)
       .map(([, entry]) => credentialsOf(entry))
       .filter(({ username, identityToken }) => username !== "" || identityToken !== undefined);
@@ -37,20 +45,47 @@ function credentialsOf({ username = "", password = "", auth = "", identitytoken 
   return { username: name, password: secret, identityToken: identitytoken };
 }
 
-/** The host must match, where `*` stands for part of one label, and the entry's path must be a prefix of the image's. */
-function matches(registry: string, image: string): boolean {
+function repositoryOf(image: string): Repository {
+  const [reference = ""] = image.split("@", 1);
+  const tagOffset = reference.indexOf(":", reference.lastIndexOf("/") + 1);
+  const parts = (tagOffset === -1 ? reference : reference.slice(0, tagOffset)).split("/");
+  const hasHost = parts.length > 1 && /[.:]|^localhost$/.test(parts[0] ?? "");
+  const [host = "", ...path] = hasHost ? parts : [dockerHub, ...parts];
+  return { host: canonical(host), path };
+}
+
+/** The host must match, and the entry's path must be a prefix of the image's. */
+function matches(registry: string, { host, path }: Repository): boolean {
   const [pattern = "", ...prefix] = registry
     .replace(/^https?:\/\//, "")
     .replace(/^([^/]+)\/v[12](\/|$)/, "$1/")
     .split("/")
     .filter((part) => part !== "");
-  const parts = image.replace(/@.*|:[^/]*$/, "").split("/");
-  const hasHost = parts.length > 1 && /[.:]|^localhost$/.test(parts[0] ?? "");
-  const [host = "", ...path] = hasHost ? parts : [dockerHub, ...parts];
-  const hostPattern = canonical(pattern)
-    .replaceAll(/[^\w*-]/g, "\\$&")
-    .replaceAll(/\*+/g, "[^.:]*");
-  return new RegExp(`^${hostPattern}$`).test(canonical(host)) && prefix.every((part, index) => part === path[index]);
+  return matchesHost(canonical(pattern), host) && prefix.every((part, index) => part === path[index]);
+}
+
+/** `*` stands for part of one label or of the port. */
+function matchesHost(pattern: string, host: string): boolean {
+  if (host.length > hostLengthMax) return false;
+  // The separators are kept, and so compared too.
+  const globs = pattern.split(/([.:])/);
+  const labels = host.split(/([.:])/);
+  return globs.length === labels.length && globs.every((glob, index) => matchesGlob(glob, labels[index] ?? ""));
+}
+
+/** Never backtracks: the leftmost occurrence of each literal leaves the most room for the rest. */
+function matchesGlob(glob: string, label: string): boolean {
+  const [first = "", ...literals] = glob.split("*");
+  const last = literals.pop();
+  if (last === undefined) return glob === label;
+  if (!label.startsWith(first)) return false;
+  let offset = first.length;
+  for (const literal of literals) {
+    const found = label.indexOf(literal, offset);
+    if (found === -1) return false;
+    offset = found + literal.length;
+  }
+  return label.slice(offset).endsWith(last);
 }
 
 function canonical(host: string): string {

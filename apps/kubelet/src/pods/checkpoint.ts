@@ -2,6 +2,7 @@
 // lives on the tmpfs, and like the pod's sandbox it does not outlast the machine's boot.
 import { mkdir, readFile, rename, writeFile } from "node:fs/promises";
 import type { Pod } from "@triarch/apimachinery";
+import { isFileName } from "@triarch/base";
 import type { NodeDirectories } from "../volumes/node-directories.ts";
 import type { VolumePath } from "../volumes/pod-volumes.ts";
 import { uidOf } from "./pod-containers.ts";
@@ -21,6 +22,8 @@ const fileName = "checkpoint.json";
 export function checkpointWriter(directories: NodeDirectories): (checkpoint: Checkpoint) => Promise<void> {
   let saved = "";
   return async (checkpoint) => {
+    // Such a pod cannot start, and its status must still be reported.
+    if (!isFileName(uidOf(checkpoint.pod))) return;
     const metadata = { ...checkpoint.pod.metadata, managedFields: undefined };
     const text = JSON.stringify({ formatVersion, ...checkpoint, pod: { ...checkpoint.pod, metadata } });
     if (text === saved) return;

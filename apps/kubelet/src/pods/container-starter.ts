@@ -1,8 +1,7 @@
 // Takes one container from its spec to a running process: image, environment, mounts, create, start, postStart.
 import { readFile } from "node:fs/promises";
-import { join } from "node:path";
 import type { Container, Pod } from "@triarch/apimachinery";
-import { decodeText } from "@triarch/base";
+import { confinedPath, decodeText, PathError } from "@triarch/base";
 import type { ContainerSecurity, ImageInfo, Mount, Sandbox } from "@triarch/cri";
 import { rejectUnsupported } from "../admission/unsupported-fields.ts";
 import { ConfigError, messageOf } from "../containers/config-source.ts";
@@ -49,7 +48,8 @@ export async function startContainer(context: PodContext, request: StartRequest)
     const message = messageOf(error);
     if (error instanceof ImageError) return { reason: error.reason, message };
     event("Warning", "Failed", `Error: ${message}`);
-    return { reason: error instanceof ConfigError ? "CreateContainerConfigError" : reason, message };
+    const isConfig = error instanceof ConfigError || error instanceof PathError;
+    return { reason: isConfig ? "CreateContainerConfigError" : reason, message };
   }
 }
 
@@ -98,7 +98,8 @@ async function securityOf(
     eventsOf(context, pod, container.name)("Warning", "SELinuxDisabled", message);
   }
   const { type, localhostProfile = "" } = seccompProfileOf(pod, container) ?? {};
-  const seccompJson = type === "Localhost" ? await readProfile(join(directories.seccomp, localhostProfile)) : undefined;
+  const seccompJson =
+    type === "Localhost" ? await readProfile(confinedPath(directories.seccomp, localhostProfile)) : undefined;
   return containerSecurity(pod, container, { imageUser: image.user, seccompJson });
 }
 

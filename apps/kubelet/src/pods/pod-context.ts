@@ -29,6 +29,8 @@ export interface PodContext {
   readonly node: NodeFacts;
   readonly nodeObject: () => Node;
   readonly dns: ClusterDns;
+  /** TCP ports of the node that no hostPort may take. */
+  readonly reservedPorts: readonly number[];
   readonly admission: PodAdmission;
   readonly reporter: Pick<StatusReporter, "newest" | "report" | "forget">;
   readonly recorder: Pick<EventRecorder, "event">;

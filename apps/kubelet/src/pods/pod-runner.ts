@@ -3,6 +3,7 @@ import type { Pod, RuntimeClass } from "@triarch/apimachinery";
 import { assertNever } from "@triarch/base";
 import { resourceRefs } from "@triarch/client";
 import type { ContainerRecord, PodRecord, Sandbox } from "@triarch/cri";
+import { rejectReservedPorts } from "../admission/reserved-ports.ts";
 import { rejectUnsupported, UnsupportedFieldError } from "../admission/unsupported-fields.ts";
 import { messageOf } from "../containers/config-source.ts";
 import { containerResources } from "../containers/container-resources.ts";
@@ -111,6 +112,7 @@ export class PodRunner {
       await this.#resources.volumes?.setUp(pod, false, signal);
       signal.throwIfAborted();
       reason = "FailedCreatePodSandBox";
+      if (directories !== undefined) rejectReservedPorts(pod, this.#context.reservedPorts);
       const runtimeHandler = await this.#runtimeHandler(pod);
       await runtime.createSandbox(
         sandboxConfig(pod, { attempt, nodeName: node.nodeName, domain: dns.domain, runtimeHandler }),

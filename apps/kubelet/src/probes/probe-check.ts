@@ -6,8 +6,8 @@ import { connect } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
 import type { Container, HTTPGetAction, LifecycleHandler, Probe } from "@triarch/apimachinery";
 import { CommandTimeoutError, type ContainerRuntime } from "@triarch/cri";
-import { messageOf } from "../containers/config-source.ts";
-import { expand } from "../containers/environment.ts";
+import { ConfigError, messageOf } from "../containers/config-source.ts";
+import { expandAll } from "../containers/expansion.ts";
 import { grpcCheck } from "./grpc-check.ts";
 
 export interface ProbeTarget {
@@ -32,8 +32,13 @@ export async function runProbe(probe: Probe, target: ProbeTarget, signal: AbortS
   const { exec, httpGet, tcpSocket, grpc } = probe;
   if (exec !== undefined) {
     const literals = new Map((target.container.env ?? []).map(({ name, value }) => [name, value]));
-    const command = (exec.command ?? []).map((part) => expand(part, literals as ReadonlyMap<string, string>));
-    return runCommand(command, target, timeoutMs, signal);
+    try {
+      const command = expandAll(exec.command ?? [], literals as ReadonlyMap<string, string>);
+      return await runCommand(command, target, timeoutMs, signal);
+    } catch (error) {
+      if (!(error instanceof ConfigError)) throw error;
+      return { ok: false, failure: error.message };
+    }
   }
   return attempt(timeoutMs, signal, async (limited) => {
     if (httpGet !== undefined) {

@@ -1,9 +1,8 @@
 // Samples the usage of the node and its containers. CPU rates are averages since the previous sample.
 import { statfs } from "node:fs/promises";
 import { cpus, freemem, totalmem, uptime } from "node:os";
-import { join } from "node:path";
 import type { Pod } from "@triarch/apimachinery";
-import type { Clock } from "@triarch/base";
+import { isFileName, type Clock } from "@triarch/base";
 import type { ContainerUsage, NodeRuntime } from "@triarch/cri";
 import { tryCommand } from "@triarch/machine";
 import { uidOf } from "../pods/pod-containers.ts";
@@ -85,8 +84,9 @@ export class UsageMonitor {
     const emptyDirs = new Map<string, number>();
     for (const { name, emptyDir } of pod.spec?.volumes ?? []) {
       if (emptyDir === undefined || emptyDir.medium === "Memory") continue;
+      if (!isFileName(uidOf(pod)) || !isFileName(name)) continue;
       // du exits with an error if a file vanishes, and still prints the total.
-      const { stdout } = await tryCommand("du", ["-skx", join(this.#directories.disk(uidOf(pod), "volumes"), name)]);
+      const { stdout } = await tryCommand("du", ["-skx", this.#directories.disk(uidOf(pod), "volumes", name)]);
       emptyDirs.set(name, (parseInt(stdout, 10) || 0) * 1024);
     }
     return { containers, emptyDirs };

@@ -5,6 +5,7 @@ import { STATUS_CODES, type IncomingMessage, type ServerResponse } from "node:ht
 import type { TLSSocket } from "node:tls";
 import { kubeletAttributes, type Credentials, type DelegatedAuth } from "@triarch/auth";
 import type { ContainerRuntime } from "@triarch/cri";
+import { limitConnections } from "@triarch/listener";
 import { createStreamingServer } from "@triarch/streaming";
 import { watchKeyPair, type KeyPairPaths } from "@triarch/pki";
 import type { Logger, Registry } from "@triarch/telemetry";
@@ -28,6 +29,8 @@ export interface KubeletServerOptions {
   readonly registry: Registry;
   readonly runtime: ContainerRuntime;
   readonly logger: Logger;
+  /** The time that a client has for its TLS handshake, and again for each whole request. Default: 10 s. */
+  readonly receiveTimeoutMs?: number;
 }
 
 export interface KubeletServer {
@@ -37,11 +40,24 @@ export interface KubeletServer {
 
 /** The API server has authorized its own caller already, so its requests need no review. */
 const apiServerName = "kube-apiserver-kubelet-client";
+const connectionsMax = 2048;
+const receiveTimeoutDefaultMs = 10_000;
 
 /** @throws Error with `code` EADDRINUSE or EADDRNOTAVAIL */
 export async function startKubeletServer(options: KubeletServerOptions): Promise<KubeletServer> {
+  const { receiveTimeoutMs = receiveTimeoutDefaultMs } = options;
   const server: Server = createServer(
-    { cert: options.cert, key: options.key, ca: options.clientCa, requestCert: true, rejectUnauthorized: false },
+    {
+      cert: options.cert,
+      key: options.key,
+      ca: options.clientCa,
+      requestCert: true,
+      rejectUnauthorized: false,
+      handshakeTimeout: receiveTimeoutMs,
+      headersTimeout: receiveTimeoutMs,
+      requestTimeout: receiveTimeoutMs,
+      connectionsCheckingInterval: Math.ceil(receiveTimeoutMs / 10),
+    },
     (request, response) => {
       handle(options, request, response).catch((error: unknown) => {
         options.logger.warn({ path: request.url, error: String(error) }, "request failed");
@@ -50,13 +66,16 @@ export async function startKubeletServer(options: KubeletServerOptions): Promise
       });
     },
   );
+  limitConnections(server, connectionsMax);
   const streaming = createStreamingServer({ target: new PodStreams(options), logger: options.logger });
   server.on("upgrade", (request, socket, head) => {
     socket.on("error", () => socket.destroy());
     void rejectionOf(options, request, "/exec").then((rejection) => {
       if (rejection === undefined && !socket.destroyed && streaming.upgrade(request, socket, head)) return;
       const code = rejection?.code ?? 404;
-      socket.end(`HTTP/1.1 ${code} ${STATUS_CODES[code]}\r\nConnection: close\r\nContent-Length: 0\r\n\r\n`);
+      const rejectionHead = `HTTP/1.1 ${code} ${STATUS_CODES[code]}\r\nConnection: close\r\nContent-Length: 0\r\n\r\n`;
+      // The server's timeouts no longer cover this socket, and the client may never close its side.
+      socket.end(rejectionHead, () => socket.destroy());
     });
   });
   await new Promise<void>((resolve, reject) => {

@@ -2,11 +2,11 @@
 import { chmod, mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { dirname, join, relative } from "node:path";
 import type { Container, Pod, VolumeMount } from "@triarch/apimachinery";
-import { decodeText } from "@triarch/base";
+import { confinedPath, decodeText } from "@triarch/base";
 import type { Mount } from "@triarch/cri";
 import { bindMount, removeMountedTree } from "@triarch/machine";
 import { ConfigError } from "../containers/config-source.ts";
-import { expand } from "../containers/environment.ts";
+import { expand } from "../containers/expansion.ts";
 import { messageFile } from "../containers/termination-message.ts";
 import { uidOf } from "../pods/pod-containers.ts";
 import { hostsFile, resolvConf, type ClusterDns } from "./network-files.ts";
@@ -113,7 +113,7 @@ async function createNestedMountPoints({ pod, volumes }: MountInput, mounts: rea
   for (const outer of mounts.filter(({ hostPath }) => projected.has(hostPath))) {
     for (const inner of mounts.filter(({ containerPath }) => containerPath.startsWith(`${outer.containerPath}/`))) {
       await using source = await pinInside(inner.hostPath, "", false);
-      const point = join(outer.hostPath, relative(outer.containerPath, inner.containerPath));
+      const point = confinedPath(outer.hostPath, relative(outer.containerPath, inner.containerPath));
       await mkdir(source.stats.isDirectory() ? point : dirname(point), { recursive: true });
       if (!source.stats.isDirectory()) await writeFile(point, "", { flag: "a" });
     }

@@ -1,6 +1,5 @@
 // Volumes that are a path of the node: hostPath, and claims that are bound to a local, hostPath or local-path volume.
 import { chmod, mkdir, stat, writeFile } from "node:fs/promises";
-import { join } from "node:path";
 import {
   isLocalPathVolume,
   type HostPathVolumeSource,
@@ -10,6 +9,7 @@ import {
   type Pod,
   type Volume,
 } from "@triarch/apimachinery";
+import { confinedNames } from "@triarch/base";
 import { resourceRefs, type KubeClient } from "@triarch/client";
 import { matchesNodeSelector } from "@triarch/scheduling";
 import { ConfigError } from "../containers/config-source.ts";
@@ -40,7 +40,7 @@ export async function prepareClaim(context: ClaimContext, pod: Pod, podVolume: V
   }
   if (isLocalPathVolume(volume)) {
     // Found by name, so that the data directory can move.
-    const path = join(context.localPathRoot, name);
+    const path = confinedNames(context.localPathRoot, name);
     if ((await mkdir(path, { recursive: true })) !== undefined) await chmod(path, 0o777);
     return { path, takesFsGroup: true };
   }

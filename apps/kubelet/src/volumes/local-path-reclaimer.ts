@@ -1,7 +1,7 @@
 // Deletes the data of this node's released local-path volumes, and reports that on the Node. The provisioner then deletes
 // the PersistentVolume.
-import { join } from "node:path";
 import { localPath, reclaimingNode, type Node, type PersistentVolume } from "@triarch/apimachinery";
+import { confinedNames, isFileName } from "@triarch/base";
 import { resourceRefs, type KubeClient } from "@triarch/client";
 import { createWorkQueue, type Informer } from "@triarch/informer";
 import { removeMountedTree } from "@triarch/machine";
@@ -44,7 +44,8 @@ async function reclaim({ client, volumes, nodes, nodeName, root }: ReclaimerOpti
     // The cache may be behind an operator who has just changed the policy to Retain.
     const current = await client.get<PersistentVolume>(resourceRefs.persistentVolumes, { name });
     if (reclaimingNode(current) !== nodeName) continue;
-    await removeMountedTree(join(root, name));
+    // A volume with any other name never got a directory.
+    if (isFileName(name)) await removeMountedTree(confinedNames(root, name));
     names.push(name);
   }
   const reported = nodes.lister.get(nodeName)?.metadata?.annotations?.[localPath.reclaimedAnnotation] ?? "";

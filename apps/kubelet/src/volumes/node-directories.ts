@@ -5,49 +5,59 @@
 //   seccomp/            profiles that the operator provides
 import { chmod, mkdir, readdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
+import { confinedNames, isFileName } from "@triarch/base";
 import { mountTmpfs, removeMountedTree } from "@triarch/machine";
 
 export class NodeDirectories {
   readonly root: string;
   readonly localPath: string;
   readonly seccomp: string;
+  readonly #disk: string;
+  readonly #memory: string;
 
   constructor(dataDir: string) {
     this.root = resolve(dataDir);
     this.localPath = join(this.root, "local-path");
     this.seccomp = join(this.root, "seccomp");
+    this.#disk = join(this.root, "pods");
+    this.#memory = join(this.root, "memory");
   }
 
   /** Needs root. Idempotent. */
   async create(): Promise<void> {
-    for (const directory of [this.disk(""), this.memory(""), this.localPath]) {
+    for (const directory of [this.#disk, this.#memory, this.localPath]) {
       await mkdir(directory, { recursive: true });
       await chmod(directory, 0o700);
     }
-    await mountTmpfs(this.memory(""), ["mode=0700", "nodev", "nosuid"]);
+    await mountTmpfs(this.#memory, ["mode=0700", "nodev", "nosuid"]);
   }
 
+  /** @throws PathError unless the uid and each part are single file names */
   disk(podUid: string, ...parts: readonly string[]): string {
-    return join(this.root, "pods", podUid, ...parts);
+    return confinedNames(this.#disk, podUid, ...parts);
   }
 
+  /** @throws PathError as `disk` does */
   memory(podUid: string, ...parts: readonly string[]): string {
-    return join(this.root, "memory", podUid, ...parts);
+    return confinedNames(this.#memory, podUid, ...parts);
   }
 
   /** The uids of all pods that have files. */
   async pods(): Promise<ReadonlySet<string>> {
-    return new Set([...(await readdir(this.disk(""))), ...(await readdir(this.memory("")))]);
+    return new Set([...(await readdir(this.#disk)), ...(await readdir(this.#memory))]);
   }
 
   /** Removes the volumes of a pod that will not run again. */
   async removeVolumes(podUid: string): Promise<void> {
+    if (!isFileName(podUid)) return;
     await removeMountedTree(this.disk(podUid, "subpaths"));
     await removeMountedTree(this.disk(podUid, "volumes"));
     await removeMountedTree(this.memory(podUid, "volumes"));
   }
 
+  /** A pod whose uid is not a file name never got files. */
   async removePod(podUid: string): Promise<void> {
+    if (!isFileName(podUid)) return;
     await removeMountedTree(this.disk(podUid));
     await removeMountedTree(this.memory(podUid));
   }

@@ -2,7 +2,8 @@
 // directory and follows no link, so swapping a directory for a link cannot lead out of the volume (CVE-2017-1002101).
 import { constants, type Stats } from "node:fs";
 import { chmod, lstat, mkdir, open, realpath } from "node:fs/promises";
-import { basename, dirname, isAbsolute, join, relative } from "node:path";
+import { basename, dirname, join, relative } from "node:path";
+import { confinedPath, PathError } from "@triarch/base";
 import { ConfigError } from "../containers/config-source.ts";
 
 /** Linux's O_PATH: opens any kind of file without reading it. */
@@ -32,11 +33,9 @@ export async function pin(path: string): Promise<PinnedFile> {
  * @throws ConfigError if the path leaves the volume
  */
 export async function pinInside(volume: string, subPath: string, create: boolean): Promise<PinnedFile> {
-  if (isAbsolute(subPath)) throw new ConfigError(`subPath "${subPath}" must not be an absolute path`);
-  if (subPath.split("/").includes("..")) throw new ConfigError(`subPath "${subPath}" must not contain '..'`);
   const leaves = new ConfigError(`subPath "${subPath}" leaves the volume through a symbolic link`);
   const root = await realpath(volume);
-  const resolved = await resolveExistingPart(join(root, subPath));
+  const resolved = await resolveExistingPart(confinedSubPath(root, subPath));
   const names = resolved === undefined ? [".."] : relative(root, resolved).split("/");
   if (names[0] === "..") throw leaves;
   let current = await pin(root);
@@ -53,6 +52,14 @@ export async function pinInside(volume: string, subPath: string, create: boolean
     if (created && current.stats.isDirectory()) await chmod(current.path, mode);
   }
   return current;
+}
+
+function confinedSubPath(root: string, subPath: string): string {
+  try {
+    return confinedPath(root, subPath, { allowRoot: true });
+  } catch (cause) {
+    throw cause instanceof PathError ? new ConfigError(`invalid subPath: ${cause.message}`, { cause }) : cause;
+  }
 }
 
 /** @returns undefined for a dangling link */

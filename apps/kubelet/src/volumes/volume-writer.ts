@@ -13,40 +13,32 @@ import {
   symlink,
   writeFile,
 } from "node:fs/promises";
-import { dirname, join } from "node:path";
-import { equalBytes } from "@triarch/base";
-import { ConfigError } from "../containers/config-source.ts";
+import { join } from "node:path";
+import { confinedNames, confinedPath, equalBytes } from "@triarch/base";
+import { volumeLayout, type VolumeLayout } from "./volume-layout.ts";
 import type { VolumeFile } from "./projected-files.ts";
 
 const dataLink = "..data";
 
 /**
  * @param fsGroup group that owns the files and may read them
- * @throws ConfigError on a path that leaves the volume
+ * @throws ConfigError on an invalid path, before anything is written
  */
-export async function writeVolumeFiles(folder: string, files: readonly VolumeFile[], fsGroup?: number): Promise<void> {
-  for (const { path } of files) {
-    if (path === "" || path.startsWith("/") || path.startsWith("..") || path.split("/").includes("..")) {
-      throw new ConfigError(`file path "${path}" leaves the volume`);
-    }
-  }
+export async function writeVolumeFiles(folder: string, given: readonly VolumeFile[], fsGroup?: number): Promise<void> {
+  const layout = volumeLayout(given);
+  const { files } = layout;
   await mkdir(folder, { recursive: true });
-  const before = await readlink(join(folder, dataLink)).catch(() => undefined);
-  if (before !== undefined && (await sameFiles(join(folder, before), files))) return;
+  const current = await readlink(join(folder, dataLink)).catch(() => undefined);
+  const before = current === undefined ? undefined : confinedNames(folder, current);
+  if (before !== undefined && (await sameFiles(before, files))) return;
+  await share(folder, 0o777, fsGroup);
   const fresh = await mkdtemp(join(folder, "..new-"));
-  const share = async (directory: string, mode: number): Promise<void> => {
-    if (fsGroup !== undefined) await chown(directory, -1, fsGroup);
-    await chmod(directory, fsGroup === undefined ? mode : mode | 0o2000);
-  };
-  await share(folder, 0o777);
-  await share(fresh, 0o755);
-  for (const { path, content, mode, uid } of files) {
-    const file = join(fresh, path);
-    await mkdir(dirname(file), { recursive: true });
-    for (let parent = dirname(file); parent !== fresh; parent = dirname(parent)) await share(parent, 0o755);
-    await writeFile(file, content);
-    if ((uid ?? fsGroup) !== undefined) await chown(file, uid ?? -1, fsGroup ?? -1);
-    await chmod(file, fsGroup === undefined ? mode : mode | 0o440);
+  try {
+    await fill(fresh, layout, fsGroup);
+  } catch (error) {
+    // Every retry would otherwise leave another copy in memory.
+    await rm(fresh, { recursive: true, force: true });
+    throw error;
   }
   const link = join(folder, "..data-new");
   await rm(link, { force: true });
@@ -58,15 +50,35 @@ export async function writeVolumeFiles(folder: string, files: readonly VolumeFil
     const isOutdated = !names.delete(entry.name) && entry.isSymbolicLink() && entry.name !== dataLink;
     if (isOutdated) await rm(join(folder, entry.name));
   }
-  for (const name of names) await symlink(join(dataLink, name), join(folder, name));
-  if (before !== undefined) await rm(join(folder, before), { recursive: true, force: true });
+  for (const name of names) await symlink(join(dataLink, name), confinedNames(folder, name));
+  if (before !== undefined) await rm(before, { recursive: true, force: true });
+}
+
+async function fill(root: string, { directories, files }: VolumeLayout, fsGroup: number | undefined): Promise<void> {
+  await share(root, 0o755, fsGroup);
+  for (const path of directories) {
+    const directory = confinedPath(root, path);
+    await mkdir(directory);
+    await share(directory, 0o755, fsGroup);
+  }
+  for (const { path, content, mode, uid } of files) {
+    const file = confinedPath(root, path);
+    await writeFile(file, content);
+    if ((uid ?? fsGroup) !== undefined) await chown(file, uid ?? -1, fsGroup ?? -1);
+    await chmod(file, fsGroup === undefined ? mode : mode | 0o440);
+  }
+}
+
+async function share(directory: string, mode: number, fsGroup: number | undefined): Promise<void> {
+  if (fsGroup !== undefined) await chown(directory, -1, fsGroup);
+  await chmod(directory, fsGroup === undefined ? mode : mode | 0o2000);
 }
 
 async function sameFiles(folder: string, files: readonly VolumeFile[]): Promise<boolean> {
-  const present = (await readdir(folder, { recursive: true, withFileTypes: true })).filter((one) => one.isFile());
+  const present = (await readdir(folder, { recursive: true, withFileTypes: true })).filter((entry) => entry.isFile());
   if (present.length !== files.length) return false;
   for (const { path, content } of files) {
-    const bytes = await readFile(join(folder, path)).catch(() => undefined);
+    const bytes = await readFile(confinedPath(folder, path)).catch(() => undefined);
     if (bytes === undefined || !equalBytes(bytes, content)) return false;
   }
   return true;

@@ -18,6 +18,20 @@ t.jobs = 3;
 const { configMaps, persistentVolumes, persistentVolumeClaims } = resourceRefs;
 const mounts = (...names: string[]) => ({ volumeMounts: names.map((name) => ({ name, mountPath: `/${name}` })) });
 
+t.test("a pod with an invalid path or a reserved hostPort gets an event, and can be deleted", async (t) => {
+  // Paths that could harm the host after a regression are left to path-confinement.test.ts.
+  const items = ["a", "a/b"].map((path) => ({ path, fieldRef: { fieldPath: "metadata.name" } }));
+  await pods.create("bad-item", "true", mounts("v"), { volumes: [{ name: "v", downwardAPI: { items } }] });
+  await pods.create("bad-port", "true", { ports: [{ containerPort: 80, hostPort: 8472, protocol: "UDP" }] });
+  t.match(await pods.event("bad-item", "FailedMount"), '"a" is both a file and a directory');
+  t.match(await pods.event("bad-port", "FailedCreatePodSandBox"), "hostPort 8472/UDP is reserved");
+  for (const name of ["bad-item", "bad-port"]) await client.delete(resourceRefs.pods, { namespace, name });
+  await until("the pods are gone", async () => {
+    const { items: left } = await client.list(resourceRefs.pods, { namespace });
+    return left.some(({ metadata }) => metadata?.name?.startsWith("bad-")) ? undefined : true;
+  });
+});
+
 t.test("a local-path volume keeps its data until it is released", async (t) => {
   const size = { storage: "1Mi" };
   const accessModes = ["ReadWriteOnce"];

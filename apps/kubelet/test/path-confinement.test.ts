@@ -1,0 +1,158 @@
+// Every field of the API that becomes part of a path on the node, filled with hostile values.
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync, symlinkSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import fc from "fast-check";
+import t from "tap";
+import { localPath, type Container, type Pod, type Volume } from "@triarch/apimachinery";
+import { PathError, utf8 } from "@triarch/base";
+import type { KubeClient } from "@triarch/client";
+import { ConfigError, type ConfigSource } from "../src/containers/config-source.ts";
+import { checkpointWriter } from "../src/pods/checkpoint.ts";
+import { containerMounts } from "../src/volumes/container-mounts.ts";
+import { prepareClaim } from "../src/volumes/host-volumes.ts";
+import { NodeDirectories } from "../src/volumes/node-directories.ts";
+import { pinInside } from "../src/volumes/pinned-path.ts";
+import { PodVolumes } from "../src/volumes/pod-volumes.ts";
+import { writeVolumeFiles } from "../src/volumes/volume-writer.ts";
+import { guardFiles } from "./support/guarded-files.ts";
+
+const skip = process.platform === "linux" ? false : "needs Linux";
+const scratch = realpathSync(mkdtempSync(join(tmpdir(), "confinement-")));
+t.teardown(() => rmSync(scratch, { recursive: true }));
+/** Deeper than any generated path can climb, for the commands that the guard does not see. */
+const directories = new NodeDirectories(join(scratch, "1/2/3/4/5/6/7/8"));
+const fsGroup = process.getgid?.() ?? 0;
+
+const names = ["", ".", "..", "a", "b", "..data", "..data-new", "out", "up", " ", "\n", "\0", "é".repeat(128)];
+const hostile = fc.array(fc.constantFrom(...names), { minLength: 1, maxLength: 4 }).map((parts) => parts.join("/"));
+
+const data = (key: string) => Promise.resolve(new Map([[key, utf8("content")]]));
+const fieldRef = { fieldPath: "metadata.name" };
+const volumeWith = (volume: Partial<Volume>): Case => ({ volume });
+
+interface Case {
+  readonly uid?: string;
+  readonly key?: string;
+  readonly persistentVolume?: string;
+  readonly volume?: Partial<Volume>;
+  readonly container?: Partial<Container>;
+}
+
+const fields: Record<string, (path: string) => Case> = {
+  "pod uid": (uid) => ({ uid, volume: { configMap: {} } }),
+  "name of an emptyDir": (name) => volumeWith({ name }),
+  "name of a projected volume": (name) => volumeWith({ name, secret: {} }),
+  "name of an image volume": (name) => volumeWith({ name, image: {} }),
+  "ConfigMap key": (key) => ({ key, volume: { configMap: {} } }),
+  "Secret key": (key) => ({ key, volume: { secret: {} } }),
+  "ConfigMap item": (path) => volumeWith({ configMap: { items: [{ key: "key", path }] } }),
+  "Secret item": (path) => volumeWith({ secret: { items: [{ key: "key", path }] } }),
+  "downward API item": (path) => volumeWith({ downwardAPI: { items: [{ fieldRef, path }] } }),
+  "token path": (path) => volumeWith({ projected: { sources: [{ serviceAccountToken: { path } }] } }),
+  "PersistentVolume name": (name) => ({
+    persistentVolume: name,
+    volume: { persistentVolumeClaim: { claimName: "c" } },
+  }),
+  "container name": (name) => ({ container: { name } }),
+  terminationMessagePath: (path) => ({
+    volume: { configMap: {} },
+    container: { terminationMessagePath: `/v/${path}`, volumeMounts: [{ name: "v", mountPath: "/v" }] },
+  }),
+  "nested mountPath": (path) => ({
+    volume: { configMap: {} },
+    container: { volumeMounts: ["/v", `/v/${path}`].map((mountPath) => ({ name: "v", mountPath })) },
+  }),
+};
+
+/** Prepares a pod as for its first start, and removes it whether or not that worked. */
+async function runPod({ uid = "uid", key = "key", persistentVolume, ...parts }: Case): Promise<void> {
+  const container = { name: "main", ...parts.container };
+  const spec = { containers: [container], volumes: [{ name: "v", ...parts.volume }], securityContext: { fsGroup } };
+  const pod: Pod = { metadata: { name: "p", uid }, spec };
+  const source: ConfigSource = { configMap: () => data(key), secret: () => data(key), token: async () => "token" };
+  // Stands for both the claim and its volume.
+  const bound = {
+    metadata: { name: persistentVolume, annotations: { "pv.kubernetes.io/provisioned-by": localPath.provisioner } },
+    spec: { volumeName: "pv", hostPath: { path: "/unused" } },
+    status: { phase: "Bound" },
+  };
+  const client = { get: async () => bound } as unknown as KubeClient;
+  const allocatable = { cpuMillis: 1, memoryBytes: 1, storageBytes: 1 };
+  const volumes = new PodVolumes({
+    directories,
+    source,
+    node: { nodeName: "n", hostIp: "192.0.2.1", allocatable },
+    prepareClaim: (_, volume) => prepareClaim({ client, node: {}, localPathRoot: directories.localPath }, pod, volume),
+    extractImage: async () => undefined,
+  });
+  try {
+    await checkpointWriter(directories)({ pod, volumes: {}, environments: {} });
+    await volumes.setUp(pod, false, new AbortController().signal);
+    const fixed = { dns: { domain: "test" }, attempt: 0, podIps: [], env: new Map(), recursiveReadOnly: false };
+    await containerMounts({ ...fixed, directories, pod, container, volumes: volumes.paths });
+  } finally {
+    await directories.removeVolumes(uid);
+    await directories.removePod(uid);
+  }
+}
+
+for (const [field, caseOf] of Object.entries(fields)) {
+  t.test(field, { skip }, async (t) => {
+    const roots = ["pods", "memory", "local-path"].map((name) => join(directories.root, name));
+    for (const root of roots) mkdirSync(root, { recursive: true });
+    using guard = guardFiles();
+    const outcomes = new Set<string>();
+    const property = fc.asyncProperty(hostile, async (path) => {
+      const given = caseOf(path);
+      const own = [given.uid ?? "uid", given.uid ?? "uid", given.persistentVolume ?? "pv"];
+      // Not normalized, so a name such as ".." allows nothing.
+      guard.allowed = own.flatMap((name, i) => (name === "" || name.includes("/") ? [] : `${roots[i]}/${name}`));
+      const failure = await runPod(given).catch((error: Error) => error);
+      outcomes.add(failure === undefined ? "started" : "failed");
+      const left = await directories.pods();
+      return guard.violations.length === 0 && left.size === 0;
+    });
+    await fc.assert(property, { seed: 26, numRuns: 60, examples: [["."], ["a/.."], ["./"], [".."], ["a"], ["\0"]] });
+    t.same([...outcomes].sort(), ["failed", "started"]);
+    t.ok(guard.changes > 0, "the guard sees the kubelet's writes");
+  });
+}
+
+t.test("subPath, among a container's symbolic links", { skip }, async (t) => {
+  const volume = join(directories.root, "volume");
+  mkdirSync(join(volume, "a"), { recursive: true });
+  symlinkSync(scratch, join(volume, "out"));
+  symlinkSync("../..", join(volume, "a/up"));
+  symlinkSync("../missing", join(volume, "up"));
+  using guard = guardFiles();
+  guard.allowed = [volume];
+  const property = fc.asyncProperty(hostile, async (subPath) => {
+    await using file = await pinInside(volume, subPath, true).catch((error: unknown) => {
+      if (!(error instanceof ConfigError)) throw error;
+      return undefined;
+    });
+    return file === undefined || `${realpathSync(file.path)}/`.startsWith(`${volume}/`);
+  });
+  await fc.assert(property, { seed: 26, numRuns: 500, examples: [["a/up/b"], ["out/b"], ["up"]] });
+  t.same(guard.violations, []);
+});
+
+t.test("paths of a volume's files", { skip }, async (t) => {
+  const folder = join(directories.root, "files");
+  using guard = guardFiles();
+  guard.allowed = [folder];
+  const write = (...paths: string[]) =>
+    writeVolumeFiles(
+      folder,
+      paths.map((path) => ({ path, content: utf8(path), mode: 0o644 })),
+    );
+  await t.rejects(write("."), { name: "ConfigError", message: /path "\." must name a file/ });
+  await t.rejects(write("./..data"), /must not start with '\.\.'/);
+  await t.rejects(write("a", "a/b"), /"a" is both a file and a directory/);
+  t.equal(guard.changes, 0, "nothing is written for an invalid list");
+  await write("./a//b/", "c", "./c");
+  t.same([readFileSync(join(folder, "a/b"), "utf8"), readFileSync(join(folder, "c"), "utf8")], ["./a//b/", "./c"]);
+  t.equal(readdirSync(folder).length, 4, "two names, the link and one version");
+  t.throws(() => directories.disk(""), PathError);
+});
