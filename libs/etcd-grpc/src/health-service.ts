@@ -6,8 +6,10 @@ import type { Service } from "./services.ts";
 import { GrpcError, grpcCodes } from "./status.ts";
 
 const { serving, notServing, serviceUnknown } = proto.ServingStatus;
+/** No event reports a joining member's first snapshot. */
+const joinPollMs = 1_000;
 
-export function healthService(server: Pick<EtcdServer, "leaderId" | "onLeaderChange">): Service {
+export function healthService(server: Pick<EtcdServer, "hasState" | "leaderId" | "onLeaderChange">): Service {
   const now = (): number => (isServing(server) ? serving : notServing);
   return {
     "grpc.health.v1.Health/Check": unary(proto.HealthCheckRequest, proto.HealthCheckResponse, async ({ service }) => {
@@ -27,7 +29,9 @@ export function healthService(server: Pick<EtcdServer, "leaderId" | "onLeaderCha
           };
           tell();
           const stop = server.onLeaderChange(tell);
+          const poll = server.hasState() ? undefined : setInterval(tell, joinPollMs);
           const end = (): void => {
+            clearInterval(poll);
             stop();
             resolve();
           };
@@ -38,7 +42,7 @@ export function healthService(server: Pick<EtcdServer, "leaderId" | "onLeaderCha
   };
 }
 
-/** A member that knows no leader can neither write nor answer linearizable reads. */
-export function isServing(server: Pick<EtcdServer, "leaderId">): boolean {
-  return server.leaderId() !== 0n;
+/** A member without state or without a leader can neither write nor serve linearizable reads. */
+export function isServing(server: Pick<EtcdServer, "hasState" | "leaderId">): boolean {
+  return server.hasState() && server.leaderId() !== 0n;
 }

@@ -1,10 +1,10 @@
 // Is this member well? `/health` as etcd has had it, `/livez` and `/readyz` check by check. Source: etcd
 // server/etcdserver/api/etcdhttp/health.go.
 import { AlarmAction, AlarmType } from "@triarch/etcd-proto";
-import type { EtcdServer } from "@triarch/etcd-server";
+import { EtcdServerError, type EtcdServer } from "@triarch/etcd-server";
 import { isServing } from "./health-service.ts";
 
-type Probed = Pick<EtcdServer, "alarm" | "isLearner" | "leaderId" | "range" | "readBarrier">;
+type Probed = Pick<EtcdServer, "alarm" | "hasState" | "isLearner" | "leaderId" | "range" | "readBarrier">;
 
 /** Resolves when all is well, rejects with what is not. */
 type Check = (server: Probed) => Promise<void>;
@@ -15,9 +15,11 @@ const checks = {
     if (alarms.length > 0) throw new Error("alarm activated: CORRUPT");
   },
   serializable_read: async (server) => {
+    if (!server.hasState()) return; // a restart would not help, and the readiness checks report it
     await server.range({ key: new Uint8Array(1), serializable: true, keysOnly: true, limit: 1 });
   },
   linearizable_read: async (server) => {
+    if (!server.hasState()) throw new EtcdServerError({ code: "noState" });
     if (!isServing(server)) throw new Error("etcdserver: no leader");
     await server.readBarrier();
   },
@@ -59,6 +61,7 @@ export async function unhealthyReason(
   server: Probed,
   options: { readonly serializable: boolean; readonly excludedAlarms: readonly string[] },
 ): Promise<string> {
+  if (!server.hasState()) return "NO DATA: this member is joining and waits for a snapshot from the leader";
   const { alarms } = await server.alarm({ action: AlarmAction.get, memberId: 0n, alarm: AlarmType.none });
   const names = alarms.map(({ alarm }) => (alarm === AlarmType.noSpace ? "NOSPACE" : "CORRUPT"));
   const alarm = names.find((name) => !options.excludedAlarms.includes(name));

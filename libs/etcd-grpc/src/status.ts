@@ -64,6 +64,7 @@ const serverCodes: Readonly<Record<EtcdServerFailure["code"], number>> = {
   learnerNotReady: grpcCodes.failedPrecondition,
   tooManyLearners: grpcCodes.failedPrecondition,
   notSupported: grpcCodes.unimplemented,
+  noState: grpcCodes.unavailable,
   stopped: grpcCodes.unavailable,
 };
 

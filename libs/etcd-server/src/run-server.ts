@@ -102,6 +102,8 @@ export function runServer(options: StoreOptions, identity: Identity, local: Loca
     members,
     maintenance,
     space,
+    // A joining member's log starts empty, so the first thing that it applies is a snapshot.
+    hasState: () => options.join !== true || local.machine.position.index > 0,
     close,
   });
   local.peerCalls.serve("status", () => server.status());

@@ -1,5 +1,5 @@
 import t from "tap";
-import { compareHashes, type MemberHash } from "../src/server/hash-comparison.ts";
+import { compareHashes, confirmedVerdict, type MemberHash } from "../src/server/hash-comparison.ts";
 
 const of = (...hashes: readonly number[]): MemberHash[] =>
   hashes.map((hash, i) => ({ memberId: BigInt(i + 1), hash, compactRevision: 7 }));
@@ -25,4 +25,15 @@ t.test("nothing is said of too few answers, or of hashes that count from differe
   const further = { memberId: 2n, hash: 2, compactRevision: 8 };
   t.strictSame(compareHashes(first === undefined ? [] : [first, further], 3), { kind: "incomparable" });
   t.end();
+});
+
+t.test("an alarm needs the same difference twice", async (t) => {
+  const confirmed = (first: MemberHash[], second: MemberHash[]) =>
+    confirmedVerdict(compareHashes(first, 3), compareHashes(second, 3));
+  t.strictSame(confirmed(of(1, 2, 1), of(3, 4, 3)), { kind: "minority", memberIds: [2n] });
+  t.strictSame(confirmed(of(1, 2, 3), of(4, 5, 6)), { kind: "tie" });
+  t.strictSame(confirmed(of(1, 2, 1), of(3, 3, 3)), { kind: "alike" });
+  t.strictSame(confirmed(of(1), of(3, 4, 3)), { kind: "incomparable" }, "the first comparison found nothing");
+  t.strictSame(confirmed(of(1, 2, 1), of(3, 3, 4)), { kind: "incomparable" }, "another member differs");
+  t.strictSame(confirmed(of(1, 2, 1), of(3, 4)), { kind: "incomparable" }, "one tie does not stop the cluster");
 });

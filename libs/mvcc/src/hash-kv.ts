@@ -23,19 +23,31 @@ const keysPerSlice = 1_000;
 const heldRowsPerSlice = 250;
 const rowBytesPerSlice = 256 * 1024;
 
-/** @param unpersisted rows that the backend may not have yet, by main revision, in order */
+/**
+ * @param unpersisted rows that the backend may not have yet, by main revision, in order
+ * @throws MvccError "compacted" | "reloaded" if either changes the index before it has been read
+ */
 export async function hashKv(
   view: ReadView,
   revision: number,
   unpersisted: readonly (readonly [main: number, rows: readonly KeyValue[]])[],
   pause: Pause,
 ): Promise<KvHash> {
-  const { compactRevision } = view;
+  const { index, compactRevision } = view;
+  const assertUnchanged = (): void => {
+    if (view.index !== index) throw new MvccError({ code: "reloaded" });
+    assertReadable(view, revision);
+  };
   // The iterator's view of the rows begins here, before the first pause.
   const batches = view.rows.backend.rows()[Symbol.asyncIterator]();
   try {
     const firstBatch = await batches.next();
-    const { living, compacted } = await survivors(view, revision, pause);
+    const { living, compacted } = await survivors({ index, compactRevision }, revision, pause, assertUnchanged);
+    // A compaction up to `revision` keeps every living row, but not all that the earlier compaction left.
+    if (living.size === 0 && view.compactRevision !== compactRevision) {
+      throw new MvccError({ code: "compacted", requested: revision, compactRevision: view.compactRevision });
+    }
+    assertUnchanged();
     // With no key alive at `revision` etcd skips nothing, and hashes what its finished compaction left.
     const counted = living.size > 0 ? living : compacted;
 
@@ -85,13 +97,13 @@ function storedRow(main: number, sub: number, kv: KeyValue): Row {
  * there is none, those that the compaction leaves behind, tombstones at exactly its revision included.
  */
 async function survivors(
-  view: ReadView,
+  { index, compactRevision }: Pick<ReadView, "index" | "compactRevision">,
   revision: number,
   pause: Pause,
+  assertUnchanged: () => void,
 ): Promise<{ readonly living: ReadonlySet<string>; readonly compacted: ReadonlySet<string> }> {
   const living = new Set<string>();
   const compacted = new Set<string>();
-  const { index, compactRevision } = view;
   let visited = 0;
   for (let page = index.page("", undefined); page.length > 0;) {
     for (const history of page) {
@@ -104,8 +116,7 @@ async function survivors(
     if (visited >= keysPerSlice) {
       visited = 0;
       await pause();
-      if (view.index !== index) throw new MvccError({ code: "reloaded" });
-      assertReadable(view, revision);
+      assertUnchanged();
     }
     page = index.page(successor((page.at(-1) as { key: string }).key), undefined);
   }

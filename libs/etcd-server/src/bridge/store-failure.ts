@@ -17,6 +17,8 @@ function ofServer(failure: EtcdServerFailure, message: string): StoreFailure {
     case "tooManyRequests":
     case "stopped":
       return { code: failure.code };
+    case "noState":
+      return { code: "noLeader" };
     case "leaseNotFound":
       return { code: "leaseNotFound", leaseId: failure.leaseId };
     case "requestTooLarge":

@@ -18,14 +18,16 @@ import {
   type MemberUpdateResponse,
   type StatusResponse,
 } from "@triarch/etcd-proto";
+import { etcdText } from "./errors.ts";
 import type { SnapshotFile } from "./etcd-server.ts";
 import { ServedRequests } from "./served-requests.ts";
 
 /** Requests that concern the cluster and not its keys: members, alarms, upkeep. */
 export abstract class ClusterRequests extends ServedRequests {
   async memberList(request: { readonly linearizable: boolean }): Promise<MemberListResponse> {
-    this.assertOpen();
+    this.assertRunning();
     if (request.linearizable) await this.parts.reads.barrier();
+    this.assertOpen();
     const members = this.parts.state.membership.list();
     return { header: this.headerAt(0), members: members.map((member) => ({ ...member })) };
   }
@@ -75,19 +77,23 @@ export abstract class ClusterRequests extends ServedRequests {
   }
 
   async status(): Promise<StatusResponse> {
-    this.assertOpen();
-    return this.parts.maintenance.status(this.header());
+    this.assertRunning();
+    const hasState = this.hasState();
+    const status = await this.parts.maintenance.status(this.header());
+    return hasState ? status : { ...status, errors: [etcdText({ code: "noState" }), ...status.errors] };
   }
 
   async hash(): Promise<HashResponse> {
     this.assertOpen();
     this.mayAdminister();
+    await this.parts.reads.snapshotInstalled();
     return { header: this.header(), hash: await this.parts.maintenance.hash() };
   }
 
   async hashKv(request: { readonly revision: number }): Promise<HashKvResponse> {
     this.assertOpen();
     this.mayAdminister();
+    await this.parts.reads.snapshotInstalled();
     return { header: this.header(), ...(await this.parts.state.mvcc.hashKv(request.revision)) };
   }
 
@@ -106,11 +112,12 @@ export abstract class ClusterRequests extends ServedRequests {
   async snapshot(): Promise<SnapshotFile> {
     this.assertServing();
     this.mayAdminister();
+    await this.parts.reads.snapshotInstalled();
     return this.parts.maintenance.snapshot(this.parts.state.mvcc.revision);
   }
 
   async handOverLeadership(): Promise<void> {
-    this.assertOpen();
+    this.assertRunning();
     this.mayAdminister();
     await this.parts.maintenance.handOverLeadership();
   }

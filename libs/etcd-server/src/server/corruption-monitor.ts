@@ -4,7 +4,7 @@ import type { Logger } from "@triarch/telemetry";
 import { memberIdText } from "../members/member-ids.ts";
 import type { ReplicatedState } from "./applier.ts";
 import type { Consensus } from "./consensus.ts";
-import { compareHashes, type HashVerdict, type MemberHash } from "./hash-comparison.ts";
+import { compareHashes, confirmedVerdict, type HashVerdict, type MemberHash } from "./hash-comparison.ts";
 import type { PeerCalls } from "./peer-calls.ts";
 import type { Proposer } from "./proposer.ts";
 import type { Reads } from "./reads.ts";
@@ -26,8 +26,6 @@ export interface CorruptionMonitorOptions {
 const answerTimeoutMs = 10 * 60 * 1000;
 /** After hashing its own data the leader rests so many times as long: it hashes a twentieth of the time at most. */
 const restFactor = 20;
-/** A difference counts when it is seen again at once, at a newer revision. */
-const looksPerRound = 2;
 
 /**
  * The leader asks all members for the hash of the same revision, over and over. One that differs from a quorum gets the
@@ -69,12 +67,12 @@ export class CorruptionMonitor {
 
   /** One comparison, with its consequences. Only the leader may. */
   async check(): Promise<HashVerdict> {
-    let verdict: HashVerdict = { kind: "incomparable" };
-    let answers: readonly MemberHash[] = [];
-    for (let look = 0; look < looksPerRound; look++) {
+    const { membership } = this.#options.state;
+    let answers = await this.#askAll();
+    let verdict = compareHashes(answers, membership.list().length);
+    if (verdict.kind !== "alike") {
       answers = await this.#askAll();
-      verdict = compareHashes(answers, this.#options.state.membership.list().length);
-      if (verdict.kind === "alike") break;
+      verdict = confirmedVerdict(verdict, compareHashes(answers, membership.list().length));
     }
     if (verdict.kind !== "incomparable") this.#rounds += 1;
     await this.#conclude(verdict, answers);
@@ -145,6 +143,7 @@ export class CorruptionMonitor {
   async #answer(revision: number) {
     const { reads, state } = this.#options;
     await reads.barrier();
+    await reads.snapshotInstalled();
     return { header: undefined, ...(await state.mvcc.hashKv(revision)) };
   }
 }

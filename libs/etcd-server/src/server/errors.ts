@@ -31,9 +31,11 @@ export type EtcdServerFailure =
   | { readonly code: "tooManyLearners" }
   | { readonly code: "notLeader" }
   | { readonly code: "badTransferee" }
-  /** Another member that had to be asked cannot be had; nothing was proposed. */
+  /** The call to another member failed. If it carried a change, the outcome is unknown. */
   | { readonly code: "unreachable" }
   | { readonly code: "notSupported"; readonly what: string }
+  /** This member is joining and has not installed its first snapshot. Nothing was proposed. */
+  | { readonly code: "noState" }
   | { readonly code: "stopped" };
 
 export class EtcdServerError extends Error {
@@ -86,6 +88,7 @@ const texts: Readonly<Record<Exclude<EtcdServerFailure["code"], "timeout" | "not
   notLeader: "etcdserver: not leader",
   badTransferee: "etcdserver: bad leader transferee",
   unreachable: "etcdserver: request timed out, possibly due to connection lost",
+  noState: "etcdserver: no data: this member is joining and waits for a snapshot from the leader",
   stopped: "etcdserver: server stopped",
 };
 

@@ -106,6 +106,8 @@ export interface EtcdServer {
   header(): ResponseHeader;
   storeStatus(): StoreStatus;
   leaderId(): bigint;
+  /** False on a joining member until its first snapshot is installed. Requests then reject with "noState". */
+  hasState(): boolean;
   /** Has no vote: it may lag, and serves only what the caller says may be old. */
   isLearner(): boolean;
   /** Called with the new leader's id, 0n for none. @returns a function that ends it */

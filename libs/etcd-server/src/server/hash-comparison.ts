@@ -34,3 +34,11 @@ export function compareHashes(answers: readonly MemberHash[], memberCount: numbe
   const memberIds = answers.map(({ memberId }) => memberId).filter((id) => !agreed.includes(id));
   return { kind: "minority", memberIds };
 }
+
+/** A difference counts only if two comparisons in a row find the same one. */
+export function confirmedVerdict(first: HashVerdict, second: HashVerdict): HashVerdict {
+  if (second.kind === "alike" || (first.kind === "tie" && second.kind === "tie")) return second;
+  if (first.kind !== "minority" || second.kind !== "minority") return { kind: "incomparable" };
+  const memberIds = second.memberIds.filter((id) => first.memberIds.includes(id));
+  return memberIds.length > 0 ? { kind: "minority", memberIds } : { kind: "incomparable" };
+}

@@ -51,6 +51,11 @@ export class Reads {
     permit();
   }
 
+  /** Resolves when no snapshot is being installed: until then the rows and the index do not match. */
+  snapshotInstalled(): Promise<void> {
+    return this.#gate.opened();
+  }
+
   /** Resolves once everything committed before the call is applied here. @throws EtcdServerError */
   async barrier(): Promise<void> {
     let index: number;

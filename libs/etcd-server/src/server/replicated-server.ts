@@ -144,7 +144,9 @@ export class ReplicatedServer extends ClusterRequests implements EtcdServer {
   }
 
   async readBarrier(): Promise<number> {
-    this.assertServing();
+    // On a joining member the barrier waits for the first snapshot.
+    if (this.hasState()) this.assertServing();
+    else this.assertRunning();
     await this.parts.reads.barrier();
     return this.parts.state.mvcc.revision;
   }

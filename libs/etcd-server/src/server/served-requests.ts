@@ -28,6 +28,7 @@ export interface ServerParts {
   readonly clientAuth: ClientAuth;
   /** Who everything is done for that no client asked for. */
   readonly cluster: Caller;
+  readonly hasState: () => boolean;
   /** Ends everything, in order. */
   readonly close: () => Promise<void>;
 }
@@ -55,6 +56,10 @@ export abstract class ServedRequests {
 
   header(): ResponseHeader {
     return this.headerAt(this.parts.state.mvcc.revision);
+  }
+
+  hasState(): boolean {
+    return this.parts.hasState();
   }
 
   close(): Promise<void> {
@@ -86,7 +91,13 @@ export abstract class ServedRequests {
     if (state.alarms.isOutOfService(memberId)) throw new EtcdServerError({ code: "corrupt" });
   }
 
+  /** @throws EtcdServerError "stopped"; "noState" while the empty state would look like a store without keys or users */
   protected assertOpen(): void {
+    this.assertRunning();
+    if (!this.hasState()) throw new EtcdServerError({ code: "noState" });
+  }
+
+  protected assertRunning(): void {
     if (this.main.#closing !== undefined) throw new EtcdServerError({ code: "stopped" });
   }
 
