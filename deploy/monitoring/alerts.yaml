@@ -33,7 +33,7 @@ groups:
         annotations:
           summary: "WAL syncs of {{ $labels.instance }} are slow. Check its disk."
       - alert: etcdDatabaseQuotaLowSpace
-        expr: etcd_mvcc_db_total_size_in_bytes / etcd_server_quota_backend_bytes > 0.8
+        expr: etcd_mvcc_db_total_size_in_use_in_bytes / etcd_server_quota_backend_bytes > 0.8
         for: 5m
         labels: { severity: warning }
         annotations:

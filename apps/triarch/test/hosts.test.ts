@@ -105,6 +105,8 @@ t.test("status explains lost quorum and disk problems", async (t) => {
     /^m2: disk full/,
     /^m3: disk slow/,
   ]);
+  const atQuota = { name: "m1", role: "leader", errors: ["memberID:1 alarm:NOSPACE"] } as const;
+  t.match(memberProblems([atQuota]), [/^NOSPACE: .*Delete objects or namespaces.*--quota-backend-bytes/]);
   t.match(memberProblems([{ ...full, name: "m1" }, full, slow])[0], /^quorum is lost: 1 of 3 .* m1, m2/);
   t.match(memberProblems([{ ...slow, name: "m1" }, full, slow])[0], /^no leader/);
 });

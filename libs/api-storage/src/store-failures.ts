@@ -9,6 +9,8 @@ import { pause, type Timers } from "./timers.ts";
 /** How long an operation waits for a leader before it gives up with "unavailable". Longer than an election. */
 export const leaderWaitMs = 5_000;
 const leaderPollMs = 50;
+/** Starts with etcd's text, which operators search for. */
+const spaceExceededMessage = "etcdserver: mvcc: database space exceeded; run `triarch status` for the remedy";
 
 /** Passes a `StorageError` on, translates a `StoreError`, and throws anything else: that is a bug. */
 export function storageError(error: unknown): StorageError {
@@ -72,7 +74,7 @@ function meaning(failure: StoreFailure): StorageFailure {
     case "leaseNotFound":
       return { code: "unavailable", message: `lease ${failure.leaseId.toString(16)} is gone` };
     case "spaceExceeded":
-      return { code: "unavailable", message: "the store's space quota is used up: compact and raise the quota" };
+      return { code: "unavailable", message: spaceExceededMessage };
     case "stopped":
       return { code: "unavailable", message: "the store is stopping" };
     default:

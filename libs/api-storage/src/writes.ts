@@ -7,6 +7,7 @@ import type { Caches } from "./caches.ts";
 import { StorageError } from "./errors.ts";
 import { storeKey } from "./keys.ts";
 import type { SharedLeases } from "./leases.ts";
+import { reserveFor } from "./space-reserve.ts";
 import { encodeStored } from "./stored-form.ts";
 import type { StoredObject } from "./stored-object.ts";
 import type {
@@ -42,7 +43,7 @@ export async function createObject(
     if ((await parts.caches.latest(cache, key)) !== undefined) throw new StorageError({ code: "alreadyExists" });
     return cache.form.encode(key, object, 0);
   }
-  const written = await put(parts, cache, key, object, 0, options);
+  const written = await put(parts, cache, key, object, undefined, options);
   if ("conflict" in written) throw new StorageError({ code: "alreadyExists" });
   return written.object;
 }
@@ -164,7 +165,7 @@ async function write(
   if (options.dryRun === true) {
     return { object: cache.form.encode(key, change.object, expectedModRevision), outcome };
   }
-  const written = await put(parts, cache, key, change.object, expectedModRevision, options);
+  const written = await put(parts, cache, key, change.object, current, options);
   return "conflict" in written ? written : { object: written.object, outcome };
 }
 
@@ -173,14 +174,21 @@ async function put(
   cache: WatchCache,
   key: ObjectKey,
   object: JsonObject,
-  expectedModRevision: number,
+  current: StoredObject | undefined,
   options: WriteOptions,
 ): Promise<{ readonly object: StoredObject } | Conflict> {
   const value = cache.form.toStorage(key, encodeStored(cache.form.resource, object));
-  const request = { key: storeKey(cache.form.resource, key), value, expectedModRevision };
+  const request = { key: storeKey(cache.form.resource, key), value, expectedModRevision: current?.modRevision ?? 0 };
   const ttlSeconds = options.ttlSeconds ?? parts.defaultTtlSeconds(cache.form.resource);
+  const send = (sent: PutRequest): Promise<WriteOutcome> =>
+    ttlSeconds > 0 ? putWithLease(parts, sent, ttlSeconds) : parts.caches.store.put(sent);
   const outcome = await parts.caches.writing(() =>
-    ttlSeconds > 0 ? putWithLease(parts, request, ttlSeconds) : parts.caches.store.put(request),
+    send(request).catch((error: unknown) => {
+      if (!(error instanceof StoreError) || error.failure.code !== "spaceExceeded") throw error;
+      const reserve = reserveFor(cache.form.resource, current?.object(), object);
+      if (reserve === undefined) throw error;
+      return send({ ...request, reserve });
+    }),
   );
   if (outcome.kind === "conflict") return { conflict: outcome };
   const cached = cache.get(key);

@@ -1,5 +1,6 @@
 export { StoreError } from "./store-client.ts";
 export type {
+  SpaceReserve,
   StoreClient,
   StoreEvent,
   StoreFailure,

@@ -40,7 +40,7 @@ export interface StoreOptions {
   /** Where a member listens now, by name; default: its first peer URL. */
   readonly peerUrlOf?: (name: string) => string | undefined;
   readonly timing?: Partial<RaftTiming>;
-  /** Size of the database's files at which writes are rejected. Default 2 GiB. */
+  /** Size of the live data, history included, at which writes are rejected. Default 2 GiB. */
   readonly quotaBytes?: number;
   /** Default: periodic, 5 minutes. */
   readonly autoCompaction?: AutoCompactionPolicy;

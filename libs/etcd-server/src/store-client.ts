@@ -21,6 +21,13 @@ export type WriteOutcome =
   /** The key was not at the expected revision. Nothing changed. */
   | { readonly kind: "conflict"; readonly revision: number; readonly current: StoreKeyValue | undefined };
 
+/**
+ * Lets a write exceed the quota by a bounded amount. "cleanup": it is a step in deleting an object. "control": the
+ * controllers that delete objects depend on it.
+ */
+export const spaceReserves = ["cleanup", "control"] as const;
+export type SpaceReserve = (typeof spaceReserves)[number];
+
 export interface StoreRangeOptions {
   /** Read as of this revision; 0 is now. */
   readonly revision?: number;
@@ -124,6 +131,7 @@ export interface StoreClient {
     readonly value: Uint8Array;
     readonly expectedModRevision: number;
     readonly leaseId?: bigint;
+    readonly reserve?: SpaceReserve;
   }): Promise<WriteOutcome>;
   /** Deletes only if `key` is at `expectedModRevision`. */
   delete(request: { readonly key: string; readonly expectedModRevision: number }): Promise<WriteOutcome>;

@@ -100,7 +100,7 @@ t.test("no space: deleting and compacting brings the room back, and the alarm go
   const { header } = await server.deleteRange({ key: utf8("/k/"), rangeEnd: utf8("/k0") });
   await server.compact({ revision: header?.revision ?? 0, physical: true });
   await until(async () => (await server.alarm(everyAlarm)).alarms.length === 0);
-  t.ok((await server.status()).dbSize < 0.9 * quotaBytes);
+  t.ok((await server.status()).dbSizeInUse < 0.9 * quotaBytes);
   await server.put({ key: utf8("/a"), value: utf8("1") });
   await store.close();
 });

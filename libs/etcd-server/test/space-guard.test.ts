@@ -8,7 +8,6 @@ const size = (databaseBytes: number): SpaceReading => ({ databaseBytes, ...disk 
 t.test("warns once on the way up, raises at the quota, takes back below nine tenths and only after a while", (t) => {
   const clock = new ManualClock();
   const guard = new SpaceGuard({ quotaBytes: 1000, clock });
-  t.ok(guard.admits(1e9, 0), "nothing is refused before anything is known");
   t.equal(guard.measured(size(700), false).kind, "fine");
   t.equal(guard.measured(size(800), false).kind, "warn");
   t.equal(guard.measured(size(810), false).kind, "fine", "once");
@@ -33,23 +32,35 @@ t.test("warns once on the way up, raises at the quota, takes back below nine ten
 t.test("a write refused just below the quota raises the alarm, once", (t) => {
   const guard = new SpaceGuard({ quotaBytes: 1000, clock: new ManualClock() });
   guard.measured(size(950), false);
-  t.ok(guard.admits(49, 0));
+  t.ok(guard.admits(999));
   t.equal(guard.measured(size(950), false).kind, "fine");
-  t.notOk(guard.admits(30, 20));
+  t.notOk(guard.admits(1000));
   t.strictSame(guard.measured(size(950), false), { kind: "raise" });
   t.equal(guard.measured(size(950), true).kind, "fine");
   t.equal(guard.measured(size(950), false).kind, "fine", "disarmed, and nothing refused since");
   t.end();
 });
 
-t.test("a write is admitted while it fits, with what is not in the files yet", (t) => {
-  const guard = new SpaceGuard({ quotaBytes: 1000, clock: new ManualClock() });
-  guard.measured(size(500), false);
-  t.ok(guard.admits(499, 0));
-  t.notOk(guard.admits(500, 0));
-  t.notOk(guard.admits(400, 100));
-  t.end();
+t.test("a member that rejected nothing raises the alarm once the largest request no longer fits", async (t) => {
+  const guard = new SpaceGuard({ quotaBytes: 1e9, clock: new ManualClock() });
+  t.equal(guard.measured(size(1e9 - 1.6e6), false).kind, "warn");
+  t.equal(guard.measured(size(1e9 - 1.5e6), false).kind, "raise");
 });
+
+t.test(
+  "the reserves are bounded, and start at the size that raised the alarm if that is above the quota",
+  async (t) => {
+    for (const raisedAtBytes of [1e9, 3e9]) {
+      const guard = new SpaceGuard({ quotaBytes: 1e9, clock: new ManualClock() });
+      guard.measured(size(raisedAtBytes), false);
+      guard.measured(size(raisedAtBytes + 5e7), true);
+      t.ok(guard.admitsToReserve(raisedAtBytes + 1e8 - 1, "cleanup"));
+      t.notOk(guard.admitsToReserve(raisedAtBytes + 1e8, "cleanup"));
+      t.ok(guard.admitsToReserve(raisedAtBytes + 2e8 - 1, "control"));
+      t.notOk(guard.admitsToReserve(raisedAtBytes + 2e8, "control"));
+    }
+  },
+);
 
 t.test("a transaction costs its dearer branch, nested ones included; reading and deleting is free", (t) => {
   const put = (bytes: number): object => ({ requestPut: { key: new Uint8Array(1), value: new Uint8Array(bytes) } });

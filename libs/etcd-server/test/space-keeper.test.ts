@@ -1,23 +1,22 @@
 import { ManualClock } from "@triarch/base";
-import { AlarmType } from "@triarch/etcd-proto";
 import { silentLogger } from "@triarch/telemetry";
 import t from "tap";
 import { Alarms } from "../src/server/alarms.ts";
 import { SpaceGuard } from "../src/server/space-guard.ts";
 import { SpaceKeeper } from "../src/server/space-keeper.ts";
 
-t.test("while full, the files are rewritten after each new delete, also when the log stands still", async (t) => {
+t.test("on a full disk, the files are rewritten after each new delete, also when the log stands still", async (t) => {
   const memberId = 1n;
   const alarms = new Alarms();
-  alarms.raise({ memberId, alarm: AlarmType.noSpace });
-  const written = { unflushedBytes: 0, durableDeletes: 0 };
+  const written = { durableDeletes: 0 };
   let rewrites = 0;
   let underWay = false;
   const keeper = new SpaceKeeper({
     ...{ memberId, state: { alarms }, logger: silentLogger, flusher: written },
     guard: new SpaceGuard({ quotaBytes: 1000, clock: new ManualClock() }),
-    diskMonitor: { rejectsWrites: false, check: () => Promise.resolve() },
+    diskMonitor: { rejectsWrites: true, check: () => Promise.resolve() },
     maintenance: {
+      liveBytes: () => 2000,
       measureSpace: () => Promise.resolve({ databaseBytes: 2000, freeBytes: 1e12, diskBytes: 2e12 }),
       compactFiles: () => {
         if (!underWay) rewrites += 1;

@@ -39,9 +39,11 @@ export class Compaction {
       for (const history of page) {
         // A key with many revisions is worked off in several steps: each forgets what is before some older revision.
         const upTo = history.compactionBound(compactRevision, deletesPerStep - deletes.length);
+        const deletesBefore = deletes.length;
         const gone = history.compact(upTo, (main, sub, tombstone) => {
           deletes.push(encodeRevisionKey(main, sub, tombstone));
         });
+        this.#index.dropRows(history, deletes.length - deletesBefore);
         if (gone) this.#index.remove(history.key);
         if (upTo === compactRevision && deletes.length < deletesPerStep) continue;
         this.#cursor = upTo < compactRevision ? history.key : successor(history.key);

@@ -49,6 +49,8 @@ export class KeyHistory {
   #earlier: number[] | undefined;
   /** The generations before it. */
   #past: Generation[] | undefined;
+  /** Sizes of the key's stored rows, oldest first; a number while there is one row. */
+  #rowSizes: number | number[] | undefined;
 
   constructor(key: ByteString) {
     this.key = key;
@@ -59,6 +61,22 @@ export class KeyHistory {
     if (this.#ended) this.#beginGeneration(main);
     else this.#keepNewest();
     this.#setNewest(main, sub, this.#version + 1);
+  }
+
+  /** Records the size of the newest change's row. */
+  addRowSize(sizeBytes: number): void {
+    const sizes = this.#rowSizes;
+    if (typeof sizes === "object") sizes.push(sizeBytes);
+    else this.#rowSizes = sizes === undefined ? sizeBytes : [sizes, sizeBytes];
+  }
+
+  /** Compaction always drops a key's oldest rows. @returns their total size */
+  dropRowSizes(count: number): number {
+    if (count === 0) return 0;
+    const sizes = typeof this.#rowSizes === "number" ? [this.#rowSizes] : (this.#rowSizes ?? []);
+    const dropped = sizes.splice(0, count);
+    this.#rowSizes = sizes.length > 1 ? sizes : sizes[0];
+    return dropped.reduce((sum, size) => sum + size, 0);
   }
 
   /** Ends the living generation. */

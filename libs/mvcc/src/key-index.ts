@@ -3,6 +3,7 @@
  * insertion moves at most one chunk, a scan walks chunks. A million keys make about 3,000 chunks.
  */
 import { assert, type ByteString } from "@triarch/base";
+import type { Row } from "./backend.ts";
 import { KeyHistory } from "./key-history.ts";
 
 /** A chunk that reaches this splits in two. */
@@ -12,6 +13,24 @@ export class KeyIndex {
   readonly #byKey = new Map<ByteString, KeyHistory>();
   /** Sorted, none empty. */
   readonly #chunks: KeyHistory[][] = [];
+  #rowBytes = 0;
+
+  /** Size of all rows that the index refers to. */
+  get rowBytes(): number {
+    return this.#rowBytes;
+  }
+
+  /** Counts the row of the key's newest change. */
+  addRow(history: KeyHistory, row: Row): void {
+    const sizeBytes = row.key.length + row.value.length;
+    history.addRowSize(sizeBytes);
+    this.#rowBytes += sizeBytes;
+  }
+
+  /** Stops counting the key's oldest rows. */
+  dropRows(history: KeyHistory, count: number): void {
+    this.#rowBytes -= history.dropRowSizes(count);
+  }
 
   /** Keys known, the deleted ones not yet compacted away included. */
   get size(): number {

@@ -34,7 +34,9 @@ export async function restoreIndex(options: {
       const kv = decodeRow(row);
       const key = toByteString(kv.key);
       const { main, sub, tombstone } = revision;
-      options.index.getOrCreate(key).restore({ main, sub, tombstone, created: kv.createRevision, version: kv.version });
+      const history = options.index.getOrCreate(key);
+      history.restore({ main, sub, tombstone, created: kv.createRevision, version: kv.version });
+      options.index.addRow(history, row);
       const before = Math.max(newest, options.compactRevision);
       if (main > before + 1) throw new RestoreError({ code: "missingRevisions", after: before, found: main });
       newest = main;

@@ -118,6 +118,11 @@ export class MvccStore implements ReadView {
     return this.#index.size;
   }
 
+  /** Uncompressed size of every revision that has not been compacted away. Equal for equal histories. Cost: O(1). */
+  get sizeBytes(): number {
+    return this.#index.rowBytes;
+  }
+
   /** All at once. @throws MvccError */
   range(request: RangeRequestInit): RangeResponse {
     const full = RangeRequest.create(request);

@@ -13,6 +13,7 @@ import {
 } from "@triarch/etcd-proto";
 import type { Row } from "./backend.ts";
 import { MvccError } from "./errors.ts";
+import type { KeyHistory } from "./key-history.ts";
 import { keyRange, successor, type KeyRange } from "./key-range.ts";
 import { headerAt } from "./range.ts";
 import { readKey, readVersion, type ReadView } from "./read-view.ts";
@@ -98,7 +99,7 @@ export class WriteTxn implements ReadView {
       lease,
     };
     history.put(main, sub);
-    this.rowsToPersist.push({ key: encodeRevisionKey(main, sub), value: KeyValue.encode(kv, rowBytes) });
+    this.#addRow(history, { key: encodeRevisionKey(main, sub), value: KeyValue.encode(kv, rowBytes) });
     this.#record({ key, main, sub, tombstone: false, kv, previous: beforeTxn });
     this.#attachments.push([key, lease]);
     return { header: headerAt(main), prevKv: request.prevKv ? previous : undefined };
@@ -131,7 +132,7 @@ export class WriteTxn implements ReadView {
     const beforeTxn = this.changes.length === 0 ? before : history.find(this.beginRevision);
     const stored = KeyValue.create({ key: fromByteString(key) });
     history.tombstone(main, sub);
-    this.rowsToPersist.push({ key: encodeRevisionKey(main, sub, true), value: KeyValue.encode(stored, rowBytes) });
+    this.#addRow(history, { key: encodeRevisionKey(main, sub, true), value: KeyValue.encode(stored, rowBytes) });
     this.#record({ key, main, sub, tombstone: true, kv: { ...stored, modRevision: main }, previous: beforeTxn });
     this.#attachments.push([key, 0n]);
     return true;
@@ -143,6 +144,11 @@ export class WriteTxn implements ReadView {
       if (leaseId === 0n) this.#leases.detach(key);
       else this.#leases.attach(leaseId, key);
     }
+  }
+
+  #addRow(history: KeyHistory, row: Row): void {
+    this.rowsToPersist.push(row);
+    this.index.addRow(history, row);
   }
 
   #next(): Revision {

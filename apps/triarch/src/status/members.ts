@@ -61,15 +61,29 @@ export async function queryMembers(
   });
 }
 
+const spaceProblem =
+  "NOSPACE: the database has reached its quota, and rejects writes that add data. Delete objects or namespaces, " +
+  "then wait for automatic compaction or run `etcdctl compact REVISION` with the current revision. " +
+  "The alarm clears by itself below 90% of the quota. Alternatively, restart with a larger --quota-backend-bytes " +
+  "(store.quotaBytes in a master's configuration).";
+
+/** etcd's Status reports alarms only as text. */
+function isSpaceAlarm(error: string): boolean {
+  return /^memberID:\d+ alarm:NOSPACE$/.test(error);
+}
+
 /** One line per problem, the state of the quorum first. */
 export function memberProblems(members: readonly Pick<MemberStatus, "name" | "role" | "errors">[]): string[] {
   const lines = members.flatMap(({ name, role, errors }) =>
-    errors.map((error) => {
-      const diskFull = /disk full.*/.exec(error)?.[0];
-      if (diskFull !== undefined) return `${name}: ${diskFull}; it recovers by itself when space is freed`;
-      return role === "unreachable" ? `${name} is unreachable: ${error}` : `${name}: ${error}`;
-    }),
+    errors
+      .filter((error) => !isSpaceAlarm(error))
+      .map((error) => {
+        const diskFull = /disk full.*/.exec(error)?.[0];
+        if (diskFull !== undefined) return `${name}: ${diskFull}; it recovers by itself when space is freed`;
+        return role === "unreachable" ? `${name} is unreachable: ${error}` : `${name}: ${error}`;
+      }),
   );
+  if (members.some(({ errors }) => errors.some(isSpaceAlarm))) lines.push(spaceProblem);
   const voters = members.filter(({ role }) => role !== "learner");
   const down = voters.filter(({ role }) => role === "unreachable").map(({ name }) => name);
   const needed = Math.floor(voters.length / 2) + 1;

@@ -1,6 +1,8 @@
 import type { MessagePort } from "node:worker_threads";
 import {
+  spaceReserves,
   StoreError,
+  type SpaceReserve,
   type StoreClient,
   type StoreFailure,
   type StoreKeyValue,
@@ -57,10 +59,12 @@ class StoreConnection implements StoreClient {
     readonly value: Uint8Array;
     readonly expectedModRevision: number;
     readonly leaseId?: bigint;
+    readonly reserve?: SpaceReserve;
   }): Promise<WriteOutcome> {
     return (await this.#ask(frame.put, (writer) => {
       writer.text(request.key).number(request.expectedModRevision);
       writer.bigint(BigInt.asUintN(64, request.leaseId ?? 0n)).bytes(request.value);
+      writer.byte(request.reserve === undefined ? 0 : 1 + spaceReserves.indexOf(request.reserve));
     })) as WriteOutcome;
   }
 

@@ -1,6 +1,7 @@
 import type { MessagePort } from "node:worker_threads";
 import { assert } from "@triarch/base";
 import type { EtcdServer } from "../server/etcd-server.ts";
+import { spaceReserves } from "../store-client.ts";
 import { BatchReader, frame } from "./frames.ts";
 import { Outbox } from "./outbox.ts";
 import { Room } from "./room.ts";
@@ -44,6 +45,7 @@ export function serveStore(port: MessagePort, server: EtcdServer): ServedStore {
           expected: reader.number(),
           lease: reader.bigint(),
           value: reader.bytes(),
+          reserve: spaceReserves[reader.byte() - 1],
         };
         return answer(id, reply(putAt(server, request)));
       }

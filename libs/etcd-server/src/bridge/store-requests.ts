@@ -7,6 +7,7 @@ import {
   type TxnRequestInit,
 } from "@triarch/etcd-proto";
 import type { EtcdServer } from "../server/etcd-server.ts";
+import type { SpaceReserve } from "../store-client.ts";
 import { frame } from "./frames.ts";
 import type { Outbox } from "./outbox.ts";
 import type { Room } from "./room.ts";
@@ -26,11 +27,17 @@ export interface OptimisticOutcome {
 /** One proposal: put if the key is at `expected`, else read it. */
 export function putAt(
   server: EtcdServer,
-  request: { readonly key: Uint8Array; readonly value: Uint8Array; readonly expected: number; readonly lease: bigint },
+  request: {
+    readonly key: Uint8Array;
+    readonly value: Uint8Array;
+    readonly expected: number;
+    readonly lease: bigint;
+    readonly reserve: SpaceReserve | undefined;
+  },
 ): Promise<OptimisticOutcome> {
   const { key, value } = request;
   const requestPut = { key, value, lease: BigInt.asIntN(64, request.lease) };
-  return optimistic(server, key, request.expected, { requestPut });
+  return optimistic(server, key, request.expected, { requestPut }, request.reserve);
 }
 
 /** One proposal: delete if the key is at `expected`, else read it. */
@@ -46,12 +53,16 @@ async function optimistic(
   key: Uint8Array,
   modRevision: number,
   write: NonNullable<TxnRequestInit["success"]>[number],
+  reserve?: SpaceReserve,
 ): Promise<OptimisticOutcome> {
-  const response = await server.txn({
-    compare: [{ key, target: CompareTarget.mod, result: CompareResult.equal, modRevision }],
-    success: [write],
-    failure: [{ requestRange: { key } }],
-  });
+  const response = await server.txn(
+    {
+      compare: [{ key, target: CompareTarget.mod, result: CompareResult.equal, modRevision }],
+      success: [write],
+      failure: [{ requestRange: { key } }],
+    },
+    reserve,
+  );
   const revision = response.header?.revision ?? 0;
   const first = response.responses[0];
   if (!response.succeeded) return { kind: "conflict", revision, row: first?.responseRange?.kvs[0] };

@@ -1,8 +1,15 @@
 import { AlarmMember, AlarmType } from "@triarch/etcd-proto";
 
-/** Raised alarms, as the log says. Each is a row whose key is the message and whose value is empty. */
+/**
+ * Raised alarms. Those from the log are rows whose key is the message and whose value is empty.
+ *
+ * The quota alarm is not in the log, and never affects how an entry is applied: every version rejects all puts under a
+ * logged NOSPACE alarm, so deletions that need a put could only get past one by making versions diverge.
+ */
 export class Alarms {
   readonly #raised = new Map<string, AlarmMember>();
+  /** This member's NOSPACE alarm for the quota. Each member derives its own from the live size. */
+  quotaAlarm: AlarmMember | undefined;
 
   /** @returns false when it was raised before */
   raise(alarm: AlarmMember): boolean {
@@ -24,11 +31,18 @@ export class Alarms {
 
   /** @param type `AlarmType.none`: all of them */
   list(type: number = AlarmType.none): readonly AlarmMember[] {
-    return [...this.#raised.values()].filter((one) => type === AlarmType.none || one.alarm === type);
+    const { quotaAlarm } = this;
+    const local = quotaAlarm === undefined || this.isLogged(quotaAlarm) ? [] : [quotaAlarm];
+    return [...this.#raised.values(), ...local].filter(({ alarm }) => type === AlarmType.none || alarm === type);
   }
 
+  isLogged(alarm: AlarmMember): boolean {
+    return this.#raised.has(alarmId(alarm));
+  }
+
+  /** Only alarms from the log count. */
   has(type: number): boolean {
-    return this.list(type).length > 0;
+    return this.#raised.values().some(({ alarm }) => alarm === type);
   }
 
   /** Data differ and nobody knows who is right: nothing is served. The alarm of one member stops that member only. */

@@ -130,7 +130,10 @@ function applyAlarm({ mvcc, alarms }: ReplicatedState, request: AlarmRequest): A
   } else if (request.action === AlarmAction.deactivate && alarms.clear(alarm)) {
     rows.push({ bucket: "alarm", key: alarmKey(alarm), value: undefined });
   }
-  return { answer: { revision: mvcc.revision, alarms: rows.length > 0 ? [alarm] : [] }, rows };
+  const disarmsQuota =
+    request.action === AlarmAction.deactivate && alarm.alarm === AlarmType.noSpace && alarms.quotaAlarm !== undefined;
+  if (disarmsQuota) alarms.quotaAlarm = undefined;
+  return { answer: { revision: mvcc.revision, alarms: rows.length > 0 || disarmsQuota ? [alarm] : [] }, rows };
 }
 
 function applyMemberAttributes({ mvcc, membership }: ReplicatedState, request: MemberAttributesRequest): ApplyResult {

@@ -36,7 +36,7 @@ import type {
 import type { EncodedRange, RangeOptions, WatchRequest } from "@triarch/mvcc";
 import type { AuthApi } from "../auth/auth-requests.ts";
 import type { Credentials } from "../auth/caller.ts";
-import type { StoreStatus } from "../store-client.ts";
+import type { SpaceReserve, StoreStatus } from "../store-client.ts";
 
 /**
  * The replicated store as the etcd port and the bridge to the API thread see it: one method per etcd request, on any
@@ -63,7 +63,7 @@ export interface EtcdServer {
   put(request: PutRequestInit): Promise<PutResponse>;
   deleteRange(request: DeleteRangeRequestInit): Promise<DeleteRangeResponse>;
   /** A transaction that only reads makes no proposal. */
-  txn(request: TxnRequestInit): Promise<TxnResponse>;
+  txn(request: TxnRequestInit, reserve?: SpaceReserve): Promise<TxnResponse>;
   compact(request: CompactionRequest): Promise<CompactionResponse>;
 
   leaseGrant(request: { readonly id: bigint; readonly ttl: number }): Promise<LeaseGrantResponse>;

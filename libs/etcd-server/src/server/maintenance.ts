@@ -15,7 +15,7 @@ import type { Flusher } from "./flusher.ts";
 import { etcdVersion, storageVersion } from "./limits.ts";
 import { ofRaft } from "./reads.ts";
 import { snapshotFile } from "../snapshot/snapshot-file.ts";
-import type { SpaceReading } from "./space-guard.ts";
+import { costOfLease, type SpaceReading } from "./space-guard.ts";
 import type { SnapshotFile } from "./etcd-server.ts";
 
 /** Looking after one member: its status, hashes of its data, its files, and who leads. */
@@ -56,7 +56,10 @@ export class Maintenance {
 
   async status(header: ResponseHeader): Promise<StatusResponse> {
     const raft = this.#consensus.status();
-    const dbSize = await this.measure();
+    const fileBytes = await this.measure();
+    const dbSizeInUse = this.liveBytes();
+    // The files are compressed, but etcd's tools expect the size in use to be a part of the total.
+    const dbSize = Math.max(fileBytes, dbSizeInUse);
     const alarms = this.#state.alarms.list();
     const errors = alarms.map(({ memberId, alarm }) => `memberID:${memberId} alarm:${alarmNames[alarm] ?? alarm}`);
     if (raft.leader === 0n) errors.push("etcdserver: no leader");
@@ -70,7 +73,7 @@ export class Maintenance {
       raftTerm: raft.term,
       raftAppliedIndex: raft.appliedIndex,
       errors,
-      dbSizeInUse: dbSize,
+      dbSizeInUse,
       isLearner: raft.isLearner,
       storageVersion,
       dbSizeQuota: this.#quotaBytes,
@@ -102,9 +105,14 @@ export class Maintenance {
     return this.#databaseBytes;
   }
 
+  /** What the quota counts. The log determines it, so members agree once their compactions have finished. */
+  liveBytes(): number {
+    return this.#state.mvcc.sizeBytes + this.#state.lessor.size * costOfLease;
+  }
+
   async measureSpace(): Promise<SpaceReading> {
-    const [databaseBytes, disk] = await Promise.all([this.measure(), readDiskSpace(this.#database.level.directory)]);
-    return { databaseBytes, ...disk };
+    const [, disk] = await Promise.all([this.measure(), readDiskSpace(this.#database.level.directory)]);
+    return { databaseBytes: this.liveBytes(), ...disk };
   }
 
   /** CRC32-C over every row of every bucket, at one moment. Not alike on all members: the applied position is in it. */

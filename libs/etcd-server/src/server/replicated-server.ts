@@ -32,7 +32,7 @@ import {
 } from "@triarch/mvcc";
 import { AuthRequests, type AuthApi } from "../auth/auth-requests.ts";
 import { clientCaller, type Credentials } from "../auth/caller.ts";
-import type { StoreStatus } from "../store-client.ts";
+import type { SpaceReserve, StoreStatus } from "../store-client.ts";
 import { ClusterRequests } from "./cluster-requests.ts";
 import type { EtcdServer, ServerWatch, ServerWatchRequest, ServerWatchSink } from "./etcd-server.ts";
 import { costOfLease, costOfPut, costOfTxn } from "./space-guard.ts";
@@ -82,7 +82,7 @@ export class ReplicatedServer extends ClusterRequests implements EtcdServer {
     return this.answer((await this.propose({ deleteRange: request })) as DeleteRangeResponse);
   }
 
-  async txn(request: TxnRequestInit): Promise<TxnResponse> {
+  async txn(request: TxnRequestInit, reserve?: SpaceReserve): Promise<TxnResponse> {
     this.assertServing();
     const full = TxnRequest.create(request);
     validateTxn(full);
@@ -90,7 +90,7 @@ export class ReplicatedServer extends ClusterRequests implements EtcdServer {
       const permit = (): void => this.access.txn(this.caller.identity(), full);
       return this.answer(await this.parts.reads.txn(full, isSerializableTxn(full), permit));
     }
-    this.parts.space.admit(costOfTxn(request));
+    this.parts.space.admit(costOfTxn(request), reserve);
     return this.answer((await this.propose({ txn: request })) as TxnResponse);
   }
 

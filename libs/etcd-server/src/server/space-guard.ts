@@ -1,14 +1,18 @@
 /**
- * Decisions about the quota on the database's files, without effects. The file system is `DiskHealth`'s concern.
+ * Decisions about the quota on live data, without effects. The file system is `DiskHealth`'s concern.
  *
  * Invariants:
- *  I1. the alarm is raised at the quota, or when a write was refused that would have passed it, and taken back only
- *      when the size has stayed below `clearFraction` of it for `clearHoldMs`: at the edge it does not flap;
- *  I2. an early warning comes once each time that `warnFraction` is passed.
+ *  I1. the alarm is raised when the largest request no longer fits, so that all members raise it together, or when a
+ *      write was rejected. It is cleared only when the size has stayed below `clearFraction` for `clearHoldMs`;
+ *  I2. an early warning comes once each time that `warnFraction` is passed;
+ *  I3. writes that may use a reserve stop at a fixed distance above the quota, or above the size at which the alarm was
+ *      raised if that is larger, as it is after the quota was lowered.
  */
 import type { Clock } from "@triarch/base";
 import type { PutRequestInit, RequestOpInit, TxnRequestInit } from "@triarch/etcd-proto";
+import type { SpaceReserve } from "../store-client.ts";
 import type { DiskSpace } from "./disk-health.ts";
+import { requestBytesMax } from "./limits.ts";
 
 /** Source of the costs: etcd server/storage/quota.go. */
 const leaseCostBytes = 64;
@@ -18,9 +22,16 @@ const putOverheadBytes = 256;
 export const warnFraction = 0.8;
 export const clearFraction = 0.9;
 export const clearHoldMs = 5_000;
+/** With a small quota, the alarm is raised at most this fraction of it early. */
+const headroomFractionMax = 0.01;
+/** One reserve: this fraction of the quota, and at least `reserveBytesMin`. */
+const reserveFraction = 0.1;
+const reserveBytesMin = 8 * 1024 * 1024;
+/** Tenants can cause "cleanup" writes, so "control" writes have a second reserve on top. */
+const reservesOf: Readonly<Record<SpaceReserve, number>> = { cleanup: 1, control: 2 };
 
 export interface SpaceReading extends DiskSpace {
-  /** Size of the database's files. */
+  /** Size of the live data. */
   readonly databaseBytes: number;
 }
 
@@ -40,6 +51,7 @@ export class SpaceGuard {
   #roomSinceMs: number | undefined;
   #warned = false;
   #refused = false;
+  #raisedAtBytes = 0;
 
   constructor(options: { readonly quotaBytes: number; readonly clock: Clock }) {
     this.quotaBytes = options.quotaBytes;
@@ -56,26 +68,34 @@ export class SpaceGuard {
     return this.#warned;
   }
 
-  /**
-   * @param unflushedBytes applied since, not yet in the files
-   * @returns whether a write of `costBytes` still fits below the quota; before the first measurement any does. What is
-   *   refused here raises the alarm at the next measurement, as in etcd: people are to see why.
-   */
-  admits(costBytes: number, unflushedBytes: number): boolean {
-    if (this.#reading === undefined) return true;
-    const fits = this.#reading.databaseBytes + unflushedBytes + costBytes < this.quotaBytes;
+  /** Whether a write fits below the quota. A rejection raises the alarm at the next measurement, as in etcd. */
+  admits(sizeAfterBytes: number): boolean {
+    const fits = sizeAfterBytes < this.quotaBytes;
     this.#refused ||= !fits;
     return fits;
+  }
+
+  /** I3 */
+  admitsToReserve(sizeAfterBytes: number, reserve: SpaceReserve): boolean {
+    const reserveBytes = Math.max(reserveBytesMin, reserveFraction * this.quotaBytes);
+    return sizeAfterBytes < Math.max(this.quotaBytes, this.#raisedAtBytes) + reservesOf[reserve] * reserveBytes;
+  }
+
+  /** I1 */
+  isFull(sizeBytes: number): boolean {
+    const headroomBytes = Math.min(requestBytesMax, Math.ceil(headroomFractionMax * this.quotaBytes));
+    return sizeBytes + headroomBytes >= this.quotaBytes;
   }
 
   /** @param raised this member's alarm is up */
   measured(reading: SpaceReading, raised: boolean): SpaceVerdict {
     this.#reading = reading;
     const { quotaBytes } = this;
-    const isFull = reading.databaseBytes >= quotaBytes;
+    const isFull = this.isFull(reading.databaseBytes);
     const raises = !raised && (isFull || this.#refused);
     this.#refused = false;
     if (isFull || raises) this.#roomSinceMs = undefined;
+    if (!raised) this.#raisedAtBytes = raises ? reading.databaseBytes : 0;
     if (raises) return { kind: "raise" };
     if (isFull) return { kind: "fine" };
     if (raised) return { kind: this.#hasRoom(reading) ? "clear" : "fine" };

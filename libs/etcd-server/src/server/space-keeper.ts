@@ -1,5 +1,6 @@
 import { AlarmAction, AlarmType, type InternalRaftRequestInit } from "@triarch/etcd-proto";
 import type { Logger } from "@triarch/telemetry";
+import type { SpaceReserve } from "../store-client.ts";
 import type { ReplicatedState } from "./applier.ts";
 import type { DiskMonitor } from "./disk-monitor.ts";
 import { EtcdServerError } from "./errors.ts";
@@ -7,16 +8,15 @@ import type { Flusher } from "./flusher.ts";
 import type { Maintenance } from "./maintenance.ts";
 import type { SpaceGuard } from "./space-guard.ts";
 
-type Files = Pick<Maintenance, "measureSpace" | "compactFiles">;
+type Files = Pick<Maintenance, "liveBytes" | "measureSpace" | "compactFiles">;
 type Disk = Pick<DiskMonitor, "check" | "rejectsWrites">;
-type Written = Pick<Flusher, "unflushedBytes" | "durableDeletes">;
+type Written = Pick<Flusher, "durableDeletes">;
 
 /**
- * Carries out what `SpaceGuard` decides for this member: warns early, raises NOSPACE and refuses what takes space,
- * rewrites the files when what was deleted since could make room, and takes its own alarm back.
+ * Carries out what `SpaceGuard` decides for this member: warns early, raises and clears NOSPACE, and rejects writes
+ * before they are proposed. On a full disk it rewrites the files when deletions since the last rewrite could free space.
  *
- * The alarms of other members, and their clearing, are theirs. An alarm that people disarm comes back as long as there
- * is no room.
+ * An alarm that an operator disarms returns as long as the data do not fit.
  */
 export class SpaceKeeper {
   readonly #memberId: bigint;
@@ -52,11 +52,14 @@ export class SpaceKeeper {
   }
 
   /** Before a write is proposed. @throws EtcdServerError "noSpace" */
-  admit(costBytes: number): void {
+  admit(costBytes: number, reserve?: SpaceReserve): void {
     if (costBytes === 0) return;
-    if (this.#diskMonitor.rejectsWrites || !this.#guard.admits(costBytes, this.#flusher.unflushedBytes)) {
-      throw new EtcdServerError({ code: "noSpace" });
-    }
+    const sizeAfterBytes = this.#maintenance.liveBytes() + costBytes;
+    const fits =
+      reserve === undefined
+        ? this.#state.alarms.quotaAlarm === undefined && this.#guard.admits(sizeAfterBytes)
+        : this.#guard.admitsToReserve(sizeAfterBytes, reserve);
+    if (!fits || this.#diskMonitor.rejectsWrites) throw new EtcdServerError({ code: "noSpace" });
   }
 
   /** To be called now and then. @param propose hands a request to the log, unless the same is under way */
@@ -70,9 +73,14 @@ export class SpaceKeeper {
 
   async #measure(propose: (what: string, request: InternalRaftRequestInit) => void): Promise<void> {
     const reading = await this.#maintenance.measureSpace();
-    const raised = this.#state.alarms.list(AlarmType.noSpace).some(({ memberId }) => memberId === this.#memberId);
-    const verdict = this.#guard.measured(reading, raised);
+    const { alarms } = this.#state;
     const alarm = { memberId: this.#memberId, alarm: AlarmType.noSpace };
+    const isLogged = alarms.isLogged(alarm);
+    const verdict = this.#guard.measured(reading, isLogged || alarms.quotaAlarm !== undefined);
+    // An alarm in the log, as earlier versions raise it, also blocks the reserve. The quota alarm takes its place.
+    if (isLogged && (verdict.kind === "clear" || this.#guard.isFull(reading.databaseBytes))) {
+      propose("alarm", { alarm: { ...alarm, action: AlarmAction.deactivate } });
+    }
     const fields = { ...reading, quotaBytes: this.#guard.quotaBytes };
     switch (verdict.kind) {
       case "warn":
@@ -83,17 +91,17 @@ export class SpaceKeeper {
           fields,
           "database space exceeded; raising NOSPACE alarm: only reads, deletes and compaction are served",
         );
-        propose("alarm", { alarm: { ...alarm, action: AlarmAction.activate } });
+        alarms.quotaAlarm = alarm;
         break;
       case "clear":
         this.#logger.info(fields, "database is below its quota; disarming NOSPACE alarm");
-        propose("alarm", { alarm: { ...alarm, action: AlarmAction.deactivate } });
+        alarms.quotaAlarm = undefined;
         break;
       case "fine":
         break;
     }
     await this.#diskMonitor.check(reading);
-    if (raised || this.#diskMonitor.rejectsWrites) this.#rewriteFiles();
+    if (this.#diskMonitor.rejectsWrites) this.#rewriteFiles();
   }
 
   #rewriteFiles(): void {

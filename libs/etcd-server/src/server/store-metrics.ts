@@ -27,7 +27,7 @@ export function registerStoreMetrics(
       },
     });
   };
-  gauge("database_bytes", "size of the database's files", () => guard.reading?.databaseBytes);
+  gauge("database_bytes", "size of the live data, which the quota counts", () => guard.reading?.databaseBytes);
   gauge("quota_bytes", "size at which writes are rejected", () => guard.quotaBytes);
   gauge("disk_free_bytes", "free space on the database's file system", () => guard.reading?.freeBytes);
   gauge("disk_full", "1 while the file system is below its headroom", () => Number(disk.isFull));
