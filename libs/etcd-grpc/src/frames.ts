@@ -33,13 +33,14 @@ export function messageBytes(pieces: readonly Uint8Array[]): number {
   return bytes;
 }
 
-/** Cuts a byte stream into messages. Holds at most one unfinished message. */
+const noBytes = new Uint8Array(0);
+
+/** Splits a byte stream into messages. Holds at most one incomplete message, in at most twice the memory that has arrived. */
 export class FrameDecoder {
   readonly #messageBytesMax: number;
-  #parts: Uint8Array[] = [];
-  #available = 0;
-  /** Nothing can be done with fewer bytes than this: joining the parts before would copy a long message many times. */
-  #wanted = headerBytes;
+  /** Starts with the incomplete frame. It is a copy, because a small chunk can keep a large read buffer alive. */
+  #buffer = noBytes;
+  #pendingBytes = 0;
 
   constructor(messageBytesMax = receiveBytesMax) {
     this.#messageBytesMax = messageBytesMax;
@@ -47,37 +48,68 @@ export class FrameDecoder {
 
   /** Bytes of a message that has begun but not ended. */
   get pendingBytes(): number {
-    return this.#available;
+    return this.#pendingBytes;
+  }
+
+  /** The memory that they take. */
+  get bufferedBytes(): number {
+    return this.#buffer.length;
   }
 
   /** @throws GrpcError for a compressed or too large message */
   push(chunk: Uint8Array): Uint8Array[] {
-    if (chunk.length > 0) this.#parts.push(chunk);
-    this.#available += chunk.length;
     const messages: Uint8Array[] = [];
-    for (;;) {
-      if (this.#available < this.#wanted) return messages;
-      const bytes = this.#joined();
-      if (bytes[0] !== 0) throw new GrpcError(grpcCodes.unimplemented, "grpc: compressed messages are not supported");
-      const length = new DataView(bytes.buffer, bytes.byteOffset).getUint32(1, false);
-      if (length > this.#messageBytesMax) {
-        throw new GrpcError(
-          grpcCodes.resourceExhausted,
-          `grpc: received message larger than max (${length} vs. ${this.#messageBytesMax})`,
-        );
+    for (let rest = chunk; rest.length > 0;) {
+      const frameBytes = this.#pendingBytes === 0 ? this.#frameBytes(rest) : Infinity;
+      if (frameBytes <= rest.length) {
+        messages.push(rest.subarray(headerBytes, frameBytes));
+        rest = rest.subarray(frameBytes);
+        continue;
       }
-      const end = headerBytes + length;
-      this.#wanted = end;
-      if (bytes.length < end) return messages;
-      messages.push(bytes.subarray(headerBytes, end));
-      this.#parts = bytes.length > end ? [bytes.subarray(end)] : [];
-      this.#available = bytes.length - end;
-      this.#wanted = headerBytes;
+      rest = this.#append(rest);
+      if (this.#pendingBytes < this.#pendingFrameBytes()) continue;
+      messages.push(this.#buffer.subarray(headerBytes, this.#pendingBytes));
+      this.clear();
     }
+    return messages;
   }
 
-  #joined(): Uint8Array {
-    if (this.#parts.length > 1) this.#parts = [Buffer.concat(this.#parts)];
-    return this.#parts[0] ?? new Uint8Array(0);
+  /** Drops the incomplete message. */
+  clear(): void {
+    this.#buffer = noBytes;
+    this.#pendingBytes = 0;
+  }
+
+  /** Takes bytes up to the end of the header, or of the frame once its length is known. @returns the others */
+  #append(bytes: Uint8Array): Uint8Array {
+    const frameBytes = this.#pendingFrameBytes();
+    const taken = bytes.subarray(0, frameBytes - this.#pendingBytes);
+    const neededBytes = this.#pendingBytes + taken.length;
+    if (neededBytes > this.#buffer.length) {
+      const grown = new Uint8Array(Math.min(frameBytes, 2 * neededBytes));
+      grown.set(this.#buffer);
+      this.#buffer = grown;
+    }
+    this.#buffer.set(taken, this.#pendingBytes);
+    this.#pendingBytes = neededBytes;
+    return bytes.subarray(taken.length);
+  }
+
+  #pendingFrameBytes(): number {
+    return this.#pendingBytes < headerBytes ? headerBytes : this.#frameBytes(this.#buffer);
+  }
+
+  /** The length of the frame at the start of `bytes`; the header's length while that is incomplete. */
+  #frameBytes(bytes: Uint8Array): number {
+    if (bytes.length < headerBytes) return headerBytes;
+    if (bytes[0] !== 0) throw new GrpcError(grpcCodes.unimplemented, "grpc: compressed messages are not supported");
+    const length = new DataView(bytes.buffer, bytes.byteOffset).getUint32(1, false);
+    if (length > this.#messageBytesMax) {
+      throw new GrpcError(
+        grpcCodes.resourceExhausted,
+        `grpc: received message larger than max (${length} vs. ${this.#messageBytesMax})`,
+      );
+    }
+    return headerBytes + length;
   }
 }

@@ -7,6 +7,7 @@ import { receiveBytesMax } from "./frames.ts";
 import { sendBufferBytesMax, type CallContext, type Method, type Outgoing } from "./grpc-server.ts";
 import { gatewayRoutes } from "./gateway-routes.ts";
 import { answer, type HttpExchange } from "./http-exchange.ts";
+import type { PartialMessages } from "./partial-messages.ts";
 import { GrpcError, grpcCodes, grpcErrorOf } from "./status.ts";
 
 /** JSON is longer than what it stands for: base64 takes a third more. */
@@ -18,12 +19,16 @@ export function isGatewayPath(path: string): boolean {
 }
 
 /** @param path one that `isGatewayPath` knows */
-export async function serveGateway(exchange: HttpExchange, path: string, callers: Callers): Promise<void> {
+export async function serveGateway(
+  exchange: HttpExchange,
+  path: string,
+  { callers, partial }: { readonly callers: Callers; readonly partial: PartialMessages },
+): Promise<void> {
   const name = gatewayRoutes[path];
   if (name === undefined) return refuse(exchange, new GrpcError(grpcCodes.notFound, "Not Found"));
   if (exchange.method !== "POST") return refuse(exchange, new GrpcError(grpcCodes.unimplemented, "Method Not Allowed"));
   try {
-    const requests = await readRequests(exchange);
+    const requests = await readRequests(exchange, partial);
     const token = tokenOf(exchange.headers);
     const methods: Methods = await callers.methodsFor(token === undefined ? {} : { token });
     const method = methods.get(`/${name}`);
@@ -99,8 +104,8 @@ function untilEnd(
 }
 
 /** One JSON value, or one a line. @throws GrpcError */
-async function readRequests(exchange: HttpExchange): Promise<readonly unknown[]> {
-  const body = await exchange.body(bodyBytesMax);
+async function readRequests(exchange: HttpExchange, partial: PartialMessages): Promise<readonly unknown[]> {
+  const body = await exchange.body(bodyBytesMax, partial);
   if (body === undefined)
     throw new GrpcError(grpcCodes.resourceExhausted, `the request is longer than ${bodyBytesMax} bytes`);
   const text = body.toString("utf8").trim();

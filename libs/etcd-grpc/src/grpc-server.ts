@@ -4,7 +4,8 @@ import type { IncomingHttpHeaders, ServerHttp2Stream } from "node:http2";
 import type { JsonValue, MessageType } from "@triarch/etcd-proto";
 import type { Logger } from "@triarch/telemetry";
 import { Call, piecesOf, type Encode, type Outgoing } from "./call.ts";
-import { FrameDecoder } from "./frames.ts";
+import type { PartialMessages } from "./partial-messages.ts";
+import { RequestReader } from "./request-reader.ts";
 import { GrpcError, grpcCodes } from "./status.ts";
 
 /** What a method sees of its call. */
@@ -99,6 +100,7 @@ export interface Dispatcher {
   /** Answers a request that is not gRPC. */
   readonly serveOther: (stream: ServerHttp2Stream, headers: IncomingHttpHeaders) => void;
   readonly onFinished: (path: string, code: number, seconds: number) => void;
+  readonly partial: PartialMessages;
   readonly logger: Logger;
 }
 
@@ -141,8 +143,9 @@ function serveCall(dispatcher: Dispatcher, call: Call, method: Method | undefine
         dispatcher.streamOpened(headers, (error) => call.fail(error)),
       );
     }
-    if (method.kind === "bidi") serveBidi(method, call, headers);
-    else serveRequest(method, call, headers);
+    const reader = new RequestReader(call, dispatcher.partial);
+    if (method.kind === "bidi") serveBidi(method, call, reader, headers);
+    else serveRequest(method, call, reader, headers);
   } catch (error) {
     call.fail(error);
   }
@@ -151,26 +154,11 @@ function serveCall(dispatcher: Dispatcher, call: Call, method: Method | undefine
 function serveRequest(
   method: Method & { readonly kind: "unary" | "serverStream" },
   call: Call,
+  reader: RequestReader,
   headers: IncomingHttpHeaders,
 ): void {
-  const decoder = new FrameDecoder();
-  const messages: Uint8Array[] = [];
   const context = contextOf(call, headers);
-  call.stream.on("data", (chunk: Buffer) => {
-    try {
-      messages.push(...decoder.push(chunk));
-      if (messages.length > 1) throw new GrpcError(grpcCodes.internal, "grpc: more than one request message");
-    } catch (error) {
-      call.fail(error);
-    }
-  });
-  call.stream.on("end", () => {
-    const [message] = messages;
-    if (call.ended || call.stream.closed) return; // a reset ends the request side too
-    if (message === undefined || decoder.pendingBytes > 0) {
-      call.fail(new GrpcError(grpcCodes.internal, "grpc: the request message is missing or cut off"));
-      return;
-    }
+  reader.readOne((message) => {
     const done = async (): Promise<void> => {
       const request = method.decode(message) as never;
       if (method.kind === "unary") {
@@ -185,25 +173,18 @@ function serveRequest(
   });
 }
 
-function serveBidi(method: Method & { readonly kind: "bidi" }, call: Call, headers: IncomingHttpHeaders): void {
-  const decoder = new FrameDecoder();
+function serveBidi(
+  method: Method & { readonly kind: "bidi" },
+  call: Call,
+  reader: RequestReader,
+  headers: IncomingHttpHeaders,
+): void {
   const handler = method.open(call.outgoing(method.encode), contextOf(call, headers), {
     end: (error) => (error === undefined ? call.finish() : call.fail(error)),
     resume: () => call.stream.resume(),
   });
   call.begin();
-  call.stream.on("data", (chunk: Buffer) => {
-    try {
-      let more = true;
-      for (const message of decoder.push(chunk)) {
-        if (call.ended) return;
-        more = handler.onMessage(method.decode(message) as never);
-      }
-      if (!more) call.stream.pause();
-    } catch (error) {
-      call.fail(error);
-    }
-  });
+  reader.readEach((message) => handler.onMessage(method.decode(message) as never));
   call.stream.on("end", () => {
     if (!call.stream.closed) handler.onHalfClose();
   });

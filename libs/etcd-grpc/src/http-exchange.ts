@@ -2,6 +2,8 @@
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
 import type { ServerHttp2Stream } from "node:http2";
 import type { Readable, Writable } from "node:stream";
+import type { MessageSender, PartialMessages } from "./partial-messages.ts";
+import { sourceOf } from "./request-reader.ts";
 
 export interface HttpExchange {
   readonly method: string;
@@ -10,8 +12,8 @@ export interface HttpExchange {
   readonly headers: IncomingHttpHeaders;
   /** Aborts when the exchange is over or the client is gone. */
   readonly signal: AbortSignal;
-  /** @returns undefined past `bytesMax`; the rest is thrown away */
-  body(bytesMax: number): Promise<Buffer | undefined>;
+  /** A body that exceeds the budget or timeout of `partial` cuts the exchange. @returns undefined past `bytesMax` */
+  body(bytesMax: number, partial: PartialMessages): Promise<Buffer | undefined>;
   /** Status and headers; text follows by `out`. */
   begin(status: number, headers: Readonly<Record<string, string>>): Writable;
   /** Ends it at once: what happened cannot be told any more. */
@@ -20,7 +22,7 @@ export interface HttpExchange {
 
 export function http1Exchange(request: IncomingMessage, response: ServerResponse): HttpExchange {
   return {
-    ...shared(request, response),
+    ...shared(request, response, request.socket.remoteAddress ?? ""),
     method: request.method ?? "",
     url: request.url ?? "",
     headers: request.headers,
@@ -31,7 +33,7 @@ export function http1Exchange(request: IncomingMessage, response: ServerResponse
 
 export function http2Exchange(stream: ServerHttp2Stream, headers: IncomingHttpHeaders): HttpExchange {
   return {
-    ...shared(stream, stream),
+    ...shared(stream, stream, sourceOf(stream.session)),
     method: String(headers[":method"] ?? ""),
     url: String(headers[":path"] ?? ""),
     headers,
@@ -47,20 +49,30 @@ export function answer(exchange: HttpExchange, status: number, type: string, tex
   exchange.begin(status, { "content-type": type, "content-length": String(Buffer.byteLength(text)) }).end(text);
 }
 
-function shared(incoming: Readable, outgoing: Writable): Pick<HttpExchange, "signal" | "body"> {
+function shared(incoming: Readable, outgoing: Writable, source: string): Pick<HttpExchange, "signal" | "body"> {
   const over = new AbortController();
   outgoing.once("close", () => over.abort());
   outgoing.on("error", () => undefined); // "close" follows
   return {
     signal: over.signal,
-    async body(bytesMax) {
-      const parts: Buffer[] = [];
-      let bytes = 0;
-      for await (const part of incoming as AsyncIterable<Buffer>) {
-        bytes += part.length;
-        if (bytes <= bytesMax) parts.push(part);
+    async body(bytesMax, partial) {
+      const sender: MessageSender = { source, isPaused: () => false, fail: (error) => void incoming.destroy(error) };
+      let buffer = Buffer.alloc(0);
+      let sizeBytes = 0;
+      try {
+        partial.hold(sender, 0);
+        for await (const part of incoming as AsyncIterable<Buffer>) {
+          sizeBytes += part.length;
+          if (sizeBytes > bytesMax) continue;
+          // One growing copy: small parts would each keep a large read buffer alive.
+          if (sizeBytes > buffer.length) buffer = Buffer.concat([buffer], Math.min(bytesMax, 2 * sizeBytes));
+          part.copy(buffer, sizeBytes - part.length);
+          partial.hold(sender, buffer.length);
+        }
+      } finally {
+        partial.release(sender);
       }
-      return bytes <= bytesMax ? Buffer.concat(parts) : undefined;
+      return sizeBytes <= bytesMax ? buffer.subarray(0, sizeBytes) : undefined;
     },
   };
 }

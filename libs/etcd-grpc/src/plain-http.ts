@@ -6,6 +6,7 @@ import type { Logger, Registry } from "@triarch/telemetry";
 import type { Callers } from "./auth-callers.ts";
 import { isGatewayPath, serveGateway } from "./gateway.ts";
 import { answer, http1Exchange, http2Exchange, type HttpExchange } from "./http-exchange.ts";
+import type { PartialMessages } from "./partial-messages.ts";
 import { probes, runChecks, unhealthyReason } from "./probes.ts";
 
 /** What `/version` and `Status` report; kube-apiserver asks for 3.5.13 or later. */
@@ -21,6 +22,7 @@ const servedText =
 export interface PlainHttpOptions {
   readonly server: EtcdServer;
   readonly callers: Callers;
+  readonly partial: PartialMessages;
   readonly registry: Registry;
   readonly logger: Logger;
   /** Each look at `/health`. */
@@ -51,7 +53,7 @@ export class PlainHttp {
 
   async #answer(exchange: HttpExchange): Promise<void> {
     const { pathname, searchParams } = new URL(exchange.url, "http://etcd");
-    if (isGatewayPath(pathname)) return serveGateway(exchange, pathname, this.#options.callers);
+    if (isGatewayPath(pathname)) return serveGateway(exchange, pathname, this.#options);
     const serve = this.#pageAt(pathname);
     if (serve === undefined) return answer(exchange, 404, plainText, servedText);
     if (exchange.method !== "GET") return notAllowed(exchange, "GET");

@@ -9,8 +9,12 @@ import {
   type ServerHttp2Stream,
 } from "node:http2";
 import { createServer, type AddressInfo, type Server, type Socket } from "node:net";
+import type { TLSSocket } from "node:tls";
+import { limitConnections } from "@triarch/listener";
 import { followSecureContext } from "@triarch/pki";
 import type { Logger } from "@triarch/telemetry";
+import { ConnectionTimeouts } from "./connection-timeouts.ts";
+import { defaultPortLimits, type PortLimits } from "./port-limits.ts";
 
 /** As etcd: a client may have as many calls open as it can number. */
 const concurrentStreamsMax = 2 ** 32 - 1;
@@ -39,25 +43,35 @@ export class PortListener {
   readonly #sockets = new Set<Socket>();
   readonly #sessions = new Set<ServerHttp2Session>();
 
-  constructor(tls: PortTls | undefined, handlers: PortHandlers, logger: Logger) {
-    const http2 = tls === undefined ? plainHttp2() : secureHttp2(tls, logger);
+  constructor(tls: PortTls | undefined, handlers: PortHandlers, logger: Logger, limits = defaultPortLimits) {
+    const timeouts = new ConnectionTimeouts(limits);
+    const onHttp1: RequestListener = (request, response) => {
+      timeouts.watchRequest(request, response);
+      handlers.onHttp1(request, response);
+    };
+    const http2 = tls === undefined ? plainHttp2() : secureHttp2(tls, limits, logger);
     http2.on("session", (session) => {
       this.#sessions.add(session);
       session.once("close", () => this.#sessions.delete(session));
       session.on("error", (error) => logger.debug({ error: error.message }, "etcd client session failed"));
+      timeouts.watchSession(session);
       handlers.onSession(session);
     });
     if (tls === undefined) {
-      this.#server = splitByPreface(http2, handlers.onHttp1);
+      this.#server = splitByPreface(http2, onHttp1, timeouts);
     } else {
       http2.on("request", (request, response) => {
-        if (request.httpVersionMajor === 1) handlers.onHttp1(request as never, response as never);
+        if (request.httpVersionMajor === 1) onHttp1(request as never, response as never);
+      });
+      http2.on("secureConnection", (socket: TLSSocket) => {
+        if (socket.alpnProtocol !== "h2") timeouts.watchSocket(socket);
       });
       this.#server = http2;
     }
     // A "request" listener brings the HTTP/1 look on HTTP/2 streams with it, which would answer each a second time.
     http2.removeAllListeners("stream");
     http2.on("stream", handlers.onStream);
+    limitConnections(this.#server, limits.connectionsMax);
     this.#server.on("connection", (socket: Socket) => {
       this.#sockets.add(socket);
       socket.once("close", () => this.#sockets.delete(socket));
@@ -92,7 +106,7 @@ function plainHttp2(): Http2Server {
   return createHttp2Server(http2Options);
 }
 
-function secureHttp2(tls: PortTls, logger: Logger): Http2Server {
+function secureHttp2(tls: PortTls, limits: PortLimits, logger: Logger): Http2Server {
   const context = () => ({ cert: tls.cert, key: tls.key, ca: tls.clientCa, minVersion: "TLSv1.2" as const });
   const server = createSecureServer({
     ...http2Options,
@@ -100,6 +114,7 @@ function secureHttp2(tls: PortTls, logger: Logger): Http2Server {
     requestCert: true,
     rejectUnauthorized: true,
     allowHTTP1: true,
+    handshakeTimeout: limits.handshakeTimeoutMs,
   });
   followSecureContext(server, context);
   server.on("tlsClientError", (error: Error) =>
@@ -109,16 +124,18 @@ function secureHttp2(tls: PortTls, logger: Logger): Http2Server {
 }
 
 /** Without TLS nothing is agreed on beforehand: the first bytes tell which protocol it is. */
-function splitByPreface(http2: Http2Server, onHttp1: RequestListener): Server {
+function splitByPreface(http2: Http2Server, onHttp1: RequestListener, timeouts: ConnectionTimeouts): Server {
   const http1 = createHttp1Server(onHttp1);
   return createServer((socket) => {
     socket.on("error", () => socket.destroy());
+    const cancelTimeout = timeouts.watchSocket(socket);
     socket.once("data", (first: Buffer) => {
       socket.pause();
       socket.unshift(first);
       const start = first.toString("latin1", 0, http2Preface.length);
       (start === http2Preface ? http2 : http1).emit("connection", socket);
-      if (start !== http2Preface) socket.resume();
+      if (start === http2Preface) cancelTimeout();
+      else socket.resume();
     });
   });
 }

@@ -7,13 +7,16 @@ import { Callers, credentialsOf, type Methods } from "./auth-callers.ts";
 import { etcdMetrics } from "./etcd-metrics.ts";
 import { serveStream, type Dispatcher } from "./grpc-server.ts";
 import { LeaderMonitor } from "./leader-monitor.ts";
+import { PartialMessages } from "./partial-messages.ts";
 import { guardPings, keepaliveMinTimeMsDefault } from "./ping-guard.ts";
 import { etcdVersion, PlainHttp } from "./plain-http.ts";
+import { defaultPortLimits, type PortLimits } from "./port-limits.ts";
 import { PortListener, type PortTls } from "./port-listener.ts";
 import { etcdServices } from "./services.ts";
 import { GrpcError, grpcCodes } from "./status.ts";
 
 const progressNotifyDefaultMs = 600_000;
+const expireIntervalMs = 500;
 
 export interface EtcdGrpcOptions {
   readonly server: EtcdServer;
@@ -29,6 +32,7 @@ export interface EtcdGrpcOptions {
   readonly leaderlessMs?: number;
   /** A client that pings more often is sent away. Default 5 s; 0: never. */
   readonly keepaliveMinTimeMs?: number;
+  readonly limits?: Partial<PortLimits>;
 }
 
 export interface EtcdGrpc {
@@ -45,7 +49,16 @@ export async function startEtcdGrpc(options: EtcdGrpcOptions): Promise<EtcdGrpc>
   const progressNotifyIntervalMs = options.progressNotifyIntervalMs ?? progressNotifyDefaultMs;
   const servicesOf = (as: EtcdServer): Methods => etcdServices({ server: as, progressNotifyIntervalMs, nowMs });
   const callers = new Callers(server, servicesOf);
-  const plain = new PlainHttp({ server, callers, registry, logger, onHealth: (well) => metrics.healthLooked(well) });
+  const limits = { ...defaultPortLimits, ...options.limits };
+  const partial = new PartialMessages(limits, nowMs);
+  const plain = new PlainHttp({
+    server,
+    callers,
+    partial,
+    registry,
+    logger,
+    onHealth: (well) => metrics.healthLooked(well),
+  });
   const paths = new Set(servicesOf(server).keys());
   const dispatcher: Dispatcher = {
     paths,
@@ -57,6 +70,7 @@ export async function startEtcdGrpc(options: EtcdGrpcOptions): Promise<EtcdGrpc>
     streamOpened: (headers, fail) => leader.watch(headers, fail),
     serveOther: (stream, headers) => plain.serveStream(stream, headers),
     onFinished: (path, code, seconds) => metrics.callFinished(paths.has(path) ? path : "", code, seconds),
+    partial,
     logger,
   };
   const minTimeMs = options.keepaliveMinTimeMs ?? keepaliveMinTimeMsDefault;
@@ -69,11 +83,14 @@ export async function startEtcdGrpc(options: EtcdGrpcOptions): Promise<EtcdGrpc>
       onSocket: (socket) => metrics.socketOpened(socket),
     },
     logger,
+    limits,
   );
   const port = await listener.listen(options.host, options.port);
+  const expiry = setInterval(() => partial.expire(), expireIntervalMs).unref();
   return {
     url: `${tls === undefined ? "http" : "https"}://${options.host}:${port}`,
     close: async () => {
+      clearInterval(expiry);
       leader.close();
       metrics.close();
       await listener.close();

@@ -1,6 +1,6 @@
 // A member that joins, and has heard from no peer.
 import { MessageChannel } from "node:worker_threads";
-import { connectStore, serveStore, startStore } from "@triarch/etcd-server";
+import { connectStore, serveStore, startStore, StoreError } from "@triarch/etcd-server";
 import { silentLogger } from "@triarch/telemetry";
 import { freePorts } from "@triarch/test-ports";
 import t from "tap";
@@ -59,7 +59,7 @@ t.test("gRPC and the bridge serve nothing", async (t) => {
   serveStore(port1, store.server);
   const bridge = connectStore(port2);
   t.teardown(() => bridge.close());
-  await t.rejects(bridge.list("/", { serializable: true }), { failure: { code: "noLeader" } });
+  await t.rejects(bridge.list("/", { serializable: true }), new StoreError({ code: "noLeader" }));
   const ended = new Promise((onEnd) => {
     bridge.watch("/", 0, { onEvents: () => t.fail("events"), onProgress: () => t.fail("progress"), onEnd });
   });

@@ -6,7 +6,7 @@ import type { EtcdServer } from "../src/index.ts";
 import { LocalCluster, until } from "./local-cluster.ts";
 
 const quotaBytes = 4_000_000;
-const noSpace = { failure: { code: "noSpace" } };
+const noSpace = { message: "etcdserver: mvcc: database space exceeded" };
 const put = (key: string, sizeBytes: number) => ({ key: utf8(key), value: randomBytes(sizeBytes) });
 const hasAlarm = async (server: EtcdServer): Promise<boolean> => /NOSPACE/.test((await server.status()).errors.join());
 

@@ -45,5 +45,5 @@ t.test("a HashKV that a snapshot install overtakes is rejected", async (t) => {
   const begun = store.hashKv(0);
   await store.reload({ backend });
   installed.resolve();
-  await t.rejects(begun, { failure: { code: "reloaded" } });
+  await t.rejects(begun, new MvccError({ code: "reloaded" }));
 });

@@ -28,7 +28,14 @@ export const defaultTiming: RaftTiming = { tickMs: 50, heartbeatTicks: 1, electi
 export const transportLimits = {
   /** A longer frame ends the connection: nothing we send comes near it. */
   frameBytesMax: 64 * mib,
-  /** Inbound connections; more are closed unanswered. */
+  /** The limit until a connection's hello has been accepted. */
+  helloBytesMax: 16 * kib,
+  /** Incomplete frames of all inbound connections; past it the connection with the largest is closed. */
+  partialBytesMax: 128 * mib,
+  /** For the rest of a frame that has begun, however its bytes trickle in. */
+  frameTimeoutMs: 60_000,
+  tlsHandshakeTimeoutMs: 5_000,
+  /** Inbound connections, shared among source addresses. */
   connectionsMax: 256,
   dialTimeoutMs: 1_000,
   /** For the first frame of a new inbound connection and for its answer. */

@@ -2,7 +2,7 @@
  * What runs over a peer connection: `length u32 | type u8 | payload`, little-endian; `length` counts type and payload.
  * hello and answer open every connection; then Raft messages, or one snapshot; ping and pong show that both are alive.
  */
-import { assert } from "@triarch/base";
+import { assert, emptyBytes } from "@triarch/base";
 import type { Message } from "@triarch/raft";
 import { messageBytes, writeMessage } from "../codec/message-codec.ts";
 import { DecodeError } from "../codec/varint.ts";
@@ -75,17 +75,25 @@ export interface Frame {
 
 /** Cuts a stream of bytes into frames. Holds at most one unfinished frame. */
 export class FrameReader {
-  #chunks: Uint8Array[] = [];
+  /** Starts with the incomplete frame. It is a copy, so that many small chunks cost no more than their bytes. */
+  #buffer: Uint8Array = emptyBytes;
   #buffered = 0;
   /** Bytes needed before it is worth looking again. */
   #needed = headerBytes;
 
+  /** The memory that the incomplete frame takes; 0 between frames. */
+  get bufferedBytes(): number {
+    return this.#buffer.length;
+  }
+
   /** @throws DecodeError for a frame above the limit, or one without a type */
   push(chunk: Uint8Array, onFrame: (frame: Frame) => void): void {
-    this.#chunks.push(chunk);
-    this.#buffered += chunk.length;
-    if (this.#buffered < this.#needed) return;
-    const bytes = this.#chunks.length === 1 ? chunk : Buffer.concat(this.#chunks, this.#buffered);
+    let bytes = chunk;
+    if (this.#buffered > 0) {
+      this.#append(chunk);
+      if (this.#buffered < this.#needed) return;
+      bytes = this.#buffer.subarray(0, this.#buffered);
+    }
     let at = 0;
     this.#needed = headerBytes;
     while (at + headerBytes <= bytes.length) {
@@ -99,9 +107,20 @@ export class FrameReader {
       onFrame({ type: bytes[at + 4] as number, bytes, start: at + headerBytes, end });
       at = end;
     }
-    const rest = bytes.subarray(at);
-    this.#chunks = rest.length === 0 ? [] : [rest];
-    this.#buffered = rest.length;
+    // Decoded messages may point into the old buffer, so it is never reused.
+    this.#buffer = emptyBytes;
+    this.#buffered = 0;
+    if (at < bytes.length) this.#append(bytes.subarray(at));
+  }
+
+  #append(chunk: Uint8Array): void {
+    const sizeBytes = this.#buffered + chunk.length;
+    if (sizeBytes > this.#buffer.length) {
+      const capacityBytes = Math.min(2 * sizeBytes, this.#needed + chunk.length);
+      this.#buffer = Buffer.concat([this.#buffer.subarray(0, this.#buffered)], capacityBytes);
+    }
+    this.#buffer.set(chunk, this.#buffered);
+    this.#buffered = sizeBytes;
   }
 }
 

@@ -3,6 +3,7 @@ import { rm } from "node:fs/promises";
 import type { AddressInfo, Server, Socket } from "node:net";
 import { assert, emptyBytes } from "@triarch/base";
 import type { Clock } from "@triarch/base";
+import { limitConnections } from "@triarch/listener";
 import type { MemberId, Message } from "@triarch/raft";
 import type { Logger } from "@triarch/telemetry";
 import { decodeMessage } from "../codec/message-codec.ts";
@@ -14,6 +15,7 @@ import type { Frame } from "./frames.ts";
 import { decodeHello, encodeAnswer, lostLogText, refusalOf } from "./handshake.ts";
 import { negotiateVersion, supportedVersions } from "./protocol-version.ts";
 import type { Hello, Identity, RemovedMembers } from "./handshake.ts";
+import { isOverdue, overBudget, type InboundProgress } from "./inbound-progress.ts";
 import { Replies } from "./questions.ts";
 import { RefusalLog } from "./refusal-log.ts";
 import { SnapshotSpool } from "./snapshot-spool.ts";
@@ -49,7 +51,7 @@ export class InboundServer {
   readonly #options: InboundOptions;
   readonly #refusals: RefusalLog;
   readonly #server: Server;
-  readonly #sockets = new Map<Socket, { hello: Hello | undefined; heardMs: number }>();
+  readonly #sockets = new Map<Socket, InboundProgress>();
   readonly #replies = new WeakMap<Socket, Replies>();
   readonly #raw = new Set<Socket>();
   #spool: SnapshotSpool | undefined;
@@ -70,7 +72,7 @@ export class InboundServer {
       this.#raw.add(socket);
       socket.once("close", () => this.#raw.delete(socket));
     });
-    this.#server.maxConnections = transportLimits.connectionsMax;
+    limitConnections(this.#server, transportLimits.connectionsMax);
   }
 
   /** @throws the system's error when the address cannot be had */
@@ -92,13 +94,14 @@ export class InboundServer {
     for (const [socket, { hello }] of this.#sockets) if (hello?.memberId === peer) socket.destroy();
   }
 
-  /** To be called every `pingIntervalMs`: drops connections whose other end has gone silent. */
+  /** To be called every `pingIntervalMs`: drops connections whose other end is silent or too slow. */
   sweep(): void {
     const now = this.#options.clock.monotonicMs();
-    for (const [socket, { hello, heardMs }] of this.#sockets) {
-      const limit = hello === undefined ? transportLimits.handshakeTimeoutMs : 2 * transportLimits.silenceMaxMs;
-      const transfers = hello?.kind === "snapshot" || hello?.kind === "state";
-      if (!transfers && now - heardMs > limit) socket.destroy(new Error(`silent for ${limit} ms`));
+    for (const [socket, peer] of this.#sockets) {
+      // While the disk holds up a snapshot, or it is being installed, the sender is waiting for this member.
+      const isWaiting = socket.isPaused() || (this.#spool?.socket === socket && this.#spool.finishing);
+      if (isWaiting) peer.heardMs = peer.partialSinceMs = now;
+      else if (isOverdue(peer, now)) socket.destroy();
     }
   }
 
@@ -117,20 +120,21 @@ export class InboundServer {
       socket.destroy();
       return;
     }
-    const peer: { hello: Hello | undefined; heardMs: number } = {
-      hello: undefined,
-      heardMs: this.#options.clock.monotonicMs(),
-    };
+    const openedMs = this.#options.clock.monotonicMs();
+    const peer: InboundProgress = { hello: undefined, openedMs, heardMs: openedMs, partialBytes: 0, partialSinceMs: 0 };
     this.#sockets.set(socket, peer);
     const reader = new FrameReader();
     socket.on("data", (chunk: Uint8Array) => {
       peer.heardMs = this.#options.clock.monotonicMs();
+      if (peer.partialBytes === 0) peer.partialSinceMs = peer.heardMs;
       const messages: Message[] = [];
       try {
         reader.push(chunk, (received) => {
+          peer.partialSinceMs = peer.heardMs;
           if (peer.hello === undefined) peer.hello = this.#greet(socket, received);
           else this.#take(socket, peer.hello, received, messages);
         });
+        this.#holdPartial(peer, reader.bufferedBytes);
       } catch (error) {
         const address = socket.remoteAddress ?? "unknown";
         this.#refusals.tell("peer connection closed: unreadable", { address, error: String(error) });
@@ -148,6 +152,20 @@ export class InboundServer {
       else if (peer.hello.kind === "state") return;
       else if (!this.#closed) this.#options.onLost(peer.hello.memberId);
     });
+  }
+
+  /** @throws DecodeError */
+  #holdPartial(peer: InboundProgress, partialBytes: number): void {
+    const hasGrown = partialBytes > peer.partialBytes;
+    peer.partialBytes = partialBytes;
+    if (!hasGrown) return;
+    if (peer.hello === undefined && partialBytes > transportLimits.helloBytesMax) {
+      throw new DecodeError("the hello is too large");
+    }
+    const largest = overBudget(this.#sockets);
+    if (largest === undefined) return;
+    this.#sockets.delete(largest);
+    largest.destroy();
   }
 
   /** @returns the hello of a welcome peer */

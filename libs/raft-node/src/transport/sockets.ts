@@ -3,6 +3,7 @@ import { connect as connectTcp, createServer as createTcpServer } from "node:net
 import type { Server, Socket } from "node:net";
 import { connect as connectTls, createServer as createTlsServer } from "node:tls";
 import { followSecureContext } from "@triarch/pki";
+import { transportLimits } from "../limits.ts";
 import type { PeerTls } from "../types.ts";
 
 const portDefault = 2380;
@@ -28,11 +29,19 @@ export function createPeerServer(
   const accept = (socket: Socket): void => onConnection(socket.setNoDelay(true));
   if (tls === undefined) return createTcpServer(accept);
   const server = createTlsServer(
-    { ...certificates(tls), requestCert: true, rejectUnauthorized: true, handshakeTimeout: 5_000 },
+    {
+      ...certificates(tls),
+      requestCert: true,
+      rejectUnauthorized: true,
+      handshakeTimeout: transportLimits.tlsHandshakeTimeoutMs,
+    },
     accept,
   );
   followSecureContext(server, () => certificates(tls));
-  server.on("tlsClientError", (error, socket) => onRefused(error.message, socket.remoteAddress ?? "unknown"));
+  server.on("tlsClientError", (error, socket) => {
+    onRefused(error.message, socket.remoteAddress ?? "unknown");
+    socket.destroy(); // Node leaves it open after a handshake timeout
+  });
   return server;
 }
 

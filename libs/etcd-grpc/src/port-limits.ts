@@ -1,0 +1,21 @@
+/** Bounds on what slow or numerous clients can hold. No timeout is extended by a trickle of bytes. */
+export interface PortLimits {
+  /** Shared among source addresses, see `@triarch/listener`. */
+  readonly connectionsMax: number;
+  /** For each of: the TLS handshake, the HTTP/2 preface, and the next HTTP/1.1 request head. */
+  readonly handshakeTimeoutMs: number;
+  /** For an HTTP/2 connection without an open call, which includes one whose request head is incomplete. */
+  readonly idleTimeoutMs: number;
+  /** For the rest of a request message or body that has begun. */
+  readonly messageTimeoutMs: number;
+  /** Incomplete messages and bodies of all clients. */
+  readonly partialBytesMax: number;
+}
+
+export const defaultPortLimits: PortLimits = {
+  connectionsMax: 4_096,
+  handshakeTimeoutMs: 10_000,
+  idleTimeoutMs: 300_000,
+  messageTimeoutMs: 30_000,
+  partialBytesMax: 256 * 1024 * 1024,
+};
