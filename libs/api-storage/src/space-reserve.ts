@@ -14,9 +14,20 @@ export function reserveFor(
 ): SpaceReserve | undefined {
   const isLease = group === "coordination.k8s.io" && resource === "leases";
   if (isLease && controlLeaseNamespaces.has(metadataOf(next)["namespace"])) return "control";
-  if (current === undefined || !isTerminating(next)) return undefined;
-  if (isTerminating(current) && ownSize(next) > ownSize(current)) return undefined;
-  return group === "" && resource === "namespaces" ? "control" : "cleanup";
+  if (current === undefined) return undefined;
+  const reserve = group === "" && resource === "namespaces" && isTerminating(next) ? "control" : "cleanup";
+  if (isTerminating(next) && !isTerminating(current)) return reserve;
+  // The Job controller records a pod in the Job's status before it removes the pod's finalizer.
+  const isJob = group === "batch" && resource === "jobs";
+  const isDeletionStep = isTerminating(next) || isJob || blockerCount(next) < blockerCount(current);
+  return isDeletionStep && ownSize(next) <= ownSize(current) ? reserve : undefined;
+}
+
+/** Finalizers delay the object's own deletion, and owner references that of an owner which orphans it. */
+function blockerCount(object: JsonObject): number {
+  const { finalizers, ownerReferences } = metadataOf(object);
+  const lengthOf = (list: unknown): number => (Array.isArray(list) ? list.length : 0);
+  return lengthOf(finalizers) + lengthOf(ownerReferences);
 }
 
 function metadataOf(object: JsonObject): JsonObject {

@@ -16,6 +16,8 @@ t.test("only steps of a deletion and the control plane's Leases may use a reserv
   t.equal(reserveFor({ group: "", resource: "namespaces" }, live, marked), "control");
   t.equal(reserveFor(leases, undefined, object({ namespace: "kube-system" })), "control");
   t.equal(reserveFor(leases, undefined, object({ namespace: "tenant" })), undefined);
+  t.equal(reserveFor({ group: "batch", resource: "jobs" }, live, { ...live, status: { failed: 1 } }), "cleanup");
+  t.equal(reserveFor(pods, object({ ownerReferences: [{ uid: "1" }] }), object({})), "cleanup", "orphaning");
   t.equal(reserveFor(pods, live, live), undefined);
   t.equal(reserveFor(pods, undefined, marked), undefined, "a create");
   t.equal(reserveFor(pods, marked, { ...marked, data: "more" }), undefined, "a marked object cannot grow");
