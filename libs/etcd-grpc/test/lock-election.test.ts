@@ -89,7 +89,7 @@ t.test("who stops waiting leaves no place behind, and one whose lease ends while
   await callOnce(sessions[0], lockPath, lock, { name, lease: await lease() });
   late.send({ name, lease: await lease() });
   late.stream.end();
-  t.same(await late.ended, { code: 4, message: "context deadline exceeded" });
+  t.same(await late.ended, { code: 14, message: "etcdserver: request timed out" });
   await queueOf("l2", 1);
 });
 

@@ -172,6 +172,7 @@ t.test("many requests that are announced and never come cost no memory", async (
   });
   t.ok(process.memoryUsage().arrayBuffers - arrayBuffers < 50 * 1024 * 1024, "announced were 400 MiB");
   await serves(t);
-  for (const call of calls) t.match(await call.ended, { code: 4 }, "each ends at its deadline");
+  for (const call of calls)
+    t.match(await call.ended, { code: 14, message: "etcdserver: request timed out" }, "each ends at its deadline");
   own.destroy();
 });
