@@ -1,11 +1,14 @@
 // Records the surface and the stored data of a release. Usage: node record.ts CHECKOUT fixtures/VERSION
-// CHECKOUT has the release with its packages installed. Needs kubectl. No key or certificate file is recorded.
-import { copyFileSync, globSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+// CHECKOUT has the release with its packages installed. Needs kubectl. Certificates and CA keys are recorded only inside
+// the bundle, and belong to a cluster that exists only while this script runs.
+import { copyFileSync, globSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join, resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { runCommand } from "@triarch/machine";
 import { triarchProgram } from "../../tools/test/test-clusters.ts";
+import { recordFiles } from "./record-files.ts";
+import { recordHosts } from "./record-hosts.ts";
 import {
   components,
   fixtureBasePort,
@@ -49,6 +52,9 @@ async function sealedSnapshot(): Promise<string> {
   throw new Error("no scheduled snapshot was taken");
 }
 
+mkdirSync(out, { recursive: true });
+await recordFiles(checkout, out);
+const hostJson = await recordHosts(checkout, out);
 try {
   await onCluster(`up --detach --runtime hollow --workers 1 --base-port ${fixtureBasePort}`);
   await kubectl("create configmap kept --from-literal=greeting=grüße");
@@ -68,6 +74,7 @@ try {
     configMap,
     sealed,
     json,
+    hostJson,
     commands: await commandFlags([]),
     programs,
     exports: packageExports(checkout),

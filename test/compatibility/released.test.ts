@@ -1,4 +1,4 @@
-// What 0.1.0 exported, accepted and printed is still there, and what it stored still opens.
+// What each release exported, accepted and printed is still there, and what its local cluster stored still opens.
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import t from "tap";
@@ -6,48 +6,68 @@ import { runCommand } from "@triarch/machine";
 import { triarchProgram } from "../../tools/test/test-clusters.ts";
 import { TestCluster, top } from "../support/cluster.ts";
 import { needsKubectl } from "../support/requirements.ts";
-import released from "./fixtures/0.1.0/surface.json" with { type: "json" };
-import { fixtureBasePort, fixtureKey, flagsOf, jsonFields, packageExports, type Run, type Surface } from "./surface.ts";
+import first from "./fixtures/0.1.0/surface.json" with { type: "json" };
+import second from "./fixtures/0.2.0/surface.json" with { type: "json" };
+import {
+  fixtureBasePort,
+  fixtureKey,
+  flagsOf,
+  jsonFields,
+  missingFrom,
+  packageExports,
+  type Run,
+  type Surface,
+} from "./surface.ts";
 
+const releases = Object.entries({ "0.1.0": first, "0.2.0": second });
 const node: Run = (args) => runCommand(process.execPath, args, { timeoutMs: 180_000 });
 const triarch: Run = (args) => node([triarchProgram(top), ...args]);
-const missing = (before: readonly string[], now: readonly string[] = []) =>
-  before.filter((name) => !now.includes(name) && !now.includes(name.replace(/^type /, "")));
-const missingFrom = (before: Surface, now: Surface) =>
-  Object.entries(before).flatMap(([key, names]) => missing(names, now[key]).map((name) => `${key}: ${name}`));
+t.setTimeout(400_000);
 
 t.test("every package keeps its exports", async (t) => {
-  t.strictSame(missingFrom(released.exports, packageExports(top)), []);
+  const exports = packageExports(top);
+  for (const [version, released] of releases) t.strictSame(missingFrom(released.exports, exports), [], version);
 });
 
 t.test("every command and program keeps its flags", async (t) => {
-  for (const [command, flags] of Object.entries(released.commands)) {
+  const commands: Surface = {};
+  for (const command of new Set(releases.flatMap(([, released]) => Object.keys(released.commands)))) {
     const help = await triarch(`${command} --help`.trim().split(" "));
     t.match(help, `Usage: triarch ${command}`);
-    t.strictSame(missing(flags, flagsOf(help)), [], command);
+    commands[command] = flagsOf(help);
   }
-  for (const [name, flags] of Object.entries(released.programs)) {
-    t.strictSame(missing(flags, flagsOf(await node([join(top, "dist", `${name}.js`), "--help"]))), [], name);
+  const programs: Surface = {};
+  for (const name of Object.keys(second.programs)) {
+    programs[name] = flagsOf(await node([join(top, "dist", `${name}.js`), "--help"]));
+  }
+  for (const [version, released] of releases) {
+    t.strictSame(missingFrom(released.commands, commands), [], `commands of ${version}`);
+    t.strictSame(missingFrom(released.programs, programs), [], `programs of ${version}`);
   }
 });
 
-t.test("stored data opens, and JSON output keeps its fields", { skip: await needsKubectl() }, async (t) => {
-  const cluster = await TestCluster.create({ runtime: "hollow", basePort: fixtureBasePort });
-  t.teardown(() => cluster.destroy());
-  await runCommand("tar", ["-xzf", join(import.meta.dirname, "fixtures/0.1.0/stored.tar.gz"), "-C", cluster.folder]);
-  await cluster.up();
-  t.strictSame(await cluster.get("configmap", "kept"), released.configMap, "cluster.json, WAL and LevelDB");
-  t.strictSame(missingFrom(released.json, await jsonFields(triarch, cluster.dataDir, cluster.file("snapshot.db"))), []);
+const skip = await needsKubectl();
+for (const [version, released] of releases) {
+  t.test(`data of ${version} opens, and JSON output keeps its fields`, { skip, timeout: 200_000 }, async (t) => {
+    const cluster = await TestCluster.create({ runtime: "hollow", basePort: fixtureBasePort });
+    t.teardown(() => cluster.destroy());
+    const archive = join(import.meta.dirname, "fixtures", version, "stored.tar.gz");
+    await runCommand("tar", ["-xzf", archive, "-C", cluster.folder]);
+    await cluster.up();
+    t.strictSame(await cluster.get("configmap", "kept"), released.configMap, "cluster.json, WAL and LevelDB");
+    const fields = await jsonFields(triarch, cluster.dataDir, cluster.file("snapshot.db"));
+    t.strictSame(missingFrom(released.json, fields), []);
 
-  await writeFile(cluster.file("key"), fixtureKey, { mode: 0o600 });
-  for (const source of [
-    [cluster.file("snapshot.db")],
-    [cluster.file(released.sealed), "--key-file", cluster.file("key")],
-  ]) {
-    await cluster.mustTriarch(["down", "--delete-data"]);
-    const shape = ["--masters", "1", "--workers", "0", "--runtime", "hollow", "--base-port", String(fixtureBasePort)];
-    await cluster.mustTriarch(["snapshot", "restore", ...source, ...shape]);
-    await cluster.up(["--no-example"]);
-    t.strictSame(await cluster.get("configmap", "kept"), released.configMap, source.join(" "));
-  }
-});
+    await writeFile(cluster.file("key"), fixtureKey, { mode: 0o600 });
+    for (const source of [
+      [cluster.file("snapshot.db")],
+      [cluster.file(released.sealed), "--key-file", cluster.file("key")],
+    ]) {
+      await cluster.mustTriarch(["down", "--delete-data"]);
+      const shape = ["--masters=1", "--workers=0", "--runtime=hollow", `--base-port=${fixtureBasePort}`];
+      await cluster.mustTriarch(["snapshot", "restore", ...source, ...shape]);
+      await cluster.up(["--no-example"]);
+      t.strictSame(await cluster.get("configmap", "kept"), released.configMap, source.join(" "));
+    }
+  });
+}

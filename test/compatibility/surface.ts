@@ -15,7 +15,7 @@ export const fixtureKey = createHash("sha256").update("compatibility fixture").d
 
 /** Package name to its exports. A name that is only a type is listed as `type Name`. */
 export function packageExports(checkout: string): Surface {
-  const entries = globSync(join(checkout, "{libs,apps}/*/package.json"))
+  const entries = globSync(join(checkout, "{libs,libs/*,apps}/*/package.json"))
     .sort()
     .map((file) => {
       const { name, exports } = JSON.parse(readFileSync(file, "utf8")) as { name: string; exports: { ".": string } };
@@ -69,11 +69,20 @@ export async function jsonFields(triarch: Run, dataDir: string, snapshot: string
 }
 
 /** Each field's path, and also `path: type` for a scalar that is not null. */
-function fieldsOf(value: unknown, path: string): string[] {
+export function fieldsOf(value: unknown, path: string): string[] {
   if (Array.isArray(value)) return value.flatMap((item) => fieldsOf(item, `${path}[]`));
   if (typeof value !== "object") return [`${path}: ${typeof value}`];
   return Object.entries(value ?? {}).flatMap(([name, field]) => [
     `${path}.${name}`,
     ...fieldsOf(field, `${path}.${name}`),
   ]);
+}
+
+/** The names of `before` that `now` lacks. A type may have become a value. */
+export function missingFrom(before: Surface, now: Surface): string[] {
+  return Object.entries(before).flatMap(([key, names]) => {
+    const present = new Set(now[key]);
+    const missing = names.filter((name) => !present.has(name) && !present.has(name.replace(/^type /, "")));
+    return missing.map((name) => `${key}: ${name}`);
+  });
 }

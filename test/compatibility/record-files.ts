@@ -1,0 +1,64 @@
+// Records the small formats through the release's own writers: the kubelet's checkpoint and pulled-images.json,
+// compaction.json, and the first bytes that a member sends to a peer.
+import { once } from "node:events";
+import { copyFileSync, globSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { createServer, type Socket } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { NodeRuntime } from "@triarch/cri";
+import { silentLogger as logger } from "@triarch/telemetry";
+import { peerCluster } from "./host-fixture.ts";
+
+export const checkpoint = {
+  pod: {
+    metadata: { name: "web", namespace: "default", uid: "0b5f3c1e-7a52-4c0e-9d55-3f6f6d1c2a10" },
+    spec: { nodeName: "a1", containers: [{ name: "web", image: "example.test/web:1" }] },
+  },
+  volumes: {},
+  environments: { web: [["GREETING", "grüße"] as const] },
+};
+export const pulledImage = { image: "example.test/web:1", id: `sha256:${"1".repeat(64)}` };
+export const compactionProgress = { retentionMs: 300_000, dueInMs: 120_000, revisions: [10, 20] };
+
+export async function recordFiles(checkout: string, out: string): Promise<void> {
+  const load = <T>(pattern: string): Promise<T> =>
+    import(globSync(join(checkout, pattern))[0] ?? pattern) as Promise<T>;
+  const folder = mkdtempSync(join(tmpdir(), "triarch-record-"));
+
+  const { NodeDirectories } = await load<typeof import("../../apps/kubelet/src/volumes/node-directories.ts")>(
+    "apps/kubelet/src/**/node-directories.ts",
+  );
+  const { checkpointWriter } = await load<typeof import("../../apps/kubelet/src/pods/checkpoint.ts")>(
+    "apps/kubelet/src/**/checkpoint.ts",
+  );
+  const directories = new NodeDirectories(folder);
+  await checkpointWriter(directories)(checkpoint);
+  copyFileSync(directories.memory(checkpoint.pod.metadata.uid, "checkpoint.json"), join(out, "checkpoint.json"));
+
+  const { PulledImages } = await load<typeof import("../../apps/kubelet/src/images/pulled-images.ts")>(
+    "apps/kubelet/src/**/pulled-images.ts",
+  );
+  const images = new PulledImages({} as NodeRuntime, join(out, "pulled-images.json"));
+  await images.pulled(pulledImage.image, pulledImage.id, undefined);
+
+  const { CompactionProgressFile } = await load<
+    typeof import("../../libs/etcd-server/src/server/compaction-progress.ts")
+  >("libs/**/etcd-server/src/**/compaction-progress.ts");
+  const progress = new CompactionProgressFile(join(out, "compaction.json"), logger);
+  progress.save(compactionProgress);
+  await progress.close();
+
+  const { startStore } = await load<typeof import("@triarch/etcd-server")>("libs/**/etcd-server/src/index.ts");
+  const peer = createServer().listen(18_790, "127.0.68.2");
+  const connection = once(peer, "connection") as Promise<[Socket]>;
+  const listenPeer = { host: "127.0.68.1", port: 18_790 };
+  const dataDir = join(folder, "m1");
+  const store = await startStore({ ...peerCluster, name: "m1", dataDir, listenPeer, logger, onFatal: console.error });
+  const [socket] = await connection;
+  const [hello] = (await once(socket, "data")) as [Buffer];
+  writeFileSync(join(out, "peer-hello.bin"), hello);
+  socket.destroy();
+  peer.close();
+  await store.close();
+  rmSync(folder, { recursive: true });
+}

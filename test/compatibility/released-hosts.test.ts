@@ -1,0 +1,95 @@
+// What the server, the agent and the kubelet of 0.2.0 stored still opens, and its members are still welcome as peers.
+import { once } from "node:events";
+import { cp, mkdir, readFile, rm, writeFile } from "node:fs/promises";
+import { connect } from "node:net";
+import { join } from "node:path";
+import t from "tap";
+import { finishReplacement } from "@triarch/backup";
+import type { NodeRuntime } from "@triarch/cri";
+import { startStore } from "@triarch/etcd-server";
+import { runCommand } from "@triarch/machine";
+import { silentLogger as logger } from "@triarch/telemetry";
+import { PulledImages } from "../../apps/kubelet/src/images/pulled-images.ts";
+import { readCheckpoints } from "../../apps/kubelet/src/pods/checkpoint.ts";
+import { NodeDirectories } from "../../apps/kubelet/src/volumes/node-directories.ts";
+import { CompactionProgressFile } from "../../libs/etcd-server/src/server/compaction-progress.ts";
+import { TestHost } from "../hosts/test-host.ts";
+import { needsKubectl } from "../support/requirements.ts";
+import released from "./fixtures/0.2.0/surface.json" with { type: "json" };
+import { agentShape, encryptionConfiguration, peerCluster, secretValue, serverShape } from "./host-fixture.ts";
+import { checkpoint, compactionProgress, pulledImage } from "./record-files.ts";
+import { hostJsonFields } from "./record-hosts.ts";
+import { missingFrom } from "./surface.ts";
+
+const fixture = (name: string) => join(import.meta.dirname, "fixtures/0.2.0", name);
+const timeout = 240_000;
+t.setTimeout(timeout);
+
+t.test("the kubelet's checkpoint and pulled images, and compaction.json", async (t) => {
+  const directories = new NodeDirectories(t.testdir());
+  const { uid } = checkpoint.pod.metadata;
+  await mkdir(directories.disk(uid), { recursive: true });
+  await cp(fixture("checkpoint.json"), directories.memory(uid, "checkpoint.json"));
+  t.match(await readCheckpoints(directories), [checkpoint]);
+
+  const file = join(directories.root, "pulled-images.json");
+  await cp(fixture("pulled-images.json"), file);
+  const runtime = { imageId: async () => pulledImage.id, removeImage: async () => true };
+  const images = new PulledImages(runtime as unknown as NodeRuntime, file);
+  await images.load();
+  t.strictSame(await images.collect(new Set(), async () => true), [pulledImage.image]);
+
+  t.strictSame(new CompactionProgressFile(fixture("compaction.json"), logger).read(20), compactionProgress);
+});
+
+t.test("the peer handshake", async (t) => {
+  const listenPeer = { host: "127.0.68.2", port: 18_790 };
+  const options = { ...peerCluster, name: "m2", dataDir: t.testdir(), listenPeer, logger };
+  const store = await startStore({ ...options, onFatal: (error) => t.error(error) });
+  const socket = connect(listenPeer);
+  socket.write(await readFile(fixture("peer-hello.bin")));
+  t.match(String(await once(socket, "data")), '"refusal":""');
+  socket.destroy();
+  await store.close();
+});
+
+t.test("hosts, encrypted rows, a restore journal and a bundle", { timeout, skip: await needsKubectl() }, async (t) => {
+  const server = await TestHost.create(serverShape);
+  const agent = await TestHost.create(agentShape);
+  t.teardown(() => Promise.all([server.destroy(), agent.destroy()]));
+  const recorded = join(server.folder, "recorded");
+  await mkdir(recorded);
+  await runCommand("tar", ["-xzf", fixture("hosts.tar.gz"), "-C", recorded]);
+  await writeFile(join(server.folder, "encryption.json"), encryptionConfiguration);
+  const keyFlag = "--encryption-provider-config=encryption.json";
+  const storedValue = async () => {
+    const encoded = await server.kubectl("get", "secret", "kept", "-o", "jsonpath={.data.greeting}");
+    return Buffer.from(encoded, "base64").toString();
+  };
+  const replaceServer = async (name: string | undefined) => {
+    await server.stop();
+    await rm(server.dataDir, { recursive: true, force: true });
+    if (name !== undefined) await cp(join(recorded, name), server.dataDir, { recursive: true });
+  };
+
+  // The fixture has no CA: a lone server creates one, and the agent's secret obtains certificates from it.
+  await replaceServer("server");
+  await server.start("server", keyFlag);
+  t.equal(await storedValue(), secretValue, "the server's host.json and store");
+  await cp(join(recorded, "agent"), agent.dataDir, { recursive: true });
+  await cp(join(server.dataDir, "pki/ca.crt"), join(agent.dataDir, "pki/ca.crt"));
+  await t.resolves(agent.start("agent"), "the agent's host.json, secret and host record");
+  t.strictSame(missingFrom(released.hostJson, await hostJsonFields(server)), []);
+  await agent.stop();
+
+  await replaceServer("interrupted");
+  t.equal(await finishReplacement(server.dataDir), true);
+  await server.start("server", keyFlag);
+  t.equal(await storedValue(), secretValue, "the restore journal");
+
+  await replaceServer(undefined);
+  const target = ["--name", server.name, "--advertise-address", server.address];
+  await server.triarch("snapshot", "restore", "recorded/bundle", "--key-file=recorded/bundle.key", ...target);
+  await server.start("server");
+  t.equal(await storedValue(), secretValue, "the bundle, with its encryption key");
+});
