@@ -69,6 +69,9 @@ t.test("a node says what it is, and does not choose what comes to it", async (t)
   t.match(await patch({ metadata: { labels: restricted } }), refusal(modify));
   t.match(await patch({ metadata: { labels: restricted } }, `${nodes}/w1/status`), refusal(modify));
   t.match(await patch({ spec: { taints: [] } }), refusal(/node "w1" is not allowed to modify taints$/));
+  t.match(await patch({ spec: { podCIDR: "10.244.1.0/25" } }), refusal(/is not allowed to set its pod ranges$/));
+  t.equal((await patch({ spec: { unschedulable: true } })).statusCode, 200);
+  t.match(await patch({ spec: { unschedulable: false } }), refusal(/is not allowed to uncordon itself$/));
   const ownerReferences = [{ apiVersion: "v1", kind: "ConfigMap", name: "none", uid: "u" }];
   t.match(await patch({ metadata: { ownerReferences } }), refusal(/is not allowed to modify ownerReferences$/));
   t.equal((await patch({ status: { capacity: { cpu: "1" } } }, `${nodes}/w1/status`)).statusCode, 200);
@@ -112,6 +115,14 @@ t.test("a kubelet makes mirror pods of its own alone", async (t) => {
     [
       mirror({ volumes: [{ name: "v", persistentVolumeClaim: { claimName: "c" } }] }),
       'node "w1" can not create pods that reference persistentvolumeclaims',
+    ],
+    [mirror({ volumes: [{ name: "v", ephemeral: { volumeClaimTemplate: { spec: {} } } }] }), "via ephemeral volumes"],
+    [mirror({ resourceClaims: [{ name: "c", resourceClaimName: "c" }] }), "reference resourceclaims"],
+    [mirror({ volumes: [{ name: "v", csi: { driver: "d" } }] }), "reference csidrivers"],
+    [mirror({ volumes: [{ name: "v", glusterfs: { endpoints: "e", path: "p" } }] }), "reference endpoints"],
+    [
+      mirror({ volumes: [{ name: "v", projected: { sources: [{ serviceAccountToken: { path: "t" } }] } }] }),
+      "reference serviceaccounts",
     ],
   ];
   for (const [body, why] of cases) {

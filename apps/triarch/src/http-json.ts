@@ -3,7 +3,7 @@ import { request as httpRequest, type IncomingMessage, type ServerResponse } fro
 import { request as httpsRequest, type RequestOptions } from "node:https";
 import { CommandFailure, messageOf } from "./errors.ts";
 
-const bodyBytesMax = 1024 * 1024;
+const defaultBodyBytesMax = 4 * 1024 * 1024;
 
 /** An error response. Handlers throw it, and `requestJson` throws it again in the client. */
 export class HttpFailure extends CommandFailure {
@@ -25,9 +25,12 @@ export async function requestJson<T>(
   const send = url.startsWith("https:") ? httpsRequest : httpRequest;
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     const method = body === undefined ? "GET" : "POST";
-    send(url, { method, agent: false, headers: { "content-type": "application/json" }, ...options, signal }, resolve)
+    const content = body === undefined ? "" : JSON.stringify(body);
+    // Without a length, Node sends the body of a DELETE unframed.
+    const headers = { "content-type": "application/json", "content-length": Buffer.byteLength(content) };
+    send(url, { method, agent: false, headers, ...options, signal }, resolve)
       .on("error", (error) => reject(timeout.aborted ? new Error(`no response in ${timeoutMs / 1000} s`) : error))
-      .end(JSON.stringify(body));
+      .end(content);
   });
   const { statusCode = 0 } = response;
   if (statusCode < 300) {
@@ -40,10 +43,13 @@ export async function requestJson<T>(
 }
 
 /** An empty body is an empty object. @throws HttpFailure when the body is too large or is not JSON */
-export async function readJson(message: IncomingMessage): Promise<unknown> {
-  const chunks: Buffer[] = [];
+export async function readJson(
+  message: AsyncIterable<Uint8Array>,
+  bodyBytesMax = defaultBodyBytesMax,
+): Promise<unknown> {
+  const chunks: Uint8Array[] = [];
   let sizeBytes = 0;
-  for await (const chunk of message as AsyncIterable<Buffer>) {
+  for await (const chunk of message) {
     sizeBytes += chunk.length;
     if (sizeBytes > bodyBytesMax) throw new HttpFailure(413, `the body is larger than ${bodyBytesMax} bytes`);
     chunks.push(chunk);

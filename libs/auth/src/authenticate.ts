@@ -12,6 +12,8 @@ export interface CertificateSubject {
   readonly commonName: string;
   /** Subject O, each a group. */
   readonly organizations: readonly string[];
+  /** Subject OU. They are not part of the user. */
+  readonly organizationalUnits?: readonly string[];
 }
 
 export interface Credentials {

@@ -55,3 +55,15 @@ export type { OidcEnvironment, OidcSettings } from "./oidc.ts";
 export { secretTokenVerifier, signSecretToken } from "./secret-tokens.ts";
 export { signingKey, verificationKeys } from "./signing-keys.ts";
 export type { SigningKey, VerificationKey } from "./signing-keys.ts";
+export {
+  decodeHostRecord,
+  encodeHostRecord,
+  hostOfCertificate,
+  hostRecordName,
+  hostRecordType,
+  hostUnit,
+  isCertificateRevoked,
+  isHostRemoved,
+  revokedRecord,
+} from "./host-records.ts";
+export type { CertificateHost, HostRecord } from "./host-records.ts";

@@ -26,5 +26,6 @@ export { seededRng } from "./rng.ts";
 export type { Rng } from "./rng.ts";
 export { parseScenario } from "./scenario.ts";
 export type { ScenarioStep } from "./scenario.ts";
+export { serialQueue } from "./serial-queue.ts";
 export { systemTimers } from "./timers.ts";
 export type { Timer, Timers } from "./timers.ts";

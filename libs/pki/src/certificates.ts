@@ -32,6 +32,8 @@ export interface CertificateNames {
 /** The identity, purposes and lifetime of a leaf certificate. */
 export interface CertificateRequest extends CertificateNames, Validity {
   readonly usages: readonly ("client" | "server")[];
+  /** Subject OU, which Kubernetes does not read. */
+  readonly organizationalUnits?: readonly string[];
 }
 
 /** What a certificate signing request asks for. */

@@ -139,7 +139,8 @@ async function signLeaf(ca: KeyPair, publicKey: x509.PublicKey, holder: Holder, 
   return certificate.toString("pem");
 }
 
-function holderOf({ commonName, organizations = [], dnsNames = [], ipAddresses = [] }: CertificateNames): Holder {
+function holderOf(request: CertificateNames & Pick<CertificateRequest, "organizationalUnits">): Holder {
+  const { commonName, organizations = [], organizationalUnits = [], dnsNames = [], ipAddresses = [] } = request;
   const names: x509.JsonGeneralNames = [
     ...dnsNames.map((value) => ({ type: "dns" as const, value })),
     ...ipAddresses.map((value) => ({ type: "ip" as const, value })),
@@ -147,6 +148,7 @@ function holderOf({ commonName, organizations = [], dnsNames = [], ipAddresses =
   // Typed values, because the library interprets quotes, backslashes and a leading # in plain strings.
   const subject = new x509.Name([
     ...organizations.map((utf8String) => ({ O: [{ utf8String }] })),
+    ...organizationalUnits.map((utf8String) => ({ OU: [{ utf8String }] })),
     { CN: [{ utf8String: commonName }] },
   ]);
   return { subject, alternativeNames: names.length > 0 ? [new x509.SubjectAlternativeNameExtension(names)] : [] };

@@ -74,6 +74,7 @@ async function checkCsr(userName: string, csr: JsonObject, refuse: Refuse): Prom
 function checkNewNode(nodeName: string, node: JsonObject, refuse: Refuse): void {
   const name = textAt(objectAt(node, "metadata"), "name");
   if (name !== nodeName) refuse(`node "${nodeName}" is not allowed to modify node "${name}"`);
+  checkPodRanges(nodeName, node, {}, refuse);
   const forbidden = forbiddenLabels(changedLabels(labelsOf(node), {}));
   if (forbidden.length > 0) {
     refuse(`node "${nodeName}" is not allowed to set the following labels: ${forbidden.join(", ")}`);
@@ -85,12 +86,24 @@ function checkNodeUpdate(nodeName: string, next: JsonObject, old: JsonObject, re
   if (name !== nodeName) refuse(`node "${nodeName}" is not allowed to modify node "${name}"`);
   const taintsOf = (node: JsonObject): JsonObject[string] => objectAt(node, "spec")?.["taints"];
   if (!semanticEqual(taintsOf(next), taintsOf(old))) refuse(`node "${nodeName}" is not allowed to modify taints`);
+  checkPodRanges(nodeName, next, old, refuse);
+  const isCordoned = (node: JsonObject): boolean => objectAt(node, "spec")?.["unschedulable"] === true;
+  if (isCordoned(old) && !isCordoned(next)) refuse(`node "${nodeName}" is not allowed to uncordon itself`);
   // A node that names an owner which is not there would be collected as garbage.
   if (!semanticEqual(ownersOf(next), ownersOf(old))) {
     refuse(`node "${nodeName}" is not allowed to modify ownerReferences`);
   }
   const forbidden = forbiddenLabels(changedLabels(labelsOf(next), labelsOf(old)));
   if (forbidden.length > 0) refuse(`is not allowed to modify labels: ${forbidden.join(", ")}`);
+}
+
+/** Other nodes route a pod range to its node, so a node that chose its own could receive another node's traffic. */
+function checkPodRanges(nodeName: string, next: JsonObject, old: JsonObject, refuse: Refuse): void {
+  const rangesOf = (node: JsonObject): string => {
+    const spec = objectAt(node, "spec") ?? {};
+    return JSON.stringify([textAt(spec, "podCIDR"), listAt(spec, "podCIDRs")]);
+  };
+  if (rangesOf(next) !== rangesOf(old)) refuse(`node "${nodeName}" is not allowed to set its pod ranges`);
 }
 
 /** A kubelet makes pods only to show the static ones that it runs anyway; they lean on nothing of the API. */

@@ -10,6 +10,7 @@ import type { AdmissionPlugin } from "./admission.ts";
 import { certificateApproval, certificateSigning, certificateSubjectRestriction } from "./certificates.ts";
 import { claimResize } from "./claim-resize.ts";
 import { defaultIngressClass, defaultStorageClass } from "./default-classes.ts";
+import { hostMembership } from "./host-membership.ts";
 import { limitRanger } from "./limit-ranger.ts";
 import { namespaceLifecycle } from "./namespace-lifecycle.ts";
 import { namespaceLookup } from "./namespace-lookup.ts";
@@ -53,6 +54,7 @@ export function admissionPlugins(options: PluginOptions): readonly AdmissionPlug
     limitRanger(store),
     serviceAccounts({ store, rng, makeDefault }),
     nodeRestriction(store),
+    hostMembership(store),
     taintNewNodes,
     podSecurity(store, namespaces),
     priority(store),

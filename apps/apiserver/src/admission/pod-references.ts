@@ -1,10 +1,20 @@
-// What of the API a pod's spec refers to, as the words of a refusal: secrets, configmaps, accounts, claims.
+// The kinds of API object that a pod's spec refers to, named as in Kubernetes' rejection of a mirror pod.
 import { isObject, type JsonObject, listAt, textAt } from "@triarch/api";
 
 const secretFields = new Set(["secret", "secretRef", "secretKeyRef", "nodePublishSecretRef", "azureFile"]);
 const configMapFields = new Set(["configMap", "configMapRef", "configMapKeyRef"]);
 
-/** In the order in which they are refused; each once. Cost: O(size of the spec). */
+const otherFields = new Map([
+  ["clusterTrustBundle", "clustertrustbundles"],
+  ["persistentVolumeClaim", "persistentvolumeclaims"],
+  ["ephemeral", "persistentvolumeclaims (via ephemeral volumes)"],
+  ["csi", "csidrivers (via CSI volumes)"],
+  ["glusterfs", "endpoints (via glusterFS volumes)"],
+  ["serviceAccountToken", "serviceaccounts (via projected volumes)"],
+  ["podCertificate", "podcertificates"],
+]);
+
+/** Each kind once, in the order in which they are reported. Cost: O(size of the spec). */
 export function referencesOf(spec: JsonObject): readonly string[] {
   const fields = new Set(fieldNames(spec));
   const has = (names: ReadonlySet<string>): boolean => [...names].some((name) => fields.has(name));
@@ -12,8 +22,8 @@ export function referencesOf(spec: JsonObject): readonly string[] {
     ...(textAt(spec, "serviceAccountName") === "" ? [] : ["a service account"]),
     ...(has(secretFields) || listAt(spec, "imagePullSecrets").length > 0 ? ["secrets"] : []),
     ...(has(configMapFields) ? ["configmaps"] : []),
-    ...(fields.has("clusterTrustBundle") ? ["clustertrustbundles"] : []),
-    ...(fields.has("persistentVolumeClaim") ? ["persistentvolumeclaims"] : []),
+    ...(listAt(spec, "resourceClaims").length > 0 ? ["resourceclaims"] : []),
+    ...[...otherFields].filter(([field]) => fields.has(field)).map(([, kind]) => kind),
   ];
 }
 
@@ -22,7 +32,9 @@ function fieldNames(spec: JsonObject): readonly string[] {
   const containers = ["initContainers", "containers", "ephemeralContainers"].flatMap((list) => listAt(spec, list));
   const places = [
     ...listAt(spec, "volumes"),
-    ...containers.filter(isObject).flatMap((one) => [...listAt(one, "env"), ...listAt(one, "envFrom")]),
+    ...containers
+      .filter(isObject)
+      .flatMap((container) => [...listAt(container, "env"), ...listAt(container, "envFrom")]),
   ];
   return places.flatMap(namesWithin);
 }

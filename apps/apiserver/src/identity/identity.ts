@@ -24,6 +24,7 @@ import { type AccessReason, accessReasons } from "./access-reasons.ts";
 import { boundObjects, boundResource, readFresh } from "./bound-objects.ts";
 import { nodeGraph } from "./node-graph.ts";
 import { oidcLogin } from "./oidc-login.ts";
+import { rejectingRemovedHosts } from "./removed-hosts.ts";
 import { type StoredRoles, storedRoles } from "./stored-roles.ts";
 
 /** The keys of service account tokens. */
@@ -84,7 +85,7 @@ export function createIdentity(options: IdentityOptions): Identity {
   const graph = nodeGraph(store);
   const authorizer = createAuthorizer({ rulesFor: roles.rulesFor, nodeGraph: graph });
   return {
-    authenticator: createAuthenticator({ tokens, verifier, audiences }),
+    authenticator: rejectingRemovedHosts(createAuthenticator({ tokens, verifier, audiences }), store),
     authorizer,
     allowsAfterSync: async (user, attributes) => {
       if (nodeNameOf(user) === undefined || attributes.kind === "path" || attributes.namespace === "") return false;

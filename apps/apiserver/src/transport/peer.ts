@@ -31,7 +31,11 @@ function subjectOf(socket: Partial<TLSSocket>): PeerCertificate {
   const subject = shown?.subject;
   if (subject === undefined) return undefined;
   if (socket.authorized !== true) return "untrusted";
-  return { commonName: listOf(subject["CN"])[0] ?? "", organizations: listOf(subject["O"]) };
+  return {
+    commonName: listOf(subject["CN"])[0] ?? "",
+    organizations: listOf(subject["O"]),
+    organizationalUnits: listOf(subject["OU"]),
+  };
 }
 
 function listOf(value: string | string[] | undefined): readonly string[] {

@@ -11,7 +11,7 @@ import { CommandFailure, messageOf } from "../errors.ts";
 import { callServer, discoverCa, whenAvailable } from "../join/join-client.ts";
 import type { JoinRequest, JoinResponse } from "../join/protocol.ts";
 import { isDnsName, mergeSettings, requireFiles, usageError } from "../settings/parse-settings.ts";
-import { isList, setting, settingNames, settingTable, type Settings } from "../settings/settings.ts";
+import { isList, setting, settingList, settingNames, settingTable, type Settings } from "../settings/settings.ts";
 import { SupervisorClient } from "../supervisor/supervisor-client.ts";
 import { checkPorts, checkSystem, detectAddress, requirePassed } from "./checks.ts";
 import type { HostOptions } from "./host-options.ts";
@@ -73,7 +73,8 @@ async function joinCluster(
   const patience = { ...context, timeoutMs: contactTimeoutMs };
   const server = { apiUrl, caPem: await whenAvailable(patience, () => discoverCa(apiUrl, token.caPin)) };
   const secret = randomBytes(32).toString("hex");
-  const request: JoinRequest = { role, name, address, secret, token: token.bootstrap.token };
+  const apiNames = settingList(options.settings, "tls-san");
+  const request: JoinRequest = { role, name, address, apiNames, secret, token: token.bootstrap.token };
   const response = await whenAvailable(patience, () => callServer<JoinResponse>(server, "join", request));
   try {
     const own = Object.entries(options.settings).filter(([key]) =>

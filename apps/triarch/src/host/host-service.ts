@@ -4,19 +4,29 @@ import { once } from "node:events";
 import type { IncomingMessage } from "node:http";
 import { createServer, type Server } from "node:https";
 import type { TLSSocket } from "node:tls";
+import { serialQueue } from "@triarch/base";
+import { limitConnections } from "@triarch/listener";
 import { isListening } from "../cluster/ports.ts";
 import type { Topology } from "../cluster/topology.ts";
 import { readTls } from "../data-dir/admin-access.ts";
 import { HttpFailure, jsonListener, readJson } from "../http-json.ts";
-import type { Body } from "../join/join-service.ts";
-import { protocolVersion, type ClusterInfo } from "../join/protocol.ts";
+import { protocolVersion, type ClusterInfo, type JoinRequest } from "../join/protocol.ts";
+import { settingList } from "../settings/settings.ts";
 import type { ServerEndpoint } from "./host-spec.ts";
 import { bindAddress, supervisorPort } from "./host-topology.ts";
 import type { Host } from "./host.ts";
 import type { Member } from "./membership.ts";
 
-/** Further connections are closed at once. */
 const connectionsMax = 512;
+/** Each request costs the API server a few reads before its caller is known. Past this, a source gets 503 and retries. */
+const requestsPerSourceMax = 16;
+const bodyBytesMax = 64 * 1024;
+const timeouts = {
+  handshakeTimeout: 10_000,
+  headersTimeout: 10_000,
+  requestTimeout: 20_000,
+  connectionsCheckingInterval: 1_000,
+};
 /** A joining learner whose peer port stays closed this long is removed. */
 const abandonedAfterMs = 45_000;
 
@@ -30,6 +40,9 @@ export class HostService {
   readonly #host: Host;
   readonly #say: (line: string) => void;
   readonly #faults: FaultHandler | undefined;
+  readonly #requestsBySource = new Map<string, number>();
+  readonly #inTurn = serialQueue();
+  #isAnnounced = false;
   #server: Server | undefined;
   #caPem = "";
   #currentServers: readonly ServerEndpoint[] = [];
@@ -45,13 +58,12 @@ export class HostService {
   async listen(): Promise<void> {
     const port = supervisorPort(this.#host.spec);
     if (port === undefined) return;
-    const limits = { handshakeTimeout: 10_000, headersTimeout: 10_000, requestTimeout: 20_000 };
-    const options = { ...(await this.#loadTls()), ...limits, requestCert: true, rejectUnauthorized: false };
+    const options = { ...(await this.#loadTls()), ...timeouts, requestCert: true, rejectUnauthorized: false };
     this.#server = createServer(
       options,
-      jsonListener((request) => this.#handle(request)),
+      jsonListener((request) => this.#handleWithinLimit(request)),
     );
-    this.#server.maxConnections = connectionsMax;
+    limitConnections(this.#server, connectionsMax);
     await once(this.#server.listen(port, bindAddress(this.#host.spec)), "listening");
   }
 
@@ -71,9 +83,27 @@ export class HostService {
     } finally {
       if (!rotate && host.spec.learner !== true) {
         await host.setServers(await (host.spec.role === "server" ? this.#readServers() : host.fetchServers()));
+        if (host.spec.role === "server" && !this.#isAnnounced) await this.#announce();
       }
     }
     return host.topology;
+  }
+
+  async #announce(): Promise<void> {
+    const { name, address, settings } = this.#host.spec;
+    if (!this.#currentServers.some((server) => server.name === name)) return;
+    const [{ HostRegistry }, { Reservations }] = await Promise.all([
+      import("../join/host-registry.ts"),
+      import("../join/reservations.ts"),
+    ]);
+    const reservations = new Reservations(HostRegistry.of(this.#host.topology), Date.now);
+    const apiNames = settingList(settings, "tls-san");
+    for (const agent of await reservations.announce({ name, role: "server", address, apiNames })) {
+      this.#say(
+        `warning: the certificate of node ${agent} is valid for a --tls-san of this server, so that node can pose as the API; it will not be renewed`,
+      );
+    }
+    this.#isAnnounced = true;
   }
 
   async #loadTls(): Promise<{ ca: string; cert: string; key: string }> {
@@ -84,6 +114,20 @@ export class HostService {
     );
     this.#caPem = caPem;
     return { ca: caPem, cert: certificatePem, key: keyPem };
+  }
+
+  async #handleWithinLimit(request: IncomingMessage): Promise<unknown> {
+    const source = request.socket.remoteAddress ?? "";
+    const inFlight = (): number => this.#requestsBySource.get(source) ?? 0;
+    if (inFlight() >= requestsPerSourceMax)
+      throw new HttpFailure(503, `too many requests from ${source} are in flight`);
+    this.#requestsBySource.set(source, inFlight() + 1);
+    try {
+      return await this.#handle(request);
+    } finally {
+      this.#requestsBySource.set(source, inFlight() - 1);
+      if (inFlight() === 0) this.#requestsBySource.delete(source);
+    }
   }
 
   async #handle(request: IncomingMessage): Promise<unknown> {
@@ -101,11 +145,14 @@ export class HostService {
     const action = (["join", "sign", "finish", "abort"] as const).find((name) => route === `POST /v1/${name}`);
     if (action === undefined)
       throw new HttpFailure(404, "not found: this is the supervisor port, not the Kubernetes API");
-    const body = Object(await readJson(request)) as Body;
-    const service = new (await import("../join/join-service.ts")).JoinService(this.#host.topology);
+    const body = await readJson(request, bodyBytesMax);
+    const { JoinService } = await import("../join/join-service.ts");
+    const { topology } = this.#host;
+    const service = new JoinService({ topology, currentServers: () => this.#readServers(), inTurn: this.#inTurn });
     if (action !== "join") return service[action](body);
-    const response = await service.join(body, () => this.#readServers());
-    this.#say(`admitted ${String(body["role"])} ${String(body["name"])} from ${request.socket.remoteAddress}`);
+    const response = await service.join(body);
+    const { role, name } = body as JoinRequest;
+    this.#say(`admitted ${role} ${name} from ${request.socket.remoteAddress}`);
     return response;
   }
 
@@ -116,7 +163,7 @@ export class HostService {
     }
     if (this.#faults === undefined)
       throw new HttpFailure(403, `${this.#host.spec.name} does not allow faults`, "start it with --allow-faults");
-    return this.#faults.handle(await readJson(request));
+    return this.#faults.handle(await readJson(request, bodyBytesMax));
   }
 
   async #readServers(): Promise<readonly ServerEndpoint[]> {

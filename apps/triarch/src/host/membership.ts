@@ -4,6 +4,7 @@ import { etcdTls } from "../data-dir/admin-access.ts";
 import { CommandFailure, messageOf } from "../errors.ts";
 import { HostRegistry } from "../join/host-registry.ts";
 import { Unavailable } from "../join/join-client.ts";
+import { Reservations } from "../join/reservations.ts";
 import { MemberAccess } from "../members/access.ts";
 import { setting, type Settings } from "../settings/settings.ts";
 import { addressOf, hostPort, ownEndpoint, type ServerEndpoint } from "./host-spec.ts";
@@ -84,13 +85,13 @@ export async function withdraw(host: Host): Promise<boolean> {
 
 /** Removes a learner whose host began a join and never finished. Learners that were added by hand are kept. */
 export async function removeAbandoned(host: Host, learner: Member): Promise<boolean> {
-  const registry = new HostRegistry(host.topology);
-  const record = (await registry.withAddress(addressOf(learner.peerUrls[0] ?? ""))).find(
+  const registry = HostRegistry.of(host.topology);
+  const record = (await registry.list(addressOf(learner.peerUrls[0] ?? ""))).find(
     ({ joiningSinceMs }) => joiningSinceMs !== undefined,
   );
   if (record === undefined) return false;
   await atOwnMember(host, (client) => client.memberRemove(learner.id));
-  await registry.remove(record.name);
+  await new Reservations(registry, Date.now).release(record);
   return true;
 }
 

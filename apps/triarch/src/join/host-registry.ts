@@ -1,90 +1,142 @@
-// One Secret per joined host records its role, its address and the hash of its host secret. Creating the Secret reserves
-// the name atomically. Deleting the host's Node (and member) frees the name and ends certificate renewal.
+// The host records, the joins in flight and the Nodes, as the join service reads and writes them.
 import { hash } from "node:crypto";
-import type { Secret } from "@triarch/apimachinery";
+import type { Node, Secret } from "@triarch/apimachinery";
+import { decodeHostRecord, encodeHostRecord, hostRecordName, hostRecordType, type HostRecord } from "@triarch/auth";
 import type { Topology } from "../cluster/topology.ts";
-import type { HostRole } from "../host/host-spec.ts";
-import { callApi } from "../supervisor/api-calls.ts";
+import { callApi, type ApiRequest } from "../supervisor/api-calls.ts";
+import type { HostIdentity } from "./host-identity.ts";
 
-export const secretsPath = "/api/v1/namespaces/kube-system/secrets";
-const recordType = "triarch.dev/host";
+const secretsPath = "/api/v1/namespaces/kube-system/secrets";
+const roleLabel = "triarch.dev/role";
+const joinsName = "triarch-joins";
+/** Keeps a page of records below the size that `requestJson` reads. */
+const recordsPerPage = 200;
 
-export interface HostRecord {
-  readonly name: string;
-  readonly role: HostRole;
-  readonly address: string;
+/** `resourceVersion` makes a write conditional. It is absent for a new object. */
+export type Versioned<T> = T & { readonly resourceVersion?: string | undefined };
+
+/** A join that has reserved its names and has not written its record yet. */
+export interface JoinInFlight extends HostIdentity {
   readonly secretHash: string;
-  /** When the join began; absent once it has finished. */
-  readonly joiningSinceMs?: number | undefined;
-  /** Makes a write conditional; absent for a new record. */
-  readonly resourceVersion?: string | undefined;
+  readonly sinceMs: number;
 }
+
+/** A request to the Kubernetes API. @returns undefined if the object does not exist @throws HttpFailure */
+export type ApiCall = <T>(path: string, request?: ApiRequest) => Promise<T | undefined>;
 
 /** The secret is 256 random bits, so a fast hash is enough. */
 export function hashSecret(secret: string): string {
   return hash("sha256", secret);
 }
 
-/** The name of a host's Secret in kube-system. */
-export function recordName(host: string): string {
-  return `triarch-host-${host}`;
+/** The Secret that holds a record. */
+export function recordSecret({ resourceVersion, ...record }: Versioned<HostRecord>): Secret {
+  const labels = { [hostRecordType]: addressLabel(record.address), [roleLabel]: record.role };
+  const metadata = { namespace: "kube-system", name: hostRecordName(record.name), labels };
+  return {
+    apiVersion: "v1",
+    kind: "Secret",
+    type: hostRecordType,
+    metadata: resourceVersion === undefined ? metadata : { ...metadata, resourceVersion },
+    data: encodeHostRecord(record),
+  };
 }
 
-/** Host records and Nodes, through this server's own API server. */
-export class HostRegistry {
-  readonly #topology: Topology;
+export function recordOf({ data, metadata }: Secret): Versioned<HostRecord> | undefined {
+  const record = decodeHostRecord(data?.["host"]);
+  return record && { ...record, resourceVersion: metadata?.resourceVersion };
+}
 
-  constructor(topology: Topology) {
-    this.#topology = topology;
+/** All reads are linearizable. A conditional write throws HttpFailure 409 if another writer was first. */
+export class HostRegistry {
+  readonly #call: ApiCall;
+
+  constructor(call: ApiCall) {
+    this.#call = call;
+  }
+
+  /** Uses this server's own API server. */
+  static of(topology: Topology): HostRegistry {
+    return new HostRegistry((path, request) => callApi(topology, path, request));
   }
 
   secret(name: string): Promise<Secret | undefined> {
-    return callApi<Secret>(this.#topology, `${secretsPath}/${name}`);
+    return this.#call<Secret>(`${secretsPath}/${name}`);
   }
 
-  async get(name: string): Promise<HostRecord | undefined> {
-    const secret = await this.secret(recordName(name));
-    return secret && decode(secret);
+  async get(name: string): Promise<Versioned<HostRecord> | undefined> {
+    const secret = await this.secret(hostRecordName(name));
+    return secret && recordOf(secret);
   }
 
-  async withAddress(address: string): Promise<readonly HostRecord[]> {
-    const query = new URLSearchParams({ labelSelector: `${recordType}=${addressLabel(address)}` }).toString();
-    return (await callApi<{ items: Secret[] }>(this.#topology, `${secretsPath}?${query}`))?.items.map(decode) ?? [];
+  /** All records, or those with this address. */
+  list(address?: string): Promise<readonly Versioned<HostRecord>[]> {
+    return this.#select(address === undefined ? hostRecordType : `${hostRecordType}=${addressLabel(address)}`);
   }
 
-  /** @throws HttpFailure 409 if another writer was first */
-  async put({ resourceVersion, ...record }: HostRecord): Promise<void> {
-    const name = recordName(record.name);
-    const metadata = { name, resourceVersion, labels: { [recordType]: addressLabel(record.address) } };
-    const body = {
+  /** The records of servers that may not be voters yet. */
+  async joiningServers(): Promise<readonly Versioned<HostRecord>[]> {
+    return (await this.#select(`${roleLabel}=server`)).filter(({ joiningSinceMs }) => joiningSinceMs !== undefined);
+  }
+
+  async #select(labelSelector: string): Promise<readonly Versioned<HostRecord>[]> {
+    const records: Versioned<HostRecord>[] = [];
+    let next = "";
+    do {
+      const query = new URLSearchParams({ labelSelector, limit: String(recordsPerPage), continue: next }).toString();
+      const page = await this.#call<{ items: Secret[]; metadata?: { continue?: string } }>(`${secretsPath}?${query}`);
+      records.push(...(page?.items ?? []).flatMap((secret) => recordOf(secret) ?? []));
+      next = page?.metadata?.continue ?? "";
+    } while (next !== "");
+    return records;
+  }
+
+  put(record: Versioned<HostRecord>): Promise<void> {
+    return this.#write(recordSecret(record));
+  }
+
+  async delete({ name, resourceVersion }: Versioned<HostRecord>): Promise<void> {
+    const body = { preconditions: { resourceVersion } };
+    await this.#call(`${secretsPath}/${hostRecordName(name)}`, { method: "DELETE", body });
+  }
+
+  async joins(): Promise<Versioned<{ readonly joins: readonly JoinInFlight[] }>> {
+    const secret = await this.secret(joinsName);
+    const encoded = secret?.data?.["joins"];
+    const stored = JSON.parse(encoded === undefined ? "{}" : atob(encoded)) as { joins?: JoinInFlight[] };
+    return { joins: stored.joins ?? [], resourceVersion: secret?.metadata?.resourceVersion };
+  }
+
+  putJoins({ joins, resourceVersion }: Versioned<{ readonly joins: readonly JoinInFlight[] }>): Promise<void> {
+    return this.#write({
       apiVersion: "v1",
       kind: "Secret",
-      type: recordType,
-      metadata,
-      data: { host: btoa(JSON.stringify(record)) },
-    };
+      type: "triarch.dev/joins",
+      metadata: resourceVersion === undefined ? { name: joinsName } : { name: joinsName, resourceVersion },
+      data: { joins: btoa(JSON.stringify({ formatVersion: 1, joins })) },
+    });
+  }
+
+  node(name: string): Promise<Node | undefined> {
+    return this.#call<Node>(`/api/v1/nodes/${name}`);
+  }
+
+  /** Deletes the Node unless it has changed since it was read. */
+  async deleteNode({ metadata }: Node): Promise<void> {
+    const body = { preconditions: { resourceVersion: metadata?.resourceVersion } };
+    await this.#call(`/api/v1/nodes/${metadata?.name}`, { method: "DELETE", body });
+  }
+
+  async #write(body: Secret): Promise<void> {
+    const { name, resourceVersion } = body.metadata ?? {};
     const written = await (resourceVersion === undefined
-      ? callApi(this.#topology, secretsPath, { body })
-      : callApi(this.#topology, `${secretsPath}/${name}`, { method: "PUT", body }));
+      ? this.#call(secretsPath, { body })
+      : this.#call(`${secretsPath}/${name}`, { method: "PUT", body }));
     if (written === undefined) throw new Error(`cannot write Secret kube-system/${name}: not found`);
-  }
-
-  async hasNode(name: string): Promise<boolean> {
-    return (await callApi(this.#topology, `/api/v1/nodes/${name}`)) !== undefined;
-  }
-
-  /** Deletes the host's Node and record. */
-  async remove(name: string): Promise<void> {
-    for (const path of [`/api/v1/nodes/${name}`, `${secretsPath}/${recordName(name)}`])
-      await callApi(this.#topology, path, { method: "DELETE" });
   }
 }
 
 /** Label values cannot contain the colons of an IPv6 address. */
 function addressLabel(address: string): string {
   return `ip-${address.replaceAll(":", "x")}`;
-}
-
-function decode({ data, metadata }: Secret): HostRecord {
-  return { ...(JSON.parse(atob(data?.["host"] ?? "")) as HostRecord), resourceVersion: metadata?.resourceVersion };
 }

@@ -26,6 +26,8 @@ export interface JoinRequest extends HostCredentials {
   readonly token: string;
   readonly role: HostRole;
   readonly address: string;
+  /** A server's `--tls-san` values. 0.2.0 does not send them. */
+  readonly apiNames?: readonly string[];
 }
 
 export interface JoinResponse {

@@ -1,13 +1,15 @@
 // Membership changes on a cluster of separate servers. Servers add themselves; only removal is done from another one.
+import type { Secret } from "@triarch/apimachinery";
+import { hostRecordName, revokedRecord } from "@triarch/auth";
 import { ApiError, resourceRefs } from "@triarch/client";
 import { connectWith } from "../data-dir/admin-access.ts";
 import type { DirectoryOf } from "../data-dir/data-directory.ts";
 import { CommandFailure } from "../errors.ts";
-import { recordName } from "../join/host-registry.ts";
+import { recordOf, recordSecret } from "../join/host-registry.ts";
 import { SupervisorClient } from "../supervisor/supervisor-client.ts";
 import type { MemberAccess, MemberView } from "./access.ts";
 
-/** Removes the member, its Node and its host record, which frees its name and address. */
+/** Removes the member and its Node, which frees its name and address, and revokes its kubelet's certificate. */
 export async function removeServer(
   { spec, paths }: DirectoryOf<"server">,
   access: MemberAccess,
@@ -18,13 +20,14 @@ export async function removeServer(
   await access.ask((client) => client.memberRemove(id));
   if (name === "") return;
   const client = await connectWith(paths.kubeconfig, "triarch-member", 30_000);
-  const ignoreMissing = (error: unknown): void => {
+  const ignoreMissing = (error: unknown): undefined => {
     if (!(error instanceof ApiError && error.code === 404)) throw error;
   };
   try {
-    await client
-      .delete(resourceRefs.secrets, { namespace: "kube-system", name: recordName(name) })
-      .catch(ignoreMissing);
+    const key = { namespace: "kube-system", name: hostRecordName(name) };
+    const secret = await client.get<Secret>(resourceRefs.secrets, key).catch(ignoreMissing);
+    const record = secret && recordOf(secret);
+    if (record !== undefined) await client.update(resourceRefs.secrets, recordSecret(revokedRecord(record)));
     await client.delete(resourceRefs.nodes, { name }).catch(ignoreMissing);
   } finally {
     await client.close();

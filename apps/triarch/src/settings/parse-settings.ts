@@ -1,7 +1,7 @@
 // Validates settings from flags and configuration files, and merges them with the stored ones.
 import { access, constants } from "node:fs/promises";
 import { resolve } from "node:path";
-import { addressBits, formatIp, isIpv4, isIpv6, parseAddressPool, parseIpRange } from "@triarch/apimachinery";
+import { addressBits, canonicalAddress, isIpv4, isIpv6, parseAddressPool, parseIpRange } from "@triarch/apimachinery";
 import { parseDurationMs } from "@triarch/base";
 import { parseLogLevels } from "@triarch/telemetry";
 import { CommandFailure } from "../errors.ts";
@@ -22,11 +22,17 @@ export function isDnsName(value: string): boolean {
 }
 
 const isIp = (value: string): boolean => isIpv4(value) || isIpv6(value);
+
+/** An address, a DNS name or a wildcard such as `*.example.test`. */
+export function isCertificateName(value: string): boolean {
+  return isIp(value) || isDnsName(value.toLowerCase().replace(/^\*\./, ""));
+}
+
 const isCount = (value: string): boolean => /^[1-9]\d{0,14}$/.test(value);
 
 const formats: { readonly [Type in SettingType]?: readonly [expected: string, isValid: (value: string) => boolean] } = {
   name: ["a lower-case DNS name", isDnsName],
-  names: ["a DNS name or an IP address", (value) => isIp(value) || isDnsName(value.toLowerCase().replace(/^\*\./, ""))],
+  names: ["a DNS name or an IP address", isCertificateName],
   ip: ["an IP address", isIp],
   port: ["a port from 1 to 65534", (value) => isCount(value) && Number(value) < 65_535],
   count: ["a positive integer", isCount],
@@ -81,7 +87,7 @@ function parseValue(name: SettingName, given: unknown, label: string, folder: st
   const { type, choices } = settingTable[name];
   const [expected, isValid] = formats[type] ?? [choices?.join(" or "), () => choices?.includes(value) ?? true];
   if (!isValid(value)) throw usageError(`${label} must be ${expected}, not ${JSON.stringify(value)}`);
-  if (type === "ip" && isIpv6(value)) return formatIp("IPv6", addressBits(value));
+  if (type === "ip") return canonicalAddress(value) ?? value;
   return type === "file" || type === "files" ? resolve(folder, value) : value;
 }
 

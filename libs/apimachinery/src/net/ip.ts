@@ -74,3 +74,10 @@ function withHexTail(address: string): string {
   const bits = addressBits(address.slice(start));
   return `${address.slice(0, start)}${(bits >> 16n).toString(16)}:${(bits & 0xffffn).toString(16)}`;
 }
+
+/** The one spelling of an address. An IPv4-mapped one is IPv4, as it is to Go. @returns undefined for any other string */
+export function canonicalAddress(address: string): string | undefined {
+  if (!isIpv6(address)) return isIpv4(address) ? address : undefined;
+  const bits = addressBits(address);
+  return bits >> 32n === 0xffffn ? formatIp("IPv4", bits & 0xffffffffn) : formatIp("IPv6", bits);
+}

@@ -1,0 +1,77 @@
+// Makes the removal of a host final: its certificates stop working once its Node is deleted.
+import { failure, type JsonObject, objectAt, StatusError, textAt } from "@triarch/api";
+import { type ResourceStore, StorageError } from "@triarch/api-storage";
+import {
+  type Authenticator,
+  type CertificateHost,
+  decodeHostRecord,
+  hostOfCertificate,
+  type HostRecord,
+  hostRecordName,
+  isCertificateRevoked,
+} from "@triarch/auth";
+import { boundResource } from "./bound-objects.ts";
+
+export const hostRecordKey = (host: string) => ({ namespace: "kube-system", name: hostRecordName(host) });
+
+export function hostRecordOf(secret: JsonObject | undefined): HostRecord | undefined {
+  return secret && decodeHostRecord(textAt(objectAt(secret, "data"), "host"));
+}
+
+/** A linearizable read. An unreadable record, such as one whose encryption key is missing, must not cut a node off. */
+export async function readHostRecord(store: ResourceStore, host: string): Promise<HostRecord | undefined> {
+  try {
+    return hostRecordOf((await store.get(boundResource("Secret"), hostRecordKey(host))).object());
+  } catch (error) {
+    if (error instanceof StorageError && ["notFound", "corrupt"].includes(error.failure.code)) return undefined;
+    throw error;
+  }
+}
+
+/** The caches accept a certificate without waiting. Only a linearizable read rejects one, because they may lag. */
+export function rejectingRemovedHosts(authenticator: Authenticator, store: ResourceStore): Authenticator {
+  const [secrets, nodes] = [boundResource("Secret"), boundResource("Node")];
+  const uidOf = (node: JsonObject | undefined): string | undefined => node && textAt(objectAt(node, "metadata"), "uid");
+  let cachesLoaded = false;
+
+  function isValidInCache(host: CertificateHost): boolean {
+    cachesLoaded ||= store.problem() === undefined;
+    if (!cachesLoaded) return false;
+    try {
+      const record = hostRecordOf(store.peek(secrets, hostRecordKey(host.name))?.object());
+      if (record === undefined) return true;
+      return !isCertificateRevoked(
+        host,
+        record,
+        uidOf(store.peek(nodes, { namespace: "", name: host.name })?.object()),
+      );
+    } catch (error) {
+      if (error instanceof StorageError) return false;
+      throw error;
+    }
+  }
+
+  async function requireValid(host: CertificateHost): Promise<void> {
+    const record = await readHostRecord(store, host.name);
+    if (record === undefined) return;
+    const node = await store.get(nodes, { namespace: "", name: host.name }).catch((error: unknown) => {
+      if (!(error instanceof StorageError) || error.failure.code !== "notFound") throw error;
+    });
+    if (!isCertificateRevoked(host, record, uidOf(node?.object()))) return;
+    throw new StatusError(failure(401, "Unauthorized", removedMessage(host.name)));
+  }
+
+  return {
+    ...authenticator,
+    authenticate: (credentials) => {
+      const { certificate } = credentials;
+      const host = typeof certificate === "object" ? hostOfCertificate(certificate) : undefined;
+      if (host === undefined || isValidInCache(host)) return authenticator.authenticate(credentials);
+      return requireValid(host).then(() => authenticator.authenticate(credentials));
+    },
+  };
+}
+
+export function removedMessage(host: string): string {
+  return `host ${host} was removed from the cluster; start it with --join and a new --token to add it again`;
+}

@@ -1,0 +1,69 @@
+// The requests of the supervisor's port, from the body's bytes to the decision.
+import { Readable } from "node:stream";
+import { createCsr, parseCsr } from "@triarch/pki";
+import { LeasedFaults } from "../../../apps/triarch/src/faults/leased-faults.ts";
+import { HttpFailure, readJson } from "../../../apps/triarch/src/http-json.ts";
+import { requireFreeIdentity } from "../../../apps/triarch/src/join/host-identity.ts";
+import { parseCredentials, parseCsrs, parseJoinRequest } from "../../../apps/triarch/src/join/requests.ts";
+import type { FuzzTarget } from "../target.ts";
+
+const inputBytesMax = 64 * 1024;
+const bodyOf = (input: Uint8Array) => readJson(Readable.from([input]), inputBytesMax);
+const isRejection = (error: unknown) => error instanceof HttpFailure && error.statusCode < 500;
+const dictionary = ["null", "[]", "{}", "1e999", "-1", '"', ",", "*.", "::ffff:", "::", ".svc", "%eth0", "\\u0000"];
+const join = { name: "a1", secret: "s".repeat(32), token: "t", role: "agent", address: "192.0.2.21", csrs: ["c"] };
+const servers = [{ name: "s1", role: "server", address: "192.0.2.11", apiNames: ["*.k8s.test"] }] as const;
+const { csrPem } = await createCsr({ commonName: "a1", dnsNames: ["a1"], ipAddresses: ["192.0.2.21"] });
+
+export const targets: readonly FuzzTarget[] = [
+  {
+    name: "supervisor join",
+    seeds: [join, { ...join, role: "server", address: "2001:db8::2", apiNames: ["*.api.test", "192.0.2.9"] }].map(
+      (body) => JSON.stringify(body),
+    ),
+    dictionary,
+    inputBytesMax,
+    run: async (input) => {
+      const body = await bodyOf(input);
+      parseCredentials(body);
+      requireFreeIdentity(parseJoinRequest(body), {}, servers);
+      parseCsrs(body, 1);
+    },
+    isRejection,
+  },
+  {
+    name: "supervisor faults",
+    seeds: [
+      { action: "describe" },
+      { action: "inject", process: "m1", fault: { kind: "hang" } },
+      {
+        action: "inject",
+        process: "m1",
+        fault: { kind: "drop-packets", remotePorts: [1], listenPort: 2, probability: 1 },
+      },
+    ].map((body) => JSON.stringify(body)),
+    dictionary: [...dictionary, '"renew"', '"heal"', '"id":'],
+    inputBytesMax,
+    run: async (input) => {
+      const faults = new LeasedFaults({
+        describe: async () => ({}),
+        inject: async () => ({ atMs: 0, heal: async () => {} }),
+        log: () => {},
+        timers: { after: () => ({ cancel: () => {} }) },
+      });
+      await faults.handle(await bodyOf(input));
+    },
+    isRejection,
+  },
+  {
+    name: "supervisor CSR",
+    seeds: [Buffer.from(csrPem.replaceAll(/-----.*-----/g, ""), "base64")],
+    inputBytesMax: 6_000,
+    run: (input) => {
+      const encoded = Buffer.from(input).toString("base64");
+      return parseCsr(`-----BEGIN CERTIFICATE REQUEST-----\n${encoded}\n-----END CERTIFICATE REQUEST-----\n`);
+    },
+    // The join service responds with 400 to whatever the X.509 library throws, so this target checks only cost.
+    isRejection: (error) => error instanceof Error,
+  },
+];
