@@ -1,7 +1,7 @@
 // The API server's program. Exit codes: 0 stopped when told to, 1 it could not start or go on, 2 it was called wrongly.
 import { Command, CommanderError, InvalidArgumentError, Option } from "commander";
 import { parseDurationMs } from "@triarch/etcd-server";
-import { parseLogLevels } from "@triarch/telemetry";
+import { parseLogLevels, serveLiveness } from "@triarch/telemetry";
 import { readConfig } from "./server/config.ts";
 import { type MasterOptions, startApiServer } from "./server/master.ts";
 import { standaloneMaster } from "./server/standalone.ts";
@@ -76,7 +76,11 @@ async function optionsOf(flags: Flags): Promise<MasterOptions> {
 async function main(argv: readonly string[]): Promise<number> {
   const stop = new AbortController();
   for (const name of ["SIGTERM", "SIGINT"] as const) process.once(name, () => stop.abort());
-  const master = await startApiServer(await optionsOf(parseFlags(argv)), stop.signal);
+  const flags = parseFlags(argv);
+  // Hides the token from `ps`.
+  if (flags.token !== undefined) process.title = `triarch apiserver --standalone --data-dir ${flags.dataDir}`;
+  const master = await startApiServer(await optionsOf(flags), stop.signal);
+  serveLiveness(() => master.pingStore());
   const stopped = new Promise<undefined>((resolve) => {
     if (stop.signal.aborted) resolve(undefined);
     else stop.signal.addEventListener("abort", () => resolve(undefined));

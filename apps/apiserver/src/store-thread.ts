@@ -72,7 +72,7 @@ async function run(): Promise<() => Promise<void>> {
 try {
   const stop = await run();
   parent.on("message", (order: StoreThreadOrder) => {
-    if (order !== "stop") return;
+    if (order === "ping") return report({ kind: "pong" });
     stop().then(
       () => process.exit(0),
       (error: unknown) => {

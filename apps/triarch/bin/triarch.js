@@ -6,6 +6,7 @@ import { existsSync } from "node:fs";
 import module from "node:module";
 import { constants, homedir } from "node:os";
 import { join } from "node:path";
+import { hideToken } from "./hide-token.js";
 import { ownNode } from "./own-node.js";
 
 const top = new URL("../../../", import.meta.url);
@@ -37,6 +38,7 @@ function fail(error) {
 }
 
 try {
+  hideToken();
   const node = ownNode();
   if (node === process.execPath) await runCommandLine();
   else restartOn(node);

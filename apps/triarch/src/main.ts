@@ -4,6 +4,7 @@ import colours from "picocolors";
 import { catchSignals, releaseSignals } from "./cli/action.ts";
 import { buildProgram } from "./cli/program.ts";
 import { CommandFailure, messageOf } from "./errors.ts";
+import { printable, printableLines } from "./output/printable.ts";
 
 export { buildProgram };
 
@@ -17,8 +18,8 @@ async function main(): Promise<void> {
       return;
     }
     const failure = error instanceof CommandFailure ? error : undefined;
-    console.error(`${colours.red("error:")} ${messageOf(error)}`);
-    if (failure?.remedy !== undefined) console.error(`       ${failure.remedy}`);
+    console.error(`${colours.red("error:")} ${printableLines(messageOf(error))}`);
+    if (failure?.remedy !== undefined) console.error(`       ${printable(failure.remedy)}`);
     if (failure === undefined && process.env["TRIARCH_DEBUG"] !== undefined) console.error(error);
     process.exitCode = failure?.exitCode ?? 1;
   } finally {

@@ -87,9 +87,10 @@ t.test("what the network plan makes the other plan takes away, and every name ca
 
 t.test("a process that dies is started again, a held one is not, a stopped one is gone", async (t) => {
   const dir = folder(t);
+  const paths = { ...clusterPaths(dir), log: (name: string) => join(dir, `${name}.log`) };
   const said: string[] = [];
   let changed = Promise.withResolvers<void>();
-  const one = new SupervisedProcess({ name: "sleeper", group: "node", command: ["sleep", "60"] }, dir, {
+  const one = new SupervisedProcess({ name: "sleeper", group: "node", command: ["sleep", "60"] }, paths, {
     say: (line) => said.push(line),
     changed: () => changed.resolve(),
   });

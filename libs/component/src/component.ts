@@ -6,6 +6,7 @@ import { type BalancedKubeClient, type KubeClient, kubeClientFromFile, type Kube
 import {
   createLogger,
   createRegistry,
+  serveLiveness,
   startHealthServer,
   type HealthCheck,
   type Logger,
@@ -53,6 +54,7 @@ export async function runComponent<Flags extends ComponentFlags>(
   const resources = new AsyncDisposableStack();
   try {
     const flags = command.parse().opts<Flags>();
+    serveLiveness();
     await program(flags, createComponent(command.name(), flags, stop.signal, resources));
   } catch (error) {
     const cancelled = stop.signal.aborted && error instanceof Error && error.name === "AbortError";

@@ -3,3 +3,4 @@ export type { HealthCheck, HealthServer, HealthServerOptions } from "./health-se
 export { createLogger, logLevels, parseLogLevels, silentLogger } from "./logger.ts";
 export type { Logger, LoggerOptions, LogLevel } from "./logger.ts";
 export { Counter, createRegistry, Gauge, Histogram, Registry } from "./metrics.ts";
+export { livenessSocketVariable, serveLiveness } from "./liveness-socket.ts";

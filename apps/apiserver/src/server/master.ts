@@ -33,6 +33,8 @@ export interface RunningMaster {
   readonly etcdUrl: string | undefined;
   /** Resolves with what was wrong when the master can't go on; it has to be ended then. */
   readonly failed: Promise<Error>;
+  /** Resolves when the store thread has responded. It needs no quorum. */
+  pingStore(): Promise<void>;
   close(): Promise<void>;
 }
 
@@ -77,6 +79,7 @@ export async function startApiServer(options: MasterOptions, signal?: AbortSigna
       addresses: server.addresses,
       etcdUrl: worker.etcdUrl,
       failed: worker.failed,
+      pingStore: () => worker.ping(),
       close: async () => {
         reloader.close();
         await server.close();

@@ -43,18 +43,21 @@ export interface ClusterMember {
 
 export type StoreThreadReport =
   | { readonly kind: "started"; readonly etcdUrl: string | undefined }
+  | { readonly kind: "pong" }
   /** It could not start. */
   | { readonly kind: "refused"; readonly message: string }
   /** It ran and can't go on. */
   | { readonly kind: "fatal"; readonly message: string };
 
-export type StoreThreadOrder = "stop";
+export type StoreThreadOrder = "ping" | "stop";
 
 export interface StoreWorker {
   readonly store: StoreClient;
   readonly etcdUrl: string | undefined;
   /** Resolves with what was wrong when the thread ends without having been asked to. */
   readonly failed: Promise<Error>;
+  /** Resolves when the thread's event loop has turned. */
+  ping(): Promise<void>;
   /** Hands over, makes everything durable, ends the thread. */
   close(): Promise<void>;
 }
@@ -81,11 +84,15 @@ export async function startStoreWorker(options: StoreThreadOptions): Promise<Sto
   });
   const exited = new Promise<void>((resolve) => worker.once("exit", () => resolve()));
   let stopping = false;
+  let pong: PromiseWithResolvers<void> | undefined;
   const failed = new Promise<Error>((resolve) => {
     worker.on("error", (error) => resolve(new Error(`the store thread failed: ${String(error)}`, { cause: error })));
     worker.on("message", (report: StoreThreadReport) => {
       // A busy thread hears of a refusal and of the exit behind it at once: the refusal says why.
-      if (report.kind !== "started") resolve(new Error(report.message));
+      if (report.kind === "refused" || report.kind === "fatal") resolve(new Error(report.message));
+      if (report.kind !== "pong") return;
+      pong?.resolve();
+      pong = undefined;
     });
     worker.once("exit", (code) => {
       if (!stopping) resolve(new Error(`the store thread exited with code ${code}`));
@@ -103,6 +110,11 @@ export async function startStoreWorker(options: StoreThreadOptions): Promise<Sto
     store,
     etcdUrl: report.etcdUrl,
     failed,
+    ping: () => {
+      if (pong === undefined) worker.postMessage("ping" satisfies StoreThreadOrder);
+      pong ??= Promise.withResolvers();
+      return stopping ? Promise.resolve() : pong.promise;
+    },
     close: async () => {
       if (stopping) return exited;
       stopping = true;
@@ -116,6 +128,6 @@ export async function startStoreWorker(options: StoreThreadOptions): Promise<Sto
   };
 }
 
-async function firstReport(worker: Worker): Promise<StoreThreadReport> {
+async function firstReport(worker: Worker): Promise<Exclude<StoreThreadReport, { readonly kind: "pong" }>> {
   return new Promise((resolve) => worker.once("message", resolve));
 }

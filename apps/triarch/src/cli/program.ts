@@ -1,4 +1,5 @@
 import { Command } from "commander";
+import { version } from "../version.ts";
 import { releaseSignals } from "./action.ts";
 import { registerDrillCommands } from "./drill.ts";
 import { registerHostAdminCommands } from "./host-admin.ts";
@@ -13,7 +14,7 @@ import { registerWalCommands } from "./wal.ts";
 export function buildProgram(): Command {
   const program = new Command("triarch")
     .description("A highly available Kubernetes control plane")
-    .version("0.1.0")
+    .version(version)
     .exitOverride()
     .showHelpAfterError("(see --help)");
 

@@ -11,6 +11,7 @@ import { advisory, check, checkPorts, checkSystem, type Check } from "../host/ch
 import { outlineOf } from "../host/enroll.ts";
 import type { HostRole } from "../host/host-spec.ts";
 import { discoverCa } from "../join/join-client.ts";
+import { printableJson } from "../output/printable.ts";
 import { renderTable } from "../output/table.ts";
 import { settingsFromFlags } from "../settings/parse-settings.ts";
 import { settingNames } from "../settings/settings.ts";
@@ -32,11 +33,7 @@ export async function doctorCommand(options: DoctorOptions): Promise<number> {
     result,
     remedy === undefined ? detail : `${detail}; ${remedy}`,
   ]);
-  console.log(
-    options.output === "json"
-      ? JSON.stringify({ checks }, undefined, 2)
-      : renderTable(["CHECK", "RESULT", "DETAIL"], rows),
-  );
+  console.log(options.output === "json" ? printableJson({ checks }) : renderTable(["CHECK", "RESULT", "DETAIL"], rows));
   return checks.some(({ result }) => result === "failed") ? 1 : 0;
 }
 

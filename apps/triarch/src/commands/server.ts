@@ -22,9 +22,6 @@ export async function agentCommand(flags: HostFlags, signal: AbortSignal): Promi
 }
 
 async function run(options: HostOptions, signal: AbortSignal): Promise<number> {
-  // Hides the token from `ps`.
-  if (process.argv.some((word) => /^--token(=|$)/.test(word)))
-    process.title = `triarch ${options.role} --data-dir ${options.dataDir}`;
   const context = { signal, say: hostLogger(hostPaths(options.dataDir)) };
   await runHost(await enroll(options, context), context);
   return 0;

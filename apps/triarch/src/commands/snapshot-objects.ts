@@ -1,9 +1,10 @@
 // `triarch snapshot get`, `diff` and `check`. None of them changes anything.
 import { hash } from "node:crypto";
-import { stringify } from "yaml";
 import { apiVersionOf, convertToVersion } from "@triarch/api";
 import { exactJson, objectAt, type JsonObject, type JsonValue } from "@triarch/apimachinery";
 import { CommandFailure } from "../errors.ts";
+import { printableYaml } from "../output/printable-yaml.ts";
+import { printable, printableJson, printableLines } from "../output/printable.ts";
 import { renderTable } from "../output/table.ts";
 import { diffObjects, type FieldChange } from "../restore/object-diff.ts";
 import {
@@ -41,7 +42,7 @@ export async function snapshotGetCommand(
   for await (const { key, modRevision, decode } of snapshot.rows(select)) {
     const stored = decode();
     if (typeof stored === "string") {
-      console.error(`cannot read ${JSON.stringify(key)}: ${stored}`);
+      console.error(printable(`cannot read ${JSON.stringify(key)}: ${stored}`));
       exitCode = 1;
       continue;
     }
@@ -57,9 +58,9 @@ export async function snapshotGetCommand(
   const document = name !== undefined && items.length === 1 ? items[0] : { apiVersion: "v1", kind: "List", items };
   const columns = [...(resource.namespaced ? ["namespace"] : []), "name", "creationTimestamp"];
   const formats = {
-    json: () => exactJson(document, 2),
-    yaml: () => stringify(document, { version: "1.1", aliasDuplicateObjects: false }).slice(0, -1),
-    name: () => items.map((item) => `${qualifiedName(resource)}/${metadataField(item, "name")}`).join("\n"),
+    json: () => printableLines(exactJson(document, 2)),
+    yaml: () => printableYaml(document),
+    name: () => items.map((item) => printable(`${qualifiedName(resource)}/${metadataField(item, "name")}`)).join("\n"),
     table: () =>
       renderTable(
         ["NAMESPACE", "NAME", "CREATED"].slice(-columns.length),
@@ -95,7 +96,7 @@ export async function snapshotCheckCommand(
         : "`triarch snapshot restore --drop-unreadable` omits them.",
     );
   }
-  console.log(options.output === "json" ? JSON.stringify({ objects, unreadable }, undefined, 2) : lines.join("\n"));
+  console.log(options.output === "json" ? printableJson({ objects, unreadable }) : lines.map(printable).join("\n"));
   return unreadable.length > 0 ? 1 : 0;
 }
 
@@ -126,7 +127,7 @@ export async function snapshotDiffCommand(
   );
   console.log(
     options.output === "json"
-      ? exactJson(differences, 2)
+      ? printableLines(exactJson(differences, 2))
       : differences.map(renderDifference).join("\n") || "No differences.",
   );
   return options.exitCode === true && differences.length > 0 ? 1 : 0;
@@ -180,5 +181,7 @@ function renderDifference(difference: Difference): string {
   const details =
     fields?.map(({ path, before, after }) => `${path}: ${shown(before)} -> ${shown(after)}`) ??
     (change === "changed" ? ["(encrypted or unreadable)"] : []);
-  return [`${{ added: "+", deleted: "-", changed: "~" }[change]} ${titleOf(difference)}`, ...details].join("\n    ");
+  return [`${{ added: "+", deleted: "-", changed: "~" }[change]} ${titleOf(difference)}`, ...details]
+    .map(printable)
+    .join("\n    ");
 }

@@ -1,7 +1,8 @@
 import { setTimeout as delay } from "node:timers/promises";
 import colours from "picocolors";
 import { requireDataDirectory } from "../data-dir/data-directory.ts";
-import { renderTable } from "../output/table.ts";
+import { printable, printableJson } from "../output/printable.ts";
+import { renderTable, type Cell } from "../output/table.ts";
 import { collectStatus, type ClusterStatus } from "../status/collect.ts";
 import { snapshotLine } from "../status/snapshots.ts";
 
@@ -18,7 +19,7 @@ export async function statusCommand(options: StatusOptions, signal: AbortSignal)
   for (;;) {
     const { kind, spec, paths } = await requireDataDirectory(options.dataDir, ["local", "server", "agent"]);
     const status = await collectStatus(spec, paths);
-    const text = options.output === "json" ? JSON.stringify(status, undefined, 2) : renderStatus(status);
+    const text = options.output === "json" ? printableJson(status) : renderStatus(status);
     if (options.watch === true && process.stdout.isTTY) process.stdout.write("\u001b[H\u001b[2J");
     console.log(text);
     const isUp =
@@ -32,37 +33,39 @@ export async function statusCommand(options: StatusOptions, signal: AbortSignal)
 }
 
 export function renderStatus(status: ClusterStatus): string {
-  const role = (text: string): string =>
-    text === "leader" ? colours.green(text) : text === "unreachable" ? colours.red(text) : text;
+  const role = (text: string): Cell => {
+    if (text === "leader") return { text, colour: colours.green };
+    return text === "unreachable" ? { text, colour: colours.red } : text;
+  };
   const members = renderTable(
     ["MEMBER", "ROLE", "TERM", "REVISION", "APPLIED", "LAG", "PID", "API", "ETCD"],
-    status.members.map((one) => [
-      one.name,
-      role(one.role),
-      ...[one.term, one.revision, one.appliedIndex, one.lag].map((value) =>
-        one.role === "unreachable" ? "-" : String(value),
+    status.members.map((row) => [
+      row.name,
+      role(row.role),
+      ...[row.term, row.revision, row.appliedIndex, row.lag].map((value) =>
+        row.role === "unreachable" ? "-" : String(value),
       ),
-      one.pid === null ? "-" : String(one.pid),
-      one.apiUrl,
-      one.etcdUrl,
+      row.pid === null ? "-" : String(row.pid),
+      row.apiUrl,
+      row.etcdUrl,
     ]),
   );
   const components = renderTable(
     ["COMPONENT", "LEADER", "RENEWED"],
-    status.components.map((one) => [
-      one.name,
-      one.holder === "" ? "-" : one.holder,
-      one.renewedAt === "" ? "-" : one.renewedAt,
+    status.components.map((row) => [
+      row.name,
+      row.holder === "" ? "-" : row.holder,
+      row.renewedAt === "" ? "-" : row.renewedAt,
     ]),
   );
   const nodes = renderTable(
     ["NODE", "STATUS", "ADDRESS", "POD CIDR", "RUNTIME"],
-    status.nodes.map((one) => [
-      one.name,
-      one.ready ? colours.green("Ready") : colours.red("NotReady"),
-      one.internalIp,
-      one.podCidr,
-      one.runtime,
+    status.nodes.map((row) => [
+      row.name,
+      row.ready ? { text: "Ready", colour: colours.green } : { text: "NotReady", colour: colours.red },
+      row.internalIp,
+      row.podCidr,
+      row.runtime,
     ]),
   );
   const parts = [`cluster ${status.clusterId}, runtime ${status.runtime}`];
@@ -70,8 +73,8 @@ export function renderStatus(status: ClusterStatus): string {
   if (status.components.length > 0) parts.push(components);
   if (status.nodes.length > 0) parts.push(nodes);
   const snapshots = status.snapshots === undefined ? undefined : snapshotLine(status.snapshots, Date.now());
-  if (snapshots !== undefined) parts.push(`snapshots: ${snapshots}`);
+  if (snapshots !== undefined) parts.push(`snapshots: ${printable(snapshots)}`);
   if (status.problems.length > 0)
-    parts.push(status.problems.map((line) => `${colours.yellow("!")} ${line}`).join("\n"));
+    parts.push(status.problems.map((line) => `${colours.yellow("!")} ${printable(line)}`).join("\n"));
   return parts.join("\n\n");
 }

@@ -7,6 +7,7 @@ import { connectWith, readTls } from "../data-dir/admin-access.ts";
 import { requireDataDirectory, type DirectoryOf } from "../data-dir/data-directory.ts";
 import { ownEndpoint, type HostRole } from "../host/host-spec.ts";
 import { formatJoinToken, joinGroup, parseJoinToken } from "../join/protocol.ts";
+import { printableJson } from "../output/printable.ts";
 import { renderTable } from "../output/table.ts";
 
 const namespace = "kube-system";
@@ -58,9 +59,7 @@ export function tokenListCommand(options: TokenOptions & { output?: "json" }): P
     });
     const rows = tokens.map((token) => Object.values(token));
     console.log(
-      options.output === "json"
-        ? JSON.stringify(tokens, undefined, 2)
-        : renderTable(["ID", "ROLE", "EXPIRES", "DESCRIPTION"], rows),
+      options.output === "json" ? printableJson(tokens) : renderTable(["ID", "ROLE", "EXPIRES", "DESCRIPTION"], rows),
     );
   });
 }

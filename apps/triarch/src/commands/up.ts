@@ -1,6 +1,7 @@
 import colours from "picocolors";
+import type { Node } from "@triarch/apimachinery";
 import { seededRng, systemClock } from "@triarch/base";
-import { kubeClientFromFile, type BalancedKubeClient } from "@triarch/client";
+import { kubeClientFromFile, resourceRefs, type BalancedKubeClient } from "@triarch/client";
 import { ensureCredentials } from "../cluster/certificates.ts";
 import {
   clusterPaths,
@@ -11,12 +12,13 @@ import {
   type ClusterSpec,
   type Runtime,
 } from "../cluster/cluster-spec.ts";
-import { applyExample, askExample, exampleState } from "../cluster/example.ts";
+import { applyExample, exampleAddress, exampleState, requestExample } from "../cluster/example.ts";
 import { prepareMachine } from "../cluster/machine.ts";
 import { requireFreePorts } from "../cluster/ports.ts";
 import { localTopology } from "../cluster/local-topology.ts";
 import { prepareProcesses } from "../cluster/processes.ts";
 import { takeDown } from "../cluster/take-down.ts";
+import { currentReadyCondition, isInRun, type RunPeriod } from "../cluster/this-run.ts";
 import { waitFor } from "../cluster/wait.ts";
 import { CommandFailure } from "../errors.ts";
 import { bridgeName, bridgesPresent, setUpNetwork, tearDownNetwork } from "../network/host-network.ts";
@@ -85,18 +87,20 @@ export async function upCommand(options: UpOptions, signal: AbortSignal): Promis
     await progress.step(
       "Node networks",
       async () => {
-        await tearDownNetwork(spec);
+        // Containers of a run that was killed would lose their network.
+        await (known === undefined ? tearDownNetwork(spec) : takeDown(spec, paths));
         await setUpNetwork(spec);
       },
       () => `bridge ${bridgeName(spec.clusterId)}, ${spec.workers.length} network namespaces`,
     );
   }
   const processes = await prepareProcesses(topology, options.logLevel);
+  const startedAtMs = systemClock.nowMs();
   const handle = await startSupervisor(paths, processes, {
     onLine: (line) => progress.note(line),
   });
   try {
-    await bringUp(spec, paths, options, progress, signal);
+    await bringUp({ spec, startedAtMs }, paths, options, progress, signal);
   } catch (error) {
     progress.note("stopping the cluster; the data stays");
     await handle.stop();
@@ -122,13 +126,13 @@ export async function upCommand(options: UpOptions, signal: AbortSignal): Promis
 }
 
 async function bringUp(
-  spec: ClusterSpec,
+  { spec, startedAtMs }: { readonly spec: ClusterSpec; readonly startedAtMs: number },
   paths: ClusterPaths,
   options: UpOptions,
   progress: Progress,
   signal: AbortSignal,
 ): Promise<void> {
-  const startedAtMs = systemClock.nowMs();
+  const run = (): RunPeriod => ({ startedAtMs, nowMs: systemClock.nowMs() });
   const client = await kubeClientFromFile(paths.kubeconfig, {
     clock: systemClock,
     rng: seededRng(process.pid),
@@ -168,8 +172,7 @@ async function bringUp(
       (step) =>
         waitFor(wait(step, ["scheduler", "controller-manager"]), async () => {
           const { components } = await componentsAndNodes(client);
-          // What a former run left in the store does not count.
-          const without = components.filter((one) => !isFresh(one.renewedAt, startedAtMs)).map((one) => one.name);
+          const without = components.filter(({ renewedAt }) => !isInRun(renewedAt, run())).map(({ name }) => name);
           if (components.length === 0) return { missing: "waiting for the API" };
           return without.length > 0 ? { missing: `${without.join(", ")} has no leader` } : { done: components };
         }),
@@ -184,8 +187,8 @@ async function bringUp(
             spec.workers.map((one) => one.name),
           ),
           async () => {
-            const { nodes } = await componentsAndNodes(client);
-            const ready = nodes.filter((node) => node.ready && isFresh(node.renewedAt, startedAtMs));
+            const { items } = await client.list<Node>(resourceRefs.nodes);
+            const ready = items.filter((node) => currentReadyCondition(node, run())?.status === "True");
             return ready.length < spec.workers.length
               ? { missing: `${ready.length} of ${spec.workers.length} ready` }
               : { done: ready };
@@ -193,18 +196,14 @@ async function bringUp(
         ),
       () => `ready, ${spec.runtime} runtime`,
     );
-    if (options.example && spec.workers.length > 0) await startExample(spec, client, progress, wait);
+    if (options.example && spec.workers.length > 0) await startExample({ spec, startedAtMs }, client, progress, wait);
   } finally {
     await client.close();
   }
 }
 
-function isFresh(renewedAt: string, sinceMs: number): boolean {
-  return Date.parse(renewedAt) >= sinceMs;
-}
-
 async function startExample(
-  spec: ClusterSpec,
+  { spec, startedAtMs }: { readonly spec: ClusterSpec; readonly startedAtMs: number },
   client: BalancedKubeClient,
   progress: Progress,
   wait: (step: Parameters<typeof waitFor>[0]["step"], names: readonly string[]) => Parameters<typeof waitFor>[0],
@@ -214,7 +213,7 @@ async function startExample(
     async (step) => {
       await applyExample(client, spec.runtime);
       return waitFor(wait(step, ["w", "scheduler", "controller-manager"]), async () => {
-        const state = await exampleState(client);
+        const state = await exampleState(client, { workers: spec.workers.map(({ name }) => name), startedAtMs });
         return state.available < state.wanted
           ? { missing: `${state.available} of ${state.wanted} replicas available` }
           : { done: state };
@@ -230,8 +229,8 @@ async function startExample(
     "Example: service/hello",
     (step) =>
       waitFor(wait(step, ["host-proxy", "w"]), async () => {
-        const { clusterIp } = await exampleState(client);
-        return { done: `http://${clusterIp}/ says "${await askExample(clusterIp)}"` };
+        const clusterIp = await exampleAddress(client);
+        return { done: `http://${clusterIp}/ says "${await requestExample(clusterIp)}"` };
       }),
     (text) => text,
   );

@@ -5,7 +5,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { Namespace, Node, Pod } from "@triarch/apimachinery";
 import type { Clock } from "@triarch/base";
 import { resourceRefs } from "@triarch/client";
-import { askExample } from "../cluster/example.ts";
+import { requestExample } from "../cluster/example.ts";
 import type { AdminAccess } from "../data-dir/admin-access.ts";
 import { messageOf } from "../errors.ts";
 import type { Progress } from "../output/progress.ts";
@@ -117,8 +117,8 @@ async function startTraffic(run: Run, nodes: readonly Node[]): Promise<ApiLoad> 
     const address = await workload.create(serves);
     await until(run, "the drill's pods to be ready; is a node schedulable?", () => workload.all(isReady));
     if (serves) {
-      await until(run, "the drill's Service", () => askExample(address));
-      evidence.service = cleanUp.adopt(new Traffic(clock, 100, () => askExample(address)), (traffic) =>
+      await until(run, "the drill's Service", () => requestExample(address));
+      evidence.service = cleanUp.adopt(new Traffic(clock, 100, () => requestExample(address)), (traffic) =>
         traffic.stop(),
       ).samples;
     }

@@ -59,7 +59,7 @@ async function inject(
 ): Promise<number> {
   const status = (await supervisor.status())?.find((candidate) => candidate.name === name);
   if (status?.state !== "running") throw new Error(`process ${name} is not running`);
-  if (fault.kind === "kill" || fault.kind === "stop" || fault.kind === "disk-full") {
+  if (fault.kind !== "drop-packets" && fault.kind !== "disk-slow") {
     undo.defer(() => supervisor.order("start", name));
     await supervisor.order("hold", name);
   }

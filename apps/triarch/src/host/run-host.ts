@@ -5,9 +5,11 @@ import { join } from "node:path";
 import type { Node } from "@triarch/apimachinery";
 import { certificateLifetimeMs } from "../cluster/certificates.ts";
 import { prepareProcesses } from "../cluster/processes.ts";
+import { currentReadyCondition } from "../cluster/this-run.ts";
 import { requireNoCrashLoop } from "../cluster/wait.ts";
 import { messageOf } from "../errors.ts";
 import { Unavailable, whenAvailable } from "../join/join-client.ts";
+import { printable } from "../output/printable.ts";
 import { callApi, isApiReady } from "../supervisor/api-calls.ts";
 import { Supervisor } from "../supervisor/supervisor.ts";
 import { HostService } from "./host-service.ts";
@@ -106,13 +108,9 @@ async function requireReady({ spec, topology }: Host, attempt: number): Promise<
   const node = await callApi<Node>(topology, `/api/v1/nodes/${spec.name}`, request).catch((error: unknown) => {
     throw new Unavailable(`cannot reach the API: ${messageOf(error)}`);
   });
-  const ready = node?.status?.conditions?.find(({ type }) => type === "Ready");
-  // The condition of a previous run does not count. Its time has a resolution of one second.
-  const isCurrent = Date.parse(ready?.lastHeartbeatTime ?? "") > performance.timeOrigin - 1_000;
-  if (ready?.status !== "True" || !isCurrent)
-    throw new Unavailable(
-      `node ${spec.name} is not ready: ${(isCurrent && ready?.message) || "the kubelet is starting"}`,
-    );
+  const ready = node && currentReadyCondition(node, { startedAtMs: performance.timeOrigin, nowMs: Date.now() });
+  if (ready?.status !== "True")
+    throw new Unavailable(`node ${spec.name} is not ready: ${ready?.message ?? "the kubelet is starting"}`);
 }
 
 /** @returns whether the cluster has no member that needs this host's data */
@@ -145,7 +143,7 @@ async function discardJoin(host: Host, say: HostContext["say"]): Promise<void> {
 /** Writes a line to standard error, and to the supervisor's log if its folder exists and has space. */
 export function hostLogger(paths: HostPaths): HostContext["say"] {
   return (message) => {
-    const line = `${new Date().toISOString()} ${message}`;
+    const line = `${new Date().toISOString()} ${printable(message)}`;
     console.error(line);
     try {
       appendFileSync(paths.log("supervisor"), `${line}\n`, { mode: 0o600 });

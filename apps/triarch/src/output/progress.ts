@@ -2,6 +2,7 @@
 // a moving mark and the latest detail.
 import colours from "picocolors";
 import { messageOf } from "../errors.ts";
+import { printable } from "./printable.ts";
 
 export interface Step {
   /** Replaces the detail behind the step's title. */
@@ -35,18 +36,20 @@ export function terminalProgress(stream: NodeJS.WriteStream = process.stderr): P
       const timer = live ? setInterval(paint, 100) : undefined;
       const seconds = (): string => colours.dim(`${((performance.now() - startedAt) / 1000).toFixed(1)} s`);
       try {
-        const result = await work({ detail: (text) => (detail = text) });
+        const result = await work({ detail: (text) => (detail = printable(text)) });
         clearInterval(timer);
         write(
-          `${colours.green("✓")} ${title.padEnd(titleWidth)} ${[summary?.(result), seconds()].filter(Boolean).join("  ")}`,
+          `${colours.green("✓")} ${title.padEnd(titleWidth)} ${[printable(summary?.(result) ?? ""), seconds()].filter(Boolean).join("  ")}`,
         );
         return result;
       } catch (error) {
         clearInterval(timer);
-        write(`${colours.red("✗")} ${title.padEnd(titleWidth)} ${messageOf(error).split("\n")[0] ?? ""}  ${seconds()}`);
+        write(
+          `${colours.red("✗")} ${title.padEnd(titleWidth)} ${printable(messageOf(error).split("\n")[0] ?? "")}  ${seconds()}`,
+        );
         throw error;
       }
     },
-    note: (text) => write(`${colours.yellow("!")} ${text}`),
+    note: (text) => write(`${colours.yellow("!")} ${printable(text)}`),
   };
 }

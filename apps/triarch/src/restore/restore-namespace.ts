@@ -5,6 +5,7 @@ import { utf8Text } from "@triarch/base";
 import type { KubeClient } from "@triarch/client";
 import { openAdminAccess } from "../data-dir/admin-access.ts";
 import { CommandFailure } from "../errors.ts";
+import { printable } from "../output/printable.ts";
 import {
   forCreation,
   inCreationOrder,
@@ -47,7 +48,8 @@ export async function restoreNamespace(
   for (const item of inCreationOrder(saved)) {
     signal?.throwIfAborted();
     const skipped = skipReason(item, services);
-    console.log(`${labelOf(item)} ${skipped === undefined ? await restorer.restore(item) : `skipped: ${skipped}`}`);
+    const outcome = skipped === undefined ? await restorer.restore(item) : `skipped: ${skipped}`;
+    console.log(printable(`${labelOf(item)} ${outcome}`));
   }
   return restorer.failed.size > 0 ? 1 : 0;
 }
@@ -64,7 +66,7 @@ async function readNamespace(
   )) {
     const object = row.decode();
     if (typeof object !== "string") saved.push({ resource: row.resource, object });
-    else if (options.dropUnreadable === true) console.log(`${JSON.stringify(row.key)} skipped: ${object}`);
+    else if (options.dropUnreadable === true) console.log(printable(`${JSON.stringify(row.key)} skipped: ${object}`));
     else
       throw new CommandFailure(`cannot read ${JSON.stringify(row.key)}: ${object}`, {
         remedy: "nothing was changed; --drop-unreadable skips such rows",

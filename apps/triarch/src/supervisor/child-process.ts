@@ -1,8 +1,12 @@
-// One supervised process: runs it, writes its output to its log, starts it again with back-off when it dies.
+// One supervised process: runs it, writes its output to its log, starts it again with back-off when it exits or hangs.
 import { randomBytes } from "node:crypto";
-import { join } from "node:path";
+import { rmSync } from "node:fs";
+import { livenessSocketVariable } from "@triarch/telemetry";
+import type { ClusterPaths } from "../cluster/cluster-spec.ts";
+import { HangDetector } from "./hang-detector.ts";
 import { launch, type Run } from "./launch.ts";
-import type { LeaseCandidate, ProcessSpec, ProcessStatus } from "./process-spec.ts";
+import { probeLiveness } from "./liveness-probe.ts";
+import { socketPath, type LeaseCandidate, type ProcessSpec, type ProcessStatus } from "./process-spec.ts";
 
 /** Restart delay: doubles from first to maximum; back to first after the process ran for `stableMs`. */
 const backoffFirstMs = 200;
@@ -22,6 +26,8 @@ export class SupervisedProcess {
   readonly spec: ProcessSpec;
   readonly logFile: string;
   readonly #hooks: ProcessHooks;
+  readonly #socketPath: string;
+  readonly #detector = new HangDetector();
   #child: Run | undefined;
   #state: ProcessStatus["state"] = "stopped";
   #restarts = 0;
@@ -30,9 +36,10 @@ export class SupervisedProcess {
   #timer: NodeJS.Timeout | undefined;
   #wanted: boolean | undefined;
 
-  constructor(spec: ProcessSpec, logFolder: string, hooks: ProcessHooks) {
+  constructor(spec: ProcessSpec, paths: ClusterPaths, hooks: ProcessHooks) {
     this.spec = spec;
-    this.logFile = join(logFolder, `${spec.name}.log`);
+    this.logFile = paths.log(spec.name);
+    this.#socketPath = socketPath(paths, spec.name);
     this.#hooks = hooks;
   }
 
@@ -62,14 +69,27 @@ export class SupervisedProcess {
     const { spec } = this;
     const lease = spec.lease && { ...spec.lease, identity: `${spec.lease.identity}_${randomBytes(4).toString("hex")}` };
     const startedAt = performance.now();
-    this.#child = launch(
-      lease === undefined ? spec : { ...spec, command: [...spec.command, "--identity", lease.identity] },
-      this.logFile,
-    );
+    const command: ProcessSpec["command"] = lease ? [...spec.command, "--identity", lease.identity] : spec.command;
+    const env = { ...spec.env, [livenessSocketVariable]: this.#socketPath };
+    const run = launch({ ...spec, command, env }, this.logFile);
+    this.#child = run;
     this.#state = "running";
-    void this.#child.exited.then((how) => {
+    let hang: string | undefined;
+    const stopProbing = probeLiveness({
+      socketPath: this.#socketPath,
+      pid: run.pid ?? process.pid,
+      detector: this.#detector,
+      onHang: (silentMs) => {
+        if (this.#wanted !== true) return; // A drill holds it, or it is stopping.
+        hang = `killed after ${Math.round(silentMs / 1000)} s without a response to /livez`;
+        run.kill();
+      },
+    });
+    void run.exited.then((how) => {
+      stopProbing();
+      rmSync(this.#socketPath, { force: true });
       if (lease !== undefined) this.#hooks.candidateExited?.(lease);
-      this.#ended(how, startedAt);
+      this.#ended(hang ?? how, startedAt);
     });
     this.#hooks.changed();
   }

@@ -58,11 +58,17 @@ const socketPathBytesMax = 100;
 
 /** The supervisor's files in a data directory. */
 export function supervisorFiles(paths: ClusterPaths) {
-  const inside = join(paths.run, "supervisor.sock");
-  const short = join(tmpdir(), `triarch-${createHash("sha256").update(paths.root).digest("hex").slice(0, 16)}.sock`);
   return {
     plan: join(paths.run, "plan.json"),
     state: join(paths.run, "processes.json"),
-    socket: Buffer.byteLength(inside) > socketPathBytesMax ? short : inside,
+    socket: socketPath(paths, "supervisor"),
   };
+}
+
+/** The unix socket of the supervisor or of one of its processes. */
+export function socketPath(paths: ClusterPaths, name: string): string {
+  const inside = join(paths.run, `${name}.sock`);
+  if (Buffer.byteLength(inside) <= socketPathBytesMax) return inside;
+  const suffix = name === "supervisor" ? "" : `-${name}`;
+  return join(tmpdir(), `triarch-${createHash("sha256").update(paths.root).digest("hex").slice(0, 16)}${suffix}.sock`);
 }

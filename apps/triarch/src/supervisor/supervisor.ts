@@ -76,7 +76,7 @@ export class Supervisor {
   add(spec: ProcessSpec): SupervisedProcess {
     if (this.processes.has(spec.name)) throw new HttpFailure(409, `process ${spec.name} already exists`);
     const { say } = this.#options;
-    const child = new SupervisedProcess(spec, this.paths.logs, {
+    const child = new SupervisedProcess(spec, this.paths, {
       say,
       changed: () => this.#writeState(),
       candidateExited: (lease) => {

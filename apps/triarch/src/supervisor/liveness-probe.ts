@@ -1,0 +1,77 @@
+// Probes one run of a component at /livez on its unix socket. A flood on its ports, an iptables rule or another network
+// namespace cannot come between the two.
+import { readdirSync, readFileSync } from "node:fs";
+import { connect, type Socket } from "node:net";
+import { probeIntervalMs, type HangDetector, type SilentInterval } from "./hang-detector.ts";
+
+export interface LivenessProbeOptions {
+  readonly socketPath: string;
+  /** For a thread, the supervisor's own. */
+  readonly pid: number;
+  readonly detector: HangDetector;
+  readonly onHang: (silentMs: number) => void;
+}
+
+interface ThreadSample {
+  readonly cpuWaitMs: number;
+  readonly waitsForDisk: boolean;
+}
+
+/**
+ * One probe is in flight at a time, without a timeout. Anything but silence counts as a response, including the refused
+ * connection of a component that is still starting.
+ * @returns a function that stops probing
+ */
+export function probeLiveness({ socketPath, pid, detector, onHang }: LivenessProbeOptions): () => void {
+  let inFlight: Socket | undefined;
+  let previous: { readonly atMs: number; readonly threads: ReadonlyMap<string, ThreadSample> } | undefined;
+  const timer = setInterval(() => {
+    if (inFlight === undefined) {
+      previous = undefined;
+      detector.responded();
+      inFlight = connect(socketPath).on("error", () => undefined);
+      inFlight.on("close", () => (inFlight = undefined)).resume();
+      inFlight.write("GET /livez HTTP/1.0\r\n\r\n");
+      return;
+    }
+    const current = { atMs: performance.now(), threads: sampleThreads(pid) };
+    const silentMs =
+      previous &&
+      detector.stayedSilent({
+        elapsedMs: current.atMs - previous.atMs,
+        ...delaysOf(previous.threads, current.threads),
+      });
+    previous = current;
+    if (silentMs !== undefined) onHang(silentMs);
+  }, probeIntervalMs).unref();
+  return () => {
+    clearInterval(timer);
+    inFlight?.destroy();
+  };
+}
+
+function delaysOf(
+  before: ReadonlyMap<string, ThreadSample>,
+  after: ReadonlyMap<string, ThreadSample>,
+): Omit<SilentInterval, "elapsedMs"> {
+  const waitsMs = [...after].map(([id, { cpuWaitMs }]) => cpuWaitMs - (before.get(id)?.cpuWaitMs ?? 0));
+  return {
+    cpuWaitMs: Math.max(0, ...waitsMs),
+    waitsForDisk: [...after.values()].some((thread) => thread.waitsForDisk),
+  };
+}
+
+/** Empty where there is no /proc; all elapsed time counts then. */
+function sampleThreads(pid: number): ReadonlyMap<string, ThreadSample> {
+  const threads = new Map<string, ThreadSample>();
+  try {
+    for (const id of readdirSync(`/proc/${pid}/task`)) {
+      const stat = readFileSync(`/proc/${pid}/task/${id}/stat`, "utf8");
+      const [, waitNanos = "0"] = readFileSync(`/proc/${pid}/task/${id}/schedstat`, "utf8").split(" ");
+      threads.set(id, { cpuWaitMs: Number(waitNanos) / 1e6, waitsForDisk: stat[stat.lastIndexOf(")") + 2] === "D" });
+    }
+  } catch {
+    // A thread has just exited, or the kernel does not report these figures.
+  }
+  return threads;
+}

@@ -1,0 +1,2 @@
+/** The version in the root package.json; a test compares the two. */
+export const version = "0.3.0-dev";
