@@ -19,7 +19,7 @@ t.test("the default roles and bindings are those of a recorded Kubernetes cluste
   const recorded = recordedLines("cluster/objects.jsonl")
     .map((line) => (JSON.parse(line) as { object: RbacObject }).object)
     .filter(({ metadata }) => metadata?.labels?.["kubernetes.io/bootstrapping"] === "rbac-defaults");
-  const ours = defaultRbacObjects().filter(({ metadata }) => metadata?.name !== "system:triarch:metrics-reader");
+  const ours = defaultRbacObjects().filter(({ metadata }) => !metadata?.name?.startsWith("system:triarch:"));
   t.same(summary(ours), summary(recorded));
 });
 

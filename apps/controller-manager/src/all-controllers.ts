@@ -1,4 +1,4 @@
-// Every controller of the manager. Their order means nothing.
+// Every controller of the manager, with the service account that Kubernetes gives it. The order means nothing.
 import { resourceRefs } from "@triarch/client";
 import type { ControllerFactory } from "./controller.ts";
 import { deploymentController } from "./controllers/deployment.ts";
@@ -33,54 +33,69 @@ import { csrApprovingController, csrCleanerController, csrSigningController } fr
 import { serviceAccountTokenController, tokenCleanerController } from "./credentials/token-controllers.ts";
 import { deferred } from "./toolkit/deferred.ts";
 
-export const controllers: readonly ControllerFactory[] = [
-  deploymentController,
-  replicaSetController,
-  ephemeralVolumeController,
-  localPathProvisioner,
-  volumeBinder,
-  autoscalerController,
-  jobController,
-  jobOrphanController,
-  jobTtlController,
-  statefulSetController,
-  daemonSetController,
-  replicationController,
-  endpointSliceController,
-  endpointSliceMirroringController,
-  nodeIpamController,
-  loadBalancerController,
-  endpointsController,
-  namespaceController,
-  serviceAccountController,
-  rootCaController,
-  csrApprovingController,
-  csrSigningController,
-  csrCleanerController,
-  serviceAccountTokenController,
-  tokenCleanerController,
-  garbageCollector,
-  nodeLifecycleController,
-  taintEvictionController,
-  podGarbageCollector,
-  disruptionController,
-  roleAggregationController,
-  claimProtectionController,
-  volumeProtectionController,
-  volumeAttributesClassProtectionController,
-  deferred(
-    "cronjob",
-    [resourceRefs.cronJobs, resourceRefs.jobs],
-    async () => (await import("./controllers/cron-job.ts")).cronJobController,
-  ),
-  deferred(
-    "validatingadmissionpolicy-status",
-    [resourceRefs.validatingAdmissionPolicies],
-    async () => (await import("./controllers/policy-status.ts")).policyStatusController,
-  ),
-  deferred(
-    "resource-quota",
-    [resourceRefs.resourceQuotas, resourceRefs.pods, resourceRefs.services, resourceRefs.persistentVolumeClaims],
-    async () => (await import("./controllers/resource-quota.ts")).resourceQuotaController,
-  ),
+export interface ControllerEntry {
+  /** In kube-system. Undefined: the manager's own identity, which Kubernetes uses for its token controller too. */
+  readonly account: string | undefined;
+  readonly build: ControllerFactory;
+}
+
+export const controllers: readonly ControllerEntry[] = [
+  { account: "deployment-controller", build: deploymentController },
+  { account: "replicaset-controller", build: replicaSetController },
+  { account: "ephemeral-volume-controller", build: ephemeralVolumeController },
+  { account: "local-path-provisioner", build: localPathProvisioner },
+  { account: "persistent-volume-binder", build: volumeBinder },
+  { account: "horizontal-pod-autoscaler", build: autoscalerController },
+  { account: "job-controller", build: jobController },
+  { account: "job-controller", build: jobOrphanController },
+  { account: "ttl-after-finished-controller", build: jobTtlController },
+  { account: "statefulset-controller", build: statefulSetController },
+  { account: "daemon-set-controller", build: daemonSetController },
+  { account: "replication-controller", build: replicationController },
+  { account: "endpointslice-controller", build: endpointSliceController },
+  { account: "endpointslicemirroring-controller", build: endpointSliceMirroringController },
+  { account: "node-controller", build: nodeIpamController },
+  { account: "service-controller", build: loadBalancerController },
+  { account: "endpoint-controller", build: endpointsController },
+  { account: "namespace-controller", build: namespaceController },
+  { account: "service-account-controller", build: serviceAccountController },
+  { account: "root-ca-cert-publisher", build: rootCaController },
+  { account: "certificate-controller", build: csrApprovingController },
+  { account: "certificate-controller", build: csrSigningController },
+  { account: "certificate-controller", build: csrCleanerController },
+  { account: undefined, build: serviceAccountTokenController },
+  { account: "token-cleaner", build: tokenCleanerController },
+  { account: "generic-garbage-collector", build: garbageCollector },
+  { account: "node-controller", build: nodeLifecycleController },
+  { account: "node-controller", build: taintEvictionController },
+  { account: "pod-garbage-collector", build: podGarbageCollector },
+  { account: "disruption-controller", build: disruptionController },
+  { account: "clusterrole-aggregation-controller", build: roleAggregationController },
+  { account: "pvc-protection-controller", build: claimProtectionController },
+  { account: "pv-protection-controller", build: volumeProtectionController },
+  { account: "volumeattributesclass-protection-controller", build: volumeAttributesClassProtectionController },
+  {
+    account: "cronjob-controller",
+    build: deferred(
+      "cronjob",
+      [resourceRefs.cronJobs, resourceRefs.jobs],
+      async () => (await import("./controllers/cron-job.ts")).cronJobController,
+    ),
+  },
+  {
+    account: "validatingadmissionpolicy-status-controller",
+    build: deferred(
+      "validatingadmissionpolicy-status",
+      [resourceRefs.validatingAdmissionPolicies],
+      async () => (await import("./controllers/policy-status.ts")).policyStatusController,
+    ),
+  },
+  {
+    account: "resourcequota-controller",
+    build: deferred(
+      "resource-quota",
+      [resourceRefs.resourceQuotas, resourceRefs.pods, resourceRefs.services, resourceRefs.persistentVolumeClaims],
+      async () => (await import("./controllers/resource-quota.ts")).resourceQuotaController,
+    ),
+  },
 ];

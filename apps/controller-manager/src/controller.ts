@@ -13,7 +13,10 @@ import type { SharedInformers } from "./toolkit/shared-informers.ts";
 export { controllerIndex, nodeIndex, SharedInformers } from "./toolkit/shared-informers.ts";
 
 export interface ControllerContext {
+  /** Has the controller's own identity. */
   readonly client: KubeClient;
+  /** Confirms what the shared informers hold, with the identity that fills them. */
+  readonly reader: Pick<KubeClient, "get" | "list">;
   readonly informers: SharedInformers;
   readonly recorder: (component: string) => EventRecorder;
   readonly clock: Clock;

@@ -43,7 +43,7 @@ export async function discoverResources(client: KubeClient, signal?: AbortSignal
       headers: { accept },
       ...(signal === undefined ? {} : { signal }),
     });
-    if (answer.statusCode !== 200) throw new Error(`discovery: GET ${path} answered HTTP ${answer.statusCode}`);
+    if (answer.statusCode !== 200) throw new Error(`discovery: GET ${path} responded with HTTP ${answer.statusCode}`);
     const list = JSON.parse(new TextDecoder().decode(answer.body)) as GroupList;
     for (const group of list.items ?? []) {
       const name = group.metadata?.name ?? "";

@@ -1,6 +1,7 @@
 // kube-controller-manager: one runs on each master, and the holder of the Lease runs the controllers.
 import { readFile } from "node:fs/promises";
 import { InvalidArgumentError, Option } from "commander";
+import type { TokenSource } from "@triarch/client";
 import {
   addLeaderElectionFlags,
   booleanFlag,
@@ -25,6 +26,7 @@ interface Flags extends ComponentFlags, LeaderElectionFlags, EvictionLimits, Cre
   readonly horizontalPodAutoscalerSyncPeriod: number;
   readonly horizontalPodAutoscalerDownscaleStabilization: number;
   readonly defaultStorageClass: boolean;
+  readonly useServiceAccountCredentials: boolean;
 }
 
 function numberFlag(value: string): number {
@@ -53,7 +55,13 @@ const command = componentCommand({
   .option("--unhealthy-zone-threshold <fraction>", "share of failed nodes in an unhealthy zone", numberFlag, 0.55)
   .addOption(duration("--horizontal-pod-autoscaler-sync-period", "interval between autoscaler evaluations", "15s"))
   .addOption(duration("--horizontal-pod-autoscaler-downscale-stabilization", "default scale-down window", "5m"))
-  .option("--default-storage-class [boolean]", "create the local-path class if no class exists", booleanFlag, true);
+  .option("--default-storage-class [boolean]", "create the local-path class if no class exists", booleanFlag, true)
+  .option(
+    "--use-service-account-credentials [boolean]",
+    "run each controller under its own service account; all masters must share the signing key",
+    booleanFlag,
+    false,
+  );
 addCredentialFlags(command);
 addNetworkFlags(command);
 
@@ -86,7 +94,10 @@ await runComponent<Flags>(addLeaderElectionFlags(command), async (flags, compone
   await runElected(component, client, flags, async (signal) => {
     // Loaded only now, to keep a standby small.
     const { createManager } = await import("./manager.ts");
-    manager = createManager({ ...component, client, options });
+    const withToken = flags.useServiceAccountCredentials
+      ? (tokens: TokenSource) => client.withToken(tokens)
+      : undefined;
+    manager = createManager({ ...component, client, withToken, options });
     await manager.run(signal);
   });
 });

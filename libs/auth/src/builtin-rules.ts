@@ -46,7 +46,10 @@ const scheduler: readonly PolicyRule[] = [
   { verbs: read, apiGroups: ["storage.k8s.io", "resource.k8s.io"], resources: ["*"] },
 ];
 
-/** All controllers share one identity; the collector and the namespace controller need every kind. */
+/**
+ * Enough for every controller, because they share this identity without --use-service-account-credentials and in 0.2.0,
+ * which runs beside newer masters during an upgrade. It may issue a token for any account in any case.
+ */
 const controllerManager: readonly PolicyRule[] = [
   ...everyComponent,
   { verbs: [...read, "patch", "update", "delete", "deletecollection"], apiGroups: ["*"], resources: ["*"] },

@@ -15,3 +15,5 @@ export type { Relay, RelayOptions, ReloadableRelay } from "./relay.ts";
 export { apiVersionOf, resourcePath, resourceRefs } from "./resource-refs.ts";
 export { ApiError, TransportError } from "./types.ts";
 export type * from "./types.ts";
+export { ensureServiceAccount, serviceAccountToken } from "./service-account-token.ts";
+export type { ServiceAccountKey, TokenSource } from "./service-account-token.ts";

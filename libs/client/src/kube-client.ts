@@ -4,6 +4,7 @@ import { KubeconfigFile } from "./kubeconfig-file.ts";
 import { TransportError } from "./types.ts";
 import { jsonLines } from "./json-lines.ts";
 import { apiVersionOf, resourcePath } from "./resource-refs.ts";
+import type { TokenSource } from "./service-account-token.ts";
 import type {
   KubeClient,
   KubeObject,
@@ -27,6 +28,8 @@ export interface KubeClientOptions extends HttpClientOptions {
 export interface BalancedKubeClient extends KubeClient {
   setServers(urls: readonly string[]): void;
   masters(): readonly { readonly url: string; readonly healthy: boolean }[];
+  /** A client for another identity on the same connections. Closing it does nothing. */
+  withToken(tokens: TokenSource): KubeClient;
 }
 
 /** How long to check whether an object is gone after a DELETE of unknown outcome. */
@@ -48,7 +51,7 @@ export async function kubeClientFromFile(
   const http = new HttpClient({ ...options, access: await kubeconfig.load() });
   kubeconfig.follow((access) => http.setAccess(access), options.logger);
   return {
-    ...typedClient(http, options),
+    ...balancedClient(http, options),
     close: () => {
       kubeconfig.close();
       return http.close();
@@ -58,7 +61,39 @@ export async function kubeClientFromFile(
 
 /** A client with fixed credentials. */
 export function createKubeClient(options: KubeClientOptions): BalancedKubeClient {
-  return typedClient(new HttpClient(options), options);
+  return balancedClient(new HttpClient(options), options);
+}
+
+type TypedOptions = Pick<KubeClientOptions, "userAgent" | "exactIntegers">;
+type Requests = Pick<HttpClient, "request" | "close">;
+
+function balancedClient(http: HttpClient, options: TypedOptions): BalancedKubeClient {
+  return {
+    ...typedClient(http, options),
+    setServers: (urls) => http.setServers(urls),
+    masters: () => http.masters(),
+    withToken: (tokens) => typedClient(withToken(http, tokens), options),
+  };
+}
+
+/** A request that gets 401 was not processed, so it is sent once more with a new token. */
+function withToken(http: HttpClient, tokens: TokenSource): Requests {
+  const send: Requests["request"] = async (request) => {
+    const token = await tokens.current();
+    const response = await http.request({
+      ...request,
+      headers: { ...request.headers, authorization: `Bearer ${token}` },
+    });
+    if (response.statusCode === 401) tokens.rejected(token);
+    return response;
+  };
+  return {
+    request: async (request) => {
+      const response = await send(request);
+      return response.statusCode === 401 ? send(request) : response;
+    },
+    close: () => Promise.resolve(),
+  };
 }
 
 interface RequestParts {
@@ -70,10 +105,7 @@ interface RequestParts {
   readonly signal?: AbortSignal | undefined;
 }
 
-function typedClient(
-  http: HttpClient,
-  options: Pick<KubeClientOptions, "userAgent" | "exactIntegers">,
-): BalancedKubeClient {
+function typedClient(http: Requests, options: TypedOptions): KubeClient {
   const parse: (text: string) => unknown = options.exactIntegers === true ? parseExactJson : JSON.parse;
   const send = (method: string, path: string, parts: RequestParts): Promise<FinalResponse> =>
     http.request({
@@ -183,8 +215,6 @@ function typedClient(
       return { statusCode, headers, body };
     },
 
-    setServers: (urls) => http.setServers(urls),
-    masters: () => http.masters(),
     close: () => http.close(),
   };
 }

@@ -2,7 +2,7 @@
 import { randomInt } from "node:crypto";
 import { Command, CommanderError } from "commander";
 import { seededRng, systemClock, type Clock, type Rng } from "@triarch/base";
-import { type BalancedKubeClient, type KubeClient, kubeClientFromFile, type KubeClientOptions } from "@triarch/client";
+import { type BalancedKubeClient, kubeClientFromFile, type KubeClientOptions } from "@triarch/client";
 import {
   createLogger,
   createRegistry,
@@ -30,7 +30,10 @@ export interface Component {
   readonly rng: Rng;
   /** Aborts on SIGTERM or SIGINT. */
   readonly signal: AbortSignal;
-  readonly connect: (kubeconfigFile: string, options?: Pick<KubeClientOptions, "exactIntegers">) => Promise<KubeClient>;
+  readonly connect: (
+    kubeconfigFile: string,
+    options?: Pick<KubeClientOptions, "exactIntegers">,
+  ) => Promise<BalancedKubeClient>;
   /** Serves /metrics, /livez and /readyz on 127.0.0.1 at `--health-port`. */
   readonly serveHealth: (readyz: readonly HealthCheck[], livez?: readonly HealthCheck[]) => Promise<void>;
 }

@@ -1,7 +1,7 @@
 // Kubernetes' default roles and bindings as API objects.
 import type { ClusterRole, RoleBinding, Subject } from "@triarch/api";
 import { controllerRoles } from "./controller-roles.ts";
-import { read, rule } from "./rule.ts";
+import { events, read, rule } from "./rule.ts";
 import { kubePublicRoles, kubeSystemRoles, systemRoles } from "./system-roles.ts";
 import { userRoles } from "./user-roles.ts";
 
@@ -22,6 +22,9 @@ const account = (name: string): Subject => ({ kind: "ServiceAccount", name, name
 const controllerAccount = (roleName: string): Subject => account(roleName.replace("system:controller:", ""));
 const aggregateTo = (name: string): Record<string, string> => ({ [`${rbacGroup}/aggregate-to-${name}`]: "true" });
 
+/** Kubernetes has no such controller, and so no role for it. */
+const localPathRole = "system:triarch:local-path-provisioner";
+
 const scheduler = user("system:kube-scheduler");
 const controllerManager = user("system:kube-controller-manager");
 
@@ -37,6 +40,7 @@ const clusterSubjects: Readonly<Record<string, readonly Subject[]>> = {
   "system:node-proxier": [user("system:kube-proxy")],
   "system:public-info-viewer": [group("system:authenticated"), group("system:unauthenticated")],
   "system:service-account-issuer-discovery": [group("system:serviceaccounts")],
+  [localPathRole]: [account("local-path-provisioner")],
   "system:volume-scheduler": [scheduler],
 };
 
@@ -67,6 +71,13 @@ export function defaultRbacObjects(): readonly RbacObject[] {
     ...systemRoles,
     ...controllerRoles,
     "system:triarch:metrics-reader": [rule(read, "metrics.k8s.io", "nodes pods")],
+    [localPathRole]: [
+      rule("create", "storage.k8s.io", "storageclasses"),
+      rule("create delete", "core", "persistentvolumes"),
+      rule("patch", "core", "persistentvolumeclaims"),
+      rule("get", "core", "nodes"),
+      events,
+    ],
   };
   return [
     ...Object.entries(clusterRoles).map(([name, rules]) => ({ ...header("ClusterRole", name), rules })),

@@ -111,7 +111,7 @@ export function namespaceController(context: ControllerContext): Controller {
     const path = `${resourcePath(ref, { namespace })}?propagationPolicy=Background`;
     const answer = await client.raw({ method: "DELETE", path });
     if (answer.statusCode < 300 || answer.statusCode === 404) return;
-    throw new Error(`deletecollection answered HTTP ${answer.statusCode}`);
+    throw new Error(`deletecollection responded with HTTP ${answer.statusCode}`);
   }
 
   async function deleteOne(ref: ResourceRef, object: KubeObject): Promise<void> {

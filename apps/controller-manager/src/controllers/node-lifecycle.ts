@@ -67,7 +67,7 @@ export function nodeLifecycleController(context: ControllerContext): Controller 
     if (health.kind === "silent") {
       const cachedRenewTime = leases.lister.get(`${leaseNamespace}/${name}`)?.spec?.renewTime;
       // A stalled watch looks like a silent node, so the Lease is confirmed past the cache.
-      const lease = await client
+      const lease = await context.reader
         .get<Lease>(resourceRefs.leases, { namespace: leaseNamespace, name })
         .catch(ignore(404));
       const renewTime = lease?.spec?.renewTime;

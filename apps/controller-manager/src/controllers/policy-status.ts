@@ -25,7 +25,9 @@ export function policyStatusController(context: ControllerContext): Controller {
     if (known !== undefined) return known;
     try {
       const name = `${resource}.${group}`;
-      const definition = await client.get<CustomResourceDefinition>(resourceRefs.customResourceDefinitions, { name });
+      const definition = await context.reader.get<CustomResourceDefinition>(resourceRefs.customResourceDefinitions, {
+        name,
+      });
       return customResources(definition as unknown as JsonObject).find((one) => one.version === version);
     } catch (error) {
       if (error instanceof ApiError && error.code === 404) return undefined;

@@ -96,12 +96,11 @@ function protectionController<T extends KubeObject>(
       if (object === undefined) return;
       const plan = planProtection(object, finalizer);
       if (plan === "nothing" || (plan === "release" && (await isUsed(object)))) return;
-      const { uid, resourceVersion, finalizers = [] } = object.metadata ?? {};
-      const wanted = plan === "guard" ? [...finalizers, finalizer] : finalizers.filter((one) => one !== finalizer);
-      // With its version: another's finalizer is not to be lost, and what was looked at is what changes.
-      const patch = { metadata: { uid, resourceVersion, finalizers: wanted } };
+      const { finalizers = [] } = object.metadata ?? {};
+      const wanted = plan === "guard" ? [...finalizers, finalizer] : finalizers.filter((other) => other !== finalizer);
       try {
-        await client.patch<T>(ref, splitKey(key), patch, { type: "merge" });
+        // The resourceVersion makes it conflict if another finalizer was added meanwhile.
+        await client.update<T>(ref, { ...object, metadata: { ...object.metadata, finalizers: wanted } });
       } catch (error) {
         if (!(error instanceof ApiError && error.code === 404)) throw error;
       }

@@ -53,16 +53,16 @@ export class WriteBarrier {
   }
 
   #readLater(ref: ResourceRef, target: KubeObject): void {
-    const { client } = this.#context;
+    const { reader } = this.#context;
     const { namespace = "", name, labels = {} } = target.metadata ?? {};
     const labelSelector = labelMapMatcher(labels).toString();
     this.#reads.set(`${ref.resource}/${name ?? labelSelector}`, async () => {
       if (name === undefined) {
-        const { items } = await client.list(ref, { namespace, labelSelector, metadataOnly: true });
+        const { items } = await reader.list(ref, { namespace, labelSelector, metadataOnly: true });
         for (const item of items) this.#expectVersion(ref, item);
         return;
       }
-      const stored = await client.get(ref, { namespace, name }).catch(ignore(404));
+      const stored = await reader.get(ref, { namespace, name }).catch(ignore(404));
       if (stored === undefined) this.#expectDeleted(ref, target);
       else this.#expectVersion(ref, stored);
     });

@@ -74,18 +74,19 @@ export async function startCluster(options: TestClusterOptions): Promise<TestClu
     },
   });
   const [clock, rng] = [time ?? systemClock, seededRng(1)];
-  const clientOf = (bearer: string): KubeClient => {
+  const clientOf = (bearer: string) => {
     const access = { servers: [`http://${address.host}:${address.port}`], token: bearer, insecureSkipTlsVerify: false };
-    const direct = createKubeClient({ access, clock: systemClock, rng, userAgent: "controllers-test" });
-    return time?.observe(direct) ?? direct;
+    return createKubeClient({ access, clock: systemClock, rng, userAgent: "controllers-test" });
   };
-  const client = clientOf(token);
-  // With no more permissions than in a cluster.
+  const observed = (direct: KubeClient): KubeClient => time?.observe(direct) ?? direct;
+  const client = observed(clientOf(token));
+  // Each controller has only its role, as in a cluster. `close` fails if one lacked a permission.
   const managerClient = clientOf(managerToken);
   const lead = (): (() => Promise<void>) => {
     const term = new AbortController();
     const running = createManager({
-      client: wrapClient(managerClient),
+      client: wrapClient(observed(managerClient)),
+      withToken: (tokens) => wrapClient(observed(managerClient.withToken(tokens))),
       clock,
       timers: time ?? systemTimers,
       rng,

@@ -21,6 +21,7 @@ export function schedulerFlags({ paths }: Topology): Flags {
 export function controllerManagerFlags({ paths, settings }: Topology): Flags {
   return {
     kubeconfig: kubeconfigOf(paths, "controller-manager"),
+    "use-service-account-credentials": true,
     "root-ca-file": join(paths.pki, "ca.crt"),
     "cluster-signing-cert-file": join(paths.pki, "ca.crt"),
     "cluster-signing-key-file": join(paths.pki, "ca.key"),

@@ -1,0 +1,54 @@
+import t from "tap";
+import type { ConfigMap } from "@triarch/apimachinery";
+import { ApiError, resourceRefs } from "@triarch/client";
+import { controllers } from "../src/all-controllers.ts";
+import { startCluster } from "./support/cluster.ts";
+
+async function until<T>(look: () => Promise<T | undefined>): Promise<T> {
+  for (;;) {
+    const found = await look().catch((error: unknown) => {
+      if (!(error instanceof ApiError) || error.code !== 404) throw error;
+    });
+    if (found !== undefined) return found;
+    await new Promise((resolve) => setTimeout(resolve, 50));
+  }
+}
+
+t.test("a controller writes as its own account, also after that account is deleted", async (t) => {
+  const cluster = await startCluster({ dataDir: t.testdir(), prepare: () => {} });
+  t.teardown(() => cluster.close());
+  const { client } = cluster;
+  const path = "/apis/admissionregistration.k8s.io/v1/mutatingadmissionpolic";
+  const metadata = { name: "writer" };
+  const rule = { apiGroups: [""], apiVersions: ["v1"], operations: ["CREATE"], resources: ["configmaps"] };
+  const expression = "Object{data: {'writer': request.userInfo.username}}";
+  const spec = {
+    matchConstraints: { resourceRules: [rule] },
+    reinvocationPolicy: "Never",
+    mutations: [{ patchType: "ApplyConfiguration", applyConfiguration: { expression } }],
+  };
+  await client.raw({ method: "POST", path: `${path}ies`, body: { metadata, spec } });
+  await client.raw({ method: "POST", path: `${path}ybindings`, body: { metadata, spec: { policyName: "writer" } } });
+  const probe: ConfigMap = { metadata: { namespace: "default", name: "probe" }, data: {} };
+  await until(async () => (await client.create(resourceRefs.configMaps, probe, { dryRun: true })).data?.["writer"]);
+
+  const written = async (namespace: string) => {
+    const writers: string[] = [];
+    const watch = client.watch<ConfigMap>(resourceRefs.configMaps, { namespace });
+    await client.create(resourceRefs.namespaces, { metadata: { name: namespace } });
+    for await (const event of watch) {
+      if (event.type === "ADDED") writers.push(event.object.data?.["writer"] ?? "");
+      break;
+    }
+    return writers;
+  };
+  const account = { namespace: "kube-system", name: "root-ca-cert-publisher" };
+  const user = `system:serviceaccount:kube-system:${account.name}`;
+  t.strictSame(await written("first"), [user]);
+  await client.delete(resourceRefs.serviceAccounts, account);
+  t.strictSame(await written("second"), [user]);
+
+  for (const { account: name } of controllers) {
+    if (name !== undefined) await until(() => client.get(resourceRefs.serviceAccounts, { ...account, name }));
+  }
+});
