@@ -40,7 +40,7 @@ const roles: Readonly<Record<string, TypeTexts>> = {
     name: "Name of the role.",
   },
   "rbac.v1.Subject": {
-    "": "Somebody who gets a role.",
+    "": "A user, group or service account that a role is granted to.",
     kind: "User, Group or ServiceAccount.",
     apiGroup: "Empty for accounts, else rbac.authorization.k8s.io.",
     name: "Name of the user, group or account.",
@@ -50,7 +50,7 @@ const roles: Readonly<Record<string, TypeTexts>> = {
     "": "Who the programs in a pod are when they call the API.",
     secrets: "Secrets that the account's pods may use; outdated, tokens are made on demand.",
     imagePullSecrets: "Secrets with which the account's pods pull their images.",
-    automountServiceAccountToken: "With false, pods find no token unless they ask for it.",
+    automountServiceAccountToken: "If false, a token is mounted only into pods that request one.",
   },
 };
 
@@ -125,7 +125,7 @@ const classes: Readonly<Record<string, TypeTexts>> = {
     provisioner: "Name of the driver that makes the volumes.",
     parameters: "Settings for the driver; at most 512.",
     reclaimPolicy: "What becomes of a volume whose claim is gone: Delete (default) or Retain.",
-    mountOptions: "Options that the volumes are mounted with; nobody checks them before.",
+    mountOptions: "Mount options of the volumes; they are not validated.",
     allowVolumeExpansion: "Whether claims of the class may grow.",
     volumeBindingMode: "Immediate (default), or WaitForFirstConsumer to make the volume where its pod will run.",
     allowedTopologies: "Parts of the cluster where volumes may be made; anywhere unless set.",

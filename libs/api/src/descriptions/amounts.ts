@@ -60,7 +60,7 @@ const autoscaling: Readonly<Record<string, TypeTexts>> = {
   "autoscaling.v2.HorizontalPodAutoscalerSpec": {
     "": "Which workload is scaled, between which bounds, and by which metrics.",
     ...{ scaleTargetRef, minReplicas, maxReplicas },
-    metrics: "What is measured; the metric that asks for most pods decides. Processors at 80 % unless set.",
+    metrics: "The metrics to scale on; the one that needs the most replicas applies. Defaults to 80% CPU utilization.",
     behavior: "How fast the number may change, each way.",
   },
   "autoscaling.v2.HorizontalPodAutoscalerStatus": {
@@ -154,15 +154,15 @@ const limits: Readonly<Record<string, TypeTexts>> = {
     values: "Names of classes, for In and NotIn.",
   },
   "core.v1.LimitRange": {
-    "": "Bounds and defaults for what each pod, container or claim of a namespace may ask for.",
+    "": "Limits and defaults for the resources of each pod, container or claim in a namespace.",
     spec: "The bounds and defaults.",
   },
   "core.v1.LimitRangeSpec": { "": "Bounds and defaults.", limits: "One entry for each sort of thing that is limited." },
   "core.v1.LimitRangeItem": {
     "": "Bounds and defaults for one sort of thing, by resource name.",
     type: "What is limited: Container, Pod or PersistentVolumeClaim.",
-    min: "Least amount that may be asked for.",
-    max: "Largest amount that may be asked for.",
+    min: "Minimum quantity that may be requested.",
+    max: "Maximum quantity that may be requested.",
     default: "Limits of containers that have none.",
     defaultRequest: "Requests of containers that have none; as the limits unless set.",
     maxLimitRequestRatio: "How many times as high as the request a limit may be.",

@@ -34,7 +34,7 @@ export const apiextensions: DescriptionTable = {
       name: "Name of the version, such as v1 or v1beta1.",
       served: "Whether the version can be used.",
       storage: "Whether objects are stored in this version; true for exactly one.",
-      deprecated: "Whether requests are answered with a warning.",
+      deprecated: "Whether responses carry a deprecation warning.",
       deprecationWarning: "The warning; one is made up unless set. Only for versions that are deprecated.",
       schema: "What objects must look like.",
       subresources: "Which subresources the objects have.",
@@ -72,8 +72,8 @@ export const apiextensions: DescriptionTable = {
     },
     CustomResourceConversion: {
       "": "How objects are turned from one version into another.",
-      strategy: "None (default) changes the apiVersion only; Webhook asks a service.",
-      webhook: "The service to ask; for strategy Webhook.",
+      strategy: "None (default) changes only the apiVersion; Webhook calls a service.",
+      webhook: "The webhook to call if the strategy is Webhook.",
     },
     WebhookConversion: {
       "": "A service that turns objects from one version into another.",
@@ -91,13 +91,13 @@ export const apiextensions: DescriptionTable = {
       "": "A service to be called.",
       namespace: "Namespace of the service.",
       name: "Name of the service.",
-      path: "Path to ask for.",
+      path: "URL path of the request.",
       port: "Port of the service; 443 unless set.",
     },
     CustomResourceDefinitionStatus: {
       "": "Present state of an added kind.",
       conditions: "Whether the names are accepted and the kind is served.",
-      acceptedNames: "The names under which it is served; may differ from those asked for if they were taken.",
+      acceptedNames: "The names under which it is served; they differ from the requested names if those are taken.",
       storedVersions:
         "Versions in which objects may still be stored; take one off once all of its objects are rewritten.",
       observedGeneration: "The metadata.generation that the status takes into account.",

@@ -92,7 +92,7 @@ export const batch: DescriptionTable = {
     JobStatus: {
       "": "How far a job has come.",
       conditions: "Whether the job is Complete, Failed or Suspended.",
-      startTime: "When the controller first took it on; set anew when it is resumed.",
+      startTime: "When the controller started the job; reset when the job is resumed.",
       completionTime: "When it ended successfully.",
       active: "How many pods are pending or running.",
       succeeded: "How many pods ended successfully.",

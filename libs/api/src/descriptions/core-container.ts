@@ -135,7 +135,7 @@ export const coreContainer: DescriptionTable = {
     ContainerResizePolicy: {
       "": "What a change of one resource means for the running container.",
       resourceName: "The resource: cpu or memory.",
-      restartPolicy: "NotRequired to go on running (default), RestartContainer to start anew.",
+      restartPolicy: "NotRequired (default) keeps the container running; RestartContainer restarts it.",
     },
     ContainerRestartRule: {
       "": "Decides about the restart of a container that ended.",
@@ -165,11 +165,11 @@ export const coreContainer: DescriptionTable = {
     Probe: {
       "": "A check of a container at regular intervals.",
       exec: "Runs a command in the container; exit code 0 is a success.",
-      httpGet: "Sends an HTTP GET; an answer from 200 to 399 is a success.",
+      httpGet: "Sends an HTTP GET; a status from 200 to 399 is a success.",
       tcpSocket: "Opens a TCP connection; being accepted is a success.",
-      grpc: "Asks the gRPC health service.",
+      grpc: "Calls the gRPC health service.",
       initialDelaySeconds: "Seconds after the start of the container before the first check.",
-      timeoutSeconds: "Seconds after which a check without an answer has failed; 1 unless set.",
+      timeoutSeconds: "Seconds after which the probe times out. Defaults to 1.",
       periodSeconds: "Seconds from one check to the next; 10 unless set.",
       successThreshold: "Successes in a row before the probe counts as passed; must be 1 for liveness and startup.",
       failureThreshold: "Failures in a row before the probe counts as failed; 3 unless set.",
@@ -181,7 +181,7 @@ export const coreContainer: DescriptionTable = {
     },
     HTTPGetAction: {
       "": "An HTTP GET request.",
-      path: "Path to ask for.",
+      path: "URL path of the request.",
       port: "Port by number, or by its name in the container.",
       host: "Host to connect to; the pod's address unless set.",
       scheme: "HTTP (default) or HTTPS, whose certificate is not verified.",
@@ -196,7 +196,7 @@ export const coreContainer: DescriptionTable = {
     GRPCAction: {
       "": "A call of the gRPC health service.",
       port: "Port of the service, 1 to 65535.",
-      service: "Name of the service asked about; empty asks about the server as a whole.",
+      service: "Name of the service to check; if empty, the whole server is checked.",
     },
     SleepAction: { "": "A pause.", seconds: "Length of the pause." },
     Lifecycle: {
@@ -225,7 +225,7 @@ export const coreContainer: DescriptionTable = {
       windowsOptions: "Settings for Windows.",
       runAsUser: "User id of the first process.",
       runAsGroup: "Group id of the first process.",
-      runAsNonRoot: "Refuses to start if the user would be root.",
+      runAsNonRoot: "If true, the container does not start if it would run as root.",
       readOnlyRootFilesystem: "Forbids writing outside of mounted volumes.",
       allowPrivilegeEscalation: "Whether a process may gain more privileges than its parent; false turns setuid off.",
       procMount: "How much of /proc is hidden: Default, or Unmasked for nothing.",

@@ -148,7 +148,7 @@ export const corePod: DescriptionTable = {
     ContainerExtendedResourceRequest: {
       "": "Links an extended resource of a container with a request of a ResourceClaim.",
       containerName: "The container.",
-      resourceName: "The extended resource that the container asks for.",
+      resourceName: "The extended resource that the container requests.",
       requestName: "The request in the claim.",
     },
     NodeAllocatableResourceClaimStatus: {
@@ -163,7 +163,7 @@ export const corePod: DescriptionTable = {
       windowsOptions: "Settings for Windows; only for pods of that system.",
       runAsUser: "User id of the first process; what the image says unless set.",
       runAsGroup: "Group id of the first process; the runtime's default unless set.",
-      runAsNonRoot: "Refuses to start a container whose user would be root.",
+      runAsNonRoot: "If true, a container does not start if it would run as root.",
       supplementalGroups: "Further groups that the processes belong to.",
       supplementalGroupsPolicy: "Whether groups listed in the image count as well: Merge (default) or Strict.",
       fsGroup: "Group that owns the pod's volumes, where the kind of volume allows it.",

@@ -46,11 +46,11 @@ export const coreStorage: DescriptionTable = {
     },
     PersistentVolumeClaim: {
       "": "A request for lasting storage, bound to a PersistentVolume that meets it.",
-      spec: "What is asked for.",
+      spec: "The requested storage.",
       status: "What was given.",
     },
     PersistentVolumeClaimSpec: {
-      "": "What storage is asked for, and from where.",
+      "": "The requested storage and its data source.",
       accessModes: "How the volume may be mounted: ReadWriteOnce, ReadOnlyMany, ReadWriteMany or ReadWriteOncePod.",
       selector: "Chooses among existing volumes by label; rules out making a new one.",
       resources: "How much storage; may grow later where the class allows it.",
@@ -80,10 +80,10 @@ export const coreStorage: DescriptionTable = {
     ModifyVolumeStatus: {
       "": "A change to another class of settings.",
       targetVolumeAttributesClassName: "The class changed to.",
-      status: "Pending, InProgress, or Infeasible if the driver refuses.",
+      status: "Pending, InProgress, or Infeasible if the driver rejects the change.",
     },
     VolumeResourceRequirements: {
-      "": "How much storage a claim asks for.",
+      "": "The storage requests and limits of a claim.",
       limits: "Most storage to be given.",
       requests: "Least storage to be given, under the name storage.",
     },

@@ -129,7 +129,7 @@ export const coreVolumes: DescriptionTable = {
     },
     PodCertificateProjection: {
       "": "A private key made on the node and a certificate for it, kept up to date.",
-      signerName: "Signer that is asked for the certificate.",
+      signerName: "The signer from which the certificate is requested.",
       keyType: "Kind of key, such as ED25519, ECDSAP256 or RSA3072.",
       maxExpirationSeconds: "Longest validity to accept in seconds, at least an hour; a day unless set.",
       credentialBundlePath: "File that holds key and certificates together, the key first; it changes in one step.",

@@ -9,7 +9,7 @@ export const meta: DescriptionTable = {
     },
     Condition: {
       ...conditionTexts,
-      "": "One observation about an object, kept up to date by whoever watches over that aspect.",
+      "": "One aspect of an object's current state, maintained by the responsible controller.",
       observedGeneration:
         "The metadata.generation that the condition was computed from; an older one means it is outdated.",
     },
@@ -18,8 +18,7 @@ export const meta: DescriptionTable = {
       gracePeriodSeconds:
         "Seconds the object may take to shut down; 0 removes it at once, absent takes the kind's default.",
       preconditions: "What must still be true of the object, or else the request fails with a conflict.",
-      orphanDependents:
-        "The old way to ask for dependents to be left behind (true) or removed (false); use propagationPolicy.",
+      orphanDependents: "Deprecated: use propagationPolicy. Whether dependents are orphaned (true) or deleted (false).",
       propagationPolicy:
         "What happens to dependents: Orphan keeps them, Background deletes them later, Foreground first.",
       dryRun: "With All, the request is checked in every stage, and nothing is stored.",
@@ -66,8 +65,9 @@ export const meta: DescriptionTable = {
         "Changes with every write; send it back with an update to fail if someone else wrote in between.",
       generation: "Counts the changes of the desired state; writes to the status leave it alone.",
       creationTimestamp: "CreationTimestamp is a timestamp of when the server created the object.",
-      deletionTimestamp: "Set by the server once deletion was asked for; the object goes when its finalizers are gone.",
-      deletionGracePeriodSeconds: "Seconds the object has for shutting down after its deletion was asked for.",
+      deletionTimestamp:
+        "Set by the server when deletion is requested; the object is removed once it has no finalizers.",
+      deletionGracePeriodSeconds: "Seconds that the object has to terminate after its deletion is requested.",
       labels: "Short key-value pairs by which objects are grouped and selected.",
       annotations: "Key-value pairs of any content for tools and people; they cannot be selected by.",
       ownerReferences: "The objects that this one belongs to; when all of them are gone, it is deleted as well.",
@@ -116,8 +116,7 @@ export const meta: DescriptionTable = {
       kind: "Kind or resource name of the object.",
       uid: "UID of the object, if it has one.",
       causes: "The single faults that were found.",
-      retryAfterSeconds:
-        "Seconds to wait before the request is worth repeating; some errors ask for another request instead.",
+      retryAfterSeconds: "Seconds to wait before a retry; some errors require a different request instead.",
     },
   },
 };

@@ -86,7 +86,7 @@ export const flowSchemaTable: KindTable = {
   columns: [
     nameColumn,
     textColumn("PriorityLevel", "Level that its requests wait at."),
-    textColumn("MatchingPrecedence", "Which schema is asked first: the least."),
+    textColumn("MatchingPrecedence", "Matching order; the lowest value is tried first."),
     textColumn("DistinguisherMethod", "What makes a flow of requests."),
     ageColumn,
     textColumn("MissingPL", "The level does not exist."),
@@ -137,7 +137,12 @@ export const priorityLevelTable: KindTable = {
 };
 
 export const apiServiceTable: KindTable = {
-  columns: [nameColumn, textColumn("Service", "Who answers."), textColumn("Available", "Whether it does."), ageColumn],
+  columns: [
+    nameColumn,
+    textColumn("Service", "The Service that serves it, or Local."),
+    textColumn("Available", "Whether it does."),
+    ageColumn,
+  ],
   cells: (object, nowMs) => {
     const { spec = {}, status = {} } = sparse<APIService>(object);
     const { service } = spec;
@@ -158,7 +163,7 @@ export const certificateSigningRequestTable: KindTable = {
     nameColumn,
     ageColumn,
     textColumn("SignerName", "Who shall sign."),
-    textColumn("Requestor", "Who asked."),
+    textColumn("Requestor", "The user who requested it."),
     textColumn("RequestedDuration", "How long it shall be valid."),
     textColumn("Condition", "What was decided."),
   ],

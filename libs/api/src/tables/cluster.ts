@@ -120,7 +120,7 @@ export const componentStatusTable: KindTable = {
     nameColumn,
     textColumn("Status", "Whether the component is healthy."),
     textColumn("Message", "What it says of itself."),
-    textColumn("Error", "Why it could not be asked."),
+    textColumn("Error", "The error of the health check."),
   ],
   cells: (object) => {
     const healthy = (typed<ComponentStatus>(object).conditions ?? []).find(({ type }) => type === "Healthy");

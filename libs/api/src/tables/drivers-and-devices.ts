@@ -18,7 +18,7 @@ export const csiDriverTable: KindTable = {
     flagColumn("PodInfoOnMount", "The driver is told about the pod."),
     flagColumn("StorageCapacity", "The driver says how much it can store where."),
     textColumn("TokenRequests", "Audiences of the tokens it is given."),
-    flagColumn("RequiresRepublish", "Mounts are asked for again and again."),
+    flagColumn("RequiresRepublish", "Whether volumes are published again periodically."),
     textColumn("Modes", "How long volumes may live."),
     ageColumn,
   ],

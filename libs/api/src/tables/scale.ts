@@ -7,7 +7,7 @@ import { ageColumn, countColumn, type KindTable, nameColumn } from "./table.ts";
 export const scaleTable: KindTable = {
   columns: [
     nameColumn,
-    countColumn("Desired", "Pods that are asked for."),
+    countColumn("Desired", "The desired number of pods."),
     countColumn("Available", "Pods that were seen."),
     ageColumn,
   ],
