@@ -122,7 +122,7 @@ t.test("a kubelet makes mirror pods of its own alone", async (t) => {
     [mirror({ volumes: [{ name: "v", glusterfs: { endpoints: "e", path: "p" } }] }), "reference endpoints"],
     [
       mirror({ volumes: [{ name: "v", projected: { sources: [{ serviceAccountToken: { path: "t" } }] } }] }),
-      "reference serviceaccounts",
+      "a mirror pod may not use service account token volumes",
     ],
   ];
   for (const [body, why] of cases) {

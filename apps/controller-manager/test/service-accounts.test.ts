@@ -33,20 +33,15 @@ t.test("a controller writes as its own account, also after that account is delet
   await until(async () => (await client.create(resourceRefs.configMaps, probe, { dryRun: true })).data?.["writer"]);
 
   const written = async (namespace: string) => {
-    const writers: string[] = [];
-    const watch = client.watch<ConfigMap>(resourceRefs.configMaps, { namespace });
     await client.create(resourceRefs.namespaces, { metadata: { name: namespace } });
-    for await (const event of watch) {
-      if (event.type === "ADDED") writers.push(event.object.data?.["writer"] ?? "");
-      break;
-    }
-    return writers;
+    const key = { namespace, name: "kube-root-ca.crt" };
+    return (await until(() => client.get<ConfigMap>(resourceRefs.configMaps, key))).data?.["writer"];
   };
   const account = { namespace: "kube-system", name: "root-ca-cert-publisher" };
   const user = `system:serviceaccount:kube-system:${account.name}`;
-  t.strictSame(await written("first"), [user]);
+  t.equal(await written("first"), user);
   await client.delete(resourceRefs.serviceAccounts, account);
-  t.strictSame(await written("second"), [user]);
+  t.equal(await written("second"), user);
 
   for (const { account: name } of controllers) {
     if (name !== undefined) await until(() => client.get(resourceRefs.serviceAccounts, { ...account, name }));

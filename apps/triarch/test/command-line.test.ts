@@ -31,7 +31,7 @@ t.test("tables align whatever colours say, with nothing behind the last column",
     renderTable(
       ["NAME", "STATE"],
       [
-        ["a", red],
+        ["a", { text: "down", colour: () => red }],
         ["longer", "x"],
       ],
     ),

@@ -1,8 +1,8 @@
 // Obtains tokens of one service account through the TokenRequest API.
-import type { TokenRequest } from "@triarch/apimachinery";
+import type { TokenRequestSpec } from "@triarch/apimachinery";
 import type { Clock } from "@triarch/base";
 import { resourceRefs } from "./resource-refs.ts";
-import { ApiError, TransportError, type KubeClient } from "./types.ts";
+import { ApiError, TransportError, type KubeClient, type KubeObject } from "./types.ts";
 
 /** Supplies the bearer token of each request. */
 export interface TokenSource {
@@ -14,6 +14,11 @@ export interface TokenSource {
 export interface ServiceAccountKey {
   readonly namespace: string;
   readonly name: string;
+}
+
+interface TokenRequest extends KubeObject {
+  readonly spec: TokenRequestSpec;
+  readonly status?: { readonly token?: string };
 }
 
 const lifetimeSeconds = 3_600;

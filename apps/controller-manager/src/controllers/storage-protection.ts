@@ -2,7 +2,7 @@
 // classes of volume attributes for both.
 import type { PersistentVolume, PersistentVolumeClaim, Pod, VolumeAttributesClass } from "@triarch/apimachinery";
 import { ApiError, resourceRefs, type KubeObject, type ResourceRef } from "@triarch/client";
-import { objectKey, splitKey } from "@triarch/informer";
+import { objectKey } from "@triarch/informer";
 import {
   attributesClassesOf,
   attributesClassFinalizer,

@@ -18,6 +18,9 @@ import type { ScheduleReport } from "./snapshots.ts";
 
 export { etcdTls, type MemberStatus };
 
+/** A join requires the clocks to agree this well. */
+const clockSkewMaxMs = 60_000;
+
 export interface ClusterStatus {
   readonly clusterId: string;
   readonly runtime: string;
@@ -180,9 +183,12 @@ export async function componentsAndNodes(client: KubeClient): Promise<ApiStatus>
 }
 
 function nodeStatus({ metadata, spec, status }: Node, lease: Lease | undefined): ClusterStatus["nodes"][number] {
+  const { renewTime = "", leaseDurationSeconds = 0 } = lease?.spec ?? {};
+  // The node controller corrects the condition only after its own grace period, which begins again at each start.
+  const isSilent = Date.now() - Date.parse(renewTime) > leaseDurationSeconds * 1_000 + clockSkewMaxMs;
   return {
     name: metadata?.name ?? "",
-    ready: status?.conditions?.find(({ type }) => type === "Ready")?.status === "True",
+    ready: status?.conditions?.find(({ type }) => type === "Ready")?.status === "True" && !isSilent,
     internalIp: status?.addresses?.find(({ type }) => type === "InternalIP")?.address ?? "",
     podCidr: spec?.podCIDR ?? "",
     runtime: status?.nodeInfo?.containerRuntimeVersion ?? "",
