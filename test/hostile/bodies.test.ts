@@ -24,10 +24,11 @@ const patch = (contentType: string, body: string | Uint8Array): Attack => ({
 });
 
 t.test("JSON", async (t) => {
-  const deep = 100_000;
+  const deep = 90_000;
   await refused(t, target, "nesting", json(`${'{"a":'.repeat(deep)}1${"}".repeat(deep)}`), 400);
   await refused(t, target, "lists", json(`${"[".repeat(deep)}${"]".repeat(deep)}`), 400);
-  await refused(t, target, "nesting that never ends", json("[".repeat(2_000_000)), 400);
+  await refused(t, target, "nesting that never ends", json("[".repeat(90_000)), 400);
+  await refused(t, target, "more values than a body may have", json("[".repeat(2_000_000)), 413);
   await refused(
     t,
     target,
@@ -61,11 +62,11 @@ t.test("JSON", async (t) => {
 });
 
 t.test("duplicate and unknown fields are bounded in what they say", async (t) => {
-  const many = Array.from({ length: 100_000 }, (_, i) => `"unknown${i}":1`).join(",");
+  const many = Array.from({ length: 99_000 }, (_, i) => `"unknown${i}":1`).join(",");
   const strict = { ...json(configMap(`,${many}`)), path: `${maps}?fieldValidation=Strict` };
   await refused(t, target, "a hundred thousand unknown fields", strict, 400);
   t.ok((await target.send(strict)).text.length < 20_000, "the answer is short");
-  const twice = configMap(`,"data":{${Array.from({ length: 100_000 }, () => '"a":"1"').join(",")}}`);
+  const twice = configMap(`,"data":{${Array.from({ length: 99_000 }, () => '"a":"1"').join(",")}}`);
   await refused(t, target, "a key a hundred thousand times", { ...strict, body: twice }, 400);
   const warned = await target.send({ ...json(configMap(`,${many}`)), path: `${maps}?fieldValidation=Warn` });
   t.equal(warned.statusCode, 201, "warnings are cut, the object is made");

@@ -8,6 +8,7 @@ export const programEntries: Readonly<Record<string, string>> = {
   kubelet: "apps/kubelet/src/main.ts",
   "kube-proxy": "apps/kube-proxy/src/main.ts",
   "store-thread": "apps/apiserver/src/store-thread.ts",
+  "yaml-worker": "apps/apiserver/src/codec/yaml-worker.ts",
   "password-worker": "libs/etcd-server/src/auth/password-worker.ts",
   "verify-worker": "libs/etcd-server/src/snapshot/verify-worker.ts",
   "port-relay": "libs/runtime-docker/src/port-relay.ts",

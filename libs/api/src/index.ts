@@ -135,3 +135,7 @@ export type { ColumnDefinition, IncludeObject, KindTable, TableOptions } from ".
 export { tableFor } from "./tables/registry.ts";
 export { ageText } from "./tables/cells.ts";
 export { podSummary } from "./tables/pods.ts";
+export { validateBounded } from "./validation/bounded-validation.ts";
+export { applyInStages } from "./apply/field-manager.ts";
+export type { Stages } from "./apply/stages.ts";
+export { valueText } from "./patch/strategic-lists.ts";

@@ -125,7 +125,7 @@ function errorsOf(answer: Answer): readonly string[] {
   return answer.status === 400 ? [answer.text] : [];
 }
 
-function changed(object: JsonObject, changes: Changes): MutableObject {
+export function changed(object: JsonObject, changes: Changes): MutableObject {
   const copy = deepCopy(object);
   for (const [path, value] of Object.entries(changes)) {
     const keys = path.split(".");

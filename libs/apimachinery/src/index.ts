@@ -1,7 +1,9 @@
 export { Base64Error, base64Bytes, base64Text } from "./base64.ts";
+export * from "./document-size.ts";
 export * from "./exact-json.ts";
 export * from "./generated/types.generated.ts";
 export * from "./json.ts";
+export * from "./meta/error-budget.ts";
 export * from "./meta/field-error.ts";
 export { generateName, randomSuffix } from "./meta/generate-name.ts";
 export { doubleText, isGoInteger } from "./meta/go-number.ts";
@@ -28,6 +30,7 @@ export {
 export * from "./meta/names.ts";
 export * from "./meta/object-meta.ts";
 export { remembered } from "./meta/remembered.ts";
+export * from "./meta/shortened.ts";
 export * from "./meta/status.ts";
 export { defaultStorageAnnotations, storageClassAnnotation } from "./meta/storage-annotations.ts";
 export { dateOf, daysFromEpoch, microTimeText, parseTime, timeText } from "./meta/time.ts";

@@ -1,5 +1,6 @@
 // From the text of an expression to its type, or to what clients are told of it.
 import { checkCel, type Checked, type CelScope } from "./checker.ts";
+import { chargeCompilation } from "./compile-budget.ts";
 import { literalProblems } from "./literal-arguments.ts";
 import { parseCel } from "./parser.ts";
 import { type CelProblem, problemsText } from "./problems.ts";
@@ -12,6 +13,7 @@ export interface CelProgram {
 
 /** A text says what is wrong, as `ERROR: <input>:line:column: …` with the line below. Cost: see `checkCel`. */
 export function compileCel(text: string, scope: CelScope): CelProgram | string {
+  chargeCompilation(text);
   const { expression, problems } = parseCel(text, scope.withBind);
   if (expression === undefined) return problemsText(text, problems);
   const checked = checkCel(expression, scope);

@@ -1,13 +1,14 @@
 export { plus, scaled, type Size } from "./call-costs.ts";
 export { type CelScope } from "./checker.ts";
 export { compileCel, type CelProgram } from "./compile.ts";
+export { CompileBudgetError, withCompileBudget } from "./compile-budget.ts";
 export { celCost } from "./cost.ts";
 export { evaluateCel, type Variables } from "./evaluate.ts";
 export { fromJson, toJson } from "./json.ts";
 export { escapedName, isCelIdentifier } from "./names.ts";
 export { matchesPattern, patternProblem } from "./patterns.ts";
 export { libraryType } from "./signatures.ts";
-export { StepsError, countSteps } from "./steps.ts";
+export { StepsError, countSteps, step } from "./steps.ts";
 export { parseDuration } from "./times.ts";
 export {
   dyn,

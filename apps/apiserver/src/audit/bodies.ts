@@ -1,18 +1,20 @@
 // What went in and out, as the audit log shows it: JSON, whatever it was sent as, and never more than a line can bear.
 import {
   decodeProtobuf,
+  documentValuesMax,
   isObject,
   isProtobuf,
   type JsonObject,
   type JsonValue,
   listAt,
   objectAt,
-  parseExactJson,
+  parseJson,
 } from "@triarch/api";
 import { utf8Text } from "@triarch/base";
 import { type Answer, wholeBody } from "../request/answer.ts";
 import type { RawRequest } from "../request/raw-request.ts";
 import { readYaml } from "../codec/yaml.ts";
+import { inlineYamlBytesMax, parsedYamlBody } from "../codec/yaml-thread.ts";
 
 /** Larger bodies, and lists that leave in parts, are left out and the event says `audit.k8s.io/truncated`. */
 export const bodyBytesMax = 1024 * 1024;
@@ -32,7 +34,9 @@ export function responseObject(answer: Answer): ShownObject {
   if (answer.kind !== "document") return { object: undefined, isTruncated: false };
   const { body } = answer;
   const isTruncated = (typeof body === "object" && "parts" in body) || body.length > bodyBytesMax;
-  return { object: isTruncated ? undefined : documentOf(wholeBody(body)), isTruncated };
+  if (isTruncated) return { object: undefined, isTruncated };
+  const object = documentOf(wholeBody(body));
+  return { object, isTruncated: object === undefined && body.length > inlineYamlBytesMax };
 }
 
 /** Refusals of a body, which they may repeat. */
@@ -69,11 +73,13 @@ export function withoutManagedFields(value: unknown): unknown {
   return { ...document, metadata };
 }
 
+/** Large YAML is shown only if its request has parsed it already. */
 function documentOf(body: Uint8Array): JsonValue | undefined {
   try {
-    if (isProtobuf(body)) return decodeProtobuf(body).object;
+    if (isProtobuf(body)) return decodeProtobuf(body, undefined, documentValuesMax).object;
     const text = utf8Text(body);
-    return /^\s*[[{]/.test(text) ? (parseExactJson(text) as JsonValue) : readYaml(text).value;
+    if (/^\s*[[{]/.test(text)) return parseJson(text, { findDuplicates: false, valuesMax: documentValuesMax }).value;
+    return (body.length <= inlineYamlBytesMax ? readYaml(text) : parsedYamlBody(body))?.value;
   } catch {
     return undefined;
   }

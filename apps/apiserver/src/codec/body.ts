@@ -5,6 +5,7 @@ import {
   type CustomType,
   decodeProtobuf,
   decodingErrorText,
+  documentValuesMax,
   exactJson,
   type Finding,
   findingText,
@@ -26,11 +27,13 @@ import {
   unsupportedMediaType,
 } from "@triarch/api";
 import { utf8, utf8Text } from "@triarch/base";
+import { pauseAfterParsing } from "../request/pause.ts";
 import type { ApiRequest } from "../request/answer.ts";
-import { bodyText, yamlBodyText } from "./body-text.ts";
+import { bodyText } from "./body-text.ts";
 import { checkCustomKind } from "./custom-kind.ts";
 import type { FieldValidation } from "./write-options.ts";
-import { readYaml, YamlError, yamlErrorsHead } from "./yaml.ts";
+import { YamlError, yamlErrorsHead } from "./yaml.ts";
+import { readYamlBody } from "./yaml-thread.ts";
 import { floatLiteralError } from "./float-literals.ts";
 
 export type BodyEncoding = "json" | "yaml" | "protobuf";
@@ -72,15 +75,22 @@ export function bodyEncoding(request: ApiRequest): BodyEncoding {
 
 /**
  * Reads the body as `expected`. Kind and version may be absent, but for custom resources; others are rejected.
- * @throws StatusError 400 | 415
+ * @throws StatusError 400 | 413 | 415 | 429
  */
-export function decodeBody(request: ApiRequest, expected: ExpectedKind, validation: FieldValidation): MutableObject {
+export async function decodeBody(
+  request: ApiRequest,
+  expected: ExpectedKind,
+  validation: FieldValidation,
+): Promise<MutableObject> {
   const encoding = bodyEncoding(request);
   if (encoding === "protobuf" && expected.custom !== undefined) {
     throw new StatusError(unsupportedMediaType(acceptedTypes.slice(0, 2)));
   }
-  const parsed = parseBody(request.body, encoding, expected, validation);
-  return asKind({ ...parsed, expected, validation, warnings: request.warnings });
+  const parsed = await parseBody(request, encoding, expected, validation);
+  await pauseAfterParsing(request.body);
+  const object = asKind({ ...parsed, expected, validation, warnings: request.warnings });
+  await pauseAfterParsing(request.body);
+  return object;
 }
 
 export interface KindCheck {
@@ -101,7 +111,7 @@ export function asKind(check: KindCheck): MutableObject {
   if (expected.custom === undefined) checkKind(document, expected);
   else {
     const body = text === "" ? exactJson(document) : text;
-    checkCustomKind(document, expected, body, shown(utf8(body)));
+    checkCustomKind(document, expected, body, shown(utf8(body.slice(0, shownCharactersMax + 1))));
   }
   const { object, findings } = readObject(expected, document);
   const all = expected.custom === undefined ? inTextOrder(text, duplicates, findings) : [...duplicates, ...findings];
@@ -136,23 +146,25 @@ export function markedAs(expected: ExpectedKind, object: MutableObject, document
   return object;
 }
 
-function parseBody(
-  body: Uint8Array,
+async function parseBody(
+  request: ApiRequest,
   encoding: BodyEncoding,
   expected: ExpectedKind,
   validation: FieldValidation,
-): Pick<KindCheck, "document" | "duplicates" | "strict" | "text"> {
+): Promise<Pick<KindCheck, "document" | "duplicates" | "strict" | "text">> {
+  const { body } = request;
   if (encoding === "protobuf") return { document: readProtobuf(body), duplicates: [] };
-  const text = encoding === "yaml" ? yamlBodyText(body) : bodyText(body);
   try {
     if (encoding === "yaml") {
-      const { value, duplicates } = readYaml(text);
+      const { value, duplicates } = await readYamlBody(request);
       return { document: objectOf(value), duplicates: [], strict: duplicates === undefined ? [] : [duplicates] };
     }
+    const text = bodyText(body);
     const isTyped = expected.custom === undefined;
-    const options = { findDuplicates: isTyped || validation !== "Ignore" };
+    const options = { findDuplicates: isTyped || validation !== "Ignore", valuesMax: documentValuesMax };
     const { value, duplicates } = parseJson(text, options);
     const isFolded = isTyped && duplicates.length > 0;
+    if (isFolded) await pauseAfterParsing(body);
     return { document: objectOf(isFolded ? foldRepeated(text) : value), duplicates, text };
   } catch (error) {
     if (error instanceof YamlError) {
@@ -190,7 +202,7 @@ const kindStruct =
 
 function readProtobuf(body: Uint8Array): JsonObject {
   try {
-    return decodeProtobuf(body).object;
+    return decodeProtobuf(body, undefined, documentValuesMax).object;
   } catch (error) {
     if (error instanceof ProtobufError) throw new StatusError(badRequest(error.message), { cause: error });
     throw error;

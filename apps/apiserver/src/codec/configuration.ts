@@ -1,8 +1,18 @@
 // The body of a server-side apply: YAML, and so JSON too.
-import { badRequest, isObject, type JsonObject, JsonSyntaxError, parseJson, StatusError } from "@triarch/api";
+import {
+  badRequest,
+  documentValuesMax,
+  isObject,
+  type JsonObject,
+  JsonSyntaxError,
+  parseJson,
+  StatusError,
+} from "@triarch/api";
+import type { ApiRequest } from "../request/answer.ts";
 import { yamlBodyText } from "./body-text.ts";
 import type { FieldValidation } from "./write-options.ts";
-import { readYaml, YamlError, type YamlText } from "./yaml.ts";
+import { YamlError, type YamlText } from "./yaml.ts";
+import { readYamlBody } from "./yaml-thread.ts";
 
 export interface Configuration {
   readonly config: JsonObject;
@@ -10,29 +20,29 @@ export interface Configuration {
   readonly problem: string | undefined;
 }
 
-/** @throws StatusError 400 */
-export function readConfiguration(body: Uint8Array, validation: FieldValidation): Configuration {
-  const text = yamlBodyText(body);
-  const { value, duplicates } = text.trimStart().startsWith("{") ? readJson(text) : asYaml(text);
+/** @throws StatusError 400 | 413 | 429 */
+export async function readConfiguration(request: ApiRequest, validation: FieldValidation): Promise<Configuration> {
+  const { value, duplicates } = asJson(yamlBodyText(request.body)) ?? (await asYaml(request));
   if (!isObject(value)) throw undecodable("the body must be an object");
   const problem = validation === "Ignore" ? undefined : duplicates;
   return { config: value, problem: problem === undefined ? undefined : `error strict decoding YAML: ${problem}` };
 }
 
-/** YAML's flow style also starts with a brace: what is no JSON may still be YAML. */
-function readJson(text: string): YamlText {
+/** Undefined where the YAML parser must decide: its flow style also starts with a brace, and it reports repeated keys. */
+function asJson(text: string): YamlText | undefined {
+  if (!text.trimStart().startsWith("{")) return undefined;
   try {
-    const { value, duplicates } = parseJson(text, { findDuplicates: true });
-    return duplicates.length > 0 ? asYaml(text) : { value, duplicates: undefined };
+    const { value, duplicates } = parseJson(text, { findDuplicates: true, valuesMax: documentValuesMax });
+    return duplicates.length > 0 ? undefined : { value, duplicates: undefined };
   } catch (error) {
-    if (error instanceof JsonSyntaxError) return asYaml(text);
+    if (error instanceof JsonSyntaxError) return undefined;
     throw error;
   }
 }
 
-function asYaml(text: string): YamlText {
+async function asYaml(request: ApiRequest): Promise<YamlText> {
   try {
-    return readYaml(text);
+    return await readYamlBody(request);
   } catch (error) {
     throw error instanceof YamlError ? undecodable(error.message) : error;
   }

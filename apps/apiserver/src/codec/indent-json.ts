@@ -30,6 +30,9 @@ function indentBody(body: DocumentAnswer["body"]): DocumentAnswer["body"] {
 const [quote, backslash, comma, colon, lineFeed, space] = [0x22, 0x5c, 0x2c, 0x3a, 0x0a, 0x20];
 const [openBrace, closeBrace, openBracket, closeBracket] = [0x7b, 0x7d, 0x5b, 0x5d];
 
+/** Deeper levels are not indented further, because that would multiply the size of the response. */
+const indentedDepthMax = 48;
+
 /** Compact JSON in, in any pieces; the same with two spaces for each level out. */
 export class JsonIndenter {
   #depth = 0;
@@ -66,15 +69,21 @@ export class JsonIndenter {
 
   #newLine(): void {
     this.#put(lineFeed);
-    for (let i = 0; i < 2 * this.#depth; i++) this.#put(space);
+    const width = 2 * Math.max(0, Math.min(this.#depth, indentedDepthMax));
+    this.#reserve(width);
+    this.#out.fill(space, this.#at, this.#at + width);
+    this.#at += width;
+  }
+
+  #reserve(bytes: number): void {
+    if (this.#at + bytes <= this.#out.length) return;
+    const larger = new Uint8Array(2 * this.#out.length + bytes);
+    larger.set(this.#out);
+    this.#out = larger;
   }
 
   #put(byte: number): void {
-    if (this.#at === this.#out.length) {
-      const larger = new Uint8Array(2 * this.#out.length);
-      larger.set(this.#out);
-      this.#out = larger;
-    }
+    this.#reserve(1);
     this.#out[this.#at++] = byte;
   }
 }

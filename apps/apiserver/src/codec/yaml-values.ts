@@ -1,23 +1,40 @@
 // Converts a YAML syntax tree to JSON values. Aliases are bounded by the size of what they expand to, not by their count.
-import { deepCopyValue, isObject, type MutableObject, type MutableValue, setOwn } from "@triarch/api";
+import {
+  deepCopyValue,
+  documentSize,
+  documentValuesMax,
+  isObject,
+  type MutableObject,
+  type MutableValue,
+  setOwn,
+} from "@triarch/apimachinery";
 import { isAlias, isMap, isScalar, isSeq, type Pair, type ParsedNode, type Scalar } from "yaml";
 
 /** The approximate JSON size that aliases may add to one document: the size of the largest request body. */
 const aliasBytesMax = 3 * 1024 * 1024;
 /** The size charged for each node besides its characters. */
 const nodeBytes = 4;
+/** Levels of lists and maps, as for JSON. */
+export const yamlDepthMax = 1000;
 const repeatedKeysMax = 64;
 
 type Child = ParsedNode | null;
+
+interface Anchor {
+  /** Absent while the anchored node is being converted. */
+  value?: MutableValue;
+  bytes: number;
+}
 
 /** Converts the nodes of one document. Cost: O(document + aliasBytesMax). */
 export class YamlConverter {
   /** Keys that a mapping has more than once, in document order. */
   readonly repeatedKeys: { readonly key: string; readonly offset: number }[] = [];
   readonly #text: string;
-  readonly #anchors = new Map<string, { value?: MutableValue; bytes: number }>();
+  readonly #anchors = new Map<string, Anchor>();
   #bytes = 0;
   #aliasBytes = 0;
+  #aliasValues = 0;
 
   constructor(text: string) {
     this.#text = text;
@@ -28,7 +45,7 @@ export class YamlConverter {
     if (node === null) return null;
     if (isAlias(node)) return this.#expand(node.source);
     const startBytes = this.#bytes;
-    const anchor: { value?: MutableValue; bytes: number } = { bytes: 0 };
+    const anchor: Anchor = { bytes: 0 };
     if (node.anchor !== undefined) this.#anchors.set(node.anchor, anchor);
     this.#bytes += nodeBytes;
     if (isMap(node)) anchor.value = this.#mapping(node.items);
@@ -43,7 +60,12 @@ export class YamlConverter {
     if (anchor.value === undefined) throw new Error(`yaml: anchor '${name}' value contains itself`);
     this.#bytes += anchor.bytes;
     this.#aliasBytes += anchor.bytes;
-    if (this.#aliasBytes > aliasBytesMax) throw new Error("yaml: document contains excessive aliasing");
+    const { values, depth } = documentSize(anchor.value);
+    this.#aliasValues += values;
+    if (this.#aliasBytes > aliasBytesMax || this.#aliasValues > documentValuesMax) {
+      throw new Error("yaml: document contains excessive aliasing");
+    }
+    if (depth > yamlDepthMax) throw new Error("exceeded max depth");
     return deepCopyValue(anchor.value);
   }
 

@@ -1,16 +1,19 @@
 // YAML 1.1 as Kubernetes reads it: `y` and `on` are booleans, but `12:30` and `2026-01-02` are texts. The first document
 // counts, aliases are bounded. Of a key that is there twice the last value counts, and only strict readers mind.
-import type { JsonValue } from "@triarch/api";
+import { documentSize, documentValuesMax, type JsonValue, StatusError, tooManyValues } from "@triarch/apimachinery";
 import { Composer, type CST, LineCounter, type ParsedNode, Parser, type ScalarTag, type Tags } from "yaml";
 import { goNumber } from "./go-number.ts";
-import { lexLoosely } from "./yaml-lexer.ts";
-import { YamlConverter } from "./yaml-values.ts";
+import { lexLoosely, stopAtFirstError } from "./yaml-lexer.ts";
+import { YamlConverter, yamlDepthMax } from "./yaml-values.ts";
 
 export interface YamlText {
   readonly value: JsonValue;
   /** Keys that are there twice, in the words of Go's reader; `undefined` where there are none. */
   readonly duplicates: string | undefined;
 }
+
+/** Tokens of any type, including white space and comments. An entry of a block map has eight. */
+const tokensMax = 10 * documentValuesMax;
 
 const known = "tag:yaml.org,2002:";
 const numberTag = (name: string): ScalarTag => ({
@@ -41,18 +44,22 @@ export class YamlError extends Error {
 /** What the text of repeated keys begins with, before a line for each. */
 export const yamlErrorsHead = "yaml: unmarshal errors:";
 
-/** @throws YamlError */
+/** @throws YamlError; StatusError 413 past `documentValuesMax` */
 export function readYaml(source: string): YamlText {
   try {
     const text = source.replace(/\r\n?/g, "\n");
     const lineCounter = new LineCounter();
     const converter = new YamlConverter(text);
     const value = converter.convert(firstDocument(text, lineCounter));
+    const { values, depth } = documentSize(value);
+    if (values > documentValuesMax) throw tooManyValues("the body");
+    if (depth > yamlDepthMax) throw new Error("exceeded max depth");
     const lines = converter.repeatedKeys.map(
       ({ key, offset }) => `  line ${lineCounter.linePos(offset).line}: key ${JSON.stringify(key)} already set in map`,
     );
     return { value, duplicates: lines.length === 0 ? undefined : [yamlErrorsHead, ...lines].join("\n") };
   } catch (error) {
+    if (error instanceof StatusError) throw error;
     throw new YamlError(failureText(error as Error), { cause: error });
   }
 }
@@ -60,17 +67,42 @@ export function readYaml(source: string): YamlText {
 function firstDocument(text: string, lineCounter: LineCounter): ParsedNode | null {
   // The composer's own check for repeated keys takes quadratic time.
   const composer = new Composer({ version: "1.1", uniqueKeys: false, customTags: goTags });
-  const [document] = composer.compose(syntaxTokens(text, lineCounter), true, text.length);
+  const errorAt = (offset: number, message: string): Error => {
+    const { line, col } = lineCounter.linePos(offset);
+    return new Error(`${message} at line ${line}, column ${col}`);
+  };
+  stopAtFirstError(composer, errorAt);
+  const [document] = composer.compose(untilFirstDocumentEnds(syntaxTokens(text, lineCounter)), true, text.length);
   const error = document?.errors[0];
-  if (error === undefined) return document?.contents ?? null;
-  const { line, col } = lineCounter.linePos(error.pos[0]);
-  throw new Error(`${error.message} at line ${line}, column ${col}`, { cause: error });
+  if (error !== undefined) throw errorAt(error.pos[0], error.message);
+  return document?.contents ?? null;
 }
 
+/** Also ends after the first token that is an error. */
+function* untilFirstDocumentEnds(tokens: Iterable<CST.Token>): Generator<CST.Token> {
+  let hasDocument = false;
+  for (const token of tokens) {
+    if (hasDocument && (token.type === "document" || token.type === "directive")) return;
+    yield token;
+    if (token.type === "error" || token.type === "doc-end") return;
+    hasDocument ||= token.type === "document";
+  }
+}
+
+/** Checks the limits while the syntax tree grows, because the tree takes several hundred bytes for each value. */
 function* syntaxTokens(text: string, lineCounter: LineCounter): Generator<CST.Token> {
   const parser = new Parser(lineCounter.addNewLine);
   lineCounter.addNewLine(0);
-  for (const lexeme of lexLoosely(text)) yield* parser.next(lexeme);
+  let [tokens, items, entries] = [0, 0, 0];
+  for (const lexeme of lexLoosely(text)) {
+    tokens += 1;
+    if (lexeme === "," || lexeme === "-" || lexeme === "[") items += 1;
+    else if (lexeme === ":" || lexeme === "?") entries += 1;
+    if (tokens > tokensMax || Math.max(items, entries) > documentValuesMax) throw tooManyValues("the body");
+    // Besides the open collections, the stack holds the document and the current scalar.
+    if (parser.stack.length > yamlDepthMax + 2) throw new Error("exceeded max depth");
+    yield* parser.next(lexeme);
+  }
   yield* parser.end();
 }
 

@@ -6,6 +6,7 @@ import type { RemoteApis } from "../aggregation/remote-apis.ts";
 import type { MetricsApi } from "../resource-metrics/metrics-api.ts";
 import type { ApiRequest } from "../request/answer.ts";
 import type { ExpectedKind } from "../codec/body.ts";
+import { isSmallBody } from "../registry/large-objects.ts";
 import type { ViewOptions } from "../codec/encode.ts";
 import type { ResourceRequest } from "../request/request-info.ts";
 import type { Identity } from "../identity/identity.ts";
@@ -60,6 +61,7 @@ export function writeRequest({ request, info, resource }: ResourceCall, dryRun: 
     subresource: info.subresource,
     fieldManager: fieldManagerOf(request),
     dryRun,
+    isSmall: resource.custom === undefined && isSmallBody(request),
     warnings: request.warnings,
     auditAnnotations: request.auditAnnotations,
   };

@@ -1,7 +1,7 @@
 // patch: JSON patch, merge patch, strategic merge patch, server-side apply. The patched document is read like a body, so
 // that a patch can't bring in what a PUT could not. An apply brings its own field owners, and makes what is not there.
 import {
-  applyConfiguration,
+  applyInStages,
   badRequest,
   type JsonObject,
   type ManagedResource,
@@ -15,7 +15,9 @@ import { readConfiguration } from "../codec/configuration.ts";
 import { contentTypeOf } from "../codec/body.ts";
 import { objectAnswer } from "../codec/encode.ts";
 import { fieldManagerOf, readWriteOptions, type WriteOptions } from "../codec/write-options.ts";
+import { pauseFor, runStages } from "../registry/large-objects.ts";
 import { updateObject } from "../registry/update.ts";
+import { pauseAfterParsing } from "../request/pause.ts";
 import { checkMayCreate, kindOf, type ResourceCall, viewOptions, writeRequest } from "./api.ts";
 import { readPatch } from "./patched-document.ts";
 import { rejectForeignPod } from "./pod-projection.ts";
@@ -29,6 +31,7 @@ export async function handlePatch(call: ResourceCall, target: WriteTarget): Prom
   const form = negotiate(request.headers.accept, resource);
   const { dryRun, fieldValidation } = readWriteOptions(request.query, "PatchOptions");
   const patch = readPatch(request, kindOf(resource), fieldValidation);
+  await pauseAfterParsing(request.body);
   const { object } = await updateObject(api.registry, {
     ...writeRequest(call, dryRun),
     name: info.name,
@@ -48,7 +51,7 @@ async function handleApply(call: ResourceCall, target: WriteTarget): Promise<Ans
   const { api, request, info, resource } = call;
   const form = negotiate(request.headers.accept, resource);
   const options = readWriteOptions(request.query, "PatchOptions", true);
-  const apply = readApply(call, resource, options);
+  const apply = await readApply(call, resource, options);
   const { object, created } = await updateObject(api.registry, {
     ...writeRequest(call, options.dryRun),
     fieldManager: undefined,
@@ -73,17 +76,19 @@ export function isApply(request: ApiRequest): boolean {
  * The configuration in the body as a function of what is stored.
  * @param resource whose objects it is applied to: the subresource's own kind where it has one
  */
-export function readApply(
+export async function readApply(
   { api, request, info }: ResourceCall,
   resource: ManagedResource,
   { force, fieldValidation }: WriteOptions,
-): (current: JsonObject | undefined) => MutableObject {
-  const { config, problem } = readConfiguration(request.body, fieldValidation);
+): Promise<(current: JsonObject | undefined) => Promise<MutableObject>> {
+  const { config, problem } = await readConfiguration(request, fieldValidation);
+  await pauseAfterParsing(request.body);
   const { subresource } = info;
   const manager = fieldManagerOf(request);
-  return (current) => {
+  return async (current) => {
     const nowMs = api.registry.clock.nowMs();
-    const applied = applyConfiguration({ resource, subresource, manager, nowMs, force }, current, config);
+    const stages = applyInStages({ resource, subresource, manager, nowMs, force }, current, config);
+    const applied = await runStages(stages, pauseFor(current, config));
     if (problem !== undefined && fieldValidation === "Strict") throw new StatusError(badRequest(problem));
     if (problem !== undefined && !request.warnings.includes(problem)) request.warnings.push(problem);
     return applied;

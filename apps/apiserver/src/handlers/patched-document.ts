@@ -5,9 +5,11 @@ import {
   applyMergePatch,
   applyStrategicMergePatch,
   customPatchContentTypes,
+  documentValuesMax,
   exactJson,
   fieldSchema,
   type Finding,
+  findingsMax,
   findingText,
   goValueText,
   isObject,
@@ -30,6 +32,7 @@ import type { ApiRequest } from "../request/answer.ts";
 import { bodyText } from "../codec/body-text.ts";
 import { contentTypeOf, type ExpectedKind, markedAs, otherKind } from "../codec/body.ts";
 import { checkCustomType, missingKindText } from "../codec/custom-kind.ts";
+import { checkObjectSize } from "../registry/large-objects.ts";
 import type { FieldValidation } from "../codec/write-options.ts";
 
 /** @throws StatusError 400 | 413 | 415 | 422 */
@@ -44,6 +47,8 @@ export function readPatch(request: ApiRequest, expected: ExpectedKind, validatio
       const { patch, strict } = jsonPatch(parsePatch(request.body, validation, "error decoding patch: "), validation);
       return (current) => {
         const document = applyJsonPatch(current, patch);
+        // Operations can nest and copy values far beyond what a body may hold.
+        checkObjectSize(document, current);
         const refuse = (problem: string): PatchError => unreadablePatch(exactJson(document), problem);
         return read({ document, strict, expected, validation, warnings: request.warnings, refuse });
       };
@@ -83,7 +88,10 @@ interface ParsedPatch {
 
 function parsePatch(body: Uint8Array, validation: FieldValidation, prefix: string): ParsedPatch {
   try {
-    const { value, duplicates } = parseJson(bodyText(body), { findDuplicates: validation !== "Ignore" });
+    const { value, duplicates } = parseJson(bodyText(body), {
+      findDuplicates: validation !== "Ignore",
+      valuesMax: documentValuesMax,
+    });
     return { value, strict: duplicates.map(findingText) };
   } catch (error) {
     if (error instanceof JsonSyntaxError) throw malformedPatch(`${prefix}${error.message}`);
@@ -105,9 +113,10 @@ function jsonPatch(
   const unknown = operations.flatMap((operation, i) =>
     Object.keys(isObject(operation) ? operation : {})
       .filter((field) => !operationFields.has(field))
-      .map((field) => findingText({ kind: "unknownField", path: `[${i}].${field}` })),
+      .map((field): Finding => ({ kind: "unknownField", path: `[${i}].${field}` })),
   );
-  return { patch, strict: [...strict, ...unknown].map((text) => `json patch ${text}`) };
+  const texts = [...strict, ...unknown.slice(0, findingsMax).map(findingText)];
+  return { patch, strict: texts.map((text) => `json patch ${text}`) };
 }
 
 interface Patched {

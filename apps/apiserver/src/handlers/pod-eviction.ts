@@ -41,7 +41,7 @@ const evicted = {
 export async function handleEviction(call: ResourceCall): Promise<Answer> {
   const { api, request, info, resource } = call;
   const { dryRun, fieldValidation } = readWriteOptions(request.query, "CreateOptions");
-  const eviction = decodeBody(request, evictionKind, fieldValidation);
+  const eviction = await decodeBody(request, evictionKind, fieldValidation);
   const { namespace, name } = info;
   checkName(eviction, name);
   const given = readDeleteOptions(objectAt(eviction, "deleteOptions") ?? {}, request.query);

@@ -65,13 +65,13 @@ export async function handleScale(call: ResourceCall): Promise<Answer> {
       return answer(await readScale(call));
     case "update": {
       const options = readWriteOptions(call.request.query, "UpdateOptions");
-      const scale = decodeBody(call.request, scaleKind, options.fieldValidation);
+      const scale = await decodeBody(call.request, scaleKind, options.fieldValidation);
       return answer(await writeScale(call, options, () => deepCopy(scale)));
     }
     default: {
       const options = readWriteOptions(call.request.query, "PatchOptions", isApply(call.request));
       const patch = isApply(call.request)
-        ? readApply(call, scaleResource, options)
+        ? await readApply(call, scaleResource, options)
         : readPatch(call.request, scaleKind, options.fieldValidation);
       return answer(await writeScale(call, options, patch));
     }
@@ -95,7 +95,7 @@ async function readScale(call: ResourceCall): Promise<JsonObject> {
 async function writeScale(
   call: ResourceCall,
   { dryRun }: WriteOptions,
-  wanted: (current: JsonObject) => MutableObject,
+  wanted: (current: JsonObject) => MutableObject | Promise<MutableObject>,
 ): Promise<JsonObject> {
   const { api, info, resource } = call;
   const access = accessOf(call);
@@ -106,14 +106,14 @@ async function writeScale(
     name: info.name,
     target: "main",
     createIfAbsent: false,
-    produce: (current) => {
+    produce: async (current) => {
       if (current === undefined) throw new StatusError(notFound(resource, info.name));
       const owners = ownersOf(call, current);
       const before = deepCopy(access.get(current));
       childOf(before, "metadata")["managedFields"] = managedFieldsOfScale(owners);
       const missing = access.missingField?.(current);
       if (missing !== undefined) childOf(before, "spec")["replicas"] = notSaid;
-      const scale = wanted(before);
+      const scale = await wanted(before);
       checkNames(scale, info);
       if (numberAt(objectAt(scale, "spec"), "replicas") === notSaid) {
         throw new StatusError(badRequest(`the spec replicas field ${JSON.stringify(missing ?? "")} cannot be empty`));

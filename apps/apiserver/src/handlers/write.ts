@@ -65,7 +65,7 @@ export async function handleCreate(call: ResourceCall): Promise<Answer> {
   const { api, request, resource } = call;
   const form = negotiate(request.headers.accept, resource);
   const { dryRun, fieldValidation } = readWriteOptions(request.query, "CreateOptions");
-  const object = decodeBody(request, kindOf(resource), fieldValidation);
+  const object = await decodeBody(request, kindOf(resource), fieldValidation);
   const created = await createObject(api.registry, { ...writeRequest(call, dryRun), object });
   const shown = await api.registry.conversions.prepare(resource, [created]);
   return storedAnswer(shown, created, form, { ...viewOptions(call), statusCode: 201 });
@@ -75,7 +75,7 @@ export async function handleUpdate(call: ResourceCall, target: WriteTarget): Pro
   const { api, request, info, resource } = call;
   const form = negotiate(request.headers.accept, resource);
   const { dryRun, fieldValidation } = readWriteOptions(request.query, "UpdateOptions");
-  const object: MutableObject = decodeBody(request, kindOf(resource), fieldValidation);
+  const object: MutableObject = await decodeBody(request, kindOf(resource), fieldValidation);
   checkNames(object, info);
   const { object: updated, created } = await updateObject(api.registry, {
     ...writeRequest(call, dryRun),
@@ -91,7 +91,7 @@ export async function handleUpdate(call: ResourceCall, target: WriteTarget): Pro
 export async function handleDelete(call: ResourceCall): Promise<Answer> {
   const { api, request, info, resource } = call;
   const form = negotiate(request.headers.accept, resource);
-  const options = deleteOptionsOf(request);
+  const options = await deleteOptionsOf(request);
   warnOfOrphans(call, options);
   const { namespace, name } = info;
   const { user, warnings, auditAnnotations } = request;
@@ -110,8 +110,8 @@ function warnOfOrphans({ request, resource }: ResourceCall, { propagation }: Del
 }
 
 /** @throws StatusError 400 | 415 | 422 */
-export function deleteOptionsOf(request: ApiRequest): DeleteOptions {
-  const body = request.body.length === 0 ? undefined : decodeBody(request, deleteOptionsKind, "Ignore");
+export async function deleteOptionsOf(request: ApiRequest): Promise<DeleteOptions> {
+  const body = request.body.length === 0 ? undefined : await decodeBody(request, deleteOptionsKind, "Ignore");
   return readDeleteOptions(body, request.query);
 }
 
@@ -119,7 +119,7 @@ export async function handleDeleteCollection(call: ResourceCall): Promise<Answer
   const { api, request, info, resource } = call;
   const form = negotiate(request.headers.accept, resource);
   const selection = readListOptions(resource, request.query, "deletecollection");
-  const options = deleteOptionsOf(request);
+  const options = await deleteOptionsOf(request);
   warnOfOrphans(call, options);
   const stored = await withStatusErrors({ resource, name: "" }, () =>
     api.registry.store.list(storedResource(resource), { namespace: info.namespace, ...selection }),

@@ -18,13 +18,15 @@ import {
   strategyFor,
   textAt,
   trackCreate,
+  validateBounded,
 } from "@triarch/api";
 import { StorageError, type EncodedObject } from "@triarch/api-storage";
 import type { Allocation } from "../services/service-allocator.ts";
 import { withStatusErrors, statusOfStorageError } from "../request/failures.ts";
 import { hooksFor, noAllocation } from "./kind-hooks.ts";
+import { checkObjectSize, noPause, type Pause } from "./large-objects.ts";
 import { dropRepeatedOwners } from "./owner-references.ts";
-import { dropServerFields, type Registry, type WriteRequest } from "./registry.ts";
+import { addWarnings, dropServerFields, type Registry, type WriteRequest } from "./registry.ts";
 import { storedResource } from "../resources/stored-version.ts";
 
 /** Names tried for one `generateName` before the collision is the client's to hear of. */
@@ -45,7 +47,7 @@ export async function createObject(registry: Registry, request: CreateRequest): 
   const meta = childOf(object, "metadata");
   checkNamespace(meta, request.namespace);
   const version = textAt(meta, "resourceVersion");
-  await withStatusErrors({ resource, name: textAt(meta, "name") }, () => admitCreate(registry, request));
+  const pause = await withStatusErrors({ resource, name: textAt(meta, "name") }, () => admitCreate(registry, request));
   const admitted = childOf(object, "metadata");
   const generated = textAt(admitted, "name") === "" && textAt(admitted, "generateName") !== "";
   for (let attempt = 1; ; attempt++) {
@@ -54,7 +56,7 @@ export async function createObject(registry: Registry, request: CreateRequest): 
       childOf(candidate, "metadata")["name"] = generateName(textAt(admitted, "generateName"), registry.rng);
     }
     try {
-      return await createNamed(registry, { ...request, object: candidate }, version);
+      return await createNamed(registry, { ...request, object: candidate }, version, pause);
     } catch (error) {
       if (generated && attempt < generatedNamesMax && isCollision(error)) continue;
       const made = childOf(candidate, "metadata");
@@ -67,9 +69,14 @@ export async function createObject(registry: Registry, request: CreateRequest): 
 }
 
 /** @param version that the client gave the object, which must be none */
-async function createNamed(registry: Registry, request: CreateRequest, version: string): Promise<EncodedObject> {
+async function createNamed(
+  registry: Registry,
+  request: CreateRequest,
+  version: string,
+  pause: Pause,
+): Promise<EncodedObject> {
   const { resource, namespace, object, dryRun } = request;
-  const allocation = await prepareNamed(registry, request);
+  const allocation = await prepareNamed(registry, request, pause);
   try {
     // Only the store minds, which a dry run does not reach.
     if (!dryRun && version !== "" && version !== "0") {
@@ -92,24 +99,26 @@ async function createNamed(registry: Registry, request: CreateRequest, version: 
  * @returns what was taken for the object, to be given back if it isn't stored
  */
 export async function prepareCreate(registry: Registry, request: CreateRequest): Promise<Allocation> {
-  await admitCreate(registry, request);
-  return prepareNamed(registry, request);
+  return prepareNamed(registry, request, await admitCreate(registry, request));
 }
 
 /** Once for a request, however many names are tried: mutating plugins see `generateName`, and may give a name. */
-async function admitCreate(registry: Registry, request: CreateRequest): Promise<void> {
+async function admitCreate(registry: Registry, request: CreateRequest): Promise<Pause> {
   const { resource, object, warnings, fieldManager: manager, subresource } = request;
   const meta = childOf(object, "metadata");
   dropServerFields(meta);
   // No field manager owns these.
   for (const key of ["deletionTimestamp", "deletionGracePeriodSeconds"]) delete meta[key];
   defaultObject(resource, object);
+  const pause = request.isSmall === true ? noPause : checkObjectSize(object);
+  await pause();
   dropRepeatedOwners(meta, warnings);
   if (manager !== undefined) trackCreate({ resource, subresource, manager, nowMs: registry.clock.nowMs() }, object);
   if (!resource.verbs.includes("create")) {
     const why = "create not allowed while custom resource definition is terminating";
     throw new StatusError(forbiddenRequest(resource, textAt(meta, "name"), why));
   }
+  await pause();
   await registry.admission.admitCreate(request);
   // Admission must not move the object to a name or namespace that was not authorized.
   const { namespace, name } = request;
@@ -117,28 +126,34 @@ async function admitCreate(registry: Registry, request: CreateRequest): Promise<
   if (name === undefined) checkNamespace(admitted, namespace);
   else checkNames(object, { name, namespace });
   dropRepeatedOwners(admitted, warnings, " after mutating admission happens");
+  await pause();
+  return pause;
 }
 
-async function prepareNamed(registry: Registry, request: CreateRequest): Promise<Allocation> {
+async function prepareNamed(registry: Registry, request: CreateRequest, pause: Pause): Promise<Allocation> {
   const { resource, object, warnings } = request;
   const strategy = strategyFor(resource);
   const nowMs = registry.clock.nowMs();
   prepareMetaForCreate(object, registry.newUid(), nowMs);
   const context = { nowMs, user: request.user };
   strategy.prepareForCreate(object, context);
+  if (pause !== noPause) checkObjectSize(object);
   const hooks = hooksFor(resource);
   const allocation = (await hooks.allocate?.(registry, request, object)) ?? noAllocation;
   try {
     const errors = [
       ...((await hooks.validateCreate?.(registry, request, object)) ?? []),
-      ...strategy.validateCreate(object, context),
+      ...validateBounded(() => strategy.validateCreate(object, context)),
     ];
     if (errors.length > 0) {
       throw new StatusError(invalidObject(resource, textAt(childOf(object, "metadata"), "name"), errors));
     }
-    warnings.push(...(strategy.warnings?.(object) ?? []));
+    await pause();
+    addWarnings(warnings, strategy.warnings?.(object));
+    await pause();
     request.mayCreate?.();
     await registry.admission.validateCreate(request);
+    await pause();
   } catch (error) {
     await allocation.release();
     throw error;

@@ -1,5 +1,5 @@
 // The same owner named twice counts once, and the client hears of it.
-import { deepEqual, listAt, type MutableObject, type MutableValue, isObject, textAt } from "@triarch/api";
+import { listAt, type MutableObject, type MutableValue, isObject, textAt, valueText } from "@triarch/api";
 
 const advice =
   "API server dedups owner references in 1.20+, and may reject such requests as early as 1.24; please fix your requests";
@@ -10,9 +10,12 @@ export function dropRepeatedOwners(meta: MutableObject, warnings: string[], when
   if (owners.length < 2) return;
   const kept: MutableValue[] = [];
   const repeated: string[] = [];
+  const seen = new Set<string>();
   for (const owner of owners) {
-    if (kept.some((one) => deepEqual(one, owner))) repeated.push(isObject(owner) ? textAt(owner, "uid") : "");
+    const text = valueText(owner);
+    if (seen.has(text)) repeated.push(isObject(owner) ? textAt(owner, "uid") : "");
     else kept.push(owner);
+    seen.add(text);
   }
   if (repeated.length === 0) return;
   meta["ownerReferences"] = kept;

@@ -34,6 +34,8 @@ export interface WriteRequest {
    */
   readonly fieldManager: string | undefined;
   readonly dryRun: boolean;
+  /** The request can only add a few values, so its object need not be measured. See large-objects.ts. */
+  readonly isSmall?: boolean;
   /** Texts for `Warning` headers. */
   readonly warnings: string[];
   /** Absent: they are not audited. */
@@ -50,4 +52,11 @@ export interface WriteResult {
 export function dropServerFields(meta: MutableObject): void {
   delete meta["resourceVersion"];
   delete meta["selfLink"];
+}
+
+/** More than the `Warning` headers of one response can hold. */
+const warningsMax = 1_000;
+
+export function addWarnings(warnings: string[], texts: readonly string[] = []): void {
+  warnings.push(...texts.slice(0, warningsMax));
 }

@@ -21,6 +21,7 @@ import {
   type SubresourceRules,
   textAt,
   trackUpdate,
+  validateBounded,
 } from "@triarch/api";
 import type { Allocation } from "../services/service-allocator.ts";
 import { withStatusErrors } from "../request/failures.ts";
@@ -28,8 +29,9 @@ import { type Change, type EncodedObject, storeKey } from "@triarch/api-storage"
 import { hooksFor } from "./kind-hooks.ts";
 import { afterDelete } from "./after-delete.ts";
 import { checkNames, prepareCreate } from "./create.ts";
+import { checkObjectSize, isSmallStored, noPause, pauseFor } from "./large-objects.ts";
 import { dropRepeatedOwners } from "./owner-references.ts";
-import { dropServerFields, type Registry, type WriteRequest, type WriteResult } from "./registry.ts";
+import { addWarnings, dropServerFields, type Registry, type WriteRequest, type WriteResult } from "./registry.ts";
 import { servedObject, storedResource } from "../resources/stored-version.ts";
 
 export type UpdateTarget = "main" | "status" | "raw" | SubresourceRules;
@@ -101,14 +103,19 @@ class Update {
     const { conversions } = this.#registry;
     const shown = await conversions.prepare(resource, [current]);
     const old = current === undefined ? undefined : servedObject(shown, current.object());
+    const isSmall = this.#request.isSmall === true && isSmallStored(current);
+    const pause = isSmall ? noPause : pauseFor(old);
+    await pause();
     const next = await this.#request.produce(old);
+    await pause();
     checkNames(next, this.#request);
     if (old === undefined) return this.#create(next);
     checkIdentity(this.#request, next, old);
-    await this.#prepare(next, old);
+    await this.#prepare(next, old, isSmall);
     storeEmptyLists(resource, next);
     keepUnchangedTimes(next, old);
     this.last = next;
+    await pause();
     // The last thing that kept a deleted object is gone.
     if (goesAfterUpdate(strategyFor(resource), next)) return { kind: "delete" };
     return { kind: "put", object: await conversions.toStored(resource, next) };
@@ -131,7 +138,7 @@ class Update {
     return { kind: "put", object: await this.#registry.conversions.toStored(resource, next) };
   }
 
-  async #prepare(next: MutableObject, old: JsonObject): Promise<void> {
+  async #prepare(next: MutableObject, old: JsonObject, isSmall: boolean): Promise<void> {
     const { resource, target, warnings, name, subresource, fieldManager: manager } = this.#request;
     const { uidIsPrecondition } = this.#request;
     const strategy = strategyFor(resource);
@@ -139,8 +146,11 @@ class Update {
     dropServerFields(meta);
     if (uidIsPrecondition !== false) dropRepeatedOwners(meta, warnings);
     defaultObject(resource, next);
+    const pause = isSmall ? noPause : checkObjectSize(next, old);
+    await pause();
     const nowMs = this.#registry.clock.nowMs();
     if (manager !== undefined) trackUpdate({ resource, subresource, manager, nowMs }, next, old);
+    await pause();
     // What admission changes counts as the client's: the kind's own preparation sees it, and may take it back.
     if (target !== "raw") await this.#registry.admission.admitUpdate(this.#request, next, old);
     dropRepeatedOwners(childOf(next, "metadata"), warnings, " after mutating admission happens");
@@ -149,14 +159,19 @@ class Update {
     else if (target === "status") strategy.prepareForStatusUpdate(next, old, { nowMs });
     else if (typeof target === "object") target.prepare(next, old, { nowMs });
     if (target === "raw") return;
+    if (pause !== noPause) checkObjectSize(next, old);
+    await pause();
     const hooks = hooksFor(resource);
     if (target === "main") this.#allocation = await hooks.allocate?.(this.#registry, this.#request, next, old);
     const hookErrors =
       target === "status" ? await hooks.validateStatusUpdate?.(this.#registry, this.#request, next, old) : undefined;
-    const errors = [...(hookErrors ?? []), ...this.#errors(target, next, old)];
+    const errors = [...(hookErrors ?? []), ...validateBounded(() => this.#errors(target, next, old))];
     if (errors.length > 0) throw new StatusError(invalidObject(resource, name, errors));
-    if (target === "main") warnings.push(...(strategy.warnings?.(next, old) ?? []));
+    await pause();
+    if (target === "main") addWarnings(warnings, strategy.warnings?.(next, old));
+    await pause();
     await this.#registry.admission.validateUpdate(this.#request, next, old);
+    await pause();
   }
 
   #errors(target: "main" | "status" | SubresourceRules, next: JsonObject, old: JsonObject): readonly FieldError[] {

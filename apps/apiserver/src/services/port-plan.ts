@@ -14,14 +14,20 @@ export function planNewPorts(spec: MutableObject): PortPlan {
   const named: { index: number; nodePort: number }[] = [];
   const open = new Map<unknown, MutableObject[]>();
   const given = new Map<unknown, number>();
+  const explicit = Map.groupBy(
+    ports.filter((port) => nodePortOf(port) !== 0),
+    (port): unknown => port["port"],
+  );
   ports.forEach((port, index) => {
     const [number, nodePort] = [port["port"], nodePortOf(port)];
     if (nodePort === 0 && !givesNodePorts(spec)) return;
     const shared = given.get(number);
     if (shared === undefined) {
-      const wanted = nodePortOf(ports.find((one) => one["port"] === number && nodePortOf(one) !== 0));
+      const wanted = nodePortOf(explicit.get(number)?.[0]);
       if (wanted === 0) {
-        open.set(number, [...(open.get(number) ?? []), port]);
+        const waiting = open.get(number) ?? [];
+        waiting.push(port);
+        open.set(number, waiting);
         return;
       }
       port["nodePort"] = wanted;

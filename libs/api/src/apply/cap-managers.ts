@@ -2,7 +2,7 @@
 // together, per API version, under one name. Appliers are never touched: their entries say what they may remove.
 import { type ManagerEntry, type ManagerId, managerId, type Managers } from "./managers.ts";
 import { compareText } from "./path-element.ts";
-import { union } from "./path-set.ts";
+import { unionOfAll } from "./path-set.ts";
 
 export const updateManagersMax = 10;
 const bucketManager = "ancient-changes";
@@ -12,40 +12,35 @@ export function capUpdateManagers(managers: Managers): Managers {
   const updaters = [...managers].filter(([, { operation }]) => operation === "Update").sort(byAge);
   let surplus = updaters.length - updateManagersMax;
   if (surplus <= 0) return managers;
-  const capped = new Map(managers);
-  const firstOfVersion = new Map<string, ManagerId>();
-  for (const [id, entry] of updaters) {
+  const oldestByVersion = new Map<string, [ManagerId, ManagerEntry][]>();
+  for (const updater of updaters) {
     if (surplus <= 0) break;
-    const first = firstOfVersion.get(entry.apiVersion);
-    if (first === undefined) {
-      firstOfVersion.set(entry.apiVersion, id);
-      continue;
+    const oldest = oldestByVersion.get(updater[1].apiVersion);
+    if (oldest === undefined) oldestByVersion.set(updater[1].apiVersion, [updater]);
+    else {
+      oldest.push(updater);
+      surplus -= 1;
     }
-    mergeIntoBucket(capped, first, id, entry);
-    surplus -= 1;
   }
+  const capped = new Map(managers);
+  for (const [apiVersion, oldest] of oldestByVersion)
+    if (oldest.length > 1) mergeIntoBucket(capped, apiVersion, oldest);
   return capped;
 }
 
-/** The first of a version becomes the bucket once a second one joins it. */
+/** The first of `oldest` becomes the bucket, unless the version has one already. */
 function mergeIntoBucket(
   managers: Map<ManagerId, ManagerEntry>,
-  first: ManagerId,
-  id: ManagerId,
-  entry: ManagerEntry,
+  apiVersion: string,
+  oldest: readonly (readonly [ManagerId, ManagerEntry])[],
 ): void {
-  const name = {
-    manager: bucketManager,
-    operation: "Update" as const,
-    apiVersion: entry.apiVersion,
-    subresource: "",
-  };
-  const bucket = managerId(name);
-  const collected = managers.get(bucket) ?? managers.get(first);
-  if (!managers.has(bucket)) managers.delete(first);
-  managers.delete(id);
-  const fields = collected === undefined ? entry.fields : union(entry.fields, collected.fields);
-  managers.set(bucket, { ...name, time: entry.time, fields });
+  const name = { manager: bucketManager, operation: "Update" as const, apiVersion, subresource: "" };
+  const bucketId = managerId(name);
+  const bucket = managers.get(bucketId);
+  const merged = bucket === undefined ? oldest : [[bucketId, bucket] as const, ...oldest.slice(1)];
+  for (const [id] of merged) managers.delete(id);
+  const fields = unionOfAll(merged.map(([, entry]) => entry.fields));
+  managers.set(bucketId, { ...name, time: oldest.at(-1)?.[1].time, fields });
 }
 
 function byAge(

@@ -1,5 +1,5 @@
 // An apply that would change what others own: 409, with one cause per field.
-import { failure, type FailureStatus } from "@triarch/apimachinery";
+import { boundedCauses, causesMax, failure, type FailureStatus } from "@triarch/apimachinery";
 import { type ManagerEntry, type ManagerName } from "./managers.ts";
 import { compareText } from "./path-element.ts";
 import { forEachPath, type PathSet, pathText } from "./path-set.ts";
@@ -12,29 +12,30 @@ export interface Conflict {
 /** @param conflicts at least one, none with an empty set */
 export function conflictStatus(conflicts: readonly Conflict[]): FailureStatus {
   const sorted = [...conflicts].sort((left, right) => compareText(ownerText(left.owner), ownerText(right.owner)));
-  const causes = sorted.flatMap(({ owner, fields }) =>
-    pathsOf(fields).map((field) => ({
-      reason: "FieldManagerConflict",
-      message: `conflict with ${ownerText(owner)}`,
-      field,
-    })),
-  );
+  const listed: { readonly owner: string; readonly field: string }[] = [];
+  let count = 0;
+  for (const { owner, fields } of sorted) {
+    forEachPath(fields, (path) => {
+      count += 1;
+      if (count <= causesMax) listed.push({ owner: ownerText(owner), field: pathText(path) });
+    });
+  }
+  const causes = boundedCauses(listed, ({ owner, field }) => ({
+    reason: "FieldManagerConflict",
+    message: `conflict with ${owner}`,
+    field,
+  }));
+  const lines = causes.flatMap(({ field }, i) => {
+    const owner = listed[i]?.owner ?? "";
+    return owner === listed[i - 1]?.owner ? [`- ${field}`] : [`conflicts with ${owner}:`, `- ${field}`];
+  });
+  if (count > causes.length) lines.push(`and ${count - causes.length} more; resolve these first, or force the apply`);
   const [first] = causes;
   const message =
-    first !== undefined && causes.length === 1
+    first !== undefined && count === 1
       ? `Apply failed with 1 conflict: ${first.message}: ${first.field}`
-      : `Apply failed with ${causes.length} conflicts: ${sorted.flatMap(conflictLines).join("\n")}`;
+      : `Apply failed with ${count} conflicts: ${lines.join("\n")}`;
   return failure(409, "Conflict", message, { causes });
-}
-
-function conflictLines({ owner, fields }: Conflict): readonly string[] {
-  return [`conflicts with ${ownerText(owner)}:`, ...pathsOf(fields).map((path) => `- ${path}`)];
-}
-
-function pathsOf(fields: PathSet): readonly string[] {
-  const paths: string[] = [];
-  forEachPath(fields, (path) => paths.push(pathText(path)));
-  return paths;
 }
 
 /** `"kubectl" with subresource "scale" using apps/v1` */

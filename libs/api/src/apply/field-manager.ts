@@ -37,6 +37,7 @@ import {
 } from "./managers.ts";
 import { type Applied, applyOwned, ownersAfterUpdate } from "./ownership.ts";
 import { type ManagedWrite, type ManagedScope, scopeOf } from "./managed-scope.ts";
+import { finish, type Stages } from "./stages.ts";
 
 /** Owner of all that an untracked object has when it is applied to for the first time. */
 const beforeFirstApply = "before-first-apply";
@@ -136,14 +137,24 @@ export interface ApplyWrite extends ManagedWrite {
  * Cost: O(live + config + fields of all managers).
  */
 export function applyConfiguration(write: ApplyWrite, live: JsonObject | undefined, config: JsonObject): MutableObject {
+  return finish(applyInStages(write, live, config));
+}
+
+/** `applyConfiguration` for a caller that pauses between the stages of a large object. */
+export function* applyInStages(
+  write: ApplyWrite,
+  live: JsonObject | undefined,
+  config: JsonObject,
+): Stages<MutableObject> {
   const scope = scopeOf(write);
   if (config["apiVersion"] !== scope.apiVersion || config["kind"] !== write.resource.kind) {
     throw new StatusError(badRequest(`invalid object type: ${kindText(config)}`));
   }
   const managers = live === undefined ? noManagers : liveManagers(write, scope, live);
+  yield;
   checkConfiguration(scope, config);
   try {
-    return applyChecked(write, live, config, managers);
+    return yield* applyChecked(write, live, config, managers);
   } catch (error) {
     if (!(error instanceof ItemError)) throw error;
     const text = `failed to create typed live object (${subject(live ?? {})}): ${error.message}`;
@@ -151,32 +162,33 @@ export function applyConfiguration(write: ApplyWrite, live: JsonObject | undefin
   }
 }
 
-function applyChecked(
+function* applyChecked(
   write: ApplyWrite,
   live: JsonObject | undefined,
   config: JsonObject,
   managers: Managers,
-): MutableObject {
+): Stages<MutableObject> {
   const scope = scopeOf(write);
   const object = live === undefined ? {} : withoutManagedFields(live);
   const self = selfOf(write, "Apply");
   const apply = { live: object, config, managers, self, force: write.force, time: timeText(write.nowMs) };
-  let applied = applyOwned(scope, apply);
+  let applied = yield* applyOwned(scope, apply);
   if (applied.kind === "conflicts" && write.manager === lastAppliedManager) {
     const conflicts = conflictsBeyondLastApplied(scope, object, applied.conflicts);
-    applied = conflicts.length === 0 ? applyOwned(scope, { ...apply, force: true }) : { kind: "conflicts", conflicts };
+    applied =
+      conflicts.length === 0 ? yield* applyOwned(scope, { ...apply, force: true }) : { kind: "conflicts", conflicts };
   }
   if (applied.kind === "conflicts") throw new StatusError(conflictStatus(applied.conflicts));
-  return appliedObject(write, scope, object, config, applied);
+  return yield* appliedObject(write, scope, object, config, applied);
 }
 
-function appliedObject(
+function* appliedObject(
   write: ApplyWrite,
   scope: ManagedScope,
   live: JsonObject,
   config: JsonObject,
   applied: Extract<Applied, { kind: "applied" }>,
-): MutableObject {
+): Stages<MutableObject> {
   const { object, findings } = scope.read(applied.object ?? live);
   const wrong = findings.find((finding) => finding.kind === "wrongType");
   if (wrong !== undefined) {
@@ -187,6 +199,7 @@ function appliedObject(
   }
   object["kind"] = write.resource.kind;
   object["apiVersion"] = scope.apiVersion;
+  yield;
   setManagers(object, applied.managers);
   if (write.manager === lastAppliedManager) followLastApplied(object, config);
   return object;

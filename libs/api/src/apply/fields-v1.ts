@@ -3,7 +3,7 @@
 //   {"f:metadata": {"f:labels": {".": {}, "f:app": {}}}}   metadata.labels and metadata.labels.app
 import { assert } from "@triarch/base";
 import { isObject, type JsonValue, type MutableObject, setOwn } from "@triarch/apimachinery";
-import { compareElements, type PathElement, readElement } from "./path-element.ts";
+import { type PathElement, readElement, sortedElements } from "./path-element.ts";
 import { below, emptyPathSet, isEmptySet, type PathSet } from "./path-set.ts";
 
 const self = ".";
@@ -39,7 +39,7 @@ function writeNode(set: PathSet, isMember: boolean): MutableObject {
   const node: MutableObject = {};
   if (isMember) node[self] = leafNode;
   const elements = new Set([...set.members, ...set.children.keys()]);
-  for (const element of [...elements].sort(compareElements)) {
+  for (const element of sortedElements(elements)) {
     const child = below(set, element);
     setOwn(node, element, isEmptySet(child) ? leafNode : writeNode(child, set.members.has(element)));
   }

@@ -8,8 +8,9 @@ import type { Conflict } from "./conflicts.ts";
 import { fieldSet } from "./field-set.ts";
 import { type ManagerEntry, type ManagerId, managerId, type ManagerName, type Managers } from "./managers.ts";
 import { mergeConfiguration } from "./merge.ts";
-import { difference, emptyPathSet, intersection, isEmptySet, type PathSet, union } from "./path-set.ts";
+import { difference, emptyPathSet, intersection, isEmptySet, type PathSet, union, unionOfAll } from "./path-set.ts";
 import { collapseAtomic, removeFields, withNamedFields } from "./prune.ts";
+import type { Stages } from "./stages.ts";
 import { identityFields, onlyTracked, type TrackedFields } from "./untracked-fields.ts";
 
 /** How an object looks in another version. */
@@ -72,16 +73,23 @@ export type Applied =
   | { readonly kind: "applied"; readonly object: MutableObject | undefined; readonly managers: Managers };
 
 /** @param apply `live` without managed fields; `config` has passed `configurationErrors` */
-export function applyOwned(scope: OwnershipScope, { live, config, managers, self, force, time }: Apply): Applied {
+export function* applyOwned(
+  scope: OwnershipScope,
+  { live, config, managers, self, force, time }: Apply,
+): Stages<Applied> {
   const working = currentShape(scope, managers);
   const id = managerId(self);
   const last = working.get(id);
   const named = onlyTracked(fieldSet(scope.type, config), scope.tracked);
   working.set(id, { ...self, time: last?.time, fields: named });
+  yield;
   const merged = mergeConfiguration(scope.type, live, config);
-  const next = last === undefined ? merged : withoutGivenUp(scope, merged, working, last);
+  yield;
+  const next = last === undefined ? merged : yield* withoutGivenUp(scope, merged, working, last);
   const comparison = compareObjects(scope.type, live, next);
+  yield;
   const conflicts = settle(scope, working, { before: live, after: next, comparison, applier: id, force });
+  yield;
   if (conflicts.length > 0) return { kind: "conflicts", conflicts };
   const isChanged = !deepEqual(live, next);
   const fields = difference(named, identityFields);
@@ -125,7 +133,10 @@ function settle(scope: OwnershipScope, working: Working, change: Change): readon
     const comparison = comparisons.get(entry.apiVersion) ?? comparisonIn(scope, entry.apiVersion, change);
     if (comparison === undefined) continue;
     comparisons.set(entry.apiVersion, comparison);
-    const changed = intersection(entry.fields, union(comparison.modified, comparison.added));
+    const changed = union(
+      intersection(entry.fields, comparison.modified),
+      intersection(entry.fields, comparison.added),
+    );
     if (!isEmptySet(changed)) taken.push({ owner: entry, fields: changed });
     const left = difference(difference(entry.fields, changed), comparison.removed);
     if (!isEmptySet(left)) kept.set(id, left === entry.fields ? entry : { ...entry, fields: left });
@@ -157,12 +168,12 @@ function onlyTrackedOf({ added, modified, removed }: Comparison, tracked: Tracke
  * `merged` without what the manager named last time and nobody owns now. What is in a given-up list item or map but was
  * never named by the manager (a defaulted field, say) goes with it; what others own stays, with its parents.
  */
-function withoutGivenUp(
+function* withoutGivenUp(
   scope: OwnershipScope,
   merged: MutableObject,
   managers: Working,
   last: ManagerEntry,
-): MutableObject {
+): Stages<MutableObject> {
   const own = scope.version(last.apiVersion);
   if (isEmptySet(last.fields) || own === undefined) return merged;
   const lastNamed = withNamedFields(own.type, last.fields);
@@ -172,15 +183,19 @@ function withoutGivenUp(
   for (const apiVersion of new Set([last.apiVersion, ...[...managers.values()].map((entry) => entry.apiVersion)])) {
     const version = scope.version(apiVersion);
     if (version === undefined) continue;
+    yield;
     const all = version.convert(merged);
     const keep = union(
       namedIn(version, version.convert(pruned)),
       withNamedFields(version.type, ownedIn(managers, apiVersion)),
     );
+    yield;
     pruned = own.convert(removeFields(version.type, all, difference(namedIn(version, all), keep)));
   }
+  yield;
   // And what the manager never named: only what it gave up goes.
   const gone = intersection(difference(namedIn(own, whole), namedIn(own, pruned)), lastNamed);
+  yield;
   const result = removeFields(own.type, whole, gone);
   return last.apiVersion === scope.apiVersion
     ? result
@@ -193,7 +208,6 @@ function namedIn({ type }: ObjectVersion, object: JsonObject): PathSet {
 
 /** What any manager owns, the applying one included. */
 function ownedIn(managers: Working, apiVersion: string): PathSet {
-  let owned = emptyPathSet;
-  for (const entry of managers.values()) if (entry.apiVersion === apiVersion) owned = union(owned, entry.fields);
-  return owned;
+  const inVersion = [...managers.values()].filter((entry) => entry.apiVersion === apiVersion);
+  return unionOfAll(inVersion.map((entry) => entry.fields));
 }

@@ -4,7 +4,17 @@
 //   v:"x"             the item of a set that equals a value
 //   i:0               the item at an index
 // The text is canonical (keys sorted, compact JSON), so that two steps are the same exactly when their texts are.
-import { exactJson, isNumeric, isObject, type JsonObject, type JsonValue, parseExactJson } from "@triarch/apimachinery";
+import {
+  documentSize,
+  documentValuesMax,
+  exactJson,
+  isNumeric,
+  isObject,
+  type JsonObject,
+  type JsonValue,
+  parseExactJson,
+} from "@triarch/apimachinery";
+import { countValues, jsonDepthMax } from "../structure/json-scanner.ts";
 
 export type PathElement = string;
 
@@ -39,18 +49,28 @@ export function readElement(text: string): PathElement | undefined {
     case "f:":
       return text;
     case "k:": {
-      const key = parseExactJson(text.slice(2)) as JsonValue;
+      const key = elementValue(text);
       if (!isObject(key)) throw new SyntaxError(`the key of a list item must be an object: ${text}`);
       return keyElement(Object.entries(key) as [string, JsonValue][]);
     }
     case "v:":
-      return valueElement(parseExactJson(text.slice(2)) as JsonValue);
+      return valueElement(elementValue(text));
     case "i:":
       if (!/^i:-?\d{1,15}$/.test(text)) throw new SyntaxError(`not an index: ${text}`);
       return text;
     default:
       return undefined;
   }
+}
+
+/** The JSON in a `k:` or `v:` step. It is inside a string, so the limits of the request body have not applied to it. */
+function elementValue(text: string): JsonValue {
+  const json = text.slice(2);
+  const isLong = json.length > jsonDepthMax;
+  if (isLong && countValues(json) > documentValuesMax) throw new SyntaxError("a step has too many values");
+  const value = parseExactJson(json) as JsonValue;
+  if (isLong && documentSize(value).depth > jsonDepthMax) throw new SyntaxError("a step is nested too deeply");
+  return value;
 }
 
 /** Kubernetes' order of steps: fields by name, then keys, then values, then indexes. */
@@ -66,6 +86,23 @@ export function compareElements(left: PathElement, right: PathElement): number {
     default:
       return compareValues(parseExactJson(left.slice(2)) as JsonValue, parseExactJson(right.slice(2)) as JsonValue);
   }
+}
+
+/** In the order of `compareElements`, but each key is parsed once and not for every comparison. */
+export function sortedElements(elements: Iterable<PathElement>): readonly PathElement[] {
+  const all = [...elements];
+  // Below the surrogates, the order of UTF-16 units is that of UTF-8 bytes.
+  if (all.every((element) => /^f:[^\ud800-\uffff]*$/.test(element))) return all.sort();
+  const parsed = all.map((element) => ({
+    element,
+    value: /^[kv]/.test(element) ? (parseExactJson(element.slice(2)) as JsonValue) : undefined,
+  }));
+  parsed.sort((left, right) =>
+    left.value !== undefined && right.value !== undefined && left.element[0] === right.element[0]
+      ? compareValues(left.value, right.value)
+      : compareElements(left.element, right.element),
+  );
+  return parsed.map(({ element }) => element);
 }
 
 const elementKinds = "fkvi";

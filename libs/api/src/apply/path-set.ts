@@ -2,7 +2,7 @@
 // step. A step may be both: `{metadata.labels, metadata.labels.app}`.
 //   I1. No child is empty. Whoever makes a set sees to it, so that two sets are equal exactly when their trees are.
 // Sets are not changed once they are handed out; operations share subtrees.
-import { compareElements, elementText, fieldElement, type PathElement } from "./path-element.ts";
+import { elementText, fieldElement, type PathElement, sortedElements } from "./path-element.ts";
 
 export interface PathSet {
   readonly members: ReadonlySet<PathElement>;
@@ -43,6 +43,18 @@ export function union(left: PathSet, right: PathSet): PathSet {
     children.set(element, mine === undefined ? child : union(mine, child));
   }
   return { members: new Set([...left.members, ...right.members]), children };
+}
+
+/** Cost: O(all sets), where uniting them one by one would be quadratic. */
+export function unionOfAll(sets: readonly PathSet[]): PathSet {
+  if (sets.length <= 1) return sets[0] ?? emptyPathSet;
+  const groups = Map.groupBy(
+    sets.flatMap((set) => [...set.children]),
+    ([element]) => element,
+  );
+  const children = new Map<PathElement, PathSet>();
+  for (const [element, group] of groups) children.set(element, unionOfAll(group.map(([, child]) => child)));
+  return { members: new Set(sets.flatMap((set) => [...set.members])), children };
 }
 
 /** The paths of `left` that are not in `right`. What is below a path of `right` stays. */
@@ -101,12 +113,12 @@ export function forEachPath(
   visit: (path: readonly PathElement[]) => void,
   path: PathElement[] = [],
 ): void {
-  for (const element of [...set.members].sort(compareElements)) {
+  for (const element of sortedElements(set.members)) {
     path.push(element);
     visit(path);
     path.pop();
   }
-  for (const element of [...set.children.keys()].sort(compareElements)) {
+  for (const element of sortedElements(set.children.keys())) {
     path.push(element);
     forEachPath(below(set, element), visit, path);
     path.pop();
@@ -131,12 +143,19 @@ interface GrowingSet {
 /** Collects paths. The set it gives must not be used before the last insert. */
 export class PathSetBuilder {
   readonly #root: GrowingSet = { members: new Set(), children: new Map() };
+  /** The parents of an earlier path and their sets. A walk inserts neighbours, which then need no lookups. */
+  readonly #lastPath: PathElement[] = [];
+  readonly #lastSets: GrowingSet[] = [];
 
   /** The empty path is the object itself, which no set holds. */
   insert(path: readonly PathElement[]): void {
     if (path.length === 0) return;
-    let at = this.#root;
-    for (let i = 0; i < path.length - 1; i++) {
+    const last = path.length - 1;
+    let shared = 0;
+    while (shared < last && this.#lastPath[shared] === path[shared]) shared++;
+    if (shared < last) this.#lastPath.length = this.#lastSets.length = shared;
+    let at = this.#lastSets[shared - 1] ?? this.#root;
+    for (let i = shared; i < last; i++) {
       const element = path[i] as PathElement;
       let child = at.children.get(element);
       if (child === undefined) {
@@ -144,6 +163,8 @@ export class PathSetBuilder {
         at.children.set(element, child);
       }
       at = child;
+      this.#lastPath.push(element);
+      this.#lastSets.push(child);
     }
     at.members.add(path[path.length - 1] as PathElement);
   }

@@ -8,9 +8,11 @@ import {
   fromJson,
   isError,
   optionalOf,
+  step,
   type Variables,
 } from "@triarch/cel";
 import {
+  causesMax,
   duplicate,
   type FieldError,
   fieldErrorText,
@@ -23,6 +25,7 @@ import {
   type JsonValue,
   required,
   textAt,
+  withoutErrorBudget,
 } from "@triarch/apimachinery";
 import { Correlation } from "../validation/correlation.ts";
 import { type CelShape, celShape } from "../validation/crd-cel-types.ts";
@@ -59,6 +62,15 @@ export function compileRules(
   isResource: boolean,
   structure: SchemaNode = node,
 ): RuleTree | undefined {
+  if (isResource || structure !== node) return compileTree(node, isResource, structure);
+  if (!knownTrees.has(node)) knownTrees.set(node, compileTree(node, false, node));
+  return knownTrees.get(node);
+}
+
+/** Each default of a schema is validated by all rules below it. */
+const knownTrees = new WeakMap<SchemaNode, RuleTree | undefined>();
+
+function compileTree(node: SchemaNode, isResource: boolean, structure: SchemaNode): RuleTree | undefined {
   const shape = celShape(structure, isResource);
   if (shape === undefined) return undefined;
   const inner = (part: SchemaNode | undefined, whole: SchemaNode | undefined): RuleTree | undefined =>
@@ -189,15 +201,19 @@ class RuleJudge implements RuleVerdict {
         continue;
       }
       const message = this.#message(compiled, variables);
-      const error = errorOf(rule, `${path}${textAt(rule, "fieldPath")}`.replace(/^\./, ""), message, value);
-      if (mayStay && !usesOld) this.warnings.push(fieldErrorText(error));
-      else this.errors.push(error);
+      const error = (): FieldError =>
+        errorOf(rule, `${path}${textAt(rule, "fieldPath")}`.replace(/^\./, ""), message, value);
+      if (!mayStay || usesOld) this.errors.push(error());
+      else if (this.warnings.length < causesMax) this.warnings.push(fieldErrorText(withoutErrorBudget(error)));
     }
   }
 
   #run(program: CelProgram, variables: Variables): CelValue {
     const { value, cost } = evaluateCel(program, variables, ruleCostMax);
-    this.#costLeft -= cost;
+    // A constant rule costs nothing in CEL's units, but evaluating it takes time.
+    this.#costLeft -= Math.max(cost, 1);
+    // The defaults of one schema also share a budget.
+    step(cost);
     return this.#costLeft < 0 ? { kind: "error", message: outOfBudget } : value;
   }
 

@@ -1,6 +1,5 @@
 // How custom resources are prepared and judged: by their schema, its lists and rules. What was invalid already and did not
 // change may stay. Source: Kubernetes' strategy for custom resources.
-import { countSteps, StepsError } from "@triarch/cel";
 import {
   carryField,
   childOf,
@@ -14,15 +13,16 @@ import {
   labelKey,
   objectAt,
   ownField,
-  requestEntityTooLarge,
-  StatusError,
   validateObjectMeta,
+  withoutErrorBudget,
 } from "@triarch/apimachinery";
 import { defineStrategy, keepMetadata } from "../kinds/generic.ts";
 import type { KindStrategy } from "../kinds/strategy.ts";
 import type { Errors } from "../validation/basics.ts";
 import { goValueText } from "../patch/patch-error.ts";
 import type { SchemaNode } from "../validation/crd-tree.ts";
+import { withSchemaBudget } from "../validation/schema-budget.ts";
+import { withCompileBudget } from "@triarch/cel";
 import { checkSchemaValue, type ValuePlace } from "../validation/schema-values.ts";
 import { compileRules, judgeByRules, type RuleTree } from "./custom-rules.ts";
 import { type CustomScale, scaleAccess, scaleErrors } from "./custom-scale.ts";
@@ -54,7 +54,11 @@ const standardFinalizers = ["orphan", "foregroundDeletion", "kubernetes"];
 export function customStrategy(rules: CustomRules): KindStrategy {
   const { schema, namespaced, hasStatus, scale, selectablePaths, indexedPaths } = rules;
   let tree: RuleTree | undefined | null = null;
-  const ruleTree = (): RuleTree | undefined => (tree === null ? (tree = compileRules(schema, true)) : tree);
+  const ruleTree = (): RuleTree | undefined => {
+    // The rules belong to the stored definition, not to the request that first needs them.
+    if (tree === null) tree = withCompileBudget(Infinity, () => compileRules(schema, true));
+    return tree;
+  };
   const metaRules = { namespaced, nameCheck: dns1123Subdomain, anyFinalizer: true };
   const ratcheted = new WeakMap<JsonObject, readonly string[]>();
   const withRules = (errors: readonly FieldError[], object: JsonObject, old?: JsonObject): readonly FieldError[] => {
@@ -69,7 +73,9 @@ export function customStrategy(rules: CustomRules): KindStrategy {
   };
   /** What was there twice already may stay so. */
   const listErrors = (object: JsonObject, old?: JsonObject): readonly FieldError[] =>
-    old === undefined || listTypeErrors(schema, old).length === 0 ? listTypeErrors(schema, object) : [];
+    old === undefined || withoutErrorBudget(() => listTypeErrors(schema, old)).length === 0
+      ? listTypeErrors(schema, object)
+      : [];
   const judge = (object: JsonObject, old?: JsonObject): readonly FieldError[] =>
     withRules(
       [
@@ -138,18 +144,10 @@ function atRoot(errors: readonly FieldError[]): readonly FieldError[] {
   return errors.map((error) => (error.field === "" ? { ...error, field: "<nil>" } : error));
 }
 
-/** Steps of patterns for one object (see `steps.ts`): counted repetitions can make hours of a short pattern and a long text. */
-const patternStepsMax = 5_000_000;
-
-/** @throws StatusError 413 where the schema's patterns would take too long */
+/** @throws StatusError 413 where validation would take too long */
 function checkedBySchema(errors: Errors, place: ValuePlace, node: SchemaNode, value: JsonValue): readonly FieldError[] {
-  try {
-    countSteps(patternStepsMax, () => checkSchemaValue(errors, place, node, value));
-    return errors;
-  } catch (error) {
-    if (!(error instanceof StepsError)) throw error;
-    throw new StatusError(requestEntityTooLarge("the patterns of its schema take too long"), { cause: error });
-  }
+  withSchemaBudget(() => checkSchemaValue(errors, place, node, value));
+  return errors;
 }
 
 function schemaErrors(schema: SchemaNode, object: JsonObject, old: JsonObject | undefined): readonly FieldError[] {
@@ -174,8 +172,8 @@ function finalizerWarnings(object: JsonObject, old: JsonObject | undefined): rea
     const found = objectAt(one ?? {}, "metadata")?.["finalizers"];
     return Array.isArray(found) ? (found as readonly JsonValue[]) : [];
   };
-  const before = finalizersOf(old);
-  const added = finalizersOf(object).filter((one): one is string => typeof one === "string" && !before.includes(one));
+  const before = new Set(finalizersOf(old));
+  const added = finalizersOf(object).filter((one): one is string => typeof one === "string" && !before.has(one));
   return added.sort().flatMap((name) => {
     const start = `metadata.finalizers: ${JSON.stringify(name)}: `;
     const wrong = labelKey(name).map((text) => start + text);

@@ -2,7 +2,14 @@
 // Source: kubernetes.io, "JSONPath Support".
 import { isList, isObject, type JsonObject, type JsonValue, ownField } from "@triarch/apimachinery";
 
-type Step = (value: JsonValue) => readonly JsonValue[];
+/** Values that one `find` may visit; past it the path leads nowhere. Each `..` multiplies them by the object's depth. */
+const visitsMax = 200_000;
+
+interface Budget {
+  visitsLeft: number;
+}
+
+type Step = (value: JsonValue, budget: Budget) => readonly JsonValue[];
 
 export interface JsonPath {
   /** All that the path leads to; nothing where parts of it are missing. */
@@ -18,6 +25,24 @@ const filterPattern = /\[\?\(\s*@((?:\.[\w-]+)+)\s*(?:(==|!=|>=|<=|>|<)\s*("[^"]
 
 /** A path that can't be read leads nowhere, as Kubernetes shows no cell for it. */
 export function parseJsonPath(text: string): JsonPath {
+  const steps = readSteps(text);
+  return { find: (object) => (steps === undefined ? [] : follow(steps, object, { visitsLeft: visitsMax })) };
+}
+
+function follow(steps: readonly Step[], start: JsonValue, budget: Budget): readonly JsonValue[] {
+  let values: readonly JsonValue[] = [start];
+  for (const step of steps) {
+    values = values.flatMap((value) => {
+      const found = budget.visitsLeft < 0 ? [] : step(value, budget);
+      budget.visitsLeft -= 1 + found.length;
+      return found;
+    });
+    if (values.length === 0 || budget.visitsLeft < 0) return [];
+  }
+  return values;
+}
+
+function readSteps(text: string): readonly Step[] | undefined {
   const steps: Step[] = [];
   let at = 0;
   const next = (pattern: RegExp): RegExpExecArray | null => {
@@ -28,10 +53,10 @@ export function parseJsonPath(text: string): JsonPath {
   };
   while (at < text.length) {
     const step = readStep(next);
-    if (step === undefined) return { find: () => [] };
+    if (step === undefined) return undefined;
     steps.push(step);
   }
-  return { find: (object) => steps.reduce<readonly JsonValue[]>((values, step) => values.flatMap(step), [object]) };
+  return steps;
 }
 
 function readStep(next: (pattern: RegExp) => RegExpExecArray | null): Step | undefined {
@@ -40,7 +65,7 @@ function readStep(next: (pattern: RegExp) => RegExpExecArray | null): Step | und
   if (field !== null || quoted !== null) {
     const name = (field?.[2] ?? quoted?.[1] ?? quoted?.[2] ?? "").replace(/\\(.)/g, "$1");
     if (name === "*") return allOf;
-    return field?.[1] === ".." ? (value) => fieldsBelow(value, name) : (value) => fieldOf(value, name);
+    return field?.[1] === ".." ? (value, budget) => fieldsBelow(value, name, budget) : (value) => fieldOf(value, name);
   }
   const index = next(indexPattern)?.[1];
   if (index === "*") return (value) => (isList(value) ? value : []);
@@ -55,10 +80,11 @@ function readStep(next: (pattern: RegExp) => RegExpExecArray | null): Step | und
   const filter = next(filterPattern);
   if (filter === null) return undefined;
   const [, path = "", operator, wanted = ""] = filter;
-  const inner = parseJsonPath(path);
-  return (value) =>
+  const inner = readSteps(path) ?? [];
+  return (value, budget) =>
     (isList(value) ? value : []).filter((item) => {
-      const [found] = isObject(item) ? inner.find(item) : [];
+      budget.visitsLeft -= 1;
+      const [found] = isObject(item) ? follow(inner, item, budget) : [];
       return found !== undefined && (operator === undefined || compares(found, operator, literalOf(wanted)));
     });
 }
@@ -73,8 +99,11 @@ function fieldOf(value: JsonValue, name: string): readonly JsonValue[] {
   return field === undefined ? [] : [field];
 }
 
-function fieldsBelow(value: JsonValue, name: string): readonly JsonValue[] {
-  return [...fieldOf(value, name), ...allOf(value).flatMap((one) => fieldsBelow(one, name))];
+function fieldsBelow(value: JsonValue, name: string, budget: Budget, found: JsonValue[] = []): readonly JsonValue[] {
+  budget.visitsLeft -= 1;
+  found.push(...fieldOf(value, name));
+  for (const child of allOf(value)) fieldsBelow(child, name, budget, found);
+  return found;
 }
 
 function literalOf(text: string): JsonValue {

@@ -106,6 +106,8 @@ class Reader {
   }
 
   #note(finding: Finding, isMeta: boolean): void {
-    if (this.#found.length < findingsMax) this.#found.push({ finding, path: finding.path, isMeta });
+    // A wrong type rejects the document, so unknown fields must not crowd it out.
+    const limit = finding.kind === "wrongType" ? findingsMax + 1 : findingsMax;
+    if (this.#found.length < limit) this.#found.push({ finding, path: finding.path, isMeta });
   }
 }

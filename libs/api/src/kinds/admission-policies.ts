@@ -42,6 +42,7 @@ import { checkConditions } from "../validation/conditions.ts";
 import { type Sparse, sparse } from "../validation/sparse.ts";
 import { defineStrategy, keepMetadata, type KindRules } from "./generic.ts";
 import type { KindStrategy } from "./strategy.ts";
+import { firstIndexOf } from "../validation/list-index.ts";
 
 const reasons = ["Forbidden", "Invalid", "RequestEntityTooLarge"];
 const actions = ["Audit", "Deny", "Warn"];
@@ -250,7 +251,7 @@ function checkAnnotations(
       const options = { scope: admissionScope(scope), wanted: isTextOrNull, shown: valueExpression };
       checkAdmissionCel(errors, at, text, options);
     }
-    if (keys.indexOf(key) < i) errors.push(duplicate(`${field}.key`, key));
+    if (firstIndexOf(keys, key) < i) errors.push(duplicate(`${field}.key`, key));
   });
 }
 
@@ -264,7 +265,7 @@ export const validatingAdmissionPolicyBindings: KindStrategy = defineStrategy({
     const path = "spec.validationActions";
     validationActions.forEach((action, i) => {
       if (!actions.includes(action)) errors.push(notSupported(`${path}[${i}]`, action, actions));
-      if (validationActions.indexOf(action) < i) errors.push(duplicate(`${path}[${i}]`, action));
+      if (firstIndexOf(validationActions, action) < i) errors.push(duplicate(`${path}[${i}]`, action));
     });
     if (validationActions.includes("Deny") && validationActions.includes("Warn")) {
       const text =

@@ -30,6 +30,7 @@ import type { Errors } from "../validation/basics.ts";
 import { type Sparse, sparse } from "../validation/sparse.ts";
 import { defineStrategy } from "./generic.ts";
 import type { KindStrategy, SubresourceRules } from "./strategy.ts";
+import { firstIndexOf } from "../validation/list-index.ts";
 
 const durationSecondsMin = 600;
 /** A domain, `/`, the name of a namespace, `.`, the name of an object. */
@@ -118,9 +119,10 @@ export const certificateApproval: SubresourceRules = {
 
 /** Times that are not set are now; a condition that only says the same again keeps the time of its transition. */
 function stampConditions(next: MutableObject, old: JsonObject, nowMs: number): void {
-  const before = conditionsOf(old);
+  const stateOf = (condition: JsonObject): string => JSON.stringify([condition["type"], condition["status"]]);
+  const before = Map.groupBy(conditionsOf(old), stateOf);
   for (const condition of conditionsOf(next) as readonly MutableObject[]) {
-    const same = before.find((one) => one["type"] === condition["type"] && one["status"] === condition["status"]);
+    const same = before.get(stateOf(condition))?.[0];
     condition["lastUpdateTime"] ??= timeText(nowMs);
     condition["lastTransitionTime"] ??= same === undefined ? timeText(nowMs) : textAt(same, "lastTransitionTime");
   }
@@ -182,7 +184,7 @@ function validateRequest(object: JsonObject): readonly FieldError[] {
     if (!usages.includes(usage)) errors.push(notSupported(`spec.usages[${i}]`, usage, usages));
   });
   wanted.forEach((usage, i) => {
-    if (wanted.indexOf(usage) < i) errors.push(duplicate(`spec.usages[${i}]`, usage));
+    if (firstIndexOf(wanted, usage) < i) errors.push(duplicate(`spec.usages[${i}]`, usage));
   });
   const legacyText = "the legacy signerName is not allowed via this API version";
   if (signerName === "") errors.push(required("spec.signerName"));
@@ -223,8 +225,11 @@ function checkParts(errors: Errors, path: string, value: string, check: NameChec
 function validateConditions(object: JsonObject): readonly FieldError[] {
   const { conditions = [] } = sparse<CertificateSigningRequest>(object).status ?? {};
   const errors: Errors = [];
-  const types = conditions.map(({ type = "" }) => type);
-  conditions.forEach((condition, i) => checkCondition(errors, `status.conditions[${i}]`, condition, types.slice(0, i)));
+  const before = new Set<string>();
+  conditions.forEach((condition, i) => {
+    checkCondition(errors, `status.conditions[${i}]`, condition, before);
+    before.add(condition.type ?? "");
+  });
   return errors;
 }
 
@@ -232,7 +237,7 @@ function checkCondition(
   errors: Errors,
   path: string,
   { type = "", status = "" }: Sparse<CertificateSigningRequestCondition>,
-  before: readonly string[],
+  before: ReadonlySet<string>,
 ): void {
   if (type === "") errors.push(required(`${path}.type`));
   const opposite = type === "Approved" ? "Denied" : type === "Denied" ? "Approved" : undefined;
@@ -242,8 +247,8 @@ function checkCondition(
   else if (!["True", "False", "Unknown"].includes(status)) {
     errors.push(notSupported(`${path}.status`, status, ["False", "True", "Unknown"]));
   }
-  if (opposite !== undefined && before.includes(opposite)) {
+  if (opposite !== undefined && before.has(opposite)) {
     errors.push(invalid("status.conditions", type, "Approved and Denied conditions are mutually exclusive"));
   }
-  if (before.includes(type)) errors.push(duplicate(`${path}.type`, type));
+  if (before.has(type)) errors.push(duplicate(`${path}.type`, type));
 }

@@ -46,6 +46,7 @@ import { checkDriverName } from "../validation/volume-sources.ts";
 import { capacityWarnings, driverWarnings } from "../validation/storage-warnings.ts";
 import { defineStrategy, keepMetadata } from "./generic.ts";
 import type { KindStrategy } from "./strategy.ts";
+import { firstIndexOf } from "../validation/list-index.ts";
 
 const nodeIdMax = 256;
 const attachmentMetadataLengthMax = 256 * 1024;
@@ -178,7 +179,7 @@ function checkNodeDriver(errors: Errors, path: string, driver: Sparse<CSINodeDri
   checkNonNegative(errors, `${path}.allocatable.count`, allocatable?.count);
   topologyKeys.forEach((key, i) => {
     if (key === "") errors.push(required(path));
-    if (topologyKeys.indexOf(key) < i) errors.push(duplicate(path, key));
+    if (firstIndexOf(topologyKeys, key) < i) errors.push(duplicate(path, key));
     checkText(errors, path, key, qualifiedName);
   });
 }

@@ -20,6 +20,7 @@ import { checkDefinitionNames, validateDefinitionSpec } from "../validation/crd-
 import { sparse } from "../validation/sparse.ts";
 import { defineStrategy } from "./generic.ts";
 import type { KindStrategy } from "./strategy.ts";
+import { listHas } from "../validation/list-index.ts";
 
 /** Keeps a deleted definition until its objects are gone. */
 export const cleanupFinalizer = "customresourcecleanup.apiextensions.k8s.io";
@@ -165,7 +166,7 @@ function validateStoredVersions(object: JsonObject, stored: readonly string[]): 
   }
   const names = versions.map(({ name = "" }) => name);
   stored.forEach((name, i) => {
-    if (names.includes(name)) return;
+    if (listHas(names, name)) return;
     const text = `missing from spec.versions; ${name} was previously a storage version, and must remain in spec.versions until a storage migration ensures no data remains persisted in ${name} and removes ${name} from status.storedVersions`;
     errors.push(invalid(`${path}[${i}]`, name, text));
   });

@@ -29,6 +29,7 @@ import { fixedFlowSchemas, fixedPriorityLevels } from "../validation/fixed-flow-
 import { type Sparse, sparse } from "../validation/sparse.ts";
 import { defineStrategy, keepMetadata } from "./generic.ts";
 import type { KindStrategy } from "./strategy.ts";
+import { firstIndexOf } from "../validation/list-index.ts";
 
 const precedenceMax = 10_000;
 const queuesMax = 10_000_000;
@@ -264,7 +265,7 @@ function validateConditions(next: JsonObject): readonly FieldError[] {
   const types = conditions.map((condition) => textAt(condition, "type"));
   return types.flatMap((type, i) => {
     const path = `status.conditions[${i}].type`;
-    const again = types.indexOf(type) < i ? [duplicate(path, type)] : [];
+    const again = firstIndexOf(types, type) < i ? [duplicate(path, type)] : [];
     return type === "" ? [...again, required(path, "must not be empty")] : again;
   });
 }

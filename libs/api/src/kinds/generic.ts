@@ -21,6 +21,7 @@ import {
   validateObjectMetaUpdate,
 } from "@triarch/apimachinery";
 import type { DeletionRequest, KindStrategy, ScaleAccess, WriteContext } from "./strategy.ts";
+import { listHas } from "../validation/list-index.ts";
 
 /** More of them never reach a client: an answer has room for far fewer. */
 const warningsMax = 1000;
@@ -159,7 +160,7 @@ export function keepMetadata(next: MutableObject, old: JsonObject): void {
 function addFinalizers(metadata: MutableObject, finalizers: readonly string[]): void {
   if (finalizers.length === 0) return;
   const present = Array.isArray(metadata["finalizers"]) ? metadata["finalizers"] : [];
-  metadata["finalizers"] = [...present, ...finalizers.filter((finalizer) => !present.includes(finalizer))];
+  metadata["finalizers"] = [...present, ...finalizers.filter((finalizer) => !listHas(present, finalizer))];
 }
 
 function sameField(next: JsonObject, old: JsonObject, path: string): boolean {

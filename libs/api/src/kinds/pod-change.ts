@@ -25,6 +25,7 @@ import {
 import { copyWithEmptied, fieldOrEmptied } from "../structure/emptied.ts";
 import type { Errors } from "../validation/basics.ts";
 import { checkTolerations } from "../validation/scheduling.ts";
+import { valueText, valueTexts } from "../patch/strategic-lists.ts";
 import { structDiff } from "../validation/struct-diff.ts";
 
 const int32Max = 2_147_483_647;
@@ -91,10 +92,8 @@ function checkKeptTolerations(errors: Errors, spec: JsonObject, oldSpec: JsonObj
     delete copy["tolerationSeconds"];
     return copy;
   };
-  const present = listAt(spec, "tolerations").map(withoutSeconds);
-  const kept = listAt(oldSpec, "tolerations").every((old) =>
-    present.some((one) => semanticEqual(one, withoutSeconds(old))),
-  );
+  const present = valueTexts(listAt(spec, "tolerations").map(withoutSeconds));
+  const kept = listAt(oldSpec, "tolerations").every((old) => present.has(valueText(withoutSeconds(old))));
   if (kept) checkTolerations(errors, "spec.tolerations", typed<PodSpec>(spec).tolerations ?? []);
   else {
     const text = "existing toleration can not be modified except its tolerationSeconds";

@@ -27,6 +27,7 @@ import {
 } from "@triarch/apimachinery";
 import { fieldOrEmptied } from "../structure/emptied.ts";
 import { checkEnum, checkRange, checkText, type Errors, immutable } from "../validation/basics.ts";
+import { firstIndexOf } from "../validation/list-index.ts";
 
 const conditionsOfKubernetes = ["PodScheduled", "Ready", "Initialized"];
 const idMax = 2_147_483_647;
@@ -39,11 +40,12 @@ export function keepStatusFields(status: MutableObject, before: JsonObject): voi
     if (fieldOrEmptied(status, field) === undefined) carryField(status, before, field);
   }
   keepGeneration(status, before);
-  const old = listAt(before, "conditions").filter(isObject);
+  const old = Map.groupBy(listAt(before, "conditions").filter(isObject).reverse(), (condition) =>
+    textAt(condition, "type"),
+  );
   for (const condition of listAt(status, "conditions").filter(isObject)) {
-    const at = old.findIndex((one) => textAt(one, "type") === textAt(condition, "type"));
     // A type may stand there several times: the first is the first's.
-    const [same] = at < 0 ? [] : old.splice(at, 1);
+    const same = old.get(textAt(condition, "type"))?.pop();
     if (same !== undefined) keepGeneration(condition as MutableObject, same);
   }
 }
@@ -144,8 +146,9 @@ function checkAllocated(
   statuses: readonly ContainerStatus[] | undefined,
   containers: readonly Container[],
 ): void {
+  const names = containers.map(({ name }) => name);
   (statuses ?? []).forEach(({ name, allocatedResourcesStatus = [] }, i) => {
-    const container = containers.find((one) => one.name === name);
+    const container = containers[firstIndexOf(names, name)];
     allocatedResourcesStatus.forEach((allocated, j) => {
       const field = `${path}[${i}].allocatedResourcesStatus[${j}]`;
       if (container !== undefined) checkAskedFor(errors, `${field}.name`, allocated.name ?? "", container);

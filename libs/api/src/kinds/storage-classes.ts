@@ -21,6 +21,7 @@ import { type Sparse, sparse } from "../validation/sparse.ts";
 import { storageClassWarnings } from "../validation/storage-warnings.ts";
 import { defineStrategy } from "./generic.ts";
 import type { KindStrategy } from "./strategy.ts";
+import { firstIndexOf } from "../validation/list-index.ts";
 
 const parametersMax = 512;
 const parametersSizeBytesMax = 256 * 1024;
@@ -110,7 +111,7 @@ function checkTopologies(errors: Errors, terms: readonly Sparse<TopologySelector
     matchLabelExpressions.forEach(({ key = "", values = [] }, j) => {
       if (values.length === 0) errors.push(required(`${path}[${j}].values`));
       values.forEach((value, k) => {
-        if (values.indexOf(value) < k) errors.push(duplicate(`${path}[${j}].values[${k}]`, value));
+        if (firstIndexOf(values, value) < k) errors.push(duplicate(`${path}[${j}].values[${k}]`, value));
       });
       checkText(errors, `${path}[${j}].key`, key, labelKey);
       if (Object.hasOwn(term, key)) errors.push(duplicate(`${path}[${j}].key`, key));

@@ -21,6 +21,7 @@ import { type Sparse, sparse } from "../validation/sparse.ts";
 import { checkWebhookClient } from "../validation/webhook-client.ts";
 import { defineStrategy, type KindRules } from "./generic.ts";
 import type { KindStrategy } from "./strategy.ts";
+import { firstIndexOf } from "../validation/list-index.ts";
 
 const timeoutSecondsMax = 30;
 const sideEffectClasses = ["None", "NoneOnDryRun"];
@@ -49,7 +50,7 @@ function validateWebhooks(object: JsonObject): readonly FieldError[] {
     const text = `must specify one of ${reviewVersions.join(", ")}`;
     checkReviewVersions(errors, `${path}.admissionReviewVersions`, webhook.admissionReviewVersions ?? [], text);
     const name = names[i] ?? "";
-    if (name !== "" && names.indexOf(name) < i) errors.push(duplicate(`${path}.name`, name));
+    if (name !== "" && firstIndexOf(names, name) < i) errors.push(duplicate(`${path}.name`, name));
   });
   return errors;
 }

@@ -5,6 +5,8 @@ import {
   deepCopy,
   deepCopyValue,
   deepEqual,
+  documentSize,
+  documentValuesMax,
   exactJson,
   isObject,
   type JsonObject,
@@ -13,12 +15,16 @@ import {
   type MutableValue,
   setOwn,
 } from "@triarch/apimachinery";
+import { jsonDepthMax } from "../structure/json-scanner.ts";
 import { inapplicablePatch, jsonTypeName, malformedPatch, tooLargePatch } from "./patch-error.ts";
 
 /** Most operations of one patch; past it the patch is refused with 413. */
 export const jsonPatchOperationsMax = 10_000;
 /** Copies may double a document with each operation; past this sum of what they add, as JSON, the answer is 422. */
 export const jsonPatchCopiedBytesMax = 3 * 1024 * 1024;
+
+/** No stored object is this deep. */
+const pointerPartsMax = 2 * jsonDepthMax;
 
 /**
  * The patched copy of `original`, which is left as it is.
@@ -55,6 +61,7 @@ function undecodable(found: string, goType: string, where = "value of "): Error 
 class Document {
   root: MutableValue;
   #copiedBytes = 0;
+  #copiedValues = 0;
 
   constructor(root: MutableObject) {
     this.root = root;
@@ -76,9 +83,9 @@ class Document {
         return add(this.#place(path), value);
       }
       case "copy": {
-        const copy = deepCopyValue(read(this.#place(pointer(operation, "from"))) ?? null);
-        this.#countCopied(copy);
-        return add(this.#place(path), copy);
+        const value = read(this.#place(pointer(operation, "from"))) ?? null;
+        this.#countCopied(value);
+        return add(this.#place(path), deepCopyValue(value));
       }
       case "test": {
         const found = path === "" ? this.root : (read(this.#place(path)) ?? null);
@@ -91,6 +98,13 @@ class Document {
   }
 
   #countCopied(copy: MutableValue): void {
+    const { values, depth } = documentSize(copy);
+    this.#copiedValues += values;
+    if (this.#copiedValues > documentValuesMax || depth > jsonDepthMax) {
+      throw inapplicablePatch(
+        `Unable to complete the copy, the patch copies more than ${documentValuesMax} values or ${jsonDepthMax} levels`,
+      );
+    }
     this.#copiedBytes += exactJson(copy).length;
     if (this.#copiedBytes <= jsonPatchCopiedBytesMax) return;
     const sizes = `${this.#copiedBytes}, exceeding the limit ${jsonPatchCopiedBytesMax}`;
@@ -109,7 +123,11 @@ class Document {
 
   /** What stands before the first slash counts for nothing, as in the library that Kubernetes uses. */
   #place(path: string): Place {
-    const [, ...parts] = path.split("/").map((part) => part.replaceAll("~1", "/").replaceAll("~0", "~"));
+    const [, ...escaped] = path.split("/", pointerPartsMax + 2);
+    if (escaped.length > pointerPartsMax) throw inapplicablePatch(`a path has more than ${pointerPartsMax} parts`);
+    const parts = path.includes("~")
+      ? escaped.map((part) => part.replaceAll("~1", "/").replaceAll("~0", "~"))
+      : escaped;
     const key = parts.pop();
     if (key === undefined) throw inapplicablePatch(`${JSON.stringify(path)} is no place in the object`);
     let parent: MutableValue | undefined = this.root;

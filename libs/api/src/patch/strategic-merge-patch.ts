@@ -4,6 +4,7 @@
 import {
   deepCopy,
   deepCopyValue,
+  documentSize,
   isList,
   isObject,
   type JsonObject,
@@ -14,7 +15,7 @@ import {
   setOwn,
 } from "@triarch/apimachinery";
 import type { FieldSchema, ValueSchema } from "../schema/type-schema.ts";
-import { goValueText, inapplicablePatch, jsonTypeName, malformedPatch } from "./patch-error.ts";
+import { goValueText, inapplicablePatch, jsonTypeName, malformedPatch, tooLargePatch } from "./patch-error.ts";
 import { checkSetElementOrder, identity, ItemIndex, orderMerged, valueText, valueTexts } from "./strategic-lists.ts";
 
 /** The fields of a type, by the type's name in the schema; `undefined` for a type it does not know. */
@@ -24,6 +25,8 @@ const patchDirective = "$patch";
 const retainKeysDirective = "$retainKeys";
 const setOrderPrefix = "$setElementOrder/";
 const deletePrefix = "$deleteFromPrimitiveList/";
+/** A list of the patch may name one item many times, and each merge costs the whole item. This bounds their values. */
+const remergedValuesMax = 20_000;
 
 /**
  * The patched copy of `original`, which is left as it is.
@@ -46,6 +49,7 @@ export function applyStrategicMergePatch(
 
 class StrategicMerge {
   readonly #fieldsOf: TypeFieldsLookup;
+  #remergedValues = 0;
 
   constructor(fieldsOf: TypeFieldsLookup) {
     this.#fieldsOf = fieldsOf;
@@ -111,10 +115,13 @@ class StrategicMerge {
     const storedOrder = [...special.current];
     const merged = [...special.current];
     const index = new ItemIndex(merged, mergeKey);
+    const patched = new Set<number>();
     for (const item of special.patch) {
       const at = index.positionOf(identity(item, mergeKey));
       const found = at < 0 ? undefined : merged[at];
       if (found !== undefined && isObject(found)) {
+        if (patched.has(at)) this.#countRemerge(found);
+        patched.add(at);
         merged[at] = this.mergeMap(found, item, items);
         continue;
       }
@@ -123,6 +130,12 @@ class StrategicMerge {
       index.push(added);
     }
     return orderMerged(merged, { patchOrder: special.patch, storedOrder, mergeKey });
+  }
+
+  #countRemerge(item: JsonObject): void {
+    this.#remergedValues += documentSize(item).values;
+    if (this.#remergedValues <= remergedValuesMax) return;
+    throw tooLargePatch("the patch repeats merge keys too often; name each list item once");
   }
 
   /** Fields with a `$setElementOrder/` list: merged like others, then brought into that order. Names what it did. */
@@ -194,12 +207,12 @@ function itemsOf(value: ValueSchema | undefined): ValueSchema | undefined {
 function applyRetainKeys(target: MutableObject, patch: JsonObject): void {
   const retained = ownField(patch, retainKeysDirective);
   if (retained === undefined) return;
-  const listed = isList(retained) ? retained : [];
+  const listed = new Set(isList(retained) ? retained : []);
   const isSet = (key: string) => key !== retainKeysDirective && !isListDirective(key) && patch[key] !== null;
-  if (!isList(retained) || Object.keys(patch).some((key) => isSet(key) && !listed.includes(key))) {
+  if (!isList(retained) || Object.keys(patch).some((key) => isSet(key) && !listed.has(key))) {
     throw malformedPatch("invalid patch format of retainKeys");
   }
-  for (const key of Object.keys(target)) if (!listed.includes(key)) delete target[key];
+  for (const key of Object.keys(target)) if (!listed.has(key)) delete target[key];
 }
 
 /** Fields that say what to do with the list whose name follows. */

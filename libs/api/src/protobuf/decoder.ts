@@ -8,6 +8,7 @@ import type { FieldSchema, ScalarKind, ValueSchema } from "../schema/type-schema
 import { fieldSchema } from "../schema/type-table.ts";
 import { isOmittedScalar, zeroOfField, zeroOfValue } from "../schema/zero-values.ts";
 import { readAny, readInt64, readIntOrString, readQuantity, readTime } from "./special-values.ts";
+import { chargeValues } from "./value-budget.ts";
 import { nestingDepthMax, ProtobufError, wireBytes, wireFixed64, wireVarint } from "./wire.ts";
 
 type Slots = (MutableValue | undefined)[];
@@ -34,6 +35,7 @@ export function readMessage(typeName: string, reader: Reader, end: number, depth
   for (const [index, field] of message.fields.entries()) {
     const value = slots[index] ?? zeroOfField(field);
     if (value === undefined || isOmittedScalar(field, value)) continue;
+    chargeValues(1);
     object[field.name] = value;
   }
   return object;
@@ -93,6 +95,8 @@ function fieldReader(value: ValueSchema, slot: number): ReadField {
       const expected = wireTypeOf(value);
       return (reader, slots, wireType, depth) => {
         expectWireType(wireType, expected);
+        // A field that is sent again replaces its value, which was built all the same.
+        if (slots[slot] !== undefined) chargeValues(1);
         slots[slot] = read(reader, depth);
       };
     }
@@ -105,13 +109,17 @@ function listReader(items: ValueSchema, slot: number): ReadField {
   return (reader, slots, wireType, depth) => {
     const list = (slots[slot] ??= []) as MutableValue[];
     if (wireType === expected) {
+      chargeValues(1);
       list.push(read(reader, depth));
       return;
     }
     // Numbers may come packed.
     expectWireType(wireType, wireBytes);
     const end = endOfMessage(reader);
-    while (reader.pos < end) list.push(read(reader, depth));
+    while (reader.pos < end) {
+      chargeValues(1);
+      list.push(read(reader, depth));
+    }
   };
 }
 
@@ -134,6 +142,7 @@ function mapReader(values: ValueSchema, slot: number): ReadField {
         value = read(reader, depth);
       } else reader.skipType(tag & 7);
     }
+    chargeValues(1);
     value ??= zeroOfValue(values);
     // `__proto__` is a name like any other here.
     Object.defineProperty(map, key, { value, enumerable: true, configurable: true, writable: true });

@@ -2,11 +2,12 @@
 // message of the kind. Objects inside lists carry neither apiVersion nor kind, in protobuf as in JSON.
 import { concatBytes, equalBytes } from "@triarch/base";
 import protobuf from "protobufjs/minimal.js";
-import { type JsonObject, type MutableObject, textAt } from "@triarch/apimachinery";
+import { type JsonObject, type MutableObject, textAt, StatusError } from "@triarch/apimachinery";
 import { typeNameOfKind } from "../schema/type-table.ts";
 import { readMessage } from "./decoder.ts";
 import { writeMessage } from "./encoder.ts";
 import { transcodeMessage } from "./from-json/transcode.ts";
+import { withValueBudget } from "./value-budget.ts";
 import { magic, ProtobufError } from "./wire.ts";
 
 export interface ProtobufDocument {
@@ -24,11 +25,13 @@ export function isProtobuf(body: Uint8Array): boolean {
  * Reads the body of any built-in kind: objects, lists, DeleteOptions, Scale, Binding, Eviction and so on.
  *
  * @throws ProtobufError for bytes that are no such body, an unknown kind, or nesting past `nestingDepthMax`
+ * @throws StatusError 413 past `valuesMax`
  * Cost: O(body); the result holds no reference to `body`.
  */
 export function decodeProtobuf(
   body: Uint8Array,
   schemaVersionOf?: (apiVersion: string, kind: string) => string,
+  valuesMax = Infinity,
 ): ProtobufDocument {
   if (!isProtobuf(body)) throw new ProtobufError("protobuf: the body does not start with the bytes 6b 38 73 00");
   try {
@@ -38,10 +41,10 @@ export function decodeProtobuf(
       throw new ProtobufError(
         `no kind ${JSON.stringify(kind)} is registered for version ${JSON.stringify(apiVersion)}`,
       );
-    const object = readMessage(typeName, protobuf.Reader.create(raw), raw.length);
+    const object = withValueBudget(valuesMax, () => readMessage(typeName, protobuf.Reader.create(raw), raw.length));
     return { apiVersion, kind, object: { kind, apiVersion, ...object } };
   } catch (error) {
-    if (error instanceof ProtobufError) throw error;
+    if (error instanceof ProtobufError || error instanceof StatusError) throw error;
     throw new ProtobufError(`protobuf: the body is cut off or malformed: ${(error as Error).message}`, {
       cause: error,
     });

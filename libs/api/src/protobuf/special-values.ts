@@ -11,10 +11,14 @@ import {
   type MutableValue,
   parseExactJson,
   parseTime,
+  StatusError,
   timeText,
 } from "@triarch/apimachinery";
+import { countValues, jsonDepthMax } from "../structure/json-scanner.ts";
+import { parseJson } from "../structure/json-text.ts";
 import { readMessage } from "./decoder.ts";
 import { writeMessage } from "./encoder.ts";
+import { chargeValues } from "./value-budget.ts";
 import { ProtobufError } from "./wire.ts";
 
 // "long" has both an ESM and a CommonJS face; under nodenext its class is the default export.
@@ -107,6 +111,7 @@ export function readAny(typeName: string, reader: Reader, end: number, depth: nu
   const list: MutableValue[] = [];
   const union = unionOf(typeName);
   readSmall(reader, end, (field, wireType) => {
+    if (union !== "none") chargeValues(1);
     if (union === "none" && field === 1 && wireType === 2) value = parseJsonBytes(reader.bytes(), typeName);
     else if (union === "bool" && field === 1 && wireType === 0) value = reader.bool();
     else if (union !== "none" && field === (union === "bool" ? 2 : 1) && wireType === 2)
@@ -154,8 +159,15 @@ function unionOf(typeName: string): "none" | "bool" | "array" | "strings" {
 function parseJsonBytes(bytes: Uint8Array, typeName: string): MutableValue {
   if (bytes.length === 0) return null;
   try {
-    return parseExactJson(utf8TextStrict(bytes)) as MutableValue;
+    const text = utf8TextStrict(bytes);
+    const values = countValues(text);
+    chargeValues(values);
+    // Only a text with that many values can be nested too deeply.
+    return values < jsonDepthMax
+      ? (parseExactJson(text) as MutableValue)
+      : parseJson(text, { findDuplicates: false }).value;
   } catch (cause) {
+    if (cause instanceof StatusError) throw cause;
     const short = typeName.slice(typeName.lastIndexOf(".") + 1);
     throw new ProtobufError(`protobuf: the bytes of a ${short} are not JSON: ${(cause as Error).message}`, { cause });
   }

@@ -1,4 +1,7 @@
 // What is wrong with the form of a document, worded as Kubernetes words it.
+import { shortened } from "@triarch/apimachinery";
+
+const pathLengthMax = 4096;
 
 export type Finding =
   /** A field the type does not have; ignored, warned about or refused, as `fieldValidation` says. */
@@ -18,9 +21,9 @@ export type Finding =
 export function findingText(finding: Finding): string {
   switch (finding.kind) {
     case "unknownField":
-      return `unknown field ${JSON.stringify(finding.path)}`;
+      return `unknown field ${JSON.stringify(shortened(finding.path, pathLengthMax))}`;
     case "duplicateField":
-      return `duplicate field ${JSON.stringify(finding.path)}`;
+      return `duplicate field ${JSON.stringify(shortened(finding.path, pathLengthMax))}`;
     case "wrongType":
       return finding.message;
   }

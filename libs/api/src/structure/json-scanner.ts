@@ -74,6 +74,22 @@ export function countMembers(text: string): number {
   return members;
 }
 
+/** How many values a JSON text has, without building any. An empty list or object counts twice if it holds white space. */
+export function countValues(text: string): number {
+  let values = 1;
+  for (let i = 0; i < text.length; i++) {
+    const code = text.charCodeAt(i);
+    if (code === comma) values += 1;
+    else if (code === openBrace) values += text.charCodeAt(i + 1) === closeBrace ? 0 : 1;
+    else if (code === openBracket) values += text.charCodeAt(i + 1) === closeBracket ? 0 : 1;
+    else if (code === quote) {
+      for (i += 1; i < text.length && text.charCodeAt(i) !== quote; i++) if (text.charCodeAt(i) === backslash) i += 1;
+    }
+  }
+  return values;
+}
+
+const [comma, openBracket, closeBracket, openBrace, closeBrace] = [0x2c, 0x5b, 0x5d, 0x7b, 0x7d];
 const quote = 0x22;
 const colon = 0x3a;
 const backslash = 0x5c;
@@ -189,7 +205,7 @@ function scanEscape(scanner: Scanner): void {
   if (letter !== "u") return;
   for (let i = 0; i < 4; i++) {
     scanner.at += 1;
-    if (!/^[0-9a-fA-F]$/.test(scanner.text[scanner.at] ?? ""))
+    if (!"0123456789abcdefABCDEF".includes(scanner.text[scanner.at] ?? "end"))
       throw unexpected(scanner, "in \\u hexadecimal character escape");
   }
 }

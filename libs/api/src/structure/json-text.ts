@@ -1,7 +1,7 @@
 // JSON bodies: bounded in depth, with Go's sentence for what is not JSON, and with duplicate keys where they are asked for.
-import { type MutableValue, parseExactJson } from "@triarch/apimachinery";
+import { type MutableValue, parseExactJson, tooManyValues } from "@triarch/apimachinery";
 import type { Finding } from "./findings.ts";
-import { countMembers, jsonDepthMax, JsonSyntaxError, scanJson } from "./json-scanner.ts";
+import { countMembers, countValues, jsonDepthMax, JsonSyntaxError, scanJson } from "./json-scanner.ts";
 
 export interface JsonText {
   readonly value: MutableValue;
@@ -13,9 +13,17 @@ export interface JsonText {
  * Parses a body.
  *
  * @param options.findDuplicates counts keys; where some are missing, walks the text by hand (ten times slower than `JSON.parse`)
+ * @throws StatusError 413 past `options.valuesMax`, before anything is built
  * @throws JsonSyntaxError with Go's sentence, also for nesting past `jsonDepthMax`
  */
-export function parseJson(text: string, options: { readonly findDuplicates: boolean }): JsonText {
+export function parseJson(
+  text: string,
+  options: { readonly findDuplicates: boolean; readonly valuesMax?: number },
+): JsonText {
+  const { valuesMax = Infinity } = options;
+  if (text.length > valuesMax && countValues(text) > valuesMax) {
+    throw tooManyValues("the body", valuesMax);
+  }
   let value: MutableValue;
   try {
     value = parseExactJson(text) as MutableValue;

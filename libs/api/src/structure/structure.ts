@@ -9,6 +9,7 @@ import {
   type MutableObject,
   type MutableValue,
   setOwn,
+  shortened,
 } from "@triarch/apimachinery";
 import type { FieldSchema, ValueSchema } from "../schema/type-schema.ts";
 import { fieldSchema } from "../schema/type-table.ts";
@@ -31,6 +32,8 @@ interface Context {
   wrongTypeFound: boolean;
   /** A value that reads itself was refused: Go reads no further, and tells of this one whatever was wrong before. */
   hasEnded: boolean;
+  /** Shared with the contexts of inner schemas. */
+  readonly wrongValues: { count: number };
 }
 type Read = (value: JsonValue, context: Context) => MutableValue;
 
@@ -40,6 +43,12 @@ interface CompiledField {
   readonly read: Read;
   readonly goNames: readonly string[];
 }
+
+/** Longer than any valid key. */
+const pathStepLengthMax = 512;
+
+/** After this many the rest of the document is skipped: it is rejected in any case, and each costs an exception. */
+const wrongValuesMax = 1_000;
 
 const readers = new Map<string, Read>();
 
@@ -62,7 +71,15 @@ const nothingWrong: readonly Finding[] = Object.freeze([]);
 
 /** `readStructure` of any document, whatever is wrong with it. */
 export function readSlowly(typeName: string, object: JsonObject): StructureResult {
-  const context: Context = { findings: [], path: [], goPath: [], struct: "", wrongTypeFound: false, hasEnded: false };
+  const context: Context = {
+    findings: [],
+    path: [],
+    goPath: [],
+    struct: "",
+    wrongTypeFound: false,
+    hasEnded: false,
+    wrongValues: { count: 0 },
+  };
   return { object: readerOf(typeName)(object, context) as MutableObject, findings: context.findings };
 }
 
@@ -126,10 +143,11 @@ function readField(
 ): void {
   if (value === undefined) return;
   if (field === undefined) {
-    found(context, { kind: "unknownField", path: pathText([...context.path, `.${name}`]) });
+    if (context.findings.length >= findingsMax) return;
+    context.findings.push({ kind: "unknownField", path: pathText([...context.path, `.${name}`]) });
     return;
   }
-  if (value === null) return;
+  if (value === null || context.wrongValues.count > wrongValuesMax) return;
   context.path.push(`.${name}`);
   context.goPath.push(...field.goNames);
   try {
@@ -218,7 +236,7 @@ function readSchemaUnion(held: JsonValue, context: Context): MutableValue {
 }
 
 function readItem(read: Read, schema: ValueSchema, item: JsonValue, step: string, context: Context): MutableValue {
-  if (item === null) return zeroOfValue(schema);
+  if (item === null || context.wrongValues.count > wrongValuesMax) return zeroOfValue(schema);
   context.path.push(step);
   try {
     return read(item, context);
@@ -235,11 +253,15 @@ class Unreadable extends Error {
   override readonly name = "Unreadable";
 }
 
+/** Shared, because capturing a stack for each of many wrong values takes most of the time. */
+const unreadable = new Unreadable();
+
 /** Types with a reader of their own. */
 const selfReading: ReadonlySet<string> = new Set(["quantity", "time", "microTime", "intOrString"]);
 
 function refuse(error: Error, context: Context, refused: Omit<Mismatch, "came">): never {
   const { schema } = refused;
+  context.wrongValues.count += 1;
   if (schema.kind === "scalar" && selfReading.has(schema.scalar) && !context.hasEnded) {
     const before = context.findings.findIndex(({ kind }) => kind === "wrongType");
     if (before >= 0) context.findings.splice(before, 1);
@@ -249,10 +271,11 @@ function refuse(error: Error, context: Context, refused: Omit<Mismatch, "came">)
   if (error instanceof WrongValue && error.came !== undefined)
     foundWrongType(context, { ...refused, came: error.came, goType: error.wanted ?? refused.goType });
   else foundWrong(context, error.message, error.message);
-  throw new Unreadable();
+  throw unreadable;
 }
 
 function foundWrongType(context: Context, mismatch: Mismatch): void {
+  if (context.wrongTypeFound) return;
   const { came, goType } = mismatch;
   const where = context.struct === "" ? "Go value" : `Go struct field ${context.struct}.${context.goPath.join(".")}`;
   const message = `json: cannot unmarshal ${came} into ${where} of type ${goType}`;
@@ -265,12 +288,11 @@ function foundWrong(context: Context, message: string, conversion: string): void
   context.findings.push({ kind: "wrongType", path: pathText(context.path), message, conversion });
 }
 
-function found(context: Context, finding: Finding): void {
-  if (context.findings.length < findingsMax) context.findings.push(finding);
-}
-
 function pathText(steps: readonly string[]): string {
-  return steps.join("").replace(/^\./, "");
+  return steps
+    .map((step) => shortened(step, pathStepLengthMax))
+    .join("")
+    .replace(/^\./, "");
 }
 
 /** `[]v1.PolicyType` and `map[v1.QualifiedName]v1.PolicyType` have the items `v1.PolicyType`; other names hide theirs. */

@@ -14,6 +14,7 @@ import {
 import { checkEnum, checkLabelSelector, checkText, type Errors } from "./basics.ts";
 import { admissionScope, checkAdmissionCel, isBool } from "./admission-cel.ts";
 import type { Sparse } from "./sparse.ts";
+import { firstIndexOf } from "./list-index.ts";
 
 const operationNames = ["*", "CONNECT", "CREATE", "DELETE", "UPDATE"];
 const scopes = ["*", "Cluster", "Namespaced"];
@@ -109,7 +110,7 @@ function checkNamedRule(
   resourceNames.forEach((name, i) => {
     const field = `${path}.resourceNames[${i}]`;
     checkText(errors, field, name, pathSegment);
-    if (resourceNames.indexOf(name) < i) errors.push(duplicate(field, name));
+    if (firstIndexOf(resourceNames, name) < i) errors.push(duplicate(field, name));
   });
   checkRule(errors, path, rule);
 }
@@ -132,7 +133,7 @@ export function checkMatchConditions(
     if (name === "") errors.push(required(`${field}.name`));
     else {
       checkText(errors, `${field}.name`, name, qualifiedName);
-      if (names.indexOf(name) < i) errors.push(duplicate(`${field}.name`, name));
+      if (firstIndexOf(names, name) < i) errors.push(duplicate(`${field}.name`, name));
     }
   });
 }

@@ -11,6 +11,7 @@ import {
 } from "@triarch/apimachinery";
 import { checkText, type Errors } from "./basics.ts";
 import type { Sparse } from "./sparse.ts";
+import { firstIndexOf } from "./list-index.ts";
 
 const statuses = ["False", "True", "Unknown"];
 const reasonLengthMax = 1024;
@@ -32,7 +33,7 @@ export function checkConditions(errors: Errors, path: string, conditions: readon
   conditions.forEach((condition, i) => {
     const field = `${path}[${i}]`;
     const type = condition.type ?? "";
-    if (types.indexOf(type) < i) errors.push(duplicate(`${field}.type`, type));
+    if (firstIndexOf(types, type) < i) errors.push(duplicate(`${field}.type`, type));
     checkCondition(errors, field, condition);
   });
 }

@@ -23,6 +23,7 @@ import { checkDevices, checkMounts, type KnownVolumes } from "./mounts.ts";
 import { checkRequirements } from "./resources.ts";
 import { checkSecurityContext } from "./security.ts";
 import { pullPolicies } from "./volumes.ts";
+import { listHas } from "./list-index.ts";
 
 const messagePolicies = ["File", "FallbackToLogsOnError"];
 const restartPolicies = ["Always", "Never", "OnFailure"];
@@ -105,7 +106,7 @@ export function checkEphemeralContainers(
     if (names.has(container.name)) errors.push(duplicate(`${field}.name`, container.name));
     names.add(container.name);
     const target = container.targetContainerName ?? "";
-    if (target !== "" && !context.takenNames.includes(target)) {
+    if (target !== "" && !listHas(context.takenNames, target)) {
       errors.push(notFoundField(`${field}.targetContainerName`, target));
     }
     const text = "cannot be set for an Ephemeral Container";

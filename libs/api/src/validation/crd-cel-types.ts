@@ -96,13 +96,14 @@ function mapShape(node: SchemaNode): CelShape | undefined {
 function structShape(node: SchemaNode, isResource: boolean): CelShape {
   const properties = isResource ? { ...node.properties, ...objectFields } : (node.properties ?? {});
   const fields = new Map<string, CelShape>();
+  const required = new Set(node.required);
   let bytes = 2;
   for (const [name, child] of Object.entries(properties)) {
     const shape = celShape(child, child["x-kubernetes-embedded-resource"] === true);
     if (shape === undefined) continue;
     const escaped = escapedName(name);
     if (escaped !== undefined) fields.set(escaped, shape);
-    const isRequired = node.required?.includes(name) === true && child.default === undefined;
+    const isRequired = required.has(name) && child.default === undefined;
     if (isRequired) bytes += new TextEncoder().encode(name).length + shape.bytes + 4;
   }
   return { type: structType("object", (name) => fields.get(name)?.type), most: 0, bytes, fields };

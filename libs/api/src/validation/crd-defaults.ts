@@ -11,12 +11,17 @@ import {
 } from "@triarch/apimachinery";
 import type { Errors } from "./basics.ts";
 import { propertiesOf, schemaAt, type SchemaNode } from "./crd-tree.ts";
+import { withSchemaBudget } from "./schema-budget.ts";
 import { checkSchemaValue } from "./schema-values.ts";
 
 const objectFields: ReadonlySet<string> = new Set(["apiVersion", "kind", "metadata"]);
 
-/** @param isWhole is the schema of whole objects, which have a kind? */
+/** @param isWhole is the schema of whole objects, which have a kind? @throws StatusError 413 where it would take too long */
 export function defaultErrors(path: string, node: SchemaNode, isWhole = true): readonly FieldError[] {
+  return withSchemaBudget(() => errorsBelow(path, node, isWhole));
+}
+
+function errorsBelow(path: string, node: SchemaNode, isWhole: boolean): readonly FieldError[] {
   const errors: Errors = [];
   const value = node.default;
   if (value !== undefined && value !== null) {
@@ -29,9 +34,9 @@ export function defaultErrors(path: string, node: SchemaNode, isWhole = true): r
   }
   // Maps have no defaults inside.
   const items = schemaAt(node, "items");
-  if (items !== undefined) errors.push(...defaultErrors(`${path}.items`, items, false));
+  if (items !== undefined) errors.push(...errorsBelow(`${path}.items`, items, false));
   for (const [name, child] of propertiesOf(node)) {
-    errors.push(...defaultErrors(`${path}.properties[${name}]`, child, false));
+    errors.push(...errorsBelow(`${path}.properties[${name}]`, child, false));
   }
   return errors;
 }

@@ -2,6 +2,7 @@
 import { forbidden, invalid, type JsonValue, notSupported, required } from "@triarch/apimachinery";
 import type { Errors } from "./basics.ts";
 import { schemaAt, type SchemaNode } from "./crd-tree.ts";
+import { firstIndexOf } from "./list-index.ts";
 
 const typeField = "x-kubernetes-list-type";
 const mapField = "x-kubernetes-map-type";
@@ -59,7 +60,7 @@ function checkMapList(errors: Errors, path: string, node: SchemaNode, keys: read
       const text = "must be a scalar type if parent array's x-kubernetes-list-type is map";
       errors.push(invalid(`${path}.items.properties[${key}].type`, "object", text));
     }
-    if (keys.indexOf(key) < i) errors.push(invalid(keysPath, keys, "must not contain duplicate entries"));
+    if (firstIndexOf(keys, key) < i) errors.push(invalid(keysPath, keys, "must not contain duplicate entries"));
   });
 }
 

@@ -12,6 +12,7 @@ import {
   ownField,
   required,
 } from "@triarch/apimachinery";
+import { withCompileBudget } from "@triarch/cel";
 import type { Errors } from "./basics.ts";
 import { celShape } from "./crd-cel-types.ts";
 import { defaultErrors } from "./crd-defaults.ts";
@@ -42,6 +43,12 @@ export interface SchemaOptions {
 
 /** @param path of the schema: `spec.validation.openAPIV3Schema` where all versions have the same */
 export function validateSchema(path: string, schema: SchemaNode, options: SchemaOptions): readonly FieldError[] {
+  // A stored schema keeps its rules, however long they are.
+  const validate = (): readonly FieldError[] => schemaErrors(path, schema, options);
+  return options.isUnchanged ? withCompileBudget(Infinity, validate) : validate();
+}
+
+function schemaErrors(path: string, schema: SchemaNode, options: SchemaOptions): readonly FieldError[] {
   const errors: Errors = [];
   if (options.hasStatus) checkRoot(errors, path, schema);
   if (schema.nullable === true) errors.push(forbidden(`${path}.nullable`, "nullable cannot be true at the root"));

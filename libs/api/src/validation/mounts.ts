@@ -12,6 +12,7 @@ import {
 import type { Errors } from "./basics.ts";
 import { checkDescendingPath } from "./volume-files.ts";
 import type { KnownVolume } from "./volumes.ts";
+import { listHas } from "./list-index.ts";
 
 const propagations = ["Bidirectional", "HostToContainer", "None"];
 const recursions = ["Disabled", "Enabled", "IfPossible"];
@@ -20,6 +21,7 @@ export type KnownVolumes = ReadonlyMap<string, KnownVolume>;
 
 export function checkMounts(errors: Errors, path: string, container: Container, volumes: KnownVolumes): void {
   const devices = container.volumeDevices ?? [];
+  const [deviceNames, devicePaths] = [devices.map(({ name }) => name), devices.map(({ devicePath }) => devicePath)];
   const folders = new Set<string>();
   (container.volumeMounts ?? []).forEach((mount, i) => {
     const field = `${path}[${i}]`;
@@ -30,10 +32,10 @@ export function checkMounts(errors: Errors, path: string, container: Container, 
     if (mountPath === "") errors.push(required(`${field}.mountPath`));
     if (folders.has(mountPath)) errors.push(invalid(`${field}.mountPath`, mountPath, "must be unique"));
     folders.add(mountPath);
-    if (devices.some((device) => device.name === name)) {
+    if (listHas(deviceNames, name)) {
       errors.push(invalid(`${field}.name`, name, "must not already exist in volumeDevices"));
     }
-    if (devices.some(({ devicePath }) => devicePath === mountPath)) {
+    if (listHas(devicePaths, mountPath)) {
       errors.push(invalid(`${field}.mountPath`, mountPath, "must not already exist as a path in volumeDevices"));
     }
     checkSubPaths(errors, { list: path, field }, mount);
@@ -85,6 +87,7 @@ function checkModes(errors: Errors, list: string, mount: VolumeMount, privileged
 export function checkDevices(errors: Errors, path: string, container: Container, volumes: KnownVolumes): void {
   const mounts = container.volumeMounts ?? [];
   const [names, paths] = [new Set<string>(), new Set<string>()];
+  const [mountNames, mountPaths] = [mounts.map(({ name }) => name), mounts.map(({ mountPath }) => mountPath)];
   (container.volumeDevices ?? []).forEach((device, i) => {
     const { name = "", devicePath = "" } = device as Partial<VolumeDevice>;
     const [nameField, pathField] = [`${path}[${i}].name`, `${path}[${i}].devicePath`];
@@ -101,10 +104,10 @@ export function checkDevices(errors: Errors, path: string, container: Container,
     if (devicePath.split("/").includes("..")) {
       errors.push(invalid(pathField, devicePath, "can not contain backsteps ('..')"));
     } else paths.add(devicePath);
-    if (mounts.some((mount) => mount.name === name)) {
+    if (listHas(mountNames, name)) {
       errors.push(invalid(nameField, name, "must not already exist in volumeMounts"));
     }
-    if (mounts.some(({ mountPath }) => mountPath === devicePath)) {
+    if (listHas(mountPaths, devicePath)) {
       errors.push(invalid(pathField, devicePath, "must not already exist as a path in volumeMounts"));
     }
     if (name !== "") names.add(name);

@@ -81,9 +81,18 @@ interface AppArmorAnnotation {
   readonly spec: Partial<PodSpec>;
 }
 
+/** Each of a pod's annotations may name a container. */
+const knownNames = new WeakMap<object, ReadonlySet<string | undefined>>();
+
+function containerNamesOf(spec: Partial<PodSpec>): ReadonlySet<string | undefined> {
+  const names = knownNames.get(spec) ?? new Set(containersOf(spec, "").map(([container]) => container.name));
+  knownNames.set(spec, names);
+  return names;
+}
+
 function checkAppArmorProfile(errors: Errors, field: string, { key, value, spec }: AppArmorAnnotation): void {
   const name = key.slice(appArmorAnnotation.length);
-  if (!containersOf(spec, "").some(([container]) => container.name === name)) {
+  if (!containerNamesOf(spec).has(name)) {
     errors.push(invalid(field, name, "container not found"));
   }
   const known = value === "" || value === "runtime/default" || value === "unconfined" || value.startsWith("localhost/");

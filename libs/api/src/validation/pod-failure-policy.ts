@@ -10,6 +10,7 @@ import {
   tooMany,
 } from "@triarch/apimachinery";
 import { checkText, type Errors } from "./basics.ts";
+import { listHas } from "./list-index.ts";
 
 const actions = ["Count", "FailIndex", "FailJob", "Ignore"];
 const operators = ["In", "NotIn"];
@@ -58,7 +59,7 @@ type ExitCodes = NonNullable<Rule["onExitCodes"]>;
 function checkExitCodes(errors: Errors, path: string, codes: Partial<ExitCodes>, containers: readonly string[]): void {
   checkChoice(errors, `${path}.operator`, codes.operator, operators);
   const { containerName } = codes;
-  if (containerName !== undefined && !containers.includes(containerName)) {
+  if (containerName !== undefined && !listHas(containers, containerName)) {
     const text = "must be one of the container or initContainer names in the pod template";
     errors.push(invalid(`${path}.containerName`, containerName, text));
   }

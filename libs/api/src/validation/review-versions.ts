@@ -1,6 +1,7 @@
 // Versions of the reviews that webhooks understand.
 import { dns1035Label, invalid, required } from "@triarch/apimachinery";
 import { checkText, type Errors } from "./basics.ts";
+import { firstIndexOf } from "./list-index.ts";
 
 /** Versions that this API server can send. */
 export const reviewVersions = ["v1", "v1beta1"];
@@ -12,7 +13,7 @@ export function checkReviewVersions(errors: Errors, path: string, versions: read
     return;
   }
   versions.forEach((version, i) => {
-    if (versions.indexOf(version) < i) errors.push(invalid(`${path}[${i}]`, version, "duplicate version"));
+    if (firstIndexOf(versions, version) < i) errors.push(invalid(`${path}[${i}]`, version, "duplicate version"));
     else checkText(errors, `${path}[${i}]`, version, dns1035Label);
   });
   if (!versions.some((version) => reviewVersions.includes(version))) {

@@ -16,6 +16,7 @@ import {
   type WeightedPodAffinityTerm,
 } from "@triarch/apimachinery";
 import { checkEnum, checkLabelSelector, checkText, type Errors } from "./basics.ts";
+import { lastIndexes, listHas } from "./list-index.ts";
 
 const preferred = "preferredDuringSchedulingIgnoredDuringExecution";
 const requiredTerms = "requiredDuringSchedulingIgnoredDuringExecution";
@@ -156,15 +157,16 @@ export function checkLabelKeys(
     }
   }
   const seen = new Set(Object.keys(labelSelector?.matchLabels ?? {}));
+  const positions = lastIndexes(matchLabelKeys);
   for (const { key } of labelSelector?.matchExpressions ?? []) {
-    const i = matchLabelKeys.lastIndexOf(key);
+    const i = positions.get(key) ?? -1;
     if (i >= 0 && seen.has(key)) {
       errors.push(invalid(`${path}[${i}]`, key, "exists in both matchLabelKeys and labelSelector"));
     }
     seen.add(key);
   }
   matchLabelKeys.forEach((key, i) => {
-    if (!mismatchLabelKeys.includes(key)) return;
+    if (!listHas(mismatchLabelKeys, key)) return;
     errors.push(invalid(`${path}.matchLabelKeys[${i}]`, key, "exists in both matchLabelKeys and mismatchLabelKeys"));
   });
 }

@@ -1,9 +1,12 @@
 // Which part of a combination a value fits best: the one of which most could be checked. Kubernetes tells what is wrong with
 // that one alone. Its validator counts the checks that it came to, one more for each that held a type.
 import { isList, isNumeric, isObject, type JsonValue, ownField } from "@triarch/apimachinery";
+import { step } from "@triarch/cel";
 import { hasKnownFormat } from "./crd-formats.ts";
 import { propertiesOf, schemaAt, type SchemaNode, schemasAt } from "./crd-tree.ts";
 import { isOfType, typesOf } from "./schema-types.ts";
+
+const stepsPerValue = 5;
 
 /** The index of the best part, the first of equals. */
 export function bestMatch(parts: readonly SchemaNode[], value: JsonValue): number {
@@ -12,6 +15,7 @@ export function bestMatch(parts: readonly SchemaNode[], value: JsonValue): numbe
 }
 
 function checksOf(node: SchemaNode, value: JsonValue): number {
+  step(stepsPerValue + propertiesOf(node).length);
   const types = typesOf(node);
   const isTyped = types.some((type) => isOfType(value, type));
   if (value === null) return types.length === 0 || node.nullable === true ? 1 : 0;

@@ -1,6 +1,6 @@
 // Numbers and texts judged by schemas of custom resources, in the words of Kubernetes' validator of OpenAPI schemas.
 import { characterCount, matchesPattern, patternProblem } from "@triarch/cel";
-import { doubleText, invalid, isGoInteger, numberAt, textAt, tooLong } from "@triarch/apimachinery";
+import { countedError, doubleText, invalid, isGoInteger, numberAt, textAt, tooLong } from "@triarch/apimachinery";
 import type { Errors } from "./basics.ts";
 import { hasKnownFormat } from "./crd-formats.ts";
 import type { SchemaNode } from "./crd-tree.ts";
@@ -85,6 +85,6 @@ export function checkText(errors: Errors, { path, name }: ValuePlace, node: Sche
   else if (isPattern && !matchesPattern(pattern, value)) refuse(`match '${pattern}'`);
   if (typeof format === "string" && !isOfFormat(format, value)) {
     const detail = `${name} in body must be of type ${format}: ${JSON.stringify(value)}`;
-    errors.push({ type: "FieldValueTypeInvalid", field: path, detail, badValue: value });
+    errors.push(countedError({ type: "FieldValueTypeInvalid", field: path, detail, badValue: value }));
   }
 }

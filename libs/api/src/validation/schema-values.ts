@@ -1,6 +1,10 @@
 // Values judged by schemas of custom resources, in the words of Kubernetes' validator of OpenAPI schemas.
+import { step } from "@triarch/cel";
 import {
+  causesMax,
+  countedError,
   deepEqual,
+  documentSize,
   exactJson,
   type FieldError,
   fieldErrorText,
@@ -17,6 +21,7 @@ import {
   required,
   textAt,
   tooMany,
+  withoutErrorBudget,
 } from "@triarch/apimachinery";
 import type { Errors } from "./basics.ts";
 import { Correlation } from "./correlation.ts";
@@ -25,6 +30,11 @@ import { propertiesOf, schemaAt, type SchemaNode, schemasAt } from "./crd-tree.t
 import { bestMatch } from "./schema-match.ts";
 import { checkNumber, checkText } from "./schema-scalars.ts";
 import { isOfType, typeOf, typesOf } from "./schema-types.ts";
+
+/** What work costs in the steps of schema-budget.ts. */
+const stepsPerValue = 15;
+const stepsPerError = 20;
+const charactersPerStep = 8;
 
 /** Where a value stands: `path` for the error, `name` in its text. They differ for defaults inside of a definition. */
 export interface ValuePlace {
@@ -46,6 +56,7 @@ function inside({ root, path, name }: ValuePlace, field: string, correlation?: C
 export function checkSchemaValue(errors: Errors, place: ValuePlace, node: SchemaNode, value: JsonValue): void {
   const correlation = place.old === undefined ? undefined : new Correlation(node, value, place.old);
   if (correlation?.isUnchanged === true) return;
+  step(stepsPerValue + (typeof value === "string" ? value.length / charactersPerStep : 0));
   const found: Errors = [];
   checkType(found, place, node, value);
   if (value !== null) {
@@ -56,19 +67,38 @@ export function checkSchemaValue(errors: Errors, place: ValuePlace, node: Schema
   }
   // Also for `null` where it is allowed: such a list must name it.
   const allowed = node["enum"];
-  if (isList(allowed) && !allowed.some((one) => deepEqual(one, value))) {
-    const shown = allowed.map((one) => (typeof one === "string" ? one : exactJson(one)));
-    found.push(notSupported(place.path, value, shown));
-  }
+  if (isList(allowed)) checkEnum(found, place, allowed, value);
   if (isObject(value)) checkObject(found, { place, node, value, correlation });
-  if (found.length > 0) errors.push(...eachOnce(found));
+  step(found.length > 0 ? stepsPerError + found.length : 0);
+  for (const error of found.length > 1 ? eachOnce(found) : found) errors.push(error);
+}
+
+const knownOptions = new WeakMap<readonly JsonValue[], ReadonlySet<JsonValue>>();
+
+function optionsOf(allowed: readonly JsonValue[]): ReadonlySet<JsonValue> {
+  const options = knownOptions.get(allowed) ?? new Set(allowed);
+  knownOptions.set(allowed, options);
+  return options;
+}
+
+function checkEnum(errors: Errors, { path }: ValuePlace, allowed: readonly JsonValue[], value: JsonValue): void {
+  const isCompound = typeof value === "object" && value !== null;
+  if (isCompound) step(allowed.length * documentSize(value).values);
+  if (isCompound ? allowed.some((option) => deepEqual(option, value)) : optionsOf(allowed).has(value)) return;
+  const shown = allowed.map((option) => (typeof option === "string" ? option : exactJson(option)));
+  const error = notSupported(path, value, shown);
+  step(allowed.length + error.detail.length / charactersPerStep);
+  errors.push(error);
 }
 
 /** Parts of a combination may say what the whole says too. */
 function eachOnce(errors: Errors): Errors {
+  // A response shows no more than this, and every enclosing level would render them all again.
+  if (errors.length > causesMax) return errors;
   const told = new Set<string>();
   return errors.filter((error) => {
     const text = fieldErrorText(error);
+    step(stepsPerError + text.length / charactersPerStep);
     return !told.has(text) && told.add(text);
   });
 }
@@ -81,7 +111,7 @@ function checkType(errors: Errors, { path, name }: ValuePlace, node: SchemaNode,
   const byFormat = typeof value !== "string" && !isList(value) && value !== null && hasKnownFormat(node);
   const [wanted, found] = byFormat ? [textAt(node, "format"), goFormatOf(value)] : [types.join(","), typeOf(value)];
   const detail = `${name} in body must be of type ${wanted}: ${JSON.stringify(found)}`;
-  errors.push({ type: "FieldValueTypeInvalid", field: path, detail, badValue: found });
+  errors.push(countedError({ type: "FieldValueTypeInvalid", field: path, detail, badValue: found }));
 }
 
 /** The format that Go's numbers have by themselves. */
@@ -98,11 +128,14 @@ function checkCombinations(errors: Errors, place: ValuePlace, node: SchemaNode, 
   const { root, path, name } = place;
   const judge = (part: SchemaNode): readonly FieldError[] => {
     const found: Errors = [];
-    checkSchemaValue(found, { root, path, name }, part, value);
+    withoutErrorBudget(() => checkSchemaValue(found, { root, path, name }, part, value));
     return found;
   };
   const refuse = (text: string): void => {
     errors.push(invalid(root, "", `${JSON.stringify(name)} must ${text}`));
+  };
+  const report = (found: readonly FieldError[]): void => {
+    for (const error of found) errors.push(countedError(error));
   };
   const [any = [], one = [], all = []] = ["anyOf", "oneOf", "allOf"].map((field) => schemasAt(node, field).map(judge));
   const fits = (found: readonly FieldError[]): boolean => found.length === 0;
@@ -111,15 +144,15 @@ function checkCombinations(errors: Errors, place: ValuePlace, node: SchemaNode, 
     judged[bestMatch(schemasAt(node, field), value)] ?? [];
   if (any.length > 0 && !any.some(fits)) {
     refuse("validate at least one schema (anyOf)");
-    errors.push(...nearest("anyOf", any));
+    report(nearest("anyOf", any));
   }
   const count = one.filter(fits).length;
   if (one.length > 0 && count !== 1) {
     const found = count === 0 ? "Found none valid" : `Found ${count} valid alternatives`;
     refuse(`validate one and only one schema (oneOf). ${found}`);
-    if (count === 0) errors.push(...nearest("oneOf", one));
+    if (count === 0) report(nearest("oneOf", one));
   }
-  errors.push(...all.flat());
+  report(all.flat());
   if (!all.every(fits)) {
     refuse(`validate all the schemas (allOf)${all.some(fits) ? "" : ". None validated"}`);
   }
@@ -151,6 +184,7 @@ function checkList(errors: Errors, judged: Followed<readonly JsonValue[]>): void
 
 function checkObject(errors: Errors, { place, node, value, correlation }: Followed<JsonObject>): void {
   const count = Object.keys(value).length;
+  step(count + propertiesOf(node).length + (node.required?.length ?? 0));
   const [min = 0, max] = [numberAt(node, "minProperties"), numberAt(node, "maxProperties")];
   if (count < min) errors.push(tooFew(place, count, `${min} properties`));
   if (max !== undefined && count > max) errors.push(tooMany(place.path, count, max));

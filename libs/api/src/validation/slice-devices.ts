@@ -23,6 +23,7 @@ import { checkAttributeName } from "./device-names.ts";
 import { checkItems, checkSet } from "./lists.ts";
 import { checkNodeSelector } from "./scheduling.ts";
 import type { Sparse } from "./sparse.ts";
+import { firstIndexOf } from "./list-index.ts";
 
 const attributesMax = 32;
 const attributeValuesMax = 48;
@@ -155,11 +156,11 @@ export function checkBinding(errors: Errors, path: string, binding: Binding): vo
   checkItems(errors, field, awaited, { max: conditionsMax, check });
   checkItems(errors, failureField, failures, { max: conditionsMax, check });
   awaited.forEach((name, i) => {
-    if (awaited.indexOf(name) < i) errors.push(duplicate(`${field}[${i}]`, name));
+    if (firstIndexOf(awaited, name) < i) errors.push(duplicate(`${field}[${i}]`, name));
   });
   failures.forEach((name, i) => {
     const at = `${failureField}[${i}]`;
-    if (failures.indexOf(name) < i) errors.push(duplicate(at, name));
+    if (firstIndexOf(failures, name) < i) errors.push(duplicate(at, name));
     if (awaited.includes(name)) {
       errors.push(invalid(at, name, "bindingFailureConditions must not overlap with bindingConditions"));
     }

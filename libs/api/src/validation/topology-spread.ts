@@ -2,6 +2,7 @@
 import { duplicate, invalid, notSupported, required, type TopologySpreadConstraint } from "@triarch/apimachinery";
 import { checkEnum, checkLabelSelector, checkPositive, type Errors } from "./basics.ts";
 import { checkLabelKeys } from "./scheduling.ts";
+import { lastIndexes } from "./list-index.ts";
 
 export function checkTopologySpread(
   errors: Errors,
@@ -9,6 +10,7 @@ export function checkTopologySpread(
   constraints: readonly TopologySpreadConstraint[],
 ): void {
   const pairs = constraints.map(({ topologyKey, whenUnsatisfiable }) => `{${topologyKey}, ${whenUnsatisfiable}}`);
+  const lastPairs = lastIndexes(pairs);
   constraints.forEach((constraint, i) => {
     const field = `${path}[${i}]`;
     const {
@@ -23,7 +25,7 @@ export function checkTopologySpread(
       errors.push(notSupported(`${field}.whenUnsatisfiable`, whenUnsatisfiable, ["DoNotSchedule", "ScheduleAnyway"]));
     }
     const pair = pairs[i] ?? "";
-    if (pairs.includes(pair, i + 1)) errors.push(duplicate(`${field}.{topologyKey, whenUnsatisfiable}`, pair));
+    if (lastPairs.get(pair) !== i) errors.push(duplicate(`${field}.{topologyKey, whenUnsatisfiable}`, pair));
     if (minDomains !== undefined) {
       checkPositive(errors, `${field}.minDomains`, minDomains);
       if (whenUnsatisfiable !== "DoNotSchedule") {

@@ -1,6 +1,12 @@
 // One thing that is wrong with one field. Texts and cause reasons are what clients of Kubernetes match.
-import { goJson, type JsonValue } from "../json.ts";
+import { exactJson } from "../exact-json.ts";
+import { htmlSafe, type JsonValue } from "../json.ts";
+import { countedError } from "./error-budget.ts";
 import { doubleText, isGoInteger } from "./go-number.ts";
+import { shortened } from "./shortened.ts";
+
+/** Characters of a value that an error shows. */
+const shownLengthMax = 30 * 1024;
 
 export type FieldErrorType =
   | "FieldValueRequired"
@@ -59,59 +65,66 @@ export function fieldErrorText(error: FieldError): string {
 }
 
 export function required(field: string, detail = ""): FieldError {
-  return { type: "FieldValueRequired", field, detail };
+  return countedError({ type: "FieldValueRequired", field, detail });
 }
 
 export function invalid(field: string, badValue: JsonValue | undefined, detail: string): FieldError {
-  return { type: "FieldValueInvalid", field, detail, badValue };
+  return countedError({ type: "FieldValueInvalid", field, detail, badValue });
 }
 
 /** Invalid, but not by a value that could be shown. */
 export function invalidAltogether(field: string, detail: string): FieldError {
-  return { type: "FieldValueInvalid", field, detail, hidesValue: true };
+  return countedError({ type: "FieldValueInvalid", field, detail, hidesValue: true });
 }
 
 /** @param supported the values that would do, in the order in which they are to be shown */
 export function notSupported(field: string, badValue: JsonValue, supported: readonly string[]): FieldError {
   const shown = supported.map((value) => JSON.stringify(value)).join(", ");
-  return { type: "FieldValueNotSupported", field, detail: shown === "" ? "" : `supported values: ${shown}`, badValue };
+  return countedError({
+    type: "FieldValueNotSupported",
+    field,
+    detail: shown === "" ? "" : `supported values: ${shown}`,
+    badValue,
+  });
 }
 
 export function duplicate(field: string, badValue: JsonValue): FieldError {
-  return { type: "FieldValueDuplicate", field, detail: "", badValue };
+  return countedError({ type: "FieldValueDuplicate", field, detail: "", badValue });
 }
 
 export function forbidden(field: string, detail: string): FieldError {
-  return { type: "FieldValueForbidden", field, detail };
+  return countedError({ type: "FieldValueForbidden", field, detail });
 }
 
 export function notFoundField(field: string, badValue: JsonValue): FieldError {
-  return { type: "FieldValueNotFound", field, detail: "", badValue };
+  return countedError({ type: "FieldValueNotFound", field, detail: "", badValue });
 }
 
 /** @param maxBytes what would be accepted; Kubernetes counts bytes here */
 export function tooLong(field: string, maxBytes: number): FieldError {
-  return {
+  return countedError({
     type: "FieldValueTooLong",
     field,
     detail: `may not be more than ${maxBytes} ${maxBytes === 1 ? "byte" : "bytes"}`,
-  };
+  });
 }
 
 export function tooMany(field: string, count: number, max: number): FieldError {
-  return {
+  return countedError({
     type: "FieldValueTooMany",
     field,
     detail: `must have at most ${max} ${max === 1 ? "item" : "items"}`,
     badValue: count,
-  };
+  });
 }
 
 /** How a found value is shown: texts quoted, all else as Go's compact JSON, `null` where there was none. */
 function shownValue(value: JsonValue | undefined): string {
   if (value === undefined) return "null";
   if (typeof value === "number" && !isGoInteger(value)) return doubleText(value);
-  return typeof value === "string" ? goQuoted(value) : goJson(value);
+  return typeof value === "string"
+    ? goQuoted(shortened(value, shownLengthMax))
+    : htmlSafe(shortened(exactJson(value), shownLengthMax));
 }
 
 const goEscapes: Readonly<Record<string, string>> = { "\u0007": "\\a", "\u000b": "\\v" };

@@ -1,7 +1,17 @@
 // The `Status` documents with which an API server answers failure. Texts, reasons and codes are matched by clients.
 import type { StatusCause, StatusDetails } from "../generated/types.generated.ts";
 import type { JsonObject } from "../json.ts";
-import { fieldErrorBody, fieldErrorText, type FieldError } from "./field-error.ts";
+import { fieldErrorBody, type FieldError } from "./field-error.ts";
+import { shortened } from "./shortened.ts";
+
+/** Causes in one Status. */
+export const causesMax = 100;
+/** Characters in one cause, and in all causes before the rest is left out. */
+const causeLengthMax = 32 * 1024;
+const causesLengthMax = 64 * 1024;
+/** Characters in a Status's message, which may quote any part of the request. */
+const messageLengthMax = 128 * 1024;
+const nameLengthMax = 1024;
 
 /** The part of a resource's description that error texts need; `ResourceInfo` has it. */
 export interface ResourceName {
@@ -47,7 +57,7 @@ export function failure(
     apiVersion: "v1",
     metadata: {},
     status: "Failure",
-    message,
+    message: shortened(message, messageLengthMax),
     ...(reason === undefined ? {} : { reason }),
     ...(details === undefined ? {} : { details }),
     code,
@@ -64,7 +74,11 @@ function qualifiedKind({ group, kind }: KindName): string {
 }
 
 function detailsOf(name: string, group: string, kind: string): StatusDetails {
-  return { ...(name === "" ? {} : { name }), ...(group === "" ? {} : { group }), ...(kind === "" ? {} : { kind }) };
+  return {
+    ...(name === "" ? {} : { name: shortened(name, nameLengthMax) }),
+    ...(group === "" ? {} : { group: shortened(group, nameLengthMax) }),
+    ...(kind === "" ? {} : { kind: shortened(kind, nameLengthMax) }),
+  };
 }
 
 export function notFound(resource: ResourceName, name: string): FailureStatus {
@@ -117,17 +131,38 @@ export function preconditionConflict(
   return conflict({ group: kind.group, resource: kind.kind }, name, why);
 }
 
-/** 422: all errors of all fields. Texts that repeat are shown once, causes are kept as they are. */
+/** 422 with the first `causesMax` errors. The message shows a repeated text once; the causes keep it. */
 export function invalidObject(served: KindName, name: string, errors: readonly FieldError[]): FailureStatus {
   // Both groups' events are judged as the core group's.
   const kind = served.group === "events.k8s.io" ? { group: "", kind: served.kind } : served;
-  const texts = [...new Set(errors.map(fieldErrorText))];
+  const causes = boundedCauses(errors, (error) => ({
+    reason: error.type,
+    message: fieldErrorBody(error),
+    field: error.field,
+  }));
+  const texts = [...new Set(causes.map(({ field, message }) => `${field}: ${message}`))];
+  if (causes.length < errors.length) texts.push(`and more: fix these ${causes.length} errors to see the others`);
   const shown = texts.length === 1 ? texts[0] : `[${texts.join(", ")}]`;
-  const causes = errors.map((error) => ({ reason: error.type, message: fieldErrorBody(error), field: error.field }));
-  return failure(422, "Invalid", `${qualifiedKind(kind)} ${JSON.stringify(name)} is invalid: ${shown}`, {
+  const subject = `${qualifiedKind(kind)} ${JSON.stringify(shortened(name, nameLengthMax))}`;
+  return failure(422, "Invalid", `${subject} is invalid: ${shown}`, {
     ...detailsOf(name, kind.group, kind.kind),
     ...(causes.length === 0 ? {} : { causes }),
   });
+}
+
+type FieldCause = Required<Pick<StatusCause, "reason" | "message" | "field">>;
+
+/** The causes of as many problems as a Status shows. The others are never rendered. */
+export function boundedCauses<T>(problems: readonly T[], causeOf: (problem: T) => FieldCause): readonly FieldCause[] {
+  const causes: FieldCause[] = [];
+  let length = 0;
+  for (const problem of problems) {
+    if (causes.length === causesMax || length > causesLengthMax) break;
+    const { reason, message, field } = causeOf(problem);
+    length += message.length + field.length;
+    causes.push({ reason, message: shortened(message, causeLengthMax), field: shortened(field, causeLengthMax) });
+  }
+  return causes;
 }
 
 /** 422 without saying which field: what a patch that can't be applied gets. */
@@ -203,7 +238,9 @@ export function disruptionBudgetExceeded(causes: readonly StatusCause[]): Failur
 }
 
 export function internalError(message: string): FailureStatus {
-  return failure(500, "InternalError", `Internal error occurred: ${message}`, { causes: [{ message }] });
+  return failure(500, "InternalError", `Internal error occurred: ${message}`, {
+    causes: [{ message: shortened(message, causeLengthMax) }],
+  });
 }
 
 /** What Kubernetes has no reason for, and so calls the server's fault, even where it is the client's. */

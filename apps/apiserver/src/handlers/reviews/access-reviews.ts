@@ -21,7 +21,7 @@ import { handleReview, metadataErrors, refuseInvalid } from "./review.ts";
 export async function handleSubjectAccessReview(call: ResourceCall): Promise<Answer> {
   return handleReview(call, (review) => {
     const spec = childOf(review, "spec");
-    refuseInvalid([...subjectErrors(spec), ...metadataErrors(review, [], "must be empty")]);
+    refuseInvalid(() => [...subjectErrors(spec), ...metadataErrors(review, [], "must be empty")]);
     return decided(call, subjectOf(spec), spec);
   });
 }
@@ -29,7 +29,7 @@ export async function handleSubjectAccessReview(call: ResourceCall): Promise<Ans
 export async function handleSelfSubjectAccessReview(call: ResourceCall): Promise<Answer> {
   return handleReview(call, (review) => {
     const spec = childOf(review, "spec");
-    refuseInvalid([...kindErrors(spec), ...selectorErrors(spec), ...metadataErrors(review, [], "must be empty")]);
+    refuseInvalid(() => [...kindErrors(spec), ...selectorErrors(spec), ...metadataErrors(review, [], "must be empty")]);
     return decided(call, call.request.user, spec);
   });
 }
@@ -37,7 +37,7 @@ export async function handleSelfSubjectAccessReview(call: ResourceCall): Promise
 export async function handleLocalSubjectAccessReview(call: ResourceCall): Promise<Answer> {
   return handleReview(call, (review) => {
     const spec = childOf(review, "spec");
-    refuseInvalid([
+    refuseInvalid(() => [
       ...subjectErrors(spec),
       ...metadataErrors(review, ["namespace"], "must be empty except for namespace"),
       ...localErrors(spec, call.info.namespace),

@@ -3,6 +3,7 @@ import {
   applyDefaults,
   apiVersionOf,
   childOf,
+  collectErrors,
   deepCopy,
   type FieldError,
   invalid,
@@ -19,6 +20,7 @@ import { decodeBody } from "../../codec/body.ts";
 import { objectAnswer } from "../../codec/encode.ts";
 import { fieldManagerOf, readWriteOptions } from "../../codec/write-options.ts";
 import { checkNamespace } from "../../registry/create.ts";
+import { checkObjectSize } from "../../registry/large-objects.ts";
 import { kindOf, type ResourceCall, viewOptions } from "../api.ts";
 
 /** @returns the review's status; may also change the review itself. @throws StatusError 400 | 422 */
@@ -28,12 +30,16 @@ export async function handleReview(call: ResourceCall, answer: AnswerReview): Pr
   const { api, request, info, resource } = call;
   const form = negotiateWithoutTable(request.headers.accept);
   const { fieldValidation } = readWriteOptions(request.query, "CreateOptions");
-  const review = decodeBody(request, kindOf(resource), fieldValidation);
+  const review = await decodeBody(request, kindOf(resource), fieldValidation);
   checkNamespace(childOf(review, "metadata"), info.namespace);
   applyDefaults(apiVersionOf(resource), resource.kind, review);
+  const pause = checkObjectSize(review);
+  await pause();
   const manager = fieldManagerOf(request);
   trackCreate({ resource, subresource: info.subresource, manager, nowMs: api.registry.clock.nowMs() }, review);
+  await pause();
   review["status"] = deepCopy(await answer(review, call));
+  await pause();
   return objectAnswer(resource, kindFirst(review), form, { ...viewOptions(call), statusCode: 201 });
 }
 
@@ -43,7 +49,8 @@ export function kindFirst({ kind, apiVersion, metadata, ...rest }: JsonObject): 
 }
 
 /** Reviews of `authorization.k8s.io` are refused under a kind without a name, as Kubernetes words it. */
-export function refuseInvalid(errors: readonly FieldError[]): void {
+export function refuseInvalid(validate: () => readonly FieldError[]): void {
+  const errors = collectErrors(validate);
   if (errors.length === 0) return;
   throw new StatusError(invalidObject({ group: "authorization.k8s.io", kind: "" }, "", errors));
 }

@@ -1,0 +1,94 @@
+// YAML takes about twenty times as long to parse as JSON, so large bodies go to a worker thread, one at a time.
+// The thread starts with the first such body and exits when it is idle, so it costs nothing in a cluster that sends none.
+import { once } from "node:events";
+import { Worker } from "node:worker_threads";
+import { requestEntityTooLarge, StatusError, tooManyRequests } from "@triarch/api";
+import type { ApiRequest } from "../request/answer.ts";
+import { yamlBodyText } from "./body-text.ts";
+import { readYaml, YamlError, type YamlText } from "./yaml.ts";
+import type { YamlOutcome } from "./yaml-worker.ts";
+
+/** Bodies up to this size are parsed on the calling thread. */
+export const inlineYamlBytesMax = 16 * 1024;
+/** Bodies that wait for the thread; past it 429. One user may have only a part of them. */
+const waitingMax = 64;
+const waitingPerUserMax = 16;
+const idleTimeoutMs = 2_000;
+const resourceLimits = { maxYoungGenerationSizeMb: 12, maxOldGenerationSizeMb: 256 };
+
+type YamlRequest = Pick<ApiRequest, "body" | "user" | "signal">;
+
+class YamlThread {
+  readonly #waitingByUser = new Map<string, number>();
+  #waiting = 0;
+  #last: Promise<unknown> = Promise.resolve();
+  #worker: Worker | undefined;
+  #idle: NodeJS.Timeout | undefined;
+
+  async parse(request: YamlRequest): Promise<YamlOutcome> {
+    const user = request.user.name;
+    if (this.#waiting >= waitingMax || (this.#waitingByUser.get(user) ?? 0) >= waitingPerUserMax) {
+      throw new StatusError(tooManyRequests("too many large YAML bodies are waiting; send JSON, or retry later"));
+    }
+    clearTimeout(this.#idle);
+    this.#count(user, 1);
+    const outcome = this.#last.then(() => this.#run(request));
+    this.#last = outcome.catch(() => undefined);
+    try {
+      return await outcome;
+    } finally {
+      this.#count(user, -1);
+      if (this.#waiting === 0) this.#idle = setTimeout(() => this.#stop(), idleTimeoutMs).unref();
+    }
+  }
+
+  #count(user: string, change: number): void {
+    const count = (this.#waitingByUser.get(user) ?? 0) + change;
+    if (count === 0) this.#waitingByUser.delete(user);
+    else this.#waitingByUser.set(user, count);
+    this.#waiting += change;
+  }
+
+  async #run({ body, signal }: YamlRequest): Promise<YamlOutcome> {
+    signal().throwIfAborted();
+    const text = yamlBodyText(body);
+    const module = import.meta.url.endsWith(".ts") ? "./yaml-worker.ts" : "./yaml-worker.js";
+    const worker = (this.#worker ??= new Worker(new URL(module, import.meta.url), { name: "yaml", resourceLimits }));
+    try {
+      worker.ref();
+      worker.postMessage(text);
+      const [outcome] = (await once(worker, "message")) as [YamlOutcome];
+      return outcome;
+    } catch (cause) {
+      this.#stop();
+      if ((cause as NodeJS.ErrnoException).code !== "ERR_WORKER_OUT_OF_MEMORY") throw cause;
+      throw new StatusError(requestEntityTooLarge("the YAML needs too much memory to parse; send JSON"), { cause });
+    } finally {
+      worker.unref();
+    }
+  }
+
+  #stop(): void {
+    void this.#worker?.terminate();
+    this.#worker = undefined;
+  }
+}
+
+const thread = new YamlThread();
+/** Kept as long as the request is, so that the audit log need not parse its body again. */
+const parsedBodies = new WeakMap<Uint8Array, YamlText>();
+
+/** @throws YamlError; StatusError 400 | 413 | 429 */
+export async function readYamlBody(request: YamlRequest): Promise<YamlText> {
+  if (request.body.length <= inlineYamlBytesMax) return readYaml(yamlBodyText(request.body));
+  const outcome = await thread.parse(request);
+  if (outcome.kind === "malformed") throw new YamlError(outcome.message);
+  if (outcome.kind === "rejected") throw new StatusError(outcome.status);
+  parsedBodies.set(request.body, outcome.yaml);
+  return outcome.yaml;
+}
+
+/** What the thread made of this body; undefined if it has not parsed it. */
+export function parsedYamlBody(body: Uint8Array): YamlText | undefined {
+  return parsedBodies.get(body);
+}

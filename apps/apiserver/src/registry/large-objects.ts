@@ -1,0 +1,75 @@
+// Keeps large objects from holding the main thread: it bounds their size, and lets other requests run between the stages
+// of their writes.
+import {
+  type DocumentSize,
+  documentSize,
+  documentValuesMax,
+  jsonDepthMax,
+  type JsonObject,
+  requestEntityTooLarge,
+  type Stages,
+  StatusError,
+  tooManyValues,
+} from "@triarch/api";
+import type { EncodedObject } from "@triarch/api-storage";
+import type { ApiRequest } from "../request/answer.ts";
+import { yieldToOthers } from "../request/pause.ts";
+
+/** A whole write of an object up to this size takes a few tens of milliseconds. */
+const unpausedValuesMax = 2_000;
+/** Managed fields repeat an object's structure a few levels further down. */
+const objectDepthMax = jsonDepthMax + 8;
+/** What an object that is already over the limit may gain, so that it can still get a condition or be finalized. */
+const oversizeGrowthValuesMax = 100;
+
+/** Bodies and stored objects up to this size are not measured, which would add a few percent to every write. */
+const unmeasuredBytesMax = 16 * 1024;
+
+/** To be awaited between two stages of a write. It does nothing for a small object. */
+export type Pause = () => Promise<void> | undefined;
+
+/** The pause of a small object, which its managed fields cannot take over the limits either. */
+export const noPause: Pause = () => undefined;
+
+/** Aliases in YAML and copies in a JSON patch can make a large object of a small body. */
+export function isSmallBody({ body, headers }: Pick<ApiRequest, "body" | "headers">): boolean {
+  return body.length <= unmeasuredBytesMax && !/yaml|json-patch/i.test(headers["content-type"] ?? "");
+}
+
+export function isSmallStored(object: EncodedObject | undefined): boolean {
+  return object === undefined || object.itemTail().length <= unmeasuredBytesMax;
+}
+
+export function pauseFor(...objects: readonly (JsonObject | undefined)[]): Pause {
+  return pauseAt(documentSize(objects.filter((object) => object !== undefined)));
+}
+
+export async function runStages<T>(stages: Stages<T>, pause: Pause): Promise<T> {
+  for (;;) {
+    const stage = stages.next();
+    if (stage.done === true) return stage.value;
+    if (pause !== noPause) await pause();
+  }
+}
+
+function pauseAt({ values }: DocumentSize): Pause {
+  return values > unpausedValuesMax ? yieldToOthers : noPause;
+}
+
+/**
+ * Patches, defaults and managed fields make an object larger than its request.
+ *
+ * @param old the stored object; one that is over the limits already can still be changed
+ * @throws StatusError 413
+ */
+export function checkObjectSize(object: JsonObject, old?: JsonObject): Pause {
+  const size = documentSize(object);
+  if (size.values <= documentValuesMax && size.depth <= objectDepthMax) return pauseAt(size);
+  const before = documentSize(old ?? {});
+  const valuesMax = before.values > documentValuesMax ? before.values + oversizeGrowthValuesMax : documentValuesMax;
+  if (size.values > valuesMax) throw tooManyValues("the object, with its defaults and managed fields,");
+  if (size.depth > Math.max(objectDepthMax, before.depth)) {
+    throw new StatusError(requestEntityTooLarge(`the object is nested deeper than ${jsonDepthMax} levels; flatten it`));
+  }
+  return yieldToOthers;
+}

@@ -1,0 +1,15 @@
+// Lets other requests run between the stages of a large one. Small requests never wait.
+import { systemTimers } from "@triarch/base";
+
+/** A body up to this size is parsed in a few milliseconds. */
+const unpausedBodyBytesMax = 64 * 1024;
+
+/** An immediate that is set while I/O is handled runs before the next poll, so one turn is not enough. */
+export async function yieldToOthers(): Promise<void> {
+  await systemTimers.nextTurn();
+  await systemTimers.nextTurn();
+}
+
+export function pauseAfterParsing(body: Uint8Array): Promise<void> | undefined {
+  return body.length > unpausedBodyBytesMax ? yieldToOthers() : undefined;
+}

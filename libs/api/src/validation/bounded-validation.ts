@@ -1,0 +1,19 @@
+import { collectErrors, type FieldError, requestEntityTooLarge, StatusError } from "@triarch/apimachinery";
+import { CompileBudgetError, withCompileBudget } from "@triarch/cel";
+
+/** Words and symbols in all CEL expressions of one object. */
+const celTokensMax = 100_000;
+
+/**
+ * Validates one object within the limits on field errors and on CEL compilation.
+ * @throws StatusError 413 past `celTokensMax`
+ */
+export function validateBounded(validate: () => readonly FieldError[]): readonly FieldError[] {
+  try {
+    return withCompileBudget(celTokensMax, () => collectErrors(validate));
+  } catch (error) {
+    if (!(error instanceof CompileBudgetError)) throw error;
+    const why = `its CEL expressions have more than ${celTokensMax} tokens in all; use fewer or shorter expressions`;
+    throw new StatusError(requestEntityTooLarge(why), { cause: error });
+  }
+}

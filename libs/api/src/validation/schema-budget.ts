@@ -1,0 +1,19 @@
+// A schema and a value are each bounded, but their product is not: every item may meet every branch, property and
+// pattern. So validation counts its steps, in the unit of pattern matching (about 60 ns).
+import { requestEntityTooLarge, StatusError } from "@triarch/apimachinery";
+import { countSteps, StepsError } from "@triarch/cel";
+
+/** For one custom resource, and for all defaults of one schema. */
+const schemaStepsMax = 3_000_000;
+
+/** @throws StatusError 413 past `schemaStepsMax` */
+export function withSchemaBudget<T>(validate: () => T): T {
+  try {
+    return countSteps(schemaStepsMax, validate).value;
+  } catch (error) {
+    if (!(error instanceof StepsError)) throw error;
+    const remedy = "shorten its strings and lists, or simplify the patterns, enums and combinations of the schema";
+    const why = `the patterns of its schema take too long, or its other checks do; ${remedy}`;
+    throw new StatusError(requestEntityTooLarge(why), { cause: error });
+  }
+}

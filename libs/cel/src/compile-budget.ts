@@ -1,0 +1,32 @@
+// One expression has a length limit, but an object may hold any number of them. Compiling is synchronous, so one counter
+// bounds them all.
+
+/** What an expression costs besides its tokens. */
+const tokensPerExpression = 10;
+/** Words and symbols, also inside string literals. */
+const tokenPattern = /\w+|\S/g;
+
+let tokensLeft = Infinity;
+
+export class CompileBudgetError extends Error {
+  override readonly name = "CompileBudgetError";
+}
+
+/** @throws CompileBudgetError before `work` compiles more than `tokensMax` tokens */
+export function withCompileBudget<T>(tokensMax: number, work: () => T): T {
+  const outer = tokensLeft;
+  tokensLeft = tokensMax;
+  try {
+    return work();
+  } finally {
+    tokensLeft = outer;
+  }
+}
+
+export function chargeCompilation(text: string): void {
+  if (tokensLeft === Infinity) return;
+  tokensLeft -= tokensPerExpression;
+  tokenPattern.lastIndex = 0;
+  while (tokensLeft >= 0 && tokenPattern.test(text)) tokensLeft -= 1;
+  if (tokensLeft < 0) throw new CompileBudgetError("too many tokens to compile");
+}
