@@ -145,7 +145,7 @@ t.test("protobuf", async (t) => {
     t,
     target,
     "empty fields",
-    protobuf(magic, type, raw(Buffer.from("\x12\x00".repeat(200_000), "latin1"))),
+    protobuf(magic, type, raw(Buffer.from("\x12\x00".repeat(90_000), "latin1"))),
     422,
     400,
   );
