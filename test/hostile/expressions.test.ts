@@ -51,7 +51,7 @@ t.test("definitions that are too much", async (t) => {
   await refused(t, target, "a schema without end", post(definitions, nested), 400);
   const cubic = "self.a.all(x, self.a.all(y, self.a.all(z, x == y || y == z)))";
   await define("a rule that costs too much", ruled({ a: { type: "array", items: { type: "string" } } }, cubic), 422);
-  await define("a rule in parentheses", ruled(texts, `${"(".repeat(50_000)}true${")".repeat(50_000)}`), 422);
+  await define("a rule in parentheses", ruled(texts, `${"(".repeat(49_000)}true${")".repeat(49_000)}`), 422);
   const patterned = (pattern: string) => ({ type: "object", properties: { s: { type: "string", pattern } } });
   await define("a pattern that unfolds", patterned("((((a{1000}){1000}){1000}){1000})"), 422);
   await define("a long pattern", patterned("(a|b)".repeat(100_000)), 422);
