@@ -133,7 +133,7 @@ function endpointHosts(zone: Zone, service: Service): Host[] {
   for (const slice of zone.source.slicesOf(`${service.metadata?.namespace}/${service.metadata?.name}`)) {
     if (slice.addressType === "FQDN") continue;
     for (const { addresses, hostname, conditions } of slice.endpoints ?? []) {
-      const [ip] = addresses;
+      const ip = addresses?.[0];
       if (ip === undefined || conditions?.ready === false) continue;
       hosts.push({ name: `${hostname ?? dashed(ip)}.${nameOf(zone, service)}`, ip, ports: slice.ports ?? [] });
     }

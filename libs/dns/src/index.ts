@@ -4,7 +4,7 @@ export { rcodes } from "./message.ts";
 export type { Resolution } from "./message.ts";
 export { resolveQuestion } from "./resolver.ts";
 export type { ResolverOptions } from "./resolver.ts";
-export { startDnsServer } from "./server.ts";
+export { respond as respondToMessage, startDnsServer } from "./server.ts";
 export type { DnsServer } from "./server.ts";
 export { parseNameServers } from "./upstream.ts";
 export type { NameServer } from "./upstream.ts";

@@ -1,5 +1,7 @@
 // DNS messages on the wire: response codes, size limits and TCP framing.
+import { isIPv4, isIPv6 } from "node:net";
 import packet, { type Answer, type DecodedPacket, type OptAnswer, type Packet } from "dns-packet";
+import { hasEncodableNames, isEncodableName } from "./names.ts";
 
 export const rcodes = { noError: 0, formErr: 1, servFail: 2, nxDomain: 3, notImp: 4, refused: 5 } as const;
 export const opcodeMask = 0x7800;
@@ -37,7 +39,8 @@ export function decodeMessage(bytes: Buffer): DecodedPacket | undefined {
 }
 
 /** Encodes a response. One that exceeds the client's limit holds the answers that fit and has the TC flag. */
-export function encodeResponse(query: Packet, resolution: Resolution, transport: "udp" | "tcp"): Buffer {
+export function encodeResponse(query: Packet, given: Resolution, transport: "udp" | "tcp"): Buffer {
+  const resolution = encodablePart(given);
   const edns = query.additionals?.find((record) => record.type === "OPT");
   const bytesMax = transport === "tcp" ? 65_535 : Math.min(udpBytesMax, Math.max(512, edns?.udpPayloadSize ?? 0));
   const echoed = (query.flags ?? 0) & (opcodeMask | packet.RECURSION_DESIRED);
@@ -46,7 +49,7 @@ export function encodeResponse(query: Packet, resolution: Resolution, transport:
     type: "response" as const,
     id: query.id,
     flags: echoed | authority | packet.RECURSION_AVAILABLE | resolution.rcode,
-    questions: query.questions?.slice(0, 1),
+    questions: query.questions?.slice(0, 1).filter(({ name }) => isEncodableName(name)),
     answers: [] as Answer[],
     authorities: [] as Answer[],
     additionals: (edns === undefined ? [] : [ednsRecord]) as Answer[],
@@ -60,6 +63,26 @@ export function encodeResponse(query: Packet, resolution: Resolution, transport:
     }
   }
   return packet.encode(response);
+}
+
+/** Leaves out the records that would corrupt the message. If those were all the answers, the lookup has failed. */
+function encodablePart(resolution: Resolution): Resolution {
+  const { answers = [], authorities = [], additionals = [] } = resolution;
+  const encodable = answers.filter(isEncodable);
+  if (encodable.length === 0 && answers.length > 0) return { rcode: rcodes.servFail };
+  return {
+    ...resolution,
+    answers: encodable,
+    authorities: authorities.filter(isEncodable),
+    additionals: additionals.filter(isEncodable),
+  };
+}
+
+function isEncodable(record: Answer): boolean {
+  if (record.type === "A") return isIPv4(record.data) && hasEncodableNames(record);
+  if (record.type === "AAAA") return isIPv6(record.data) && hasEncodableNames(record);
+  const port = record.type === "SRV" ? record.data.port : 0;
+  return port >= 0 && port <= 65_535 && hasEncodableNames(record);
 }
 
 /** Adds the length prefix of DNS over TCP. */

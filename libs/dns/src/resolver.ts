@@ -11,6 +11,7 @@ import {
   type ZoneRecord,
 } from "./cluster-zone.ts";
 import { rcodes, type Resolution } from "./message.ts";
+import { isEncodableName } from "./names.ts";
 
 const aliasDepthMax = 8;
 /** SRV targets whose addresses are added to a response. */
@@ -39,6 +40,7 @@ export async function resolveQuestion(zone: ResolverOptions, question: Question,
   const records = ip === undefined ? recordsAt(zone, name) : pointers;
   const found = { rcode: records === undefined ? rcodes.nxDomain : rcodes.noError, authoritative: true };
   const alias = records?.[0];
+  if (alias?.type === "CNAME" && !isEncodableName(alias.data)) return { rcode: rcodes.servFail };
   if (alias?.type === "CNAME" && type !== "CNAME") {
     const target = await resolveQuestion(zone, { type, name: alias.data }, depth + 1);
     return { ...found, answers: [alias, ...(target.answers ?? [])] };

@@ -4,12 +4,16 @@ import { once } from "node:events";
 import { createServer, isIPv6, type Socket } from "node:net";
 import { pipeline } from "node:stream/promises";
 import type { Packet, Question } from "dns-packet";
+import { limitConnections } from "@triarch/listener";
 import { decodeMessage, encodeResponse, frame, opcodeMask, rcodes, readFrames, type Resolution } from "./message.ts";
+import { isEncodableName } from "./names.ts";
 
-/** Further connections are closed and further datagrams are dropped. */
 const connectionsMax = 512;
+/** Further datagrams are dropped. */
 const datagramsInFlightMax = 8192;
-const idleTimeoutMs = 10_000;
+/** A query holds one name and a few options. Decoding a chain of compression pointers takes quadratic time. */
+const queryBytesMax = 4096;
+const exchangeTimeoutDefaultMs = 10_000;
 
 export interface DnsServerOptions {
   readonly host: string;
@@ -17,6 +21,8 @@ export interface DnsServerOptions {
   readonly port: number;
   readonly resolve: (question: Question) => Promise<Resolution>;
   readonly onError: (error: unknown) => void;
+  /** A TCP connection is closed when it has not completed a query for this long. Default: 10 s. */
+  readonly exchangeTimeoutMs?: number;
 }
 
 export interface DnsServer {
@@ -29,10 +35,12 @@ export async function startDnsServer(options: DnsServerOptions): Promise<DnsServ
   const connections = new Set<Socket>();
   const tcp = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => {
     connections.add(socket.once("close", () => connections.delete(socket)));
-    socket.setTimeout(idleTimeoutMs, () => socket.destroy());
-    pipeline(tcpResponses(socket, options), socket).catch(() => socket.destroy());
+    // Not an idle timeout, which each single byte would restart.
+    const deadline = setTimeout(() => socket.destroy(), options.exchangeTimeoutMs ?? exchangeTimeoutDefaultMs);
+    socket.once("close", () => clearTimeout(deadline));
+    pipeline(tcpResponses(socket, deadline, options), socket).catch(() => socket.destroy());
   });
-  tcp.maxConnections = connectionsMax;
+  limitConnections(tcp, connectionsMax);
   const udp = createSocket(isIPv6(options.host) ? "udp6" : "udp4");
   let inFlight = 0;
   let closed = false;
@@ -65,20 +73,26 @@ export async function startDnsServer(options: DnsServerOptions): Promise<DnsServ
   }
 }
 
-async function* tcpResponses(socket: Socket, options: DnsServerOptions): AsyncGenerator<Buffer> {
+async function* tcpResponses(
+  socket: Socket,
+  deadline: NodeJS.Timeout,
+  options: DnsServerOptions,
+): AsyncGenerator<Buffer> {
   for await (const bytes of readFrames(socket.iterator({ destroyOnReturn: false }))) {
+    deadline.refresh();
     const response = await respond(bytes, "tcp", options);
     if (response === undefined) throw new Error("not a DNS query");
     yield frame(response);
   }
 }
 
-async function respond(
+/** The response to one message; undefined if that is not a DNS query. */
+export async function respond(
   bytes: Buffer,
   transport: "udp" | "tcp",
-  options: DnsServerOptions,
+  options: Pick<DnsServerOptions, "resolve" | "onError">,
 ): Promise<Buffer | undefined> {
-  const query = decodeMessage(bytes);
+  const query = bytes.length <= queryBytesMax ? decodeMessage(bytes) : undefined;
   if (query?.type !== "query") return undefined;
   try {
     return encodeResponse(query, await handle(query, options), transport);
@@ -88,10 +102,10 @@ async function respond(
   }
 }
 
-async function handle(query: Packet, options: DnsServerOptions): Promise<Resolution> {
+async function handle(query: Packet, options: Pick<DnsServerOptions, "resolve">): Promise<Resolution> {
   const [question, ...others] = query.questions ?? [];
   if (((query.flags ?? 0) & opcodeMask) !== 0) return { rcode: rcodes.notImp };
-  if (question === undefined || others.length > 0) return { rcode: rcodes.formErr };
+  if (question === undefined || others.length > 0 || !isEncodableName(question.name)) return { rcode: rcodes.formErr };
   if (question.class !== "IN" || ["AXFR", "IXFR"].includes(question.type)) return { rcode: rcodes.refused };
   return options.resolve(question);
 }

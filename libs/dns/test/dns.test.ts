@@ -1,6 +1,7 @@
 // A real server on loopback, queried by Node's resolver, with a second server as its upstream.
 import { createSocket } from "node:dgram";
 import { Resolver } from "node:dns/promises";
+import { connect } from "node:net";
 import packet from "dns-packet";
 import fc from "fast-check";
 import t from "tap";
@@ -11,6 +12,7 @@ import {
   parseNameServers,
   rcodes,
   resolveQuestion,
+  respondToMessage,
   startDnsServer,
   type Resolution,
   type ResolverOptions,
@@ -24,6 +26,7 @@ const specs: Record<string, ServiceSpec> = {
   db: { clusterIPs: ["None"] },
   empty: { clusterIPs: ["None"] },
   external: { type: "ExternalName", externalName: "www.example.test." },
+  long: { type: "ExternalName", externalName: `${"a".repeat(200)}.test` },
   loop: { type: "ExternalName", externalName: svc("loop") },
 };
 const slice: EndpointSlice = {
@@ -119,6 +122,50 @@ t.test("forwarding", async (t) => {
   t.same(await dns().resolve4("large.test"), many, "falls back to TCP on both sides");
   await t.rejects(dns().resolve4("broken.test"), { code: "ESERVFAIL" });
   t.equal((await resolveQuestion(zone, { type: "A", name: svc("loop") })).answers?.length, 9, "ends an alias loop");
+});
+
+t.test("a name that DNS cannot carry never corrupts a response", async (t) => {
+  await t.rejects(dns().resolveCname(svc("long")), { code: "ESERVFAIL" });
+  const label = fc.constantFrom(
+    "a",
+    "",
+    "a b",
+    "\n",
+    "\0",
+    "é".repeat(31),
+    "é".repeat(32),
+    "a".repeat(63),
+    "a".repeat(200),
+  );
+  const names = fc.array(label, { minLength: 1, maxLength: 6 }).map((labels) => `${labels.join(".")}.test`);
+  const query = packet.encode({ questions: [{ type: "SRV", name: "q.test" }] });
+  const outcomes = new Set<number>();
+  const property = fc.asyncProperty(names, async (name) => {
+    const answers: packet.Answer[] = [
+      { type: "CNAME", name: "q.test", data: name },
+      { type: "SRV", name: "q.test", data: { target: name, port: 1 } },
+      { type: "A", name, data: "192.0.2.1" },
+    ];
+    const resolve = async () => ({ rcode: rcodes.noError, answers });
+    const bytes = await respondToMessage(query, "tcp", { resolve, onError: t.threw });
+    const decoded = packet.decode(bytes ?? Buffer.alloc(0)).answers ?? [];
+    outcomes.add(decoded.length);
+    return decoded.every((record) => JSON.stringify(record).includes(JSON.stringify(name)));
+  });
+  await fc.assert(property, { seed: 20, numRuns: 1000 });
+  t.same([...outcomes].sort(), [0, 3], "each name arrives intact or not at all");
+});
+
+t.test("a TCP client that never completes a query is disconnected", { timeout: 20_000 }, async (t) => {
+  const resolve = async () => ({ rcode: rcodes.noError });
+  const strict = await startDnsServer({ host, port: 0, resolve, onError: t.threw, exchangeTimeoutMs: 300 });
+  const socket = connect(strict.port, host).on("error", () => undefined);
+  const timer = setInterval(() => socket.write("\x0f"), 20);
+  t.teardown(() => {
+    clearInterval(timer);
+    strict.close();
+  });
+  await t.resolves(new Promise((closed) => socket.resume().once("close", closed)));
 });
 
 t.test("damaged queries do not stop the server", async (t) => {
