@@ -3,7 +3,9 @@ import type { EndpointSlice, Node, Service } from "@triarch/apimachinery";
 import { resourceRefs, type KubeClient } from "@triarch/client";
 import type { Component } from "@triarch/component";
 import { createInformer, type Informer, type Lister } from "@triarch/informer";
+import { networkCidr } from "@triarch/service-rules";
 import { isPlainIp } from "./flags.ts";
+import type { Problem } from "./problem-reporter.ts";
 
 export interface ClusterInformers {
   readonly services: Informer<Service>;
@@ -17,6 +19,9 @@ export interface ClusterView {
   readonly nodes: Lister<Node>;
 }
 
+/** Its endpoints are the masters. */
+export const apiService = "default/kubernetes";
+
 export const serviceIndexes = {
   ip: (service: Service) => service.spec?.clusterIPs ?? [],
   type: (service: Service) => [service.spec?.type ?? "ClusterIP"],
@@ -24,7 +29,7 @@ export const serviceIndexes = {
 
 export const sliceIndexes = {
   service: (slice: EndpointSlice) => [serviceKeyOf(slice)],
-  ip: (slice: EndpointSlice) => (slice.endpoints ?? []).flatMap((endpoint) => endpoint.addresses),
+  ip: (slice: EndpointSlice) => (slice.endpoints ?? []).flatMap((endpoint) => endpoint.addresses ?? []),
 };
 
 /** The informers, not yet started. */
@@ -50,7 +55,36 @@ export function internalIps(node: Node | undefined): string[] {
     .map(({ address }) => address);
 }
 
+/** Internal and external addresses. */
+export function nodeIps(node: Node | undefined): string[] {
+  return (node?.status?.addresses ?? []).map(({ address }) => address).filter(isPlainIp);
+}
+
+export function masterIps(slices: Lister<EndpointSlice>): string[] {
+  return slices.byIndex("service", apiService).flatMap(sliceIndexes.ip).filter(isPlainIp);
+}
+
+/** In canonical form, without malformed ones. */
 export function podCidrsOf(node: Node | undefined): readonly string[] {
+  return declaredPodCidrs(node).flatMap((cidr) => networkCidr(cidr) ?? []);
+}
+
+/** What `internalIps` and `podCidrsOf` leave out. */
+export function nodeProblems(node: Node | undefined): Problem[] {
+  const { name = "", uid = "" } = node?.metadata ?? {};
+  const ips = (node?.status?.addresses ?? []).filter(({ type }) => type === "InternalIP").map(({ address }) => address);
+  const invalid = [
+    ...ips.filter((ip) => !isPlainIp(ip)),
+    ...declaredPodCidrs(node).filter((cidr) => networkCidr(cidr) === undefined),
+  ];
+  return invalid.map((text) => ({
+    object: { apiVersion: "v1", kind: "Node", name, uid },
+    reason: "InvalidObject",
+    message: `Rules and routes ignore the node's invalid address ${JSON.stringify(text.slice(0, 100))}`,
+  }));
+}
+
+function declaredPodCidrs(node: Node | undefined): readonly string[] {
   return node?.spec?.podCIDRs ?? (node?.spec?.podCIDR === undefined ? [] : [node.spec.podCIDR]);
 }
 
@@ -61,7 +95,13 @@ export function isReady(node: Node): boolean {
 /** Calls the handler for changes of nodes other than heartbeats. */
 export function onNodeChange(nodes: Informer<Node>, handler: (node: Node) => void): void {
   const facts = (node: Node): string =>
-    JSON.stringify([node.metadata?.labels, podCidrsOf(node), internalIps(node), isReady(node)]);
+    JSON.stringify([
+      node.metadata?.labels,
+      declaredPodCidrs(node),
+      node.status?.addresses,
+      node.status?.daemonEndpoints,
+      isReady(node),
+    ]);
   nodes.onChange((event) => {
     if (event.type !== "updated" || facts(event.object) !== facts(event.previous)) handler(event.object);
   });

@@ -1,9 +1,10 @@
 import type { KubeClient } from "@triarch/client";
 import type { Component } from "@triarch/component";
-import type { IpFamily, Section } from "@triarch/iptables";
+import type { Fallback, IpFamily, Section } from "@triarch/iptables";
 import type { ClusterInformers, ClusterView } from "./cluster-state.ts";
 import type { ProxyFlags } from "./flags.ts";
 import type { ProxyMetrics } from "./metrics.ts";
+import type { ProblemReporter } from "./problem-reporter.ts";
 
 /** What the parts of a running kube-proxy share. */
 export interface ProxyContext {
@@ -12,12 +13,13 @@ export interface ProxyContext {
   readonly client: KubeClient;
   readonly informers: ClusterInformers;
   readonly metrics: ProxyMetrics;
+  readonly problems: ProblemReporter;
   /** Disposed after all loops have stopped. */
   readonly resources: DisposableStack;
   /** The informers' objects once synced; before that the cache on disk, if there is one. */
   readonly view: () => ClusterView | undefined;
   /** Adds or replaces a named group of iptables rules. */
-  readonly setSection: (family: IpFamily, name: string, section: Section) => void;
+  readonly setSection: (family: IpFamily, name: string, section: Section, fallback?: Fallback) => void;
   /** Whether the last sync of the rules succeeded. */
   readonly isHealthy: () => boolean;
 }

@@ -2,7 +2,14 @@
 import { isIP } from "node:net";
 import { InvalidArgumentError, Option, type Command } from "commander";
 import type { RoutingMode } from "@triarch/cni";
-import { booleanFlag, componentCommand, durationFlag, portFlag, type ComponentFlags } from "@triarch/component";
+import {
+  booleanFlag,
+  componentCommand,
+  durationFlag,
+  portFlag,
+  portsFlag,
+  type ComponentFlags,
+} from "@triarch/component";
 import { networkCidr, familyOf } from "@triarch/service-rules";
 
 export interface ProxyFlags extends ComponentFlags {
@@ -18,6 +25,8 @@ export interface ProxyFlags extends ComponentFlags {
   readonly nodeRoutes: boolean;
   readonly podRouting: RoutingMode;
   readonly tunnelPeer: readonly string[];
+  readonly serverIp: readonly string[];
+  readonly reservedPorts: readonly number[];
   readonly networkPolicy: boolean;
   readonly healthzPort: number;
   /** Milliseconds. */
@@ -47,6 +56,8 @@ export function proxyCommand(): Command {
         .default("auto"),
     )
     .option("--tunnel-peer <ips>", "hosts other than nodes and masters that reach pods over VXLAN", ipsFlag, [])
+    .option("--server-ip <ips>", "addresses of servers, beside those that the API publishes", ipsFlag, [])
+    .option("--reserved-ports <ports>", "TCP ports of the control plane, which no Service may take", portsFlag, [])
     .option("--network-policy [boolean]", "enforce NetworkPolicy", booleanFlag, true)
     .option("--healthz-port <port>", "port of /healthz on all addresses; the same on every node", portFlag, 10256)
     .addOption(

@@ -1,14 +1,19 @@
 // The TCP ports that kube-proxy itself serves for Services. A port that is busy is retried.
 import { once } from "node:events";
-import { createServer as createHttpServer } from "node:http";
+import { createServer as createHttpServer, type RequestListener } from "node:http";
 import { connect, createServer, type Server, type Socket } from "node:net";
 import { pipeline } from "node:stream";
 import type { Service } from "@triarch/apimachinery";
 import { objectKey } from "@triarch/informer";
+import { limitConnections } from "@triarch/listener";
 import type { ProxyContext } from "./context.ts";
+import { isPlainIp } from "./flags.ts";
+import { reservedTcpPorts } from "./protected-hosts.ts";
 import { SyncLoop } from "./sync-loop.ts";
 
 const connectionsMax = 1024;
+/** The time that a client has for a whole request. */
+const requestTimeoutMs = 5_000;
 
 interface Listener {
   readonly port: number;
@@ -26,9 +31,12 @@ export function listenersLoop(context: ProxyContext): SyncLoop {
     const services = ["NodePort", "LoadBalancer"].flatMap(
       (type) => context.view()?.services.byIndex("type", type) ?? [],
     );
-    const listeners = flags.host
-      ? services.flatMap(loopbackNodePorts)
-      : [healthz(context), ...services.flatMap((service) => healthCheck(service, context))];
+    const reserved = reservedTcpPorts(flags);
+    const listeners = services
+      .flatMap((service) => (flags.host ? loopbackNodePorts(service) : healthCheck(service, context)))
+      // A listener could take the port of a component while that restarts.
+      .filter(({ port }) => port > 0 && !reserved.includes(port));
+    if (!flags.host) listeners.push(healthz(context));
     const wanted = new Map(listeners.map((listener) => [`${listener.port} ${listener.identity}`, listener]));
     for (const [key, close] of running) if (!wanted.has(key) && running.delete(key)) close();
     const errors: string[] = [];
@@ -48,7 +56,7 @@ export function listenersLoop(context: ProxyContext): SyncLoop {
 async function listen({ port, create }: Listener, host: string | undefined): Promise<() => void> {
   const sockets = new Set<Socket>();
   const server = create().on("connection", (socket) => sockets.add(socket.once("close", () => sockets.delete(socket))));
-  server.maxConnections = connectionsMax;
+  limitConnections(server, connectionsMax);
   await once(server.listen(port, host), "listening");
   return () => {
     server.close();
@@ -56,9 +64,21 @@ async function listen({ port, create }: Listener, host: string | undefined): Pro
   };
 }
 
+/** Each connection serves one request, and is closed after the timeout however slowly its client sends or reads. */
+export function createHealthServer(listener: RequestListener, timeoutMs = requestTimeoutMs): Server {
+  const server = createHttpServer((request, response) => {
+    response.setHeader("connection", "close");
+    listener(request, response);
+  });
+  return server.on("connection", (socket) => {
+    const deadline = setTimeout(() => socket.destroy(), timeoutMs);
+    socket.once("close", () => clearTimeout(deadline));
+  });
+}
+
 function healthz({ flags, isHealthy }: ProxyContext): Listener {
   const create = (): Server =>
-    createHttpServer((_request, response) => {
+    createHealthServer((_request, response) => {
       response.writeHead(isHealthy() ? 200 : 503, { "content-type": "application/json" });
       response.end(JSON.stringify({ healthy: isHealthy() }));
     });
@@ -70,11 +90,11 @@ function healthCheck(service: Service, { flags, view, isHealthy }: ProxyContext)
   const { namespace, name } = service.metadata ?? {};
   const port = service.spec?.healthCheckNodePort ?? 0;
   const create = (): Server =>
-    createHttpServer((_request, response) => {
+    createHealthServer((_request, response) => {
       const local = (view()?.slices.byIndex("service", objectKey(service)) ?? [])
         .flatMap((slice) => slice.endpoints ?? [])
         .filter(({ nodeName, conditions }) => nodeName === flags.nodeName && conditions?.ready !== false);
-      const localEndpoints = new Set(local.map(({ targetRef, addresses }) => targetRef?.uid ?? addresses[0])).size;
+      const localEndpoints = new Set(local.map(({ targetRef, addresses }) => targetRef?.uid ?? addresses?.[0])).size;
       response.writeHead(localEndpoints > 0 && isHealthy() ? 200 : 503, {
         "content-type": "application/json",
         "x-load-balancing-endpoint-weight": localEndpoints,
@@ -89,6 +109,8 @@ function loopbackNodePorts({ spec }: Service): Listener[] {
   return (spec?.ports ?? []).flatMap(({ port, nodePort, protocol }) => {
     const host = spec?.clusterIP;
     if (host === undefined || nodePort === undefined || protocol !== "TCP") return [];
+    // `connect` would throw for such a port, or look the host up as a name.
+    if (!isPlainIp(host) || port < 1 || port > 65_535) return [];
     const options = { allowHalfOpen: true, noDelay: true };
     const relay = (client: Socket): void =>
       void pipeline(client, connect({ ...options, host, port }), client, () => client.destroy());

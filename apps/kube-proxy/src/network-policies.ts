@@ -3,8 +3,8 @@ import { hash } from "node:crypto";
 import type { Namespace, NetworkPolicy, Pod } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
 import { createInformer, namespaceIndex } from "@triarch/informer";
-import type { Section } from "@triarch/iptables";
-import { planPolicies, policyChain, policyChainPrefix } from "@triarch/network-policy";
+import type { IpFamily, Section } from "@triarch/iptables";
+import { planPolicies, policyChain, policyChainPrefix, type PolicyPlan } from "@triarch/network-policy";
 import { familyOf } from "@triarch/service-rules";
 import { onNodeChange, podCidrsOf } from "./cluster-state.ts";
 import type { ProxyContext } from "./context.ts";
@@ -31,7 +31,9 @@ export function inheritedPolicies({ filterChains }: Ownership): Section {
 }
 
 /** The loop starts its own informers. */
-export function networkPolicyLoop({ flags, component, client, informers, setSection }: ProxyContext): SyncLoop {
+export function networkPolicyLoop(context: ProxyContext): SyncLoop {
+  const { flags, component, client, informers } = context;
+  const writers = new Map(flags.clusterCidr.map(familyOf).map((family) => [family, planWriter(context, family)]));
   const { clock, rng, logger, signal } = component;
   const common = { client, clock, rng, logger };
   const policies = createInformer<NetworkPolicy>({ ...common, ref });
@@ -45,9 +47,9 @@ export function networkPolicyLoop({ flags, component, client, informers, setSect
     if (!policies.hasSynced) await policies.start(signal);
     if (!pods.hasSynced && policies.lister.list().length > 0)
       await Promise.all([pods.start(signal), namespaces.start(signal)]);
-    for (const family of flags.clusterCidr.map(familyOf)) {
+    for (const [family, write] of writers) {
       const inFamily = (address: string): boolean => familyOf(address) === family;
-      const filter = planPolicies(
+      const plan = planPolicies(
         {
           family,
           namespaces: namespaces.lister.list(),
@@ -61,7 +63,7 @@ export function networkPolicyLoop({ flags, component, client, informers, setSect
           digest: (text) => hash("sha256", text),
         },
       );
-      setSection(family, policySection, { filter });
+      write(plan);
     }
   });
   policies.onChange(loop.request);
@@ -71,6 +73,38 @@ export function networkPolicyLoop({ flags, component, client, informers, setSect
     if (event.type !== "updated" || podFacts(event.object) !== podFacts(event.previous)) loop.request();
   });
   return loop;
+}
+
+/** Each policy is a section of its own. If iptables rejects it, its chains stay empty, and so allow nothing. */
+function planWriter({ setSection, problems }: ProxyContext, family: IpFamily): (plan: PolicyPlan) => void {
+  /** The checksum of each section's rules, so that a rejected one is tried again only after a change. */
+  let written = new Map<string, string>();
+  return (plan) => {
+    const current = new Map<string, string>();
+    for (const { object, chains, rules } of plan.policies) {
+      const name = `policy ${object.namespace}/${object.name}`;
+      current.set(name, hash("sha256", [object.uid, ...chains, ...rules].join("\n")));
+      if (current.get(name) === written.get(name)) continue;
+      const onRejected = (cause: string): void => {
+        const message = `The policy isolates its pods but allows no traffic, because iptables rejected it: ${cause}`;
+        problems.report(`${family} ${name}`, [{ object, reason: "RulesRejected", message }]);
+      };
+      setSection(
+        family,
+        name,
+        { filter: { chains, rules } },
+        { section: { filter: { chains, rules: [] } }, onRejected },
+      );
+    }
+    for (const name of written.keys()) {
+      if (current.has(name)) continue;
+      setSection(family, name, {});
+      problems.report(`${family} ${name}`, []);
+    }
+    written = current;
+    setSection(family, policySection, { filter: plan.shared });
+    problems.report(`${family} ${policySection}`, plan.problems);
+  };
 }
 
 function podFacts({ metadata, spec, status }: Pod): string {

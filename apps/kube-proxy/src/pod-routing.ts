@@ -1,19 +1,17 @@
 // Keeps the routes to other nodes' pods and to the Service range.
 import { syncRouting, type Peer } from "@triarch/cni";
-import { networkCidr, containsAddress, familyOf } from "@triarch/service-rules";
+import { containsAddress, familyOf } from "@triarch/service-rules";
 import {
+  apiService,
   internalIps,
+  masterIps,
   onNodeChange,
   podCidrsOf,
   serviceKeyOf,
-  sliceIndexes,
   type ClusterInformers,
 } from "./cluster-state.ts";
-import { isPlainIp, type ProxyFlags } from "./flags.ts";
+import type { ProxyFlags } from "./flags.ts";
 import { SyncLoop } from "./sync-loop.ts";
-
-/** Its endpoints are the masters, which need a tunnel for replies even if they are not nodes. */
-const apiService = "default/kubernetes";
 
 /** The loop must run only after the informers have synced. */
 export function podRoutingLoop(flags: ProxyFlags, informers: ClusterInformers): SyncLoop {
@@ -36,7 +34,8 @@ export function podRoutingLoop(flags: ProxyFlags, informers: ClusterInformers): 
 }
 
 function peersOf(flags: ProxyFlags, { nodes, slices }: ClusterInformers): Peer[] {
-  const masters = slices.lister.byIndex("service", apiService).flatMap(sliceIndexes.ip).filter(isPlainIp);
+  // Masters need a tunnel for replies even if they are not nodes.
+  const masters = masterIps(slices.lister);
   // A Node must not be able to attract the host's traffic to anything but pods.
   const isPodRange = (cidr: string): boolean => flags.clusterCidr.some((range) => isSubnet(cidr, range));
   const workers = nodes.lister
@@ -44,9 +43,7 @@ function peersOf(flags: ProxyFlags, { nodes, slices }: ClusterInformers): Peer[]
     .filter((node) => node.metadata?.name !== flags.nodeName)
     .map((node) => ({
       ips: internalIps(node),
-      podCidrs: podCidrsOf(node)
-        .flatMap((cidr) => networkCidr(cidr) ?? [])
-        .filter(isPodRange),
+      podCidrs: podCidrsOf(node).filter(isPodRange),
     }));
   return [...workers, ...[...masters, ...flags.tunnelPeer].map((ip) => ({ ips: [ip], podCidrs: [] }))];
 }

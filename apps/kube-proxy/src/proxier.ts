@@ -3,21 +3,34 @@ import { hash } from "node:crypto";
 import type { Service } from "@triarch/apimachinery";
 import type { Component } from "@triarch/component";
 import { objectKey } from "@triarch/informer";
-import { RuleSet, type IpFamily, type Section, type TableText } from "@triarch/iptables";
+import { RuleSet, type Fallback, type IpFamily, type Section, type TableText } from "@triarch/iptables";
 import {
   familyOf,
+  HostGuard,
   planBaseRules,
   planServiceRules,
+  serviceReference,
+  type ProtectedHosts,
   type RulesConfig,
   type RulesPlan,
   type UdpFrontend,
 } from "@triarch/service-rules";
-import { internalIps, onNodeChange, podCidrsOf, serviceKeyOf, type ClusterInformers } from "./cluster-state.ts";
+import {
+  apiService,
+  internalIps,
+  nodeProblems,
+  onNodeChange,
+  podCidrsOf,
+  serviceKeyOf,
+  type ClusterInformers,
+} from "./cluster-state.ts";
 import { clearStaleFlows } from "./conntrack.ts";
 import type { ProxyFlags } from "./flags.ts";
 import type { ProxyMetrics } from "./metrics.ts";
 import { allJumps, nodeRules } from "./node-rules.ts";
 import { markerChain, type Ownership } from "./ownership.ts";
+import type { ProblemReporter } from "./problem-reporter.ts";
+import { protectedHostsReader } from "./protected-hosts.ts";
 import { SyncLoop } from "./sync-loop.ts";
 import { planSysctls, writeSysctls, type Sysctls } from "./sysctls.ts";
 
@@ -31,6 +44,7 @@ export interface ProxierOptions {
   readonly ownership: Ownership;
   readonly component: Component;
   readonly metrics: ProxyMetrics;
+  readonly problems: ProblemReporter;
 }
 
 export class Proxier {
@@ -44,6 +58,10 @@ export class Proxier {
   /** By Service: its current frontends, and the former ones whose flows have not been cleared yet. */
   readonly #udpFrontends = new Map<string, readonly UdpFrontend[]>();
   readonly #formerFrontends = new Map<string, readonly UdpFrontend[]>();
+  readonly #readHosts: () => ProtectedHosts;
+  /** Undefined after a change of a node. */
+  #guard: HostGuard | undefined;
+  #hosts: ProtectedHosts | undefined;
   #configKey = "";
   #pendingSysctls: Sysctls | undefined;
 
@@ -52,6 +70,7 @@ export class Proxier {
     this.family = family;
     this.isHealthy = ownership.filterChains.has("TRIARCH-INPUT");
     this.#rules = new RuleSet({ family, jumps: allJumps(ownership.prefix), owns: ownership.owns });
+    this.#readHosts = protectedHostsReader(flags, informers);
     this.loop = new SyncLoop(`${family} rules`, flags.syncPeriod, (periodic) => this.#sync(periodic));
     const changed = (key: string): void => {
       this.#changed.add(key);
@@ -62,12 +81,15 @@ export class Proxier {
       changed(serviceKeyOf(event.object));
       if (event.type === "updated") changed(serviceKeyOf(event.previous));
     });
-    onNodeChange(informers.nodes, this.loop.request);
+    onNodeChange(informers.nodes, () => {
+      this.#guard = undefined;
+      this.loop.request();
+    });
   }
 
   /** Adds or replaces rules that are not those of a Service. */
-  setSection(name: string, section: Section): void {
-    this.#rules.set(name, section);
+  setSection(name: string, section: Section, fallback?: Fallback): void {
+    this.#rules.set(name, section, fallback);
     this.loop.request();
   }
 
@@ -81,7 +103,8 @@ export class Proxier {
         this.#pendingSysctls = wanted;
       }
       const config = this.#planNode();
-      for (const key of this.#changed) this.#planService(key, config);
+      const guard = this.#currentGuard(periodic);
+      for (const key of this.#changed) this.#planService(key, config, guard);
       this.#changed.clear();
       const commands = await (periodic ? this.#rules.repair() : this.#rules.commit());
       await writeSysctls(this.#pendingSysctls);
@@ -103,6 +126,7 @@ export class Proxier {
   #planNode(): RulesConfig {
     const { family, flags, informers, ownership } = this.#options;
     const node = informers.nodes.lister.get(flags.nodeName);
+    this.#options.problems.report("node", nodeProblems(node));
     const config: RulesConfig = {
       family,
       nodeName: flags.nodeName,
@@ -128,15 +152,39 @@ export class Proxier {
     return { ...config, endpointComments: services.length <= commentedServicesMax };
   }
 
-  #planService(key: string, config: RulesConfig): void {
-    const { informers, flags } = this.#options;
+  /** Marks the Services whose rules can depend on a change of the hosts. */
+  #currentGuard(periodic: boolean): HostGuard {
+    if (this.#guard !== undefined && !periodic && !this.#changed.has(apiService)) return this.#guard;
+    const [before, hosts] = [this.#hosts, this.#readHosts()];
+    if (JSON.stringify(hosts) !== JSON.stringify(before)) {
+      const addresses = new Set([hosts, before ?? hosts].flatMap(addressesOf));
+      for (const service of this.#options.informers.services.lister.list()) {
+        const { type = "ClusterIP", externalIPs = [], clusterIPs = [] } = service.spec ?? {};
+        const isExposed = type !== "ClusterIP" || externalIPs.length > 0 || clusterIPs.some((ip) => addresses.has(ip));
+        if (isExposed) this.#changed.add(objectKey(service));
+      }
+    }
+    this.#hosts = hosts;
+    this.#guard = new HostGuard(hosts);
+    return this.#guard;
+  }
+
+  #planService(key: string, config: RulesConfig, guard: HostGuard): void {
+    const { informers, flags, problems, family } = this.#options;
     const service = informers.services.lister.get(key);
     const state = {
       services: service === undefined ? [] : [flags.host ? asSeenFromHost(service) : service],
       endpointSlices: informers.slices.lister.byIndex("service", key),
     };
-    const plan = planServiceRules(state, config, (bytes) => hash("sha256", bytes, "buffer"));
-    this.#rules.set(key, this.#renamed(plan));
+    const plan = planServiceRules(state, config, (bytes) => hash("sha256", bytes, "buffer"), guard);
+    problems.report(`${family} ${key}`, plan.problems);
+    const onRejected = (cause: string): void => {
+      const message = `The Service has no rules, because iptables rejected them: ${cause}`;
+      problems.report(`${family} ${key}`, [
+        { object: serviceReference(service ?? {}), reason: "RulesRejected", message },
+      ]);
+    };
+    this.#rules.set(key, this.#renamed(plan), { section: {}, onRejected });
     const former = this.#udpFrontends.get(key) ?? [];
     if (former.length + plan.udpFrontends.length > 0 && !this.#formerFrontends.has(key))
       this.#formerFrontends.set(key, former);
@@ -166,6 +214,10 @@ export class Proxier {
     });
     return { nat: table(plan.nat), filter: table(plan.filter) };
   }
+}
+
+function addressesOf({ ownIps, interfaceIps, serverIps, nodes }: ProtectedHosts): string[] {
+  return [...ownIps, ...interfaceIps, ...serverIps, ...nodes.map(({ ip }) => ip)];
 }
 
 /** A host that is not a node opens no node ports, has no local endpoints, and is an outside client of load balancers. */

@@ -1,4 +1,5 @@
 // Wires the parts of kube-proxy. When it stops, rules and routes stay in the kernel and traffic keeps flowing.
+import { createEventRecorder } from "@triarch/client";
 import type { Component } from "@triarch/component";
 import { familyOf } from "@triarch/service-rules";
 import { Announcer } from "./announcer.ts";
@@ -12,6 +13,7 @@ import { proxyMetrics } from "./metrics.ts";
 import { inheritedPolicies, networkPolicyLoop, policySection } from "./network-policies.ts";
 import { detectOwnership } from "./ownership.ts";
 import { podRoutingLoop } from "./pod-routing.ts";
+import { ProblemReporter } from "./problem-reporter.ts";
 import { Proxier } from "./proxier.ts";
 import { loadStateCache, runStateCache } from "./state-cache.ts";
 
@@ -24,10 +26,13 @@ export async function runProxy(given: ProxyFlags, component: Component): Promise
   const informers = clusterInformers(client, component);
   const { services, slices, nodes } = informers;
   const metrics = proxyMetrics(component.registry);
+  const { clock, rng, logger } = component;
+  const recorder = createEventRecorder({ client, component: "kube-proxy", host: flags.nodeName, clock, rng });
+  const problems = new ProblemReporter(recorder, logger);
   const proxiers: Proxier[] = [];
   for (const family of flags.clusterCidr.map(familyOf)) {
     const ownership = await detectOwnership(family, flags.host);
-    const proxier = new Proxier({ family, flags, informers, ownership, component, metrics });
+    const proxier = new Proxier({ family, flags, informers, ownership, component, metrics, problems });
     if (flags.networkPolicy) proxier.setSection(policySection, inheritedPolicies(ownership));
     proxiers.push(proxier);
   }
@@ -41,10 +46,11 @@ export async function runProxy(given: ProxyFlags, component: Component): Promise
     client,
     informers,
     metrics,
+    problems,
     resources,
     view: () => view,
-    setSection: (family, name, section) =>
-      proxiers.find((proxier) => proxier.family === family)?.setSection(name, section),
+    setSection: (family, name, section, fallback) =>
+      proxiers.find((proxier) => proxier.family === family)?.setSection(name, section, fallback),
     isHealthy: () => proxiers.every((proxier) => proxier.isHealthy),
   };
   const dns = flags.clusterDns.length === 0 ? undefined : clusterDnsLoop(context);
@@ -63,7 +69,7 @@ export async function runProxy(given: ProxyFlags, component: Component): Promise
     view = { services: services.lister, slices: slices.lister, nodes: nodes.lister };
     for (const loop of earlyLoops) loop.request();
     synced = true;
-    component.logger.info({ node: flags.nodeName }, "informers synced");
+    logger.info({ node: flags.nodeName }, "informers synced");
     const loops = proxiers.map(({ loop }) => loop);
     if (flags.nodeRoutes || flags.serviceCidr.length > 0) loops.push(podRoutingLoop(flags, informers));
     if (flags.networkPolicy) loops.push(networkPolicyLoop(context));

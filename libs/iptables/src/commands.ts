@@ -56,10 +56,14 @@ export function groupByChain({ chains, rules }: TableText): Map<string, string[]
   return grouped;
 }
 
+export function restoreProgram(family: IpFamily): string {
+  return `${programs[family]}-restore`;
+}
+
 /** Runs iptables-restore without flushing other chains. @throws IptablesError with the rejected line */
 export async function restore(lines: readonly string[], family: IpFamily): Promise<void> {
   if (lines.length === 0) return;
-  const program = `${programs[family]}-restore`;
+  const program = restoreProgram(family);
   const result = await tryCommand(program, ["--noflush", "-w", String(lockWaitSeconds)], {
     input: `${lines.join("\n")}\n`,
     timeoutMs: commandTimeoutMs,

@@ -1,9 +1,25 @@
 // Keeps the chains that one program owns equal to a desired state, writing only the chains that differ.
-import { readChains, restore, tableNames, type IpFamily, type TableName, type TableText } from "./commands.ts";
+import {
+  IptablesError,
+  readChains,
+  restore,
+  tableNames,
+  type IpFamily,
+  type TableName,
+  type TableText,
+} from "./commands.ts";
 import { TableState, type Jump } from "./table-state.ts";
+import { rejectedSections } from "./trial.ts";
 
 /** The rules of one object, such as a Service. In a shared chain, sections appear in the order of their names. */
 export type Section = Readonly<Partial<Record<TableName, TableText>>>;
+
+/** What happens to a section that iptables rejects, so that it does not block the others. */
+export interface Fallback {
+  /** Takes its place until it is set again. It must declare the chains that other sections jump to. */
+  readonly section: Section;
+  readonly onRejected: (message: string) => void;
+}
 
 export interface RuleSetOptions {
   readonly family: IpFamily;
@@ -17,6 +33,8 @@ export interface RuleSetOptions {
 export class RuleSet {
   readonly #options: RuleSetOptions;
   readonly #tables = { nat: new TableState(), filter: new TableState() };
+  /** The sections with a fallback that have not been written yet. */
+  readonly #unproven = new Map<string, { readonly section: Section; readonly fallback: Fallback }>();
   /** False before the first write and after a failed one. */
   #trusted = false;
 
@@ -25,7 +43,9 @@ export class RuleSet {
   }
 
   /** Replaces a section in the desired state; an empty one removes it. */
-  set(name: string, section: Section): void {
+  set(name: string, section: Section, fallback?: Fallback): void {
+    if (fallback === undefined) this.#unproven.delete(name);
+    else this.#unproven.set(name, { section, fallback });
     for (const table of tableNames) this.#tables[table].set(name, section[table]);
   }
 
@@ -37,14 +57,45 @@ export class RuleSet {
   /**
    * Writes the chains that changed since the last commit.
    * @returns the number of commands written
-   * @throws IptablesError; the next commit then compares everything with the kernel
+   * @throws IptablesError unless fallbacks remove the cause; the next commit then compares everything with the kernel
    */
   commit(): Promise<number> {
-    return this.#trusted ? this.#write() : this.repair();
+    return this.#withFallbacks(() => (this.#trusted ? this.#write() : this.#repair()));
   }
 
   /** As `commit`, but also reads the kernel's tables and undoes other programs' changes to our chains and jumps. */
-  async repair(): Promise<number> {
+  repair(): Promise<number> {
+    return this.#withFallbacks(() => this.#repair());
+  }
+
+  async #withFallbacks(write: () => Promise<number>): Promise<number> {
+    try {
+      return await write();
+    } catch (error) {
+      if (!(error instanceof IptablesError) || !(await this.#replaceRejected())) throw error;
+      return this.#repair();
+    }
+  }
+
+  /** @returns whether a section was at fault */
+  async #replaceRejected(): Promise<boolean> {
+    const unproven = new Map(this.#unproven);
+    const rejected = await rejectedSections({
+      family: this.#options.family,
+      suspects: new Map([...unproven].map(([name, { section }]) => [name, section])),
+      hasChain: (table, chain) => this.#tables[table].hasChain(chain),
+    });
+    for (const [name, message] of rejected) {
+      const entry = unproven.get(name);
+      // The section may have been set again during the trials.
+      if (entry === undefined || entry !== this.#unproven.get(name)) continue;
+      this.set(name, entry.fallback.section);
+      entry.fallback.onRejected(message);
+    }
+    return rejected.size > 0;
+  }
+
+  async #repair(): Promise<number> {
     const { family, jumps, owns } = this.#options;
     for (const table of tableNames) {
       const owner = { jumps: jumps.filter((jump) => jump.table === table), owns };
@@ -58,9 +109,11 @@ export class RuleSet {
       const edits = this.#tables[table].takeEdits();
       return edits.length === 0 ? [] : [`*${table}`, ...edits, "COMMIT"];
     });
+    const written = new Map(this.#unproven);
     this.#trusted = false;
     await restore(lines, this.#options.family);
     this.#trusted = true;
+    for (const [name, entry] of written) if (this.#unproven.get(name) === entry) this.#unproven.delete(name);
     return lines.length;
   }
 }

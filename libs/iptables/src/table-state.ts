@@ -36,6 +36,10 @@ export class TableState {
     else this.#chainsOfSection.set(section, [...grouped.keys()]);
   }
 
+  hasChain(chain: string): boolean {
+    return this.#chains.has(chain);
+  }
+
   /** Marks everything that differs from the kernel's chains. `trusted` is false if their origin is unknown. */
   compare(
     kernel: ReadonlyMap<string, readonly string[]>,

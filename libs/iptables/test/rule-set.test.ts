@@ -61,6 +61,25 @@ for (const [family, program] of [
     await rules.commit();
     t.same(await kernel(), applied, "a change in a rejected commit is not lost");
 
+    const rejected: string[] = [];
+    const optional = (name: string, target: string, instead: Section = {}): void =>
+      rules.set(name, section(name, target), { section: instead, onRejected: () => rejected.push(name) });
+    optional("D", "DROP");
+    optional("E", "DROP -p tcp --dport 70000");
+    optional("F", "OURS-A");
+    // Only the kernel knows that this target is not for this table.
+    optional("G", "MASQUERADE", section("G", "DROP"));
+    await rules.commit();
+    t.same(rejected, ["E", "G"], "rejected sections are found");
+    const { OURS: jumps, "OURS-G": replaced } = await kernel();
+    t.same(
+      jumps,
+      [..."ABDFG"].map((name) => `-A OURS -j OURS-${name}`),
+      "and do not block others",
+    );
+    t.same(replaced, ["-A OURS-G -j DROP"], "a fallback takes the place of its section");
+    for (const name of "DEFG") rules.set(name, {});
+
     const names = Array.from({ length: 600 }, (_, i) => `N${i}`);
     for (const name of names) rules.set(name, section(name, "DROP"));
     await rules.commit();

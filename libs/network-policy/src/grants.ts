@@ -5,12 +5,15 @@ import {
   labelSelectorMatcher,
   parseIpRange,
   type IpFamily,
+  type LabelMatcher,
+  type LabelSelector,
   type Namespace,
   type NetworkPolicy,
   type NetworkPolicyPeer,
   type NetworkPolicyPort,
   type Pod,
 } from "@triarch/apimachinery";
+import type { Budget } from "./budget.ts";
 
 export type Direction = "Ingress" | "Egress";
 
@@ -34,24 +37,34 @@ export interface Grant {
   readonly ports: readonly NetworkPolicyPort[];
 }
 
-/** The rules of all policies that select the pod; undefined if none isolates it in this direction. */
-export function grantsOf(state: PolicyState, pod: Pod, direction: Direction): Grant[] | undefined {
-  const specs = state
-    .policiesIn(pod.metadata?.namespace ?? "")
-    .flatMap((policy) => policy.spec ?? [])
-    .filter((spec) => (spec.policyTypes ?? ["Ingress"]).includes(direction))
-    .filter((spec) => labelSelectorMatcher(spec.podSelector ?? {}).matches(pod.metadata?.labels));
-  if (specs.length === 0) return undefined;
+/** The directions in which the policy isolates the pods that it selects. */
+export function directionsOf({ spec }: NetworkPolicy): Direction[] {
+  const types = spec === undefined ? [] : (spec.policyTypes ?? ["Ingress"]);
+  return (["Ingress", "Egress"] as const).filter((direction) => types.includes(direction));
+}
+
+export function grantsOf({ spec }: NetworkPolicy, direction: Direction): Grant[] {
   return direction === "Ingress"
-    ? specs.flatMap((spec) => spec.ingress ?? []).map(({ from = [], ports = [] }) => ({ peers: from, ports }))
-    : specs.flatMap((spec) => spec.egress ?? []).map(({ to = [], ports = [] }) => ({ peers: to, ports }));
+    ? (spec?.ingress ?? []).map(({ from = [], ports = [] }) => ({ peers: from, ports }))
+    : (spec?.egress ?? []).map(({ to = [], ports = [] }) => ({ peers: to, ports }));
+}
+
+export function coversDns({ ports }: Grant): boolean {
+  const covers = ({ port = 53, endPort }: NetworkPolicyPort): boolean =>
+    typeof port === "string" ? port === "dns" : port <= 53 && (endPort ?? port) >= 53;
+  return ports.length === 0 || ports.some((port) => port.protocol === "UDP" && covers(port));
 }
 
 /** The addresses of a peer in a policy of `namespace`. */
-export function addressesOf(state: PolicyState, namespace: string, peer: NetworkPolicyPeer): AddressSet {
+export function addressesOf(
+  state: PolicyState,
+  namespace: string,
+  peer: NetworkPolicyPeer,
+  budget: Budget,
+): AddressSet {
   if (peer.ipBlock === undefined) {
     return {
-      cidrs: podsOf(state, namespace, peer)
+      cidrs: podsOf(state, namespace, peer, budget)
         .flatMap((pod) => podIp(pod, state.family) ?? [])
         .sort(),
       except: [],
@@ -67,19 +80,24 @@ export function addressesOf(state: PolicyState, namespace: string, peer: Network
     : { cidrs: [], except: [] };
 }
 
-/** The pods that a peer's selectors match. */
-export function podsOf(state: PolicyState, namespace: string, peer: NetworkPolicyPeer): Pod[] {
-  const namespaceMatcher = peer.namespaceSelector && labelSelectorMatcher(peer.namespaceSelector);
-  const podMatcher = labelSelectorMatcher(peer.podSelector ?? {});
-  const names =
-    namespaceMatcher === undefined
-      ? [namespace]
-      : state.namespaces
-          .filter(({ metadata }) => namespaceMatcher.matches(metadata?.labels))
-          .map(({ metadata }) => metadata?.name ?? "");
-  return names
-    .flatMap((name) => state.podsIn(name))
-    .filter((pod) => usesPodNetwork(pod) && podMatcher.matches(pod.metadata?.labels));
+/** The pods that a peer's selectors match. @throws PolicyError, SelectorError */
+export function podsOf(state: PolicyState, namespace: string, peer: NetworkPolicyPeer, budget: Budget): Pod[] {
+  const { namespaceSelector, podSelector = {} } = peer;
+  const select = <T extends Pod | Namespace>(objects: readonly T[], matcher: LabelMatcher, steps: number): T[] => {
+    budget.spendSteps(1 + objects.length * steps);
+    return objects.filter(({ metadata }) => matcher.matches(metadata?.labels));
+  };
+  const namespaces =
+    namespaceSelector && select(state.namespaces, labelSelectorMatcher(namespaceSelector), stepsOf(namespaceSelector));
+  const [podMatcher, podSteps] = [labelSelectorMatcher(podSelector), stepsOf(podSelector)];
+  return (namespaces?.map(({ metadata }) => metadata?.name ?? "") ?? [namespace])
+    .flatMap((name) => select(state.podsIn(name), podMatcher, podSteps))
+    .filter(usesPodNetwork);
+}
+
+function stepsOf({ matchLabels = {}, matchExpressions = [] }: LabelSelector): number {
+  const expressionSteps = matchExpressions.reduce((sum, { values = [] }) => sum + 1 + values.length, 0);
+  return Math.max(1, Object.keys(matchLabels).length + expressionSteps);
 }
 
 /** A finished pod still reports its address, which may already belong to another pod. */
@@ -91,10 +109,12 @@ export function podIp({ status }: Pod, family: IpFamily): string | undefined {
   return (status?.podIPs?.map(({ ip }) => ip) ?? [status?.podIP ?? ""]).find((ip) => ipFamily(ip) === family);
 }
 
-/** The numbers of a named port on a pod. */
-export function portNumbers({ spec }: Pod, { port, protocol = "TCP" }: NetworkPolicyPort): number[] {
+export function namedPorts({ spec }: Pod): { name: string; protocol: string; number: number }[] {
   return [...(spec?.containers ?? []), ...(spec?.initContainers ?? [])]
     .flatMap((container) => container.ports ?? [])
-    .filter((declared) => declared.name === port && (declared.protocol ?? "TCP") === protocol)
-    .map((declared) => declared.containerPort);
+    .flatMap(({ name, protocol = "TCP", containerPort }) => (name ? [{ name, protocol, number: containerPort }] : []));
+}
+
+export function hasValidIp(pod: Pod): boolean {
+  return (podIp(pod, "IPv4") ?? podIp(pod, "IPv6")) !== undefined;
 }

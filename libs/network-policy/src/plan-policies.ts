@@ -1,27 +1,17 @@
 // NetworkPolicies to filter rules for the pods of one node. The first packet of a connection passes the egress chain of
-// its source and the ingress chain of its destination. Each clears a mark bit, lets matching rules set it, and drops
+// its source and the ingress chain of its destination. Each clears a mark bit, lets the pod's policies set it, and drops
 // the packet if none did. Nothing is accepted here, so other firewall rules still apply.
-import type { NetworkPolicyPeer, NetworkPolicyPort, Pod } from "@triarch/apimachinery";
-import {
-  addressesOf,
-  grantsOf,
-  podIp,
-  podsOf,
-  portNumbers,
-  usesPodNetwork,
-  type Direction,
-  type Grant,
-  type PolicyState,
-} from "./grants.ts";
+//
+// Policies only ever add permissions, so one that cannot be programmed fails closed by being left out of those chains.
+import type { ObjectReference, Pod } from "@triarch/apimachinery";
+import { defaultLimits, PolicyError, type PolicyLimits } from "./budget.ts";
+import { Dispatch } from "./dispatch.ts";
+import { hasValidIp, namedPorts, usesPodNetwork, type PolicyState } from "./grants.ts";
+import { planNamespace, type NamespacePlan, type PlannedPolicy } from "./plan-namespace.ts";
+import { isPort, type Chains } from "./policy-chains.ts";
 
-/** The chain that FORWARD and INPUT must jump to. */
-export const policyChain = "TRIARCH-POLICY";
-/** The prefix of all other chains of a plan. */
+/** The prefix of all chains of a plan but `policyChain`. */
 export const policyChainPrefix = "TRIARCH-NP-";
-
-const bit = "0x1000";
-const allow = `MARK --set-xmark ${bit}/${bit}`;
-const sides = { Ingress: { pod: "-d", peer: "-s" }, Egress: { pod: "-s", peer: "-d" } } as const;
 
 export interface PolicyNode {
   readonly pods: readonly Pod[];
@@ -30,130 +20,92 @@ export interface PolicyNode {
   readonly dnsIps: readonly string[];
   /** A collision-resistant hash of at least 16 word characters, for chain names. */
   readonly digest: (text: string) => string;
+  readonly limits?: PolicyLimits;
 }
 
-export interface PolicyPlan {
+export interface PolicyRules {
   readonly chains: readonly string[];
   readonly rules: readonly string[];
 }
 
+export interface PolicyProblem {
+  readonly object: ObjectReference;
+  readonly reason: PolicyError["code"];
+  readonly message: string;
+}
+
+/** All rules, and the same rules in parts. If a policy's chains are left empty, it isolates and allows nothing. */
+export interface PolicyPlan extends PolicyRules {
+  readonly shared: PolicyRules;
+  readonly policies: readonly (PolicyRules & { readonly object: ObjectReference })[];
+  readonly problems: readonly PolicyProblem[];
+}
+
 /** Pure. The plan is empty if no pod of the node is isolated. */
 export function planPolicies(state: PolicyState, node: PolicyNode): PolicyPlan {
-  const builder = new ChainBuilder(state, node);
+  const { limits = defaultLimits } = node;
+  const chainName = (key: readonly unknown[]): string =>
+    policyChainPrefix + node.digest(JSON.stringify(key)).slice(0, 16);
   const pods = node.pods.filter(usesPodNetwork);
-  const dispatch = [...builder.dispatch(pods, "Egress"), ...builder.dispatch(pods, "Ingress")];
-  if (dispatch.length === 0) return { chains: [], rules: [] };
-  const neighbourDiscovery = state.family === "IPv6" ? [135, 136] : [];
-  builder.chains.set(policyChain, [
-    "-m conntrack --ctstate RELATED,ESTABLISHED -j RETURN",
-    "-m addrtype --src-type LOCAL -j RETURN",
-    ...neighbourDiscovery.map((type) => `-p ipv6-icmp -m icmp6 --icmpv6-type ${type} -j RETURN`),
-    ...dispatch,
-  ]);
+  const byNamespace = Map.groupBy(pods, (pod) => pod.metadata?.namespace ?? "");
+  const namespaces = [...byNamespace.keys()]
+    .sort()
+    .map((namespace) => planNamespace({ state, namespace, pods: byNamespace.get(namespace) ?? [], limits, chainName }));
+  const admitted = withinNodeLimit(namespaces, limits.nodeRulesMax);
+  const planned = admitted.flatMap(({ policies }) => policies);
+  const dispatch = new Dispatch({ state, node, pods, planned, chainName });
+  const shared = rulesOf(new Map([...dispatch.chains, ...admitted.flatMap(({ addressChains }) => [...addressChains])]));
+  const policies = planned.flatMap(({ object, outcome }) =>
+    outcome.kind === "programmed" ? [{ object, ...rulesOf(outcome.chains) }] : [],
+  );
   return {
-    chains: [...builder.chains.keys()],
-    rules: [...builder.chains].flatMap(([chain, rules]) => rules.map((rule) => `-A ${chain} ${rule}`)),
+    chains: [shared, ...policies].flatMap(({ chains }) => chains),
+    rules: [shared, ...policies].flatMap(({ rules }) => rules),
+    shared,
+    policies,
+    problems: [...planned.flatMap(policyProblem), ...pods.flatMap(podProblem)],
   };
 }
 
-class ChainBuilder {
-  readonly chains = new Map<string, readonly string[]>();
-  readonly #state: PolicyState;
-  readonly #node: PolicyNode;
-
-  constructor(state: PolicyState, node: PolicyNode) {
-    this.#state = state;
-    this.#node = node;
+/** The namespaces that need the fewest rules are served first, so that a large one cannot displace them. */
+function withinNodeLimit(namespaces: readonly NamespacePlan[], rulesMax: number): NamespacePlan[] {
+  const cause = `the node's policies need more than ${rulesMax} rules, and this namespace is among the largest`;
+  const outcome = { kind: "failed", error: new PolicyError("TooManyRules", cause) } as const;
+  const excluded = new Set<NamespacePlan>();
+  let total = 0;
+  for (const plan of namespaces.toSorted((left, right) => left.ruleCount - right.ruleCount)) {
+    total += plan.ruleCount;
+    if (total > rulesMax) excluded.add(plan);
   }
-
-  /** The jumps to the chains of isolated pods. */
-  dispatch(pods: readonly Pod[], direction: Direction): string[] {
-    const side = sides[direction];
-    const jumps = pods.flatMap((pod) => {
-      const grants = grantsOf(this.#state, pod, direction);
-      if (grants === undefined) return [];
-      const ip = podIp(pod, this.#state.family);
-      if (ip === undefined) return pod.status?.podIP === undefined ? this.#holdUnknown(pods, direction) : [];
-      const key = [direction, pod.metadata?.namespace, pod.metadata?.name];
-      return [
-        `${side.pod} ${ip} ! ${side.peer} ${ip} -j ${this.#chain(key, () => this.#podRules(pod, grants, direction))}`,
-      ];
-    });
-    return [...new Set(jumps)];
-  }
-
-  /** An isolated pod runs before its address is published. Until then, unpublished addresses of the node are blocked. */
-  #holdUnknown(pods: readonly Pod[], direction: Direction): string[] {
-    const { podCidr } = this.#node;
-    if (podCidr === undefined) return [];
-    const flag = sides[direction].pod;
-    const chain = this.#chain(["unknown", direction], () => [
-      ...(direction === "Ingress" ? ["-m addrtype --dst-type LOCAL -j RETURN"] : []),
-      ...pods.flatMap((pod) => podIp(pod, this.#state.family) ?? []).map((ip) => `${flag} ${ip} -j RETURN`),
-      "-j DROP",
-    ]);
-    return [`${flag} ${podCidr} -j ${chain}`];
-  }
-
-  #podRules(pod: Pod, grants: readonly Grant[], direction: Direction): string[] {
-    const namespace = pod.metadata?.namespace ?? "";
-    const granted = grants.flatMap(({ peers, ports }) =>
-      (peers.length === 0 ? [undefined] : peers).flatMap((peer) => {
-        const jump = `-j ${peer === undefined ? allow : this.#peerChain(namespace, peer, direction)}`;
-        if (ports.length === 0) return [jump];
-        return ports
-          .flatMap((port) => this.#portMatches(pod, port, peer, direction))
-          .map((match) => `${match} ${jump}`);
-      }),
-    );
-    // Policies name DNS by the pods of kube-system, but here the node serves it. Any rule that covers port 53 counts.
-    const dnsIps = direction === "Egress" && grants.some(coversDns) ? this.#node.dnsIps : [];
-    const clear = `-j MARK --set-xmark 0x0/${bit}`;
-    return [
-      ...dnsIps.map((ip) => `-d ${ip} -m conntrack --ctorigdstport 53 -j RETURN`),
-      clear,
-      ...granted,
-      `-m mark ! --mark ${bit}/${bit} -j DROP`,
-      clear,
-    ];
-  }
-
-  /** A named port is resolved on the destination: the pod itself for ingress, and each peer pod for egress. */
-  #portMatches(pod: Pod, port: NetworkPolicyPort, peer: NetworkPolicyPeer | undefined, direction: Direction): string[] {
-    const protocol = (port.protocol ?? "TCP").toLowerCase();
-    const match = (range: number | string): string => `-p ${protocol} -m ${protocol} --dport ${range}`;
-    if (port.port === undefined) return [`-p ${protocol}`];
-    if (typeof port.port === "number")
-      return [match(port.endPort === undefined ? port.port : `${port.port}:${port.endPort}`)];
-    if (direction === "Ingress") return portNumbers(pod, port).map(match);
-    const selectors = peer === undefined || peer.ipBlock !== undefined ? { namespaceSelector: {} } : peer;
-    return podsOf(this.#state, pod.metadata?.namespace ?? "", selectors).flatMap((target) => {
-      const ip = podIp(target, this.#state.family);
-      return ip === undefined ? [] : portNumbers(target, port).map((number) => `-d ${ip} ${match(number)}`);
-    });
-  }
-
-  /** Shared by all rules with the same peer, so that a new peer pod changes one chain. */
-  #peerChain(namespace: string, peer: NetworkPolicyPeer, direction: Direction): string {
-    return this.#chain(["peer", direction, namespace, peer], () => {
-      const { cidrs, except } = addressesOf(this.#state, namespace, peer);
-      const flag = sides[direction].peer;
-      return [
-        ...except.map((cidr) => `${flag} ${cidr} -j RETURN`),
-        ...cidrs.map((cidr) => `${flag} ${cidr} -j ${allow}`),
-      ];
-    });
-  }
-
-  #chain(key: readonly unknown[], rules: () => readonly string[]): string {
-    const name = policyChainPrefix + this.#node.digest(JSON.stringify(key)).slice(0, 16);
-    if (!this.chains.has(name)) this.chains.set(name, rules());
-    return name;
-  }
+  return namespaces.map((plan) => {
+    if (!excluded.has(plan)) return plan;
+    return {
+      policies: plan.policies.map((policy) => ({ ...policy, outcome })),
+      addressChains: new Map(),
+      ruleCount: 0,
+    };
+  });
 }
 
-function coversDns({ ports }: Grant): boolean {
-  const covers = ({ port = 53, endPort }: NetworkPolicyPort): boolean =>
-    typeof port === "string" ? port === "dns" : port <= 53 && (endPort ?? port) >= 53;
-  return ports.length === 0 || ports.some((port) => port.protocol === "UDP" && covers(port));
+function rulesOf(chains: Chains): PolicyRules {
+  return {
+    chains: [...chains.keys()],
+    rules: [...chains].flatMap(([chain, rules]) => rules.map((rule) => `-A ${chain} ${rule}`)),
+  };
+}
+
+function policyProblem({ object, outcome }: PlannedPolicy): PolicyProblem[] {
+  if (outcome.kind === "programmed") return [];
+  const { code: reason, message } = outcome.error;
+  return [{ object, reason, message: `The policy isolates its pods but allows no traffic: ${message}` }];
+}
+
+function podProblem(pod: Pod): PolicyProblem[] {
+  const { namespace = "", name = "", uid = "" } = pod.metadata ?? {};
+  const problem = (cause: string): PolicyProblem[] => [
+    { object: { apiVersion: "v1", kind: "Pod", namespace, name, uid }, reason: "InvalidObject", message: cause },
+  ];
+  if (pod.status?.podIP !== undefined && !hasValidIp(pod)) return problem("NetworkPolicy ignores the pod's invalid IP");
+  const port = namedPorts(pod).find(({ number }) => !isPort(number));
+  return port === undefined ? [] : problem(`NetworkPolicy ignores the pod's invalid port ${port.number}`);
 }

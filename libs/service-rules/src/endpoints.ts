@@ -99,7 +99,8 @@ export function categorizeEndpoints(
       here,
     );
   }
-  const reachable = endpoints.filter((one) => cluster.includes(one) || local.includes(one));
+  const used = new Set([...cluster, ...local]);
+  const reachable = endpoints.filter((endpoint) => used.has(endpoint));
   return { cluster, local, reachable, any };
 }
 
@@ -132,7 +133,7 @@ function endpointOf(
   port: number,
   nodeName: string,
 ): Endpoint | undefined {
-  const ip = entry.addresses[0];
+  const ip = entry.addresses?.[0];
   if (ip === undefined) return undefined;
   const { ready, serving, terminating } = entry.conditions ?? {};
   return {

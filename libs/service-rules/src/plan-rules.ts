@@ -9,6 +9,8 @@ import {
   type CategorizedEndpoints,
   type Endpoint,
 } from "./endpoints.ts";
+import type { HostGuard } from "./host-guard.ts";
+import { screenObjects, serviceReference, type RuleProblem } from "./screening.ts";
 import { hostCidr, randomMatch, rule, type RuleParts } from "./rule.ts";
 import { isExternallyAccessible, servicePorts, type IpFamily, type ServicePort } from "./service-ports.ts";
 import { udpFrontendsOf, type UdpFrontend } from "./udp-flows.ts";
@@ -54,6 +56,8 @@ export interface RulesPlan {
 
 export interface ServiceRulesPlan extends RulesPlan {
   readonly udpFrontends: readonly UdpFrontend[];
+  /** What was left out. */
+  readonly problems: readonly RuleProblem[];
 }
 
 export interface ServiceState {
@@ -63,6 +67,7 @@ export interface ServiceState {
 
 /** Past this many endpoints rules to endpoints carry no comments, to keep the tables small. */
 const commentedEndpointsMax = 1_000;
+const reportedViolationsMax = 5;
 
 /** The complete rule set. The same input gives the same text. Cost: linear in ports and endpoints. */
 export function planRules(state: ServiceState, config: RulesConfig, sha256: Sha256Of): RulesPlan {
@@ -76,9 +81,15 @@ export function planRules(state: ServiceState, config: RulesConfig, sha256: Sha2
 }
 
 /** The rules of the given Services alone, which must precede those of `planBaseRules`. */
-export function planServiceRules(state: ServiceState, config: RulesConfig, sha256: Sha256Of): ServiceRulesPlan {
+export function planServiceRules(
+  given: ServiceState,
+  config: RulesConfig,
+  sha256: Sha256Of,
+  guard?: HostGuard,
+): ServiceRulesPlan {
+  const state = screenObjects(given);
   const table = endpointTable(state.endpointSlices, config.family, config.nodeName);
-  const ports = servicePorts(state.services, config.family);
+  const { ports, problems } = guardedPorts(state.services, config.family, guard);
   const total = ports.reduce((sum, port) => sum + endpointsOf(table, port).length, 0);
   const plan = new Plan(config, config.endpointComments ?? total <= commentedEndpointsMax);
   const udpFrontends: UdpFrontend[] = [];
@@ -86,9 +97,28 @@ export function planServiceRules(state: ServiceState, config: RulesConfig, sha25
     const endpoints = endpointsOf(table, port);
     const categorized = categorizeEndpoints(endpoints, port, { name: config.nodeName, zone: config.zone });
     plan.addPort(port, endpoints, categorized, chainNames(port, sha256));
-    udpFrontends.push(...udpFrontendsOf(port, endpoints));
+    for (const frontend of udpFrontendsOf(port, endpoints)) udpFrontends.push(frontend);
   }
-  return { ...plan.finish(), udpFrontends };
+  return { ...plan.finish(), udpFrontends, problems: [...state.problems, ...problems] };
+}
+
+function guardedPorts(
+  services: readonly Service[],
+  family: IpFamily,
+  guard: HostGuard | undefined,
+): { readonly ports: readonly ServicePort[]; readonly problems: readonly RuleProblem[] } {
+  const all = servicePorts(services, family);
+  if (guard === undefined) return { ports: all, problems: [] };
+  const guarded = all.map((port) => ({ service: port.namespacedName, ...guard.guard(port) }));
+  const byService = Map.groupBy(guarded, ({ service }) => service);
+  const problems = services.flatMap((service): RuleProblem[] => {
+    const object = serviceReference(service);
+    const own = byService.get(`${object.namespace}/${object.name}`) ?? [];
+    const violations = [...new Set(own.flatMap((port) => port.violations))];
+    const message = `Part of the Service has no rules: ${violations.slice(0, reportedViolationsMax).join("; ")}`;
+    return violations.length === 0 ? [] : [{ object, reason: "ReservedAddress", message }];
+  });
+  return { ports: guarded.flatMap(({ port }) => port ?? []), problems };
 }
 
 class Plan {

@@ -3,7 +3,7 @@ import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import t, { type Test } from "tap";
-import type { NetworkPolicy, NetworkPolicySpec } from "@triarch/apimachinery";
+import type { EndpointSlice, Event, NetworkPolicy, NetworkPolicySpec } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
 import { runCommand } from "@triarch/machine";
 import { addNode, addService, hostIps, setEndpoint, startLabApi, startProxy } from "./lab-cluster.ts";
@@ -110,6 +110,36 @@ await t.test("NetworkPolicy", slow, async (t) => {
   await expect(t, "DNS is allowed", b.dns("web.default.svc.cluster.local"), "10.96.0.80");
   await client.delete(ref, { namespace: "default", name: "ingress" });
   await expect(t, "a deleted policy no longer applies", a.tcp("10.244.1.3"), "b from");
+});
+
+await t.test("a bad object gets an event and blocks nothing else", slow, async (t) => {
+  const reasons =
+    (name: string): Probe =>
+    async () => {
+      const fieldSelector = `involvedObject.name=${name}`;
+      const { items } = await client.list<Event>(resourceRefs.events, { namespace: "default", fieldSelector });
+      return items.map(({ type, reason }) => `${type} ${reason}`).join();
+    };
+  await client.create<EndpointSlice>(resourceRefs.endpointSlices, {
+    metadata: { namespace: "default", name: "bad", labels: { "kubernetes.io/service-name": "web" } },
+    addressType: "IPv4",
+    endpoints: [{ addresses: ["10.244.3.2"] }],
+    ports: [{ name: "tcp", port: 70_000 }],
+  });
+  await addService(client, "greedy", {
+    externalIPs: [hostIps.n2, hostIps.master, "10.96.0.80"],
+    ports: [80, 8080, 10_256].map((port) => ({ name: port === 80 ? "tcp" : `p${port}`, port })),
+  });
+  await setEndpoint(client, "greedy", "10.244.1.3");
+  await expect(t, "the slice", reasons("bad"), "Warning InvalidObject");
+  await expect(t, "the Service", reasons("greedy"), "Warning ReservedAddress");
+  await expect(t, "a node's other ports can be used", a.tcp(hostIps.n2, 80), "b from");
+  await expect(t, "another cluster IP cannot", a.tcp("10.96.0.80", 80), "c from");
+  await expect(t, "other hosts leave a server's address alone", a.tcp(hostIps.master), "master from");
+  for (const host of ["n1", "n2", "n3"]) {
+    t.notMatch(await shell(host, "iptables-save"), /-d 10\.1\.1\.12\/32 .*--dport 10256/, `${host} keeps the port`);
+  }
+  await client.delete(resourceRefs.services, { namespace: "default", name: "greedy" });
 });
 
 const address = "10.1.1.200";

@@ -1,4 +1,5 @@
 // The flags of each component, for `up`, `server` and `agent` alike. Undefined and empty values are left out.
+import { isIP } from "node:net";
 import { join } from "node:path";
 import { setting, settingList } from "../settings/settings.ts";
 import { kubeconfigOf } from "./identities.ts";
@@ -33,7 +34,8 @@ export function controllerManagerFlags({ paths, settings }: Topology): Flags {
   };
 }
 
-export function kubeletFlags({ paths, settings, runtime, clusterId }: Topology, worker: WorkerPlan): Flags {
+export function kubeletFlags(topology: Topology, worker: WorkerPlan): Flags {
+  const { paths, settings, runtime, clusterId } = topology;
   const zone = settingList(settings, "zone").map((name) => `topology.kubernetes.io/zone=${name}`);
   return {
     kubeconfig: kubeconfigOf(paths, `${worker.name}-kubelet`),
@@ -49,6 +51,7 @@ export function kubeletFlags({ paths, settings, runtime, clusterId }: Topology, 
     "cluster-dns": serviceAddress(settings, 10),
     "cluster-domain": setting(settings, "cluster-domain"),
     "resolv-conf": settings["resolv-conf"],
+    "reserved-ports": reservedPorts(topology, worker),
     "node-labels": [...zone, ...settingList(settings, "node-label")],
     "register-with-taints": settings["node-taint"],
     ...(settings.timing === "fast" ? { "lease-period": 1 } : {}),
@@ -61,6 +64,7 @@ export function proxyFlags(topology: Topology, worker: WorkerPlan): Flags {
     kubeconfig: kubeconfigOf(topology.paths, `${worker.name}-proxy`),
     "node-name": worker.name,
     "node-ip": worker.ip,
+    "reserved-ports": reservedPorts(topology, worker),
     "state-dir": join(worker.dataDir, "proxy"),
     "cluster-dns": serviceAddress(topology.settings, 10),
     // A worker in its own network namespace cannot reach a resolver on the host's loopback interface.
@@ -75,13 +79,33 @@ export function hostProxyFlags(topology: Topology): Flags {
     kubeconfig: kubeconfigOf(topology.paths, "host-proxy"),
     "node-name": "host",
     host: true,
+    "reserved-ports": reservedPorts(topology),
     "node-ip": topology.hostProxy?.ip,
     "cluster-dns": topology.workers.length > 0 ? topology.hostProxy?.ip : undefined,
   };
 }
 
-function routingFlags({ settings }: Topology): Flags {
+/** The TCP ports of the control plane in the network namespace of a worker, or of the masters. */
+function reservedPorts({ masters, hostProxy, urls }: Topology, worker?: WorkerPlan): string[] {
+  const portOf = (address: string): number => Number(address.slice(address.lastIndexOf(":") + 1));
+  const ports = worker === undefined ? [] : [worker.kubeletPort, worker.kubelet.healthPort, worker.proxy.healthPort];
+  if ((worker?.enter.length ?? 0) === 0) {
+    const apiPort = portOf(urls.kubectl);
+    // The supervisor listens on the port after the API's, also on an agent that allows drills.
+    ports.push(apiPort + 1, ...(masters.length > 0 ? [apiPort] : []));
+    for (const { listen, scheduler, controllerManager } of masters) {
+      ports.push(...[...listen.api, listen.etcd, listen.peer].map(portOf));
+      ports.push(scheduler.healthPort, controllerManager.healthPort);
+    }
+    ports.push(hostProxy?.healthPort ?? 0);
+  }
+  return [...new Set(ports.filter((port) => port > 0 && port <= 65_535))].map(String);
+}
+
+function routingFlags({ settings, urls }: Topology): Flags {
+  const serverHosts = urls.apiFromWorkers.map((url) => new URL(url).hostname.replace(/^\[|\]$/g, ""));
   return {
+    "server-ip": serverHosts.filter((host) => isIP(host) !== 0),
     "cluster-cidr": setting(settings, "cluster-cidr"),
     "service-cidr": setting(settings, "service-cidr"),
     "cluster-domain": setting(settings, "cluster-domain"),

@@ -1,0 +1,54 @@
+// The addresses and ports of the cluster's own hosts, which no Service may capture.
+import { networkInterfaces } from "node:os";
+import { tunnelPort } from "@triarch/cni";
+import type { ProtectedHosts } from "@triarch/service-rules";
+import { apiService, masterIps, nodeIps, type ClusterInformers } from "./cluster-state.ts";
+import type { ProxyFlags } from "./flags.ts";
+
+/** Beyond this, the address that has not been published for the longest time is forgotten. */
+const formerServersMax = 64;
+const kubeletPortDefault = 10_250;
+
+/** The TCP ports of this host that no node port may take. */
+export function reservedTcpPorts({ reservedPorts, healthPort, healthzPort }: ProxyFlags): number[] {
+  return [...reservedPorts, healthPort, healthzPort];
+}
+
+/** @returns a function that reads the current hosts. The informers must have synced before it is called. */
+export function protectedHostsReader(flags: ProxyFlags, { nodes, slices }: ClusterInformers): () => ProtectedHosts {
+  // A server that is down leaves the API's EndpointSlice, and needs its peer port in order to return.
+  const seen = new Set<string>();
+  return () => {
+    const published = masterIps(slices.lister);
+    for (const ip of published) {
+      seen.delete(ip);
+      seen.add(ip);
+    }
+    for (const ip of [...seen].slice(0, -formerServersMax)) seen.delete(ip);
+    const serverIps = new Set([...flags.serverIp, ...published, ...seen]);
+    const apiPorts = slices.lister
+      .byIndex("service", apiService)
+      .flatMap((slice) => slice.ports ?? [])
+      .flatMap(({ port }) => port ?? []);
+    const supervisorPorts = apiPorts.map((port) => port + 1);
+    const own = nodes.lister.get(flags.nodeName);
+    const ownKubeletPort = own?.status?.daemonEndpoints?.kubeletEndpoint?.Port ?? [];
+    return {
+      ownIps: [...flags.nodeIp, ...nodeIps(own)],
+      interfaceIps: Object.values(networkInterfaces()).flatMap((addresses = []) =>
+        addresses.map(({ address }) => address),
+      ),
+      serverIps: [...serverIps].sort(),
+      nodes: nodes.lister.list().flatMap((node) => {
+        const ips = nodeIps(node);
+        const kubeletPort = node.status?.daemonEndpoints?.kubeletEndpoint?.Port ?? kubeletPortDefault;
+        const serverPorts = ips.some((ip) => serverIps.has(ip)) ? [...apiPorts, ...flags.reservedPorts] : [];
+        const tcpPorts = [kubeletPort, flags.healthzPort, ...supervisorPorts, ...serverPorts];
+        return ips.map((ip) => ({ ip, tcpPorts }));
+      }),
+      tcpPorts: reservedTcpPorts(flags).concat(ownKubeletPort),
+      udpPorts: [tunnelPort],
+      serviceCidrs: flags.serviceCidr,
+    };
+  };
+}
