@@ -3,7 +3,8 @@
 import { hash } from "node:crypto";
 import type { Node, Service } from "@triarch/apimachinery";
 import { objectKey } from "@triarch/informer";
-import { internalIps, isReady, type ClusterView } from "./cluster-state.ts";
+import { hostCidr, networkCidr } from "@triarch/service-rules";
+import { internalIps, isReady, masterIps, nodeIps, type ClusterView } from "./cluster-state.ts";
 import { isPlainIp } from "./flags.ts";
 
 /** Set by our Service controller. Addresses that another implementation assigned are not ours to announce. */
@@ -19,21 +20,32 @@ export interface Candidacy {
 }
 
 /** The addresses that this node may have to announce. Each network segment elects its own announcer. */
-export function candidacies(view: ClusterView, nodeName: string, isNeighbour: (ip: string) => boolean): Candidacy[] {
+export function candidacies(
+  view: ClusterView,
+  nodeName: string,
+  isNeighbour: (ip: string) => boolean,
+  serverIps: readonly string[] = [],
+): Candidacy[] {
+  // Announcing a host's address would take all of that host's traffic.
+  const hostIps = [...serverIps, ...masterIps(view.slices), ...view.nodes.list().flatMap(nodeIps)];
+  const hosts = new Set(hostIps.map((ip) => networkCidr(hostCidr(ip))));
+  const isFree = (ip: string): boolean => !hosts.has(networkCidr(hostCidr(ip)));
   const nodes = view.nodes
     .list()
     .filter((node) => node.metadata?.labels?.[excludeLabel] === undefined && internalIps(node).some(isNeighbour));
   return view.services.byIndex("type", "LoadBalancer").flatMap((service) =>
-    assignedIps(service).flatMap((ip) => {
-      const ranked = eligibleNodes(view, service, nodes)
-        .map((node) => ({ node, rank: `${isReady(node) ? 0 : 1}${hash("sha256", `${objectKey(node)} ${ip}`)}` }))
-        .sort((left, right) => (left.rank < right.rank ? -1 : 1))
-        .slice(0, candidatesMax);
-      const own = ranked.findIndex(({ node }) => objectKey(node) === nodeName);
-      return own === -1
-        ? []
-        : [{ ip, superiors: ranked.slice(0, own).flatMap(({ node }) => internalIps(node).find(isNeighbour) ?? []) }];
-    }),
+    assignedIps(service)
+      .filter(isFree)
+      .flatMap((ip) => {
+        const ranked = eligibleNodes(view, service, nodes)
+          .map((node) => ({ node, rank: `${isReady(node) ? 0 : 1}${hash("sha256", `${objectKey(node)} ${ip}`)}` }))
+          .sort((left, right) => (left.rank < right.rank ? -1 : 1))
+          .slice(0, candidatesMax);
+        const own = ranked.findIndex(({ node }) => objectKey(node) === nodeName);
+        return own === -1
+          ? []
+          : [{ ip, superiors: ranked.slice(0, own).flatMap(({ node }) => internalIps(node).find(isNeighbour) ?? []) }];
+      }),
   );
 }
 

@@ -42,7 +42,8 @@ export class Announcer {
     if (renew) await this.#readLinks();
     const uplink = linkWithAddress(this.#links, flags.nodeIp[0] ?? internalIps(view.nodes.get(flags.nodeName))[0]);
     if (uplink === undefined) throw new Error("no interface has this node's address: check --node-ip");
-    const candidates = candidacies(view, flags.nodeName, (ip) => connectedLink([uplink], ip) !== undefined);
+    const isNeighbour = (ip: string): boolean => connectedLink([uplink], ip) !== undefined;
+    const candidates = candidacies(view, flags.nodeName, isNeighbour, flags.serverIp);
     const elected = (await this.#elect(candidates)).filter((ip) => isHealthy() && !this.#configuredIps.has(ip));
     const lost = [...this.#held.values()].filter(({ ip }) => !elected.includes(ip));
     const won = elected.filter((ip) => !this.#held.has(ip));

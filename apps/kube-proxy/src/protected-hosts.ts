@@ -2,12 +2,14 @@
 import { networkInterfaces } from "node:os";
 import { tunnelPort } from "@triarch/cni";
 import type { ProtectedHosts } from "@triarch/service-rules";
-import { apiService, masterIps, nodeIps, type ClusterInformers } from "./cluster-state.ts";
+import { apiService, masterIps, nodeIps, type ClusterView } from "./cluster-state.ts";
 import type { ProxyFlags } from "./flags.ts";
 
 /** Beyond this, the address that has not been published for the longest time is forgotten. */
 const formerServersMax = 64;
 const kubeletPortDefault = 10_250;
+
+type HostInformers = { readonly [Kind in "nodes" | "slices"]: { readonly lister: ClusterView[Kind] } };
 
 /** The TCP ports of this host that no node port may take. */
 export function reservedTcpPorts({ reservedPorts, healthPort, healthzPort }: ProxyFlags): number[] {
@@ -15,7 +17,7 @@ export function reservedTcpPorts({ reservedPorts, healthPort, healthzPort }: Pro
 }
 
 /** @returns a function that reads the current hosts. The informers must have synced before it is called. */
-export function protectedHostsReader(flags: ProxyFlags, { nodes, slices }: ClusterInformers): () => ProtectedHosts {
+export function protectedHostsReader(flags: ProxyFlags, { nodes, slices }: HostInformers): () => ProtectedHosts {
   // A server that is down leaves the API's EndpointSlice, and needs its peer port in order to return.
   const seen = new Set<string>();
   return () => {

@@ -147,7 +147,7 @@ t.test("a name that DNS cannot carry never corrupts a response", async (t) => {
       { type: "A", name, data: "192.0.2.1" },
     ];
     const resolve = async () => ({ rcode: rcodes.noError, answers });
-    const bytes = await respondToMessage(query, "tcp", { resolve, onError: t.threw });
+    const bytes = await respondToMessage(query, "tcp", { resolve, onError: (error) => t.error(error) });
     const decoded = packet.decode(bytes ?? Buffer.alloc(0)).answers ?? [];
     outcomes.add(decoded.length);
     return decoded.every((record) => JSON.stringify(record).includes(JSON.stringify(name)));
@@ -158,7 +158,13 @@ t.test("a name that DNS cannot carry never corrupts a response", async (t) => {
 
 t.test("a TCP client that never completes a query is disconnected", { timeout: 20_000 }, async (t) => {
   const resolve = async () => ({ rcode: rcodes.noError });
-  const strict = await startDnsServer({ host, port: 0, resolve, onError: t.threw, exchangeTimeoutMs: 300 });
+  const strict = await startDnsServer({
+    host,
+    port: 0,
+    resolve,
+    onError: (error) => t.error(error),
+    exchangeTimeoutMs: 300,
+  });
   const socket = connect(strict.port, host).on("error", () => undefined);
   const timer = setInterval(() => socket.write("\x0f"), 20);
   t.teardown(() => {

@@ -33,7 +33,7 @@ export async function runProbe(probe: Probe, target: ProbeTarget, signal: AbortS
   if (exec !== undefined) {
     const literals = new Map((target.container.env ?? []).map(({ name, value }) => [name, value]));
     try {
-      const command = expandAll(exec.command ?? [], literals as ReadonlyMap<string, string>);
+      const command = expandAll(exec.command ?? [], literals);
       return await runCommand(command, target, timeoutMs, signal);
     } catch (error) {
       if (!(error instanceof ConfigError)) throw error;
