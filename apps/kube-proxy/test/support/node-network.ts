@@ -135,7 +135,7 @@ await t.test("a bad object gets an event and blocks nothing else", slow, async (
   await expect(t, "the Service", reasons("greedy"), "Warning ReservedAddress");
   await expect(t, "a node's other ports can be used", a.tcp(hostIps.n2, 80), "b from");
   await expect(t, "another cluster IP cannot", a.tcp("10.96.0.80", 80), "c from");
-  await expect(t, "other hosts leave a server's address alone", a.tcp(hostIps.master), "master from");
+  await expect(t, "a server's own port stays open for other hosts", a.tcp(hostIps.master), "master from");
   for (const host of ["n1", "n2", "n3"]) {
     t.notMatch(await shell(host, "iptables-save"), /-d 10\.1\.1\.12\/32 .*--dport 10256/, `${host} keeps the port`);
   }
