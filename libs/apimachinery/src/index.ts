@@ -3,6 +3,7 @@ export * from "./document-size.ts";
 export * from "./exact-json.ts";
 export * from "./generated/types.generated.ts";
 export * from "./json.ts";
+export * from "./json-depth.ts";
 export * from "./meta/error-budget.ts";
 export * from "./meta/field-error.ts";
 export { generateName, randomSuffix } from "./meta/generate-name.ts";

@@ -1,5 +1,5 @@
 // What aggregated API servers serve, asked of each again and again: whether it answers decides whether requests are sent.
-import { type JsonObject, type JsonValue, readResourceList } from "@triarch/api";
+import { type JsonObject, type JsonValue, readResourceList, parseUntrustedJson } from "@triarch/api";
 import type { Timer, Timers } from "@triarch/base";
 import type { UserInfo } from "@triarch/auth";
 import { request } from "undici";
@@ -143,7 +143,7 @@ async function textOf(body: AsyncIterable<Uint8Array>): Promise<string | undefin
 
 function parsed(text: string): JsonValue | undefined {
   try {
-    return JSON.parse(text) as JsonValue;
+    return parseUntrustedJson(text) as JsonValue;
   } catch {
     return undefined;
   }

@@ -1,5 +1,5 @@
 // Scrapes kubelets when metrics are requested, so that a cluster that requests none pays nothing.
-import { isObject, objectAt, textAt, type JsonObject, type JsonValue } from "@triarch/apimachinery";
+import { isObject, objectAt, textAt, type JsonObject, type JsonValue, parseUntrustedJson } from "@triarch/apimachinery";
 import type { Clock } from "@triarch/base";
 import type { Logger } from "@triarch/telemetry";
 import type { KubeletAccess } from "../kubelet/kubelet-access.ts";
@@ -71,7 +71,7 @@ export class Scraper {
       chunks.push(chunk);
     }
     if (statusCode !== 200) throw new Error(`HTTP ${statusCode}`);
-    const summary = JSON.parse(Buffer.concat(chunks).toString()) as JsonValue;
+    const summary = parseUntrustedJson(Buffer.concat(chunks).toString()) as JsonValue;
     return readSummary(isObject(summary) ? summary : {});
   }
 }

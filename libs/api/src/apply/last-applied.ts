@@ -9,7 +9,7 @@ import {
   type JsonValue,
   type MutableObject,
   objectAt,
-  parseExactJson,
+  parseUntrustedJson,
   textAt,
 } from "@triarch/apimachinery";
 import { goMapJson } from "../meta/map-json.ts";
@@ -63,7 +63,7 @@ function annotationOf(object: JsonObject): string {
 
 function parsed(text: string): JsonObject | undefined {
   try {
-    const value = parseExactJson(text) as JsonValue;
+    const value = parseUntrustedJson(text) as JsonValue;
     return isObject(value) ? value : undefined;
   } catch {
     return undefined;

@@ -5,7 +5,6 @@
 //   i:0               the item at an index
 // The text is canonical (keys sorted, compact JSON), so that two steps are the same exactly when their texts are.
 import {
-  documentSize,
   documentValuesMax,
   exactJson,
   isNumeric,
@@ -13,8 +12,9 @@ import {
   type JsonObject,
   type JsonValue,
   parseExactJson,
+  parseUntrustedJson,
 } from "@triarch/apimachinery";
-import { countValues, jsonDepthMax } from "../structure/json-scanner.ts";
+import { countValues } from "../structure/json-scanner.ts";
 
 export type PathElement = string;
 
@@ -66,11 +66,10 @@ export function readElement(text: string): PathElement | undefined {
 /** The JSON in a `k:` or `v:` step. It is inside a string, so the limits of the request body have not applied to it. */
 function elementValue(text: string): JsonValue {
   const json = text.slice(2);
-  const isLong = json.length > jsonDepthMax;
-  if (isLong && countValues(json) > documentValuesMax) throw new SyntaxError("a step has too many values");
-  const value = parseExactJson(json) as JsonValue;
-  if (isLong && documentSize(value).depth > jsonDepthMax) throw new SyntaxError("a step is nested too deeply");
-  return value;
+  if (json.length > documentValuesMax && countValues(json) > documentValuesMax) {
+    throw new SyntaxError("a step has too many values");
+  }
+  return parseUntrustedJson(json) as JsonValue;
 }
 
 /** Kubernetes' order of steps: fields by name, then keys, then values, then indexes. */

@@ -9,13 +9,12 @@ import {
   microTimeText,
   type MutableObject,
   type MutableValue,
-  parseExactJson,
   parseTime,
+  parseUntrustedJson,
   StatusError,
   timeText,
 } from "@triarch/apimachinery";
-import { countValues, jsonDepthMax } from "../structure/json-scanner.ts";
-import { parseJson } from "../structure/json-text.ts";
+import { countValues } from "../structure/json-scanner.ts";
 import { readMessage } from "./decoder.ts";
 import { writeMessage } from "./encoder.ts";
 import { chargeValues } from "./value-budget.ts";
@@ -160,12 +159,8 @@ function parseJsonBytes(bytes: Uint8Array, typeName: string): MutableValue {
   if (bytes.length === 0) return null;
   try {
     const text = utf8TextStrict(bytes);
-    const values = countValues(text);
-    chargeValues(values);
-    // Only a text with that many values can be nested too deeply.
-    return values < jsonDepthMax
-      ? (parseExactJson(text) as MutableValue)
-      : parseJson(text, { findDuplicates: false }).value;
+    chargeValues(countValues(text));
+    return parseUntrustedJson(text) as MutableValue;
   } catch (cause) {
     if (cause instanceof StatusError) throw cause;
     const short = typeName.slice(typeName.lastIndexOf(".") + 1);

@@ -18,6 +18,7 @@ import {
   objectAt,
   ownField,
   textAt,
+  parseUntrustedJson,
 } from "@triarch/apimachinery";
 import { prune } from "../structure/structure.ts";
 
@@ -111,7 +112,7 @@ function takeNotes(object: MutableObject): readonly (JsonValue | undefined)[] {
 
 function readJson(text: string): JsonValue | undefined {
   try {
-    return text === "" ? undefined : (JSON.parse(text) as JsonValue);
+    return text === "" ? undefined : (parseUntrustedJson(text) as JsonValue);
   } catch {
     return undefined;
   }

@@ -1,10 +1,10 @@
 // Walks a JSON text by hand for what `JSON.parse` does not tell: keys that come twice, nesting, and Go's sentence for a
 // text that is not JSON. Only used where that is asked for; the value itself always comes from `JSON.parse`.
+import { jsonDepthMax } from "@triarch/apimachinery";
 import { findingsMax } from "./findings.ts";
 import type { Finding } from "./findings.ts";
 
-/** Lists and objects nested deeper than this are refused. Far above any Kubernetes kind, far below any stack. */
-export const jsonDepthMax = 1000;
+export { jsonDepthMax };
 
 /** Text that is not JSON, or nested too deep; `message` is Go's sentence. */
 export class JsonSyntaxError extends Error {

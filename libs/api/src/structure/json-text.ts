@@ -1,7 +1,7 @@
 // JSON bodies: bounded in depth, with Go's sentence for what is not JSON, and with duplicate keys where they are asked for.
-import { type MutableValue, parseExactJson, tooManyValues } from "@triarch/apimachinery";
+import { type MutableValue, parseUntrustedJson, tooManyValues } from "@triarch/apimachinery";
 import type { Finding } from "./findings.ts";
-import { countMembers, countValues, jsonDepthMax, JsonSyntaxError, scanJson } from "./json-scanner.ts";
+import { countMembers, countValues, JsonSyntaxError, scanJson } from "./json-scanner.ts";
 
 export interface JsonText {
   readonly value: MutableValue;
@@ -26,29 +26,28 @@ export function parseJson(
   }
   let value: MutableValue;
   try {
-    value = parseExactJson(text) as MutableValue;
+    value = parseUntrustedJson(text) as MutableValue;
   } catch (cause) {
     scanJson(text, false);
     throw new JsonSyntaxError(`invalid JSON: ${(cause as Error).message}`, { cause });
   }
-  const kept = keptMembers(value, 0);
+  const kept = keptMembers(value);
   // Of a key that comes twice, one is lost in the value.
   const hasDuplicates = options.findDuplicates && kept < countMembers(text);
   return { value, duplicates: hasDuplicates ? scanJson(text, true) : [] };
 }
 
-/** Members of all objects in `value`, which stands at `depth`. @throws JsonSyntaxError for nesting past `jsonDepthMax` */
-function keptMembers(value: MutableValue | undefined, depth: number): number {
+/** Members of all objects in `value`. */
+function keptMembers(value: MutableValue | undefined): number {
   if (value === null || typeof value !== "object") return 0;
-  if (depth === jsonDepthMax) throw new JsonSyntaxError("exceeded max depth");
   let count = 0;
   if (Array.isArray(value)) {
-    for (const item of value) if (typeof item === "object") count += keptMembers(item, depth + 1);
+    for (const item of value) if (typeof item === "object") count += keptMembers(item);
     return count;
   }
   for (const key in value) {
     const field = value[key];
-    count += typeof field === "object" ? 1 + keptMembers(field, depth + 1) : 1;
+    count += typeof field === "object" ? 1 + keptMembers(field) : 1;
   }
   return count;
 }

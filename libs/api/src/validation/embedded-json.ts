@@ -1,5 +1,5 @@
 // JSON inside of texts: values of secrets, annotations. What is wrong with it is said in the words of Go's decoder.
-import { isNumeric, type JsonValue, parseExactJson } from "@triarch/apimachinery";
+import { isNumeric, type JsonValue, parseUntrustedJson } from "@triarch/apimachinery";
 import { JsonSyntaxError, scanJson } from "../structure/json-scanner.ts";
 
 export type EmbeddedJson =
@@ -10,7 +10,7 @@ export type EmbeddedJson =
 export function readEmbeddedJson(text: string, wanted: "object" | "array", goType: string): EmbeddedJson {
   let value: JsonValue;
   try {
-    value = parseExactJson(text) as JsonValue;
+    value = parseUntrustedJson(text) as JsonValue;
   } catch (error) {
     return { problem: syntaxErrorText(text) ?? String(error) };
   }
