@@ -62,6 +62,12 @@ t.test("neither a body nor a series of patches passes the limit on values", asyn
   t.equal((await server.call("POST", maps, configMap("commas", { a: ",[{".repeat(100_000) }))).statusCode, 201);
 });
 
+t.test("repeated keys are bounded", async (t) => {
+  const body = (repeats: number): string => `{"metadata":{"name":"twice"},"data":{${'"a":"",'.repeat(repeats)}"a":""}}`;
+  t.match((await server.call("POST", maps, body(1_001))).body, { code: 400, message: /send each key once/ });
+  t.equal((await server.call("POST", maps, body(1_000))).statusCode, 201);
+});
+
 t.test("large YAML is parsed by a thread, with the same results", async (t) => {
   const padding = `#${" ".repeat(20_000)}\n`;
   const created = await server.call("POST", maps, `${padding}metadata: {name: large}\ndata: {a: b, a: c}`, asYaml);

@@ -80,7 +80,7 @@ export const targets: readonly FuzzTarget[] = [
     run: async (input) => {
       const { config } = await readConfiguration(requestOf("application/apply-patch+yaml", input), "Warn");
       const applied = applyConfiguration({ ...write, force: true }, stored, config);
-      applyConfiguration({ ...write, force: false }, applied, deployment);
+      applyConfiguration({ ...write, force: true }, applied, deployment);
     },
   },
   {

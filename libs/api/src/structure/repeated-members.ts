@@ -8,18 +8,29 @@ import {
   parseExactJson,
   setOwn,
 } from "@triarch/apimachinery";
-import { eachKey } from "./json-scanner.ts";
+import { eachKey, JsonSyntaxError } from "./json-scanner.ts";
 
 /** A key that its object has had before is `mark`, how often, `mark`, and the key. No key of Kubernetes begins so. */
 const mark = "\u0001";
 const writtenMark = "\\u0001";
 
-/** The value of a JSON text in which members repeat, as a Go struct would hold it. Cost: O(text) */
+/** Each one costs many times as much as an ordinary key, and no client sends more than a few by mistake. */
+const repeatedKeysMax = 1_000;
+
+/**
+ * The value of a JSON text in which members repeat, as a Go struct would hold it. Cost: O(text)
+ * @throws JsonSyntaxError past `repeatedKeysMax`
+ */
 export function foldRepeated(text: string): MutableValue {
   const parts: string[] = [];
   let from = 0;
+  let repeats = 0;
   eachKey(text, (at, before) => {
     if (before === 0) return;
+    repeats += 1;
+    if (repeats > repeatedKeysMax) {
+      throw new JsonSyntaxError(`more than ${repeatedKeysMax} keys are repeated; send each key once`);
+    }
     parts.push(text.slice(from, at + 1), writtenMark, String(before), writtenMark);
     from = at + 1;
   });
