@@ -3,8 +3,7 @@
 import { chown, mkdir } from "node:fs/promises";
 import { hasCommand } from "@triarch/machine";
 import t from "tap";
-import type { SupervisorState } from "../../apps/triarch/src/supervisor/process-spec.ts";
-import { isRunning } from "../../apps/triarch/src/supervisor/running-process.ts";
+import { isRunning, type SupervisorState } from "@triarch/supervisor";
 import { must, TestCluster, top } from "../support/cluster.ts";
 import { remainsOf } from "../support/machine-state.ts";
 import { needsKubectl } from "../support/requirements.ts";

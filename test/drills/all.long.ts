@@ -1,6 +1,6 @@
 // Every drill, on a cluster with containers.
 import t from "tap";
-import type { DrillReport } from "../../apps/triarch/src/drill/report.ts";
+import type { DrillReport } from "@triarch/drill";
 import { TestCluster } from "../support/cluster.ts";
 import { needs, needsContainers } from "../support/requirements.ts";
 

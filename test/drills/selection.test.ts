@@ -2,7 +2,7 @@
 import { readFile, writeFile } from "node:fs/promises";
 import t from "tap";
 import { hasCommand, runCommand } from "@triarch/machine";
-import type { DrillReport } from "../../apps/triarch/src/drill/report.ts";
+import type { DrillReport } from "@triarch/drill";
 import { triarchProgram } from "../../tools/test/test-clusters.ts";
 import { TestCluster, top } from "../support/cluster.ts";
 import { startProgram } from "../support/command.ts";

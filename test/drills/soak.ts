@@ -4,9 +4,8 @@ import { randomInt } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { parseArgs } from "node:util";
 import { seededRng } from "@triarch/base";
-import type { DrillReport } from "../../apps/triarch/src/drill/report.ts";
-import { scenarios } from "../../apps/triarch/src/drill/scenarios.ts";
-import type { SupervisorState } from "../../apps/triarch/src/supervisor/process-spec.ts";
+import { scenarios, type DrillReport } from "@triarch/drill";
+import type { SupervisorState } from "@triarch/supervisor";
 import { table } from "../../tools/bench/figures.ts";
 import { TestCluster } from "../support/cluster.ts";
 

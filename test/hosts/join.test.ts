@@ -5,7 +5,7 @@ import { readdir, stat, writeFile } from "node:fs/promises";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import t from "tap";
-import { discoverCa } from "../../apps/triarch/src/join/join-client.ts";
+import { discoverCa } from "@triarch/host";
 import { needsKubectl } from "../support/requirements.ts";
 import { TestHost } from "./test-host.ts";
 

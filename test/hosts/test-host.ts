@@ -3,10 +3,10 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { CommandResult } from "@triarch/machine";
+import { clusterPaths } from "@triarch/data-dir";
+import { SupervisorClient } from "@triarch/supervisor";
 import { findKubectl } from "../../tools/test/client-programs.ts";
 import { forgetCluster, registerCluster, triarchProgram } from "../../tools/test/test-clusters.ts";
-import { SupervisorClient } from "../../apps/triarch/src/supervisor/supervisor-client.ts";
-import { clusterPaths } from "../../apps/triarch/src/cluster/cluster-spec.ts";
 import { must, top, type StatusJson } from "../support/cluster.ts";
 import { runProgram, startProgram, type BackgroundProgram } from "../support/command.ts";
 

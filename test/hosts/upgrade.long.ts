@@ -2,14 +2,14 @@
 // it, the test makes one from this repository's history.
 import { join } from "node:path";
 import t from "tap";
+import { clusterPaths } from "@triarch/data-dir";
+import { SupervisorClient } from "@triarch/supervisor";
 import { triarchProgram } from "../../tools/test/test-clusters.ts";
 import { runAsUser } from "../install/install-package.ts";
 import { must, TestCluster, top } from "../support/cluster.ts";
 import { runProgram, startProgram, type BackgroundProgram } from "../support/command.ts";
 import { needsKubectl } from "../support/requirements.ts";
 import { until } from "../support/until.ts";
-import { SupervisorClient } from "../../apps/triarch/src/supervisor/supervisor-client.ts";
-import { clusterPaths } from "../../apps/triarch/src/cluster/cluster-spec.ts";
 import { startWriter } from "./writer.ts";
 
 const timeout = 1_200_000;

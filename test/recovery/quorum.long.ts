@@ -3,7 +3,7 @@ import { join } from "node:path";
 import t from "tap";
 import { liveRows, memberDataDir, salvageMember } from "@triarch/etcd-server";
 import { nodeWalDisk, openWal, verifyWal } from "@triarch/wal";
-import { openSnapshot } from "../../apps/triarch/src/restore/source.ts";
+import { openSnapshot } from "@triarch/recovery";
 import { until } from "../support/until.ts";
 import { configMaps, exerciseWrites, kubectl, runProcedure, scratchCluster } from "./runbook.ts";
 

@@ -5,8 +5,8 @@ import { type KubeClient, kubeClientFromFile, resourceRefs } from "@triarch/clie
 import { defaultProfile } from "@triarch/scheduling";
 import { Registry, silentLogger } from "@triarch/telemetry";
 import { Scheduler } from "../../apps/scheduler/src/scheduler.ts";
-import { startTestApiServer } from "../../apps/triarch/src/testing/index.ts";
 import { until } from "../support/until.ts";
+import { startTestApiServer } from "../../apps/triarch/src/testing/index.ts";
 
 export const server = await startTestApiServer();
 export const client = await kubeClientFromFile(server.kubeconfigFile, {

@@ -10,7 +10,7 @@ import { seededRng, systemClock } from "@triarch/base";
 import { kubeClientFromFile, resourceRefs } from "@triarch/client";
 import { createInformer } from "@triarch/informer";
 import { isReady, nameOf, nodeReadiness } from "@triarch/reconcile";
-import type { DrillReport } from "../../apps/triarch/src/drill/report.ts";
+import type { DrillReport } from "@triarch/drill";
 import { TestCluster } from "../support/cluster.ts";
 import { until } from "../support/until.ts";
 

@@ -1,6 +1,6 @@
 // Repeats the single-fault drills on a default local cluster, and reports what clients saw.
 import { loadavg } from "node:os";
-import type { DrillReport, Figure } from "../../apps/triarch/src/drill/report.ts";
+import type { DrillReport, Figure } from "@triarch/drill";
 import { TestCluster } from "../../test/support/cluster.ts";
 import { median, progress, short, table, worst } from "./figures.ts";
 

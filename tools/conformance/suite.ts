@@ -3,7 +3,7 @@ import { hash } from "node:crypto";
 import { readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { runCommand, tryCommand } from "@triarch/machine";
-import { escapeMarkup } from "../../apps/triarch/src/drill/report-text.ts";
+import { escapeMarkup } from "@triarch/drill";
 
 export interface Suite {
   readonly e2e: string;

@@ -1,9 +1,9 @@
 // Generates docs/configuration.md. Run: node tools/reference/configuration.ts
 import { writeFileSync } from "node:fs";
+import { isList, settingNames, settingTable, type Setting } from "@triarch/host-plan";
+import { masterKeys } from "./master-keys.ts";
 import { buildProgram } from "../../apps/triarch/src/cli/program.ts";
 import { flagSyntax } from "../../apps/triarch/src/cli/setting-flags.ts";
-import { isList, settingNames, settingTable, type Setting } from "../../apps/triarch/src/settings/settings.ts";
-import { masterKeys } from "./master-keys.ts";
 
 export const referenceFile = new URL("../../docs/configuration.md", import.meta.url);
 

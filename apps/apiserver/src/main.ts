@@ -80,7 +80,7 @@ async function main(argv: readonly string[]): Promise<number> {
   // Hides the token from `ps`.
   if (flags.token !== undefined) process.title = `triarch apiserver --standalone --data-dir ${flags.dataDir}`;
   const master = await startApiServer(await optionsOf(flags), stop.signal);
-  serveLiveness(() => master.pingStore());
+  serveLiveness({ otherThreads: () => master.pingStore() });
   const stopped = new Promise<undefined>((resolve) => {
     if (stop.signal.aborted) resolve(undefined);
     else stop.signal.addEventListener("abort", () => resolve(undefined));

@@ -6,6 +6,7 @@ import { startEtcdGrpc, startWaitingPort, type EtcdGrpc } from "@triarch/etcd-gr
 import { serveStore, startStore } from "@triarch/etcd-server";
 import { createLogger, createRegistry, silentLogger } from "@triarch/telemetry";
 import { CredentialReloader } from "./server/credential-reload.ts";
+import { movedPeerUrl } from "./server/moved-peers.ts";
 import type { StoreThreadOptions, StoreThreadOrder, StoreThreadReport } from "./server/store-worker.ts";
 
 const parent = assertDefined(parentPort, "store-thread.ts runs only as a worker thread");
@@ -34,6 +35,7 @@ async function run(): Promise<() => Promise<void>> {
     ...(clusterId === undefined ? {} : { clusterId }),
     ...(join === undefined ? {} : { join }),
     listenPeer: peer.listen,
+    movedPeerUrl: (id) => (peer.urlsFile === undefined ? undefined : movedPeerUrl(peer.urlsFile, id)),
     ...(ownClientUrl === undefined ? {} : { clientUrls: [ownClientUrl] }),
     ...(peerTls === undefined ? {} : { peerTls }),
     ...options.tuning,

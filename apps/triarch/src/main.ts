@@ -1,10 +1,9 @@
 // The command line. Exit codes: 0 success, 1 failure, 2 invalid usage.
 import { CommanderError } from "commander";
 import colours from "picocolors";
+import { messageOf, OperationError, printable, printableLines } from "@triarch/operation";
 import { catchSignals, releaseSignals } from "./cli/action.ts";
 import { buildProgram } from "./cli/program.ts";
-import { CommandFailure, messageOf } from "./errors.ts";
-import { printable, printableLines } from "./output/printable.ts";
 
 export { buildProgram };
 
@@ -17,11 +16,11 @@ async function main(): Promise<void> {
       process.exitCode = error.exitCode === 0 ? 0 : 2;
       return;
     }
-    const failure = error instanceof CommandFailure ? error : undefined;
+    const failure = error instanceof OperationError ? error : undefined;
     console.error(`${colours.red("error:")} ${printableLines(messageOf(error))}`);
     if (failure?.remedy !== undefined) console.error(`       ${printable(failure.remedy)}`);
     if (failure === undefined && process.env["TRIARCH_DEBUG"] !== undefined) console.error(error);
-    process.exitCode = failure?.exitCode ?? 1;
+    process.exitCode = failure?.failure.code === "usage" ? 2 : 1;
   } finally {
     releaseSignals();
   }

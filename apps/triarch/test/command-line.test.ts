@@ -9,15 +9,13 @@ import {
   hostPorts,
   newClusterSpec,
   readClusterSpec,
+  requireFreePorts,
   writeClusterSpec,
-} from "../src/cluster/cluster-spec.ts";
-import { requireFreePorts } from "../src/cluster/ports.ts";
+} from "@triarch/data-dir";
+import { OperationError, renderTable } from "@triarch/operation";
+import { setUpPlan, tearDownPlan } from "@triarch/provision";
+import { isRunning, processStartTime, SupervisedProcess } from "@triarch/supervisor";
 import { parseShape } from "../src/cli/options.ts";
-import { CommandFailure } from "../src/errors.ts";
-import { setUpPlan, tearDownPlan } from "../src/network/host-network.ts";
-import { renderTable } from "../src/output/table.ts";
-import { SupervisedProcess } from "../src/supervisor/child-process.ts";
-import { isRunning, processStartTime } from "../src/supervisor/running-process.ts";
 
 function folder(t: Test): string {
   const made = mkdtempSync(join(tmpdir(), "triarch-cli-"));
@@ -56,7 +54,7 @@ t.test("a cluster's shape is kept; foreign and unreadable directories are refuse
 
 t.test("numbers of masters that make no sense are refused with the reason", async (t) => {
   t.equal(parseShape("3", "masters"), 3);
-  for (const text of ["0", "2", "9", "x", "1.5"]) t.throws(() => parseShape(text, "masters"), CommandFailure);
+  for (const text of ["0", "2", "9", "x", "1.5"]) t.throws(() => parseShape(text, "masters"), OperationError);
   t.throws(() => parseShape("4", "masters"), /even number/);
 });
 

@@ -2,13 +2,15 @@
 import { join } from "node:path";
 import t from "tap";
 import type { KeyOperation } from "@triarch/linearizability";
-import { evaluate } from "../src/drill/evaluate.ts";
-import type { Evidence } from "../src/drill/evidence.ts";
-import { renderDrillPage } from "../src/drill/report-page.ts";
-import { renderJUnit } from "../src/drill/report-text.ts";
-import { scenarios } from "../src/drill/scenarios.ts";
-import { readThresholds } from "../src/drill/thresholds.ts";
-import type { Sample } from "../src/drill/traffic.ts";
+import {
+  evaluate,
+  readThresholds,
+  renderDrillPage,
+  renderJUnit,
+  scenarios,
+  type Evidence,
+  type Sample,
+} from "@triarch/drill";
 
 const sample = (id: number, startMs: number, outcome: Sample["outcome"] = "ok") => ({
   id,

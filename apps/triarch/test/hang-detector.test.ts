@@ -1,5 +1,5 @@
 import t from "tap";
-import { HangDetector, probeIntervalMs, type SilentInterval } from "../src/supervisor/hang-detector.ts";
+import { HangDetector, probeIntervalMs, type SilentInterval } from "@triarch/supervisor";
 
 const silent: SilentInterval = { elapsedMs: probeIntervalMs, cpuWaitMs: 0, waitsForDisk: false };
 

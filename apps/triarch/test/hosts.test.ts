@@ -3,17 +3,29 @@ import { join } from "node:path";
 import t from "tap";
 import { generateBootstrapToken } from "@triarch/auth";
 import { hasCommand, tryCommand } from "@triarch/machine";
-import { clusterPaths, newClusterSpec, writeClusterSpec } from "../src/cluster/cluster-spec.ts";
+import { memberProblems } from "@triarch/admin";
+import {
+  asFirstServer,
+  clusterPaths,
+  hostPaths,
+  inspectDataDirectory,
+  mergeSettings,
+  newClusterSpec,
+  writeClusterSpec,
+  writeHostSpec,
+} from "@triarch/data-dir";
+import {
+  checkModules,
+  formatJoinToken,
+  hostOptions,
+  parseJoinToken,
+  parseServerUrl,
+  readConfigFile,
+  requirePassed,
+} from "@triarch/host";
+import { rotateLog } from "@triarch/supervisor";
 import { apiCommand } from "../src/commands/api.ts";
 import { serviceInstallCommand, serviceUninstallCommand } from "../src/commands/service.ts";
-import { inspectDataDirectory } from "../src/data-dir/data-directory.ts";
-import { checkModules, requirePassed } from "../src/host/checks.ts";
-import { hostOptions, parseServerUrl, readConfigFile } from "../src/host/host-options.ts";
-import { asFirstServer, hostPaths, writeHostSpec } from "../src/host/host-spec.ts";
-import { formatJoinToken, parseJoinToken } from "../src/join/protocol.ts";
-import { mergeSettings } from "../src/settings/parse-settings.ts";
-import { memberProblems } from "../src/status/members.ts";
-import { rotateLog } from "../src/supervisor/log-rotation.ts";
 
 const outline = { role: "server", name: "s1", address: "127.0.0.1", settings: {} } as const;
 const server = asFirstServer({ ...outline, formatVersion: 1, clusterId: "abcdef" }, "abcdef");

@@ -1,7 +1,13 @@
 import t from "tap";
-import type { ClusterView, MemberView } from "../src/members/access.ts";
-import { findMember } from "../src/members/access.ts";
-import { masterInSlot, masterPorts, newClusterSpec, slotOf } from "../src/cluster/cluster-spec.ts";
+import {
+  findMember,
+  masterInSlot,
+  masterPorts,
+  newClusterSpec,
+  slotOf,
+  type ClusterView,
+  type MemberView,
+} from "@triarch/data-dir";
 
 const member = (id: bigint, name: string): MemberView => {
   return { id, name, role: "follower", peerUrls: [], clientUrls: [], lag: 0 };

@@ -2,10 +2,8 @@ import { readFileSync } from "node:fs";
 import fc from "fast-check";
 import t from "tap";
 import { parse } from "yaml";
+import { printableJson, renderTable, version } from "@triarch/operation";
 import { printableYaml } from "../src/output/printable-yaml.ts";
-import { printableJson } from "../src/output/printable.ts";
-import { renderTable } from "../src/output/table.ts";
-import { version } from "../src/version.ts";
 
 const pieces = [
   "a",

@@ -6,10 +6,10 @@ import t from "tap";
 import { utf8 } from "@triarch/base";
 import { planSnapshot } from "@triarch/bbolt";
 import { KeyValue } from "@triarch/etcd-proto";
+import { snapshotLine } from "@triarch/admin";
+import { durationText } from "@triarch/operation";
 import { snapshotListCommand, snapshotScheduleCommand } from "../src/commands/snapshot-schedule.ts";
 import { snapshotRestoreCommand, snapshotStatusCommand } from "../src/commands/snapshot.ts";
-import { snapshotLine } from "../src/status/snapshots.ts";
-import { durationText } from "../src/output/units.ts";
 
 /** Runs a command and takes what it prints. */
 async function printed(run: () => Promise<number>): Promise<string> {

@@ -57,7 +57,6 @@ export async function runComponent<Flags extends ComponentFlags>(
   const resources = new AsyncDisposableStack();
   try {
     const flags = command.parse().opts<Flags>();
-    serveLiveness();
     await program(flags, createComponent(command.name(), flags, stop.signal, resources));
   } catch (error) {
     const cancelled = stop.signal.aborted && error instanceof Error && error.name === "AbortError";
@@ -87,6 +86,8 @@ function createComponent(
   const rng = seededRng(randomInt(2 ** 31));
   const clients: BalancedKubeClient[] = [];
   const observer = clientMetrics(registry, clients);
+  let readiness: readonly HealthCheck[] = [];
+  serveLiveness({ readyz: () => readiness });
   return {
     name,
     logger,
@@ -108,6 +109,7 @@ function createComponent(
       return client;
     },
     serveHealth: async (readyz, livez = []) => {
+      readiness = readyz;
       const server = await startHealthServer({ host: "127.0.0.1", port: flags.healthPort, registry, readyz, livez });
       resources.defer(() => server.close());
     },

@@ -25,6 +25,7 @@ export interface EtcdClient {
   /** Changes of membership: the store's refusals come with etcd's codes and texts. */
   memberAdd(request: proto.MemberAddRequestInit): Promise<proto.MemberAddResponse>;
   memberRemove(id: bigint): Promise<void>;
+  memberUpdate(id: bigint, peerUrls: readonly string[]): Promise<void>;
   memberPromote(id: bigint): Promise<void>;
   /** A learner takes a voter's place. Only our own masters know this call. */
   memberReplace(request: { readonly learnerId: bigint; readonly removedId: bigint }): Promise<void>;
@@ -132,6 +133,9 @@ export function connectEtcd(options: EtcdClientOptions): EtcdClient {
       unary("/etcdserverpb.Cluster/MemberAdd", proto.MemberAddRequest, request, proto.MemberAddResponse),
     async memberRemove(id) {
       await unary("/etcdserverpb.Cluster/MemberRemove", proto.MemberRemoveRequest, { id }, proto.MemberRemoveResponse);
+    },
+    async memberUpdate(id, peerUrls) {
+      await unary("/etcdserverpb.Cluster/MemberUpdate", proto.MemberUpdateRequest, { id, peerUrls: [...peerUrls] }, proto.MemberUpdateResponse);
     },
     async memberPromote(id) {
       await unary(

@@ -23,7 +23,7 @@ export function startNode(
     const known = membership.get(id) ?? initial.get(id);
     // A member that has not started yet has no name in the log.
     const name = known?.name === "" ? initial.get(id)?.name : known?.name;
-    return peerUrlOf?.(name ?? "") ?? known?.peerUrls[0];
+    return options.movedPeerUrl?.(id) ?? peerUrlOf?.(name ?? "") ?? known?.peerUrls[0];
   };
   const startRaft = options.startRaft ?? startRaftNode;
   const metrics = options.registry && raftMetrics(options.registry);

@@ -39,6 +39,8 @@ export interface StoreOptions {
   readonly peerTls?: PeerTls;
   /** Where a member listens now, by name; default: its first peer URL. */
   readonly peerUrlOf?: (name: string) => string | undefined;
+  /** The URL of a member that has moved, which overrides every other source. */
+  readonly movedPeerUrl?: (id: bigint) => string | undefined;
   readonly timing?: Partial<RaftTiming>;
   /** Size of the live data, history included, at which writes are rejected. Default 2 GiB. */
   readonly quotaBytes?: number;
@@ -111,7 +113,7 @@ async function takeOtherState(
   const { initialMembers, peerUrlOf, peerTls, logger, onWaiting, signal, clock = systemClock } = options;
   const peers = initialMembers
     .filter(({ name }) => name !== options.name)
-    .map((member) => ({ id: idOf(member), url: peerUrlOf?.(member.name) ?? member.peerUrls[0] ?? "" }));
+    .map((member) => ({ id: idOf(member), url: options.movedPeerUrl?.(idOf(member)) ?? peerUrlOf?.(member.name) ?? member.peerUrls[0] ?? "" }));
   onWaiting?.(mark.reason);
   await reseed({ dir, mark, memberId, clusterId, peers, peerTls, logger, clock, signal });
 }

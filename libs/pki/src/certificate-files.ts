@@ -55,7 +55,7 @@ export async function writeKeyPair(paths: KeyPairPaths, pair: KeyPair): Promise<
   await promotePending(paths);
 }
 
-/** Reads or creates a CA. A self-signed CA that is due is extended; its key is never replaced. */
+/** Reads or creates a CA. A self-signed CA that is due, or was dated by a clock that was ahead, is signed again. Its key is never replaced. */
 export async function ensureCa(folder: string, name: string, request: CaRequest): Promise<KeyPair> {
   const paths = keyPairPaths(folder, name);
   const existing = await readKeyPair(paths);
@@ -65,8 +65,8 @@ export async function ensureCa(folder: string, name: string, request: CaRequest)
         `${paths.certificateFile} and ${paths.keyFile} are damaged or do not match; restore them from another master or a backup`,
       );
     }
-    if (!isRenewalDue(existing.certificatePem, request.nowMs) || !isIssuedBy(existing.certificatePem, existing))
-      return existing;
+    const isDated = isRenewalDue(existing.certificatePem, request.nowMs) || request.nowMs < certificateInfo(existing.certificatePem).notBeforeMs;
+    if (!isDated || !isIssuedBy(existing.certificatePem, existing)) return existing;
   }
   const ca = existing === undefined ? await createCa(request) : await renewCa(existing, request);
   await writeKeyPair(paths, ca);

@@ -1,18 +1,29 @@
-// Serves /livez to the supervisor on a unix socket. The supervisor restarts a component that stays silent there.
+// Serves /livez and /readyz to the supervisor on a unix socket. The supervisor restarts a component that stays silent there.
 import { rmSync } from "node:fs";
 import { createServer } from "node:http";
+import type { HealthCheck } from "./health-server.ts";
 
 /** The supervisor sets this environment variable to the socket's path. */
 export const livenessSocketVariable = "TRIARCH_LIVEZ_SOCKET";
 
-/**
- * Does nothing without a supervisor. The socket does not keep the program running.
- * @param otherThreads resolves once the program's other event loops have turned
- */
-export function serveLiveness(otherThreads: () => Promise<void> = () => Promise.resolve()): void {
+export interface LivenessOptions {
+  /** Resolves once the program's other event loops have turned. */
+  readonly otherThreads?: () => Promise<void>;
+  readonly readyz?: () => readonly HealthCheck[];
+}
+
+/** Does nothing without a supervisor. The socket does not keep the program running. */
+export function serveLiveness({ otherThreads = () => Promise.resolve(), readyz = () => [] }: LivenessOptions = {}): void {
   const path = process.env[livenessSocketVariable];
   if (path === undefined) return;
-  const server = createServer((_request, response) => void otherThreads().finally(() => response.end("ok")));
+  const server = createServer((request, response) => {
+    if (request.url !== "/readyz") return void otherThreads().finally(() => response.end("ok"));
+    const failures = readyz().flatMap((condition) => {
+      const problem = condition.check();
+      return problem === undefined ? [] : [{ name: condition.name, problem }];
+    });
+    response.writeHead(200, { "content-type": "application/json" }).end(JSON.stringify({ failures }));
+  });
   server.on("connection", (socket) => socket.unref());
   // A full disk must not stop the component. It only runs unwatched.
   server.on("error", (error) => process.stderr.write(`cannot serve /livez at ${path}: ${error.message}\n`));

@@ -1,10 +1,8 @@
 // The requests of the supervisor's port, from the body's bytes to the decision.
 import { Readable } from "node:stream";
 import { createCsr, parseCsr } from "@triarch/pki";
-import { LeasedFaults } from "../../../apps/triarch/src/faults/leased-faults.ts";
-import { HttpFailure, readJson } from "../../../apps/triarch/src/http-json.ts";
-import { requireFreeIdentity } from "../../../apps/triarch/src/join/host-identity.ts";
-import { parseCredentials, parseCsrs, parseJoinRequest } from "../../../apps/triarch/src/join/requests.ts";
+import { parseCredentials, parseCsrs, parseJoinRequest, requireFreeIdentity } from "@triarch/host";
+import { HttpFailure, LeasedFaults, readJson } from "@triarch/supervisor";
 import type { FuzzTarget } from "../target.ts";
 
 const inputBytesMax = 64 * 1024;

@@ -41,7 +41,7 @@ export async function readConfig(file: string): Promise<Omit<MasterOptions, "log
     "store",
   ]);
   const api = reader.section(root, "api", ["listen", "advertise", "certFile", "keyFile", "clientCaFile", "tokenFile"]);
-  const peer = reader.section(root, "peer", ["listen", "certFile", "keyFile", "caFile"]);
+  const peer = reader.section(root, "peer", ["listen", "certFile", "keyFile", "caFile", "urlsFile"]);
   const etcd =
     root["etcd"] === undefined
       ? undefined
@@ -79,6 +79,7 @@ export async function readConfig(file: string): Promise<Omit<MasterOptions, "log
     frontProxy: await reader.frontProxy(root),
     peer: {
       listen: parseListenAddress(reader.text(peer, "peer.listen"), "peer.listen"),
+      urlsFile: peer["urlsFile"] === undefined ? undefined : at(reader.text(peer, "peer.urlsFile")),
       tls: {
         cert: await reader.file(peer, "peer.certFile"),
         key: await reader.file(peer, "peer.keyFile"),

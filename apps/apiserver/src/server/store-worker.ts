@@ -17,6 +17,8 @@ export interface StoreThreadOptions {
   readonly join?: boolean;
   readonly peer: {
     readonly listen: ListenAddress;
+    /** Overrides the peer URLs of members that have moved. */
+    readonly urlsFile?: string | undefined;
     readonly tls: { readonly ca: string; readonly cert: string; readonly key: string } | undefined;
   };
   /** The etcd port; undefined: none. */

@@ -1,5 +1,5 @@
 // Connects commander actions to command implementations, exit codes and Ctrl-C.
-import { CommandFailure } from "../errors.ts";
+import { OperationError } from "@triarch/operation";
 
 const stop = new AbortController();
 let interrupts = 0;
@@ -8,7 +8,7 @@ let interrupts = 0;
 function onInterrupt(): void {
   interrupts += 1;
   if (interrupts > 2) process.exit(130);
-  stop.abort(new CommandFailure("interrupted"));
+  stop.abort(new OperationError("interrupted", "interrupted"));
 }
 
 /** Turns SIGINT and SIGTERM into an abort of the running command's signal. */

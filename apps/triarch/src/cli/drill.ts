@@ -22,5 +22,5 @@ export function registerDrillCommands(program: Command): void {
     .action(lazy(async () => (await import("../commands/drill.ts")).drillRunCommand));
   program
     .command("hold-fault <data-dir> <request>", { hidden: true })
-    .action(lazy(async () => (await import("../faults/fault-holder.ts")).holdFaultCommand));
+    .action(lazy(async () => (await import("../commands/hold-fault.ts")).holdFault));
 }

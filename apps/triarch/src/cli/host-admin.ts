@@ -1,5 +1,5 @@
 import { Argument, Option, type Command } from "commander";
-import { settingTable } from "../settings/settings.ts";
+import { settingTable } from "@triarch/host-plan";
 import { lazy } from "./action.ts";
 import { addHostFlags } from "./host.ts";
 import { dataDir, duration, json } from "./options.ts";

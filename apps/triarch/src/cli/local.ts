@@ -1,5 +1,5 @@
 import { Option, type Command } from "commander";
-import { localDataDir } from "../data-dir/defaults.ts";
+import { localDataDir } from "@triarch/data-dir";
 import { lazy } from "./action.ts";
 import { dataDir, json, port, shape } from "./options.ts";
 import { addSettingFlags } from "./setting-flags.ts";
@@ -19,7 +19,7 @@ export function registerLocalCommands(program: Command): void {
     .option("--detach", "return when the cluster is up")
     .option("--no-system-packages", "do not install system packages")
     .option("--no-example", "do not apply the example")
-    .option("--log-level <levels>", "log level, optionally per component: info,raft=debug", "info")
+    .option("--log-level <levels>", "log level, optionally per component: info,raft=debug (default: info)")
     .action(lazy(async () => (await import("../commands/up.ts")).upCommand));
   addSettingFlags(up, "up");
 

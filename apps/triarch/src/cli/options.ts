@@ -1,9 +1,8 @@
 // Options and value parsers that several command groups share.
 import { InvalidArgumentError, Option } from "commander";
 import { parseDurationMs } from "@triarch/base";
-import { defaultDataDir } from "../data-dir/defaults.ts";
-import { limits } from "../cluster/cluster-spec.ts";
-import { CommandFailure } from "../errors.ts";
+import { defaultDataDir, limits } from "@triarch/data-dir";
+import { OperationError } from "@triarch/operation";
 
 export function port(text: string): number {
   const value = Number(text);
@@ -34,13 +33,16 @@ export function parseShape(text: string, name: "masters" | "workers"): number {
   const max = name === "masters" ? limits.mastersMax : limits.workersMax;
   const least = name === "masters" ? 1 : 0;
   if (!Number.isInteger(value) || value < least || value > max) {
-    throw new CommandFailure(`--${name} takes a whole number from ${least} to ${max}, not "${text}"`, { exitCode: 2 });
+    throw new OperationError("usage", `--${name} takes a whole number from ${least} to ${max}, not "${text}"`);
   }
   if (name === "masters" && value % 2 === 0) {
-    throw new CommandFailure(`--masters ${value}: an even number of masters survives no more failures than one less`, {
-      remedy: "use 1, 3, 5 or 7",
-      exitCode: 2,
-    });
+    throw new OperationError(
+      "usage",
+      `--masters ${value}: an even number of masters survives no more failures than one less`,
+      {
+        remedy: "use 1, 3, 5 or 7",
+      },
+    );
   }
   return value;
 }

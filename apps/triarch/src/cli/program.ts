@@ -1,5 +1,5 @@
 import { Command } from "commander";
-import { version } from "../version.ts";
+import { version } from "@triarch/operation";
 import { releaseSignals } from "./action.ts";
 import { registerDrillCommands } from "./drill.ts";
 import { registerHostAdminCommands } from "./host-admin.ts";
@@ -27,9 +27,9 @@ export function buildProgram(): Command {
   registerDrillCommands(program);
   registerRelayCommands(program);
   program.command("supervise <plan>", { hidden: true }).action(async (plan: string) => {
-    const { runLocalSupervisor } = await import("../supervisor/local-supervisor.ts");
+    const { superviseCommand } = await import("../commands/supervise.ts");
     releaseSignals();
-    await runLocalSupervisor(plan);
+    await superviseCommand(plan);
   });
   return program;
 }

@@ -1,5 +1,5 @@
 import type { Command } from "commander";
-import { isList, settingsOf, settingTable, type SettingName, type SettingType } from "../settings/settings.ts";
+import { isList, settingsOf, settingTable, type SettingName, type SettingType } from "@triarch/host-plan";
 
 const placeholders: { readonly [Type in SettingType]?: string } = {
   count: "n",

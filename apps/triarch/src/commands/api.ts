@@ -1,4 +1,4 @@
-import { requireDataDirectory } from "../data-dir/data-directory.ts";
+import { requireDataDirectory } from "@triarch/data-dir";
 import { runProgram } from "./run-program.ts";
 
 export interface ApiOptions {

@@ -1,15 +1,16 @@
 // `triarch certs` and `triarch kubeconfig`.
 import { dayMs, issueCertificate } from "@triarch/pki";
-import { certificateStates } from "../cluster/certificate-states.ts";
-import { ensureCredentials, kubeconfigText, requireKeyPair } from "../cluster/certificates.ts";
-import { requireDataDirectory } from "../data-dir/data-directory.ts";
-import { topologyOf } from "../data-dir/topology-of.ts";
-import { parseServerUrl } from "../host/host-options.ts";
-import { Host } from "../host/host.ts";
-import { renderTable } from "../output/table.ts";
-import { durationText } from "../output/units.ts";
-import { usageError } from "../settings/parse-settings.ts";
-import { SupervisorClient } from "../supervisor/supervisor-client.ts";
+import {
+  certificateStates,
+  ensureCredentials,
+  kubeconfigText,
+  requireDataDirectory,
+  requireKeyPair,
+  topologyOf,
+} from "@triarch/data-dir";
+import { InstalledHost, parseServerUrl } from "@triarch/host";
+import { durationText, renderTable, usageError } from "@triarch/operation";
+import { SupervisorClient } from "@triarch/supervisor";
 
 interface CertsOptions {
   readonly dataDir: string;
@@ -53,7 +54,7 @@ export async function certsRotateCommand(options: CertsOptions): Promise<number>
   const supervisor = new SupervisorClient(directory.paths);
   if ((await supervisor.status()) !== undefined) await supervisor.refresh({ rotate: true });
   else if (directory.kind === "local") await ensureCredentials(topologyOf(directory), Date.now(), { force: true });
-  else await new Host(directory.paths, directory.spec).renewCertificates({ rotate: true });
+  else await new InstalledHost(directory.paths, directory.spec).renewCertificates({ rotate: true });
   return certsCheckCommand(options);
 }
 

@@ -2,20 +2,19 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { publicKeyPin } from "@triarch/pki";
-import { certificateStates } from "../cluster/certificate-states.ts";
-import { isListening } from "../cluster/ports.ts";
-import { requireDataDirectory, type DirectoryOf, type SupervisedDirectory } from "../data-dir/data-directory.ts";
-import { topologyOf } from "../data-dir/topology-of.ts";
-import { CommandFailure, messageOf } from "../errors.ts";
-import { advisory, check, checkPorts, checkSystem, type Check } from "../host/checks.ts";
-import { outlineOf } from "../host/enroll.ts";
-import type { HostRole } from "../host/host-spec.ts";
-import { discoverCa } from "../join/join-client.ts";
-import { printableJson } from "../output/printable.ts";
-import { renderTable } from "../output/table.ts";
-import { settingsFromFlags } from "../settings/parse-settings.ts";
-import { settingNames } from "../settings/settings.ts";
-import { SupervisorClient } from "../supervisor/supervisor-client.ts";
+import {
+  certificateStates,
+  isListening,
+  requireDataDirectory,
+  settingsFromFlags,
+  topologyOf,
+  type DirectoryOf,
+  type SupervisedDirectory,
+} from "@triarch/data-dir";
+import { advisory, check, checkPorts, checkSystem, discoverCa, outlineOf, type Check } from "@triarch/host";
+import { settingNames, type HostRole } from "@triarch/host-plan";
+import { messageOf, OperationError, printableJson, renderTable } from "@triarch/operation";
+import { SupervisorClient } from "@triarch/supervisor";
 
 interface DoctorOptions {
   readonly dataDir: string;
@@ -90,7 +89,7 @@ async function checkServers({ spec, paths }: DirectoryOf<"server" | "agent">): P
           `server ${name}`,
           false,
           messageOf(error),
-          (error instanceof CommandFailure && error.remedy) || "check the pki folder",
+          (error instanceof OperationError && error.remedy) || "check the pki folder",
         );
       }
       const closed: string[] = [];

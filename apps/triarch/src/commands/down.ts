@@ -1,9 +1,9 @@
 import { rm } from "node:fs/promises";
-import { requireDataDirectory } from "../data-dir/data-directory.ts";
-import { topologyOf } from "../data-dir/topology-of.ts";
-import { cleanUpNodes, takeDown } from "../cluster/take-down.ts";
+import { requireDataDirectory, topologyOf } from "@triarch/data-dir";
+import { cleanUpNodes } from "@triarch/host";
+import { takeDown } from "@triarch/provision";
+import { SupervisorClient } from "@triarch/supervisor";
 import { terminalProgress } from "../output/progress.ts";
-import { SupervisorClient } from "../supervisor/supervisor-client.ts";
 
 export interface DownOptions {
   readonly dataDir: string;

@@ -1,20 +1,24 @@
 // `triarch drill list` and `triarch drill run`.
 import { appendFile, writeFile } from "node:fs/promises";
 import { parseDurationMs, systemClock } from "@triarch/base";
-import { openAdminAccess } from "../data-dir/admin-access.ts";
-import { runDrill } from "../drill/engine.ts";
-import { evaluate } from "../drill/evaluate.ts";
-import { localMachine } from "../drill/machines.ts";
-import { renderDrillPage } from "../drill/report-page.ts";
-import { renderJUnit, renderSummary, renderTerminal } from "../drill/report-text.ts";
-import type { DrillReport } from "../drill/report.ts";
-import { scenarios } from "../drill/scenarios.ts";
-import { readThresholds } from "../drill/thresholds.ts";
-import { CommandFailure, messageOf } from "../errors.ts";
+import { openAdminAccess } from "@triarch/data-dir";
+import {
+  evaluate,
+  localMachine,
+  readThresholds,
+  recoveryDrills,
+  remoteMachines,
+  renderDrillPage,
+  renderJUnit,
+  renderSummary,
+  renderTerminal,
+  runDrill,
+  runRecoveryDrill,
+  scenarios,
+  type DrillReport,
+} from "@triarch/drill";
+import { messageOf, OperationError, renderTable } from "@triarch/operation";
 import { terminalProgress } from "../output/progress.ts";
-import { renderTable } from "../output/table.ts";
-import { remoteMachines } from "../drill/remote-machines.ts";
-import { recoveryDrills, runRecoveryDrill } from "../drill/recovery-drills.ts";
 
 export interface DrillOptions {
   readonly dataDir: string;
@@ -42,10 +46,10 @@ export function drillListCommand(): number {
 export async function drillRunCommand(name: string, options: DrillOptions, signal: AbortSignal): Promise<number> {
   const chosen = drills.filter((scenario) => name === "all" || scenario.name === name);
   if (chosen.length === 0)
-    throw new CommandFailure(`there is no drill "${name}"`, { remedy: "see `triarch drill list`", exitCode: 2 });
+    throw new OperationError("usage", `there is no drill "${name}"`, { remedy: "see `triarch drill list`" });
   const holdMs = parseDurationMs(options.hold) ?? Infinity;
   if (holdMs > 120_000)
-    throw new CommandFailure(`--hold ${options.hold}: use a duration of at most 2m, such as 30s`, { exitCode: 2 });
+    throw new OperationError("usage", `--hold ${options.hold}: use a duration of at most 2m, such as 30s`);
   const limits =
     options.thresholds === undefined
       ? {}
@@ -59,9 +63,10 @@ export async function drillRunCommand(name: string, options: DrillOptions, signa
   const disrupts = chosen.some((drill) => "run" in drill);
   if (disrupts) await machines.state(); // fails if the cluster is not running or does not allow faults
   if (disrupts && !isLocal && options.yes !== true)
-    throw new CommandFailure(
+    throw new OperationError(
+      "usage",
       `this drill disrupts the cluster of ${access.servers.map((server) => server.name).join(", ")}`,
-      { remedy: "confirm with --yes", exitCode: 2 },
+      { remedy: "confirm with --yes" },
     );
   for (const file of [options.report, options.junit]) if (file !== undefined) await checkWritable(file);
 
@@ -72,7 +77,7 @@ export async function drillRunCommand(name: string, options: DrillOptions, signa
     const report =
       "run" in scenario
         ? evaluate(scenario, await runDrill(scenario, engine), thresholds)
-        : await runRecoveryDrill(scenario, access, thresholds, signal);
+        : await runRecoveryDrill(scenario, access, thresholds, engine);
     reports.push(report);
     if (options.report !== undefined) await writeFile(options.report, renderDrillPage(reports));
     if (options.junit !== undefined) await writeFile(options.junit, renderJUnit(reports));
@@ -87,7 +92,7 @@ export async function drillRunCommand(name: string, options: DrillOptions, signa
 
 async function checkWritable(file: string): Promise<void> {
   await appendFile(file, "").catch((cause: unknown) => {
-    throw new CommandFailure(`cannot write the report: ${messageOf(cause)}`, {
+    throw new OperationError("unwritable", `cannot write the report: ${messageOf(cause)}`, {
       remedy: "choose another path; no fault was injected",
       cause,
     });

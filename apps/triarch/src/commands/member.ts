@@ -1,13 +1,18 @@
 // `triarch member list|add|promote|remove|replace` and `triarch move-leader`.
 import { stringify } from "yaml";
-import type { MasterSpec } from "../cluster/cluster-spec.ts";
-import { requireDataDirectory } from "../data-dir/data-directory.ts";
-import { CommandFailure } from "../errors.ts";
-import { findMember, MemberAccess, type AccessOptions, type ClusterView, type MemberView } from "../members/access.ts";
-import { addLocalMember, removeLocalMember, replaceLocalMember, type LocalCluster } from "../members/local-members.ts";
-import { removeServer } from "../members/server-members.ts";
+import { removeServer } from "@triarch/admin";
+import {
+  findMember,
+  MemberAccess,
+  requireDataDirectory,
+  type AccessOptions,
+  type ClusterView,
+  type MasterSpec,
+  type MemberView,
+} from "@triarch/data-dir";
+import { OperationError, renderTable } from "@triarch/operation";
+import { addLocalMember, removeLocalMember, replaceLocalMember, type LocalCluster } from "@triarch/provision";
 import { terminalProgress } from "../output/progress.ts";
-import { renderTable } from "../output/table.ts";
 
 export interface MemberOptions extends AccessOptions {
   readonly output?: "json";
@@ -55,9 +60,8 @@ export async function memberRemoveCommand(
 ): Promise<number> {
   const directory = await directoryOf(options);
   if (directory?.kind !== "local" && options.deleteData === true) {
-    throw new CommandFailure("--delete-data applies only to a local cluster", {
+    throw new OperationError("usage", "--delete-data applies only to a local cluster", {
       remedy: "run `triarch down --delete-data` on the removed host",
-      exitCode: 2,
     });
   }
   const local = directory?.kind === "local" ? await localCluster(options, signal) : undefined;
@@ -94,10 +98,12 @@ export async function moveLeaderCommand(nameOrId: string | undefined, options: M
   const view = await access.view();
   const leader = view.members.find(({ role }) => role === "leader");
   if (leader === undefined)
-    throw new CommandFailure("the cluster has no leader", { remedy: "see `triarch member list`" });
+    throw new OperationError("noQuorum", "the cluster has no leader", { remedy: "see `triarch member list`" });
   const target = nameOrId === undefined ? furthestFollower(view) : findMember(view, nameOrId);
   if (target.role === "learner" || target.role === "unstarted") {
-    throw new CommandFailure(`${target.name} does not vote, so it cannot lead`, { remedy: "promote it first" });
+    throw new OperationError("notVoter", `${target.name} does not vote, so it cannot lead`, {
+      remedy: "promote it first",
+    });
   }
   if (target.id !== leader.id) {
     await access.askAt(leader.clientUrls[0] ?? "", (client) => client.moveLeader(target.id));
@@ -115,7 +121,7 @@ export async function moveLeaderCommand(nameOrId: string | undefined, options: M
 function furthestFollower({ members }: ClusterView): MemberView {
   const followers = members.filter(({ role }) => role === "follower");
   const [best] = followers.sort((left, right) => (left.lag ?? 0) - (right.lag ?? 0));
-  if (best === undefined) throw new CommandFailure("no other voting member is reachable");
+  if (best === undefined) throw new OperationError("unavailable", "no other voting member is reachable");
   return best;
 }
 
@@ -123,9 +129,10 @@ function furthestFollower({ members }: ClusterView): MemberView {
 async function addElsewhere(name: string, options: MemberAddOptions): Promise<number> {
   const { peerUrl, clientUrl } = options;
   if (peerUrl === undefined || clientUrl === undefined) {
-    throw new CommandFailure("--config-only needs --peer-url and --client-url: where the others reach the new master", {
-      exitCode: 2,
-    });
+    throw new OperationError(
+      "usage",
+      "--config-only needs --peer-url and --client-url: where the others reach the new master",
+    );
   }
   const access = await MemberAccess.open(options);
   const { member } = await access.ask((client) => client.memberAdd({ peerUrls: [peerUrl], isLearner: true }));
@@ -173,27 +180,25 @@ async function localCluster(
   signal: AbortSignal,
 ): Promise<LocalCluster> {
   if (options.endpoints !== undefined) {
-    throw new CommandFailure("only the local cluster's processes can be started from here", {
+    throw new OperationError("usage", "only the local cluster's processes can be started from here", {
       remedy: "leave --endpoints out, or use --config-only on other machines",
-      exitCode: 2,
     });
   }
   const { kind, spec, paths } = await requireDataDirectory(options.dataDir, ["local", "server"]);
   if (kind === "server") {
-    throw new CommandFailure("a server joins from its own machine", {
+    throw new OperationError("usage", "a server joins from its own machine", {
       remedy:
         "run `triarch member remove NAME` for a lost server, then `triarch token create --role server` and the command that it prints",
-      exitCode: 2,
     });
   }
   const access = await MemberAccess.open(options);
-  return { spec, paths, access, progress: terminalProgress(), signal, logLevel: options.logLevel };
+  return { spec, paths, access, progress: terminalProgress(), signal };
 }
 
 function masterOf({ spec }: LocalCluster, name: string): MasterSpec {
   const master = spec.masters.find((one) => one.name === name || one.memberId === name);
   if (master !== undefined) return master;
-  throw new CommandFailure(`there is no master ${name} in this cluster`, {
+  throw new OperationError("notFound", `there is no master ${name} in this cluster`, {
     remedy: `masters are ${spec.masters.map((one) => one.name).join(", ")}`,
   });
 }

@@ -2,17 +2,32 @@
 import { join } from "node:path";
 import { createInterface } from "node:readline/promises";
 import { salvageMember } from "@triarch/etcd-server";
-import { openAdminAccess, serversOf, type AdminAccess } from "../data-dir/admin-access.ts";
-import { requireDataDirectory, type DirectoryOf } from "../data-dir/data-directory.ts";
-import { CommandFailure, messageOf } from "../errors.ts";
+import {
+  openAdminAccess,
+  requireDataDirectory,
+  serversOf,
+  type AdminAccess,
+  type DirectoryOf,
+} from "@triarch/data-dir";
+import { messageOf, OperationError } from "@triarch/operation";
+import {
+  downloadSnapshot,
+  installStores,
+  localTarget,
+  loneTarget,
+  memberWithQuorum,
+  nextSteps,
+  openSnapshot,
+  openWorkspace,
+  renderSurvey,
+  serverTarget,
+  stageStores,
+  surveyMembers,
+  type Target,
+  type Workspace,
+} from "@triarch/recovery";
+import { SupervisorClient } from "@triarch/supervisor";
 import { terminalProgress } from "../output/progress.ts";
-import { installStores, stageStores } from "../restore/install.ts";
-import { downloadSnapshot, memberWithQuorum } from "../restore/live-members.ts";
-import { openSnapshot } from "../restore/source.ts";
-import { renderSurvey, surveyMembers } from "../restore/survivors.ts";
-import { localTarget, loneTarget, nextSteps, serverTarget, type Target } from "../restore/target.ts";
-import { openWorkspace, type Workspace } from "../restore/workspace.ts";
-import { SupervisorClient } from "../supervisor/supervisor-client.ts";
 
 export interface RecoverOptions {
   readonly dataDir: string;
@@ -32,11 +47,11 @@ export async function recoverCommand(options: RecoverOptions, signal: AbortSigna
   const [best] = survey.survivors;
   if (best === undefined) {
     const reasons = survey.lost.map(({ name, reason }) => `\n  ${name}: ${reason}`).join("");
-    throw new CommandFailure(`no member has usable data:${reasons}`, { remedy: restoreRemedy });
+    throw new OperationError("damaged", `no member has usable data:${reasons}`, { remedy: restoreRemedy });
   }
   const intact = survey.survivors.filter(({ damage }) => damage.length === 0).map(({ name }) => name);
   if (intact.length > access.servers.length / 2) {
-    throw new CommandFailure(`a quorum is intact (${intact.join(", ")}), so no recovery is needed`, {
+    throw new OperationError("quorumIntact", `a quorum is intact (${intact.join(", ")}), so no recovery is needed`, {
       remedy: "start or restart those members; nothing was changed",
     });
   }
@@ -65,7 +80,7 @@ export async function repairCommand(options: RecoverOptions, signal: AbortSignal
   const dataDir = join(workspace.root, ...(supervised ? targetOf(directory).stores : []));
   const output = join(workspace.scratch, "salvaged.db");
   const found = await salvageMember({ dataDir, scratchDir: workspace.scratch, output }).catch((error: unknown) => {
-    throw new CommandFailure(`the store cannot be repaired: ${messageOf(error)}`, {
+    throw new OperationError("damaged", `the store cannot be repaired: ${messageOf(error)}`, {
       remedy: restoreRemedy,
       cause: error,
     });
@@ -101,7 +116,7 @@ async function rebuild(
 }
 
 function targetOf(directory: DirectoryOf<"local" | "server">): Target {
-  return directory.kind === "local" ? localTarget(directory.spec) : serverTarget(directory.spec);
+  return directory.kind === "local" ? localTarget(directory.spec) : serverTarget(directory.spec, directory.spec);
 }
 
 function reportResumed(): number {
@@ -112,14 +127,14 @@ function reportResumed(): number {
 async function requireNoQuorum(access: AdminAccess): Promise<void> {
   const member = await memberWithQuorum(access);
   if (member === undefined) return;
-  throw new CommandFailure(`${member.name} has a quorum, so no recovery is needed`, {
+  throw new OperationError("quorumIntact", `${member.name} has a quorum, so no recovery is needed`, {
     remedy: "replace a lost member with `triarch member replace`, or `triarch server --rejoin`; nothing was changed",
   });
 }
 
 function requireSingle(members: readonly unknown[]): void {
   if (members.length === 1) return;
-  throw new CommandFailure(`repair is for a single member, and this cluster has ${members.length}`, {
+  throw new OperationError("unsupported", `repair is for a single member, and this cluster has ${members.length}`, {
     remedy: "replace the damaged member, or run `triarch recover` if a majority is damaged; nothing was changed",
   });
 }
@@ -131,5 +146,5 @@ async function confirm({ yes }: RecoverOptions, signal: AbortSignal): Promise<vo
     using prompt = createInterface({ input: process.stdin, output: process.stderr });
     if (/^y(es)?$/i.test((await prompt.question("Continue? [y/N] ", { signal })).trim())) return;
   }
-  throw new CommandFailure("not confirmed", { remedy: "pass --yes to continue; nothing was changed" });
+  throw new OperationError("notConfirmed", "not confirmed", { remedy: "pass --yes to continue; nothing was changed" });
 }

@@ -1,42 +1,5 @@
-// The balanced address that kubectl uses, with its metrics and health endpoints.
 import { once } from "node:events";
-import { startKubeconfigRelay, type KubeconfigRelay } from "@triarch/client";
-import { createLogger, createRegistry, Gauge, startHealthServer, type Registry } from "@triarch/telemetry";
-import { CommandFailure, messageOf } from "../errors.ts";
-
-export interface BalancerOptions {
-  /** HOST:PORT. */
-  readonly listen: string;
-  readonly kubeconfig: string;
-  readonly healthPort: string;
-}
-
-/** Runs the balancer in this process. It follows the kubeconfig without closing its port. */
-export async function startBalancer(options: BalancerOptions): Promise<Pick<KubeconfigRelay, "reload" | "close">> {
-  const [, host, port] = /^\[?(.+?)\]?:(\d+)$/.exec(options.listen) ?? [];
-  if (host === undefined)
-    throw new CommandFailure(`--listen takes HOST:PORT, not "${options.listen}"`, { exitCode: 2 });
-  const logger = createLogger({ component: "balancer" });
-  const resources = new AsyncDisposableStack();
-  try {
-    const relay = await startKubeconfigRelay({ host, port: Number(port), kubeconfigFile: options.kubeconfig, logger });
-    resources.defer(() => relay.close());
-    const check = (): string | undefined =>
-      relay.masters().some(({ healthy }) => healthy) ? undefined : "no master is healthy";
-    const health = await startHealthServer({
-      host: "127.0.0.1",
-      port: Number(options.healthPort),
-      registry: metricsOf(relay),
-      readyz: [{ name: "masters", check }],
-    });
-    resources.defer(() => health.close());
-    logger.info({ listen: options.listen, masters: relay.masters().map(({ url }) => url) }, "balancing");
-    return { reload: () => relay.reload(), close: () => resources.disposeAsync() };
-  } catch (error) {
-    await resources.disposeAsync();
-    throw new CommandFailure(`cannot start the balancer on ${options.listen}: ${messageOf(error)}`, { cause: error });
-  }
-}
+import { startBalancer, type BalancerOptions } from "@triarch/provision";
 
 /** `triarch relay`: the balancer as a process of its own, until `signal` aborts. */
 export async function relayCommand(options: BalancerOptions, signal: AbortSignal): Promise<number> {
@@ -44,24 +7,4 @@ export async function relayCommand(options: BalancerOptions, signal: AbortSignal
   if (!signal.aborted) await once(signal, "abort");
   await balancer.close();
   return 0;
-}
-
-function metricsOf(relay: KubeconfigRelay): Registry {
-  const registry = createRegistry("balancer");
-  for (const [field, help] of [
-    ["healthy", "1 while the master receives new connections, otherwise 0"],
-    ["connections", "open connections to the master"],
-  ] as const) {
-    new Gauge({
-      name: `balancer_master_${field}`,
-      help,
-      labelNames: ["url"],
-      registers: [registry],
-      collect() {
-        this.reset();
-        for (const master of relay.masters()) this.set({ url: master.url }, Number(master[field]));
-      },
-    });
-  }
-  return registry;
 }

@@ -1,5 +1,5 @@
 import { spawn } from "node:child_process";
-import { programCommand } from "../programs.ts";
+import { programCommand } from "@triarch/supervisor";
 
 /** Runs one of our programs in the foreground until it ends or `signal` aborts. @returns its exit code */
 export async function runProgram(name: string, args: readonly string[], signal: AbortSignal): Promise<number> {

@@ -1,9 +1,16 @@
 // `triarch server` and `triarch agent`.
-import { enroll } from "../host/enroll.ts";
-import { hostOptions, isMasterConfig, readConfigFile, type HostFlags, type HostOptions } from "../host/host-options.ts";
-import { hostPaths } from "../host/host-spec.ts";
-import { hostLogger, runHost } from "../host/run-host.ts";
-import { usageError } from "../settings/parse-settings.ts";
+import { hostPaths } from "@triarch/data-dir";
+import {
+  enroll,
+  hostLogger,
+  hostOptions,
+  isMasterConfig,
+  readConfigFile,
+  runHost,
+  type HostFlags,
+  type HostOptions,
+} from "@triarch/host";
+import { usageError } from "@triarch/operation";
 import { runProgram } from "./run-program.ts";
 
 /** Runs a server, or a bare master if --config names a master configuration. */

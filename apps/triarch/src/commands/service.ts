@@ -4,17 +4,17 @@ import { mkdir, rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { runCommand } from "@triarch/machine";
 import { writePrivateFile } from "@triarch/pki";
-import { inspectDataDirectory, requireDataDirectory } from "../data-dir/data-directory.ts";
-import { defaultHostDataDir } from "../data-dir/defaults.ts";
-import { CommandFailure } from "../errors.ts";
-import { enroll } from "../host/enroll.ts";
-import { hostOptions, readConfigFile, type HostFlags, type HostOptions } from "../host/host-options.ts";
-import type { HostRole } from "../host/host-spec.ts";
-import { systemdUnit } from "../host/systemd-unit.ts";
-import { ownProgram } from "../programs.ts";
-import { mergeSettings, settingsFromFlags, usageError } from "../settings/parse-settings.ts";
-import { settingNames, settingsOf } from "../settings/settings.ts";
-import { SupervisorClient } from "../supervisor/supervisor-client.ts";
+import {
+  defaultHostDataDir,
+  inspectDataDirectory,
+  mergeSettings,
+  requireDataDirectory,
+  settingsFromFlags,
+} from "@triarch/data-dir";
+import { enroll, hostOptions, readConfigFile, systemdUnit, type HostFlags, type HostOptions } from "@triarch/host";
+import { settingNames, settingsOf, type HostRole } from "@triarch/host-plan";
+import { OperationError, usageError } from "@triarch/operation";
+import { ownProgram, SupervisorClient } from "@triarch/supervisor";
 
 const systemUnitDir = "/etc/systemd/system";
 const unitName = (role: HostRole): string => `triarch-${role}.service`;
@@ -110,7 +110,7 @@ async function storedRole({ dataDir = defaultHostDataDir() }: ServiceFlags): Pro
 
 function requireSystemd(): void {
   if (existsSync("/run/systemd/system") && process.getuid?.() === 0) return;
-  throw new CommandFailure("managing a service needs root and a running systemd", {
+  throw new OperationError("hostCheckFailed", "managing a service needs root and a running systemd", {
     remedy: "use sudo; --dry-run prints the unit and --unit-dir only writes it",
   });
 }

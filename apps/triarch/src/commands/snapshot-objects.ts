@@ -2,20 +2,22 @@
 import { hash } from "node:crypto";
 import { apiVersionOf, convertToVersion } from "@triarch/api";
 import { exactJson, objectAt, type JsonObject, type JsonValue } from "@triarch/apimachinery";
-import { CommandFailure } from "../errors.ts";
-import { printableYaml } from "../output/printable-yaml.ts";
-import { printable, printableJson, printableLines } from "../output/printable.ts";
-import { renderTable } from "../output/table.ts";
-import { diffObjects, type FieldChange } from "../restore/object-diff.ts";
+import { OperationError, printable, printableJson, printableLines, renderTable } from "@triarch/operation";
 import {
   belongsTo,
+  diffObjects,
+  metadataField,
+  namespaceOfKey,
   openObjects,
+  qualifiedName,
   resolveResource,
+  type FieldChange,
+  type KeyResource,
   type ObjectRow,
   type ObjectSourceOptions,
   type SnapshotObjects,
-} from "../restore/snapshot-objects.ts";
-import { metadataField, namespaceOfKey, qualifiedName, type KeyResource } from "../restore/stored-objects.ts";
+} from "@triarch/recovery";
+import { printableYaml } from "../output/printable-yaml.ts";
 
 export interface SnapshotObjectOptions extends ObjectSourceOptions {
   readonly namespace?: string;
@@ -53,7 +55,7 @@ export async function snapshotGetCommand(
     ]);
   }
   if (name !== undefined && found.length === 0 && exitCode === 0)
-    throw new CommandFailure(`${qualifiedName(resource)} "${name}" not found in ${file}`);
+    throw new OperationError("notFound", `${qualifiedName(resource)} "${name}" not found in ${file}`);
   const items = found.sort(([left], [right]) => (left < right ? -1 : 1)).map(([, object]) => object);
   const document = name !== undefined && items.length === 1 ? items[0] : { apiVersion: "v1", kind: "List", items };
   const columns = [...(resource.namespaced ? ["namespace"] : []), "name", "creationTimestamp"];

@@ -17,15 +17,11 @@ import {
   type LastSnapshot,
   type SnapshotSchedule,
 } from "@triarch/etcd-server";
-import { clusterPaths } from "../cluster/cluster-spec.ts";
-import { openAdminAccess, type AdminAccess } from "../data-dir/admin-access.ts";
-import { CommandFailure, messageOf } from "../errors.ts";
-import { bytesText, durationText } from "../output/units.ts";
-import { renderTable } from "../output/table.ts";
-import { newestMember, withMember } from "../restore/live-members.ts";
-import { s3Location, type S3Options } from "../restore/source.ts";
-import { setting } from "../settings/settings.ts";
-import { readSchedule } from "../status/snapshots.ts";
+import { readSchedule } from "@triarch/admin";
+import { clusterPaths, openAdminAccess, type AdminAccess } from "@triarch/data-dir";
+import { setting } from "@triarch/host-plan";
+import { bytesText, durationText, messageOf, OperationError, renderTable } from "@triarch/operation";
+import { newestMember, s3Location, withMember, type S3Options } from "@triarch/recovery";
 
 export interface SnapshotScheduleOptions extends S3Options {
   readonly dataDir: string;
@@ -47,7 +43,7 @@ export async function snapshotScheduleCommand(options: SnapshotScheduleOptions):
   const paths = clusterPaths(options.dataDir);
   const wanted = options.stop === true ? undefined : await wantedSchedule(options, join(paths.root, "snapshots"));
   if (options.stop === true && options.every !== undefined) {
-    throw new CommandFailure("--stop and --every exclude each other", { exitCode: 2 });
+    throw new OperationError("usage", "--stop and --every exclude each other");
   }
   // Wrong credentials or a missing bucket are reported now, not at the first upload.
   if (wanted?.s3 !== undefined) await remoteSnapshots(wanted.s3);
@@ -128,7 +124,7 @@ async function wantedSchedule(
 ): Promise<SnapshotSchedule | undefined> {
   const { every, directory, keep, keepAge, keyFile, compress, s3Url } = options;
   if (s3Url === undefined && (options.s3Endpoint ?? options.s3Region ?? options.s3CredentialsFile) !== undefined) {
-    throw new CommandFailure("the S3 options need --s3-url", { exitCode: 2 });
+    throw new OperationError("usage", "the S3 options need --s3-url");
   }
   if (every === undefined) {
     const alone = Object.entries({
@@ -139,7 +135,7 @@ async function wantedSchedule(
       compress,
       "s3-url": s3Url,
     }).find(([, value]) => value !== undefined);
-    if (alone !== undefined) throw new CommandFailure(`--${alone[0]} needs --every`, { exitCode: 2 });
+    if (alone !== undefined) throw new OperationError("usage", `--${alone[0]} needs --every`);
     return undefined;
   }
   try {
@@ -153,15 +149,15 @@ async function wantedSchedule(
       ...(s3Url === undefined ? {} : { s3: s3Location(s3Url, options) }),
     });
   } catch (error) {
-    if (error instanceof CommandFailure) throw error;
-    throw new CommandFailure(messageOf(error), { exitCode: 2, remedy: "nothing was changed", cause: error });
+    if (error instanceof OperationError) throw error;
+    throw new OperationError("usage", messageOf(error), { remedy: "nothing was changed", cause: error });
   }
 }
 
 function duration(text: string, option: string): number {
   const ms = parseDurationMs(text);
   if (ms !== undefined) return ms;
-  throw new CommandFailure(`${option} "${text}" is not a duration such as 30m, 6h or 7d`, { exitCode: 2 });
+  throw new OperationError("usage", `${option} "${text}" is not a duration such as 30m, 6h or 7d`);
 }
 
 async function scheduledDirectory(dataDir: string): Promise<string> {

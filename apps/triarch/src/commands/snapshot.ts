@@ -18,16 +18,22 @@ import {
 } from "@triarch/backup";
 import { snapshotStatus } from "@triarch/bbolt";
 import { checkRestorable } from "@triarch/etcd-server";
-import { openAdminAccess, type AdminAccess } from "../data-dir/admin-access.ts";
-import { CommandFailure, messageOf } from "../errors.ts";
-import { terminalProgress, type Step } from "../output/progress.ts";
-import { renderTable } from "../output/table.ts";
-import { bytesText } from "../output/units.ts";
-import { collectAttachments } from "../restore/bundle.ts";
-import { downloadSnapshot, newestMember } from "../restore/live-members.ts";
-import type { ClusterRestoreOptions } from "../restore/restore-cluster.ts";
-import { openSnapshot, s3Object, snapshotFailure, type S3Options, type SourceOptions } from "../restore/source.ts";
-import { usageError } from "../settings/parse-settings.ts";
+import { openAdminAccess, type AdminAccess } from "@triarch/data-dir";
+import { bytesText, messageOf, OperationError, renderTable, usageError, type Step } from "@triarch/operation";
+import {
+  collectAttachments,
+  downloadSnapshot,
+  newestMember,
+  openSnapshot,
+  restoreCluster,
+  restoreNamespace,
+  s3Object,
+  snapshotFailure,
+  type ClusterRestoreOptions,
+  type S3Options,
+  type SourceOptions,
+} from "@triarch/recovery";
+import { terminalProgress } from "../output/progress.ts";
 
 export interface SnapshotSaveOptions extends S3Options {
   readonly dataDir: string;
@@ -59,7 +65,7 @@ export async function snapshotSaveCommand(
     (step) => downloadSnapshot(access, member, plain, limits(step)),
     bytesText,
   );
-  const { revision, totalKeys, hash } = await progress.step("Verifying", () => readStatus(plain, {}));
+  const { revision, totalKeys, hash } = await progress.step("Verifying", () => readStatus(plain));
   if (pack) size = await progress.step("Packing", (step) => writeChunks(part, pack(plain), limits(step)), bytesText);
   const replaced = isS3Url(destination)
     ? await progress.step("Uploading", (step) => upload(part, s3Object(destination, options), step, signal))
@@ -104,12 +110,10 @@ export async function snapshotRestoreCommand(
   const { namespace } = options;
   try {
     if (namespace !== undefined) {
-      const { restoreNamespace } = await import("../restore/restore-namespace.ts");
       return await restoreNamespace(file, { ...options, namespace }, signal);
     }
     if (options.dryRun === true)
       throw usageError("--dry-run needs --namespace", "`triarch snapshot check` validates a whole snapshot");
-    const { restoreCluster } = await import("../restore/restore-cluster.ts");
     console.log(await restoreCluster(file, options, terminalProgress(), signal));
     return 0;
   } catch (error) {
@@ -120,7 +124,9 @@ export async function snapshotRestoreCommand(
 /** Writes a new age key and prints its public half. Never replaces a file. */
 export async function snapshotKeygenCommand(file: string): Promise<number> {
   if (existsSync(file))
-    throw new CommandFailure(`${file} exists`, { remedy: "choose another name; backups may depend on that key" });
+    throw new OperationError("alreadyExists", `${file} exists`, {
+      remedy: "choose another name; backups may depend on that key",
+    });
   const { content, recipient } = await generateAgeKey();
   await writeFile(file, content, { flag: "wx", mode: 0o600, flush: true });
   await syncPath(dirname(file));
@@ -149,7 +155,7 @@ async function packer(
 
 function scratchIn(folder: string): ReturnType<typeof mkdtempDisposable> {
   return mkdtempDisposable(join(folder, ".triarch-save-")).catch((error: unknown) => {
-    throw new CommandFailure(`cannot write to ${folder}: ${messageOf(error)}`, { cause: error });
+    throw new OperationError("unwritable", `cannot write to ${folder}: ${messageOf(error)}`, { cause: error });
   });
 }
 

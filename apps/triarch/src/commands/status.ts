@@ -1,10 +1,8 @@
 import { setTimeout as delay } from "node:timers/promises";
 import colours from "picocolors";
-import { requireDataDirectory } from "../data-dir/data-directory.ts";
-import { printable, printableJson } from "../output/printable.ts";
-import { renderTable, type Cell } from "../output/table.ts";
-import { collectStatus, type ClusterStatus } from "../status/collect.ts";
-import { snapshotLine } from "../status/snapshots.ts";
+import { collectStatus, snapshotLine, type ClusterStatus } from "@triarch/admin";
+import { requireDataDirectory } from "@triarch/data-dir";
+import { printable, printableJson, renderTable, type Cell } from "@triarch/operation";
 
 export interface StatusOptions {
   readonly dataDir: string;

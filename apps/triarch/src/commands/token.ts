@@ -3,12 +3,10 @@ import type { Secret } from "@triarch/apimachinery";
 import { bootstrapSecretName, bootstrapSecretType, bootstrapTokenSecret, generateBootstrapToken } from "@triarch/auth";
 import { resourceRefs, type KubeClient } from "@triarch/client";
 import { publicKeyPin } from "@triarch/pki";
-import { connectWith, readTls } from "../data-dir/admin-access.ts";
-import { requireDataDirectory, type DirectoryOf } from "../data-dir/data-directory.ts";
-import { ownEndpoint, type HostRole } from "../host/host-spec.ts";
-import { formatJoinToken, joinGroup, parseJoinToken } from "../join/protocol.ts";
-import { printableJson } from "../output/printable.ts";
-import { renderTable } from "../output/table.ts";
+import { connectWith, ownEndpoint, readTls, requireDataDirectory, type DirectoryOf } from "@triarch/data-dir";
+import { formatJoinToken, joinGroup, parseJoinToken } from "@triarch/host";
+import type { HostRole } from "@triarch/host-plan";
+import { printableJson, renderTable } from "@triarch/operation";
 
 const namespace = "kube-system";
 

@@ -3,10 +3,8 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { nodeWalDisk, verifyWal, WalError, walRecords, type WalDisk, type WalRecord } from "@triarch/wal";
-import { isCode } from "../cluster/cluster-spec.ts";
-import { CommandFailure } from "../errors.ts";
-import { renderTable } from "../output/table.ts";
-import { describeEntry, type EntryDescription } from "../wal/describe-entry.ts";
+import { isCode, OperationError, renderTable } from "@triarch/operation";
+import { describeEntry, type EntryDescription } from "@triarch/recovery";
 
 export interface WalInspectOptions {
   readonly from?: number;
@@ -90,7 +88,7 @@ function failureOf(error: unknown): unknown {
   if (!(error instanceof WalError)) return error;
   const remedy =
     error.failure === "missing" ? { remedy: "name a master's data directory, its member/ or its wal/" } : {};
-  return new CommandFailure(error.message, { ...remedy, cause: error });
+  return new OperationError("damaged", error.message, { ...remedy, cause: error });
 }
 
 function tableLine(record: WalRecord): string {

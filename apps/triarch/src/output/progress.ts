@@ -1,19 +1,7 @@
 // Progress of long work: one line per step, with its outcome and how long it took. On a terminal the running step shows
 // a moving mark and the latest detail.
 import colours from "picocolors";
-import { messageOf } from "../errors.ts";
-import { printable } from "./printable.ts";
-
-export interface Step {
-  /** Replaces the detail behind the step's title. */
-  detail(text: string): void;
-}
-
-export interface Progress {
-  /** Runs `work` as a step. What it returns as `summary` stands behind the title when done. */
-  step<T>(title: string, work: (step: Step) => Promise<T>, summary?: (result: T) => string): Promise<T>;
-  note(text: string): void;
-}
+import { messageOf, printable, type Progress } from "@triarch/operation";
 
 const frames = ["⠋", "⠙", "⠹", "⠸", "⠼", "⠴", "⠦", "⠧", "⠇", "⠏"];
 const titleWidth = 34;

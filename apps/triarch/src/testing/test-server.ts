@@ -5,7 +5,7 @@ import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { standaloneFiles, standaloneMaster, startApiServer } from "@triarch/apiserver";
-import { messageOf } from "../errors.ts";
+import { messageOf } from "@triarch/operation";
 import type { TestApiServer, TestApiServerOptions } from "./index.ts";
 
 const stopRequested = new Promise<void>((stop) => {

@@ -1,0 +1,6 @@
+// The hidden command that holds a drill's fault until its standard input closes.
+import { holdFaultCommand } from "@triarch/supervisor";
+
+export function holdFault(dataDir: string, request: string, options: object, signal: AbortSignal): Promise<number> {
+  return holdFaultCommand(dataDir, request, options, signal);
+}

@@ -1,0 +1,100 @@
+// The members as each describes itself on its etcd port, and what their states mean for the cluster.
+import { connectEtcd } from "@triarch/etcd-grpc";
+import type { ClientTls } from "@triarch/data-dir";
+import type { ServerEndpoint } from "@triarch/host-plan";
+import { messageOf } from "@triarch/operation";
+
+export const responseTimeoutMs = 2_000;
+
+export interface MemberStatus {
+  readonly name: string;
+  /** Hexadecimal, as etcdctl shows it; empty while unreachable. */
+  readonly id: string;
+  /** Null unless the member runs on this machine. */
+  readonly pid: number | null;
+  readonly role: "leader" | "follower" | "learner" | "unreachable";
+  readonly term: number;
+  readonly revision: number;
+  readonly appliedIndex: number;
+  /** Entries behind the most up-to-date member. */
+  readonly lag: number;
+  readonly apiUrl: string;
+  readonly etcdUrl: string;
+  /** Alarms and disk problems that the member reports, or why it is unreachable. */
+  readonly errors: readonly string[];
+}
+
+/** Queries every server in parallel. */
+export async function queryMembers(
+  servers: readonly ServerEndpoint[],
+  tls: ClientTls,
+  pidOf: (name: string) => number | undefined = () => undefined,
+): Promise<readonly MemberStatus[]> {
+  const responses = await Promise.all(
+    servers.map(async (server) => {
+      const client = connectEtcd({ url: server.etcdUrl, tls, timeoutMs: responseTimeoutMs });
+      return {
+        server,
+        status: await client
+          .status()
+          .catch(messageOf)
+          .finally(() => client.close()),
+      };
+    }),
+  );
+  const lastIndex = Math.max(0, ...responses.map(({ status }) => (typeof status === "string" ? 0 : status.raftIndex)));
+  return responses.map(({ server: { name, apiUrl, etcdUrl }, status }) => {
+    const known = { name, pid: pidOf(name) ?? null, apiUrl, etcdUrl };
+    if (typeof status === "string")
+      return { ...known, id: "", role: "unreachable", term: 0, revision: 0, appliedIndex: 0, lag: 0, errors: [status] };
+    const memberId = status.header?.memberId ?? 0n;
+    return {
+      ...known,
+      id: memberId.toString(16),
+      role: status.isLearner ? "learner" : status.leader === memberId ? "leader" : "follower",
+      term: status.raftTerm,
+      revision: status.header?.revision ?? 0,
+      appliedIndex: status.raftAppliedIndex,
+      lag: Math.max(0, lastIndex - status.raftAppliedIndex),
+      errors: status.errors,
+    };
+  });
+}
+
+const spaceProblem =
+  "NOSPACE: the database has reached its quota, and rejects writes that add data. Delete objects or namespaces, " +
+  "then wait for automatic compaction or run `etcdctl compact REVISION` with the current revision. " +
+  "The alarm clears by itself below 90% of the quota. Alternatively, restart with a larger --quota-backend-bytes " +
+  "(store.quotaBytes in a master's configuration).";
+
+/** etcd's Status reports alarms only as text. */
+function isSpaceAlarm(error: string): boolean {
+  return /^memberID:\d+ alarm:NOSPACE$/.test(error);
+}
+
+/** One line per problem, the state of the quorum first. */
+export function memberProblems(members: readonly Pick<MemberStatus, "name" | "role" | "errors">[]): string[] {
+  const lines = members.flatMap(({ name, role, errors }) =>
+    errors
+      .filter((error) => !isSpaceAlarm(error))
+      .map((error) => {
+        const diskFull = /disk full.*/.exec(error)?.[0];
+        if (diskFull !== undefined) return `${name}: ${diskFull}; it recovers by itself when space is freed`;
+        return role === "unreachable" ? `${name} is unreachable: ${error}` : `${name}: ${error}`;
+      }),
+  );
+  if (members.some(({ errors }) => errors.some(isSpaceAlarm))) lines.push(spaceProblem);
+  const voters = members.filter(({ role }) => role !== "learner");
+  const down = voters.filter(({ role }) => role === "unreachable").map(({ name }) => name);
+  const needed = Math.floor(voters.length / 2) + 1;
+  const reachable = voters.length - down.length;
+  if (members.some(({ role }) => role === "leader")) return lines;
+  if (reachable >= needed)
+    return ["no leader: an election is in progress, or the members cannot reach each other's peer ports", ...lines];
+  return [
+    `quorum is lost: ${reachable} of ${voters.length} voting members are reachable and ${needed} must be. ` +
+      `The API is unavailable; running pods continue. Start or reconnect ${down.join(", ")}. ` +
+      "If their data is gone for good, run `triarch recover` or `triarch snapshot restore`.",
+    ...lines,
+  ];
+}

@@ -1,0 +1,71 @@
+// The few Kubernetes API requests that a supervisor makes. It keeps no connection or client between them.
+import { setTimeout as delay } from "node:timers/promises";
+import type { Lease } from "@triarch/apimachinery";
+import { HttpFailure, requestJson, type LeaseCandidate } from "@triarch/supervisor";
+import { readTls } from "../credentials/client-tls.ts";
+import type { Topology } from "../topology/topology.ts";
+
+const releaseAttemptsMax = 8;
+
+export interface ApiRequest {
+  readonly method?: "PUT" | "PATCH" | "DELETE";
+  readonly contentType?: string;
+  readonly body?: object;
+  readonly timeoutMs?: number;
+  /** The client certificate. Default: admin. */
+  readonly identity?: string;
+  /** Selects the server; 0 is this machine's own. */
+  readonly attempt?: number;
+}
+
+/** @returns undefined if the object does not exist */
+export async function callApi<T>(
+  { paths, urls }: Topology,
+  path: string,
+  request: ApiRequest = {},
+): Promise<T | undefined> {
+  const { identity = "admin", attempt = 0, ...options } = request;
+  const { caPem: ca, certificatePem: cert, keyPem: key } = await readTls(paths, identity);
+  try {
+    return await requestJson<T>(`${urls.api[attempt % urls.api.length]}${path}`, { ...options, ca, cert, key });
+  } catch (error) {
+    if (error instanceof HttpFailure && error.statusCode === 404) return undefined;
+    throw error;
+  }
+}
+
+/** Whether a master passes its readiness check. */
+export function isApiReady(topology: Topology, master: string): Promise<boolean> {
+  const attempt = topology.masters.findIndex(({ name }) => name === master);
+  return callApi(topology, "/readyz", { attempt, timeoutMs: 2_000 }).then(
+    () => true,
+    () => false,
+  );
+}
+
+/**
+ * Clears the Lease if an exited process holds it. The identity is unique to that run of the process and the update is
+ * conditional on the resourceVersion, so a live holder's Lease is never cleared.
+ *
+ * @returns false if the process was not the holder
+ */
+export async function releaseLease(
+  topology: Topology,
+  { name, identity }: LeaseCandidate,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const path = `/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/${name}`;
+  for (let attempt = 0; ; attempt += 1) {
+    try {
+      const request = { attempt, timeoutMs: 500 * (attempt + 1) };
+      const lease = await callApi<Lease>(topology, path, request);
+      if (lease?.spec?.holderIdentity?.startsWith(`${identity}_`) !== true) return false;
+      const body = { ...lease, spec: { ...lease.spec, holderIdentity: "", leaseDurationSeconds: 1 } };
+      await callApi(topology, path, { ...request, method: "PUT", body });
+      return true;
+    } catch (error) {
+      if (attempt + 1 >= releaseAttemptsMax) throw error;
+      await delay(50 * attempt, undefined, { signal });
+    }
+  }
+}

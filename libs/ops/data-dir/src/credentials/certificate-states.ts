@@ -1,0 +1,41 @@
+import { readFile } from "node:fs/promises";
+import { certificateInfo, keyPairPaths } from "@triarch/pki";
+import type { Topology } from "../topology/topology.ts";
+import { caNames, identitiesOf } from "./identities.ts";
+
+export interface CertificateState {
+  readonly name: string;
+  readonly state: "valid" | "due" | "expired" | "not yet valid" | "unreadable";
+  /** Both are 0 if the certificate is unreadable. */
+  readonly expiresAtMs: number;
+  readonly renewsAtMs: number;
+}
+
+/** The state of each CA and leaf certificate that this machine uses. */
+export function certificateStates(topology: Topology, nowMs: number): Promise<CertificateState[]> {
+  const names = [
+    ...(topology.masters.length > 0 ? caNames : ["ca"]),
+    ...identitiesOf(topology).map(({ name }) => name),
+  ];
+  return Promise.all(names.map((name) => certificateState(topology.paths.pki, name, nowMs)));
+}
+
+/** The state of NAME.crt in a folder. */
+export async function certificateState(folder: string, name: string, nowMs: number): Promise<CertificateState> {
+  try {
+    const { notBeforeMs, notAfterMs, renewAtMs } = certificateInfo(
+      await readFile(keyPairPaths(folder, name).certificateFile, "utf8"),
+    );
+    const times = { name, expiresAtMs: notAfterMs, renewsAtMs: renewAtMs };
+    if (nowMs < notBeforeMs) return { ...times, state: "not yet valid" };
+    if (nowMs >= notAfterMs) return { ...times, state: "expired" };
+    return { ...times, state: nowMs >= renewAtMs ? "due" : "valid" };
+  } catch {
+    return { name, state: "unreadable", expiresAtMs: 0, renewsAtMs: 0 };
+  }
+}
+
+/** Whether any certificate is due, expired or unreadable. */
+export async function needsRenewal(topology: Topology, nowMs: number): Promise<boolean> {
+  return (await certificateStates(topology, nowMs)).some(({ state }) => state !== "valid");
+}

@@ -1,0 +1,107 @@
+// Issues and renews the certificates of a machine that has the CA keys, and writes the files that embed them.
+import { readFile } from "node:fs/promises";
+import { parseDurationMs } from "@triarch/base";
+import { renderKubeconfig } from "@triarch/client";
+import {
+  dayMs,
+  ensureCa,
+  ensureCertificate,
+  ensureSigningKey,
+  keyPairPaths,
+  readKeyPair,
+  readOptionalFile,
+  writePrivateFile,
+  type KeyPair,
+} from "@triarch/pki";
+import { setting, type Settings } from "@triarch/host-plan";
+import { OperationError } from "@triarch/operation";
+import type { ClusterPaths } from "../specs/cluster-spec.ts";
+import type { Topology } from "../topology/topology.ts";
+import { caNames, identitiesOf, kubeconfigOf } from "./identities.ts";
+
+const caDays = 3_650;
+
+/** Issues the certificates that are missing or due (with `force`, every leaf), then updates the kubeconfigs. */
+export async function ensureCredentials(topology: Topology, nowMs: number, { force = false } = {}): Promise<void> {
+  const { paths, settings } = topology;
+  const validity = { nowMs, validityDays: certificateLifetimeMs(settings) / dayMs };
+  await ensureSigningKey(paths.pki, "sa");
+  await Promise.all(
+    caNames.map(async (name) => {
+      const ca = await ensureCa(paths.pki, name, { commonName: `triarch-${name}`, nowMs, validityDays: caDays });
+      const leaves = identitiesOf(topology).filter((identity) => identity.ca === name);
+      await Promise.all(
+        leaves.map((leaf) => ensureCertificate(paths.pki, leaf.name, ca, { ...leaf, ...validity }, { force })),
+      );
+    }),
+  );
+  await writeKubeconfigs(topology);
+  await writeIfChanged(paths.etcdEnv, etcdEnvironment(topology));
+}
+
+/** Updates each kubeconfig with the current certificate and servers. Running components reload the files. */
+export async function writeKubeconfigs(topology: Topology): Promise<void> {
+  const { paths, urls } = topology;
+  const caPem = await readFile(keyPairPaths(paths.pki, "ca").certificateFile, "utf8");
+  await Promise.all(
+    identitiesOf(topology).map(async ({ name, commonName, kubeconfig }) => {
+      if (kubeconfig === undefined) return;
+      const servers = urls[kubeconfig];
+      const server = name === "admin" ? urls.kubectl : (servers[0] ?? "");
+      const pair = await requireKeyPair(paths, name);
+      await writeIfChanged(
+        kubeconfigOf(paths, name),
+        kubeconfigText({ user: commonName, server, servers, caPem }, pair),
+      );
+    }),
+  );
+}
+
+/** A self-contained kubeconfig for a client certificate. */
+export function kubeconfigText(
+  { user, server, servers, caPem }: { user: string; server: string; servers: readonly string[]; caPem: string },
+  pair: KeyPair,
+): string {
+  return renderKubeconfig({ cluster: "triarch", user }, server, {
+    servers,
+    caPem,
+    clientCertificatePem: pair.certificatePem,
+    clientKeyPem: pair.keyPem,
+    insecureSkipTlsVerify: false,
+  });
+}
+
+/** @throws OperationError when the pki folder lacks the key pair */
+export async function requireKeyPair(paths: ClusterPaths, name: string): Promise<KeyPair> {
+  const files = keyPairPaths(paths.pki, name);
+  const pair = await readKeyPair(files);
+  if (pair !== undefined) return pair;
+  throw new OperationError("missingCredentials", `${files.certificateFile} is missing`, {
+    remedy: "restore it from another server or a backup",
+  });
+}
+
+/** The lifetime of leaf certificates. */
+export function certificateLifetimeMs(settings: Settings): number {
+  return parseDurationMs(setting(settings, "certificate-lifetime")) ?? 365 * dayMs;
+}
+
+/** Writes a private file durably, unless it already has this content. */
+export async function writeIfChanged(file: string, content: string): Promise<void> {
+  if ((await readOptionalFile(file)) !== content) await writePrivateFile(file, content);
+}
+
+/** The variables that etcdctl reads, to be sourced by a shell. */
+function etcdEnvironment({ paths, urls }: Topology): string {
+  const client = keyPairPaths(paths.pki, "etcd-client");
+  const variables = {
+    ETCDCTL_API: "3",
+    ETCDCTL_ENDPOINTS: urls.etcd.join(","),
+    ETCDCTL_CACERT: keyPairPaths(paths.pki, "etcd-ca").certificateFile,
+    ETCDCTL_CERT: client.certificateFile,
+    ETCDCTL_KEY: client.keyFile,
+  };
+  return Object.entries(variables)
+    .map(([name, value]) => `export ${name}='${value.replaceAll("'", "'\\''")}'\n`)
+    .join("");
+}

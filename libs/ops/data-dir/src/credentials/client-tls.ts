@@ -1,0 +1,25 @@
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
+import type { ClusterPaths } from "../specs/cluster-spec.ts";
+
+export interface ClientTls {
+  readonly caPem: string;
+  readonly certificatePem: string;
+  readonly keyPem: string;
+}
+
+/** Credentials for the etcd ports. */
+export function etcdTls(paths: ClusterPaths): Promise<ClientTls> {
+  return readTls(paths, "etcd-client", "etcd-ca");
+}
+
+/** The key pair `name` of the pki folder, with the CA that verifies the other side. */
+export async function readTls(paths: ClusterPaths, name: string, ca = "ca"): Promise<ClientTls> {
+  const read = (file: string): Promise<string> => readFile(join(paths.pki, file), "utf8");
+  const [caPem, certificatePem, keyPem] = await Promise.all([
+    read(`${ca}.crt`),
+    read(`${name}.crt`),
+    read(`${name}.key`),
+  ]);
+  return { caPem, certificatePem, keyPem };
+}

@@ -1,0 +1,90 @@
+export { connectWith, openAdminAccess, serversOf, type AdminAccess } from "./access/admin-access.ts";
+export { callApi, isApiReady, releaseLease, type ApiRequest } from "./access/api-calls.ts";
+export {
+  findMember,
+  MemberAccess,
+  type AccessOptions,
+  type ClusterView,
+  type MemberView,
+} from "./access/member-access.ts";
+export { certificateStates } from "./credentials/certificate-states.ts";
+export {
+  certificateLifetimeMs,
+  ensureCredentials,
+  kubeconfigText,
+  requireKeyPair,
+  writeIfChanged,
+  writeKubeconfigs,
+} from "./credentials/certificates.ts";
+export { etcdTls, readTls, type ClientTls } from "./credentials/client-tls.ts";
+export {
+  apiServerNames,
+  caNames,
+  identitiesOf,
+  kubeconfigOf,
+  serverCommonName,
+  workerIdentities,
+  type Identity,
+} from "./credentials/identities.ts";
+export { configFileOf, processesOf, type HostProcess } from "./processes/processes.ts";
+export {
+  isCertificateName,
+  isDnsName,
+  mergeSettings,
+  parseSettings,
+  requireFiles,
+  settingsFromFlags,
+} from "./settings/parse-settings.ts";
+export { digestOf, sharedFileBytesMax, SharedFiles } from "./settings/shared-files.ts";
+export { validateSharedSettings } from "./settings/validate-shared.ts";
+export {
+  advertisedApiPort,
+  clusterPaths,
+  hostPorts,
+  limits,
+  masterInSlot,
+  masterPorts,
+  networks,
+  newClusterSpec,
+  peerUrlOf,
+  readClusterSpec,
+  requireClusterSpec,
+  slotOf,
+  writeClusterSpec,
+  type ClusterPaths,
+  type ClusterSpec,
+  type MasterSpec,
+  type Runtime,
+  type WorkerSpec,
+} from "./specs/cluster-spec.ts";
+export {
+  hasNeverStarted,
+  inspectDataDirectory,
+  requireDataDirectory,
+  type DirectoryOf,
+  type SupervisedDirectory,
+} from "./specs/data-directory.ts";
+export { defaultDataDir, defaultHostDataDir, localDataDir } from "./specs/defaults.ts";
+export { desiredHostOf, idsOf, withHostChange, withNewIncarnation } from "./specs/desired-host.ts";
+export {
+  asFirstServer,
+  hostPaths,
+  ownEndpoint,
+  writeHostSpec,
+  type HostPaths,
+  type HostSpec,
+} from "./specs/host-spec.ts";
+export { membershipOf, memberStateOf, noMemberState, storedSettings } from "./specs/stored-state.ts";
+export {
+  bindAddress,
+  busyHealthPorts,
+  hasWorker,
+  hostTopology,
+  managesNetwork,
+  supervisorPort,
+  type HostOutline,
+} from "./topology/host-topology.ts";
+export { localTopology, namespaceName } from "./topology/local-topology.ts";
+export { isFree, isListening, requireFreePorts } from "./topology/ports.ts";
+export { topologyOf } from "./topology/topology-of.ts";
+export { type Topology } from "./topology/topology.ts";

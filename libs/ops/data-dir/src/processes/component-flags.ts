@@ -1,0 +1,117 @@
+// The flags of each component, for `up`, `server` and `agent` alike. Undefined and empty values are left out.
+import { isIP } from "node:net";
+import { join } from "node:path";
+import { setting, settingList } from "@triarch/host-plan";
+import { kubeconfigOf } from "../credentials/identities.ts";
+import { serviceAddress, type Topology, type WorkerPlan } from "../topology/topology.ts";
+
+export type Flags = Readonly<Record<string, string | number | boolean | readonly string[] | undefined>>;
+
+/** Flags as arguments; a list becomes one comma-separated value. */
+export function flagArguments(flags: Flags): string[] {
+  return Object.entries(flags).flatMap(([name, value]) => {
+    if (value === undefined || value === false || String(value) === "") return [];
+    return value === true ? [`--${name}`] : [`--${name}`, String(value)];
+  });
+}
+
+export function schedulerFlags({ paths }: Topology): Flags {
+  return { kubeconfig: kubeconfigOf(paths, "scheduler") };
+}
+
+export function controllerManagerFlags({ paths, settings }: Topology): Flags {
+  return {
+    kubeconfig: kubeconfigOf(paths, "controller-manager"),
+    "use-service-account-credentials": true,
+    "root-ca-file": join(paths.pki, "ca.crt"),
+    "cluster-signing-cert-file": join(paths.pki, "ca.crt"),
+    "cluster-signing-key-file": join(paths.pki, "ca.key"),
+    "service-account-private-key-file": join(paths.pki, "sa.key"),
+    "cluster-cidr": setting(settings, "cluster-cidr"),
+    "node-cidr-mask-size-ipv4": settings["node-cidr-mask-size"],
+    "load-balancer-pool": settings["load-balancer-pool"],
+    ...(settings.timing === "fast" ? { "node-monitor-grace-period": 5, "node-eviction-rate": 10 } : {}),
+  };
+}
+
+export function kubeletFlags(topology: Topology, worker: WorkerPlan): Flags {
+  const { paths, settings, runtime, clusterId } = topology;
+  const zone = settingList(settings, "zone").map((name) => `topology.kubernetes.io/zone=${name}`);
+  return {
+    kubeconfig: kubeconfigOf(paths, `${worker.name}-kubelet`),
+    "node-name": worker.name,
+    "node-ip": worker.ip,
+    port: worker.kubeletPort,
+    "data-dir": worker.dataDir,
+    runtime,
+    "cluster-id": clusterId,
+    "tls-cert": join(paths.pki, `${worker.name}-kubelet-server.crt`),
+    "tls-key": join(paths.pki, `${worker.name}-kubelet-server.key`),
+    "client-ca": join(paths.pki, "ca.crt"),
+    "cluster-dns": serviceAddress(settings, 10),
+    "cluster-domain": setting(settings, "cluster-domain"),
+    "resolv-conf": settings["resolv-conf"],
+    "reserved-ports": reservedPorts(topology, worker),
+    "node-labels": [...zone, ...settingList(settings, "node-label")],
+    "register-with-taints": settings["node-taint"],
+    ...(settings.timing === "fast" ? { "lease-period": 1 } : {}),
+  };
+}
+
+export function proxyFlags(topology: Topology, worker: WorkerPlan): Flags {
+  return {
+    ...routingFlags(topology),
+    kubeconfig: kubeconfigOf(topology.paths, `${worker.name}-proxy`),
+    "node-name": worker.name,
+    "node-ip": worker.ip,
+    "reserved-ports": reservedPorts(topology, worker),
+    "state-dir": join(worker.dataDir, "proxy"),
+    "cluster-dns": serviceAddress(topology.settings, 10),
+    // A worker in its own network namespace cannot reach a resolver on the host's loopback interface.
+    "dns-upstream": topology.hostProxy?.ip,
+    "tunnel-peer": topology.hostProxy?.ip,
+  };
+}
+
+export function hostProxyFlags(topology: Topology): Flags {
+  return {
+    ...routingFlags(topology),
+    kubeconfig: kubeconfigOf(topology.paths, "host-proxy"),
+    "node-name": "host",
+    host: true,
+    "reserved-ports": reservedPorts(topology),
+    "node-ip": topology.hostProxy?.ip,
+    "cluster-dns": topology.workers.length > 0 ? topology.hostProxy?.ip : undefined,
+  };
+}
+
+/** The TCP ports of the control plane in the network namespace of a worker, or of the masters. */
+function reservedPorts({ masters, hostProxy, urls }: Topology, worker?: WorkerPlan): string[] {
+  const portOf = (address: string): number => Number(address.slice(address.lastIndexOf(":") + 1));
+  const ports = worker === undefined ? [] : [worker.kubeletPort, worker.kubelet.healthPort, worker.proxy.healthPort];
+  if ((worker?.enter.length ?? 0) === 0) {
+    const apiPort = portOf(urls.kubectl);
+    // The supervisor listens on the port after the API's, also on an agent that allows drills.
+    ports.push(apiPort + 1, ...(masters.length > 0 ? [apiPort] : []));
+    for (const { listen, scheduler, controllerManager } of masters) {
+      ports.push(...[...listen.api, listen.etcd, listen.peer].map(portOf));
+      ports.push(scheduler.healthPort, controllerManager.healthPort);
+    }
+    ports.push(hostProxy?.healthPort ?? 0);
+  }
+  return [...new Set(ports.filter((port) => port > 0 && port <= 65_535))].map(String);
+}
+
+function routingFlags({ settings, urls }: Topology): Flags {
+  const serverHosts = urls.apiFromWorkers.map((url) => new URL(url).hostname.replace(/^\[|\]$/g, ""));
+  return {
+    "server-ip": serverHosts.filter((host) => isIP(host) !== 0),
+    "cluster-cidr": setting(settings, "cluster-cidr"),
+    "service-cidr": setting(settings, "service-cidr"),
+    "cluster-domain": setting(settings, "cluster-domain"),
+    "resolv-conf": settings["resolv-conf"],
+    ...(settings["pod-routing"] === "none"
+      ? { "network-policy": "false" }
+      : { "node-routes": true, "pod-routing": settings["pod-routing"] }),
+  };
+}

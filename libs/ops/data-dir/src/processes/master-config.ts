@@ -1,0 +1,74 @@
+// The configuration file of a master, as `triarch server --config` reads it. Undefined keys are not written.
+import { join } from "node:path";
+import { assertDefined, parseDurationMs } from "@triarch/base";
+import { setting, settingList, settingNumber, type Settings } from "@triarch/host-plan";
+import type { MasterPlan, Topology } from "../topology/topology.ts";
+
+/** The configuration of a master that has its store identity. */
+export function masterConfig(topology: Topology, master: MasterPlan): Readonly<Record<string, unknown>> {
+  const { paths, settings } = topology;
+  const store = assertDefined(master.store, "a master starts only after it has been added");
+  const pki = (file: string): string => join(paths.pki, file);
+  const pair = (name: string) => ({ certFile: pki(`${name}.crt`), keyFile: pki(`${name}.key`) });
+  const { "encryption-provider-config": configFile, "audit-policy-file": policyFile } = settings;
+  return {
+    name: master.name,
+    dataDir: master.dataDir,
+    clusterToken: store.clusterToken,
+    initialCluster: Object.fromEntries(store.members.map(({ name, ...member }) => [name, member])),
+    clusterId: store.clusterId,
+    join: store.joined && "existing",
+    api: {
+      listen: master.listen.api,
+      advertise: master.advertise,
+      ...pair(`${master.name}-apiserver`),
+      clientCaFile: pki("ca.crt"),
+    },
+    serviceAccounts: {
+      keyFile: pki("sa.key"),
+      issuer: settings["service-account-issuer"],
+      verificationKeyFiles: settings["service-account-key-file"],
+    },
+    kubeletClient: { ...pair("kubelet-client"), caFile: pki("ca.crt") },
+    frontProxy: { ...pair("front-proxy-client"), caFile: pki("front-proxy-ca.crt") },
+    etcd: { listen: master.listen.etcd, ...pair(`${master.name}-etcd`), clientCaFile: pki("etcd-ca.crt") },
+    peer: {
+      listen: master.listen.peer,
+      ...pair(`${master.name}-peer`),
+      caFile: pki("peer-ca.crt"),
+      urlsFile: master.peerUrlsFile,
+    },
+    serviceCidr: setting(settings, "service-cidr"),
+    defaultTolerationSeconds: settings.timing === "fast" ? 10 : undefined,
+    encryption: configFile && { configFile },
+    audit: policyFile && { policyFile, logFile: paths.log(`${master.name}-audit`) },
+    oidc: settings["oidc-issuer-url"] && oidcSection(settings),
+    store: storeSection(topology),
+  };
+}
+
+function oidcSection(settings: Settings): object {
+  const claims = settingList(settings, "oidc-required-claim").map((claim) => {
+    const separator = claim.indexOf("=");
+    return [claim.slice(0, separator), claim.slice(separator + 1)] as const;
+  });
+  return {
+    issuerUrl: settings["oidc-issuer-url"],
+    clientId: settings["oidc-client-id"],
+    caFile: settings["oidc-ca-file"],
+    usernameClaim: settings["oidc-username-claim"],
+    usernamePrefix: settings["oidc-username-prefix"],
+    groupsClaim: settings["oidc-groups-claim"],
+    groupsPrefix: settings["oidc-groups-prefix"],
+    requiredClaims: Object.fromEntries(claims),
+    signingAlgorithms: settings["oidc-signing-algs"],
+  };
+}
+
+function storeSection({ paths, settings }: Topology): object | undefined {
+  const every = setting(settings, "snapshot-interval");
+  const keep = settingNumber(settings, "snapshot-retention");
+  const snapshots = parseDurationMs(every) ? { every, keep, directory: paths.snapshots, compress: true } : undefined;
+  const quotaBytes = settingNumber(settings, "quota-backend-bytes") || undefined;
+  return (snapshots ?? quotaBytes) === undefined ? undefined : { snapshots, quotaBytes };
+}

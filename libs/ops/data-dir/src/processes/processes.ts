@@ -1,0 +1,115 @@
+// The processes of a topology.
+import { join } from "node:path";
+import { stringify } from "yaml";
+import { settingList } from "@triarch/host-plan";
+import { programCommand, type ProcessSpec } from "@triarch/supervisor";
+import type { ClusterPaths } from "../specs/cluster-spec.ts";
+import type { ComponentPlan, MasterPlan, Topology, WorkerPlan } from "../topology/topology.ts";
+import {
+  controllerManagerFlags,
+  flagArguments,
+  hostProxyFlags,
+  kubeletFlags,
+  proxyFlags,
+  schedulerFlags,
+  type Flags,
+} from "./component-flags.ts";
+import { masterConfig } from "./master-config.ts";
+
+/** A process, with what the reconciler needs to know about it. */
+export interface HostProcess extends ProcessSpec {
+  /** The master or worker that it belongs to. */
+  readonly host: string;
+  /** Changes when the process must be restarted. */
+  readonly fingerprint: string;
+  /** A master's configuration, to be written before it starts. */
+  readonly config?: { readonly file: string; readonly content: string };
+}
+
+/** These follow the membership. A restart for them would disturb every host whenever a server comes or goes. */
+const flagsWithoutRestart = ["--server-ip", "--reserved-ports"];
+
+/** Every process to run. A master that has no member yet has none. */
+export function processesOf(topology: Topology): readonly HostProcess[] {
+  const { masters, workers, hostProxy } = topology;
+  const ownedBy =
+    (host: string) =>
+    (spec: ProcessSpec): HostProcess => {
+      const words = spec.command.filter(
+        (word, i, all) => ![word, all[i - 1]].some((flag) => flagsWithoutRestart.includes(flag ?? "")),
+      );
+      return { ...spec, host, fingerprint: words.join("\0") };
+    };
+  const members = masters.filter(({ store }) => store !== undefined);
+  const proxies =
+    hostProxy === undefined ? [] : [component(topology, "kube-proxy", hostProxy, hostProxyFlags(topology))];
+  return [
+    ...members.map((master) => masterProcess(topology, master)),
+    ...members.flatMap((master) => electedProcesses(topology, master).map(ownedBy(master.name))),
+    ...workers.flatMap((worker) => workerProcesses(topology, worker).map(ownedBy(worker.name))),
+    ...proxies.map(ownedBy(masters[0]?.name ?? "")),
+  ];
+}
+
+/** The generated configuration file of a master. */
+export function configFileOf(paths: ClusterPaths, master: string): string {
+  return join(paths.config, `${master}.yaml`);
+}
+
+function masterProcess(topology: Topology, master: MasterPlan): HostProcess {
+  const file = configFileOf(topology.paths, master.name);
+  const config = masterConfig(topology, master);
+  const args = flagArguments({ config: file, "log-level": topology.settings["log-level"] });
+  return {
+    name: master.process,
+    host: master.name,
+    group: "master",
+    command: [...programCommand("apiserver"), ...args],
+    // A running member has the other members in its log.
+    fingerprint: JSON.stringify([args, { ...config, initialCluster: undefined, clusterId: undefined }]),
+    config: { file, content: stringify(config) },
+  };
+}
+
+function electedProcesses(topology: Topology, { scheduler, controllerManager }: MasterPlan): ProcessSpec[] {
+  const elected = (
+    program: "scheduler" | "controller-manager",
+    plan: MasterPlan["scheduler"],
+    flags: Flags,
+  ): ProcessSpec => ({
+    ...component(topology, program, plan, flags),
+    group: "control",
+    lease: { name: `kube-${program}`, identity: plan.identity },
+  });
+  return [
+    elected("scheduler", scheduler, schedulerFlags(topology)),
+    elected("controller-manager", controllerManager, controllerManagerFlags(topology)),
+  ];
+}
+
+function workerProcesses(topology: Topology, worker: WorkerPlan): ProcessSpec[] {
+  const processes = [component(topology, "kubelet", worker.kubelet, kubeletFlags(topology, worker))];
+  if (topology.runtime === "docker")
+    processes.push(component(topology, "kube-proxy", worker.proxy, proxyFlags(topology, worker)));
+  const [file, ...args] = worker.enter;
+  return file === undefined
+    ? processes
+    : processes.map(({ name, group, command }) => ({ name, group, command: [file, ...args, ...command] }));
+}
+
+function component(
+  { settings }: Topology,
+  program: "scheduler" | "controller-manager" | "kubelet" | "kube-proxy",
+  plan: ComponentPlan,
+  flags: Flags,
+): ProcessSpec {
+  const extra =
+    program === "kube-proxy" ? [] : settingList(settings, `${program}-arg`).map((arg) => arg.replace(/^-*/, "--"));
+  const args = flagArguments({ ...flags, "health-port": plan.healthPort, "log-level": settings["log-level"] });
+  return {
+    name: plan.process,
+    group: "node",
+    thread: plan.thread === true,
+    command: [...programCommand(program), ...args, ...extra],
+  };
+}

@@ -1,0 +1,170 @@
+// Validates settings from flags and configuration files, and merges them with the stored ones.
+import { access, constants } from "node:fs/promises";
+import { resolve } from "node:path";
+import { addressBits, canonicalAddress, isIpv4, isIpv6, parseAddressPool, parseIpRange } from "@triarch/apimachinery";
+import { parseDurationMs } from "@triarch/base";
+import { parseLogLevels } from "@triarch/telemetry";
+import {
+  isList,
+  setting,
+  settingList,
+  settingNames,
+  settingTable,
+  type SettingName,
+  type Settings,
+  type SettingType,
+} from "@triarch/host-plan";
+import { OperationError, usageError } from "@triarch/operation";
+
+/** A lower-case DNS subdomain, as Kubernetes requires of node names. */
+export function isDnsName(value: string): boolean {
+  return value.length <= 200 && value.split(".").every((label) => /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/.test(label));
+}
+
+const isIp = (value: string): boolean => isIpv4(value) || isIpv6(value);
+
+/** An address, a DNS name or a wildcard such as `*.example.test`. */
+export function isCertificateName(value: string): boolean {
+  return isIp(value) || isDnsName(value.toLowerCase().replace(/^\*\./, ""));
+}
+
+const isCount = (value: string): boolean => /^[1-9]\d{0,14}$/.test(value);
+
+const formats: { readonly [Type in SettingType]?: readonly [expected: string, isValid: (value: string) => boolean] } = {
+  name: ["a lower-case DNS name", isDnsName],
+  names: ["a DNS name or an IP address", isCertificateName],
+  ip: ["an IP address", isIp],
+  port: ["a port from 1 to 65534", (value) => isCount(value) && Number(value) < 65_535],
+  count: ["a positive integer", isCount],
+  cidrs: ["a network of at least 16 addresses such as 10.96.0.0/16, or one of each IP family", isCidrList],
+  pool: [
+    "CIDRs or ranges such as 192.0.2.200-192.0.2.250, or none",
+    (value) => value === "none" || parseAddressPool(value) !== undefined,
+  ],
+  duration: ["a duration such as 90s, 12h or 30d", (value) => value === "0" || (parseDurationMs(value) ?? -1) >= 0],
+  boolean: ["true or false", (value) => value === "true" || value === "false"],
+  pairs: ["KEY=VALUE", (value) => /^[^=\s]+=/.test(value)],
+  levels: ["a log level such as info or info,raft=debug", isLogLevel],
+};
+
+/** The settings among commander's options. */
+export function settingsFromFlags(options: object, names: readonly SettingName[]): Settings {
+  const given = Object.entries(options).map(
+    ([key, value]: [string, unknown]) => [key.replace(/[A-Z]/g, "-$&").toLowerCase(), value] as const,
+  );
+  const values = Object.fromEntries(
+    given.filter(([key, value]) => value !== undefined && names.some((name) => name === key)),
+  );
+  return parseSettings(values, { names, prefix: "--", folder: "." });
+}
+
+/**
+ * An empty value is kept: `mergeSettings` resets that setting to its default.
+ * @param source.prefix precedes a key in messages
+ * @param source.folder relative file names are resolved against it
+ */
+export function parseSettings(
+  values: Readonly<Record<string, unknown>>,
+  source: { readonly names: readonly SettingName[]; readonly prefix: string; readonly folder: string },
+): Settings {
+  const entries = Object.entries(values).map(([key, given]) => {
+    const label = `${source.prefix}${key}`;
+    const name = source.names.find((known) => known === key);
+    if (name === undefined)
+      throw usageError(`${label} is not a known key`, "keys are the flag names that --help lists");
+    const parse = (value: unknown): string => parseValue(name, value, label, source.folder);
+    const split = (value: unknown): unknown[] =>
+      name === "tls-san" && typeof value === "string" ? value.split(",") : [value];
+    return [name, isList(name) ? [given].flat().flatMap(split).map(parse).filter(Boolean) : parse(given)] as const;
+  });
+  return Object.fromEntries(entries);
+}
+
+function parseValue(name: SettingName, given: unknown, label: string, folder: string): string {
+  if (typeof given !== "string" && typeof given !== "boolean") throw usageError(`${label} must be a single value`);
+  const value = String(given);
+  if (value === "") return value;
+  const { type, choices } = settingTable[name];
+  const [expected, isValid] = formats[type] ?? [choices?.join(" or "), () => choices?.includes(value) ?? true];
+  if (!isValid(value)) throw usageError(`${label} must be ${expected}, not ${JSON.stringify(value)}`);
+  if (type === "ip") return canonicalAddress(value) ?? value;
+  return type === "file" || type === "files" ? resolve(folder, value) : value;
+}
+
+/**
+ * @param stored undefined at the first start
+ * @throws OperationError when a fixed setting would change or the result is inconsistent
+ */
+export function mergeSettings(stored: Settings | undefined, given: Settings): Settings {
+  const merged: Settings = Object.fromEntries(
+    Object.entries({ ...stored, ...given }).filter(([, value]) => value.length > 0),
+  );
+  for (const name of settingNames.filter((key) => settingTable[key].fixed)) {
+    if (stored === undefined || setting(stored, name) === setting(merged, name)) continue;
+    const current = setting(stored, name) || "the default";
+    throw usageError(
+      `--${name} cannot change from ${current} to ${setting(merged, name)}`,
+      "omit the flag; nothing was changed",
+    );
+  }
+  checkConsistency(merged);
+  return merged;
+}
+
+function checkConsistency(settings: Settings): void {
+  const ranges = (name: SettingName) =>
+    setting(settings, name)
+      .split(",")
+      .flatMap((cidr) => parseIpRange(cidr) ?? []);
+  for (const pods of ranges("cluster-cidr")) {
+    const services = ranges("service-cidr").find(({ family }) => family === pods.family);
+    if (
+      services !== undefined &&
+      pods.first < services.first + services.size &&
+      services.first < pods.first + pods.size
+    ) {
+      throw usageError("--cluster-cidr and --service-cidr overlap");
+    }
+    const maskSize = Number(settings["node-cidr-mask-size"] ?? 24);
+    if (pods.family === "IPv4" && (maskSize > 30 || pods.size < 2 ** (32 - maskSize))) {
+      throw usageError(`--node-cidr-mask-size ${maskSize} must be between the prefix length of --cluster-cidr and 30`);
+    }
+  }
+  if ((parseDurationMs(setting(settings, "certificate-lifetime")) ?? 0) < 10_000)
+    throw usageError("--certificate-lifetime must be at least 10s");
+  const usesOidc = Object.keys(settings).some((name) => name.startsWith("oidc-"));
+  if (usesOidc && !(settings["oidc-issuer-url"] && settings["oidc-client-id"]))
+    throw usageError("OIDC needs both --oidc-issuer-url and --oidc-client-id");
+}
+
+function isCidrList(value: string): boolean {
+  const families = value.split(",").map((cidr) => {
+    const range = parseIpRange(cidr);
+    return range !== undefined && range.size >= 16n && range.first === addressBits(cidr.split("/")[0] ?? "")
+      ? range.family
+      : undefined;
+  });
+  return !families.includes(undefined) && new Set(families).size === families.length;
+}
+
+function isLogLevel(value: string): boolean {
+  try {
+    parseLogLevels(value);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** @throws OperationError when a setting names a file that cannot be read */
+export async function requireFiles(settings: Settings): Promise<void> {
+  for (const name of settingNames.filter((key) => settingTable[key].type.startsWith("file"))) {
+    for (const file of settingList(settings, name)) {
+      await access(file, constants.R_OK).catch(() => {
+        throw new OperationError("unreadable", `--${name}: cannot read ${file}`, {
+          remedy: `correct the path, or clear the setting with --${name} ""`,
+        });
+      });
+    }
+  }
+}

@@ -1,0 +1,76 @@
+// Settings that name files are shared by digest. Servers keep the content in pki/files/ and pass it to each other.
+import { hash } from "node:crypto";
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
+import { writePrivateFile } from "@triarch/pki";
+import {
+  isFileSetting,
+  isList,
+  settingList,
+  shareableNames,
+  type Settings,
+  type SharedSettings,
+} from "@triarch/host-plan";
+
+export const sharedFileBytesMax = 256 * 1024;
+
+export function digestOf(content: Uint8Array): string {
+  return `sha256:${hash("sha256", content)}`;
+}
+
+export function isDigest(value: string): boolean {
+  return /^sha256:[\da-f]{64}$/.test(value);
+}
+
+export class SharedFiles {
+  readonly #folder: string;
+  /** Components read a file when they start, so an edit counts from the next start of the supervisor. */
+  readonly #contentByPath = new Map<string, Uint8Array>();
+
+  constructor(pkiFolder: string) {
+    this.#folder = join(pkiFolder, "files");
+  }
+
+  /** The shareable settings, with a digest in place of each file. */
+  async shared(settings: Settings): Promise<SharedSettings> {
+    const shared: Record<string, string | readonly string[]> = {};
+    for (const name of shareableNames) {
+      const value = settings[name];
+      if (value === undefined) continue;
+      const digests = isFileSetting(name)
+        ? await Promise.all(settingList(settings, name).map((path) => this.#digestAt(path)))
+        : undefined;
+      shared[name] = digests === undefined ? value : isList(name) ? digests : digests.join();
+    }
+    return shared;
+  }
+
+  /** @returns undefined if this machine has no file with that digest */
+  async read(digest: string): Promise<Uint8Array | undefined> {
+    if (!isDigest(digest)) return undefined;
+    const inUse = [...this.#contentByPath.values()].find((content) => digestOf(content) === digest);
+    return inUse ?? readFile(this.#pathOf(digest)).catch(() => undefined);
+  }
+
+  /** @returns the path of the copy */
+  async write(content: Uint8Array): Promise<string> {
+    const path = this.#pathOf(digestOf(content));
+    await writePrivateFile(path, content);
+    return path;
+  }
+
+  /** Keeps a copy of each file in use, so that a rollback finds it after the original has been edited or deleted. */
+  async keepCopies(): Promise<void> {
+    for (const content of this.#contentByPath.values()) await this.write(content);
+  }
+
+  async #digestAt(path: string): Promise<string> {
+    const content = this.#contentByPath.get(path) ?? (await readFile(path));
+    this.#contentByPath.set(path, content);
+    return digestOf(content);
+  }
+
+  #pathOf(digest: string): string {
+    return join(this.#folder, digest.slice("sha256:".length));
+  }
+}

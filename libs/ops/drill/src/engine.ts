@@ -1,0 +1,183 @@
+// Runs one scenario: check the cluster, start load, inject, heal, verify, clean up. Whatever fails, faults are removed,
+// the load stops and the evidence so far is returned.
+import { randomUUID } from "node:crypto";
+import { setTimeout as delay } from "node:timers/promises";
+import type { Namespace, Node, Pod } from "@triarch/apimachinery";
+import type { Clock } from "@triarch/base";
+import { resourceRefs } from "@triarch/client";
+import type { AdminAccess } from "@triarch/data-dir";
+import { messageOf, type Progress } from "@triarch/operation";
+import { requestExample } from "@triarch/provision";
+import { ApiLoad } from "./api-load.ts";
+import { succeeded, type Evidence } from "./evidence.ts";
+import type { Machines } from "./machines.ts";
+import { MemberObserver } from "./members.ts";
+import { RunningDrill, until, type DrillParts } from "./running-drill.ts";
+import type { Requirement, Scenario } from "./scenario.ts";
+import { Traffic } from "./traffic.ts";
+import { isReady, Workload } from "./workload.ts";
+
+const deadlineMs = 280_000;
+const warmUpMs = 1_500;
+const coolDownMs = 1_000;
+const namespacePrefix = "triarch-drill-";
+
+export interface EngineOptions {
+  readonly access: AdminAccess;
+  readonly machines: Machines;
+  readonly clock: Clock;
+  readonly progress: Progress;
+  /** How long a fault lasts at least. */
+  readonly holdMs: number;
+  readonly signal: AbortSignal;
+}
+
+interface Run extends DrillParts, EngineOptions {
+  readonly scenario: Scenario;
+  readonly namespace: string;
+  readonly cleanUp: AsyncDisposableStack;
+}
+
+export async function runDrill(scenario: Scenario, options: EngineOptions): Promise<Evidence> {
+  const { access, clock } = options;
+  const { servers } = access;
+  const cluster = { id: access.directory.spec.clusterId, members: servers.map(({ name }) => name) };
+  const evidence: Evidence = { cluster, startedAtMs: clock.nowMs(), endedAtMs: 0, faults: [], errors: [] };
+  const recordError = (error: unknown): void => void evidence.errors.push(messageOf(error));
+  const cleanUp = new AsyncDisposableStack();
+  const deadline = new AbortController();
+  cleanUp.use(setTimeout(() => deadline.abort(new Error(`the drill exceeded ${deadlineMs / 1000} s`)), deadlineMs));
+  const signal = AbortSignal.any([options.signal, deadline.signal]);
+  try {
+    const client = cleanUp.adopt(await access.connect("triarch-drill"), (opened) => opened.close());
+    const members = cleanUp.adopt(new MemberObserver(access, clock), (opened) => opened.close());
+    evidence.roles = members.changes;
+    const namespace = `${namespacePrefix}${randomUUID().slice(0, 8)}`;
+    const workload = new Workload(client, namespace);
+    await runSteps({ ...options, scenario, servers, client, members, workload, namespace, evidence, cleanUp, signal });
+  } catch (error) {
+    recordError(signal.aborted ? signal.reason : error);
+  }
+  await cleanUp.disposeAsync().catch(recordError);
+  evidence.endedAtMs = clock.nowMs();
+  return evidence;
+}
+
+async function runSteps(run: Run): Promise<void> {
+  const { scenario, client, members, evidence, progress } = run;
+  // One more fault could cost an already degraded cluster its quorum.
+  const leader = await until(
+    run,
+    "a healthy cluster; no fault was injected",
+    async () => (await members.allReady()) && members.withRole("leader")[0],
+  );
+  const nodes = (await client.list<Node>(resourceRefs.nodes)).items.filter(isReady);
+  evidence.skipped = await unmetRequirement(run, nodes.length);
+  if (evidence.skipped !== undefined) return progress.note(`${scenario.name} skipped: ${evidence.skipped}`);
+  evidence.leaderBefore = leader.name;
+  const load = await progress.step("Starting workload and traffic", () => startTraffic(run, nodes));
+  const before = await census(run);
+  const drill = run.cleanUp.adopt(new RunningDrill(run, leader), (running) => running.removeFaults());
+  await progress.step(`Injecting ${scenario.name}`, async () => {
+    await scenario.run(drill);
+    const faultAtMs = drill.faultAtMs;
+    if (!scenario.outage) await probeControlPlane(run, load, nodes, faultAtMs ?? run.clock.nowMs());
+    await delay(Math.max(0, (faultAtMs ?? 0) + run.holdMs - run.clock.nowMs()), undefined, { signal: run.signal });
+  });
+  await progress.step("Healing", async () => {
+    const healedAtMs = run.clock.nowMs();
+    await drill.heal();
+    if (scenario.outage) await probeControlPlane(run, load, nodes, healedAtMs);
+    if (nodes.length > 0) await until(run, "the new pod to be ready", () => run.workload.all(isReady));
+    await delay(coolDownMs);
+  });
+  await progress.step("Verifying", () => verify(run, load, drill, before));
+}
+
+async function unmetRequirement({ scenario, servers, machines }: Run, nodeCount: number): Promise<string | undefined> {
+  const { iptables, strace } = await machines.state();
+  const requirements: Record<Requirement, readonly [met: boolean, needs: string]> = {
+    "three masters": [servers.length >= 3, "at least three masters"],
+    "two workers": [nodeCount >= 2, "at least two ready workers"],
+    iptables: [iptables, "root and iptables"],
+    strace: [strace, "root and strace"],
+    "local cluster": [machines.replaceMember !== undefined, "a cluster made by `triarch up`"],
+  };
+  const unmet = scenario.needs.map((need) => requirements[need]).find(([met]) => !met);
+  return unmet && `needs ${unmet[1]}`;
+}
+
+async function startTraffic(run: Run, nodes: readonly Node[]): Promise<ApiLoad> {
+  const { client, clock, namespace: name, workload, evidence, cleanUp } = run;
+  await client.create<Namespace>(resourceRefs.namespaces, { metadata: { name } });
+  cleanUp.defer(() => deleteNamespace(run));
+  if (nodes.length > 0) {
+    const serves = nodes.every((node) => node.status?.nodeInfo?.containerRuntimeVersion.startsWith("hollow") === false);
+    const address = await workload.create(serves);
+    await until(run, "the drill's pods to be ready; is a node schedulable?", () => workload.all(isReady));
+    if (serves) {
+      await until(run, "the drill's Service", () => requestExample(address));
+      evidence.service = cleanUp.adopt(new Traffic(clock, 100, () => requestExample(address)), (traffic) =>
+        traffic.stop(),
+      ).samples;
+    }
+  }
+  const load = cleanUp.adopt(await ApiLoad.start(client, clock, name), (started) => started.close());
+  evidence.writes = load.writes.samples;
+  evidence.reads = load.reads.samples;
+  evidence.history = load.history;
+  evidence.watched = load.watched;
+  await delay(warmUpMs);
+  return load;
+}
+
+/** Waits for a write, and for a new replica to be created and scheduled. */
+async function probeControlPlane(run: Run, load: ApiLoad, nodes: readonly Node[], sinceMs: number): Promise<void> {
+  await until(run, "an acknowledged write", () =>
+    load.writes.samples.some((write) => succeeded(write) && write.startMs > sinceMs),
+  );
+  if (nodes.length === 0) return;
+  await until(run, "the Deployment to be scaled", () => run.workload.grow().then(() => true));
+  await until(run, "a new pod to be scheduled", () => run.workload.all((pod) => pod.spec?.nodeName !== undefined));
+  run.evidence.controllersActMs = run.clock.nowMs() - sinceMs;
+}
+
+interface Census {
+  readonly runs: Readonly<Record<string, string>>;
+  readonly pods: readonly Pod[];
+}
+
+/** Only the drill's own pods count: other workloads may restart or scale for reasons of their own. */
+async function census({ machines, workload }: Run): Promise<Census> {
+  return { runs: (await machines.state()).runs, pods: await workload.pods() };
+}
+
+async function verify(run: Run, load: ApiLoad, { targets }: RunningDrill, before: Census): Promise<void> {
+  const { evidence, machines, members } = run;
+  await load.stop();
+  const stored = await load.stored();
+  // Events that are still missing after this wait are reported as watch gaps.
+  await until(run, "the watch", () => load.watched.length >= stored.length, 10_000).catch(() => undefined);
+  evidence.stored = stored;
+  evidence.leaderAfter ??= members.withRole("leader")[0]?.name ?? "";
+  const after = await census(run);
+  const targeted = new Set(targets.map((target) => machines.processOf(target)));
+  evidence.restarted = Object.keys(before.runs).filter(
+    (name) => !targeted.has(name) && after.runs[name] !== before.runs[name],
+  );
+  const containerOf = (pod: Pod): string | undefined => pod.status?.containerStatuses?.[0]?.containerID;
+  evidence.disturbedPods = before.pods
+    .filter((pod) => !targeted.has(machines.processOf({ component: "kubelet", owner: pod.spec?.nodeName ?? "" })))
+    .filter((pod) => !after.pods.map(containerOf).includes(containerOf(pod)))
+    .map((pod) => `pod ${pod.metadata?.name} was restarted or replaced`);
+}
+
+/** Waits until it is gone, so that the deletion does not load the next drill; an interrupted drill does not wait. */
+async function deleteNamespace(run: Run): Promise<void> {
+  const { client, namespace: name, signal } = run;
+  await client.delete(resourceRefs.namespaces, { name });
+  if (signal.aborted) return;
+  const gone = async (): Promise<boolean> =>
+    (await client.list(resourceRefs.namespaces, { fieldSelector: `metadata.name=${name}` })).items.length === 0;
+  await until(run, `namespace ${name} to be deleted`, gone);
+}

@@ -1,0 +1,78 @@
+// The hosts of an installed cluster, controlled through their supervisor ports with the administrator's certificate.
+import type { Node } from "@triarch/apimachinery";
+import { resourceRefs } from "@triarch/client";
+import { readTls, type AdminAccess } from "@triarch/data-dir";
+import { hostPort } from "@triarch/host-plan";
+import { messageOf, OperationError } from "@triarch/operation";
+import { faultLeaseMs, requestJson, type FaultCall, type MachineState } from "@triarch/supervisor";
+import type { Machines } from "./machines.ts";
+import type { Target } from "./scenario.ts";
+
+const processName = ({ component }: Target): string => (component === "master" ? "apiserver" : component);
+
+/** Every server must allow faults. An agent that does not is left out of the restart count. */
+export async function remoteMachines(access: AdminAccess): Promise<Machines> {
+  const addresses = await supervisorAddresses(access);
+  const { caPem: ca, certificatePem: cert, keyPem: key } = await readTls(access.directory.paths, "admin");
+  const call = <T>(host: string, body: FaultCall): Promise<T> =>
+    requestJson<T>(`https://${addresses.get(host) ?? ""}/v1/faults`, { body, ca, cert, key, timeoutMs: 30_000 }).catch(
+      (cause: unknown) => {
+        throw new OperationError("unavailable", `${host}: ${messageOf(cause)}`, {
+          remedy: "the host must be running with --allow-faults",
+          cause,
+        });
+      },
+    );
+  const stateOf = async (host: string): Promise<(MachineState & { host: string })[]> => {
+    const state = call<MachineState>(host, { action: "describe" }).then((found) => [{ ...found, host }]);
+    return access.servers.some(({ name }) => name === host) ? state : state.catch(() => []);
+  };
+  return {
+    processOf: (target) => `${target.owner}/${processName(target)}`,
+    state: async () => {
+      const states = (await Promise.all([...addresses.keys()].map(stateOf))).flat();
+      return {
+        runs: Object.fromEntries(
+          states.flatMap(({ host, runs }) => Object.entries(runs).map(([name, run]) => [`${host}/${name}`, run])),
+        ),
+        iptables: states.every((state) => state.iptables),
+        strace: states.every((state) => state.strace),
+      };
+    },
+    inject: async (target, fault) => {
+      const host = target.owner;
+      if (!addresses.has(host)) throw new Error(`${host} is not a known host of this cluster`);
+      const { id, atMs } = await call<{ id: string; atMs: number }>(host, {
+        action: "inject",
+        process: processName(target),
+        fault,
+      });
+      // If renewals fail for too long, `heal` reports that the lease has expired.
+      const renewal = setInterval(
+        () => void call(host, { action: "renew", id }).catch(() => undefined),
+        faultLeaseMs / 5,
+      );
+      return {
+        atMs,
+        heal: async () => {
+          clearInterval(renewal);
+          await call(host, { action: "heal", id });
+        },
+      };
+    },
+  };
+}
+
+/** The supervisor's port follows the API port. */
+async function supervisorAddresses({ servers, connect }: AdminAccess): Promise<ReadonlyMap<string, string>> {
+  const port = Number(new URL(servers[0]?.apiUrl ?? "").port) + 1;
+  const addresses = new Map<string, string>();
+  const client = await connect("triarch-drill");
+  for (const { metadata, status } of (await client.list<Node>(resourceRefs.nodes).finally(() => client.close()))
+    .items) {
+    const ip = status?.addresses?.find(({ type }) => type === "InternalIP")?.address;
+    if (ip !== undefined) addresses.set(metadata?.name ?? "", hostPort(ip, port));
+  }
+  for (const { name, apiUrl } of servers) addresses.set(name, `${new URL(apiUrl).hostname}:${port}`);
+  return addresses;
+}

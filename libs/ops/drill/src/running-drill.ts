@@ -1,0 +1,151 @@
+// The operations of a scenario, which record what they do as evidence.
+import { setTimeout as delay } from "node:timers/promises";
+import type { Lease, Node } from "@triarch/apimachinery";
+import { assertDefined, type Clock } from "@triarch/base";
+import { resourceRefs, type KubeClient } from "@triarch/client";
+import type { ServerEndpoint } from "@triarch/host-plan";
+import { messageOf } from "@triarch/operation";
+import type { ActiveFault, Fault } from "@triarch/supervisor";
+import type { Evidence } from "./evidence.ts";
+import type { Machines } from "./machines.ts";
+import type { MemberObserver } from "./members.ts";
+import type { Drill, ElectedComponent, Target } from "./scenario.ts";
+import { isReady, type Workload } from "./workload.ts";
+
+const stepTimeoutMs = 45_000;
+/** With Kubernetes' default timing, a silent node is noticed after almost a minute. */
+const nodeTimeoutMs = 120_000;
+
+export interface DrillParts {
+  readonly servers: readonly ServerEndpoint[];
+  readonly client: KubeClient;
+  readonly clock: Clock;
+  readonly machines: Machines;
+  readonly members: MemberObserver;
+  readonly workload: Workload;
+  readonly evidence: Evidence;
+  readonly signal: AbortSignal;
+}
+
+/** Polls until `probe` returns something truthy. Errors are expected during a fault; the last one is reported. */
+export async function until<T>(
+  { clock, signal }: Pick<DrillParts, "clock" | "signal">,
+  what: string,
+  probe: () => Promise<T | undefined | false> | T | undefined | false,
+  timeoutMs = stepTimeoutMs,
+): Promise<T> {
+  const deadlineMs = clock.monotonicMs() + timeoutMs;
+  let lastError = "";
+  while (clock.monotonicMs() < deadlineMs) {
+    signal.throwIfAborted();
+    try {
+      const found = await probe();
+      if (found) return found;
+    } catch (error) {
+      lastError = `: ${messageOf(error)}`;
+    }
+    await delay(100);
+  }
+  throw new Error(`timed out after ${timeoutMs / 1000} s waiting for ${what}${lastError}`);
+}
+
+export class RunningDrill implements Drill {
+  readonly servers: readonly ServerEndpoint[];
+  readonly leader: ServerEndpoint;
+  /** Everything that a fault was aimed at. */
+  readonly targets: Target[] = [];
+  readonly #parts: DrillParts;
+  readonly #active: (ActiveFault & { readonly target: string; readonly kind: string })[] = [];
+
+  constructor(parts: DrillParts, leader: ServerEndpoint) {
+    this.#parts = parts;
+    this.servers = parts.servers;
+    this.leader = leader;
+  }
+
+  get follower(): ServerEndpoint {
+    return assertDefined(
+      this.servers.findLast((server) => server !== this.leader),
+      "the scenario needs three masters",
+    );
+  }
+
+  /** When the oldest fault that is still in effect began. */
+  get faultAtMs(): number | undefined {
+    return this.#active[0]?.atMs;
+  }
+
+  holderOf(component: ElectedComponent): Promise<string> {
+    return until(this.#parts, `a leading ${component}`, async () => {
+      const lease = await this.#parts.client.get<Lease>(resourceRefs.leases, {
+        namespace: "kube-system",
+        name: `kube-${component}`,
+      });
+      return lease.spec?.holderIdentity?.split("_")[0];
+    });
+  }
+
+  busyNode(): Promise<string> {
+    return until(this.#parts, "a scheduled pod", async () => (await this.#parts.workload.pods())[0]?.spec?.nodeName);
+  }
+
+  async inject(target: Target, fault: Fault): Promise<void> {
+    const { machines, signal } = this.#parts;
+    signal.throwIfAborted();
+    this.targets.push(target);
+    const label = target.component === "master" ? target.owner : machines.processOf(target);
+    this.#active.push({ ...(await machines.inject(target, fault)), target: label, kind: fault.kind });
+  }
+
+  async replaceMember(name: string): Promise<void> {
+    this.targets.push({ component: "master", owner: name });
+    this.#active.push({
+      target: name,
+      kind: "replace",
+      atMs: this.#parts.clock.nowMs(),
+      heal: () => Promise.resolve(),
+    });
+    await assertDefined(this.#parts.machines.replaceMember, "the scenario needs a local cluster")(name);
+    await this.heal();
+  }
+
+  async awaitNewLeader(): Promise<void> {
+    const { members, evidence } = this.#parts;
+    const successor = await until(this.#parts, "a new leader", () =>
+      members.withRole("leader").find((server) => server !== this.leader),
+    );
+    evidence.leaderAfter = successor.name;
+    const electedAtMs = await members.leaderChangedAtMs(successor);
+    if (electedAtMs !== undefined && this.faultAtMs !== undefined)
+      evidence.timeToLeaderMs = electedAtMs - this.faultAtMs;
+  }
+
+  async awaitPodsMovedFrom(node: string): Promise<void> {
+    const moved = (): Promise<boolean> =>
+      this.#parts.workload.all((pod) => isReady(pod) && pod.spec?.nodeName !== node);
+    await until(this.#parts, `the pods of ${node} to be replaced`, moved, nodeTimeoutMs);
+  }
+
+  async heal(): Promise<void> {
+    if (this.#active.length === 0) return;
+    const { client, clock, members, evidence } = this.#parts;
+    const startedAtMs = clock.monotonicMs();
+    await this.removeFaults();
+    await until(this.#parts, "every master to be ready", () => members.allReady());
+    for (const { owner: name } of this.targets.filter(({ component }) => component === "kubelet")) {
+      await until(this.#parts, `node ${name} to be ready`, async () =>
+        isReady(await client.get<Node>(resourceRefs.nodes, { name })),
+      );
+    }
+    evidence.catchUpMs = Math.max(evidence.catchUpMs ?? 0, clock.monotonicMs() - startedAtMs);
+  }
+
+  /** Removes every fault, also after an interruption. It records failures instead of throwing. */
+  async removeFaults(): Promise<void> {
+    const { evidence, clock } = this.#parts;
+    for (const { heal, ...fault } of this.#active.splice(0)) {
+      evidence.faults.push({ ...fault, healedAtMs: clock.nowMs() });
+      await heal().catch((error: unknown) => evidence.errors.push(messageOf(error)));
+    }
+  }
+}

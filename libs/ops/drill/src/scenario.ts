@@ -1,0 +1,42 @@
+// What a scenario is, and what the engine lets it do.
+import type { ServerEndpoint } from "@triarch/host-plan";
+import type { Fault } from "@triarch/supervisor";
+
+export type ElectedComponent = "scheduler" | "controller-manager";
+
+/** A process of the cluster. `owner` is the member's or node's name, or an elected component's identity. */
+export interface Target {
+  readonly component: "master" | ElectedComponent | "kubelet";
+  readonly owner: string;
+}
+
+export type Requirement = "three masters" | "two workers" | "iptables" | "strace" | "local cluster";
+
+export interface Scenario {
+  readonly name: string;
+  readonly description: string;
+  readonly needs: readonly Requirement[];
+  /** The API is expected to be down during the fault, and elected components may restart. */
+  readonly outage?: true;
+  /** No API request may fail. */
+  readonly seamless?: true;
+  /** Injects the fault and waits for the cluster's reaction. The engine heals whatever is still in effect afterwards. */
+  readonly run: (drill: Drill) => Promise<void>;
+}
+
+/** A running drill. Every wait is bounded and throws when it times out. */
+export interface Drill {
+  readonly servers: readonly ServerEndpoint[];
+  /** The roles when the drill began. */
+  readonly leader: ServerEndpoint;
+  readonly follower: ServerEndpoint;
+  holderOf(component: ElectedComponent): Promise<string>;
+  /** A node that runs a pod of the drill's workload. */
+  busyNode(): Promise<string>;
+  inject(target: Target, fault: Fault): Promise<void>;
+  replaceMember(name: string): Promise<void>;
+  awaitNewLeader(): Promise<void>;
+  awaitPodsMovedFrom(node: string): Promise<void>;
+  /** Heals all faults and waits until every member and node is ready. */
+  heal(): Promise<void>;
+}

@@ -1,0 +1,154 @@
+// The drills, in the order in which `drill run all` runs them.
+import { advertisedApiPort } from "@triarch/data-dir";
+import type { ServerEndpoint } from "@triarch/host-plan";
+import type { Fault, NetworkFault } from "@triarch/supervisor";
+import type { Drill, ElectedComponent, Scenario, Target } from "./scenario.ts";
+
+const kill: Fault = { kind: "kill" };
+const hang: Fault = { kind: "hang" };
+const master = ({ name }: ServerEndpoint): Target => ({ component: "master", owner: name });
+const portOf = (url: string): number => Number(new URL(url).port);
+
+export const scenarios: readonly Scenario[] = [
+  {
+    name: "leader-kill",
+    description: "kill the Raft leader",
+    needs: ["three masters"],
+    run: (drill) => depose(drill, kill),
+  },
+  {
+    name: "leader-hang",
+    description: "freeze the Raft leader",
+    needs: ["three masters"],
+    run: (drill) => depose(drill, hang),
+  },
+  {
+    name: "leader-partition",
+    description: "cut the leader off from its peers; clients still reach it",
+    needs: ["three masters", "iptables"],
+    run: (drill) => depose(drill, peerTraffic(drill, 1)),
+  },
+  {
+    name: "leader-partition-one-way",
+    description: "let the leader send to its peers, but not receive",
+    needs: ["three masters", "iptables"],
+    run: (drill) => depose(drill, { ...peerTraffic(drill, 1), remotePorts: [] }),
+  },
+  {
+    name: "follower-kill",
+    description: "kill a follower",
+    needs: ["three masters"],
+    run: (drill) => drill.inject(master(drill.follower), kill),
+  },
+  {
+    name: "follower-hang",
+    description: "freeze a follower",
+    needs: ["three masters"],
+    run: (drill) => drill.inject(master(drill.follower), hang),
+  },
+  {
+    name: "quorum-loss",
+    description: "kill all followers; the leader must acknowledge no write",
+    needs: ["three masters"],
+    outage: true,
+    run: (drill) =>
+      killAll(
+        drill,
+        drill.servers.filter((server) => server !== drill.leader),
+      ),
+  },
+  {
+    name: "rolling-restart",
+    description: "restart each master gracefully in turn",
+    needs: ["three masters"],
+    seamless: true,
+    run: async (drill) => {
+      for (const server of drill.servers) {
+        await drill.inject(master(server), { kind: "stop" });
+        await drill.heal();
+      }
+    },
+  },
+  {
+    name: "disk-full",
+    description: "fail a follower's disk writes with ENOSPC",
+    needs: ["three masters", "strace"],
+    run: (drill) => drill.inject(master(drill.follower), { kind: "disk-full" }),
+  },
+  {
+    name: "disk-slow",
+    description: "delay each sync of the leader by 200 ms; it must hand over",
+    needs: ["three masters", "strace"],
+    run: (drill) => depose(drill, { kind: "disk-slow" }),
+  },
+  {
+    name: "packet-loss",
+    description: "drop 10% of the packets between the leader and its peers",
+    needs: ["three masters", "iptables"],
+    run: (drill) => drill.inject(master(drill.leader), peerTraffic(drill, 0.1)),
+  },
+  {
+    name: "scheduler-kill",
+    description: "kill the leading scheduler",
+    needs: ["three masters"],
+    run: (drill) => killHolder(drill, "scheduler"),
+  },
+  {
+    name: "controller-manager-kill",
+    description: "kill the leading controller manager",
+    needs: ["three masters"],
+    run: (drill) => killHolder(drill, "controller-manager"),
+  },
+  {
+    name: "worker-kill",
+    description: "kill a kubelet; the drill's pods must move",
+    needs: ["two workers"],
+    run: (drill) => loseWorker(drill, kill),
+  },
+  {
+    name: "worker-partition",
+    description: "cut a kubelet off from the masters; the drill's pods must move",
+    needs: ["two workers", "iptables"],
+    run: (drill) => {
+      const remotePorts = [advertisedApiPort, ...drill.servers.map((server) => portOf(server.apiUrl))];
+      return loseWorker(drill, { kind: "drop-packets", remotePorts, probability: 1 });
+    },
+  },
+  {
+    name: "control-plane-outage",
+    description: "kill all masters; pods and Services must keep working",
+    needs: [],
+    outage: true,
+    run: (drill) => killAll(drill, drill.servers),
+  },
+  {
+    name: "member-replace",
+    description: "delete a follower's data and rebuild it under a new member id",
+    needs: ["three masters", "local cluster"],
+    run: (drill) => drill.replaceMember(drill.follower.name),
+  },
+];
+
+async function depose(drill: Drill, fault: Fault): Promise<void> {
+  await drill.inject(master(drill.leader), fault);
+  await drill.awaitNewLeader();
+}
+
+function peerTraffic({ leader, servers }: Drill, probability: number): NetworkFault {
+  const remotePorts = servers.map((server) => portOf(server.peerUrl));
+  return { kind: "drop-packets", listenPort: portOf(leader.peerUrl), remotePorts, probability };
+}
+
+async function killAll(drill: Drill, servers: readonly ServerEndpoint[]): Promise<void> {
+  for (const server of servers) await drill.inject(master(server), kill);
+}
+
+async function killHolder(drill: Drill, component: ElectedComponent): Promise<void> {
+  await drill.inject({ component, owner: await drill.holderOf(component) }, kill);
+}
+
+async function loseWorker(drill: Drill, fault: Fault): Promise<void> {
+  const node = await drill.busyNode();
+  await drill.inject({ component: "kubelet", owner: node }, fault);
+  await drill.awaitPodsMovedFrom(node);
+}

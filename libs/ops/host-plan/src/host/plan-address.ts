@@ -1,0 +1,86 @@
+// Follows a host's address, and tells a moved data directory from a copied one (I5).
+import type { DesiredHost } from "../model/desired.ts";
+import { addressOf, type ServerEndpoint } from "../model/endpoint.ts";
+import { isStarted, type Peer } from "../model/observed.ts";
+import { blocked, recording, refused, type HostPlan, type HostView } from "../model/plan.ts";
+import { currentPeers, ownQuorum } from "./plan-incarnation.ts";
+
+const formerAddressesMax = 8;
+
+export function planCopy(view: HostView): HostPlan | undefined {
+  const { desired, observed } = view;
+  if (desired.role === "agent") return undefined;
+  const peers = currentPeers(view);
+  const isServing = isStarted(observed.groups.master);
+  const twin = peers.find(
+    (peer) => peer.name === desired.name && !isServing && (peer.isServing || peer.runId < observed.runId),
+  );
+  const successor = [...desired.servers, ...peers.flatMap((peer) => [peer.endpoint, ...peer.servers])].find(
+    (server) => server.id !== undefined && server.id === desired.endpoint.id && isNewer(server, desired.endpoint),
+  );
+  const other = twin?.endpoint ?? successor;
+  if (other === undefined) return undefined;
+  return refused(
+    "alreadyRunning",
+    `${desired.name} ${twin ? "is already running at" : "has moved to"} ${addressOf(other.apiUrl)}, so this data directory is a copy`,
+    "to add a server, delete this directory and join with a token and another --name",
+  );
+}
+
+/** Two copies that moved equally often are ordered by their URLs, alike on all hosts. */
+function isNewer(left: ServerEndpoint, right: ServerEndpoint): boolean {
+  const [leftMoves, rightMoves] = [left.moves ?? 0, right.moves ?? 0];
+  return leftMoves > rightMoves || (leftMoves === rightMoves && leftMoves > 0 && left.peerUrl > right.peerUrl);
+}
+
+export function planAddress({ desired, observed }: HostView): HostPlan | undefined {
+  const { address } = desired;
+  if (observed.peers === undefined) return undefined; // The original may still run at the old address.
+  const isGone = address.isLocal && !observed.hasAddress;
+  const next = address.requested ?? (isGone ? observed.detectedAddress : undefined);
+  if (next !== undefined) {
+    const former = [address.current, ...address.former].slice(0, formerAddressesMax);
+    const moved = { current: next, moves: address.moves + 1, isLocal: false, former };
+    return recording({ address: moved }, `moved from ${address.current} to ${next}`);
+  }
+  if (isGone) {
+    const remedy = `if it has changed, run \`triarch ${desired.role} --advertise-address IP\` with the new one`;
+    return blocked("hostCheckFailed", `${address.current} is no longer an address of this machine`, remedy);
+  }
+  return observed.hasAddress && !address.isLocal ? recording({ address: { ...address, isLocal: true } }) : undefined;
+}
+
+/** A quorum says who the voters are. Where they are is passed on by the hosts, because a quorum needs it first. */
+export function planServerList(view: HostView): HostPlan | undefined {
+  const { desired } = view;
+  if (desired.servers.length === 0) return undefined;
+  const peers = currentPeers(view);
+  const voters = ownQuorum(view)?.servers ?? hearsay(view, peers) ?? desired.servers;
+  const known = [desired.endpoint, ...desired.servers, ...peers.flatMap((peer) => [peer.endpoint, ...peer.servers])];
+  const servers = voters.map((voter) => {
+    const isSame = ({ id, name }: ServerEndpoint) => id !== undefined && name === voter.name && id === (voter.id ?? id);
+    return known.filter(isSame).reduce((best, entry) => (isNewer(entry, best) ? entry : best), voter);
+  });
+  const formerServers = desired.formerServers.filter(
+    (former) => former.name !== desired.name && !servers.some((server) => isSameServer(desired, server, former)),
+  );
+  const isUnchanged =
+    keyOf(servers) === keyOf(desired.servers) && formerServers.length === desired.formerServers.length;
+  return isUnchanged || servers.length === 0 ? undefined : recording({ servers, formerServers });
+}
+
+/** An agent keeps telling a namesake at another address: the cluster may have been rebuilt under the same names. */
+function isSameServer({ role }: DesiredHost, left: ServerEndpoint, right: ServerEndpoint): boolean {
+  return left.apiUrl === right.apiUrl || (role === "server" && left.name === right.name);
+}
+
+/** An agent cannot read the store. Of several peers, the first that has a quorum counts. */
+function hearsay({ desired }: HostView, peers: readonly Peer[]): readonly ServerEndpoint[] | undefined {
+  return desired.role === "agent" ? peers.find((peer) => peer.hasQuorum)?.servers : undefined;
+}
+
+function keyOf(servers: readonly ServerEndpoint[]): string {
+  return servers
+    .map(({ name, id, moves, apiUrl, etcdUrl, peerUrl }) => [name, id, moves, apiUrl, etcdUrl, peerUrl])
+    .join();
+}

@@ -1,0 +1,64 @@
+// The whole life of a server, an agent, or a master or worker of a local cluster, as one level-based function.
+//
+// Invariants, which test/simulation.test.ts checks:
+//  I1. An empty store is created only for a member that has never had one.
+//  I2. A host that knows of a newer incarnation does not serve an older one, and never goes back to it.
+//  I3. A host joins only the store of its incarnation, and a removed server stays out.
+//  I4. A working master is restarted only while the other voters are ready.
+//  I5. Of two copies of a data directory, at most one starts its member while they reach each other.
+import type { DesiredHost } from "../model/desired.ts";
+import { isStarted, type ObservedHost } from "../model/observed.ts";
+import { starting, type HostPlan, type HostView } from "../model/plan.ts";
+import { planAddress, planCopy, planServerList } from "./plan-address.ts";
+import { planIncarnation } from "./plan-incarnation.ts";
+import { mayRunMaster, planMembership } from "./plan-membership.ts";
+import { planRunning } from "./plan-running.ts";
+
+/** The first step that has something to say decides. Steps that stop a master come before those that may fail. */
+const steps: readonly ((view: HostView) => HostPlan | undefined)[] = [
+  planIncarnation,
+  planHold,
+  planStopMaster,
+  planCopy,
+  planAddress,
+  planCredentials,
+  planPort,
+  planServerList,
+  planMembership,
+];
+
+/** @param nowMs the wall clock, which may be wrong. Only certificates depend on it. */
+export function planHost(desired: DesiredHost, observed: ObservedHost, nowMs: number): HostPlan {
+  const view = { desired, observed, nowMs };
+  for (const step of steps) {
+    const plan = step(view);
+    if (plan !== undefined) return plan;
+  }
+  return planRunning(view);
+}
+
+/** A drill may do anything to a master that it holds, including deleting its store. */
+function planHold({ observed }: HostView): HostPlan | undefined {
+  return observed.groups.master === "held" ? starting("its master is held down") : undefined;
+}
+
+function planStopMaster(view: HostView): HostPlan | undefined {
+  const { desired, observed } = view;
+  if (desired.role === "agent" || (mayRunMaster(desired, observed.store) && planCopy(view) === undefined))
+    return undefined;
+  const group = (["master", "control"] as const).find((name) => isStarted(observed.groups[name]));
+  return group && starting("stopping its master", { kind: "stop", group });
+}
+
+/** A certificate that is not valid yet was issued while the clock was ahead. */
+function planCredentials({ observed: { credentials }, nowMs }: HostView): HostPlan | undefined {
+  if (credentials !== undefined && credentials.notBeforeMs <= nowMs && nowMs < credentials.notAfterMs) return undefined;
+  return starting("it has no valid certificates", { kind: "issue-certificates" });
+}
+
+/** The port opens before the master starts, so that peers and `triarch status` reach a host that is blocked. */
+function planPort({ observed }: HostView): HostPlan | undefined {
+  if (observed.groups.port === "absent" || observed.groups.port === "outdated")
+    return starting("opening its port", { kind: "run", group: "port" });
+  return observed.peers === undefined ? starting("contacting the other servers") : undefined;
+}

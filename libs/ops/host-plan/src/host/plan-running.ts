@@ -1,0 +1,71 @@
+// A host that may serve: its processes, its promotion, its renewals and its settings.
+import type { ProcessGroup } from "../model/observed.ts";
+import { starting, type HostAction, type HostPlan, type HostState, type HostView } from "../model/plan.ts";
+import { ownQuorum } from "./plan-incarnation.ts";
+import { mayInterruptMaster, planSettings } from "./plan-settings.ts";
+
+/** The other components start when the API is ready, or after this time. */
+const mastersFirstMs = 15_000;
+/** A learner this close to the leader catches up within a heartbeat or two. */
+const promotionLagMax = 100;
+
+export function planRunning(view: HostView): HostPlan {
+  const { desired, observed, nowMs } = view;
+  const state = stateOf(view);
+  const settings = planSettings(view, state);
+  if (settings !== undefined) return settings;
+  const actions: HostAction[] = [
+    ...groupsToRun(view).map((group) => ({ kind: "run" as const, group })),
+    ...memberActions(view),
+  ];
+  if (nowMs >= (observed.credentials?.renewAtMs ?? 0)) actions.push({ kind: "issue-certificates" });
+  if (state.kind === "ready" && desired.mustConfirm) {
+    return starting("confirming its join", ...actions, { kind: "confirm-join" });
+  }
+  return { actions, state };
+}
+
+function groupsToRun(view: HostView): readonly ProcessGroup[] {
+  const { desired, observed } = view;
+  const { groups } = observed;
+  const { trial } = desired.settings;
+  const mayRestart = trial === undefined || trial.host === desired.name;
+  if (groups.master === "absent") return ["master"];
+  if (groups.master === "outdated") return mayRestart && mayInterruptMaster(view) ? ["master"] : [];
+  const isApiAwaited = desired.role === "server" && !observed.isApiReady && observed.masterAgeMs < mastersFirstMs;
+  return (["control", "node"] as const).filter(
+    (group) => (groups[group] === "absent" && !isApiAwaited) || (groups[group] === "outdated" && mayRestart),
+  );
+}
+
+function memberActions(view: HostView): readonly HostAction[] {
+  const { membership, endpoint } = view.desired;
+  const member = ownQuorum(view)?.members.find(({ id }) => id === endpoint.id);
+  if (membership.kind !== "member" || member === undefined) return [];
+  if (member.peerUrl !== endpoint.peerUrl) return [{ kind: "update-member", id: member.id }];
+  const hasCaughtUp = (view.observed.learnerLag ?? Infinity) <= promotionLagMax;
+  return member.isLearner && membership.staysLearner !== true && hasCaughtUp
+    ? [{ kind: "promote", id: member.id }]
+    : [];
+}
+
+function stateOf(view: HostView): HostState {
+  const message = obstacleToReadiness(view);
+  return message === undefined ? { kind: "ready" } : { kind: "starting", message };
+}
+
+function obstacleToReadiness({ desired: { name, membership }, observed }: HostView): string | undefined {
+  const { groups } = observed;
+  if (groups.master === "outdated") return "its master waits for the other servers before it restarts";
+  if (membership.kind === "member" && membership.isLearner) {
+    const hasStarted = observed.learnerLag !== undefined && observed.learnerLag <= promotionLagMax;
+    if (!hasStarted || membership.staysLearner !== true) return "this server has not caught up with the leader";
+  } else if (membership.kind === "member" && !observed.isApiReady) {
+    return "the API server is starting; it needs a majority of the servers";
+  }
+  const pending = (["master", "control", "node"] as const).find((group) =>
+    ["absent", "outdated"].includes(groups[group]),
+  );
+  if (pending !== undefined) return `its ${pending} components are starting`;
+  return observed.nodeProblem && `node ${name} is not ready: ${observed.nodeProblem}`;
+}

@@ -1,0 +1,53 @@
+export { planHost } from "./host/plan-host.ts";
+export { expectedStoreId, ownQuorum } from "./host/plan-incarnation.ts";
+export { mayRunMaster } from "./host/plan-membership.ts";
+export {
+  type ActiveMembership,
+  type DesiredHost,
+  type HostAddress,
+  type HostChange,
+  type HostSettings,
+  type JoiningMembership,
+  type Membership,
+  type QuorumMember,
+} from "./model/desired.ts";
+export { addressOf, failuresTolerated, hostPort, type ServerEndpoint } from "./model/endpoint.ts";
+export { compareIncarnations, firstIncarnation, nextIncarnationNumber, type Incarnation } from "./model/incarnation.ts";
+export {
+  isStarted,
+  type CredentialPeriod,
+  type GroupState,
+  type ObservedHost,
+  type ObservedStore,
+  type Peer,
+  type Quorum,
+  type SettingsTarget,
+  type StoreTag,
+} from "./model/observed.ts";
+export { type HostAction, type HostState, type HostView } from "./model/plan.ts";
+export { type HostReport } from "./model/report.ts";
+export { planRollout, settingsTargetOf, type RolloutStatus } from "./rollout/plan-rollout.ts";
+export { type HostRole } from "./settings/role.ts";
+export {
+  isEnabled,
+  isFileSetting,
+  isList,
+  setting,
+  settingList,
+  settingNames,
+  settingNumber,
+  settingsOf,
+  settingTable,
+  type Setting,
+  type SettingName,
+  type Settings,
+  type SettingType,
+} from "./settings/settings.ts";
+export {
+  appliesTo,
+  differingSettings,
+  disagreements,
+  settingsFor,
+  shareableNames,
+  type SharedSettings,
+} from "./settings/shared-settings.ts";

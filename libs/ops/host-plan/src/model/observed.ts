@@ -1,0 +1,99 @@
+// What a host finds at the start of each pass. Nothing here is remembered from earlier passes but durations.
+import type { SharedSettings } from "../settings/shared-settings.ts";
+import type { QuorumMember } from "./desired.ts";
+import type { ServerEndpoint } from "./endpoint.ts";
+import type { Incarnation } from "./incarnation.ts";
+
+export interface ObservedHost {
+  /** Distinguishes this run of the supervisor from a copy of its data directory. */
+  readonly runId: string;
+  readonly hasAddress: boolean;
+  /** The address that a new host on this machine would choose. Only looked for when the current one is gone. */
+  readonly detectedAddress: string | undefined;
+  /** The period in which all certificates are valid. Undefined: one is missing, lacks a name, or a kubeconfig is stale. */
+  readonly credentials: CredentialPeriod | undefined;
+  readonly store: ObservedStore;
+  readonly groups: Readonly<Record<ProcessGroup, GroupState>>;
+  /** The hosts that responded or called. Undefined if this host has no credentials to call them with. */
+  readonly peers: readonly Peer[] | undefined;
+  /** Newer incarnations that agents have passed on. Like those of peers, their signatures are verified. */
+  readonly notices: readonly Incarnation[];
+  /** A linearizable read of the members, made in this pass. */
+  readonly quorum: Quorum | undefined;
+  /** Entries by which its learner is behind the leader. */
+  readonly learnerLag: number | undefined;
+  readonly isApiReady: boolean;
+  /** Why its Node is not ready; undefined if it is, or if the host has none. */
+  readonly nodeProblem: string | undefined;
+  /** What the Cluster object wants of it. */
+  readonly target: SettingsTarget | undefined;
+  /** Monotonic durations since its master was started, and since its settings went on trial. */
+  readonly masterAgeMs: number;
+  readonly trialAgeMs: number;
+}
+
+export interface CredentialPeriod {
+  readonly notBeforeMs: number;
+  readonly renewAtMs: number;
+  readonly notAfterMs: number;
+}
+
+export interface ObservedStore {
+  /** The store's folder is a link to a path that does not exist. */
+  readonly isUnreachable: boolean;
+  readonly tag: StoreTag | undefined;
+  readonly hasLog: boolean;
+  readonly hasDatabase: boolean;
+}
+
+/** A file in the store that tells it from another disk's, and says what must be there. */
+export interface StoreTag {
+  /** `STORE/MEMBER`. */
+  readonly owner: string;
+  /** `blank`: nothing yet. `restored`: a database. `started`: a log. */
+  readonly phase: "blank" | "restored" | "started";
+}
+
+/** `port`: the supervisor's. `control`: scheduler and controller manager. `node`: kubelet and kube-proxy. */
+export type ProcessGroup = "port" | "master" | "control" | "node";
+
+/**
+ * `empty`: it has nothing to run. `running` includes a process that the supervisor is about to restart. `held`: a drill
+ * or an operator keeps it down. `failing`: it keeps exiting at start-up.
+ */
+export type GroupState = "empty" | "absent" | "running" | "outdated" | "held" | "failing";
+
+export interface Quorum {
+  readonly storeId: string;
+  readonly leaderId: string;
+  readonly members: readonly QuorumMember[];
+  /** The voters that have started. */
+  readonly servers: readonly ServerEndpoint[];
+}
+
+/** What another server says of itself. */
+export interface Peer {
+  readonly name: string;
+  readonly runId: string;
+  readonly incarnation: Incarnation;
+  /** Its own entry, and the other voters as it knows them. */
+  readonly endpoint: ServerEndpoint;
+  readonly servers: readonly ServerEndpoint[];
+  readonly hasQuorum: boolean;
+  /** Its master has been started. */
+  readonly isServing: boolean;
+  readonly isApiReady: boolean;
+  /** The operator named it with `--join`. */
+  readonly isNamed?: boolean;
+}
+
+export interface SettingsTarget {
+  readonly values: SharedSettings;
+  readonly generation: number;
+  /** Servers apply a change one at a time. */
+  readonly mayApply: boolean;
+}
+
+export function isStarted(state: GroupState): boolean {
+  return state !== "empty" && state !== "absent";
+}

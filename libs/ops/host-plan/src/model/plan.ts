@@ -1,0 +1,63 @@
+import type { FailureCode } from "@triarch/operation";
+import type { DesiredHost, HostChange } from "./desired.ts";
+import type { ObservedHost, ProcessGroup, SettingsTarget, StoreTag } from "./observed.ts";
+
+/** Each action may be repeated, and a crash after any of them is only another observed state. */
+export type HostAction =
+  | { readonly kind: "record"; readonly change: HostChange; readonly announcement?: string }
+  | { readonly kind: "issue-certificates" }
+  /** Starts the group's missing processes and replaces its outdated ones. */
+  | { readonly kind: "run"; readonly group: ProcessGroup }
+  | { readonly kind: "stop"; readonly group: ProcessGroup }
+  | { readonly kind: "set-store-aside" }
+  | { readonly kind: "tag-store"; readonly tag: StoreTag }
+  | { readonly kind: "add-learner" }
+  | { readonly kind: "promote" | "remove-member" | "update-member"; readonly id: string }
+  /** Puts the settings on trial, or records why they cannot be applied. */
+  | { readonly kind: "apply-settings"; readonly target: SettingsTarget }
+  | { readonly kind: "confirm-join" };
+
+export type HostState =
+  | { readonly kind: "ready" }
+  /** It expects to become ready without an operator. */
+  | { readonly kind: "starting"; readonly message: string }
+  /** It does not serve, and needs other hosts or an operator. */
+  | ({ readonly kind: "blocked" } & Obstacle)
+  /** Only an operator can help, so `server` and `up` exit. */
+  | ({ readonly kind: "refused" } & Obstacle);
+
+export interface Obstacle {
+  readonly code: FailureCode;
+  readonly message: string;
+  readonly remedy: string;
+}
+
+/** The actions are independent of each other: one that fails does not hold up the rest. */
+export interface HostPlan {
+  readonly actions: readonly HostAction[];
+  readonly state: HostState;
+}
+
+/** The input of each step of `planHost`. */
+export interface HostView {
+  readonly desired: DesiredHost;
+  readonly observed: ObservedHost;
+  readonly nowMs: number;
+}
+
+export function starting(message: string, ...actions: readonly HostAction[]): HostPlan {
+  return { actions, state: { kind: "starting", message } };
+}
+
+export function recording(change: HostChange, announcement?: string): HostPlan {
+  const action: HostAction = { kind: "record", change, ...(announcement === undefined ? {} : { announcement }) };
+  return starting("updating its state", action);
+}
+
+export function blocked(code: FailureCode, message: string, remedy: string): HostPlan {
+  return { actions: [], state: { kind: "blocked", code, message, remedy } };
+}
+
+export function refused(code: FailureCode, message: string, remedy: string): HostPlan {
+  return { actions: [], state: { kind: "refused", code, message, remedy } };
+}

@@ -1,0 +1,29 @@
+import type { HostRole } from "../settings/role.ts";
+import type { SharedSettings } from "../settings/shared-settings.ts";
+import type { SettingsFailure } from "./desired.ts";
+import type { Peer } from "./observed.ts";
+import type { HostState } from "./plan.ts";
+
+/** What a host tells its peers, `triarch status` and its Host object. It needs no quorum. */
+export interface HostReport extends Peer {
+  readonly role: HostRole;
+  readonly address: string;
+  readonly zone: string;
+  readonly version: string;
+  readonly state: HostState;
+  /** Of the store that its member belongs to. */
+  readonly storeId: string | undefined;
+  readonly memberRole: "leader" | "voter" | "learner" | "none";
+  readonly certificatesExpireAtMs: number;
+  /** SHA-256 of the public keys that all servers must share, by name. */
+  readonly keyFingerprints: Readonly<Record<string, string>>;
+  readonly settings: {
+    /** Every shareable setting as its processes have it. */
+    readonly inEffect: SharedSettings;
+    readonly shared: SharedSettings | undefined;
+    readonly isOnTrial: boolean;
+    readonly failure: SettingsFailure | undefined;
+  };
+  /** Components that keep exiting or are not ready, and actions that fail. */
+  readonly problems: readonly string[];
+}

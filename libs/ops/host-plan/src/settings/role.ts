@@ -1,0 +1,1 @@
+export type HostRole = "server" | "agent";

@@ -1,0 +1,158 @@
+// Every setting of `server`, `agent` and `up`. One table yields the flags, the configuration file keys and the reference.
+
+export type SettingType =
+  | "name"
+  | "ip"
+  | "port"
+  | "count"
+  | "cidrs"
+  | "pool"
+  | "duration"
+  | "file"
+  | "string"
+  | "boolean"
+  | "levels"
+  | "names"
+  | "pairs"
+  | "strings"
+  | "files";
+
+export interface Setting {
+  readonly type: SettingType;
+  /** `cluster` settings live in the Cluster object; `server` and `host` settings apply to one machine. */
+  readonly scope: "cluster" | "server" | "host";
+  readonly description: string;
+  readonly default?: string;
+  readonly choices?: readonly string[];
+  /** Cannot change after the first start. */
+  readonly fixed?: true;
+  /** A server or host setting that the Cluster object may also set for all machines. */
+  readonly shareable?: true;
+  /** Also a flag of `triarch up`. */
+  readonly local?: true;
+}
+
+const inScope =
+  (scope: Setting["scope"]) =>
+  (type: SettingType, description: string, rest: Partial<Setting> = {}): Setting => ({
+    scope,
+    type,
+    description,
+    ...rest,
+  });
+const host = inScope("host");
+const server = inScope("server");
+const cluster = inScope("cluster");
+const fixed = true;
+const local = true;
+const shareable = true;
+
+export const settingTable = {
+  name: host("name", "member and node name (default: the host name)", { fixed }),
+  "bind-address": host("ip", "address to listen on (default: all addresses)"),
+  "advertise-address": host("ip", "address that other hosts use (default: the bind address, or detected)"),
+  runtime: host("string", "container runtime; hollow simulates containers", {
+    default: "docker",
+    choices: ["docker", "hollow"],
+    fixed,
+  }),
+  zone: host("name", "value of the node's topology.kubernetes.io/zone label"),
+  "node-label": host("pairs", "label of the node, KEY=VALUE"),
+  "node-taint": host("strings", "taint that the node registers with, KEY=VALUE:EFFECT"),
+  "kubelet-port": host("port", "port of the kubelet", { default: "10250" }),
+  "kubelet-arg": host("strings", "extra kubelet flag, NAME=VALUE", { local, shareable }),
+  "resolv-conf": host("file", "upstream DNS configuration (default: the host's)", { local }),
+  "allow-faults": host("boolean", "let administrators run drills that disrupt this host"),
+  "log-level": host("levels", "log level, optionally per component: info,raft=debug", { default: "info", shareable }),
+  "log-max-size": host("count", "size in MiB at which a log file is rotated", { default: "64", local, shareable }),
+
+  worker: server("boolean", "also run pods on this server"),
+  "tls-san": server("names", "extra DNS name or IP address in the API server's certificate", { local, shareable }),
+  "etcd-port": server("port", "etcd client port", { default: "2379", fixed }),
+  "peer-port": server("port", "Raft peer port", { default: "2380", fixed }),
+  "quota-backend-bytes": server("count", "database quota in bytes (default: 2 GiB)", { local, shareable }),
+  "snapshot-interval": server("duration", "interval of scheduled snapshots; 0 disables them", { default: "6h" }),
+  "snapshot-retention": server("count", "number of scheduled snapshots to keep", { default: "24" }),
+  "scheduler-arg": server("strings", "extra scheduler flag, NAME=VALUE", { local, shareable }),
+  "controller-manager-arg": server("strings", "extra controller manager flag, NAME=VALUE", { local, shareable }),
+
+  port: cluster("port", "API port of every server; the supervisor uses the next port", { default: "6443", fixed }),
+  "cluster-cidr": cluster("cidrs", "pod network, IPv4[,IPv6]", { default: "10.244.0.0/16", fixed, local }),
+  "service-cidr": cluster("cidrs", "Service network, IPv4[,IPv6]", { default: "10.96.0.0/16", fixed, local }),
+  "cluster-domain": cluster("name", "DNS domain of Services", { default: "cluster.local", fixed, local }),
+  "node-cidr-mask-size": cluster("count", "prefix length of each node's IPv4 pod range (default: 24)", {
+    fixed,
+    local,
+  }),
+  "load-balancer-pool": cluster("pool", "addresses for LoadBalancer Services, CIDR or FIRST-LAST, comma-separated", {
+    local,
+  }),
+  "pod-routing": cluster("string", "routing between nodes (default: auto)", {
+    choices: ["auto", "vxlan", "direct", "none"],
+    local,
+  }),
+  timing: cluster("string", "fast marks a silent node after 5 s and replaces its pods 10 s later", {
+    default: "default",
+    choices: ["default", "fast"],
+    local,
+  }),
+  "certificate-lifetime": cluster("duration", "lifetime of component certificates", { default: "365d", local }),
+  "encryption-provider-config": cluster("file", "EncryptionConfiguration for data at rest", { local }),
+  "audit-policy-file": cluster("file", "audit policy; events go to logs/NAME-audit.log", { local }),
+  "service-account-issuer": cluster("string", "issuer of service account tokens", { local }),
+  "service-account-key-file": cluster("files", "extra key that verifies service account tokens", { local }),
+  "oidc-issuer-url": cluster("string", "OpenID Connect issuer", { local }),
+  "oidc-client-id": cluster("string", "audience that ID tokens must have", { local }),
+  "oidc-ca-file": cluster("file", "CA of the issuer's certificate", { local }),
+  "oidc-username-claim": cluster("string", "claim with the user name (default: sub)", { local }),
+  "oidc-username-prefix": cluster("string", "prefix added to user names", { local }),
+  "oidc-groups-claim": cluster("string", "claim with the groups", { local }),
+  "oidc-groups-prefix": cluster("string", "prefix added to group names", { local }),
+  "oidc-required-claim": cluster("pairs", "claim that ID tokens must have, KEY=VALUE", { local }),
+  "oidc-signing-algs": cluster("strings", "accepted signing algorithm (default: RS256)", { local }),
+} as const;
+
+export type SettingName = keyof typeof settingTable;
+
+/** The validated values that were given explicitly, as strings. Files are absolute paths. */
+export type Settings = { readonly [Name in SettingName]?: string | readonly string[] };
+
+export const settingNames = Object.keys(settingTable) as readonly SettingName[];
+
+/** The settings that a command accepts. */
+export function settingsOf(command: "server" | "agent" | "up"): readonly SettingName[] {
+  if (command === "server") return settingNames;
+  return settingNames.filter((name) =>
+    command === "up" ? settingTable[name].local : settingTable[name].scope === "host",
+  );
+}
+
+/** Whether the flag may be repeated. */
+export function isList(name: SettingName): boolean {
+  return ["names", "pairs", "strings", "files"].includes(settingTable[name].type);
+}
+
+/** The given value, else the default, else the empty string. */
+export function setting(settings: Settings, name: SettingName): string {
+  return String(settings[name] ?? settingTable[name].default ?? "");
+}
+
+/** The values of a repeatable setting. */
+export function settingList(settings: Settings, name: SettingName): readonly string[] {
+  return [settings[name] ?? []].flat();
+}
+
+/** Whether the value names files. */
+export function isFileSetting(name: SettingName): boolean {
+  return settingTable[name].type === "file" || settingTable[name].type === "files";
+}
+
+/** A boolean setting. */
+export function isEnabled(settings: Settings, name: SettingName): boolean {
+  return setting(settings, name) === "true";
+}
+
+/** A port or a count; 0 if it has neither a value nor a default. */
+export function settingNumber(settings: Settings, name: SettingName): number {
+  return Number(setting(settings, name));
+}

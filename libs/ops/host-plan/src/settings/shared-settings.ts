@@ -1,0 +1,49 @@
+// The settings that all hosts share. A host stores its own complete settings, and beside them the shared ones that it
+// last applied. Only what has changed between those and the cluster's is applied, so a flag of one host stays in effect.
+import type { HostRole } from "./role.ts";
+import { isFileSetting, settingNames, settingTable, type SettingName, type Settings } from "./settings.ts";
+
+/** As `Settings`, without defaults, and with `sha256:HEX` in place of each file. They never contain a key. */
+export type SharedSettings = Settings;
+
+export const shareableNames: readonly SettingName[] = settingNames.filter(
+  (name) => settingTable[name].scope === "cluster" || settingTable[name].shareable === true,
+);
+
+/** Agents hold no keys and run no control plane. */
+export function appliesTo(role: HostRole, name: SettingName): boolean {
+  return role === "server" || (settingTable[name].scope !== "server" && !isFileSetting(name));
+}
+
+/** The shareable settings whose values differ. An absent value equals the default. */
+export function differingSettings(left: SharedSettings, right: SharedSettings): readonly SettingName[] {
+  const valueOf = (settings: SharedSettings, name: SettingName): string =>
+    JSON.stringify([settings[name] ?? settingTable[name].default ?? []].flat());
+  return shareableNames.filter((name) => valueOf(left, name) !== valueOf(right, name));
+}
+
+export function sameSettings(left: SharedSettings, right: SharedSettings): boolean {
+  return differingSettings(left, right).length === 0;
+}
+
+/** The part of a host's settings that the cluster governs: every cluster setting, and the others that `shared` sets. */
+export function governedSettings(settings: SharedSettings, shared: SharedSettings): SharedSettings {
+  const names = shareableNames.filter((name) => settingTable[name].scope === "cluster" || name in shared);
+  return Object.fromEntries(names.filter((name) => name in settings).map((name) => [name, settings[name]]));
+}
+
+/** The settings in which a host departs from the shared ones that it has applied. */
+export function disagreements(
+  role: HostRole,
+  inEffect: SharedSettings,
+  shared: SharedSettings,
+): readonly SettingName[] {
+  return differingSettings(governedSettings(inEffect, shared), shared).filter((name) => appliesTo(role, name));
+}
+
+/** The settings that a host of this role applies. */
+export function settingsFor(role: HostRole, shared: SharedSettings): SharedSettings {
+  return Object.fromEntries(
+    shareableNames.filter((name) => name in shared && appliesTo(role, name)).map((name) => [name, shared[name]]),
+  );
+}

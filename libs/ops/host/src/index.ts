@@ -1,0 +1,24 @@
+export { namesOverlap, requireFreeIdentity, type HostIdentity } from "./join/host-identity.ts";
+export { HostRegistry, recordOf, recordSecret, type ApiCall } from "./join/host-registry.ts";
+export { discoverCa } from "./join/join-client.ts";
+export { formatJoinToken, joinGroup, parseJoinToken, type SignResponse } from "./join/protocol.ts";
+export { parseCredentials, parseCsrs, parseJoinRequest } from "./join/requests.ts";
+export { Reservations, type Claim } from "./join/reservations.ts";
+export { advisory, check, checkModules, checkPorts, checkSystem, requirePassed, type Check } from "./machine/checks.ts";
+export { cleanUpNodes } from "./machine/clean-up.ts";
+export { systemdUnit } from "./machine/systemd-unit.ts";
+export { currentReadyCondition, isInRun, isPodReadyInRun, type RunPeriod } from "./machine/this-run.ts";
+export { type Machine } from "./reconcile/machine.ts";
+export { Reconciler } from "./reconcile/reconciler.ts";
+export { supervise, type Supervised } from "./reconcile/supervise.ts";
+export { enroll, outlineOf } from "./run/enroll.ts";
+export {
+  hostOptions,
+  isMasterConfig,
+  parseServerUrl,
+  readConfigFile,
+  type HostFlags,
+  type HostOptions,
+} from "./run/host-options.ts";
+export { InstalledHost } from "./run/installed-host.ts";
+export { hostLogger, runHost } from "./run/run-host.ts";

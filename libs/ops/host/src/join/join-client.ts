@@ -1,0 +1,119 @@
+// Requests from a host to the servers' supervisors.
+import { X509Certificate } from "node:crypto";
+import { setTimeout as delay } from "node:timers/promises";
+import { publicKeyPin } from "@triarch/pki";
+import { serverCommonName } from "@triarch/data-dir";
+import { durationText, messageOf, OperationError } from "@triarch/operation";
+import { HttpFailure, requestJson, type JsonRequest } from "@triarch/supervisor";
+import { protocolVersion, supervisorUrl, type ClusterInfo } from "./protocol.ts";
+
+/** Certificates tolerate five minutes; tokens and Leases need clocks that agree better. */
+const clockSkewMaxMs = 60_000;
+
+/** A failure that may pass: the server is down, is starting or has no quorum. */
+export class Unavailable extends OperationError {
+  constructor(message: string, options?: { readonly remedy?: string; readonly cause?: unknown }) {
+    super("unavailable", message, options);
+  }
+}
+
+/**
+ * Fetches the CA without trusting the connection, and checks it against the pin. No secret is sent.
+ * @returns the pinned certificate alone, so that another one appended to it is never trusted
+ */
+export async function discoverCa(apiUrl: string, caPin: string, now: () => number = Date.now): Promise<string> {
+  const info = await send<Partial<ClusterInfo>>(apiUrl, "info", { rejectUnauthorized: false, timeoutMs: 5_000 });
+  if (info.protocolVersion !== protocolVersion || info.caPem === undefined) {
+    throw new OperationError(
+      "unsupported",
+      `${apiUrl} uses join protocol ${info.protocolVersion ?? "unknown"}, and this host uses ${protocolVersion}`,
+      {
+        remedy: "install the same version of triarch on both",
+      },
+    );
+  }
+  if (publicKeyPin(info.caPem) !== caPin) {
+    throw new OperationError("wrongCluster", `the CA of ${apiUrl} does not match the one that the token pins`, {
+      remedy: "check that the address and the token belong to the same cluster",
+    });
+  }
+  const skewMs = now() - (info.nowMs ?? 0);
+  if (Math.abs(skewMs) > clockSkewMaxMs) {
+    throw new OperationError(
+      "clockSkew",
+      `clock skew: this host is ${durationText(Math.abs(skewMs))} ${skewMs > 0 ? "ahead of" : "behind"} ${apiUrl}`,
+      {
+        remedy: "synchronize the clocks, for example with `timedatectl set-ntp true`",
+      },
+    );
+  }
+  return new X509Certificate(info.caPem).toString();
+}
+
+/** Calls a server, identified by its common name: kubelets have serving certificates from the same CA. */
+export function callServer<T>(
+  server: { readonly apiUrl: string; readonly caPem: string },
+  action: string,
+  body?: object,
+  options: JsonRequest = {},
+): Promise<T> {
+  return send<T>(server.apiUrl, action, {
+    ca: server.caPem,
+    body,
+    timeoutMs: body === undefined ? 3_000 : 15_000,
+    checkServerIdentity: (_host, { subject }) =>
+      subject.CN === serverCommonName ? undefined : new Error("it is not a server"),
+    ...options,
+  });
+}
+
+/** Tries each URL until one is available. */
+export async function firstAvailable<T>(apiUrls: readonly string[], call: (apiUrl: string) => Promise<T>): Promise<T> {
+  const failures: string[] = [];
+  for (const apiUrl of apiUrls) {
+    try {
+      return await call(apiUrl);
+    } catch (error) {
+      if (!(error instanceof Unavailable)) throw error;
+      failures.push(error.message);
+    }
+  }
+  throw new Unavailable(failures.join("; "), {
+    remedy: "start a majority of the servers, or pass --join with the address of one",
+  });
+}
+
+/** Repeats `attempt` while it throws `Unavailable`, and reports the first such failure. */
+export async function whenAvailable<T>(
+  {
+    timeoutMs,
+    signal,
+    say,
+  }: { readonly timeoutMs: number; readonly signal: AbortSignal; readonly say: (line: string) => void },
+  attempt: () => Promise<T>,
+): Promise<T> {
+  const deadlineMs = performance.now() + timeoutMs;
+  for (let failures = 0; ; failures += 1) {
+    signal.throwIfAborted();
+    try {
+      return await attempt();
+    } catch (error) {
+      if (!(error instanceof Unavailable) || performance.now() > deadlineMs) throw error;
+      if (failures === 0) say(`waiting: ${error.message}`);
+    }
+    await delay(Math.min(2_000, 200 + 50 * failures));
+  }
+}
+
+async function send<T>(apiUrl: string, action: string, options: JsonRequest): Promise<T> {
+  const url = supervisorUrl(apiUrl);
+  try {
+    return await requestJson<T>(`${url}/v1/${action}`, options);
+  } catch (error) {
+    if (error instanceof HttpFailure && error.statusCode < 500) throw error;
+    throw new Unavailable(`cannot reach the server ${apiUrl}: ${messageOf(error)}`, {
+      remedy: `check that \`triarch server\` runs there with a quorum, and that its supervisor port ${new URL(url).port} is open`,
+      cause: error,
+    });
+  }
+}

@@ -1,0 +1,182 @@
+// The server's side of a join: validates the token, reserves the name and hands out credentials. A joining server gets
+// the CA keys and then adds itself to the store. An agent gets only certificates for its own name and address.
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
+import { canonicalAddress } from "@triarch/apimachinery";
+import {
+  bootstrapSecretName,
+  checkBootstrapToken,
+  hostUnit,
+  isHostRemoved,
+  parseBootstrapToken,
+  type HostRecord,
+} from "@triarch/auth";
+import { dayMs, parseCsr, signCsr } from "@triarch/pki";
+import { caNames, certificateLifetimeMs, requireKeyPair, workerIdentities, type Topology } from "@triarch/data-dir";
+import {
+  settingList,
+  settingNames,
+  settingTable,
+  type HostRole,
+  type ServerEndpoint,
+  type SettingName,
+} from "@triarch/host-plan";
+import { messageOf } from "@triarch/operation";
+import { HttpFailure } from "@triarch/supervisor";
+import { requireFreeIdentity } from "./host-identity.ts";
+import { hashSecret, HostRegistry, type Versioned } from "./host-registry.ts";
+import { joinGroup, type JoinRequest, type JoinResponse, type SignResponse } from "./protocol.ts";
+import { parseAddress, parseCredentials, parseCsrs, parseJoinRequest } from "./requests.ts";
+import { Reservations } from "./reservations.ts";
+
+export interface JoinServiceOptions {
+  readonly topology: Topology;
+  /** Reads the members from a quorum. */
+  readonly currentServers: () => Promise<readonly ServerEndpoint[]>;
+  /** Runs this server's reservations one at a time, so that a burst of joins does not consist of lost races. */
+  readonly inTurn: <T>(task: () => Promise<T>) => Promise<T>;
+}
+
+export class JoinService {
+  readonly #options: JoinServiceOptions;
+  readonly #topology: Topology;
+  readonly #registry: HostRegistry;
+  readonly #reservations: Reservations;
+
+  constructor(options: JoinServiceOptions) {
+    this.#options = options;
+    this.#topology = options.topology;
+    this.#registry = HostRegistry.of(options.topology);
+    this.#reservations = new Reservations(this.#registry, Date.now);
+  }
+
+  async join(body: unknown): Promise<JoinResponse> {
+    const request = parseJoinRequest(body);
+    const { name, role, address, apiNames, secret } = request;
+    const tokenId = await this.#checkToken(request);
+    const servers = await this.#options.currentServers();
+    const shared = await this.#sharedWith(role);
+    const claim = { name, role, address, apiNames, tokenId, secretHash: hashSecret(secret) };
+    await this.#options.inTurn(() => this.#reservations.reserve(claim, { settings: this.#topology.settings, servers }));
+    return { clusterId: this.#topology.clusterId, servers, ...shared };
+  }
+
+  /**
+   * Signs the keys in the CSRs for the names in the host's record; the names in the CSRs are ignored.
+   * @param sourceAddress where the request came from
+   */
+  async sign(body: unknown, sourceAddress: string): Promise<SignResponse> {
+    const record = await this.#follow(await this.#authenticate(body), parseAddress(body), sourceAddress);
+    const { paths, settings } = this.#topology;
+    const identities = workerIdentities({ name: record.name, ip: record.address });
+    const csrs = parseCsrs(body, identities.length).slice(0, identities.length);
+    await Promise.all(csrs.map((csr) => parseCsr(csr))).catch((error: unknown) => {
+      throw new HttpFailure(400, messageOf(error));
+    });
+    // A server may have taken one of the names since the join, and 0.2.0 admitted some that are reserved.
+    const servers = await this.#reservations.serverIdentities(await this.#options.currentServers());
+    requireFreeIdentity(record, settings, servers);
+    if (record.certified === undefined) await this.#registry.put({ ...record, certified: true });
+    const ca = await requireKeyPair(paths, "ca");
+    const common = {
+      nowMs: Date.now(),
+      validityDays: certificateLifetimeMs(settings) / dayMs,
+      organizationalUnits: [hostUnit(record)],
+    };
+    const signing = identities.map((identity, i) => signCsr(ca, csrs[i] ?? "", { ...identity, ...common }));
+    return { caPem: ca.certificatePem, certificates: await Promise.all(signing) };
+  }
+
+  async finish(body: unknown): Promise<void> {
+    const record = await this.#record(body);
+    if (record.joiningSinceMs === undefined) return;
+    const nodeUid = (await this.#registry.node(record.name))?.metadata?.uid ?? "";
+    await this.#registry.put({ ...record, joiningSinceMs: undefined, nodeUid });
+  }
+
+  async abort(body: unknown): Promise<void> {
+    const record = await this.#record(body);
+    if (record.joiningSinceMs === undefined) throw new HttpFailure(409, `${record.name} has already joined`);
+    await this.#reservations.release(record);
+  }
+
+  /** @returns the token's id */
+  async #checkToken({ token, role }: JoinRequest): Promise<string> {
+    const parsed = parseBootstrapToken(token);
+    const user =
+      parsed === undefined
+        ? "invalid"
+        : checkBootstrapToken(parsed, await this.#registry.secret(bootstrapSecretName(parsed.id)), Date.now());
+    const remedy = `create one on a server with \`triarch token create --role ${role}\``;
+    if (user === "expired") throw new HttpFailure(401, "the token has expired", remedy);
+    if (parsed === undefined || user === "invalid")
+      throw new HttpFailure(401, "the token is invalid: it is wrong, expired or deleted", remedy);
+    if (!user.groups.includes(joinGroup(role)) && !user.groups.includes(joinGroup("server"))) {
+      throw new HttpFailure(403, `the token's role does not allow joining as ${role}`, remedy);
+    }
+    return parsed.id;
+  }
+
+  /** Only a host that really has a new address gets it. One that could name any would collect certificates for them. */
+  async #follow(
+    record: Versioned<HostRecord>,
+    address: string | undefined,
+    sourceAddress: string,
+  ): Promise<Versioned<HostRecord>> {
+    if (address === undefined || address === record.address) return record;
+    if (canonicalAddress(sourceAddress) !== address) {
+      const remedy = `behind NAT, delete the Node and start the host with --join and a new --token`;
+      throw new HttpFailure(
+        403,
+        `${record.name} cannot move to ${address}: its request came from ${sourceAddress}`,
+        remedy,
+      );
+    }
+    const cluster = { settings: this.#topology.settings, servers: await this.#options.currentServers() };
+    await this.#options.inTurn(() => this.#reservations.move(record, address, cluster));
+    return (await this.#registry.get(record.name)) ?? record;
+  }
+
+  async #authenticate(body: unknown): Promise<Versioned<HostRecord>> {
+    const record = await this.#record(body);
+    if (this.#reservations.isJoining(record)) return record;
+    const nodeUid = (await this.#registry.node(record.name))?.metadata?.uid;
+    if (nodeUid === undefined || isHostRemoved(record, nodeUid)) throw notRegistered();
+    return record;
+  }
+
+  async #record(body: unknown): Promise<Versioned<HostRecord>> {
+    const credentials = parseCredentials(body);
+    const record = credentials && (await this.#registry.get(credentials.name));
+    if (credentials !== undefined && record?.secretHash === hashSecret(credentials.secret)) return record;
+    throw notRegistered();
+  }
+
+  async #sharedWith(role: HostRole): Promise<Pick<JoinResponse, "settings" | "pki" | "files">> {
+    const { paths, settings } = this.#topology;
+    const names = settingNames.filter((name) => settingTable[name].scope === "cluster" && name in settings);
+    const isFile = (name: SettingName): boolean => settingTable[name].type.startsWith("file");
+    const pki: Record<string, string> = {};
+    for (const file of role === "server" ? serverPkiFiles : ["ca.crt"])
+      pki[file] = await readFile(join(paths.pki, file), "utf8");
+    const files: Record<string, string[]> = {};
+    for (const name of role === "server" ? names.filter(isFile) : []) {
+      files[name] = await Promise.all(settingList(settings, name).map((file) => readFile(file, "base64")));
+    }
+    return {
+      settings: Object.fromEntries(names.filter((name) => !isFile(name)).map((name) => [name, settings[name]])),
+      pki,
+      files,
+    };
+  }
+}
+
+const serverPkiFiles = [...caNames.flatMap((name) => [`${name}.crt`, `${name}.key`]), "sa.key"];
+
+function notRegistered(): HttpFailure {
+  return new HttpFailure(
+    401,
+    "this host is not registered in the cluster",
+    "delete its Node if there is one, then start it with --join and a new --token",
+  );
+}

@@ -1,0 +1,194 @@
+// Checks of a machine before it runs a server or an agent. `triarch doctor` prints them, and a start requires them.
+import { existsSync } from "node:fs";
+import { readFile, statfs } from "node:fs/promises";
+import { networkInterfaces, release } from "node:os";
+import { dirname } from "node:path";
+import { containsAddress } from "@triarch/apimachinery";
+import { hasCommand, missingPackages, tryCommand, workerPackages } from "@triarch/machine";
+import { bindAddress, hasWorker, isFree, managesNetwork, supervisorPort, type HostOutline } from "@triarch/data-dir";
+import { setting } from "@triarch/host-plan";
+import { bytesText, isCode, OperationError } from "@triarch/operation";
+
+export interface Check {
+  readonly name: string;
+  readonly result: "ok" | "warning" | "failed";
+  readonly detail: string;
+  readonly remedy?: string;
+}
+
+/** A check that fails with `problem` unless it `holds`. */
+export function check(name: string, holds: boolean, problem: string, remedy: string): Check {
+  return holds ? { name, result: "ok", detail: "" } : { name, result: "failed", detail: problem, remedy };
+}
+
+/** Makes a failure a warning. */
+export function advisory(checked: Check): Check {
+  return checked.result === "failed" ? { ...checked, result: "warning" } : checked;
+}
+
+/** @throws OperationError that lists every failed check */
+export function requirePassed(checks: readonly Check[]): void {
+  const failed = checks.filter(({ result }) => result === "failed");
+  if (failed.length === 0) return;
+  const remedies = new Set(failed.map(({ remedy }) => remedy));
+  throw new OperationError("hostCheckFailed", failed.map(({ detail }) => detail).join("; "), {
+    remedy: [...remedies].join("; "),
+  });
+}
+
+/** The addresses belong to this machine and the ports are free. */
+export async function checkPorts(host: HostOutline): Promise<readonly Check[]> {
+  const bind = bindAddress(host);
+  const flags = host.role === "server" ? (["port", "etcd-port", "peer-port"] as const) : [];
+  const wanted = [
+    ...flags.map((flag) => ({ flag, address: bind, port: Number(setting(host.settings, flag)) })),
+    ...[supervisorPort(host) ?? []].flat().map((port) => ({ flag: "port", address: bind, port })),
+    ...(hasWorker(host)
+      ? [{ flag: "kubelet-port", address: host.address, port: Number(setting(host.settings, "kubelet-port")) }]
+      : []),
+  ];
+  const checks: Check[] = [];
+  for (const [i, { flag, address, port }] of wanted.entries()) {
+    const free = await isFree(port, address).catch(() => undefined);
+    if (free === undefined)
+      return [
+        check(
+          "address",
+          false,
+          `${address} is not an address of this host`,
+          "correct --bind-address or --advertise-address",
+        ),
+      ];
+    const isUnique = wanted.findIndex((other) => other.port === port) === i;
+    checks.push(
+      check(
+        `port ${port}`,
+        free && isUnique,
+        `port ${port} on ${address} is in use`,
+        `stop the program that listens there, or change --${flag}`,
+      ),
+    );
+  }
+  return checks;
+}
+
+/** Disk space, network ranges, privileges, programs and kernel features. Changes nothing but may load kernel modules. */
+export async function checkSystem(host: HostOutline, dataDir: string): Promise<readonly Check[]> {
+  const checks = [await checkDisk(dataDir), ...checkRanges(host)];
+  if (!managesNetwork(host)) return checks;
+  const isRoot = process.platform === "linux" && process.getuid?.() === 0;
+  checks.push(check("root on Linux", isRoot, "the pod network needs root on Linux", "use sudo, or --runtime hollow"));
+  if (!isRoot) return checks;
+  const needed = workerPackages.filter(
+    ({ name }) => hasWorker(host) || ["iproute2", "iptables", "conntrack"].includes(name),
+  );
+  const missing = (await missingPackages(needed)).map(({ name }) => name);
+  checks.push(
+    check(
+      "packages",
+      missing.length === 0,
+      `not installed: ${missing.join(", ")}`,
+      `apt-get install ${missing.join(" ")}`,
+    ),
+  );
+  if (missing.length > 0) return checks;
+  checks.push(...(await checkModules(host)));
+  if (hasWorker(host)) {
+    const { exitCode } = await tryCommand("docker", ["version"], { timeoutMs: 20_000 });
+    checks.push(
+      check("Docker Engine", exitCode === 0, "the Docker Engine does not respond", "systemctl enable --now docker"),
+    );
+  }
+  return checks;
+}
+
+/** VXLAN is required only if it is forced: nodes on one subnet do not use it. */
+export async function checkModules(host: HostOutline, isAvailable = hasModule): Promise<readonly Check[]> {
+  const routing = host.settings["pod-routing"];
+  const modules = [
+    ...(hasWorker(host) ? ["veth", "bridge", "br_netfilter"] : []),
+    "nf_conntrack",
+    ...(routing === "direct" ? [] : ["vxlan"]),
+  ];
+  return Promise.all(
+    modules.map(async (name) => {
+      const checked = check(
+        `module ${name}`,
+        await isAvailable(name),
+        `the kernel module ${name} is missing`,
+        `install the modules of kernel ${release()}`,
+      );
+      return name === "vxlan" && routing !== "vxlan" ? advisory(checked) : checked;
+    }),
+  );
+}
+
+/** Built-in modules may have no entry in /sys/module, so the feature itself is tried, in a throwaway namespace. */
+async function hasModule(name: string): Promise<boolean> {
+  const sysctl = { br_netfilter: "bridge", nf_conntrack: "netfilter/nf_conntrack_max" }[name];
+  if (existsSync(`/sys/module/${name}`) || (sysctl !== undefined && existsSync(`/proc/sys/net/${sysctl}`))) return true;
+  if ((await hasCommand("modprobe")) && (await tryCommand("modprobe", [name])).exitCode === 0) return true;
+  const link = [
+    "ip",
+    "link",
+    "add",
+    "probe",
+    "type",
+    name,
+    ...(name === "vxlan" ? ["id", "1", "dstport", "8472"] : []),
+  ];
+  return sysctl === undefined && (await tryCommand("unshare", ["--net", ...link])).exitCode === 0;
+}
+
+function checkRanges({ address, settings }: HostOutline): Check[] {
+  return (["cluster-cidr", "service-cidr"] as const).map((name) => {
+    const overlaps = setting(settings, name)
+      .split(",")
+      .some((cidr) => containsAddress(cidr, address));
+    return check(
+      name,
+      !overlaps,
+      `this host's address ${address} is inside --${name}`,
+      "choose a range that the hosts do not use",
+    );
+  });
+}
+
+async function checkDisk(folder: string): Promise<Check> {
+  if (!existsSync(folder)) return checkDisk(dirname(folder));
+  const { bavail, bsize } = await statfs(folder);
+  return advisory(
+    check(
+      "disk space",
+      bavail * bsize >= 2 ** 30,
+      `only ${bytesText(bavail * bsize)} is free in ${folder}`,
+      "free space, or choose another --data-dir",
+    ),
+  );
+}
+
+/** The address of the interface with the default route, else the only IPv4 address. */
+export async function detectAddress(): Promise<string> {
+  const routes = await readFile("/proc/net/route", "utf8").catch(() => "");
+  const uplink = /^(\S+)\t00000000\t/m.exec(routes)?.[1];
+  const candidates = Object.entries(networkInterfaces())
+    .filter(([name]) => (uplink === undefined ? !/^(docker|br-|cni|tri)/.test(name) : name === uplink))
+    .flatMap(([, addresses = []]) => addresses.filter(({ family, internal }) => family === "IPv4" && !internal))
+    .map(({ address }) => address);
+  if (candidates[0] !== undefined && (uplink !== undefined || candidates.length === 1)) return candidates[0];
+  throw new OperationError(
+    "hostCheckFailed",
+    `cannot choose this host's address (found: ${candidates.join(", ") || "none"})`,
+    {
+      remedy: "pass --advertise-address",
+    },
+  );
+}
+
+/** Whether a socket can be bound to the address. */
+export function isOwnAddress(address: string): Promise<boolean> {
+  return isFree(0, address).then(
+    () => true,
+    (error: unknown) => !isCode(error, "EADDRNOTAVAIL") && !isCode(error, "EAFNOSUPPORT"),
+  );
+}

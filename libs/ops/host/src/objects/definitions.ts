@@ -1,0 +1,104 @@
+// The Cluster and Host kinds, as ordinary custom resources. They hold no keys: a file appears only as its digest.
+import {
+  isFileSetting,
+  isList,
+  settingTable,
+  shareableNames,
+  type RolloutStatus,
+  type SettingName,
+  type SharedSettings,
+} from "@triarch/host-plan";
+
+export const objectsGroup = "triarch.dev";
+export const objectsApiVersion = `${objectsGroup}/v1alpha1`;
+export const clusterName = "default";
+export const clustersPath = `/apis/${objectsApiVersion}/clusters`;
+export const hostsPath = `/apis/${objectsApiVersion}/hosts`;
+
+export interface ClusterObject {
+  readonly apiVersion: string;
+  readonly kind: "Cluster";
+  readonly metadata: { readonly name: string; readonly generation?: number; readonly resourceVersion?: string };
+  readonly spec?: { readonly settings?: SharedSettings };
+  readonly status?: ClusterHealth & { readonly rollout?: RolloutStatus | undefined };
+}
+
+export interface ClusterHealth {
+  readonly voters: number;
+  readonly readyVoters: number;
+  /** How many more voters may fail before the quorum is lost. */
+  readonly failuresTolerated: number;
+  readonly leader: string;
+  readonly incarnation: number;
+}
+
+const anything = { type: "object", "x-kubernetes-preserve-unknown-fields": true };
+
+/** The definitions to apply. A Host has no spec, because a host's role and address come from its machine. */
+export function objectDefinitions(): readonly { readonly metadata: { readonly name: string } }[] {
+  const settings = {
+    type: "object",
+    properties: Object.fromEntries(shareableNames.map((name) => [name, settingSchema(name)])),
+  };
+  return [
+    definition("Cluster", {
+      description: "The settings that all hosts share, and the health of the store. The one object is named default.",
+      properties: {
+        metadata: { type: "object", properties: { name: { type: "string", enum: [clusterName] } } },
+        spec: { type: "object", properties: { settings } },
+        status: anything,
+      },
+      columns: {
+        Voters: ".voters",
+        Ready: ".readyVoters",
+        Tolerates: ".failuresTolerated",
+        Leader: ".leader",
+        Settings: ".rollout.phase",
+      },
+    }),
+    definition("Host", {
+      description: "A server or an agent, as it last reported itself.",
+      properties: { status: anything },
+      columns: { Role: ".role", State: ".state", Member: ".memberRole", Address: ".address", Version: ".version" },
+    }),
+  ];
+}
+
+function settingSchema(name: SettingName): object {
+  const { description, choices } = settingTable[name];
+  const value = { type: "string", ...(choices && { enum: choices }) };
+  const explained = isFileSetting(name) ? `${description}; a digest, set by triarch config set` : description;
+  return { description: explained, ...(isList(name) ? { type: "array", items: value } : value) };
+}
+
+function definition(kind: string, parts: { description: string; properties: object; columns: Record<string, string> }) {
+  const singular = kind.toLowerCase();
+  const columns = Object.entries(parts.columns).map(([name, path]) => ({
+    name,
+    type: "string",
+    jsonPath: `.status${path}`,
+  }));
+  return {
+    apiVersion: "apiextensions.k8s.io/v1",
+    kind: "CustomResourceDefinition",
+    metadata: { name: `${singular}s.${objectsGroup}` },
+    spec: {
+      group: objectsGroup,
+      scope: "Cluster",
+      names: { kind, singular, plural: `${singular}s` },
+      versions: [
+        {
+          name: "v1alpha1",
+          served: true,
+          storage: true,
+          subresources: { status: {} },
+          additionalPrinterColumns: [
+            ...columns,
+            { name: "Age", type: "date", jsonPath: ".metadata.creationTimestamp" },
+          ],
+          schema: { openAPIV3Schema: { type: "object", description: parts.description, properties: parts.properties } },
+        },
+      ],
+    },
+  };
+}

@@ -1,0 +1,23 @@
+// An agent is not trusted, so the status that it reports is rebuilt field by field, within bounds.
+import type { HostStatus } from "../objects/host-objects.ts";
+
+const textLengthMax = 500;
+const listLengthMax = 10;
+const states: readonly HostStatus["state"][] = ["Ready", "Starting", "Blocked"];
+
+export function parseAgentStatus(value: unknown): HostStatus {
+  const fields = Object(value) as Readonly<Record<string, unknown>>;
+  const text = (field: unknown): string => (typeof field === "string" ? field.slice(0, textLengthMax) : "");
+  const list = (field: unknown): string[] => (Array.isArray(field) ? field.slice(0, listLengthMax).map(text) : []);
+  return {
+    role: "agent",
+    address: text(fields["address"]),
+    zone: text(fields["zone"]),
+    version: text(fields["version"]),
+    state: states.find((state) => state === fields["state"]) ?? "Starting",
+    message: text(fields["message"]),
+    certificatesExpireAt: text(fields["certificatesExpireAt"]),
+    disagreesOn: list(fields["disagreesOn"]),
+    problems: list(fields["problems"]),
+  };
+}

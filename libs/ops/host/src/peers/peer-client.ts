@@ -1,0 +1,42 @@
+// Requests to a server's supervisor port with a client certificate: that of an administrator, a server or a kubelet.
+import type { ClientTls } from "@triarch/data-dir";
+import type { HostReport, Incarnation, Peer, SettingsTarget } from "@triarch/host-plan";
+import { callServer } from "../join/join-client.ts";
+import type { HostStatus } from "../objects/host-objects.ts";
+
+/** POST /v1/peers. An administrator who only reads sends neither field. */
+export interface PeersRequest {
+  /** A server describes itself. */
+  readonly peer?: Peer;
+  /** An agent passes on the incarnation that it knows, and its status. */
+  readonly agent?: { readonly incarnation: Incarnation; readonly status: HostStatus | undefined };
+}
+
+export interface PeersResponse {
+  /** Absent in the first moments of a supervisor. */
+  readonly report?: HostReport | undefined;
+  /** For an agent. */
+  readonly target?: SettingsTarget | undefined;
+}
+
+/** POST /v1/files stores `content`, or returns the content of `digest`. Both are for administrators and servers only. */
+export interface FilesMessage {
+  readonly digest?: string;
+  /** Base64. */
+  readonly content?: string;
+}
+
+/** @throws HttpFailure 404 from a server of 0.2.0; OperationError "unavailable" */
+export function callPeer<T>(
+  apiUrl: string,
+  tls: ClientTls,
+  action: string,
+  body: object,
+  timeoutMs = 2_000,
+): Promise<T> {
+  return callServer<T>({ apiUrl, caPem: tls.caPem }, action, body, {
+    cert: tls.certificatePem,
+    key: tls.keyPem,
+    timeoutMs,
+  });
+}

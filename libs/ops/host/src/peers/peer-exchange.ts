@@ -1,0 +1,169 @@
+// Hosts tell each other who and where they are, without a quorum. A server calls all others; an agent calls one in turn.
+import { readTls, requireKeyPair, type ClientTls, type ClusterPaths } from "@triarch/data-dir";
+import {
+  compareIncarnations,
+  firstIncarnation,
+  type DesiredHost,
+  type HostReport,
+  type Incarnation,
+  type Peer,
+  type SettingsTarget,
+} from "@triarch/host-plan";
+import { HttpFailure } from "@triarch/supervisor";
+import { callServer } from "../join/join-client.ts";
+import type { ClusterInfo } from "../join/protocol.ts";
+import { hostStatusOf } from "../objects/host-objects.ts";
+import type { PeerNews } from "../reconcile/machine.ts";
+import { signIncarnation } from "./incarnation-signature.ts";
+import { callPeer, type PeersRequest, type PeersResponse } from "./peer-client.ts";
+
+/** Steps that follow each other share one exchange. */
+const reuseMs = 1_000;
+/** How long a server that called counts as a peer. It is called back meanwhile. */
+const callerLifetimeMs = 7_000;
+const callersMax = 16;
+const formerIntervalMs = 10_000;
+
+export interface PeerExchangeOptions {
+  readonly desired: () => DesiredHost;
+  readonly paths: ClusterPaths;
+  /** From `--join`. */
+  readonly joinUrl: string | undefined;
+}
+
+interface Contact {
+  readonly peer: Peer;
+  readonly report?: HostReport;
+  readonly target?: SettingsTarget | undefined;
+}
+
+export class PeerExchange {
+  readonly #options: PeerExchangeOptions;
+  readonly #callers = new Map<string, { readonly peer: Peer; readonly atMs: number }>();
+  #notice: Incarnation | undefined;
+  #last: { readonly key: string; readonly atMs: number; readonly contacts: readonly Contact[] } | undefined;
+  #formerCalledAtMs = -Infinity;
+  #turn = 0;
+
+  constructor(options: PeerExchangeOptions) {
+    this.#options = options;
+  }
+
+  async exchange(own: HostReport | undefined): Promise<PeerNews> {
+    const desired = this.#options.desired();
+    for (const [runId, { atMs }] of this.#callers)
+      if (performance.now() - atMs > callerLifetimeMs) this.#callers.delete(runId);
+    const callers = [...this.#callers.values()].map(({ peer }) => peer);
+    const endpoints = [
+      ...desired.servers,
+      ...callers.map(({ endpoint }) => endpoint),
+      ...(desired.role === "server" ? [desired.endpoint] : []),
+    ];
+    const urls = [...new Set([this.#options.joinUrl ?? [], endpoints.map(({ apiUrl }) => apiUrl)].flat())];
+    // Once its own port is open, a server would only reach itself there.
+    const called = own?.isServing === true ? urls.filter((url) => url !== desired.endpoint.apiUrl) : urls;
+    const key = JSON.stringify([called, desired.incarnation, desired.endpoint]);
+    if (this.#last?.key !== key || performance.now() - this.#last.atMs > reuseMs) {
+      const contacts = await this.#callAll(desired, own, called);
+      this.#last = { key, contacts, atMs: performance.now() };
+    }
+    const contacts = this.#last.contacts.filter(({ peer }) => peer.runId !== own?.runId);
+    const current = contacts.filter(({ peer }) => compareIncarnations(peer.incarnation, desired.incarnation) === 0);
+    return {
+      peers: [...contacts.map(({ peer }) => peer), ...callers],
+      reports: current.flatMap(({ report }) => report ?? []),
+      notices: this.#notice === undefined ? [] : [this.#notice],
+      target: current.find(({ target }) => target !== undefined)?.target,
+    };
+  }
+
+  /** A server has called. What it says of its readiness would go stale, so only who and where it is counts. */
+  heardFrom(peer: Peer): void {
+    if (this.#callers.size >= callersMax && !this.#callers.has(peer.runId)) return;
+    const { name, runId, incarnation, endpoint, servers } = peer;
+    const known = {
+      name,
+      runId,
+      incarnation,
+      endpoint,
+      servers,
+      hasQuorum: false,
+      isServing: false,
+      isApiReady: false,
+    };
+    this.#callers.set(runId, { peer: known, atMs: performance.now() });
+  }
+
+  /** An agent has passed on a verified incarnation. */
+  heardOf(incarnation: Incarnation): void {
+    if (incarnation.clusterId !== this.#options.desired().incarnation.clusterId) return;
+    if (this.#notice === undefined || compareIncarnations(incarnation, this.#notice) > 0) this.#notice = incarnation;
+  }
+
+  /** This host's incarnation, signed. The server that was restored signs it; the others have received it signed. */
+  async signedIncarnation(): Promise<Incarnation> {
+    const { incarnation } = this.#options.desired();
+    if (incarnation.number === 0 || incarnation.signature !== undefined) return incarnation;
+    return signIncarnation(incarnation, (await requireKeyPair(this.#options.paths, "ca")).keyPem);
+  }
+
+  async #callAll(
+    desired: DesiredHost,
+    own: HostReport | undefined,
+    urls: readonly string[],
+  ): Promise<readonly Contact[]> {
+    const isServer = desired.role === "server";
+    const tls = await readTls(this.#options.paths, isServer ? "admin" : `${desired.name}-kubelet`);
+    const incarnation = await this.signedIncarnation();
+    const { endpoint, servers } = desired;
+    const request: PeersRequest = isServer
+      ? { ...(own && { peer: { ...own, incarnation, endpoint, servers } }) }
+      : { agent: { incarnation, status: own && hostStatusOf(own) } };
+    const call = (apiUrl: string) => this.#call(desired, { apiUrl, tls, request }).catch(() => undefined);
+    if (performance.now() - this.#formerCalledAtMs > formerIntervalMs && own !== undefined) {
+      this.#formerCalledAtMs = performance.now();
+      for (const { apiUrl } of desired.formerServers) void call(apiUrl); // They may be gone, and must not delay the pass.
+    }
+    if (isServer) return (await Promise.all(urls.map(call))).filter((contact) => contact !== undefined);
+    const contacts: Contact[] = [];
+    for (let count = 0; count < urls.length; count++) {
+      const contact = await call(urls[this.#turn++ % urls.length] ?? "");
+      if (contact !== undefined) contacts.push(contact);
+      if (contact?.peer.hasQuorum === true && compareIncarnations(contact.peer.incarnation, incarnation) >= 0) break;
+    }
+    return contacts;
+  }
+
+  async #call(
+    desired: DesiredHost,
+    { apiUrl, tls, request }: { apiUrl: string; tls: ClientTls; request: PeersRequest },
+  ): Promise<Contact | undefined> {
+    const isNamed = apiUrl === this.#options.joinUrl;
+    try {
+      const { report, target } = await callPeer<PeersResponse>(apiUrl, tls, "peers", request);
+      return report && { peer: { ...report, isNamed }, report, target };
+    } catch (error) {
+      if (!(error instanceof HttpFailure) || error.statusCode !== 404) throw error;
+      return releasedPeer(desired, apiUrl, await callServer<ClusterInfo>({ apiUrl, caPem: tls.caPem }, "info"));
+    }
+  }
+}
+
+/** What can be known of a server of 0.2.0, which has only /v1/info. It lists the servers only while it has a quorum. */
+function releasedPeer(desired: DesiredHost, apiUrl: string, { servers }: ClusterInfo): Contact | undefined {
+  const endpoint = [...servers, ...desired.servers].find((server) => server.apiUrl === apiUrl) ?? servers[0];
+  if (endpoint === undefined) return undefined;
+  const id = desired.servers.find(({ name }) => name === endpoint.name)?.id;
+  const hasQuorum = servers.length > 0;
+  const identity = { name: endpoint.name, runId: apiUrl, incarnation: firstIncarnation(desired.incarnation.clusterId) };
+  return {
+    peer: {
+      ...identity,
+      endpoint: { ...endpoint, ...(id && { id }) },
+      servers,
+      hasQuorum,
+      isServing: true,
+      isApiReady: hasQuorum,
+    },
+  };
+}

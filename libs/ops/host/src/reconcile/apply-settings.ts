@@ -1,0 +1,63 @@
+// Turns the cluster's settings into this host's: fetches their files, validates the result, and puts it on trial.
+import { digestOf, mergeSettings, type SharedFiles } from "@triarch/data-dir";
+import {
+  appliesTo,
+  differingSettings,
+  isFileSetting,
+  isList,
+  settingList,
+  type DesiredHost,
+  type HostSettings,
+  type SettingName,
+  type SettingsTarget,
+  type SharedSettings,
+} from "@triarch/host-plan";
+import { hasFailed, OperationError } from "@triarch/operation";
+
+export interface SettingsSource {
+  readonly files: SharedFiles;
+  readonly fetchFile: ((digest: string) => Promise<Uint8Array>) | undefined;
+}
+
+/** @returns the settings on trial, or the unchanged ones with the reason. @throws OperationError "unavailable" */
+export async function settingsAfter(
+  desired: DesiredHost,
+  target: SettingsTarget,
+  source: SettingsSource,
+): Promise<HostSettings> {
+  const { values, shared = {} } = desired.settings;
+  const inEffect = await source.files.shared(values);
+  const changed = differingSettings(shared, target.values).filter(
+    (name) => appliesTo(desired.role, name) && differingSettings(inEffect, target.values).includes(name),
+  );
+  if (changed.length === 0) return { values, shared: target.values };
+  try {
+    await source.files.keepCopies();
+    const given: Record<string, string | readonly string[]> = {};
+    for (const name of changed) given[name] = await localValue(name, target.values, source);
+    const next = mergeSettings(values, given);
+    if (changed.includes("encryption-provider-config")) {
+      const { requireSafeKeyChange } = await import("./key-change.ts");
+      await requireSafeKeyChange({ from: inEffect, to: target.values }, source.files);
+    }
+    const trial = { host: desired.name, generation: target.generation, previous: { values, shared } };
+    return { values: next, shared: target.values, trial };
+  } catch (error) {
+    if (!hasFailed(error, "usage") && !hasFailed(error, "notFound")) throw error;
+    const reason = [error.message, error.remedy ?? []].flat().join("; ");
+    return { values, shared, failure: { generation: target.generation, values: target.values, reason } };
+  }
+}
+
+/** An empty value resets the setting. */
+async function localValue(name: SettingName, shared: SharedSettings, { files, fetchFile }: SettingsSource) {
+  if (!isFileSetting(name)) return shared[name] ?? "";
+  const paths: string[] = [];
+  for (const digest of settingList(shared, name)) {
+    const content = (await files.read(digest)) ?? (await fetchFile?.(digest));
+    if (content === undefined || digestOf(content) !== digest)
+      throw new OperationError("notFound", `no server has the file of ${name}`);
+    paths.push(await files.write(content));
+  }
+  return isList(name) ? paths : paths.join();
+}

@@ -1,0 +1,73 @@
+// Carries out one action of a plan.
+import { assertDefined, assertNever } from "@triarch/base";
+import type { SharedFiles } from "@triarch/data-dir";
+import type { DesiredHost, HostAction } from "@triarch/host-plan";
+import { settingsAfter } from "./apply-settings.ts";
+import type { Credentials } from "./credentials.ts";
+import type { Machine } from "./machine.ts";
+import type { Observation } from "./observer.ts";
+import type { ProcessGroups } from "./process-groups.ts";
+import { setStoreAside, writeStoreTag } from "./store-directory.ts";
+
+export interface Executor {
+  readonly machine: Machine;
+  readonly groups: ProcessGroups;
+  readonly credentials: Credentials;
+  readonly files: SharedFiles;
+  readonly say: (line: string) => void;
+}
+
+export async function execute(
+  executor: Executor,
+  desired: DesiredHost,
+  action: HostAction,
+  { quorumUrl }: Observation,
+): Promise<void> {
+  const { machine, groups, credentials, files, say } = executor;
+  const { name } = desired;
+  const storeFolder = (): string =>
+    assertDefined(
+      machine.topology.masters.find((master) => master.name === name),
+      "only a server has a store",
+    ).dataDir;
+  switch (action.kind) {
+    case "record":
+      await machine.record(name, action.change);
+      if (action.announcement !== undefined) say(action.announcement);
+      return;
+    case "issue-certificates":
+      if (await credentials.issue()) say("renewed certificates");
+      return groups.updateConfigs();
+    case "run":
+      return action.group === "port" ? machine.network?.openPort() : groups.run(name, action.group);
+    case "stop":
+      return action.group === "port" ? undefined : groups.stop(name, action.group);
+    case "set-store-aside":
+      return say(`the previous store is kept in ${await setStoreAside(storeFolder(), machine.keptStoreSuffix)}`);
+    case "tag-store":
+      return writeStoreTag(storeFolder(), action.tag);
+    case "add-learner":
+    case "promote":
+    case "remove-member":
+    case "update-member": {
+      const { changeMember } = await import("./store-members.ts");
+      const url = assertDefined(quorumUrl, "members change only with a quorum");
+      return changeMember(machine.topology, url, action, desired.endpoint.peerUrl);
+    }
+    case "apply-settings": {
+      const { network } = machine;
+      const settings = await settingsAfter(desired, action.target, {
+        files,
+        fetchFile: network && ((digest) => network.fetchFile(digest)),
+      });
+      await machine.record(name, { settings });
+      if (settings.failure !== undefined) say(`cannot apply the new settings: ${settings.failure.reason}`);
+      if (settings.trial !== undefined) say("restarting components with new settings");
+      return;
+    }
+    case "confirm-join":
+      return machine.network?.confirmJoin();
+    default:
+      return assertNever(action);
+  }
+}

@@ -1,0 +1,50 @@
+// During a rollout, and after a rollback, servers with the old and the new encryption configuration share one store.
+import { utf8 } from "@triarch/base";
+import { parseEncryptionConfiguration, transformerFor, type EncryptionConfiguration } from "@triarch/encryption";
+import type { SharedFiles } from "@triarch/data-dir";
+import { setting, type SharedSettings } from "@triarch/host-plan";
+import { messageOf, usageError } from "@triarch/operation";
+
+/** @throws OperationError "usage" unless each configuration reads what the other writes */
+export async function requireSafeKeyChange(
+  change: { readonly from: SharedSettings; readonly to: SharedSettings },
+  files: Pick<SharedFiles, "read">,
+): Promise<void> {
+  const [from, to] = await Promise.all([configurationOf(change.from, files), configurationOf(change.to, files)]);
+  const patterns = [from, to].flatMap((configuration) => configuration?.rules.flatMap((rule) => rule.resources) ?? []);
+  for (const pattern of patterns) {
+    const remedy = "add a key in second place first, and move it to first place in a second change";
+    if (!canRead(from, to, pattern))
+      throw usageError(`servers that have not changed yet could not read new ${nameOf(pattern)}`, remedy);
+    if (!canRead(to, from, pattern))
+      throw usageError(`the new configuration cannot read existing ${nameOf(pattern)}`, remedy);
+  }
+}
+
+async function configurationOf(settings: SharedSettings, files: Pick<SharedFiles, "read">) {
+  const content = await files.read(setting(settings, "encryption-provider-config"));
+  try {
+    return content && parseEncryptionConfiguration(content, "encryption-provider-config");
+  } catch (error) {
+    throw usageError(messageOf(error), "correct the file");
+  }
+}
+
+function canRead(
+  reader: EncryptionConfiguration | undefined,
+  writer: EncryptionConfiguration | undefined,
+  pattern: string,
+): boolean {
+  const dot = pattern.indexOf(".");
+  const resource = { resource: pattern.slice(0, dot), group: pattern.slice(dot + 1) };
+  try {
+    transformerFor(reader, resource).fromStorage("key", transformerFor(writer, resource).toStorage("key", utf8("{}")));
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+function nameOf(pattern: string): string {
+  return pattern.replace(/\.$/, "");
+}

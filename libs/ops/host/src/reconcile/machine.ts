@@ -1,0 +1,52 @@
+// What differs between the machine of `triarch up`, with many hosts, and that of a server or an agent, with one.
+import type { Topology } from "@triarch/data-dir";
+import type {
+  DesiredHost,
+  GroupState,
+  HostChange,
+  HostReport,
+  Incarnation,
+  ObservedHost,
+  Peer,
+  Quorum,
+  SettingsTarget,
+} from "@triarch/host-plan";
+
+export interface Machine {
+  readonly topology: Topology;
+  /** Masters first. */
+  readonly hosts: readonly DesiredHost[];
+  /** Follows the name of a store's folder when it is set aside. */
+  readonly keptStoreSuffix: string;
+  /** Durable and atomic. */
+  record(host: string, change: HostChange): Promise<void>;
+  /** Replaces the certificates that are missing, invalid or due; with `rotate`, all leaves. */
+  renewCertificates(options: { readonly rotate: boolean }): Promise<void>;
+  /** Writes kubeconfigs and the other files that follow from certificates and servers. */
+  writeFiles(): Promise<void>;
+  /** Absent if all hosts are on this machine. */
+  readonly network?: HostNetwork;
+}
+
+/** How a server or an agent deals with the other hosts. */
+export interface HostNetwork {
+  address(): Promise<Pick<ObservedHost, "hasAddress" | "detectedAddress">>;
+  /** @param own what it tells them */
+  exchange(own: HostReport | undefined): Promise<PeerNews>;
+  portState(): Promise<GroupState>;
+  openPort(): Promise<void>;
+  /** The content of a shared file, from any server that has it. */
+  fetchFile(digest: string): Promise<Uint8Array>;
+  confirmJoin(): Promise<void>;
+  /** A server's chores while it has a quorum. */
+  maintain(quorum: Quorum): Promise<void>;
+}
+
+export interface PeerNews {
+  readonly peers: readonly Peer[];
+  /** Of the servers that responded. */
+  readonly reports: readonly HostReport[];
+  readonly notices: readonly Incarnation[];
+  /** For an agent, which does not read the Cluster object itself. */
+  readonly target?: SettingsTarget | undefined;
+}

@@ -1,0 +1,153 @@
+// Finds out what `planHost` needs to know about one host. It changes nothing.
+import { randomUUID } from "node:crypto";
+import type { Node } from "@triarch/apimachinery";
+import { callApi, isApiReady } from "@triarch/data-dir";
+import {
+  expectedStoreId,
+  isStarted,
+  mayRunMaster,
+  settingsTargetOf,
+  type CredentialPeriod,
+  type DesiredHost,
+  type HostReport,
+  type ObservedHost,
+  type ObservedStore,
+  type Peer,
+  type RolloutStatus,
+} from "@triarch/host-plan";
+import { messageOf } from "@triarch/operation";
+import { currentReadyCondition } from "../machine/this-run.ts";
+import type { Machine, PeerNews } from "./machine.ts";
+import type { ProcessGroups } from "./process-groups.ts";
+import { observeStore } from "./store-directory.ts";
+
+export interface ObserverOptions {
+  readonly machine: Machine;
+  readonly groups: ProcessGroups;
+  /** The latest report of each host of this machine. */
+  readonly reports: ReadonlyMap<string, HostReport>;
+  readonly rollout: () => RolloutStatus | undefined;
+}
+
+export interface Observation {
+  readonly observed: ObservedHost;
+  /** The member that reported the quorum. */
+  readonly quorumUrl: string | undefined;
+  /** Of the other servers. */
+  readonly reports: readonly HostReport[];
+}
+
+const noStore: ObservedStore = { isUnreachable: false, tag: undefined, hasLog: false, hasDatabase: false };
+
+export class Observer {
+  readonly runId = randomUUID();
+  readonly #options: ObserverOptions;
+  /** For each host, the start of the kubelet whose Node has been ready. The API is not polled after that. */
+  readonly #readyKubelets = new Map<string, number>();
+  #trial: { readonly key: string; readonly sinceMs: number } | undefined;
+
+  constructor(options: ObserverOptions) {
+    this.#options = options;
+  }
+
+  /** @param credentials observed once for all hosts of the machine */
+  async observe(desired: DesiredHost, credentials: CredentialPeriod | undefined): Promise<Observation> {
+    const { machine, groups } = this.#options;
+    const { name } = desired;
+    const master = machine.topology.masters.find((candidate) => candidate.name === name);
+    const nowMs = Date.now();
+    const mayCall = credentials !== undefined && credentials.notBeforeMs <= nowMs && nowMs < credentials.notAfterMs;
+    const states = {
+      port: (await machine.network?.portState()) ?? "empty",
+      master: groups.state(name, "master"),
+      control: groups.state(name, "control"),
+      node: groups.state(name, "node"),
+    };
+    const [news, address, isReady, nodeProblem] = await Promise.all([
+      mayCall ? this.#news(desired) : undefined,
+      machine.network?.address() ?? { hasAddress: true, detectedAddress: undefined },
+      mayCall && isStarted(states.master) && isApiReady(machine.topology, name),
+      this.#nodeProblem(name),
+    ]);
+    const store = master === undefined ? noStore : observeStore(master.dataDir);
+    const isStarting = !isReady && states.master !== "failing" && mayRunMaster(desired, store) && !isLearner(desired);
+    const members = news && master && !isStarting ? await this.#members(desired, news.peers, isReady) : undefined;
+    const rollout = this.#options.rollout();
+    const observed: ObservedHost = {
+      runId: this.#runIdOf(name),
+      ...address,
+      credentials,
+      store,
+      groups: states,
+      peers: news?.peers,
+      notices: news?.notices ?? [],
+      quorum: members?.quorum,
+      learnerLag: members?.lag,
+      isApiReady: isReady,
+      nodeProblem,
+      target: news?.target ?? (rollout && settingsTargetOf(rollout, desired)),
+      masterAgeMs: performance.now() - (groups.started(master?.process ?? "")?.startedAtMonotonicMs ?? Infinity),
+      trialAgeMs: this.#trialAgeMs(desired),
+    };
+    return { observed, quorumUrl: members?.etcdUrl, reports: news?.reports ?? [] };
+  }
+
+  #runIdOf(host: string): string {
+    return `${this.runId}/${host}`;
+  }
+
+  async #news({ name }: DesiredHost): Promise<PeerNews> {
+    const { machine, reports } = this.#options;
+    if (machine.network !== undefined) return machine.network.exchange(reports.get(name));
+    const others = [...reports.values()].filter((report) => report.role === "server" && report.name !== name);
+    return { peers: others, reports: others, notices: [] };
+  }
+
+  /** A server that works reads its own member. Any other reads those of the peers, also of ones that run 0.2.0. */
+  async #members(desired: DesiredHost, peers: readonly Peer[], isReady: boolean) {
+    const { topology } = this.#options.machine;
+    const { readQuorum, learnerLag } = await import("./store-members.ts");
+    const own = desired.endpoint.etcdUrl;
+    const serving = peers.filter((peer) => peer.isServing && peer.name !== desired.name);
+    const others = serving.toSorted((left, right) => Number(right.hasQuorum) - Number(left.hasQuorum));
+    const urls = isReady && !isLearner(desired) ? [own] : others.map(({ endpoint }) => endpoint.etcdUrl);
+    const found = await readQuorum(topology, [...new Set(urls)], expectedStoreId(desired));
+    const lag =
+      found && isLearner(desired) ? await learnerLag(topology, { learner: own, voter: found.etcdUrl }) : undefined;
+    return found && { ...found, lag };
+  }
+
+  async #nodeProblem(host: string): Promise<string | undefined> {
+    const { machine, groups } = this.#options;
+    const { topology } = machine;
+    const worker = topology.workers.find(({ name }) => name === host);
+    if (worker === undefined) return undefined;
+    const startedAtMs = groups.started(worker.kubelet.process)?.startedAtMs;
+    if (startedAtMs === undefined) return "the kubelet is starting";
+    if (this.#readyKubelets.get(host) === startedAtMs) return undefined;
+    const attempt = Math.floor(performance.now() / 1_000);
+    try {
+      const request = { identity: `${host}-kubelet`, attempt, timeoutMs: 2_000 };
+      const node = await callApi<Node>(topology, `/api/v1/nodes/${host}`, request);
+      // After the clock has been set back, the kubelet's times are before its start.
+      const ageMs = performance.now() - (groups.started(worker.kubelet.process)?.startedAtMonotonicMs ?? 0);
+      const nowMs = Date.now();
+      const ready = node && currentReadyCondition(node, { startedAtMs: nowMs - ageMs, nowMs });
+      if (ready?.status !== "True") return ready?.message ?? "the kubelet is starting";
+    } catch (error) {
+      return `cannot reach the API: ${messageOf(error)}`;
+    }
+    this.#readyKubelets.set(host, startedAtMs);
+    return undefined;
+  }
+
+  #trialAgeMs({ settings: { trial } }: DesiredHost): number {
+    const key = JSON.stringify(trial ?? null);
+    if (this.#trial?.key !== key) this.#trial = { key, sinceMs: performance.now() };
+    return performance.now() - this.#trial.sinceMs;
+  }
+}
+
+function isLearner({ membership }: DesiredHost): boolean {
+  return membership.kind === "member" && membership.isLearner;
+}

@@ -1,0 +1,119 @@
+// Compares the supervisor's processes with those that the topology describes, and makes them match.
+import { writeIfChanged, type HostProcess } from "@triarch/data-dir";
+import type { GroupState } from "@triarch/host-plan";
+import {
+  isCrashLooping,
+  requestJson,
+  stopOrder,
+  type ProcessSpec,
+  type SupervisedProcess,
+  type Supervisor,
+} from "@triarch/supervisor";
+
+type SupervisedGroup = ProcessSpec["group"];
+
+export interface StartedProcess {
+  readonly process: HostProcess;
+  /** When it was added; restarts do not count. */
+  readonly startedAtMs: number;
+  readonly startedAtMonotonicMs: number;
+}
+
+export class ProcessGroups {
+  readonly #supervisor: Supervisor;
+  readonly #wanted: () => readonly HostProcess[];
+  readonly #started = new Map<string, StartedProcess>();
+
+  constructor(supervisor: Supervisor, wanted: () => readonly HostProcess[]) {
+    this.#supervisor = supervisor;
+    this.#wanted = wanted;
+  }
+
+  started(name: string): StartedProcess | undefined {
+    return this.#started.get(name);
+  }
+
+  state(host: string, group: SupervisedGroup): GroupState {
+    const wanted = this.#wantedOf(host, group);
+    const children = this.#childrenOf(host, group);
+    if (group === "master" && children.some((child) => child.isHeld)) return "held";
+    if (children.length === 0) return wanted.length > 0 ? "absent" : "empty";
+    if (wanted.some((process) => !this.#isCurrent(process))) return "outdated";
+    return children.some((child) => isCrashLooping(child.status)) ? "failing" : "running";
+  }
+
+  async run(host: string, group: SupervisedGroup): Promise<void> {
+    const replacing = this.#wantedOf(host, group).filter((process) => !this.#isCurrent(process));
+    await Promise.all(
+      replacing.map(async (process) => {
+        await this.#remove(process.name);
+        if (process.config !== undefined) await writeIfChanged(process.config.file, process.config.content);
+        this.#started.set(process.name, { process, startedAtMs: Date.now(), startedAtMonotonicMs: performance.now() });
+        this.#supervisor.add(process);
+      }),
+    );
+  }
+
+  async stop(host: string, group: SupervisedGroup): Promise<void> {
+    await Promise.all(this.#childrenOf(host, group).map((child) => this.#remove(child.spec.name)));
+  }
+
+  /** Stops the processes of hosts that are gone from the topology. */
+  async prune(hosts: readonly string[]): Promise<void> {
+    const wanted = new Set(this.#wanted().map(({ name }) => name));
+    const left = [...this.#started.values()].filter(
+      ({ process }) => !hosts.includes(process.host) && !wanted.has(process.name),
+    );
+    await Promise.all(left.map(({ process }) => this.#remove(process.name)));
+  }
+
+  /** Keeps the list of members in the configuration of running masters current, for their next restart. */
+  async updateConfigs(): Promise<void> {
+    for (const process of this.#wanted()) {
+      if (process.config !== undefined && this.#isCurrent(process))
+        await writeIfChanged(process.config.file, process.config.content);
+    }
+  }
+
+  /** One line for each process that keeps exiting, and for each check that a kube-proxy fails. */
+  async problems(host: string): Promise<readonly string[]> {
+    const children = stopOrder.flatMap((group) => this.#childrenOf(host, group));
+    const failing = children.map((child) => child.status).filter(isCrashLooping);
+    const proxies = children.filter(({ spec, status }) => spec.name.endsWith("proxy") && status.state === "running");
+    const checks = await Promise.all(proxies.map(failedChecks));
+    return [
+      ...failing.map(({ name, lastExit, logFile }) => `${name} keeps exiting (${lastExit}); see ${logFile}`),
+      ...checks.flat(),
+    ];
+  }
+
+  #wantedOf(host: string, group: SupervisedGroup): readonly HostProcess[] {
+    return this.#wanted().filter((process) => process.host === host && process.group === group);
+  }
+
+  #childrenOf(host: string, group: SupervisedGroup): readonly SupervisedProcess[] {
+    const wanted = this.#wantedOf(host, group).map(({ name }) => name);
+    return [...this.#started.values()]
+      .filter(({ process }) => process.group === group && (process.host === host || wanted.includes(process.name)))
+      .flatMap(({ process }) => this.#supervisor.processes.get(process.name) ?? []);
+  }
+
+  #isCurrent({ name, fingerprint }: HostProcess): boolean {
+    return this.#started.get(name)?.process.fingerprint === fingerprint;
+  }
+
+  async #remove(name: string): Promise<void> {
+    await this.#supervisor.remove(name);
+    this.#started.delete(name);
+  }
+}
+
+/** A component that does not respond is left to the liveness probe. */
+async function failedChecks({ socketPath, spec, logFile }: SupervisedProcess): Promise<readonly string[]> {
+  type Readiness = { readonly failures?: readonly { readonly name: string; readonly problem: string }[] };
+  const readiness = await requestJson<Readiness>("http://component/readyz", { socketPath, timeoutMs: 500 }).catch(
+    () => undefined,
+  );
+  const failures = (readiness?.failures ?? []).filter(({ name }) => name !== "informer-sync");
+  return failures.map(({ name, problem }) => `${spec.name} fails its ${name} check: ${problem}; see ${logFile}`);
+}

@@ -1,0 +1,217 @@
+// The one loop of a machine: for each of its hosts it observes, plans and executes. `up`, `server` and `agent` all run it.
+import { setTimeout as delay } from "node:timers/promises";
+import { serialQueue } from "@triarch/base";
+import { certificateLifetimeMs, type HostProcess, type SharedFiles } from "@triarch/data-dir";
+import {
+  planHost,
+  type CredentialPeriod,
+  type HostAction,
+  type HostReport,
+  type HostState,
+  type HostView,
+} from "@triarch/host-plan";
+import { messageOf, OperationError } from "@triarch/operation";
+import type { Supervisor } from "@triarch/supervisor";
+import type { ClusterObjects } from "../objects/cluster-objects.ts";
+import { Credentials } from "./credentials.ts";
+import { execute } from "./execute.ts";
+import type { Machine } from "./machine.ts";
+import { Observer, type Observation } from "./observer.ts";
+import { ProcessGroups } from "./process-groups.ts";
+import { hostReport } from "./report.ts";
+
+const settledIntervalMs = 3_000;
+const busyIntervalMs = 150;
+/** A host that stays unready this long is waiting for something slow, and is checked less often. */
+const busyForMsMax = 30_000;
+const waitingIntervalMs = 1_000;
+/** A host takes at most this many steps in a row before the next one has its turn. */
+const stepsMax = 20;
+
+export interface ReconcilerOptions {
+  readonly machine: Machine;
+  readonly supervisor: Supervisor;
+  readonly processes: () => readonly HostProcess[];
+  readonly files: SharedFiles;
+  /** Absent on an agent, and in a scratch cluster whose objects must not change. */
+  readonly objects: ClusterObjects | undefined;
+  readonly say: (line: string) => void;
+}
+
+/** Where a host stood at the end of a pass. */
+export interface HostOutcome {
+  readonly report: HostReport;
+  readonly failures: readonly { readonly action: HostAction["kind"]; readonly error: unknown }[];
+  readonly hasCredentials: boolean;
+}
+
+export class Reconciler {
+  readonly reports = new Map<string, HostReport>();
+  readonly groups: ProcessGroups;
+  readonly #options: ReconcilerOptions;
+  readonly #credentials: Credentials;
+  readonly #observer: Observer;
+  readonly #inTurn = serialQueue();
+  /** The last line logged for each subject, so that a lasting condition is logged once. */
+  readonly #said = new Map<string, string>();
+  #period: Promise<CredentialPeriod | undefined> | undefined;
+  #wake = new AbortController();
+
+  constructor(options: ReconcilerOptions) {
+    const { machine, supervisor, processes, objects } = options;
+    this.#options = options;
+    this.groups = new ProcessGroups(supervisor, processes);
+    this.#credentials = new Credentials(machine);
+    const parts = { machine, groups: this.groups, reports: this.reports };
+    this.#observer = new Observer({ ...parts, rollout: () => objects?.rollout });
+  }
+
+  /** Runs until the supervisor stops. @param afterPass may throw to end the loop */
+  async run(afterPass: (outcomes: readonly HostOutcome[]) => Promise<void> | void = () => undefined): Promise<void> {
+    const { supervisor, machine } = this.#options;
+    let busySinceMs = performance.now();
+    while (!supervisor.signal.aborted) {
+      this.#wake = new AbortController();
+      const outcomes = await this.pass().catch((error: unknown) => {
+        // A disk or a file that cannot be read must not end a supervisor whose processes are running.
+        if (supervisor.processes.size === 0) throw error;
+        this.#sayOnce("pass", `cannot observe the host; retrying: ${explain(error)}`);
+        return [];
+      });
+      if (supervisor.signal.aborted) return;
+      await afterPass(outcomes);
+      const isSettled = outcomes.every(({ report }) => report.state.kind === "ready" && !report.settings.isOnTrial);
+      if (isSettled) busySinceMs = performance.now();
+      const unsettledMs = performance.now() - busySinceMs < busyForMsMax ? busyIntervalMs : waitingIntervalMs;
+      const restMs = Math.min(settledIntervalMs, certificateLifetimeMs(machine.topology.settings) / 20);
+      const intervalMs = !isSettled
+        ? unsettledMs
+        : this.#options.objects?.isBusy === true
+          ? waitingIntervalMs / 2
+          : restMs;
+      await delay(intervalMs, undefined, { signal: AbortSignal.any([supervisor.signal, this.#wake.signal]) }).catch(
+        () => undefined,
+      );
+    }
+  }
+
+  /** Resolves when a pass that began after this call has finished. */
+  pass(): Promise<readonly HostOutcome[]> {
+    return this.#inTurn(() => this.#pass());
+  }
+
+  /** Runs `task` between two passes, and begins the next one at once. */
+  change<T>(task: () => Promise<T>): Promise<T> {
+    return this.#inTurn(task).finally(() => this.#wake.abort());
+  }
+
+  /** Replaces every leaf certificate. */
+  async rotate(): Promise<void> {
+    await this.change(() => this.#credentials.issue({ rotate: true }));
+    await this.pass();
+  }
+
+  async #pass(): Promise<readonly HostOutcome[]> {
+    const { machine, supervisor, objects } = this.#options;
+    const names = machine.hosts.map(({ name }) => name);
+    for (const name of this.reports.keys()) if (!names.includes(name)) this.reports.delete(name);
+    await this.groups.prune(names);
+    this.#period = undefined;
+    const outcomes: HostOutcome[] = [];
+    let leading: Observation | undefined;
+    for (const name of names) {
+      if (supervisor.signal.aborted) return outcomes;
+      const { outcome, observation } = await this.#reconcile(name);
+      outcomes.push(outcome);
+      if (outcome.report.hasQuorum && (leading === undefined || outcome.report.memberRole === "leader"))
+        leading = observation;
+    }
+    const quorum = leading?.observed.quorum;
+    if (quorum === undefined) return outcomes;
+    const reports = { own: [...this.reports.values()], peers: leading?.reports ?? [] };
+    await this.#attempt("update the Cluster and Host objects", async () => objects?.sync(quorum, reports));
+    await this.#attempt("maintain the host records", async () => machine.network?.maintain(quorum));
+    return outcomes;
+  }
+
+  async #reconcile(name: string): Promise<{ outcome: HostOutcome; observation: Observation }> {
+    const { machine, supervisor, files, say } = this.#options;
+    const prefix = machine.network === undefined ? `${name}: ` : "";
+    const executor = {
+      machine,
+      groups: this.groups,
+      credentials: this.#credentials,
+      files,
+      say: (line: string) => say(prefix + line),
+    };
+    let previous = "";
+    for (let step = 1; ; step++) {
+      const desired = machine.hosts.find((host) => host.name === name);
+      if (desired === undefined) throw new Error(`host ${name} left the machine during a pass`);
+      this.#period ??= this.#credentials.period();
+      const observation = await this.#observer.observe(desired, await this.#period);
+      const view = { desired, observed: observation.observed, nowMs: Date.now() };
+      const { actions, state } = planHost(desired, view.observed, view.nowMs);
+      const isRepeated = JSON.stringify(actions) === previous;
+      previous = JSON.stringify(actions);
+      const failures: HostOutcome["failures"][number][] = [];
+      // An action may take long, and peers should know the state that led to it.
+      if (actions.length > 0) await this.#publish(view, state, []);
+      for (const action of isRepeated || supervisor.signal.aborted ? [] : actions) {
+        const error = await this.#attempt(
+          action.kind.replaceAll("-", " "),
+          () => execute(executor, desired, action, observation),
+          prefix,
+        );
+        if (error !== undefined) failures.push({ action: action.kind, error });
+        if (action.kind === "record" || action.kind === "issue-certificates" || action.kind === "apply-settings")
+          this.#period = undefined;
+      }
+      if (actions.length > 0 && failures.length === 0 && !isRepeated && step < stepsMax) continue;
+      const problems = [
+        ...(await this.groups.problems(name)),
+        ...failures.map(({ action, error }) => `cannot ${action.replaceAll("-", " ")}: ${explain(error)}`),
+      ];
+      const report = await this.#publish(view, state, problems);
+      if (state.kind === "blocked" || state.kind === "refused")
+        this.#sayOnce(`${name} state`, `waiting: ${state.message}; ${state.remedy}`);
+      else if (state.kind === "ready") this.#said.delete(`${name} state`);
+      return { outcome: { report, failures, hasCredentials: view.observed.peers !== undefined }, observation };
+    }
+  }
+
+  async #publish(view: HostView, state: HostState, problems: readonly string[]): Promise<HostReport> {
+    const inEffect = await this.#options.files.shared(view.desired.settings.values);
+    const report = hostReport(view, {
+      state,
+      inEffect,
+      problems,
+      keyFingerprints: await this.#credentials.keyFingerprints(),
+    });
+    this.reports.set(report.name, report);
+    return report;
+  }
+
+  /** @returns the error, if there was one */
+  async #attempt(what: string, task: () => Promise<unknown>, prefix = ""): Promise<unknown> {
+    try {
+      await task();
+      this.#said.delete(prefix + what);
+      return undefined;
+    } catch (error) {
+      if (!this.#options.supervisor.signal.aborted)
+        this.#sayOnce(prefix + what, `${prefix}cannot ${what}; retrying: ${explain(error)}`);
+      return error;
+    }
+  }
+
+  #sayOnce(subject: string, line: string): void {
+    if (this.#said.get(subject) !== line) this.#options.say(line);
+    this.#said.set(subject, line);
+  }
+}
+
+function explain(error: unknown): string {
+  const remedy = error instanceof OperationError ? error.remedy : undefined;
+  return remedy === undefined ? messageOf(error) : `${messageOf(error)}; ${remedy}`;
+}

@@ -1,0 +1,52 @@
+import {
+  isStarted,
+  ownQuorum,
+  setting,
+  type HostReport,
+  type HostState,
+  type HostView,
+  type Membership,
+  type Quorum,
+  type SharedSettings,
+} from "@triarch/host-plan";
+import { version } from "@triarch/operation";
+
+export interface ReportParts {
+  readonly state: HostState;
+  readonly inEffect: SharedSettings;
+  readonly keyFingerprints: Readonly<Record<string, string>>;
+  readonly problems: readonly string[];
+}
+
+export function hostReport(view: HostView, { state, inEffect, keyFingerprints, problems }: ReportParts): HostReport {
+  const { desired, observed } = view;
+  const { membership, settings } = desired;
+  const quorum = ownQuorum(view);
+  return {
+    name: desired.name,
+    role: desired.role,
+    runId: observed.runId,
+    version,
+    address: desired.address.current,
+    zone: setting(settings.values, "zone"),
+    incarnation: desired.incarnation,
+    endpoint: desired.endpoint,
+    servers: desired.servers,
+    state,
+    hasQuorum: quorum !== undefined && observed.isApiReady,
+    isServing: isStarted(observed.groups.master),
+    isApiReady: observed.isApiReady && observed.groups.master === "running",
+    storeId: membership.kind === "member" ? membership.storeId : undefined,
+    memberRole: memberRoleOf(membership, quorum),
+    certificatesExpireAtMs: observed.credentials?.notAfterMs ?? 0,
+    keyFingerprints,
+    settings: { inEffect, shared: settings.shared, isOnTrial: settings.trial !== undefined, failure: settings.failure },
+    problems,
+  };
+}
+
+function memberRoleOf(membership: Membership, quorum: Quorum | undefined): HostReport["memberRole"] {
+  if (membership.kind !== "member") return "none";
+  if (membership.isLearner) return "learner";
+  return quorum?.leaderId === membership.id ? "leader" : "voter";
+}

@@ -1,0 +1,72 @@
+// A member's folder: what it holds, whose it is, and setting it aside. The folder may be a mount point or a link.
+import { existsSync, lstatSync, readdirSync, readFileSync } from "node:fs";
+import { open, rename } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { memberDataDir } from "@triarch/etcd-server";
+import { writePrivateFile } from "@triarch/pki";
+import type { ObservedStore, StoreTag } from "@triarch/host-plan";
+import { isCode, OperationError } from "@triarch/operation";
+
+const tagFile = (dataDir: string): string => join(memberDataDir(dataDir).root, "owner.json");
+
+/** Synchronous, so that the supervisor can call it between an exit and the restart. @throws if the disk fails */
+export function observeStore(dataDir: string): ObservedStore {
+  const { log, database, ready, reseedMark } = memberDataDir(dataDir);
+  return {
+    isUnreachable: isLink(dataDir) && !existsSync(dataDir),
+    tag: unlessMissing(() => parseTag(readFileSync(tagFile(dataDir), "utf8"), dataDir)),
+    hasLog: (unlessMissing(() => readdirSync(log)) ?? []).length > 0,
+    hasDatabase: [database, ready, reseedMark].some((path) => existsSync(path)),
+  };
+}
+
+export function writeStoreTag(dataDir: string, tag: StoreTag): Promise<void> {
+  return writePrivateFile(tagFile(dataDir), JSON.stringify({ formatVersion: 1, ...tag }));
+}
+
+/** One rename, within the store's own file system. @returns where the data is now */
+export async function setStoreAside(dataDir: string, suffix: string): Promise<string> {
+  const isOwnDisk = isLink(dataDir) || lstatSync(dataDir).dev !== lstatSync(dirname(dataDir)).dev;
+  const stamp = `.${suffix}-${new Date().toISOString().replaceAll(/[:.]/g, "-")}`;
+  const moveAside = async (path: string): Promise<string> => {
+    await rename(path, `${path}${stamp}`);
+    await using folder = await open(dirname(path));
+    await folder.sync();
+    return `${path}${stamp}`;
+  };
+  const { root } = memberDataDir(dataDir);
+  if (isOwnDisk) return moveAside(root);
+  // A bind mount from the same file system shows only in the error.
+  return moveAside(dataDir).catch((error: unknown) =>
+    isCode(error, "EBUSY") ? moveAside(root) : Promise.reject(error as Error),
+  );
+}
+
+/** A tag that is damaged counts as another member's, so the store is kept but not used. */
+function parseTag(text: string, dataDir: string): StoreTag {
+  let stored: Partial<StoreTag> & { readonly formatVersion?: number };
+  try {
+    stored = Object(JSON.parse(text)) as typeof stored;
+  } catch {
+    stored = {};
+  }
+  if ((stored.formatVersion ?? 1) !== 1) {
+    throw new OperationError("unknownFormat", `${tagFile(dataDir)} has an unknown format version`, {
+      remedy: "use the version of triarch that wrote it; nothing was changed",
+    });
+  }
+  return { owner: stored.owner ?? "", phase: stored.phase ?? "started" };
+}
+
+function isLink(path: string): boolean {
+  return lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true;
+}
+
+function unlessMissing<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch (error) {
+    if (isCode(error, "ENOENT")) return undefined;
+    throw error;
+  }
+}

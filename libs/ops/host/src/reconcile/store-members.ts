@@ -1,0 +1,72 @@
+// Reads and changes the store's members through the etcd ports. Agents never load this module.
+import { connectEtcd, type EtcdClient } from "@triarch/etcd-grpc";
+import { etcdTls, MemberAccess, type Topology } from "@triarch/data-dir";
+import { addressOf, hostPort, setting, type HostAction, type Quorum } from "@triarch/host-plan";
+
+const timeoutMs = 2_000;
+
+/** The members, from the first of `etcdUrls` that has a quorum of the wanted store. */
+export async function readQuorum(topology: Topology, etcdUrls: readonly string[], storeId: string | undefined) {
+  for (const etcdUrl of etcdUrls) {
+    const quorum = await withClient(topology, etcdUrl, (client) => quorumAt(client, topology)).catch(() => undefined);
+    if (quorum !== undefined && quorum.storeId === (storeId ?? quorum.storeId)) return { quorum, etcdUrl };
+  }
+  return undefined;
+}
+
+async function quorumAt(client: EtcdClient, topology: Topology): Promise<Quorum> {
+  const { header, members } = await client.memberList();
+  const { leader } = await client.status();
+  const started = members.filter(
+    ({ name, isLearner, clientUrls }) => name !== "" && !isLearner && clientUrls.length > 0,
+  );
+  const servers = started.map(({ id, name, peerUrls: [peerUrl = ""], clientUrls: [etcdUrl = ""] }) => {
+    const apiUrl = `https://${hostPort(addressOf(peerUrl), setting(topology.settings, "port"))}`;
+    return { name, apiUrl, etcdUrl, peerUrl, id: id.toString(16) };
+  });
+  return {
+    storeId: (header?.clusterId ?? 0n).toString(16),
+    leaderId: leader.toString(16),
+    members: members.map(({ id, name, isLearner, peerUrls: [peerUrl = ""] }) => ({
+      id: id.toString(16),
+      name,
+      isLearner,
+      peerUrl,
+    })),
+    servers: servers.sort((left, right) => (left.name < right.name ? -1 : 1)),
+  };
+}
+
+/** Entries by which a learner is behind a voter. Undefined if it does not respond, or has no state yet. */
+export async function learnerLag(
+  topology: Topology,
+  urls: { learner: string; voter: string },
+): Promise<number | undefined> {
+  const statusAt = (url: string) => withClient(topology, url, (client) => client.status()).catch(() => undefined);
+  const [learner, voter] = await Promise.all([statusAt(urls.learner), statusAt(urls.voter)]);
+  if (learner === undefined || voter === undefined || learner.raftAppliedIndex === 0) return undefined;
+  return Math.max(0, voter.raftIndex - learner.raftAppliedIndex);
+}
+
+export type MemberAction = Extract<HostAction, { kind: "add-learner" | "promote" | "remove-member" | "update-member" }>;
+
+/** @param etcdUrl of the member whose quorum the plan saw, so that the change cannot reach another store */
+export async function changeMember(
+  topology: Topology,
+  etcdUrl: string,
+  action: MemberAction,
+  peerUrl: string,
+): Promise<void> {
+  const access = new MemberAccess([etcdUrl], await etcdTls(topology.paths));
+  await access.ask(async (client) => {
+    if (action.kind === "add-learner") return void (await client.memberAdd({ peerUrls: [peerUrl], isLearner: true }));
+    const id = BigInt(`0x${action.id}`);
+    if (action.kind === "promote") return client.memberPromote(id);
+    return action.kind === "remove-member" ? client.memberRemove(id) : client.memberUpdate(id, [peerUrl]);
+  });
+}
+
+async function withClient<T>({ paths }: Topology, url: string, call: (client: EtcdClient) => Promise<T>): Promise<T> {
+  const client = connectEtcd({ url, tls: await etcdTls(paths), timeoutMs });
+  return call(client).finally(() => client.close());
+}

@@ -1,0 +1,90 @@
+// Joins a supervisor, which knows only processes, to the reconciler of a machine.
+import {
+  certificateStates,
+  processesOf,
+  releaseLease,
+  SharedFiles,
+  type HostProcess,
+  type Topology,
+} from "@triarch/data-dir";
+import { mayRunMaster, settingNumber } from "@triarch/host-plan";
+import { messageOf } from "@triarch/operation";
+import { Supervisor, type ProcessSpec, type SupervisorOptions } from "@triarch/supervisor";
+import { ClusterObjects } from "../objects/cluster-objects.ts";
+import type { Machine } from "./machine.ts";
+import { Reconciler } from "./reconciler.ts";
+import { observeStore } from "./store-directory.ts";
+
+export interface SuperviseOptions {
+  readonly machine: Machine;
+  readonly say: (line: string) => void;
+  /** Runs no other component, and leaves the Cluster and Host objects alone. */
+  readonly mastersOnly?: boolean | undefined;
+  /** Further requests of the control socket. */
+  readonly requests?: SupervisorOptions["requests"];
+}
+
+export interface Supervised {
+  readonly supervisor: Supervisor;
+  readonly reconciler: Reconciler;
+  readonly files: SharedFiles;
+  readonly objects: ClusterObjects | undefined;
+}
+
+/** Starts nothing. */
+export function supervise({ machine, say, mastersOnly = false, requests }: SuperviseOptions): Supervised {
+  const supervisor: Supervisor = new Supervisor({
+    paths: machine.topology.paths,
+    say,
+    logSizeBytesMax: () => settingNumber(machine.topology.settings, "log-max-size") * 1024 * 1024,
+    obstacle: (spec) => storeObstacle(machine, spec),
+    candidateExited: ({ name }, lease) => {
+      releaseLease(machine.topology, lease, supervisor.signal).then(
+        (released) => released && say(`released Lease ${lease.name}, which ${name} held`),
+        (error: unknown) => say(`cannot release Lease ${lease.name}; it will expire: ${messageOf(error)}`),
+      );
+    },
+    requests: {
+      refresh: async () => void (await reconciler.pass()),
+      rotate: () => reconciler.rotate(),
+      hosts: async () => [...reconciler.reports.values()],
+      ...requests,
+    },
+    gauges: [
+      {
+        name: "supervisor_certificate_expiration_timestamp_seconds",
+        help: "When each certificate of this machine expires; 0 if it is unreadable",
+        label: "name",
+        read: async () =>
+          (await certificateStates(machine.topology, Date.now())).map(({ name, expiresAtMs }) => [
+            name,
+            expiresAtMs / 1000,
+          ]),
+      },
+    ],
+  });
+  const files = new SharedFiles(machine.topology.paths.pki);
+  const objects = machine.topology.masters.length > 0 && !mastersOnly ? new ClusterObjects(machine) : undefined;
+  let cached: { readonly topology: Topology; readonly processes: readonly HostProcess[] } | undefined;
+  const processes = (): readonly HostProcess[] => {
+    const { topology } = machine;
+    if (cached?.topology !== topology) {
+      cached = { topology, processes: processesOf(topology).filter(({ group }) => group === "master" || !mastersOnly) };
+    }
+    return cached.processes;
+  };
+  const reconciler = new Reconciler({ machine, supervisor, processes, files, objects, say });
+  return { supervisor, reconciler, files, objects };
+}
+
+/** A master that exits is restarted before the next pass, and would create an empty store if its own has just gone. */
+function storeObstacle({ topology, hosts }: Machine, spec: ProcessSpec): string | undefined {
+  const master = topology.masters.find(({ process }) => process === spec.name);
+  const desired = hosts.find(({ name }) => name === master?.name);
+  if (master === undefined || desired === undefined) return undefined;
+  try {
+    return mayRunMaster(desired, observeStore(master.dataDir)) ? undefined : "its store is missing or superseded";
+  } catch (error) {
+    return messageOf(error);
+  }
+}

@@ -1,0 +1,217 @@
+// Turns a command's options into a data directory that is ready to run: a new cluster, a join, or a restart.
+// Everything that can be checked is checked before the cluster or the directory changes.
+import { randomBytes } from "node:crypto";
+import { existsSync } from "node:fs";
+import { readFile } from "node:fs/promises";
+import { hostname } from "node:os";
+import { basename, join } from "node:path";
+import { writePrivateFile } from "@triarch/pki";
+import {
+  asFirstServer,
+  hasNeverStarted,
+  hostPaths,
+  isDnsName,
+  mergeSettings,
+  noMemberState,
+  requireDataDirectory,
+  requireFiles,
+  writeHostSpec,
+  type HostOutline,
+  type HostPaths,
+  type HostSpec,
+} from "@triarch/data-dir";
+import { isList, setting, settingList, settingNames, settingTable, type Settings } from "@triarch/host-plan";
+import { messageOf, OperationError, usageError } from "@triarch/operation";
+import { SupervisorClient } from "@triarch/supervisor";
+import { callServer, discoverCa, whenAvailable } from "../join/join-client.ts";
+import type { JoinRequest, JoinResponse } from "../join/protocol.ts";
+import { checkPorts, checkSystem, detectAddress, isOwnAddress, requirePassed } from "../machine/checks.ts";
+import type { HostOptions } from "./host-options.ts";
+import { InstalledHost } from "./installed-host.ts";
+import type { HostContext } from "./run-host.ts";
+
+/** How long a first join waits for the server that --join names. */
+const contactTimeoutMs = 15_000;
+
+/** @throws OperationError that names the cause and the remedy */
+export async function enroll(options: HostOptions, context: HostContext): Promise<InstalledHost> {
+  const directory = await requireDataDirectory(options.dataDir, [options.role, "empty"]);
+  const paths = hostPaths(options.dataDir);
+  if (directory.kind !== "empty")
+    return reopen(new InstalledHost(paths, directory.spec, options.joinUrl), options, context);
+  if (options.joinUrl !== undefined) return joinCluster(paths, options.joinUrl, options, context);
+  if (!options.clusterInit) {
+    const first = options.role === "server" ? "--cluster-init on the first server, or " : "";
+    throw usageError(`there is no ${options.role} in ${paths.root} yet`, `pass ${first}--join URL --token TOKEN`);
+  }
+  const outline = await outlineOf({ ...options, settings: mergeSettings(undefined, options.settings) });
+  await preflight(outline, paths, context);
+  const clusterId = randomBytes(3).toString("hex");
+  const spec = asFirstServer({ formatVersion: 1, ...outline, clusterId }, clusterId, "new");
+  await writeHostSpec(paths, spec);
+  return new InstalledHost(paths, spec);
+}
+
+/** The name and address of a new host, given or detected. */
+export async function outlineOf({ role, settings }: Pick<HostOptions, "role" | "settings">): Promise<HostOutline> {
+  const name = setting(settings, "name") || hostname().toLowerCase();
+  if (!isDnsName(name)) throw usageError(`the host name "${name}" is not a valid node name`, "pass --name");
+  const given = [setting(settings, "advertise-address"), setting(settings, "bind-address")];
+  const address = given.find((ip) => !["", "0.0.0.0", "::"].includes(ip)) ?? (await detectAddress());
+  return { role, name, address, settings };
+}
+
+async function preflight(outline: HostOutline, paths: HostPaths, { say }: HostContext): Promise<void> {
+  await requireFiles(outline.settings);
+  const checks = [...(await checkPorts(outline)), ...(await checkSystem(outline, paths.root))];
+  requirePassed(checks);
+  for (const { result, detail, remedy } of checks) if (result === "warning") say(`warning: ${detail}; ${remedy}`);
+}
+
+async function joinCluster(
+  paths: HostPaths,
+  apiUrl: string,
+  options: HostOptions,
+  context: HostContext,
+): Promise<InstalledHost> {
+  const token = await options.readToken();
+  if (token === undefined)
+    throw usageError(
+      "--join needs --token",
+      `create one on a server with \`triarch token create --role ${options.role}\``,
+    );
+  const { role, name, address } = await outlineOf(options);
+  const patience = { ...context, timeoutMs: contactTimeoutMs };
+  const server = { apiUrl, caPem: await whenAvailable(patience, () => discoverCa(apiUrl, token.caPin)) };
+  const secret = randomBytes(32).toString("hex");
+  const apiNames = settingList(options.settings, "tls-san");
+  const request: JoinRequest = { role, name, address, apiNames, secret, token: token.bootstrap.token };
+  const response = await whenAvailable(patience, () => callServer<JoinResponse>(server, "join", request));
+  try {
+    const own = Object.entries(options.settings).filter(([key]) =>
+      settingNames.some((known) => known === key && settingTable[known].scope !== "cluster"),
+    );
+    const settings = mergeSettings({ ...response.settings, ...Object.fromEntries(own) }, options.settings);
+    await preflight({ role, name, address, settings }, paths, context);
+    await requireSameKeys(options.settings, response);
+    const { clusterId, servers, incarnation } = response;
+    const spec: HostSpec = {
+      formatVersion: 1,
+      role,
+      name,
+      address,
+      clusterId,
+      settings,
+      servers,
+      incarnation,
+      joining: true,
+    };
+    await writeHostSpec(paths, spec);
+    const host = new InstalledHost(paths, spec, apiUrl);
+    await host.update({ settings: { ...(await storeFiles(paths, response)), ...settings } });
+    await writePrivateFile(paths.secret, secret); // Last: it marks the files as complete.
+    return host;
+  } catch (error) {
+    await callServer(server, "abort", { name, secret }).catch(() => undefined); // The reservation also expires.
+    throw error;
+  }
+}
+
+/** With other keys, this server could not read the cluster's Secrets, nor the others what it writes. */
+async function requireSameKeys(given: Settings, { files }: JoinResponse): Promise<void> {
+  const [own] = settingList(given, "encryption-provider-config");
+  if (!own || (await readFile(own, "base64")) === files["encryption-provider-config"]?.[0]) return;
+  throw usageError(
+    `${own} is not the cluster's encryption configuration`,
+    "omit --encryption-provider-config: a server that joins receives it; change it with `triarch config set`",
+  );
+}
+
+/** @returns the settings that name the copied files */
+async function storeFiles(paths: HostPaths, { pki, files }: JoinResponse): Promise<Settings> {
+  for (const [name, content] of Object.entries(pki)) await writePrivateFile(join(paths.pki, basename(name)), content);
+  const settings: Record<string, string | readonly string[]> = {};
+  for (const name of settingNames.filter((key) => key in files)) {
+    const copies = (files[name] ?? []).map((content, i) => ({
+      content,
+      file: join(paths.pki, isList(name) ? `${name}-${i}` : name),
+    }));
+    for (const { file, content } of copies) await writePrivateFile(file, Buffer.from(content, "base64"));
+    settings[name] = isList(name) ? copies.map(({ file }) => file) : join(paths.pki, name);
+  }
+  return settings;
+}
+
+async function reopen(host: InstalledHost, options: HostOptions, context: HostContext): Promise<InstalledHost> {
+  const { paths, spec } = host;
+  if (spec.joining === true && !existsSync(paths.secret)) {
+    throw new OperationError("unfinished", "a previous join was interrupted before it stored its credentials", {
+      remedy: `delete ${paths.root} and join again`,
+    });
+  }
+  const { given, requested } = await withoutAddress(spec, options.settings);
+  const settings = mergeSettings({ ...spec.settings, name: spec.name, "advertise-address": spec.address }, given);
+  const supervisor = new SupervisorClient(paths);
+  if ((await supervisor.status()) !== undefined)
+    throw new OperationError("alreadyRunning", `the ${spec.role} in ${paths.root} is already running`, {
+      remedy: "stop it first",
+    });
+  if (await supervisor.hasLeftOvers()) {
+    context.say("stopping the processes that a killed supervisor left running");
+    await supervisor.shutDown();
+  }
+  // The ports cannot be checked at an address that is gone. The reconciler waits for it, or follows the new one.
+  const isMoving =
+    requested !== undefined || (spec.addressHistory?.isLocal === true && !(await isOwnAddress(spec.address)));
+  await (isMoving ? requireFiles(settings) : preflight({ ...spec, settings }, paths, context));
+  const addressHistory =
+    requested === undefined
+      ? spec.addressHistory
+      : { moves: 0, isLocal: false, former: [], ...spec.addressHistory, requested };
+  const isNew = spec.store !== undefined && spec.storeState === undefined && hasNeverStarted(paths, [paths.store]);
+  const next = { ...spec, settings, addressHistory, ...(isNew ? { storeState: "new" as const } : {}) };
+  if (JSON.stringify(next) !== JSON.stringify(spec)) await host.update(next);
+  if (options.rejoin) await prepareRejoin(host, context);
+  if (spec.role === "agent" && options.joinUrl !== undefined) {
+    await registerAgain(host, options).catch((error: unknown) =>
+      context.say(`continuing with the stored credentials: ${messageOf(error)}`),
+    );
+  }
+  return host;
+}
+
+/** A new address is not a setting but a move. A configuration file may still name an address that the host has left. */
+async function withoutAddress(
+  spec: HostSpec,
+  settings: Settings,
+): Promise<{ given: Settings; requested: string | undefined }> {
+  const isLeft = async (address: string) =>
+    spec.addressHistory?.former.includes(address) === true && !(await isOwnAddress(address));
+  const { "advertise-address": _advertised, "bind-address": bind, ...rest } = settings;
+  const address = setting(settings, "advertise-address");
+  const requested = address === "" || address === spec.address || (await isLeft(address)) ? undefined : address;
+  return {
+    given: bind === undefined || (await isLeft(String(bind))) ? rest : { ...rest, "bind-address": bind },
+    requested,
+  };
+}
+
+/** A restore may have dropped the agent's record. With its record intact, this changes nothing. */
+async function registerAgain(host: InstalledHost, options: HostOptions): Promise<void> {
+  const token = await options.readToken();
+  if (token === undefined) return;
+  await host.call("join", { role: "agent", address: host.spec.address, token: token.bootstrap.token });
+  host.mustConfirm = true;
+}
+
+/** Prepares a server to join as a new, empty member, after a restore, a recovery or its removal. */
+async function prepareRejoin(host: InstalledHost, context: HostContext): Promise<void> {
+  const { spec } = host;
+  const servers = await whenAvailable({ ...context, timeoutMs: contactTimeoutMs }, () => host.fetchServers());
+  if (servers.some(({ name }) => name === spec.name)) {
+    return context.say(
+      `--rejoin has no effect: ${spec.name} is a member; to discard its store, run \`triarch member remove ${spec.name}\` first`,
+    );
+  }
+  await host.update({ ...noMemberState, servers, store: undefined, joining: undefined });
+}

@@ -1,0 +1,114 @@
+// The input of `server` and `agent`. Flags override the configuration file, which overrides stored settings.
+import { readFile } from "node:fs/promises";
+import { dirname, resolve } from "node:path";
+import { parseDocument } from "yaml";
+import { decodeText } from "@triarch/base";
+import { defaultHostDataDir, parseSettings, settingsFromFlags } from "@triarch/data-dir";
+import { settingsOf, type HostRole, type Settings } from "@triarch/host-plan";
+import { messageOf, OperationError, usageError } from "@triarch/operation";
+import { parseJoinToken, type JoinToken } from "../join/protocol.ts";
+
+/** Commander's options; the settings are further properties. */
+export interface HostFlags {
+  readonly config?: string;
+  readonly dataDir?: string;
+  readonly clusterInit?: boolean;
+  readonly rejoin?: boolean;
+  readonly join?: string;
+  readonly token?: string;
+  readonly tokenFile?: string;
+  readonly logLevel?: string;
+}
+
+export interface HostOptions {
+  readonly role: HostRole;
+  readonly dataDir: string;
+  readonly clusterInit: boolean;
+  readonly rejoin: boolean;
+  readonly joinUrl: string | undefined;
+  /** Called only when a token is needed, so that its file may be deleted after the join. */
+  readonly readToken: () => Promise<JoinToken | undefined>;
+  readonly settings: Settings;
+}
+
+export type ConfigFile = Readonly<Record<string, unknown>>;
+
+/** Every scalar is read as a string, exactly as a flag would be. */
+export async function readConfigFile(file: string | undefined): Promise<ConfigFile> {
+  if (file === undefined) return {};
+  const document = parseDocument(await readUserFile(file, "--config"), { schema: "failsafe" });
+  const [error] = document.errors;
+  if (error !== undefined) throw usageError(`${file}: ${error.message.split("\n")[0]}`);
+  const value: unknown = document.toJS() ?? {};
+  if (typeof value !== "object" || Array.isArray(value)) throw usageError(`${file}: must be a map`);
+  return value as ConfigFile;
+}
+
+/** Whether the file configures a bare master, whose certificates and members the operator manages. */
+export function isMasterConfig(config: ConfigFile): boolean {
+  return ["initialCluster", "clusterToken", "api", "peer", "dataDir"].some((key) => key in config);
+}
+
+/** @throws OperationError with exit code 2 that names the invalid flag or key */
+export function hostOptions(role: HostRole, flags: HostFlags, config: ConfigFile): HostOptions {
+  const source = { names: settingsOf(role), prefix: `${flags.config}: `, folder: dirname(flags.config ?? ".") };
+  const startKeys = ["data-dir", "join", "token", "token-file", ...(role === "server" ? ["cluster-init"] : [])];
+  const fromFile = parseSettings(
+    Object.fromEntries(Object.entries(config).filter(([key]) => !startKeys.includes(key))),
+    source,
+  );
+  const [dataDir, join, token, tokenFile, init = "false"] = startKeys.map((key) => {
+    const value = config[key];
+    if (value !== undefined && (typeof value !== "string" || value === ""))
+      throw usageError(`${source.prefix}${key} must be a single value`);
+    return value;
+  });
+  if (init !== "true" && init !== "false") throw usageError(`${source.prefix}cluster-init must be true or false`);
+  const rejoin = flags.rejoin === true;
+  const clusterInit = flags.clusterInit ?? (init === "true" && !rejoin);
+  const joinUrl = parseServerUrl(flags.join ?? join, "--join");
+  if (clusterInit && (joinUrl !== undefined || rejoin))
+    throw usageError("--cluster-init cannot be combined with --join or --rejoin");
+  const path = (value: string | undefined): string | undefined => value && resolve(source.folder, value);
+  return {
+    role,
+    dataDir: flags.dataDir ?? path(dataDir) ?? defaultHostDataDir(),
+    clusterInit,
+    rejoin,
+    joinUrl,
+    readToken: () =>
+      (flags.token ?? flags.tokenFile) === undefined
+        ? readToken(token, path(tokenFile))
+        : readToken(flags.token, flags.tokenFile),
+    settings: { ...fromFile, ...settingsFromFlags(flags, source.names) },
+  };
+}
+
+async function readToken(given: string | undefined, file: string | undefined): Promise<JoinToken | undefined> {
+  const value = given ?? (file === undefined ? process.env["TRIARCH_TOKEN"] : await readUserFile(file, "--token-file"));
+  if (value === undefined) return undefined;
+  const token = parseJoinToken(value);
+  if (token === undefined)
+    throw usageError(
+      "the token is invalid: it is not in the form triarch1:HASH:ID.SECRET",
+      "copy the whole output of `triarch token create`",
+    );
+  return token;
+}
+
+/** Accepts `https://HOST:PORT`, `HOST:PORT` and `HOST`; the default port is 6443. */
+export function parseServerUrl(value: string | undefined, flag: string): string | undefined {
+  if (value === undefined) return undefined;
+  const url = URL.parse(value.includes("://") ? value : `https://${value}`);
+  if (url?.protocol !== "https:" || url.href !== `${url.origin}/`)
+    throw usageError(`${flag} must be a URL such as https://192.0.2.10:6443, not ${JSON.stringify(value)}`);
+  return `https://${url.hostname}:${url.port || (/:443\/?$/.test(value) ? 443 : 6443)}`;
+}
+
+async function readUserFile(file: string, flag: string): Promise<string> {
+  try {
+    return decodeText(await readFile(file));
+  } catch (error) {
+    throw new OperationError("unreadable", `${flag}: cannot read ${file}: ${messageOf(error)}`, { cause: error });
+  }
+}

@@ -1,0 +1,146 @@
+// The machine of a server or an agent: host.json, its certificates, and its requests in the join protocol.
+import { access, readFile } from "node:fs/promises";
+import { join } from "node:path";
+import { serialQueue } from "@triarch/base";
+import { certificateInfo, createCsr, keyPairPaths, publicKeyPin, readOptionalFile, writeKeyPair } from "@triarch/pki";
+import {
+  busyHealthPorts,
+  caNames,
+  desiredHostOf,
+  ensureCredentials,
+  hostTopology,
+  identitiesOf,
+  requireKeyPair,
+  writeHostSpec,
+  writeIfChanged,
+  writeKubeconfigs,
+  type HostPaths,
+  type HostSpec,
+  type Topology,
+} from "@triarch/data-dir";
+import type { DesiredHost, ServerEndpoint } from "@triarch/host-plan";
+import { callServer, discoverCa, firstAvailable, Unavailable } from "../join/join-client.ts";
+import type { ClusterInfo, SignResponse } from "../join/protocol.ts";
+import { isOwnAddress } from "../machine/checks.ts";
+
+export class InstalledHost {
+  readonly paths: HostPaths;
+  /** A server to try in addition to the stored ones. */
+  readonly joinUrl: string | undefined;
+  /** The cluster holds a reservation that this host must confirm when it is ready. */
+  mustConfirm: boolean;
+  readonly #inTurn = serialQueue();
+  #spec: HostSpec;
+  #busyHealthPorts: readonly number[] = [];
+  #topology: Topology | undefined;
+  #lastResponder: string | undefined;
+
+  constructor(paths: HostPaths, spec: HostSpec, joinUrl?: string) {
+    this.paths = paths;
+    this.#spec = spec;
+    this.mustConfirm = spec.joining === true;
+    this.joinUrl = joinUrl;
+  }
+
+  get spec(): HostSpec {
+    return this.#spec;
+  }
+
+  get desired(): DesiredHost {
+    return desiredHostOf(this.#spec, this.mustConfirm);
+  }
+
+  /** The same object until host.json changes. */
+  get topology(): Topology {
+    this.#topology ??= hostTopology(this.#spec, this.paths, this.#busyHealthPorts);
+    return this.#topology;
+  }
+
+  /** To be called once, before any component has started. */
+  async chooseHealthPorts(): Promise<void> {
+    this.#busyHealthPorts = await busyHealthPorts(this.#spec);
+    this.#topology = undefined;
+  }
+
+  /** Changes host.json. Concurrent updates are applied in order. */
+  update(change: Partial<HostSpec> | ((spec: HostSpec) => HostSpec)): Promise<void> {
+    return this.#inTurn(async () => {
+      const spec = typeof change === "function" ? change(this.#spec) : { ...this.#spec, ...change };
+      await writeHostSpec(this.paths, spec);
+      this.#spec = spec;
+      this.#topology = undefined;
+    });
+  }
+
+  /** Sends a request with this host's credentials to the first server that is available. */
+  async call<T>(action: "join" | "sign" | "finish" | "abort", body: object = {}): Promise<T> {
+    const { name, address, addressHistory } = this.#spec;
+    const credentials = { name, secret: await readOptionalFile(this.paths.secret) };
+    // A server accepts a new address only from a request that comes from it.
+    const hasMoved = action === "sign" && (addressHistory?.moves ?? 0) > 0 && (await isOwnAddress(address));
+    const options = hasMoved ? { localAddress: address } : {};
+    return this.#atAnyServer((server) => callServer<T>(server, action, { ...body, ...credentials }, options));
+  }
+
+  /** The current servers, from one that has a quorum. */
+  fetchServers(): Promise<readonly ServerEndpoint[]> {
+    return this.#atAnyServer(async (server) => {
+      const { servers } = await callServer<ClusterInfo>(server, "info");
+      if (servers.length === 0) throw new Unavailable(`${server.apiUrl} has no quorum`);
+      return servers;
+    });
+  }
+
+  renewCertificates({ rotate }: { readonly rotate: boolean }): Promise<void> {
+    return this.#spec.role === "server" ? this.#issueCertificates(rotate) : this.#requestCertificates();
+  }
+
+  async writeFiles(): Promise<void> {
+    if (this.#spec.role === "agent") return writeKubeconfigs(this.topology);
+    await this.#issueCertificates(false);
+    const moved = this.#spec.servers.filter(({ id, moves = 0 }) => id !== undefined && moves > 0);
+    await writeIfChanged(
+      this.paths.peerUrls,
+      JSON.stringify(Object.fromEntries(moved.map(({ id, peerUrl }) => [id, peerUrl]))),
+    );
+  }
+
+  async #issueCertificates(force: boolean): Promise<void> {
+    // A new CA or signing key in place of a lost one would cut this server off from the others.
+    if (this.topology.urls.api.length > 1) {
+      for (const name of caNames) await requireKeyPair(this.paths, name);
+      await access(join(this.paths.pki, "sa.key"));
+    }
+    await ensureCredentials(this.topology, Date.now(), { force });
+  }
+
+  /** The private keys never leave the agent. */
+  async #requestCertificates(): Promise<void> {
+    const requests = await Promise.all(
+      identitiesOf(this.topology).map(async (identity) => ({ name: identity.name, ...(await createCsr(identity)) })),
+    );
+    const body = { csrs: requests.map(({ csrPem }) => csrPem), address: this.#spec.address };
+    const { caPem, certificates } = await this.call<SignResponse>("sign", body);
+    await writeIfChanged(join(this.paths.pki, "ca.crt"), caPem);
+    for (const [i, { name, keyPem }] of requests.entries()) {
+      const certificatePem = certificates[i];
+      if (certificatePem === undefined) throw new Error(`the server returned no certificate for ${name}`);
+      await writeKeyPair(keyPairPaths(this.paths.pki, name), { certificatePem, keyPem });
+    }
+    await writeKubeconfigs(this.topology);
+  }
+
+  async #atAnyServer<T>(call: (server: { apiUrl: string; caPem: string }) => Promise<T>): Promise<T> {
+    const caPem = await readFile(join(this.paths.pki, "ca.crt"), "utf8");
+    const stored = this.#spec.servers.map(({ apiUrl }) => apiUrl);
+    const urls = new Set([stored.filter((url) => url === this.#lastResponder), this.joinUrl ?? [], stored].flat());
+    return firstAvailable([...urls], async (apiUrl) => {
+      // The servers sign the CA again with the same key, so a copy with other dates still identifies it.
+      const { notBeforeMs, notAfterMs } = certificateInfo(caPem);
+      const isValid = notBeforeMs <= Date.now() && Date.now() < notAfterMs;
+      const result = await call({ apiUrl, caPem: isValid ? caPem : await discoverCa(apiUrl, publicKeyPin(caPem)) });
+      this.#lastResponder = apiUrl;
+      return result;
+    });
+  }
+}

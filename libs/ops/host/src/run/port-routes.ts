@@ -1,0 +1,169 @@
+// What the supervisor's port serves: the join protocol, the exchange between hosts, shared files and faults.
+import { readFile } from "node:fs/promises";
+import type { IncomingMessage } from "node:http";
+import { join } from "node:path";
+import { hostOfCertificate, isCertificateRevoked, nodeNameOf } from "@triarch/auth";
+import { serialQueue } from "@triarch/base";
+import { sharedFileBytesMax } from "@triarch/data-dir";
+import {
+  compareIncarnations,
+  expectedStoreId,
+  settingsFor,
+  settingsTargetOf,
+  type HostReport,
+  type ServerEndpoint,
+} from "@triarch/host-plan";
+import { HttpFailure, readJson } from "@triarch/supervisor";
+import { protocolVersion, type ClusterInfo, type JoinRequest, type JoinResponse } from "../join/protocol.ts";
+import { parseAgentStatus } from "../peers/agent-status.ts";
+import { verifiedIncarnation } from "../peers/incarnation-signature.ts";
+import type { FilesMessage, PeersRequest, PeersResponse } from "../peers/peer-client.ts";
+import type { PeerExchange } from "../peers/peer-exchange.ts";
+import type { Supervised } from "../reconcile/supervise.ts";
+import type { InstalledHost } from "./installed-host.ts";
+import { callerOf, requireAdministrator } from "./supervisor-port.ts";
+
+const bodyBytesMax = 64 * 1024;
+
+/** Injects the faults of a drill on this host. `close` heals them. */
+export interface FaultHandler {
+  handle(body: unknown): Promise<unknown>;
+  close(): Promise<void>;
+}
+
+export interface PortRoutesOptions {
+  readonly host: InstalledHost;
+  readonly exchange: PeerExchange;
+  readonly supervised: () => Supervised;
+  readonly faults: FaultHandler | undefined;
+  readonly say: (line: string) => void;
+}
+
+export class PortRoutes {
+  readonly #options: PortRoutesOptions;
+  readonly #inTurn = serialQueue();
+
+  constructor(options: PortRoutesOptions) {
+    this.#options = options;
+  }
+
+  async handle(request: IncomingMessage): Promise<unknown> {
+    const route = `${request.method} ${request.url}`;
+    if (route === "POST /v1/faults") return this.#fault(request);
+    if (this.#options.host.spec.role !== "server")
+      throw new HttpFailure(404, "this host is an agent", "use the address of a server");
+    if (route === "GET /v1/info") return this.#info();
+    if (route === "POST /v1/peers") return this.#peers(request);
+    if (route === "POST /v1/files") return this.#files(request);
+    const action = (["join", "sign", "finish", "abort"] as const).find((name) => route === `POST /v1/${name}`);
+    if (action === undefined)
+      throw new HttpFailure(404, "not found: this is the supervisor port, not the Kubernetes API");
+    return this.#join(action, request);
+  }
+
+  #report(): HostReport | undefined {
+    return this.#options.supervised().reconciler.reports.get(this.#options.host.spec.name);
+  }
+
+  #caPem(): Promise<string> {
+    return readFile(join(this.#options.host.paths.pki, "ca.crt"), "utf8");
+  }
+
+  async #info(): Promise<ClusterInfo> {
+    const report = this.#report();
+    return {
+      protocolVersion,
+      caPem: await this.#caPem(),
+      nowMs: Date.now(),
+      servers: report?.hasQuorum === true ? report.servers : [],
+    };
+  }
+
+  async #join(action: "join" | "sign" | "finish" | "abort", request: IncomingMessage): Promise<unknown> {
+    const { host, exchange, say } = this.#options;
+    const body = await readJson(request, bodyBytesMax);
+    const { JoinService } = await import("../join/join-service.ts");
+    const service = new JoinService({
+      topology: host.topology,
+      currentServers: () => this.#currentServers(),
+      inTurn: this.#inTurn,
+    });
+    if (action === "sign") return service.sign(body, request.socket.remoteAddress ?? "");
+    if (action !== "join") return service[action](body);
+    const response = await service.join(body);
+    const { role, name } = body as JoinRequest;
+    say(`admitted ${role} ${name} from ${request.socket.remoteAddress}`);
+    return { ...response, incarnation: await exchange.signedIncarnation() } satisfies JoinResponse;
+  }
+
+  /** Read now, because a server that has just been promoted must count. */
+  async #currentServers(): Promise<readonly ServerEndpoint[]> {
+    const { topology, desired } = this.#options.host;
+    const { readQuorum } = await import("../reconcile/store-members.ts");
+    const { servers = [] } =
+      (await readQuorum(topology, [desired.endpoint.etcdUrl], expectedStoreId(desired)))?.quorum ?? {};
+    if (servers.length === 0) throw new HttpFailure(503, `${desired.name} has no quorum`);
+    return servers.map(
+      (server) => desired.servers.find(({ id, moves = 0 }) => id === server.id && moves > 0) ?? server,
+    );
+  }
+
+  async #peers(request: IncomingMessage): Promise<PeersResponse> {
+    const { exchange, supervised } = this.#options;
+    const caller = callerOf(request);
+    const agent = caller && nodeNameOf({ name: caller.commonName, uid: "", groups: caller.organizations });
+    if (agent === undefined) requireAdministrator(request, "reports");
+    const body = Object(await readJson(request, bodyBytesMax)) as PeersRequest;
+    const incarnation = await exchange.signedIncarnation();
+    const own = this.#report();
+    const report = own && compareIncarnations(own.incarnation, incarnation) === 0 ? { ...own, incarnation } : undefined;
+    if (agent === undefined) {
+      if (body.peer !== undefined) exchange.heardFrom(body.peer);
+      return { report };
+    }
+    const notice = verifiedIncarnation(body.agent?.incarnation, await this.#caPem());
+    if (notice !== undefined) exchange.heardOf(notice);
+    if (body.agent?.status !== undefined && report?.hasQuorum === true)
+      await this.#writeAgentStatus(request, body.agent.status).catch(() => undefined);
+    const rollout = supervised().objects?.rollout;
+    const target = rollout && settingsTargetOf(rollout, { name: agent, role: "agent" });
+    const settings = { inEffect: {}, shared: undefined, isOnTrial: false, failure: undefined };
+    return {
+      report: report && { ...report, settings, problems: [] },
+      target: target && { ...target, values: settingsFor("agent", target.values) },
+    };
+  }
+
+  /** The Host's name comes from the certificate, so an agent writes only its own status. */
+  async #writeAgentStatus(request: IncomingMessage, status: unknown): Promise<void> {
+    const caller = callerOf(request);
+    const host = caller && hostOfCertificate(caller);
+    if (host === undefined) return;
+    const parsed = parseAgentStatus(status);
+    await this.#options.supervised().objects?.hosts.writeAgent(host.name, parsed, async () => {
+      const { HostRegistry } = await import("../join/host-registry.ts");
+      const registry = HostRegistry.of(this.#options.host.topology);
+      const [record, node] = await Promise.all([registry.get(host.name), registry.node(host.name)]);
+      const uid = node?.metadata?.uid;
+      return record?.role === "agent" && !isCertificateRevoked(host, record, uid) ? uid : undefined;
+    });
+  }
+
+  async #files(request: IncomingMessage): Promise<FilesMessage> {
+    requireAdministrator(request, "files");
+    const { files } = this.#options.supervised();
+    const { digest = "", content } = Object(await readJson(request, 2 * sharedFileBytesMax)) as FilesMessage;
+    if (typeof content === "string") return files.write(Buffer.from(content, "base64")).then(() => ({}));
+    const stored = await files.read(String(digest));
+    if (stored === undefined) throw new HttpFailure(404, "this server does not have that file");
+    return { content: Buffer.from(stored).toString("base64") };
+  }
+
+  async #fault(request: IncomingMessage): Promise<unknown> {
+    const { host, faults } = this.#options;
+    requireAdministrator(request, "faults");
+    if (faults === undefined)
+      throw new HttpFailure(403, `${host.spec.name} does not allow faults`, "start it with --allow-faults");
+    return faults.handle(await readJson(request, bodyBytesMax));
+  }
+}

@@ -1,0 +1,91 @@
+// Runs a server or an agent in the foreground. A first join that fails is rolled back, in the cluster and on disk.
+import { appendFileSync } from "node:fs";
+import { readdir, rm } from "node:fs/promises";
+import { join } from "node:path";
+import type { HostPaths } from "@triarch/data-dir";
+import { isEnabled } from "@triarch/host-plan";
+import { messageOf, printable } from "@triarch/operation";
+import { Unavailable } from "../join/join-client.ts";
+import { PeerExchange } from "../peers/peer-exchange.ts";
+import { supervise } from "../reconcile/supervise.ts";
+import { hostMachine } from "./host-machine.ts";
+import type { InstalledHost } from "./installed-host.ts";
+import { PortRoutes } from "./port-routes.ts";
+import { StartWatch } from "./start-watch.ts";
+import { SupervisorPort } from "./supervisor-port.ts";
+
+export interface HostContext {
+  readonly signal: AbortSignal;
+  readonly say: (line: string) => void;
+}
+
+/** Runs until the signal aborts or `triarch down` stops the supervisor. */
+export async function runHost(host: InstalledHost, { signal, say }: HostContext): Promise<void> {
+  const faults = isEnabled(host.spec.settings, "allow-faults")
+    ? (await import("./faults.ts")).faultHandler(host.paths, say)
+    : undefined;
+  const exchange = new PeerExchange({ desired: () => host.desired, paths: host.paths, joinUrl: host.joinUrl });
+  const routes = new PortRoutes({ host, exchange, faults, say, supervised: () => supervised });
+  const port = new SupervisorPort(host, (request) => routes.handle(request));
+  const supervised = supervise({ machine: hostMachine({ host, exchange, port, say }), say });
+  const { supervisor, reconciler } = supervised;
+  const watch = new StartWatch(host, supervisor, say);
+  const stop = (): void => void supervisor.stop("requested");
+  let failure: { readonly error: unknown } | undefined;
+  try {
+    await host.chooseHealthPorts();
+    await supervisor.open();
+    if (signal.aborted) stop();
+    signal.addEventListener("abort", stop, { once: true });
+    await reconciler.run(([outcome]) => watch.afterPass(outcome));
+  } catch (error) {
+    failure = { error };
+  }
+  const isInterruptedJoin = host.spec.joining === true && (failure !== undefined || signal.aborted);
+  const withdrawn = isInterruptedJoin && (await withdraw(host, say));
+  port.close();
+  await faults?.close();
+  await supervisor.stop("the start failed");
+  if (withdrawn) await discardJoin(host, say);
+  if (failure !== undefined && !signal.aborted) throw failure.error;
+}
+
+/** @returns whether the cluster has no member that needs this host's data */
+async function withdraw(host: InstalledHost, say: HostContext["say"]): Promise<boolean> {
+  try {
+    return host.spec.role === "agent" || (await (await import("./withdraw.ts")).withdrawLearner(host));
+  } catch (error) {
+    say(`cannot roll back the join; run the command again to resume it: ${messageOf(error)}`);
+    return false;
+  }
+}
+
+/** The directory was empty before the join. host.json goes last, so that an interrupted removal is still recognised. */
+async function discardJoin(host: InstalledHost, say: HostContext["say"]): Promise<void> {
+  const { root, spec } = host.paths;
+  try {
+    await host.call("abort").catch((error: unknown) => {
+      if (error instanceof Unavailable) throw error;
+    });
+    await (await import("../machine/clean-up.ts")).cleanUpNodes(host.topology);
+    const entries = (await readdir(root)).filter((entry) => entry !== "lost+found" && entry !== "host.json");
+    for (const path of [...entries.map((entry) => join(root, entry)), spec])
+      await rm(path, { recursive: true, force: true });
+    say("rolled back the join");
+  } catch (error) {
+    say(`cannot roll back the join; run the command again: ${messageOf(error)}`);
+  }
+}
+
+/** Writes a line to standard error, and to the supervisor's log if its folder exists and has space. */
+export function hostLogger(paths: HostPaths): HostContext["say"] {
+  return (message) => {
+    const line = `${new Date().toISOString()} ${printable(message)}`;
+    console.error(line);
+    try {
+      appendFileSync(paths.log("supervisor"), `${line}\n`, { mode: 0o600 });
+    } catch {
+      // Standard error has the line.
+    }
+  };
+}

@@ -1,0 +1,63 @@
+// What each server does beside its plan while it has a quorum. Agents never load this module.
+import { isListening } from "@triarch/data-dir";
+import { addressOf, settingList, type Quorum, type QuorumMember } from "@triarch/host-plan";
+import { HostRegistry } from "../join/host-registry.ts";
+import { Reservations } from "../join/reservations.ts";
+import { changeMember } from "../reconcile/store-members.ts";
+import type { InstalledHost } from "./installed-host.ts";
+
+/** A joining learner whose peer port stays closed this long is removed. */
+const abandonedAfterMs = 45_000;
+
+export class ServerChores {
+  readonly #host: InstalledHost;
+  readonly #say: (line: string) => void;
+  #announced = "";
+  #silentLearner: { readonly id: string; readonly sinceMs: number } | undefined;
+
+  constructor(host: InstalledHost, say: (line: string) => void) {
+    this.#host = host;
+    this.#say = say;
+  }
+
+  async run({ members }: Quorum): Promise<void> {
+    await this.#announce();
+    await this.#watchLearner(members.find(({ isLearner }) => isLearner));
+  }
+
+  /** Reserves this server's address and API names against agents. */
+  async #announce(): Promise<void> {
+    const { name, address, settings } = this.#host.spec;
+    const identity = { name, role: "server" as const, address, apiNames: settingList(settings, "tls-san") };
+    if (this.#announced === JSON.stringify(identity)) return;
+    const reservations = new Reservations(HostRegistry.of(this.#host.topology), Date.now);
+    for (const agent of await reservations.announce(identity)) {
+      this.#say(
+        `warning: the certificate of node ${agent} is valid for a --tls-san of this server, so that node can pose as the API; it will not be renewed`,
+      );
+    }
+    this.#announced = JSON.stringify(identity);
+  }
+
+  async #watchLearner(learner: QuorumMember | undefined): Promise<void> {
+    if (learner === undefined || (await isListening(new URL(learner.peerUrl)))) {
+      this.#silentLearner = undefined;
+    } else if (this.#silentLearner?.id !== learner.id) {
+      this.#silentLearner = { id: learner.id, sinceMs: performance.now() };
+    } else if (performance.now() - this.#silentLearner.sinceMs > abandonedAfterMs) {
+      this.#silentLearner = undefined;
+      await this.#removeAbandoned(learner);
+    }
+  }
+
+  /** It would keep every other server from joining. A learner that was added by hand has no host record, and is kept. */
+  async #removeAbandoned({ id, peerUrl }: QuorumMember): Promise<void> {
+    const { topology, desired } = this.#host;
+    const registry = HostRegistry.of(topology);
+    const record = (await registry.list(addressOf(peerUrl))).find(({ role }) => role === "server");
+    if (record === undefined) return;
+    await changeMember(topology, desired.endpoint.etcdUrl, { kind: "remove-member", id }, peerUrl);
+    if (record.joiningSinceMs !== undefined) await new Reservations(registry, Date.now).release(record);
+    this.#say(`removed the learner at ${peerUrl}: it never finished joining`);
+  }
+}

@@ -1,0 +1,75 @@
+// Decides when a server or an agent is up, and when its start has failed for good.
+import { isListening } from "@triarch/data-dir";
+import { hasFailed, OperationError } from "@triarch/operation";
+import { requireNoCrashLoop, type Supervisor } from "@triarch/supervisor";
+import type { HostOutcome } from "../reconcile/reconciler.ts";
+import type { InstalledHost } from "./installed-host.ts";
+
+const joinTimeoutMs = 2 * 60_000;
+/** Enough to transfer a database of the default quota at 4 MB/s. */
+const catchUpTimeoutMs = 10 * 60_000;
+
+export class StartWatch {
+  readonly #host: InstalledHost;
+  readonly #supervisor: Supervisor;
+  readonly #say: (line: string) => void;
+  readonly #startedAtMs = performance.now();
+  readonly #said = new Set<string>();
+  #wasReady = false;
+
+  constructor(host: InstalledHost, supervisor: Supervisor, say: (line: string) => void) {
+    this.#host = host;
+    this.#supervisor = supervisor;
+    this.#say = say;
+  }
+
+  /** @throws OperationError if the command must exit */
+  async afterPass(outcome: HostOutcome | undefined): Promise<void> {
+    if (outcome === undefined) return;
+    const { state } = outcome.report;
+    if (state.kind === "refused") throw new OperationError(state.code, state.message, { remedy: state.remedy });
+    if (this.#wasReady) return;
+    if (state.kind === "ready") return this.#announceReady();
+    await this.#requireProgress(outcome);
+    if (state.kind === "starting" && !this.#said.has(state.message) && this.#said.size < 10)
+      this.#say(`waiting: ${state.message}`);
+    this.#said.add(state.message);
+  }
+
+  #announceReady(): void {
+    const { spec, topology, paths } = this.#host;
+    this.#wasReady = true;
+    const address = spec.role === "server" ? ` at ${topology.urls.kubectl}; kubeconfig: ${paths.kubeconfig}` : "";
+    this.#say(`${spec.role} ${spec.name} is ready${address}`);
+  }
+
+  /** A host that has joined waits for the others indefinitely, so that machines can start in any order. */
+  async #requireProgress({ report, failures, hasCredentials }: HostOutcome): Promise<void> {
+    const { isFirstJoin, settings } = this.#host.desired;
+    const statuses = [...this.#supervisor.processes.values()].map((child) => child.status);
+    // A voter keeps running whatever its other components do, because the quorum may depend on it.
+    if (settings.trial === undefined)
+      await requireNoCrashLoop(statuses.filter(({ group }) => isFirstJoin || group === "master"));
+    const isPassing = (error: unknown): boolean => hasFailed(error, "unavailable") || hasFailed(error, "noQuorum");
+    const lasting = failures.find(({ error }) => !isPassing(error));
+    if (lasting !== undefined && (isFirstJoin || (!hasCredentials && statuses.length === 0))) {
+      throw hasFailed(lasting.error, "voterDown") ? await this.#voterDown(lasting.error) : lasting.error;
+    }
+    const limitMs = report.memberRole === "learner" ? catchUpTimeoutMs : joinTimeoutMs;
+    if (!isFirstJoin || performance.now() - this.#startedAtMs < limitMs || report.state.kind === "ready") return;
+    const cause = failures[0]?.error;
+    throw cause instanceof OperationError ? cause : new OperationError("timeout", report.state.message);
+  }
+
+  async #voterDown(error: OperationError): Promise<OperationError> {
+    const { servers } = this.#host.spec;
+    const silent = await Promise.all(
+      servers.map(async ({ name, peerUrl }) => ((await isListening(new URL(peerUrl))) ? [] : [name])),
+    );
+    const [down] = silent.flat();
+    if (down === undefined) return error;
+    return new OperationError("voterDown", `a server cannot join while ${down} is down`, {
+      remedy: `start it, or run \`triarch member remove ${down}\` on another server if it is gone for good`,
+    });
+  }
+}

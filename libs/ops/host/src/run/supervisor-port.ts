@@ -1,0 +1,105 @@
+// The supervisor's HTTPS port: its limits, and who its callers are. `port-routes.ts` has what it serves.
+import { once } from "node:events";
+import type { IncomingMessage } from "node:http";
+import { createServer, type Server } from "node:https";
+import type { TLSSocket } from "node:tls";
+import type { CertificateSubject } from "@triarch/auth";
+import { limitConnections } from "@triarch/listener";
+import { bindAddress, readTls, supervisorPort, type ClientTls } from "@triarch/data-dir";
+import type { GroupState } from "@triarch/host-plan";
+import { HttpFailure, jsonListener } from "@triarch/supervisor";
+import type { InstalledHost } from "./installed-host.ts";
+
+const connectionsMax = 512;
+/** Each request costs the API server a few reads before its caller is known. Past this, a source gets 503 and retries. */
+const requestsPerSourceMax = 16;
+const timeouts = {
+  handshakeTimeout: 10_000,
+  headersTimeout: 10_000,
+  requestTimeout: 20_000,
+  connectionsCheckingInterval: 1_000,
+};
+
+export class SupervisorPort {
+  readonly #host: InstalledHost;
+  readonly #handle: (request: IncomingMessage) => Promise<unknown>;
+  readonly #requestsBySource = new Map<string, number>();
+  #open: { readonly server: Server; readonly address: string; readonly tls: ClientTls } | undefined;
+
+  constructor(host: InstalledHost, handle: (request: IncomingMessage) => Promise<unknown>) {
+    this.#host = host;
+    this.#handle = handle;
+  }
+
+  async state(): Promise<GroupState> {
+    if (supervisorPort(this.#host.spec) === undefined) return "empty";
+    if (this.#open === undefined) return "absent";
+    const tls = await this.#readTls().catch(() => this.#open?.tls);
+    const isCurrent =
+      JSON.stringify(tls) === JSON.stringify(this.#open.tls) && this.#open.address === bindAddress(this.#host.spec);
+    return isCurrent ? "running" : "outdated";
+  }
+
+  /** Opens the port, or gives it the current certificate and address. */
+  async open(): Promise<void> {
+    const { spec } = this.#host;
+    const [tls, address] = [await this.#readTls(), bindAddress(spec)];
+    const context = { ca: tls.caPem, cert: tls.certificatePem, key: tls.keyPem };
+    if (this.#open?.address === address) {
+      this.#open.server.setSecureContext(context);
+      this.#open = { ...this.#open, tls };
+      return;
+    }
+    this.close();
+    const options = { ...context, ...timeouts, requestCert: true, rejectUnauthorized: false };
+    const server = createServer(
+      options,
+      jsonListener((request) => this.#handleWithinLimit(request)),
+    );
+    limitConnections(server, connectionsMax);
+    await once(server.listen(supervisorPort(spec), address), "listening");
+    this.#open = { server, address, tls };
+  }
+
+  close(): void {
+    this.#open?.server.close().closeAllConnections();
+    this.#open = undefined;
+  }
+
+  #readTls(): Promise<ClientTls> {
+    const { paths, spec } = this.#host;
+    return readTls(paths, `${spec.name}-${spec.role === "server" ? "apiserver" : "kubelet-server"}`);
+  }
+
+  async #handleWithinLimit(request: IncomingMessage): Promise<unknown> {
+    const source = request.socket.remoteAddress ?? "";
+    const inFlight = (): number => this.#requestsBySource.get(source) ?? 0;
+    if (inFlight() >= requestsPerSourceMax)
+      throw new HttpFailure(503, `too many requests from ${source} are in flight`);
+    this.#requestsBySource.set(source, inFlight() + 1);
+    try {
+      return await this.#handle(request);
+    } finally {
+      this.#requestsBySource.set(source, inFlight() - 1);
+      if (inFlight() === 0) this.#requestsBySource.delete(source);
+    }
+  }
+}
+
+/** The caller's client certificate, if the cluster's CA has signed it. */
+export function callerOf(request: IncomingMessage): CertificateSubject | undefined {
+  const socket = request.socket as TLSSocket;
+  if (!socket.authorized) return undefined;
+  const { CN = [], O = [], OU = [] } = socket.getPeerCertificate().subject;
+  return { commonName: [CN].flat()[0] ?? "", organizations: [O].flat(), organizationalUnits: [OU].flat() };
+}
+
+export function isAdministrator(request: IncomingMessage): boolean {
+  return callerOf(request)?.organizations.includes("system:masters") === true;
+}
+
+/** @throws HttpFailure 403 */
+export function requireAdministrator(request: IncomingMessage, what: string): void {
+  if (!isAdministrator(request))
+    throw new HttpFailure(403, `${what} need a client certificate in the group system:masters`);
+}

@@ -1,0 +1,125 @@
+// The machine's side of a cluster with containers: one bridge that is every node's uplink, one network namespace per
+// worker with its own routes and iptables, and the masters' addresses on the bridge. Plans are lists of commands, so that
+// they can be read and tested; all names carry the cluster id.
+import { readFile, writeFile } from "node:fs/promises";
+import { tryCommand, CommandError, runCommand } from "@triarch/machine";
+import { namespaceName, networks, type ClusterSpec, type WorkerSpec } from "@triarch/data-dir";
+
+export type Command = readonly [file: string, ...args: string[]];
+
+const ipForward = "/proc/sys/net/ipv4/ip_forward";
+/** The bridge's alias if forwarding was off before. Like the setting, it lasts until the host restarts. */
+const enabledForwarding = "triarch enabled ip_forward";
+
+export function bridgeName(clusterId: string): string {
+  return `tri${clusterId}`;
+}
+
+function uplinkName(clusterId: string, worker: string): string {
+  return `tri${clusterId}${worker}`;
+}
+
+function hostRules(spec: ClusterSpec): readonly (readonly string[])[] {
+  const bridge = bridgeName(spec.clusterId);
+  const comment = ["-m", "comment", "--comment", `triarch ${spec.clusterId}`];
+  const nodes = `${networks.nodePrefix}.0/24`;
+  // Docker sets the policy of FORWARD to DROP, and bridged frames pass it too.
+  return [
+    ["FORWARD", "-i", bridge, ...comment, "-j", "ACCEPT"],
+    ["FORWARD", "-o", bridge, "-m", "conntrack", "--ctstate", "RELATED,ESTABLISHED,DNAT", ...comment, "-j", "ACCEPT"],
+    // Workers masquerade their pods' egress to their own addresses, which are private to this host too.
+    [
+      "POSTROUTING",
+      "-t",
+      "nat",
+      "-s",
+      nodes,
+      "!",
+      "-o",
+      bridge,
+      "-m",
+      "addrtype",
+      "!",
+      "--src-type",
+      "LOCAL",
+      ...comment,
+      "-j",
+      "MASQUERADE",
+    ],
+  ];
+}
+
+/** Commands that create the network. */
+export function setUpPlan(spec: ClusterSpec): readonly Command[] {
+  const bridge = bridgeName(spec.clusterId);
+  const addresses = [`${networks.nodePrefix}.1`, ...spec.masters.map((master) => master.advertiseIp ?? "")];
+  return [
+    ["ip", "link", "add", bridge, "type", "bridge"],
+    ...addresses.filter((ip) => ip !== "").map((ip): Command => ["ip", "addr", "add", `${ip}/24`, "dev", bridge]),
+    ["ip", "link", "set", bridge, "up"],
+    ...hostRules(spec).map((rule): Command => ["iptables", "-w", "-I", ...rule]),
+    ...spec.workers.flatMap((worker) => workerPlan(spec, worker)),
+  ];
+}
+
+function workerPlan(spec: ClusterSpec, worker: WorkerSpec): readonly Command[] {
+  const namespace = namespaceName(spec.clusterId, worker.name);
+  const uplink = uplinkName(spec.clusterId, worker.name);
+  const inside = (...args: string[]): Command => ["ip", "-n", namespace, ...args];
+  return [
+    ["ip", "netns", "add", namespace],
+    ["ip", "link", "add", uplink, "type", "veth", "peer", "name", "eth0", "netns", namespace],
+    ["ip", "link", "set", uplink, "master", bridgeName(spec.clusterId), "up"],
+    inside("link", "set", "lo", "up"),
+    inside("addr", "add", `${worker.ip}/24`, "dev", "eth0"),
+    inside("link", "set", "eth0", "up"),
+    inside("route", "add", "default", "via", `${networks.nodePrefix}.1`),
+    ["ip", "netns", "exec", namespace, "sh", "-c", `echo 1 > ${ipForward}`],
+  ];
+}
+
+/** Commands that delete the network. Each fails if its object does not exist. */
+export function tearDownPlan(spec: ClusterSpec): readonly Command[] {
+  // Version 0.1.0 accepted everything that was forwarded to the bridge.
+  const legacyRule = [
+    "FORWARD",
+    "-o",
+    bridgeName(spec.clusterId),
+    "-m",
+    "comment",
+    "--comment",
+    `triarch ${spec.clusterId}`,
+    "-j",
+    "ACCEPT",
+  ];
+  return [
+    ...[...hostRules(spec), legacyRule].map((rule): Command => ["iptables", "-w", "-D", ...rule]),
+    ...spec.workers.flatMap((worker): Command[] => [
+      ["ip", "netns", "del", namespaceName(spec.clusterId, worker.name)],
+      ["ip", "link", "del", uplinkName(spec.clusterId, worker.name)],
+    ]),
+    ["ip", "link", "del", bridgeName(spec.clusterId)],
+  ];
+}
+
+/** @throws CommandError of the first command that failed; what was made stays for `tearDownNetwork` */
+export async function setUpNetwork(spec: ClusterSpec): Promise<void> {
+  for (const [file, ...args] of setUpPlan(spec)) await runCommand(file, args, { timeoutMs: 15_000 });
+  if ((await readFile(ipForward, "utf8")).trim() !== "0") return;
+  await runCommand("ip", ["link", "set", bridgeName(spec.clusterId), "alias", enabledForwarding]);
+  await writeFile(ipForward, "1");
+}
+
+/** Undoes `setUpNetwork`, also a partial one. */
+export async function tearDownNetwork(spec: ClusterSpec): Promise<void> {
+  const bridge = await tryCommand("ip", ["link", "show", bridgeName(spec.clusterId)]);
+  if (bridge.stdout.includes(enabledForwarding)) await writeFile(ipForward, "0");
+  for (const [file, ...args] of tearDownPlan(spec)) await tryCommand(file, args, { timeoutMs: 15_000 });
+}
+
+/** Cluster ids of triarch bridges on this machine. */
+export async function bridgesPresent(): Promise<readonly string[]> {
+  const listed = await tryCommand("ip", ["-o", "link", "show", "type", "bridge"]);
+  if (listed.exitCode !== 0) throw new CommandError("ip link show", listed);
+  return [...listed.stdout.matchAll(/: tri([0-9a-f]{6})[:@]/g)].map((match) => match[1] ?? "");
+}

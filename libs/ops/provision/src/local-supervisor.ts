@@ -1,0 +1,61 @@
+// The background process of `triarch up`: the supervisor, with the balancer for kubectl inside it.
+import { readFile } from "node:fs/promises";
+import { clusterPaths, kubeconfigOf, requireClusterSpec } from "@triarch/data-dir";
+import { supervise, type Supervised } from "@triarch/host";
+import { printable } from "@triarch/operation";
+import type { Supervisor } from "@triarch/supervisor";
+import { startBalancer } from "./balancer.ts";
+import { LocalMachine } from "./local-machine.ts";
+import { memberRequests } from "./member-requests.ts";
+
+/** What `triarch supervise` is given, as a file. */
+export interface LocalPlan {
+  readonly dataDir: string;
+  /** Overrides the stored setting for this run. */
+  readonly logLevel?: string | undefined;
+  /** For a scratch copy, on whose objects nothing may act. */
+  readonly mastersOnly?: boolean;
+}
+
+/** Runs until a shutdown request, a signal, or the exit of a parent that has not detached. */
+export async function runLocalSupervisor(planFile: string): Promise<void> {
+  const { dataDir, logLevel, mastersOnly } = JSON.parse(await readFile(planFile, "utf8")) as LocalPlan;
+  const paths = clusterPaths(dataDir);
+  const spec = await requireClusterSpec(paths);
+  const machine = new LocalMachine(spec, paths, { logLevel, filesChanged: () => balancer.reload() });
+  await machine.renewCertificates({ rotate: false });
+  const balancer = await startBalancer({
+    listen: `127.0.0.1:${spec.balancedPort}`,
+    kubeconfig: kubeconfigOf(paths, "balancer"),
+    healthPort: String(spec.balancerHealthPort),
+  });
+  const say = (line: string): void => {
+    process.stderr.write(`${new Date().toISOString()} ${printable(line)}\n`);
+    notifyParent({ line });
+  };
+  const requests = memberRequests(machine, () => reconciler);
+  const { supervisor, reconciler }: Supervised = supervise({ machine, say, mastersOnly, requests });
+  try {
+    await supervisor.open();
+    stopWithParent(supervisor);
+    notifyParent({ ready: true });
+    await reconciler.run();
+  } finally {
+    await supervisor.stop("the supervisor failed");
+    await balancer.close();
+    if (process.connected) process.disconnect?.();
+  }
+}
+
+function notifyParent(message: object): void {
+  if (process.connected) process.send?.(message, () => undefined);
+}
+
+function stopWithParent(supervisor: Supervisor): void {
+  for (const name of ["SIGTERM", "SIGINT"]) process.on(name, () => void supervisor.stop(name));
+  const onDisconnect = (): void => void supervisor.stop("the parent process exited");
+  if (process.connected === false) onDisconnect();
+  process.once("disconnect", onDisconnect).on("message", (message: { readonly detach?: boolean }) => {
+    if (message.detach === true) process.off("disconnect", onDisconnect).disconnect?.();
+  });
+}

@@ -1,0 +1,120 @@
+// The supervisor's side of `member add`, `remove` and `replace`. It only changes what should be there: cluster.json, the
+// bridge's addresses and the stores' folders. The reconciler does the rest, as it does on a server.
+import { existsSync } from "node:fs";
+import { rm } from "node:fs/promises";
+import { runCommand } from "@triarch/machine";
+import {
+  configFileOf,
+  limits,
+  masterInSlot,
+  masterPorts,
+  requireFreePorts,
+  slotOf,
+  type ClusterPaths,
+  type ClusterSpec,
+  type MasterSpec,
+} from "@triarch/data-dir";
+import type { Reconciler } from "@triarch/host";
+import { OperationError } from "@triarch/operation";
+import type { SupervisorOptions } from "@triarch/supervisor";
+import { bridgeName } from "./host-network.ts";
+import { withPinnedIds, type LocalMachine } from "./local-machine.ts";
+
+export interface MemberRequest {
+  readonly name: string;
+  readonly promote?: boolean;
+  readonly deleteData?: boolean;
+  /** The member to replace. If the master has another one by now, it has replaced itself. */
+  readonly memberId?: string;
+}
+
+export function memberRequests(
+  machine: LocalMachine,
+  reconciler: () => Reconciler,
+): NonNullable<SupervisorOptions["requests"]> {
+  const between = (task: (request: MemberRequest) => Promise<unknown>) => async (body: unknown) => {
+    const result = await reconciler().change(() => task(body as MemberRequest));
+    await reconciler().pass();
+    return result;
+  };
+  const stop = async (name: string): Promise<void> => {
+    for (const group of ["control", "master"] as const) await reconciler().groups.stop(name, group);
+  };
+  return {
+    "add-master": between((request) => addMaster(machine, request)),
+    "remove-master": between(async ({ name, deleteData }) => {
+      const spec = withPinnedIds(machine.spec);
+      const { paths } = machine.topology;
+      await machine.write({ ...spec, masters: spec.masters.filter((master) => master.name !== name) });
+      await machine.writeFiles();
+      await stop(name);
+      await rm(configFileOf(paths, name), { force: true });
+      if (deleteData === true) await rm(paths.member(name), { recursive: true, force: true });
+    }),
+    "replace-master": between(async ({ name, deleteData, memberId }) => {
+      const { membership } = machine.hosts.find((host) => host.name === name) ?? {};
+      if (membership?.kind === "removed") await machine.record(name, { membership: { kind: "joining" } });
+      if (membership?.kind !== "member" || membership.id !== memberId) return;
+      await stop(name);
+      await machine.record(name, {
+        membership: { kind: "joining", replaces: { id: membership.id, storeId: membership.storeId } },
+      });
+      if (deleteData === true) await rm(machine.topology.paths.member(name), { recursive: true, force: true });
+    }),
+  };
+}
+
+async function addMaster(machine: LocalMachine, { name, promote }: MemberRequest): Promise<void> {
+  const spec = withPinnedIds(machine.spec);
+  requireFreeName(spec, machine.topology.paths, name);
+  const master = { ...nextMaster(spec, name), staysLearner: promote === false || undefined };
+  await requireFreePorts(masterPorts(master));
+  if (master.advertiseIp !== undefined) {
+    await runCommand("ip", ["addr", "replace", `${master.advertiseIp}/24`, "dev", bridgeName(spec.clusterId)]);
+  }
+  const masters = [...spec.masters, master].sort((left, right) => slotOf(spec, left) - slotOf(spec, right));
+  await machine.write({ ...spec, masters });
+}
+
+function nextMaster(spec: ClusterSpec, name: string): MasterSpec {
+  const taken = new Set(spec.masters.map((master) => slotOf(spec, master)));
+  const slot = Array.from({ length: limits.mastersMax }, (_, i) => i).find((i) => !taken.has(i));
+  if (slot === undefined) {
+    throw new OperationError("unsupported", `a local cluster has at most ${limits.mastersMax} masters`, {
+      remedy: "remove one first",
+    });
+  }
+  const peerPorts = new Set(spec.masters.map(({ peerPort }) => peerPort));
+  const master = masterInSlot({ basePort: spec.balancedPort, runtime: spec.runtime, name, slot });
+  return {
+    ...master,
+    peerPort: peerPortsOf(spec).find((port) => port >= master.peerPort && !peerPorts.has(port)) ?? master.peerPort,
+  };
+}
+
+/** 0.2.0 gave a replaced master another of these. */
+function peerPortsOf(spec: ClusterSpec): readonly number[] {
+  return Array.from({ length: 10 }, (_, i) => spec.balancedPort + 20 + i);
+}
+
+function requireFreeName(spec: ClusterSpec, paths: ClusterPaths, name: string): void {
+  const others = [...spec.masters, ...spec.workers].map((host) => host.name);
+  if (
+    !/^[a-z][a-z0-9-]{0,30}$/.test(name) ||
+    /^(scheduler|controller-manager|balancer|host-proxy|supervisor)/.test(name)
+  ) {
+    throw new OperationError("usage", `"${name}" cannot be a master's name`, {
+      remedy: "use lower-case letters, digits and dashes, such as m4",
+    });
+  }
+  if (others.includes(name)) {
+    throw new OperationError("alreadyExists", `there is a member ${name} already`, {
+      remedy: "choose another name, or `member replace`",
+    });
+  }
+  if (existsSync(paths.member(name))) {
+    throw new OperationError("alreadyExists", `${paths.member(name)} already exists; it belongs to a removed master`, {
+      remedy: "delete or move it, or choose another name",
+    });
+  }
+}

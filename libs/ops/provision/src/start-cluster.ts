@@ -1,0 +1,178 @@
+// `triarch up` as a provisioner: it prepares the machine, cluster.json and the network, and starts the supervisor. The
+// reconciler there starts the hosts.
+import { systemClock } from "@triarch/base";
+import {
+  clusterPaths,
+  ensureCredentials,
+  hasNeverStarted,
+  hostPorts,
+  localTopology,
+  mergeSettings,
+  newClusterSpec,
+  requireDataDirectory,
+  requireFiles,
+  requireFreePorts,
+  writeClusterSpec,
+  type ClusterPaths,
+  type ClusterSpec,
+  type Runtime,
+} from "@triarch/data-dir";
+import type { Settings } from "@triarch/host-plan";
+import { OperationError, type Progress } from "@triarch/operation";
+import { startSupervisor, SupervisorClient, type SupervisorHandle } from "@triarch/supervisor";
+import { bridgeName, bridgesPresent, setUpNetwork, tearDownNetwork } from "./host-network.ts";
+import type { LocalPlan } from "./local-supervisor.ts";
+import { prepareMachine } from "./machine.ts";
+import { takeDown } from "./take-down.ts";
+import { waitUntilUp } from "./wait-until-up.ts";
+
+export interface LocalClusterOptions {
+  readonly dataDir: string;
+  readonly masters?: number;
+  readonly workers?: number;
+  readonly runtime?: Runtime;
+  readonly basePort?: number;
+  readonly settings: Settings;
+  readonly systemPackages: boolean;
+  readonly example: boolean;
+  readonly logLevel: string | undefined;
+}
+
+export interface RunningCluster extends SupervisorHandle {
+  readonly paths: ClusterPaths;
+}
+
+const defaults = { masters: 3, workers: 2, basePort: 6443 } as const;
+
+/** @returns undefined if it is running already. A cluster that does not come up is stopped again, and its data stays. */
+export async function startLocalCluster(
+  options: LocalClusterOptions,
+  progress: Progress,
+  signal: AbortSignal,
+): Promise<RunningCluster | undefined> {
+  const spec = await provision(options, progress);
+  if (spec === undefined) return undefined;
+  const paths = clusterPaths(options.dataDir);
+  const startedAtMs = systemClock.nowMs();
+  const plan: LocalPlan = { dataDir: paths.root, logLevel: options.logLevel };
+  const handle = await startSupervisor(paths, plan, { onLine: (line) => progress.note(line) });
+  const stop = async (): Promise<void> => {
+    await handle.stop();
+    await takeDown(spec, paths);
+  };
+  try {
+    await waitUntilUp({ spec, paths, progress, signal, startedAtMs }, options.example);
+  } catch (error) {
+    progress.note("stopping the cluster; the data stays");
+    await stop();
+    throw error;
+  }
+  return { ...handle, paths, stop };
+}
+
+async function provision(options: LocalClusterOptions, progress: Progress): Promise<ClusterSpec | undefined> {
+  const paths = clusterPaths(options.dataDir);
+  const directory = await requireDataDirectory(options.dataDir, ["local", "empty"]);
+  const known = directory.kind === "local" ? directory.spec : undefined;
+  const settings = mergeSettings(known && (known.settings ?? {}), options.settings);
+  if (known !== undefined) requireSameShape(known, options);
+  const supervisor = new SupervisorClient(paths);
+  if ((await supervisor.status()) !== undefined) {
+    if (JSON.stringify(settings) !== JSON.stringify(known?.settings ?? {})) {
+      throw new OperationError("alreadyRunning", "the cluster is running with other settings", {
+        remedy: "run `triarch down`, then repeat this command",
+      });
+    }
+    return undefined;
+  }
+  await requireFiles(settings);
+  if (await supervisor.hasLeftOvers())
+    await progress.step("Stopping unsupervised processes", () => supervisor.shutDown());
+
+  const runtime = await prepareMachine(
+    { wanted: options.runtime ?? known?.runtime, systemPackages: options.systemPackages, paths },
+    progress,
+  );
+  if (known !== undefined && known.runtime !== runtime) {
+    throw new OperationError(
+      "hostCheckFailed",
+      `the cluster in ${paths.root} has the ${known.runtime} runtime, which this machine cannot run now`,
+    );
+  }
+  const base =
+    known === undefined
+      ? newClusterSpec({ ...defaults, ...definedShape(options), runtime })
+      : withFirstStart(known, paths);
+  const spec = { ...base, settings };
+  await requireFreePorts(hostPorts(spec));
+  if (runtime === "docker") await requireNoOtherNetwork(spec);
+  await writeClusterSpec(paths, spec);
+
+  const topology = localTopology(spec, paths);
+  await progress.step("Certificates and configuration", () => ensureCredentials(topology, systemClock.nowMs()));
+  if (runtime === "docker") {
+    await progress.step(
+      "Node networks",
+      async () => {
+        // Containers of a run that was killed would lose their network.
+        await (known === undefined ? tearDownNetwork(spec) : takeDown(spec, paths));
+        await setUpNetwork(spec);
+      },
+      () => `bridge ${bridgeName(spec.clusterId)}, ${spec.workers.length} network namespaces`,
+    );
+  }
+  return spec;
+}
+
+function withFirstStart(spec: ClusterSpec, paths: ClusterPaths): ClusterSpec {
+  if (
+    !hasNeverStarted(
+      paths,
+      spec.masters.map(({ name }) => paths.member(name)),
+    )
+  )
+    return spec;
+  return { ...spec, masters: spec.masters.map((master) => ({ ...master, storeState: master.storeState ?? "new" })) };
+}
+
+function definedShape(options: LocalClusterOptions): { masters?: number; workers?: number; basePort?: number } {
+  return {
+    ...(options.masters === undefined ? {} : { masters: options.masters }),
+    ...(options.workers === undefined ? {} : { workers: options.workers }),
+    ...(options.basePort === undefined ? {} : { basePort: options.basePort }),
+  };
+}
+
+/** A cluster keeps the shape it was made with. */
+function requireSameShape(spec: ClusterSpec, options: LocalClusterOptions): void {
+  const shape: readonly (readonly [string, string | number | undefined, string | number])[] = [
+    ["--masters", options.masters, spec.masters.length],
+    ["--workers", options.workers, spec.workers.length],
+    ["--runtime", options.runtime, spec.runtime],
+    ["--base-port", options.basePort, spec.balancedPort],
+  ];
+  for (const [flag, wanted, is] of shape) {
+    if (wanted !== undefined && wanted !== is) {
+      throw new OperationError(
+        "usage",
+        `${flag} ${wanted} does not fit the cluster in ${options.dataDir}, which has ${is}`,
+        {
+          remedy: "omit the flag, or create another cluster with another --data-dir",
+        },
+      );
+    }
+  }
+}
+
+/** The addresses of nodes and Services exist once per machine. */
+async function requireNoOtherNetwork(spec: ClusterSpec): Promise<void> {
+  const others = (await bridgesPresent()).filter((id) => id !== spec.clusterId);
+  if (others.length === 0) return;
+  throw new OperationError(
+    "hostCheckFailed",
+    `another triarch cluster with containers (${others.join(", ")}) uses this machine's node network`,
+    {
+      remedy: "only one at a time: stop it with `triarch down` and its --data-dir, or use --runtime hollow",
+    },
+  );
+}

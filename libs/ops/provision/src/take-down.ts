@@ -1,0 +1,10 @@
+import { localTopology, type ClusterPaths, type ClusterSpec } from "@triarch/data-dir";
+import { cleanUpNodes } from "@triarch/host";
+import { tearDownNetwork } from "./host-network.ts";
+
+/** Removes what a stopped local cluster leaves on the machine: containers, iptables rules, namespaces and the bridge. */
+export async function takeDown(spec: ClusterSpec, paths: ClusterPaths): Promise<void> {
+  if (spec.runtime !== "docker") return;
+  await cleanUpNodes(localTopology(spec, paths));
+  await tearDownNetwork(spec);
+}

@@ -1,0 +1,93 @@
+// Waiting for a cluster to come up, with what is missing told while waiting and named when time runs out.
+import { setTimeout as delay } from "node:timers/promises";
+import type { ClusterPaths } from "@triarch/data-dir";
+import type { HostReport } from "@triarch/host-plan";
+import { messageOf, OperationError, type Step } from "@triarch/operation";
+import { HttpFailure, logTail, requireNoCrashLoop, SupervisorClient, type ProcessStatus } from "@triarch/supervisor";
+
+const lookIntervalMs = 100;
+
+export interface WaitOptions {
+  readonly step: Step;
+  readonly paths: ClusterPaths;
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal;
+  /** Names (or beginnings) of the processes whose logs explain a failure. */
+  readonly processes: readonly string[];
+}
+
+/**
+ * Looks until `look` gives `{ done }`; `{ missing }` is shown as detail.
+ * @throws OperationError with what was still missing, the logs to read and the end of the most telling one
+ */
+export async function waitFor<T>(
+  options: WaitOptions,
+  look: () => Promise<{ readonly done: T } | { readonly missing: string }>,
+): Promise<T> {
+  const deadline = performance.now() + options.timeoutMs;
+  let missing = "nothing was seen yet";
+  while (performance.now() < deadline) {
+    options.signal.throwIfAborted();
+    try {
+      const seen = await look();
+      if ("done" in seen) return seen.done;
+      missing = seen.missing;
+    } catch (error) {
+      if (error instanceof OperationError && !(error instanceof HttpFailure)) throw error;
+      missing = messageOf(error);
+    }
+    options.step.detail(missing);
+    await requireNoCrashLoop(await concernedProcesses(options));
+    await delay(lookIntervalMs, undefined, { signal: options.signal }).catch(() => undefined);
+  }
+  throw await failureOf(options, missing);
+}
+
+/**
+ * Waits until the reconciler reports these hosts as ready.
+ * @throws OperationError at once if one cannot become ready, such as a master without a store and without a quorum
+ */
+export function waitForHosts(options: WaitOptions, names: readonly string[]): Promise<readonly HostReport[]> {
+  return waitFor(options, async () => {
+    const all = await new SupervisorClient(options.paths).call<readonly HostReport[]>("hosts");
+    const masters = all.filter(({ role }) => role === "server");
+    const isHopeless =
+      all.length >= names.length &&
+      masters.filter(({ state }) => state.kind === "blocked").length * 2 >= masters.length;
+    for (const { state } of all.filter(({ name }) => names.includes(name))) {
+      if (state.kind === "refused" || (state.kind === "blocked" && state.code === "storeMissing" && isHopeless)) {
+        throw new OperationError(state.code, state.message, { remedy: state.remedy });
+      }
+    }
+    for (const name of names) {
+      const { state, problems = [] } = all.find((report) => report.name === name) ?? {};
+      if (state?.kind !== "ready") return { missing: `${name}: ${problems[0] ?? state?.message ?? "starting"}` };
+    }
+    return { done: all.filter(({ name }) => names.includes(name)) };
+  });
+}
+
+async function concernedProcesses({ paths, processes }: WaitOptions): Promise<readonly ProcessStatus[]> {
+  const statuses = (await new SupervisorClient(paths).status()) ?? [];
+  return statuses.filter(({ name }) => processes.some((prefix) => name.startsWith(prefix)));
+}
+
+async function failureOf(options: WaitOptions, missing: string): Promise<OperationError> {
+  const concerned = await concernedProcesses(options);
+  const worst =
+    concerned.find((status) => status.state !== "running") ??
+    concerned.find((status) => status.restarts > 0) ??
+    concerned[0];
+  const lines = [`timed out after ${options.timeoutMs / 1000} s: ${missing}`];
+  for (const status of concerned.filter((status) => status.state !== "running" || status.restarts > 0)) {
+    lines.push(
+      `${status.name}: ${status.state}, restarted ${status.restarts} times, last exit: ${status.lastExit ?? "-"}`,
+    );
+  }
+  if (worst !== undefined) {
+    lines.push(`the end of ${worst.logFile}:`, ...(await logTail(worst.logFile)).map((line) => `  ${line}`));
+  }
+  return new OperationError("timeout", lines.join("\n"), {
+    remedy: `read the logs in ${options.paths.logs}`,
+  });
+}

@@ -1,0 +1,197 @@
+// `triarch snapshot restore` of a whole cluster, in place or into an empty directory.
+import { randomBytes } from "node:crypto";
+import { readdir, readFile } from "node:fs/promises";
+import { hostname } from "node:os";
+import { join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
+import type { Attachments } from "@triarch/backup";
+import { lastSnapshotKey, snapshotScheduleKey } from "@triarch/etcd-server";
+import {
+  newClusterSpec,
+  openAdminAccess,
+  requireDataDirectory,
+  settingsFromFlags,
+  type ClusterSpec,
+  type DirectoryOf,
+  type Runtime,
+} from "@triarch/data-dir";
+import { setting, type Settings } from "@triarch/host-plan";
+import { bytesText, isCode, OperationError, usageError, type Progress } from "@triarch/operation";
+import {
+  bundledSettings,
+  encryptionConfiguration,
+  readManifest,
+  rootCredentials,
+  type BundleManifest,
+} from "./bundle.ts";
+import { ContentReview } from "./content-review.ts";
+import { importPki } from "./import-pki.ts";
+import { installStores, stageStores } from "./install.ts";
+import { memberWithQuorum } from "./live-members.ts";
+import { openSnapshot, type SourceOptions } from "./source.ts";
+import { RowDecoder } from "./stored-objects.ts";
+import { localTarget, nextSteps, serverTarget, type Target } from "./target.ts";
+import { openWorkspace } from "./workspace.ts";
+
+export interface ClusterRestoreOptions extends SourceOptions {
+  readonly dataDir: string;
+  readonly masters?: number;
+  readonly workers?: number;
+  readonly runtime?: Runtime;
+  readonly basePort?: number;
+  readonly name?: string;
+  readonly advertiseAddress?: string;
+  readonly encryptionProviderConfig?: string;
+  readonly pkiDir?: string;
+  readonly newCredentials?: boolean;
+  readonly dropUnreadable?: boolean;
+  /** False omits the schedule that is stored in the snapshot. */
+  readonly schedule?: boolean;
+}
+
+/** Their holders are stopped; the new components would wait for these to expire. */
+const electionLeases = ["kube-scheduler", "kube-controller-manager"].map(
+  (name) => `/registry/leases/kube-system/${name}`,
+);
+
+type Directory = DirectoryOf<"local" | "server" | "empty">;
+
+/** Existing data changes only after the snapshot has been validated and written. @returns the operator's next steps */
+export async function restoreCluster(
+  location: string,
+  options: ClusterRestoreOptions,
+  progress: Progress,
+  signal?: AbortSignal,
+): Promise<string> {
+  const given = settingsFromFlags(options, ["name", "advertise-address", "cluster-cidr", "quota-backend-bytes"]);
+  await using workspace = await openWorkspace(options.dataDir);
+  const directory = await requireDataDirectory(options.dataDir, ["local", "server", "empty"]);
+  await workspace.lockStores();
+  if (directory.kind === "server") await requireOthersStopped(options.dataDir);
+  const current = directory.kind === "empty" ? {} : directory.spec.settings;
+  const quotaBackendBytes = setting({ ...current, ...given }, "quota-backend-bytes");
+  await using snapshot = await progress.step(
+    "Reading the snapshot",
+    (step) =>
+      openSnapshot(
+        location,
+        { ...options, quotaBackendBytes },
+        { scratchDir: workspace.scratch, signal, onProgress: (size) => step.detail(bytesText(size)) },
+      ),
+    ({ source }) => bytesText(source.sizeBytes),
+  );
+  const { attachments, file } = snapshot;
+  const { settings, files, remove } = await configuration(directory, attachments, options);
+  const target = targetOf(directory, readManifest(attachments), { ...settings, ...given }, options);
+  const decoder = new RowDecoder(await encryptionConfiguration(options.encryptionProviderConfig, attachments, current));
+  const omit = [...electionLeases, ...(options.schedule === false ? [snapshotScheduleKey, lastSnapshotKey] : [])];
+  const review = new ContentReview(decoder, { dropUnreadable: options.dropUnreadable === true, omit });
+  await progress.step(
+    "Validating and writing rows",
+    (step) => {
+      const onProgress = (rows: number): void => {
+        signal?.throwIfAborted();
+        step.detail(`${rows} rows`);
+      };
+      return stageStores(workspace, target, { file, review, onProgress });
+    },
+    (result) => `${result.rows} rows, revision ${result.snapshotRevision} continues at ${result.revision}`,
+  );
+  for (const warning of review.warnings) progress.note(warning);
+  signal?.throwIfAborted();
+  const found = review.serviceCidr === undefined ? {} : { "service-cidr": review.serviceCidr };
+  const kept = await installStores(workspace, target, { operation: "restore", settings: found, files, remove });
+  return `Restored into ${workspace.root}.\n${nextSteps(target, options.dataDir, kept)}`;
+}
+
+async function requireOthersStopped(dataDir: string): Promise<void> {
+  const access = await openAdminAccess(dataDir).catch((error: unknown) => {
+    if (!isCode(error, "ENOENT")) throw error; // A server that has never started has no client certificate.
+  });
+  const member = access ? await memberWithQuorum(access) : undefined;
+  if (member === undefined) return;
+  throw new OperationError(
+    "quorumIntact",
+    `${member.name} still has a quorum, so a restore here would create a second cluster`,
+    {
+      remedy: "stop every server first; nothing was changed",
+    },
+  );
+}
+
+/** The settings and credentials after the restore. Flags override the bundle, which overrides the directory. */
+async function configuration(directory: Directory, attachments: Attachments, options: ClusterRestoreOptions) {
+  const { root, pki } = directory.paths;
+  const { settings: bundled, files } = bundledSettings(attachments, root);
+  const settings = { ...(directory.kind === "empty" ? {} : directory.spec.settings), ...bundled };
+  if (options.encryptionProviderConfig !== undefined) {
+    const path = "pki/encryption-provider-config-0";
+    files.set(path, await readFile(options.encryptionProviderConfig));
+    settings["encryption-provider-config"] = join(root, path);
+  }
+  if (options.newCredentials === true) {
+    const issued = (await readdir(pki).catch(() => [])).filter((name) => /\.(crt|key)$/.test(name));
+    return { settings, files, remove: issued.map((name) => `pki/${name}`) };
+  }
+  const imported = options.pkiDir === undefined ? undefined : await importPki(options.pkiDir);
+  for (const path of rootCredentials) {
+    const content = imported?.get(path) ?? attachments.get(path);
+    if (content !== undefined) files.set(path, content);
+  }
+  return { settings, files, remove: [] };
+}
+
+function targetOf(
+  directory: Directory,
+  bundle: BundleManifest | undefined,
+  settings: Settings,
+  options: ClusterRestoreOptions,
+): Target {
+  const wantsLocal =
+    directory.kind === "local" || (options.masters ?? options.workers ?? options.basePort) !== undefined;
+  const wantsServer = directory.kind === "server" || (options.advertiseAddress ?? options.name) !== undefined;
+  if (wantsLocal && wantsServer) {
+    throw usageError(
+      "--masters, --workers and --base-port apply to a local cluster; --name and --advertise-address to a server",
+    );
+  }
+  const isServerBundle = bundle !== undefined && bundle.local === undefined;
+  if (wantsLocal || !(wantsServer || isServerBundle)) {
+    return localTarget({
+      ...localSpec(directory.kind === "local" ? directory.spec : undefined, bundle, options),
+      settings,
+    });
+  }
+  const old = directory.kind === "server" ? directory.spec : undefined;
+  const address = options.advertiseAddress ?? old?.address;
+  if (address === undefined)
+    throw usageError("a server needs its address", "pass --advertise-address IP, or --masters N for a local cluster");
+  return serverTarget(
+    {
+      ...old,
+      formatVersion: 1,
+      role: "server",
+      name: options.name ?? old?.name ?? hostname().toLowerCase(),
+      address,
+      clusterId: bundle?.clusterId ?? old?.clusterId ?? randomBytes(3).toString("hex"),
+      settings: { ...settings, ...(options.runtime && { runtime: options.runtime }) },
+    },
+    old,
+  );
+}
+
+function localSpec(
+  old: ClusterSpec | undefined,
+  bundle: BundleManifest | undefined,
+  options: ClusterRestoreOptions,
+): ClusterSpec {
+  const hasContainers = process.getuid?.() === 0 && process.platform === "linux";
+  const base = old
+    ? { masters: old.masters.length, workers: old.workers.length, runtime: old.runtime, basePort: old.balancedPort }
+    : (bundle?.local ??
+      ({ masters: 3, workers: 2, runtime: hasContainers ? "docker" : "hollow", basePort: 6443 } as const));
+  const { masters = base.masters, workers = base.workers, runtime = base.runtime, basePort = base.basePort } = options;
+  const shape = { masters, workers, runtime, basePort };
+  if (old === undefined) return newClusterSpec(shape);
+  return isDeepStrictEqual(shape, base) ? old : { ...newClusterSpec(shape), clusterId: old.clusterId };
+}

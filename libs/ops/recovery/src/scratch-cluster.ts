@@ -1,0 +1,50 @@
+// A disposable copy of a cluster on loopback. Only masters run, so no controller or kubelet acts on the copied objects.
+import { randomInt } from "node:crypto";
+import { setTimeout as delay } from "node:timers/promises";
+import {
+  hostPorts,
+  isFree,
+  newClusterSpec,
+  openAdminAccess,
+  requireDataDirectory,
+  type AdminAccess,
+} from "@triarch/data-dir";
+import { OperationError } from "@triarch/operation";
+import type { LocalPlan } from "@triarch/provision";
+import { startSupervisor } from "@triarch/supervisor";
+
+const portAttemptsMax = 20;
+const readyTimeoutMs = 120_000;
+
+/** A base port whose derived ports are all free, below the ephemeral and node port ranges. */
+export async function freeBasePort(masters: number): Promise<number> {
+  for (let attempt = 0; attempt < portAttemptsMax; attempt++) {
+    const basePort = randomInt(25_000, 29_900);
+    const ports = hostPorts(newClusterSpec({ masters, workers: 0, runtime: "hollow", basePort }));
+    if ((await Promise.all(ports.map((port) => isFree(port)))).every(Boolean)) return basePort;
+  }
+  throw new OperationError("portInUse", "found no free ports for the scratch cluster between 25000 and 30000");
+}
+
+/** Starts the masters of a restored directory and waits until the API is ready. `cleanup` stops them. */
+export async function startMasters(
+  dataDir: string,
+  cleanup: AsyncDisposableStack,
+  signal: AbortSignal,
+): Promise<AdminAccess> {
+  const { paths } = await requireDataDirectory(dataDir, ["local"]);
+  const plan: LocalPlan = { dataDir: paths.root, mastersOnly: true };
+  const supervisor = await startSupervisor(paths, plan, { onLine: () => undefined });
+  cleanup.defer(() => supervisor.stop());
+  const access = await openAdminAccess(dataDir);
+  const client = cleanup.adopt(await access.connect("triarch-drill", 1_000), (opened) => opened.close());
+  for (
+    const deadline = performance.now() + readyTimeoutMs;
+    performance.now() < deadline;
+    await delay(50, undefined, { signal })
+  ) {
+    if ((await client.raw({ method: "GET", path: "/readyz" }).catch(() => undefined))?.statusCode === 200)
+      return access;
+  }
+  throw new OperationError("timeout", `the scratch cluster was not ready within ${readyTimeoutMs / 1000} s`);
+}

@@ -1,0 +1,93 @@
+// The Kubernetes objects of a snapshot, or of the running cluster.
+import { mkdtempDisposable } from "node:fs/promises";
+import { join } from "node:path";
+import { customResources, resources, type ResourceInfo } from "@triarch/api";
+import type { JsonObject } from "@triarch/apimachinery";
+import { liveRows, type LiveRow } from "@triarch/etcd-server";
+import { inspectDataDirectory, openAdminAccess } from "@triarch/data-dir";
+import { messageOf, OperationError } from "@triarch/operation";
+import { encryptionConfiguration } from "./bundle.ts";
+import { downloadSnapshot, newestMember } from "./live-members.ts";
+import { openSnapshot, type SourceOptions } from "./source.ts";
+import { namespaceOfKey, qualifiedName, resourceOfKey, RowDecoder, type KeyResource } from "./stored-objects.ts";
+
+export interface ObjectSourceOptions extends SourceOptions {
+  readonly dataDir?: string;
+  readonly encryptionProviderConfig?: string;
+}
+
+export interface ObjectRow extends LiveRow {
+  readonly resource: KeyResource;
+  /** The object, or the reason why it cannot be served. */
+  readonly decode: () => JsonObject | string;
+}
+
+export interface SnapshotObjects extends AsyncDisposable {
+  rows(select?: (key: string, resource: KeyResource) => boolean): AsyncIterable<ObjectRow>;
+}
+
+/** @param location undefined takes a snapshot of the running cluster */
+export async function openObjects(
+  location: string | undefined,
+  options: ObjectSourceOptions,
+  signal?: AbortSignal,
+): Promise<SnapshotObjects> {
+  await using cleanup = new AsyncDisposableStack();
+  let file = location;
+  if (file === undefined) {
+    const access = await openAdminAccess(options.dataDir ?? ".");
+    file = join(
+      cleanup.use(await mkdtempDisposable(join(access.directory.paths.root, ".triarch-save-"))).path,
+      "live.db",
+    );
+    await downloadSnapshot(access, await newestMember(access), file, { signal });
+  }
+  const { reader, attachments } = cleanup.use(await openSnapshot(file, options, { signal }));
+  const directory = options.dataDir === undefined ? undefined : await inspectDataDirectory(options.dataDir);
+  const settings = directory !== undefined && "spec" in directory ? directory.spec.settings : undefined;
+  const decoder = new RowDecoder(
+    await encryptionConfiguration(options.encryptionProviderConfig, attachments, settings),
+  );
+  const held = cleanup.move();
+  return {
+    async *rows(select = () => true) {
+      for await (const row of liveRows(reader, (key) => key.startsWith("/registry/"))) {
+        signal?.throwIfAborted();
+        const resource = resourceOfKey(row.key);
+        if (resource !== undefined && select(row.key, resource))
+          yield { ...row, resource, decode: () => decodeRow(decoder, resource, row) };
+      }
+    },
+    [Symbol.asyncDispose]: () => held.disposeAsync(),
+  };
+}
+
+/** Whether the key is that of the Namespace or of an object in it. */
+export function belongsTo(namespace: string, key: string, resource: KeyResource): boolean {
+  return key === `/registry/namespaces/${namespace}` || namespaceOfKey(key, resource) === namespace;
+}
+
+/** Resolves a plural, singular, short or qualified name as kubectl does, including the snapshot's custom resources. */
+export async function resolveResource(snapshot: SnapshotObjects, given: string): Promise<ResourceInfo> {
+  const wanted = given.toLowerCase();
+  const matches = ({ group, resource, kind, singular, shortNames }: ResourceInfo): boolean =>
+    [resource, singular, kind.toLowerCase(), ...shortNames].some(
+      (name) => wanted === name || wanted === qualifiedName({ group, resource: name }),
+    );
+  const builtIn = resources.find(matches);
+  if (builtIn !== undefined) return builtIn;
+  for await (const row of snapshot.rows((_, { kind }) => kind === "CustomResourceDefinition")) {
+    const definition = row.decode();
+    const custom = typeof definition === "string" ? undefined : customResources(definition).find(matches);
+    if (custom !== undefined) return custom;
+  }
+  throw new OperationError("notFound", `the snapshot has no resource type "${given}"`);
+}
+
+function decodeRow(decoder: RowDecoder, resource: KeyResource, { key, value }: LiveRow): JsonObject | string {
+  try {
+    return decoder.decode(resource, key, value);
+  } catch (error) {
+    return messageOf(error);
+  }
+}

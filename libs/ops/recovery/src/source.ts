@@ -1,0 +1,119 @@
+// Opens a snapshot wherever it is and however it is packed.
+import { createHash } from "node:crypto";
+import { mkdir, mkdtempDisposable } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import {
+  isS3Url,
+  openS3Folder,
+  unpackSnapshot,
+  type S3Location,
+  type UnpackedSnapshot,
+  type UnpackOptions,
+} from "@triarch/backup";
+import { BboltError, hasTrailer, openBbolt, verifyTrailer, type BboltReader, type ByteSource } from "@triarch/bbolt";
+import { openSnapshotSource, quotaBytesDefault, unsealFile } from "@triarch/etcd-server";
+import { messageOf, OperationError } from "@triarch/operation";
+import { fullDiskFailure } from "./full-disk.ts";
+
+export interface S3Options {
+  readonly s3Endpoint?: string;
+  readonly s3Region?: string;
+  readonly s3CredentialsFile?: string;
+}
+
+export interface SourceOptions extends S3Options {
+  readonly keyFile?: string;
+  readonly skipHashCheck?: boolean;
+  readonly quotaBackendBytes?: string | undefined;
+}
+
+export interface OpenSnapshot extends UnpackedSnapshot, AsyncDisposable {
+  readonly source: ByteSource;
+  readonly reader: BboltReader;
+}
+
+/** Combines a URL with the --s3-* flags. */
+export function s3Location(url: string, { s3Endpoint, s3Region, s3CredentialsFile }: S3Options): S3Location {
+  // The environment is resolved here, because the masters that follow a schedule have a different one.
+  const { AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, AWS_REGION } = process.env;
+  return {
+    url,
+    endpoint: s3Endpoint ?? AWS_ENDPOINT_URL_S3 ?? AWS_ENDPOINT_URL,
+    region: s3Region ?? AWS_REGION,
+    credentialsFile: s3CredentialsFile && resolve(s3CredentialsFile),
+  };
+}
+
+/** Splits the URL of an object into its folder and its name. */
+export function s3Object(url: string, options: S3Options): { readonly location: S3Location; readonly name: string } {
+  const [, folder, name] = /^(s3:\/\/.+)\/([^/]+)$/.exec(url) ?? [];
+  if (folder !== undefined && name !== undefined) return { location: s3Location(folder, options), name };
+  throw new OperationError("notFound", `${url} names no object`, {
+    remedy: "use s3://BUCKET/PATH/NAME; `triarch snapshot list --s3-url` shows the names",
+  });
+}
+
+type Context = Partial<Pick<UnpackOptions, "scratchDir" | "signal" | "onProgress">>;
+
+/** Downloads and unpacks the snapshot, and verifies its checksum. @throws OperationError */
+export async function openSnapshot(
+  location: string,
+  options: SourceOptions,
+  context: Context = {},
+): Promise<OpenSnapshot> {
+  await using cleanup = new AsyncDisposableStack();
+  const parent = context.scratchDir ?? tmpdir();
+  try {
+    await mkdir(parent, { recursive: true, mode: 0o700 });
+    const scratchDir = cleanup.use(await mkdtempDisposable(join(parent, "triarch-snapshot-"))).path;
+    const sizeBytesMax = Number(options.quotaBackendBytes) || quotaBytesDefault;
+    const unpacking = { ...context, scratchDir, sizeBytesMax, keyFile: options.keyFile, unseal: unsealFile };
+    const unpacked = await unpackSnapshot(
+      isS3Url(location) ? await download(location, options, unpacking) : location,
+      unpacking,
+    );
+    const source = cleanup.adopt(await openSnapshotSource(unpacked.file), (opened) => opened.close());
+    if (options.skipHashCheck !== true) await verifyChecksum(location, source);
+    const reader = await openBbolt(source);
+    const resources = cleanup.move();
+    return { ...unpacked, source, reader, [Symbol.asyncDispose]: () => resources.disposeAsync() };
+  } catch (error) {
+    if (error instanceof OperationError || error instanceof BboltError) throw snapshotFailure(location, error);
+    const message = `cannot read ${location}: ${messageOf(error)}`;
+    throw (
+      fullDiskFailure(parent, error) ??
+      new OperationError("damaged", message, { remedy: "nothing was changed", cause: error })
+    );
+  }
+}
+
+/** Names the file in an error about its content; returns other errors unchanged. */
+export function snapshotFailure(location: string, error: unknown): unknown {
+  if (!(error instanceof BboltError)) return error;
+  return new OperationError("damaged", `${location} is not a good snapshot: ${error.message}`, {
+    remedy: "nothing was changed; try another snapshot",
+    cause: error,
+  });
+}
+
+async function download(url: string, options: S3Options, unpacking: UnpackOptions): Promise<string> {
+  const { location, name } = s3Object(url, options);
+  using folder = await openS3Folder(location, unpacking.signal);
+  const file = join(unpacking.scratchDir, "download");
+  await folder.download(name, file, unpacking);
+  return file;
+}
+
+async function verifyChecksum(location: string, source: ByteSource): Promise<void> {
+  if (!hasTrailer(source.sizeBytes) && (await openBbolt(source).catch(() => undefined)) !== undefined) {
+    throw new OperationError(
+      "damaged",
+      `${location} is an etcd database without a checksum, such as a copy of member/snap/db`,
+      {
+        remedy: "pass --skip-hash-check; its pages and rows are still validated",
+      },
+    );
+  }
+  await verifyTrailer(source, createHash("sha256"));
+}

@@ -1,0 +1,88 @@
+// The members that a restore creates. They get new member and cluster ids, which fences out every old member; the
+// names, ports and container labels stay.
+import { randomUUID } from "node:crypto";
+import { clusterIdOf, memberIdOf, memberIdText, type InitialMember } from "@triarch/etcd-server";
+import {
+  asFirstServer,
+  noMemberState,
+  ownEndpoint,
+  peerUrlOf,
+  withNewIncarnation,
+  type ClusterSpec,
+  type HostSpec,
+  type MasterSpec,
+} from "@triarch/data-dir";
+
+export interface Target {
+  readonly members: readonly InitialMember[];
+  readonly clusterToken: string;
+  /** The members' directories, relative to the data directory. */
+  readonly stores: readonly string[];
+  readonly description?: { readonly file: string; readonly spec: ClusterSpec | HostSpec };
+  readonly startCommand: string;
+}
+
+/** All masters of a local cluster. */
+export function localTarget(old: ClusterSpec): Target {
+  const clusterToken = randomUUID();
+  const idOf = (master: MasterSpec): bigint => memberIdOf([peerUrlOf(master)], clusterToken);
+  const masters = old.masters.map((master) => {
+    return { ...master, ...noMemberState, memberId: memberIdText(idOf(master)), joined: undefined };
+  });
+  return {
+    members: masters.map((master) => ({ name: master.name, peerUrls: [peerUrlOf(master)], id: idOf(master) })),
+    clusterToken,
+    stores: masters.map(({ name }) => name),
+    description: {
+      file: "cluster.json",
+      spec: {
+        ...old,
+        masters,
+        sharedSettings: { shared: old.sharedSettings?.shared },
+        storeId: memberIdText(clusterIdOf(masters.map(idOf))),
+      },
+    },
+    startCommand: "up",
+  };
+}
+
+/** One server, which the others rejoin. @param old what the directory held before */
+export function serverTarget(server: Omit<HostSpec, "servers">, old: HostSpec | undefined): Target {
+  const clusterToken = randomUUID();
+  return {
+    members: [{ name: server.name, peerUrls: [ownEndpoint(server).peerUrl] }],
+    clusterToken,
+    stores: ["store"],
+    description: {
+      file: "host.json",
+      spec: withNewIncarnation(asFirstServer(server, clusterToken, "restored"), old, Date.now()),
+    },
+    startCommand: "server",
+  };
+}
+
+/** A single member whose identity is configured elsewhere. It has no peers to fence out. */
+export function loneTarget(kind: "standalone" | "member", members: readonly InitialMember[]): Target {
+  return {
+    members,
+    clusterToken: "",
+    stores: ["."],
+    startCommand: kind === "standalone" ? "api" : "server --config FILE",
+  };
+}
+
+/** What the operator does after a restore. */
+export function nextSteps({ startCommand, description }: Target, dataDir: string, kept: string | undefined): string {
+  const spec = description?.spec;
+  const flags = startCommand.includes("--config") ? "" : ` --data-dir ${dataDir}`;
+  const lines = [`Start it with \`triarch ${startCommand}${flags}\`.`];
+  if (spec !== undefined && "role" in spec) {
+    lines.push(
+      spec.formerServers?.length
+        ? "The other servers rejoin by themselves when they reach it, and keep their old stores aside."
+        : `To add a surviving server, restart it with \`triarch server --rejoin --join ${ownEndpoint(spec).apiUrl}\`.`,
+    );
+  }
+  if (kept !== undefined) lines.push(`The previous data is kept in ${kept}.`);
+  return lines.join("\n");
+}

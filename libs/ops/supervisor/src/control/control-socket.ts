@@ -1,0 +1,42 @@
+// The unix socket through which commands control the supervisor. Only the owner of the data directory can connect.
+import { once } from "node:events";
+import { chmod, rm } from "node:fs/promises";
+import { createServer, type IncomingMessage, type Server } from "node:http";
+import { supervisorFiles } from "../processes/process-spec.ts";
+import { HttpFailure, jsonListener, readJson } from "./http-json.ts";
+import type { Supervisor } from "./supervisor.ts";
+
+/** Listens on the data directory's socket, replacing a stale one. */
+export async function serveControlSocket(supervisor: Supervisor): Promise<Server> {
+  const { socket } = supervisorFiles(supervisor.options.paths);
+  let registry: Promise<{ metrics(): Promise<string> }> | undefined;
+  const server = createServer(
+    jsonListener(async (request) => {
+      if (request.url !== "/metrics") return handle(supervisor, request);
+      registry ??= import("./metrics.ts").then(({ supervisorMetrics }) => supervisorMetrics(supervisor));
+      return (await registry).metrics();
+    }),
+  );
+  await rm(socket, { force: true });
+  await once(server.listen(socket), "listening");
+  await chmod(socket, 0o600);
+  return server;
+}
+
+async function handle(supervisor: Supervisor, request: IncomingMessage): Promise<unknown> {
+  const [, action = "", name = ""] = (request.url ?? "").split("/");
+  if (action === "livez" || action === "readyz") return "ok";
+  if (action === "status") return [...supervisor.processes.values()].map((child) => child.status);
+  if (action === "shutdown") return void setImmediate(() => void supervisor.stop("requested"));
+  if (supervisor.signal.aborted) throw new HttpFailure(503, "the supervisor is stopping");
+  const { requests = {} } = supervisor.options;
+  if (Object.hasOwn(requests, action)) return requests[action]?.(await readJson(request));
+  const child = supervisor.processes.get(name);
+  if (child === undefined) throw new HttpFailure(404, `the supervisor has no process "${name}"`);
+  if (action === "start") child.start();
+  else if (action === "hold") child.hold();
+  else if (action === "kill") child.kill();
+  else if (action === "stop") await child.stop();
+  else throw new HttpFailure(404, `the supervisor has no action "${action}"`);
+  return child.status;
+}

@@ -1,0 +1,159 @@
+import { spawn } from "node:child_process";
+import { mkdir, open, readFile, writeFile } from "node:fs/promises";
+import { setTimeout as delay } from "node:timers/promises";
+import { OperationError } from "@triarch/operation";
+import {
+  supervisorFiles,
+  type ProcessStatus,
+  type SupervisorPaths,
+  type SupervisorState,
+} from "../processes/process-spec.ts";
+import { ownProgram } from "../processes/programs.ts";
+import { isRunning, type RunningProcess } from "../processes/running-process.ts";
+import { requestJson } from "./http-json.ts";
+
+/** Controls the supervisor of one data directory. */
+export class SupervisorClient {
+  readonly #paths: SupervisorPaths;
+
+  constructor(paths: SupervisorPaths) {
+    this.#paths = paths;
+  }
+
+  /** @returns undefined when no supervisor responds */
+  async status(): Promise<readonly ProcessStatus[] | undefined> {
+    try {
+      return (await this.#request("GET", "/status")) as readonly ProcessStatus[];
+    } catch {
+      return undefined;
+    }
+  }
+
+  async order(order: "hold" | "start" | "stop" | "kill", name: string): Promise<void> {
+    await this.#request("POST", `/${order}/${name}`);
+  }
+
+  /** One of the supervisor's `requests`. */
+  async call<T>(name: string, body: object = {}): Promise<T> {
+    return (await this.#request("POST", `/${name}`, body)) as T;
+  }
+
+  /** Resolves when certificates, kubeconfigs and the balancer match the current members. `rotate` reissues every leaf. */
+  async refresh({ rotate = false } = {}): Promise<void> {
+    await this.#request("POST", rotate ? "/rotate" : "/refresh");
+  }
+
+  /** Requests a graceful shutdown and waits for it, then kills what is left. */
+  async shutDown(timeoutMs = 60_000): Promise<void> {
+    const left = await this.liveProcesses();
+    try {
+      await this.#request("POST", "/shutdown");
+      await this.#waitGone(left, timeoutMs);
+    } catch {
+      // The supervisor is gone, so its processes are signalled directly.
+    }
+    const running = left.filter(isRunning);
+    for (const child of running) for (const name of ["SIGCONT", "SIGTERM"] as const) signal(child, name);
+    await this.#waitGone(running, 15_000);
+    for (const child of running.filter(isRunning)) signal(child, "SIGKILL");
+    await this.#waitGone(running, 5_000);
+  }
+
+  async #waitGone(all: readonly RunningProcess[], timeoutMs: number): Promise<void> {
+    const deadline = performance.now() + timeoutMs;
+    while (all.some(isRunning) && performance.now() < deadline) await delay(50);
+  }
+
+  /** The recorded processes that are still running, whether or not the supervisor is. */
+  async liveProcesses(): Promise<RunningProcess[]> {
+    try {
+      const state = JSON.parse(await readFile(supervisorFiles(this.#paths).state, "utf8")) as SupervisorState;
+      return [state.supervisor, ...state.processes].filter(isRunning);
+    } catch {
+      return [];
+    }
+  }
+
+  /** Whether anything of an earlier run still lives. */
+  async hasLeftOvers(): Promise<boolean> {
+    return (await this.liveProcesses()).length > 0;
+  }
+
+  async #request(method: "GET" | "POST", path: string, body?: object): Promise<unknown> {
+    const socketPath = supervisorFiles(this.#paths).socket;
+    return requestJson(`http://supervisor${path}`, {
+      socketPath,
+      method,
+      body,
+      timeoutMs: method === "GET" ? 10_000 : 60_000,
+    });
+  }
+}
+
+/**
+ * Starts the supervisor in a process of its own. It ends with this process unless `detach` was called.
+ */
+export async function startSupervisor(
+  paths: SupervisorPaths,
+  /** Written to the file that `triarch supervise` is given. */
+  plan: object,
+  options: {
+    readonly onLine: (line: string) => void;
+  },
+): Promise<SupervisorHandle> {
+  const files = supervisorFiles(paths);
+  await mkdir(paths.run, { recursive: true });
+  await mkdir(paths.logs, { recursive: true });
+  await writeFile(files.plan, JSON.stringify(plan, undefined, 2), { mode: 0o600 });
+  const log = await open(paths.log("supervisor"), "a", 0o600);
+  const [file, ...args] = ownProgram();
+  const child = spawn(file, [...args, "supervise", files.plan], {
+    detached: true,
+    stdio: ["ignore", log.fd, log.fd, "ipc"],
+  });
+  await log.close();
+  const exited = new Promise<void>((resolve) => child.once("exit", () => resolve()));
+  await new Promise<void>((resolve, reject) => {
+    child.once("error", reject);
+    child.once("exit", (code) => {
+      reject(
+        new OperationError("crashLoop", `the supervisor exited during start-up (code ${code ?? "?"})`, {
+          remedy: `see ${paths.log("supervisor")}`,
+        }),
+      );
+    });
+    child.on("message", (message: { readonly ready?: boolean; readonly line?: string }) => {
+      if (message.ready === true) resolve();
+      if (message.line !== undefined) options.onLine(message.line);
+    });
+  });
+  return {
+    exited,
+    detach: () =>
+      new Promise((resolve) => {
+        child.once("disconnect", () => resolve());
+        child.send({ detach: true });
+        child.unref();
+      }),
+    stop: async () => {
+      child.kill("SIGTERM");
+      await exited;
+    },
+  };
+}
+
+export interface SupervisorHandle {
+  readonly exited: Promise<void>;
+  /** The supervisor goes on when this process ends. */
+  detach(): Promise<void>;
+  /** Ends all processes, then the supervisor. */
+  stop(): Promise<void>;
+}
+
+function signal(child: RunningProcess, name: NodeJS.Signals): void {
+  try {
+    process.kill(child.pid, name);
+  } catch {
+    // It ended in the meantime.
+  }
+}

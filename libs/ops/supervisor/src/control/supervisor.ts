@@ -1,0 +1,143 @@
+// Keeps the processes of one data directory running. It records their pids and start times in a file, so that other
+// commands find the processes of a supervisor that was killed.
+import { renameSync, rmSync, writeFileSync } from "node:fs";
+import type { Server } from "node:http";
+import { setTimeout as delay } from "node:timers/promises";
+import { assert } from "@triarch/base";
+import { ensurePrivateDirectory } from "@triarch/pki";
+import { messageOf } from "@triarch/operation";
+import { SupervisedProcess } from "../processes/child-process.ts";
+import { rotateLog } from "../processes/log-rotation.ts";
+import {
+  stopOrder,
+  supervisorFiles,
+  type LeaseCandidate,
+  type ProcessSpec,
+  type SupervisorPaths,
+  type SupervisorState,
+} from "../processes/process-spec.ts";
+import { processStartTime } from "../processes/running-process.ts";
+import { serveControlSocket } from "./control-socket.ts";
+
+const logCheckIntervalMs = 5_000;
+
+export interface SupervisorOptions {
+  readonly paths: SupervisorPaths;
+  readonly say: (line: string) => void;
+  readonly logSizeBytesMax: () => number;
+  /** Why a process must not start or restart now. */
+  readonly obstacle?: (spec: ProcessSpec) => string | undefined;
+  /** A run of a leader election candidate has exited, and not because of the shutdown. */
+  readonly candidateExited?: (spec: ProcessSpec, lease: LeaseCandidate) => void;
+  /** Further requests of the control socket, by the first segment of their path. */
+  readonly requests?: Readonly<Record<string, (body: unknown) => Promise<unknown>>>;
+  /** Further gauges for /metrics. */
+  readonly gauges?: readonly SupervisorGauge[];
+}
+
+export interface SupervisorGauge {
+  readonly name: string;
+  readonly help: string;
+  readonly label: string;
+  /** The value for each value of the label. */
+  readonly read: () => Promise<readonly (readonly [string, number])[]>;
+}
+
+export class Supervisor {
+  readonly processes = new Map<string, SupervisedProcess>();
+  readonly options: SupervisorOptions;
+  readonly #stopping = new AbortController();
+  readonly #stopped = Promise.withResolvers<void>();
+  #socket: Server | undefined;
+
+  constructor(options: SupervisorOptions) {
+    this.options = options;
+  }
+
+  /** Aborts when the shutdown begins. */
+  get signal(): AbortSignal {
+    return this.#stopping.signal;
+  }
+
+  /** Resolves when every process has exited. */
+  get stopped(): Promise<void> {
+    return this.#stopped.promise;
+  }
+
+  /** Opens the control socket. */
+  async open(): Promise<void> {
+    const { paths } = this.options;
+    await Promise.all([paths.run, paths.logs].map((folder) => ensurePrivateDirectory(folder)));
+    this.#socket = await serveControlSocket(this);
+    this.#writeState();
+    void this.#rotateLogs();
+  }
+
+  /** Starts a process and keeps it running. It does nothing during the shutdown. */
+  add(spec: ProcessSpec): void {
+    if (this.signal.aborted) return;
+    assert(!this.processes.has(spec.name), `process ${spec.name} is added once`);
+    const { paths, say, obstacle, candidateExited } = this.options;
+    const child = new SupervisedProcess(spec, paths, {
+      say,
+      changed: () => this.#writeState(),
+      obstacle: () => obstacle?.(spec),
+      candidateExited: (lease) => {
+        if (!this.signal.aborted) candidateExited?.(spec, lease);
+      },
+    });
+    this.processes.set(spec.name, child);
+    child.start();
+  }
+
+  /** Stops a process and forgets it. */
+  async remove(name: string): Promise<void> {
+    await this.processes.get(name)?.stop();
+    this.processes.delete(name);
+  }
+
+  /** Stops workers, then control components, then masters. */
+  async stop(reason: string): Promise<void> {
+    if (this.signal.aborted) return this.stopped;
+    this.#stopping.abort();
+    this.options.say(`stopping: ${reason}`);
+    for (const group of stopOrder) {
+      const children = [...this.processes.values()].filter((child) => child.spec.group === group);
+      await Promise.all(children.map((child) => child.stop()));
+    }
+    this.#socket?.close().closeAllConnections();
+    rmSync(supervisorFiles(this.options.paths).state, { force: true });
+    this.#stopped.resolve();
+  }
+
+  /** Runs until the shutdown. A failure that repeats is logged once. */
+  async #rotateLogs(): Promise<void> {
+    const { paths, say, logSizeBytesMax } = this.options;
+    let lastFailure: string | undefined;
+    while (await delay(logCheckIntervalMs, true, { signal: this.signal }).catch(() => false)) {
+      const rotating = ["supervisor", ...this.processes.keys()].map((name) =>
+        rotateLog(paths.log(name), logSizeBytesMax()),
+      );
+      const failure = await Promise.all(rotating).then(() => undefined, messageOf);
+      if (failure !== undefined && failure !== lastFailure) say(`cannot rotate logs; retrying: ${failure}`);
+      lastFailure = failure;
+    }
+  }
+
+  #writeState(): void {
+    if (this.#socket?.listening !== true) return;
+    const running = (name: string, pid: number) => ({ name, pid, startTime: processStartTime(pid) ?? "" });
+    const processes = [...this.processes.values()].flatMap(({ status: { name, pid } }) =>
+      pid === undefined ? [] : [running(name, pid)],
+    );
+    const state: SupervisorState = { supervisor: running("supervisor", process.pid), processes };
+    const file = supervisorFiles(this.options.paths).state;
+    try {
+      writeFileSync(`${file}.new`, JSON.stringify(state), { mode: 0o600 });
+      renameSync(`${file}.new`, file);
+    } catch (error) {
+      // The supervisor must survive a full disk: it restarts the master when space returns.
+      this.options.say(`cannot write ${file}: ${messageOf(error)}`);
+    }
+  }
+}

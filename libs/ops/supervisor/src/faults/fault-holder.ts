@@ -1,0 +1,90 @@
+// Each fault is held by a process of its own (`triarch hold-fault`), which heals it when its standard input closes.
+// So a fault is healed even if the drill is killed.
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { text } from "node:stream/consumers";
+import { SupervisorClient } from "../control/supervisor-client.ts";
+import { supervisorPaths } from "../processes/process-spec.ts";
+import { ownProgram } from "../processes/programs.ts";
+import { impairDisk } from "./disk-faults.ts";
+import { dropPackets } from "./drop-packets.ts";
+import type { ActiveFault, FaultRequest } from "./fault.ts";
+
+/** A fault is healed after this long even if its drill is frozen. */
+const holdMsMax = 300_000;
+
+/** Injects a fault into a process of the supervisor of `dataDir`. */
+export async function injectFault(dataDir: string, request: FaultRequest): Promise<ActiveFault> {
+  const [file, ...args] = ownProgram();
+  const holder = spawn(file, [...args, "hold-fault", dataDir, JSON.stringify(request)], { detached: true });
+  const exited = Promise.all([text(holder.stderr), once(holder, "exit")]).then(([stderr]) => {
+    if (holder.exitCode !== 0) throw new Error(`${request.fault.kind} of ${request.process} failed: ${stderr.trim()}`);
+  });
+  const atMs = Number(String(await Promise.race([once(holder.stdout, "data"), exited])));
+  return {
+    atMs,
+    heal: () => {
+      holder.stdin.destroy();
+      return exited;
+    },
+  };
+}
+
+/** The hidden command. It prints the time at which the fault took effect. */
+export async function holdFaultCommand(
+  dataDir: string,
+  request: string,
+  _: object,
+  signal: AbortSignal,
+): Promise<number> {
+  const limit = AbortSignal.any([signal, AbortSignal.timeout(holdMsMax)]);
+  const released = once(process.stdin.resume(), "end", { signal: limit }).catch(() => undefined);
+  process.stdout.on("error", () => undefined); // The drill may be gone already.
+  const undo = new AsyncDisposableStack();
+  try {
+    const atMs = await inject(
+      new SupervisorClient(supervisorPaths(dataDir)),
+      JSON.parse(request) as FaultRequest,
+      undo,
+    );
+    process.stdout.write(String(atMs));
+    await released;
+  } finally {
+    process.stdin.destroy();
+    await undo.disposeAsync();
+  }
+  return 0;
+}
+
+async function inject(
+  supervisor: SupervisorClient,
+  { process: name, fault }: FaultRequest,
+  undo: AsyncDisposableStack,
+): Promise<number> {
+  const status = (await supervisor.status())?.find((candidate) => candidate.name === name);
+  if (status?.state !== "running") throw new Error(`process ${name} is not running`);
+  if (fault.kind !== "drop-packets" && fault.kind !== "disk-slow") {
+    undo.defer(() => supervisor.order("start", name));
+    await supervisor.order("hold", name);
+  }
+  const startedAtMs = Date.now();
+  if (fault.kind === "stop" || fault.kind === "kill") {
+    await supervisor.order(fault.kind, name);
+    return startedAtMs;
+  }
+  const { pid } = status;
+  if (pid === undefined) throw new Error(`${name} is a thread of the supervisor and can only be stopped or killed`);
+  switch (fault.kind) {
+    case "hang":
+      process.kill(pid, "SIGSTOP");
+      undo.defer(() => void process.kill(pid, "SIGCONT"));
+      return startedAtMs;
+    case "drop-packets":
+      await dropPackets(pid, fault, undo);
+      return Date.now();
+    case "disk-full":
+    case "disk-slow":
+      await impairDisk(pid, fault.kind, undo);
+      return Date.now();
+  }
+}

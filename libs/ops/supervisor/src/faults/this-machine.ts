@@ -1,0 +1,38 @@
+// What a drill needs to know about one machine, and the machine's handler for remote faults.
+import { systemTimers } from "@triarch/base";
+import { hasCommand } from "@triarch/machine";
+import { OperationError } from "@triarch/operation";
+import { SupervisorClient } from "../control/supervisor-client.ts";
+import type { SupervisorPaths } from "../processes/process-spec.ts";
+import { injectFault } from "./fault-holder.ts";
+import { LeasedFaults } from "./leased-faults.ts";
+
+export interface MachineState {
+  /** For each process, a value that changes when it exits or restarts. */
+  readonly runs: Readonly<Record<string, string>>;
+  /** Whether the tool is installed and can be run as root. */
+  readonly iptables: boolean;
+  readonly strace: boolean;
+}
+
+/** @throws OperationError if the supervisor is not running */
+export async function machineState(paths: SupervisorPaths): Promise<MachineState> {
+  const processes = await new SupervisorClient(paths).status();
+  if (processes === undefined)
+    throw new OperationError("notRunning", "the cluster is not running", { remedy: "start it with `triarch up`" });
+  const isRoot = process.getuid?.() === 0;
+  return {
+    runs: Object.fromEntries(processes.map(({ name, pid, state, restarts }) => [name, `${state} ${pid} ${restarts}`])),
+    iptables: isRoot && (await hasCommand("iptables")),
+    strace: isRoot && (await hasCommand("strace")),
+  };
+}
+
+export function remoteFaultHandler(paths: SupervisorPaths, log: (line: string) => void): LeasedFaults {
+  return new LeasedFaults({
+    describe: () => machineState(paths),
+    inject: (request) => injectFault(paths.root, request),
+    log,
+    timers: systemTimers,
+  });
+}

@@ -1,0 +1,22 @@
+export { HttpFailure, jsonListener, readJson, requestJson, type JsonRequest } from "./control/http-json.ts";
+export { startSupervisor, SupervisorClient, type SupervisorHandle } from "./control/supervisor-client.ts";
+export { Supervisor, type SupervisorOptions } from "./control/supervisor.ts";
+export { holdFaultCommand, injectFault } from "./faults/fault-holder.ts";
+export { type ActiveFault, type Fault, type NetworkFault } from "./faults/fault.ts";
+export { faultLeaseMs, LeasedFaults, type FaultCall } from "./faults/leased-faults.ts";
+export { machineState, remoteFaultHandler, type MachineState } from "./faults/this-machine.ts";
+export { SupervisedProcess } from "./processes/child-process.ts";
+export { isCrashLooping, logTail, requireNoCrashLoop } from "./processes/crash-loop.ts";
+export { HangDetector, probeIntervalMs, type SilentInterval } from "./processes/hang-detector.ts";
+export { rotateLog } from "./processes/log-rotation.ts";
+export {
+  stopOrder,
+  supervisorPaths,
+  type LeaseCandidate,
+  type ProcessSpec,
+  type ProcessStatus,
+  type SupervisorPaths,
+  type SupervisorState,
+} from "./processes/process-spec.ts";
+export { ownProgram, programCommand } from "./processes/programs.ts";
+export { isRunning, processStartTime } from "./processes/running-process.ts";

@@ -1,0 +1,167 @@
+// One supervised process: runs it, writes its output to its log, starts it again with back-off when it exits or hangs.
+import { randomBytes } from "node:crypto";
+import { rmSync } from "node:fs";
+import { livenessSocketVariable } from "@triarch/telemetry";
+import { HangDetector } from "./hang-detector.ts";
+import { launch, type Run } from "./launch.ts";
+import { probeLiveness } from "./liveness-probe.ts";
+import {
+  socketPath,
+  type LeaseCandidate,
+  type ProcessSpec,
+  type ProcessStatus,
+  type SupervisorPaths,
+} from "./process-spec.ts";
+
+/** Restart delay: doubles from first to maximum; back to first after the process ran for `stableMs`. */
+const backoffFirstMs = 200;
+const backoffMaxMs = 10_000;
+const stableMs = 20_000;
+/** A process that does not end this long after SIGTERM is killed. */
+const stopTimeoutMs = 15_000;
+
+export interface ProcessHooks {
+  say(line: string): void;
+  changed(): void;
+  /** Why it must not start now. The start is tried again later, as after an exit. */
+  obstacle?(): string | undefined;
+  /** A run of a leader election candidate has exited. */
+  candidateExited?(lease: LeaseCandidate): void;
+}
+
+export class SupervisedProcess {
+  readonly spec: ProcessSpec;
+  readonly logFile: string;
+  readonly #hooks: ProcessHooks;
+  readonly #socketPath: string;
+  readonly #detector = new HangDetector();
+  #child: Run | undefined;
+  #state: ProcessStatus["state"] = "stopped";
+  #restarts = 0;
+  #lastExit: string | undefined;
+  #earlyExits = 0;
+  #timer: NodeJS.Timeout | undefined;
+  #wanted: boolean | undefined;
+
+  constructor(spec: ProcessSpec, paths: SupervisorPaths, hooks: ProcessHooks) {
+    this.spec = spec;
+    this.logFile = paths.log(spec.name);
+    this.#socketPath = socketPath(paths, spec.name);
+    this.#hooks = hooks;
+  }
+
+  /** It is not restarted when it exits. */
+  get isHeld(): boolean {
+    return this.#wanted === false;
+  }
+
+  /** Its unix socket, with /livez and /readyz. */
+  get socketPath(): string {
+    return this.#socketPath;
+  }
+
+  get status(): ProcessStatus {
+    return {
+      name: this.spec.name,
+      group: this.spec.group,
+      pid: this.#child?.pid,
+      threadId: this.#child?.threadId,
+      state: this.#state,
+      restarts: this.#restarts,
+      earlyExits: this.#earlyExits,
+      lastExit: this.#lastExit,
+      logFile: this.logFile,
+    };
+  }
+
+  start(): void {
+    this.#wanted = true;
+    clearTimeout(this.#timer);
+    if (this.#child !== undefined) return;
+    const obstacle = this.#hooks.obstacle?.();
+    if (obstacle !== undefined) return void this.#backOff(obstacle, performance.now());
+    const { spec } = this;
+    const lease = spec.lease && { ...spec.lease, identity: `${spec.lease.identity}_${randomBytes(4).toString("hex")}` };
+    const startedAt = performance.now();
+    const command: ProcessSpec["command"] = lease ? [...spec.command, "--identity", lease.identity] : spec.command;
+    const env = { ...spec.env, [livenessSocketVariable]: this.#socketPath };
+    const run = launch({ ...spec, command, env }, this.logFile);
+    this.#child = run;
+    this.#state = "running";
+    let hang: string | undefined;
+    const stopProbing = probeLiveness({
+      socketPath: this.#socketPath,
+      pid: run.pid ?? process.pid,
+      detector: this.#detector,
+      onHang: (silentMs) => {
+        if (this.#wanted !== true) return; // A drill holds it, or it is stopping.
+        hang = `killed after ${Math.round(silentMs / 1000)} s without a response to /livez`;
+        run.kill();
+      },
+    });
+    void run.exited.then((how) => {
+      stopProbing();
+      rmSync(this.#socketPath, { force: true });
+      if (lease !== undefined) this.#hooks.candidateExited?.(lease);
+      this.#ended(hang ?? how, startedAt);
+    });
+    this.#hooks.changed();
+  }
+
+  /** Ends the current run at once, as a crash would. */
+  kill(): void {
+    this.#child?.kill();
+  }
+
+  /** Kept down until `start`: when it dies it is not started again. */
+  hold(): void {
+    this.#wanted = false;
+    clearTimeout(this.#timer);
+    if (this.#child === undefined) this.#state = "held";
+    this.#hooks.changed();
+  }
+
+  /** SIGTERM, then SIGKILL; resolves when it is gone. */
+  async stop(): Promise<void> {
+    this.#wanted = false;
+    clearTimeout(this.#timer);
+    const child = this.#child;
+    if (child === undefined) {
+      this.#state = "stopped";
+      return;
+    }
+    const timer = setTimeout(() => {
+      this.#hooks.say(`${this.spec.name} did not exit within ${stopTimeoutMs / 1000} s; killing it`);
+      child.kill();
+    }, stopTimeoutMs);
+    child.requestStop();
+    await child.exited;
+    clearTimeout(timer);
+    this.#state = "stopped";
+  }
+
+  #ended(how: string, startedAt: number): void {
+    if (this.#child === undefined) return;
+    this.#child = undefined;
+    this.#lastExit = how;
+    if (!this.#wanted) {
+      this.#state = this.#state === "stopped" ? "stopped" : "held";
+      this.#hooks.changed();
+      return;
+    }
+    this.#restarts += 1;
+    const waitMs = this.#backOff(how, startedAt);
+    this.#hooks.say(`${this.spec.name} exited (${how}); restarting in ${waitMs / 1000} s; log: ${this.logFile}`);
+  }
+
+  /** @returns the delay */
+  #backOff(how: string, startedAt: number): number {
+    this.#lastExit = how;
+    this.#earlyExits = performance.now() - startedAt > stableMs ? 0 : this.#earlyExits + 1;
+    const waitMs = Math.min(backoffMaxMs, backoffFirstMs * 2 ** Math.max(0, this.#earlyExits - 1));
+    this.#state = "backoff";
+    this.#timer = setTimeout(() => this.start(), waitMs);
+    this.#hooks.changed();
+    return waitMs;
+  }
+}
