@@ -1,23 +1,19 @@
 import tseslint from "typescript-eslint";
 import { importOrderPlugin } from "./tools/lint/import-order.js";
 import { layersPlugin } from "./tools/lint/layers.js";
+import { workspacePackages } from "./tools/lint/packages.js";
 
-const coreFolders = [
-  "raft",
-  "mvcc",
-  "lease",
-  "etcd-auth",
-  "etcd-proto",
-  "bbolt",
-  "api",
-  "apimachinery",
-  "cel",
-  "scheduling",
-  "reconcile",
-  "service-rules",
-  "flow-control",
-  "linearizability",
-];
+const coreFolders = workspacePackages(import.meta.dirname)
+  .filter(({ manifest }) => manifest.nx?.tags?.includes("layer:core"))
+  .map(({ folder }) => folder);
+
+/** In each of these, a folder imports only the folders after it. */
+const folderOrders = {
+  "libs/ops/host-plan": ["rollout", "host", "model", "settings"],
+  "libs/ops/supervisor": ["faults", "control", "processes"],
+  "libs/ops/data-dir": ["access", "processes", "credentials", "topology", "specs", "settings"],
+  "libs/ops/host": ["run", "reconcile", "peers", "objects", "join", "machine"],
+};
 
 /** A request flows from transport through filters and handlers to the registry, and from there to storage. */
 const apiServerFolders = [
@@ -75,7 +71,7 @@ export default tseslint.config(
   },
   {
     // The pure core: time, randomness and I/O are passed in.
-    files: coreFolders.map((name) => `libs/${name}/src/**/*.ts`),
+    files: coreFolders.map((folder) => `${folder}/src/**/*.ts`),
     rules: {
       "no-restricted-imports": [
         "error",
@@ -93,20 +89,18 @@ export default tseslint.config(
       "no-restricted-properties": ["error", { object: "Math", property: "random", message: "pass an Rng in" }],
     },
   },
-  {
-    files: ["apps/apiserver/src/**/*.ts"],
-    rules: {
-      "imports/folder-order": ["error", { root: `${import.meta.dirname}/apps/apiserver/src`, order: apiServerFolders }],
-    },
-  },
+  ...Object.entries({ ...folderOrders, "apps/apiserver": apiServerFolders }).map(([folder, order]) => ({
+    files: [`${folder}/src/**/*.ts`],
+    rules: { "imports/folder-order": ["error", { root: `${import.meta.dirname}/${folder}/src`, order }] },
+  })),
   {
     files: ["apps/{kubelet,kube-proxy,scheduler}/src/**/*.ts"],
     rules: { "no-restricted-imports": ["error", { name: "@triarch/api", message: "use @triarch/apimachinery" }] },
   },
   {
-    files: ["{libs,apps}/*/src/**/*.ts"],
+    files: ["{libs,apps}/**/src/**/*.ts"],
     // The protobuf codec is mutually recursive, like the messages that it encodes.
-    ignores: ["libs/api/src/protobuf/{decoder,encoder,special-values}.ts"],
+    ignores: ["libs/kube/api/src/protobuf/{decoder,encoder,special-values}.ts"],
     rules: { "imports/no-runtime-cycle": "error" },
   },
   {
@@ -130,7 +124,7 @@ export default tseslint.config(
   },
   {
     // Make functions from tables that are part of this program.
-    files: ["libs/etcd-proto/src/compile.ts", "libs/api/src/structure/plain-reader.ts"],
+    files: ["libs/store/etcd-proto/src/compile.ts", "libs/kube/api/src/structure/plain-reader.ts"],
     rules: { "@typescript-eslint/no-implied-eval": "off" },
   },
   {

@@ -4,18 +4,19 @@ import { cp, mkdir, mkdtemp, readdir, rm, symlink, writeFile } from "node:fs/pro
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import t from "tap";
+import { workspacePackages } from "../tools/lint/packages.js";
 import { runProgram } from "./support/command.ts";
 
 const top = join(import.meta.dirname, "..");
 const copied = [
   ...["package.json", "nx.json", "eslint.config.js", "tsconfig.json", "tsconfig.base.json"],
-  ...["tools/test", "tools/lint", "libs/base", "libs/raft/package.json", "libs/telemetry/package.json"],
+  ...["tools/test", "tools/lint", "libs/base", "libs/store/raft/package.json", "libs/system/telemetry/package.json"],
 ];
 
 const scratch = await mkdtemp(join(tmpdir(), "triarch-planted-"));
 t.teardown(() => rm(scratch, { recursive: true, force: true }));
 for (const path of copied) await cp(join(top, path), join(scratch, path), { recursive: true });
-await writeFileIn("libs/raft/src/index.ts", `import { assert } from "@triarch/base";\n\nassert(true, "sound");\n`);
+await writeFileIn("libs/store/raft/src/index.ts", `import { assert } from "@triarch/base";\n\nassert(true, "sound");\n`);
 await linkModules();
 await mkdir(join(scratch, "test"));
 await mkdir(join(scratch, ".cache")); // the runner finds its kubectl there
@@ -35,9 +36,9 @@ async function linkModules(): Promise<void> {
     if (name === "@triarch" || name === ".cache") continue;
     await symlink(join(top, "node_modules", name), join(modules, name));
   }
-  const own = new Set(await readdir(join(scratch, "libs")));
+  const own = new Map(workspacePackages(scratch).map(({ folder, manifest }) => [manifest.name, join(scratch, folder)]));
   for (const name of await readdir(join(top, "node_modules", "@triarch"))) {
-    const target = own.has(name) ? join(scratch, "libs", name) : join(top, "node_modules", "@triarch", name);
+    const target = own.get(`@triarch/${name}`) ?? join(top, "node_modules", "@triarch", name);
     await symlink(target, join(scope, name));
   }
 }
@@ -50,15 +51,15 @@ async function runStep(only: string): Promise<{ exitCode: number; output: string
 }
 
 const planted = {
-  any: ["libs/raft/src/planted-any.ts", "export const loose: any = 1;\n"],
-  floating: ["libs/raft/src/planted-floating.ts", "const wait = async (): Promise<void> => undefined;\nwait();\n"],
+  any: ["libs/store/raft/src/planted-any.ts", "export const loose: any = 1;\n"],
+  floating: ["libs/store/raft/src/planted-floating.ts", "const wait = async (): Promise<void> => undefined;\nwait();\n"],
   node: [
-    "libs/raft/src/planted-node.ts",
+    "libs/store/raft/src/planted-node.ts",
     `import { readFileSync } from "node:fs";\n\nexport const read = readFileSync;\n`,
   ],
-  clock: ["libs/raft/src/planted-clock.ts", "export const now = (): number => Date.now();\n"],
-  upward: ["libs/raft/src/planted-upward.ts", `export * from "@triarch/telemetry";\n`],
-  deep: ["libs/raft/src/planted-deep.ts", `export * from "@triarch/base/src/assert.ts";\n`],
+  clock: ["libs/store/raft/src/planted-clock.ts", "export const now = (): number => Date.now();\n"],
+  upward: ["libs/store/raft/src/planted-upward.ts", `export * from "@triarch/telemetry";\n`],
+  deep: ["libs/store/raft/src/planted-deep.ts", `export * from "@triarch/base/src/assert.ts";\n`],
 } as const;
 
 t.test("the copy without a violation passes", async (t) => {
@@ -70,7 +71,7 @@ t.test("the copy without a violation passes", async (t) => {
 });
 
 t.test("a type error fails the type check", async (t) => {
-  const path = "libs/raft/src/planted-type-error.ts";
+  const path = "libs/store/raft/src/planted-type-error.ts";
   await writeFileIn(path, `export const count: number = "one";\n`);
   const { exitCode, output, lastLine } = await runStep("typecheck");
   await rm(join(scratch, path));
@@ -103,7 +104,7 @@ t.test("violations of lint and layer rules fail the lint step", async (t) => {
 });
 
 t.test("a failing and a missing test fail the unit step", async (t) => {
-  const failing = "libs/raft/test/planted.test.ts";
+  const failing = "libs/store/raft/test/planted.test.ts";
   await writeFileIn(failing, `import t from "tap";\n\nt.test("one and one", async (t) => t.equal(1 + 1, 3));\n`);
   const wrong = await runStep("unit @triarch/raft");
   t.equal(wrong.exitCode, 1);

@@ -42,7 +42,7 @@ export async function recordFiles(checkout: string, out: string): Promise<void> 
   await images.pulled(pulledImage.image, pulledImage.id, undefined);
 
   const { CompactionProgressFile } = await load<
-    typeof import("../../libs/etcd-server/src/server/compaction-progress.ts")
+    typeof import("../../libs/store/etcd-server/src/server/compaction-progress.ts")
   >("libs/**/etcd-server/src/**/compaction-progress.ts");
   const progress = new CompactionProgressFile(join(out, "compaction.json"), logger);
   progress.save(compactionProgress);

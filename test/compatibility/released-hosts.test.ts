@@ -12,7 +12,7 @@ import { silentLogger as logger } from "@triarch/telemetry";
 import { PulledImages } from "../../apps/kubelet/src/images/pulled-images.ts";
 import { readCheckpoints } from "../../apps/kubelet/src/pods/checkpoint.ts";
 import { NodeDirectories } from "../../apps/kubelet/src/volumes/node-directories.ts";
-import { CompactionProgressFile } from "../../libs/etcd-server/src/server/compaction-progress.ts";
+import { CompactionProgressFile } from "../../libs/store/etcd-server/src/server/compaction-progress.ts";
 import { TestHost } from "../hosts/test-host.ts";
 import { needsKubectl } from "../support/requirements.ts";
 import released from "./fixtures/0.2.0/surface.json" with { type: "json" };

@@ -85,7 +85,7 @@ function because(reason: string, ...texts: readonly string[]): readonly Unreacha
 }
 
 export const unreachableErrors: readonly Unreachable[] = [
-  ...because("3.4 does not look, or ends with a panic; ours is tested in libs/mvcc", "invalid sort option"),
+  ...because("3.4 does not look, or ends with a panic; ours is tested in libs/store/mvcc", "invalid sort option"),
   ...because("3.4 does not look at the client's version", "invalid client api version"),
   ...because("raised only when members differ; it takes a member out of service here", "corrupt cluster"),
   ...because("needs 5,000 entries that are committed and not applied", "too many requests"),
@@ -93,7 +93,7 @@ export const unreachableErrors: readonly Unreachable[] = [
   ...because(oneHealthyMember, "request timed out", "request timed out, possibly due to previous leader failure"),
   ...because(oneHealthyMember, "request timed out, possibly due to connection lost"),
   ...because(oneHealthyMember, "request timed out, waiting for the applied index took too long"),
-  ...because("one member is its own leader; tested in libs/etcd-grpc", "not leader", "bad leader transferee"),
+  ...because("one member is its own leader; tested in libs/store/etcd-grpc", "not leader", "bad leader transferee"),
   ...because("3.4 ends with a panic when a grant has no permission in it", "permission not given"),
   ...because("a race that the server itself repeats", "revision of auth store is old"),
   ...because("needs a member of an older version", "not capable"),

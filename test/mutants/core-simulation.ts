@@ -3,7 +3,7 @@
  * seed; prints the first violation as `{"checker", "seed", "text"}`, or `{}`. A member that gives up on an assertion is
  * found by the checker `assertion`.
  */
-import { Simulation, SimulationFailure, type SimulationOptions } from "../../libs/raft/test/simulation.ts";
+import { Simulation, SimulationFailure, type SimulationOptions } from "../../libs/store/raft/test/simulation.ts";
 
 const checkers: Readonly<Record<string, string>> = {
   P1: "oneLeaderPerTerm",

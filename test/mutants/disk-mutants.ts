@@ -1,10 +1,10 @@
-/** Bugs in `libs/wal`, `libs/raft-node` and `libs/store-level`: what is on disk, and when it is said to be. */
+/** Bugs in `libs/store/wal`, `libs/store/raft-node` and `libs/store/store-level`: what is on disk, and when it is said to be. */
 import type { Mutant } from "./mutant.ts";
 
-const node = "libs/raft-node/src/node";
-const walFuzz = { kind: "test", file: "libs/wal/test/fuzz.test.ts" } as const;
+const node = "libs/store/raft-node/src/node";
+const walFuzz = { kind: "test", file: "libs/store/wal/test/fuzz.test.ts" } as const;
 const fdatasyncOfBatch = {
-  file: "libs/wal/src/wal.ts",
+  file: "libs/store/wal/src/wal.ts",
   search: "    await this.#file.fdatasync();\n    this.#offset += bytes.length;",
   replacement: "    this.#offset += bytes.length;",
 };
@@ -54,7 +54,7 @@ const driver: readonly Mutant[] = [
   {
     name: "forget-the-vote",
     breaks: "a vote survives a restart",
-    edits: [{ file: "libs/wal/src/bodies.ts", search: "out.u64Big(hardState.vote);", replacement: "out.u64Big(0n);" }],
+    edits: [{ file: "libs/store/wal/src/bodies.ts", search: "out.u64Big(hardState.vote);", replacement: "out.u64Big(0n);" }],
     catcher: { kind: "simulation", seeds: 5 },
     expected: ["durablePromises"],
   },
@@ -94,7 +94,7 @@ const log: readonly Mutant[] = [
     breaks: "a tear has nothing but zeros behind it",
     edits: [
       {
-        file: "libs/wal/src/tear.ts",
+        file: "libs/store/wal/src/tear.ts",
         search: "return end <= batchEnd && usedEnd < end;",
         replacement: "return end <= batchEnd;",
       },
@@ -107,7 +107,7 @@ const log: readonly Mutant[] = [
     breaks: "what was changed on disk is refused",
     edits: [
       {
-        file: "libs/wal/src/record.ts",
+        file: "libs/store/wal/src/record.ts",
         search: "if (found !== view.getUint32(offset + 4, true)) return",
         replacement: "if (found < 0) return",
       },
@@ -120,7 +120,7 @@ const log: readonly Mutant[] = [
     breaks: "bytes that nobody wrote are refused",
     edits: [
       {
-        file: "libs/wal/src/segment-reader.ts",
+        file: "libs/store/wal/src/segment-reader.ts",
         search: "if (usedEnd === this.#offset) return;",
         replacement: "if (usedEnd >= this.#offset) return;",
       },
@@ -133,12 +133,12 @@ const log: readonly Mutant[] = [
     breaks: "each segment continues the one before",
     edits: [
       {
-        file: "libs/wal/src/replay.ts",
+        file: "libs/store/wal/src/replay.ts",
         search: "if (this.#chain !== undefined && this.#chain !== header.chain) {",
         replacement: "if (this.#chain !== undefined && this.#chain < 0) {",
       },
     ],
-    catcher: { kind: "test", file: "libs/wal/test/damage.test.ts" },
+    catcher: { kind: "test", file: "libs/store/wal/test/damage.test.ts" },
     expected: ["a batch that vanished from the end of a segment is missed"],
   },
 ];
@@ -157,7 +157,7 @@ const powerLoss: readonly Mutant[] = [
     breaks: "what the log no longer keeps is in the database",
     edits: [
       {
-        file: "libs/store-level/src/level-store.ts",
+        file: "libs/store/store-level/src/level-store.ts",
         search: "await this.#database.batch<Uint8Array, Uint8Array>(operations, { sync: true }); // I1",
         replacement: "await this.#database.batch<Uint8Array, Uint8Array>(operations, { sync: false });",
       },

@@ -12,7 +12,7 @@ export interface Edit {
 export type Catcher =
   /** Whole clusters on simulated clock, network and disk: test/simulation. */
   | { readonly kind: "simulation"; readonly seeds: number }
-  /** The Raft core alone under random events: libs/raft/test/simulation.ts. */
+  /** The Raft core alone under random events: libs/store/raft/test/simulation.ts. */
   | { readonly kind: "core"; readonly seeds: number }
   /** Real members, real file systems: test/power-loss. */
   | { readonly kind: "power"; readonly rounds: number }

@@ -13,7 +13,7 @@ mutantTest(t, { top, mutants: allMutants.filter(({ sample }) => sample === true)
 t.test("a mutant whose text is not there any more is out of date, and changes nothing", async (t) => {
   const workspace = await Workspace.copyOf(top);
   t.teardown(() => workspace.remove());
-  const file = "libs/raft/src/quorum/joint.ts";
+  const file = "libs/store/raft/src/quorum/joint.ts";
   const edits = [{ file, search: "a text that nobody wrote", replacement: "" }];
   const mutant = { name: "old", breaks: "", edits, catcher: { kind: "core", seeds: 1 }, expected: [] } as const;
   for (const current of allMutants) {

@@ -1,9 +1,9 @@
-/** Bugs in `libs/raft`. */
+/** Bugs in `libs/store/raft`. */
 import type { Mutant } from "./mutant.ts";
 
-const quorumTest = { kind: "test", file: "libs/raft/test/quorum-property.test.ts" } as const;
+const quorumTest = { kind: "test", file: "libs/store/raft/test/quorum-property.test.ts" } as const;
 
-const raft = "libs/raft/src/raft";
+const raft = "libs/store/raft/src/raft";
 
 /** Who may lead. */
 const elections: readonly Mutant[] = [
@@ -12,7 +12,7 @@ const elections: readonly Mutant[] = [
     breaks: "a vote counts once",
     edits: [
       {
-        file: "libs/raft/src/quorum/majority.ts",
+        file: "libs/store/raft/src/quorum/majority.ts",
         search: "else if (vote) granted += 1;",
         replacement: "else if (vote) granted += 2;",
       },
@@ -66,7 +66,7 @@ const elections: readonly Mutant[] = [
     breaks: "only voters make a quorum",
     edits: [
       {
-        file: "libs/raft/src/tracker/tracker.ts",
+        file: "libs/store/raft/src/tracker/tracker.ts",
         search: "this.#incoming = this.#members.filter((member) => confState.voters.includes(member.id));",
         replacement:
           "this.#incoming = this.#members.filter((member) => confState.voters.includes(member.id) || member.isLearner);",
@@ -81,7 +81,7 @@ const elections: readonly Mutant[] = [
     breaks: "who was removed has no vote",
     edits: [
       {
-        file: "libs/raft/src/tracker/tracker.ts",
+        file: "libs/store/raft/src/tracker/tracker.ts",
         search: "this.#incoming = this.#members.filter((member) => confState.voters.includes(member.id));",
         replacement:
           "this.#incoming = [...new Set([...this.#incoming, " +
@@ -96,7 +96,7 @@ const elections: readonly Mutant[] = [
     breaks: "both halves of a joint configuration commit",
     edits: [
       {
-        file: "libs/raft/src/quorum/joint.ts",
+        file: "libs/store/raft/src/quorum/joint.ts",
         search: "return Math.min(majorityCommitted(ackedIncoming), majorityCommitted(ackedOutgoing));",
         replacement: "return majorityCommitted([...ackedIncoming, ...ackedOutgoing]);",
       },
@@ -110,7 +110,7 @@ const elections: readonly Mutant[] = [
     breaks: "both halves of a joint configuration elect",
     edits: [
       {
-        file: "libs/raft/src/quorum/joint.ts",
+        file: "libs/store/raft/src/quorum/joint.ts",
         search: `return first === "lost" || second === "lost" ? "lost" : "pending";`,
         replacement: `return first === "won" || second === "won" ? "won" : "pending";`,
       },
@@ -127,12 +127,12 @@ const replication: readonly Mutant[] = [
     breaks: "only entries of the leader's own term commit by counting",
     edits: [
       {
-        file: "libs/raft/src/log/raft-log.ts",
+        file: "libs/store/raft/src/log/raft-log.ts",
         search: "if (id.index <= this.#committed || id.term === 0 || !this.matches(id)) return false;",
         replacement: "if (id.index <= this.#committed || id.term === 0) return false;",
       },
     ],
-    catcher: { kind: "test", file: "libs/raft/test/scenarios.test.ts" },
+    catcher: { kind: "test", file: "libs/store/raft/test/scenarios.test.ts" },
     expected: ["old-term-is-not-counted.txt"],
   },
   {
@@ -153,7 +153,7 @@ const replication: readonly Mutant[] = [
     breaks: "logs match up to a common entry",
     edits: [
       {
-        file: "libs/raft/src/log/raft-log.ts",
+        file: "libs/store/raft/src/log/raft-log.ts",
         search: "if (!this.matches(previous)) return undefined;",
         replacement: "if (previous.index > this.lastIndex()) return undefined;",
       },
@@ -166,12 +166,12 @@ const replication: readonly Mutant[] = [
     breaks: "what is committed stays",
     edits: [
       {
-        file: "libs/raft/src/log/raft-log.ts",
+        file: "libs/store/raft/src/log/raft-log.ts",
         search: "const firstNew = entries.findIndex((entry) => this.term(entry.index) !== entry.term);",
         replacement: "const firstNew = entries.length > 0 ? 0 : -1;",
       },
       {
-        file: "libs/raft/src/log/raft-log.ts",
+        file: "libs/store/raft/src/log/raft-log.ts",
         search: "first.index > this.#committed,",
         replacement: "first.index > 0,",
       },
@@ -258,7 +258,7 @@ const reads: readonly Mutant[] = [
       },
     ],
     // As below: of three they always are one.
-    catcher: { kind: "test", file: "libs/raft/test/vouched-reads.test.ts" },
+    catcher: { kind: "test", file: "libs/store/raft/test/vouched-reads.test.ts" },
     expected: ["of five members two are no quorum"],
   },
   {
@@ -285,7 +285,7 @@ const reads: readonly Mutant[] = [
       },
     ],
     // Of three members one answer and the leader are a quorum: it takes five to see the difference.
-    catcher: { kind: "test", file: "libs/raft/test/one-at-a-time.test.ts" },
+    catcher: { kind: "test", file: "libs/store/raft/test/one-at-a-time.test.ts" },
     expected: ["of five members one answer does not confirm a read, two do"],
   },
 ];
@@ -302,7 +302,7 @@ const membership: readonly Mutant[] = [
         replacement: "if (raft.pendingConfIndex > raft.log.lastIndex()) {",
       },
     ],
-    catcher: { kind: "test", file: "libs/raft/test/one-at-a-time.test.ts" },
+    catcher: { kind: "test", file: "libs/store/raft/test/one-at-a-time.test.ts" },
     expected: ["a change of membership waits until the one before is applied"],
   },
 ];

@@ -4,6 +4,7 @@ import { cp, mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from "n
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import type { Mutant } from "./mutant.ts";
+import { workspacePackages } from "../../tools/lint/packages.js";
 
 const copied = ["package.json", "libs", "test", "tools"];
 const leftOut = new Set(["node_modules", ".test-results", ".tap", ".cache"]);
@@ -68,10 +69,10 @@ async function linkModules(top: string, folder: string): Promise<void> {
     if (name === "@triarch" || name === ".cache") continue;
     await symlink(join(top, "node_modules", name), join(modules, name));
   }
-  for (const name of await readdir(join(folder, "libs"))) {
-    await symlink(join(folder, "libs", name), join(scope, name));
+  for (const { folder: own, manifest } of workspacePackages(folder)) {
+    await symlink(join(folder, own), join(modules, manifest.name));
     // Versions that only one package uses.
-    const nested = join("libs", name, "node_modules");
+    const nested = join(own, "node_modules");
     if (existsSync(join(top, nested))) await symlink(join(top, nested), join(folder, nested));
   }
 }

@@ -9,9 +9,9 @@ export const programEntries: Readonly<Record<string, string>> = {
   "kube-proxy": "apps/kube-proxy/src/main.ts",
   "store-thread": "apps/apiserver/src/store-thread.ts",
   "yaml-worker": "apps/apiserver/src/codec/yaml-worker.ts",
-  "password-worker": "libs/etcd-server/src/auth/password-worker.ts",
-  "verify-worker": "libs/etcd-server/src/snapshot/verify-worker.ts",
-  "port-relay": "libs/runtime-docker/src/port-relay.ts",
+  "password-worker": "libs/store/etcd-server/src/auth/password-worker.ts",
+  "verify-worker": "libs/store/etcd-server/src/snapshot/verify-worker.ts",
+  "port-relay": "libs/node/runtime-docker/src/port-relay.ts",
 };
 
 /** These import programs as libraries, so they are bundled separately, with `import.meta.main` false. */

@@ -1,4 +1,4 @@
-// Writes the tables libs/api works from, libs/api/src/generated/{definitions,resources}.json, from facts about Kubernetes 1.36.
+// Writes the tables libs/kube/api works from, libs/kube/api/src/generated/{definitions,resources}.json, from facts about Kubernetes 1.36.
 // Usage: node tools/generate/api-schema.ts FACTS_FOLDER
 //   openapi-v1.36.json       definitions: fields, formats, list and map types, patch strategies, kinds
 //   protobuf-v1.37.json      field numbers, and which messages JSON inlines
@@ -181,7 +181,7 @@ for (const name of wanted.sort()) {
   lines.push(`${JSON.stringify(shortenRef(name))}:${JSON.stringify(entry)}`);
 }
 
-const folder = join(import.meta.dirname, "../../libs/api/src/generated");
+const folder = join(import.meta.dirname, "../../libs/kube/api/src/generated");
 mkdirSync(folder, { recursive: true });
 writeFileSync(join(folder, "definitions.json"), `{\n${lines.join(",\n")}\n}\n`);
 const resources = discoveredResources(exchanges).map((resource) => JSON.stringify(resource));

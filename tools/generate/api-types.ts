@@ -1,4 +1,4 @@
-// Writes libs/apimachinery/src/generated/types.generated.ts: one TypeScript interface for each definition of the stable API
+// Writes libs/kube/apimachinery/src/generated/types.generated.ts: one TypeScript interface for each definition of the stable API
 // versions in the Kubernetes 1.36 API description.
 // Usage: node tools/generate/api-types.ts <facts folder holding openapi-v1.36.json>
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -105,6 +105,6 @@ for (const name of names.sort()) {
   }
   lines.push("}", "");
 }
-const folder = join(import.meta.dirname, "../../libs/apimachinery/src/generated");
+const folder = join(import.meta.dirname, "../../libs/kube/apimachinery/src/generated");
 mkdirSync(folder, { recursive: true });
 writeFileSync(join(folder, "types.generated.ts"), lines.join("\n"));

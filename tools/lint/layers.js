@@ -3,8 +3,11 @@
 // never a path inside another package, and only packages that its package.json names.
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join, relative, resolve, sep } from "node:path";
+import { workspacePackages } from "./packages.js";
 
 const rank = { "layer:base": 0, "layer:core": 1, "layer:edge": 2, "layer:app": 3 };
+const top = join(import.meta.dirname, "../..");
+const packagesByName = new Map(workspacePackages(top).map(({ manifest }) => [manifest.name, manifest]));
 const manifestCache = new Map();
 
 function readManifest(folder) {
@@ -54,11 +57,11 @@ const downwardImports = {
         context.report({ node, message: `${manifest.name} imports ${name[1]} but its package.json does not name it` });
       }
       if (!inSources) return;
-      const top = resolve(folder, "..", "..");
-      const short = name[1].slice("@triarch/".length);
-      const target = readManifest(join(top, "libs", short)) ?? readManifest(join(top, "apps", short));
-      const targetLayer = layerOf(target);
-      if (targetLayer === undefined) return;
+      const targetLayer = layerOf(packagesByName.get(name[1]));
+      if (targetLayer === undefined) {
+        context.report({ node, message: `${name[1]} is not a workspace package with a layer tag` });
+        return;
+      }
       if (rank[targetLayer] > rank[layer]) {
         context.report({ node, message: `${layer} must not import ${targetLayer} (${name[1]})` });
       }

@@ -1,7 +1,8 @@
 // The steps that nx runs: type check and lint of the workspace (one test each), and the unit tests of every package,
 // whose counts come from the .test-results/results.json that each package's run leaves.
-import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { workspacePackages } from "../lint/packages.js";
 import { runGroup } from "./process-group.ts";
 import { sumOf, type Outcome, type Step } from "./step.ts";
 
@@ -65,18 +66,9 @@ interface TestedPackage {
 }
 
 function testedPackages(top: string): TestedPackage[] {
-  return ["libs", "apps"]
-    .flatMap((part) =>
-      existsSync(join(top, part)) ? readdirSync(join(top, part)).map((one) => join(top, part, one)) : [],
-    )
-    .filter((folder) => existsSync(join(folder, "package.json")))
-    .flatMap((folder) => {
-      const manifest = JSON.parse(readFileSync(join(folder, "package.json"), "utf8")) as {
-        name: string;
-        nx?: { targets?: { test?: object } };
-      };
-      return manifest.nx?.targets?.test === undefined ? [] : [{ name: manifest.name, folder }];
-    });
+  return workspacePackages(top)
+    .filter(({ manifest }) => manifest.nx?.targets?.test !== undefined)
+    .map(({ folder, manifest }) => ({ name: manifest.name, folder: join(top, folder) }));
 }
 
 function resultsFile(folder: string): string {

@@ -7,7 +7,7 @@ import { fieldSupport } from "../src/admission/field-support.ts";
 import { rejectUnsupported, unsupportedFieldsTable } from "../src/admission/unsupported-fields.ts";
 
 const read = (...path: string[]): string => readFileSync(join(import.meta.dirname, "../../..", ...path), "utf8");
-const schema = JSON.parse(read("libs/api/src/generated/definitions.json")) as Record<
+const schema = JSON.parse(read("libs/kube/api/src/generated/definitions.json")) as Record<
   string,
   { f: Record<string, [string]> }
 >;
@@ -47,7 +47,7 @@ t.test("the source mentions every implemented field", (t) => {
   const files = readdirSync(join(import.meta.dirname, "../src"), { recursive: true, encoding: "utf8" })
     .filter((file) => file.endsWith(".ts") && !file.endsWith("field-support.ts"))
     .map((file) => `apps/kubelet/src/${file}`);
-  const shared = ["libs/apimachinery/src/pods/requests.ts", "libs/scheduling/src/plugins/node-affinity.ts"];
+  const shared = ["libs/kube/apimachinery/src/pods/requests.ts", "libs/control/scheduling/src/plugins/node-affinity.ts"];
   const words = new Set([...files, ...shared].flatMap((file) => read(file).match(/\w+/g) ?? []));
   // SELinux options go to the runtime as a whole.
   const unread = fields.filter(

@@ -28,7 +28,7 @@ import { apiCommand } from "../src/commands/api.ts";
 import { serviceInstallCommand, serviceUninstallCommand } from "../src/commands/service.ts";
 
 const outline = { role: "server", name: "s1", address: "127.0.0.1", settings: {} } as const;
-const server = asFirstServer({ ...outline, formatVersion: 1, clusterId: "abcdef" }, "abcdef");
+const server = asFirstServer({ ...outline, formatVersion: 1, clusterId: "abcdef" }, "abcdef", "new");
 const { signal } = new AbortController();
 
 t.test("every kind of data directory is recognised", async (t) => {

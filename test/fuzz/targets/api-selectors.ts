@@ -1,7 +1,7 @@
 // Label selectors, field selectors, and the JSONPath of printer columns.
 import { type JsonObject, parseFieldSelector, parseLabelSelector, SelectorError } from "@triarch/api";
 import { utf8Text } from "@triarch/base";
-import { parseJsonPath } from "../../../libs/api/src/custom/json-path.ts";
+import { parseJsonPath } from "../../../libs/kube/api/src/custom/json-path.ts";
 import { nested } from "../../hostile/work/requests.ts";
 import { bodyBytesMax, deployment } from "../api-samples.ts";
 import type { FuzzTarget } from "../target.ts";

@@ -5,7 +5,7 @@ import { createHash } from "node:crypto";
 import { buffer } from "node:stream/consumers";
 import { utf8 } from "@triarch/base";
 import { BboltError, openBbolt, planSnapshot } from "@triarch/bbolt";
-import { metaChecksum } from "../../../libs/bbolt/src/format.ts";
+import { metaChecksum } from "../../../libs/store/bbolt/src/format.ts";
 import type { FuzzTarget } from "../target.ts";
 
 const pageBytes = 4096;

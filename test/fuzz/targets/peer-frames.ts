@@ -1,22 +1,22 @@
 // The byte stream of a peer connection: framing, the handshake, and Raft messages.
 import { utf8 } from "@triarch/base";
 import { makeMessage } from "@triarch/raft";
-import { decodeMessage } from "../../../libs/raft-node/src/codec/message-codec.ts";
-import { DecodeError } from "../../../libs/raft-node/src/codec/varint.ts";
-import { transportLimits } from "../../../libs/raft-node/src/limits.ts";
+import { decodeMessage } from "../../../libs/store/raft-node/src/codec/message-codec.ts";
+import { DecodeError } from "../../../libs/store/raft-node/src/codec/varint.ts";
+import { transportLimits } from "../../../libs/store/raft-node/src/limits.ts";
 import {
   frame,
   FrameReader,
   frameTypes,
   messageFrames,
   type Frame,
-} from "../../../libs/raft-node/src/transport/frames.ts";
+} from "../../../libs/store/raft-node/src/transport/frames.ts";
 import {
   decodeAnswer,
   decodeHello,
   encodeAnswer,
   encodeHello,
-} from "../../../libs/raft-node/src/transport/handshake.ts";
+} from "../../../libs/store/raft-node/src/transport/handshake.ts";
 import type { FuzzTarget } from "../target.ts";
 
 const identity = { version: 1, clusterId: 0xc1n, memberId: 2n };

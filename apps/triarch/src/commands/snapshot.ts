@@ -65,7 +65,7 @@ export async function snapshotSaveCommand(
     (step) => downloadSnapshot(access, member, plain, limits(step)),
     bytesText,
   );
-  const { revision, totalKeys, hash } = await progress.step("Verifying", () => readStatus(plain));
+  const { revision, totalKeys, hash } = await progress.step("Verifying", () => readStatus(plain, {}));
   if (pack) size = await progress.step("Packing", (step) => writeChunks(part, pack(plain), limits(step)), bytesText);
   const replaced = isS3Url(destination)
     ? await progress.step("Uploading", (step) => upload(part, s3Object(destination, options), step, signal))
