@@ -43,7 +43,7 @@ export async function memberAddCommand(name: string, options: MemberAddOptions, 
 export async function memberPromoteCommand(nameOrId: string, options: MemberOptions): Promise<number> {
   const access = await MemberAccess.open(options);
   const { id } = findMember(await access.view(), nameOrId);
-  await access.ask((client) => client.memberPromote(id));
+  await access.request((client) => client.memberPromote(id));
   print(await access.view(), options.output);
   return 0;
 }
@@ -73,7 +73,7 @@ export async function memberRemoveCommand(
     await removeServer(directory, access, findMember(await access.view(), nameOrId));
   } else {
     const { id } = findMember(await access.view(), nameOrId);
-    await access.ask((client) => client.memberRemove(id));
+    await access.request((client) => client.memberRemove(id));
   }
   // The endpoints are read again, without the removed master.
   print(await (await MemberAccess.open(options)).view(), options.output);
@@ -106,7 +106,7 @@ export async function moveLeaderCommand(nameOrId: string | undefined, options: M
     });
   }
   if (target.id !== leader.id) {
-    await access.askAt(leader.clientUrls[0] ?? "", (client) => client.moveLeader(target.id));
+    await access.requestAt(leader.clientUrls[0] ?? "", (client) => client.moveLeader(target.id));
   }
   if (options.output === "json") {
     console.log(JSON.stringify({ from: leader.id.toString(16), to: target.id.toString(16), name: target.name }));
@@ -135,7 +135,7 @@ async function addElsewhere(name: string, options: MemberAddOptions): Promise<nu
     );
   }
   const access = await MemberAccess.open(options);
-  const { member } = await access.ask((client) => client.memberAdd({ peerUrls: [peerUrl], isLearner: true }));
+  const { member } = await access.request((client) => client.memberAdd({ peerUrls: [peerUrl], isLearner: true }));
   const { clusterId, members } = await access.view();
   const id = member?.id ?? 0n;
   const spec = (await directoryOf(options))?.spec;

@@ -45,7 +45,7 @@ export async function removeLocalMember(
   const supervisor = await requireSupervisor(cluster.paths);
   const member = memberOf(cluster, await access.view(), name);
   if (member !== undefined)
-    await progress.step(`Removing ${name}`, () => access.ask((client) => client.memberRemove(member.id)));
+    await progress.step(`Removing ${name}`, () => access.request((client) => client.memberRemove(member.id)));
   await progress.step("Stopping its processes", () => supervisor.call("remove-master", { name, deleteData }));
 }
 

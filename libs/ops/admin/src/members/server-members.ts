@@ -17,7 +17,7 @@ export async function removeServer(
     throw new OperationError("unsupported", `${name} cannot remove itself`, {
       remedy: "run the command on another server",
     });
-  await access.ask((client) => client.memberRemove(id));
+  await access.request((client) => client.memberRemove(id));
   if (name === "") return;
   const client = await connectWith(paths.kubeconfig, "triarch-member", 30_000);
   const ignoreMissing = (error: unknown): undefined => {

@@ -20,7 +20,7 @@ export interface MemberView {
   readonly role: "leader" | "follower" | "learner" | "unstarted" | "unreachable";
   readonly peerUrls: readonly string[];
   readonly clientUrls: readonly string[];
-  /** Entries behind the member that is furthest; undefined while it does not answer. */
+  /** Entries behind the member that is furthest; undefined while it does not respond. */
   readonly lag: number | undefined;
 }
 
@@ -29,7 +29,7 @@ export interface ClusterView {
   readonly members: readonly MemberView[];
 }
 
-const answerTimeoutMs = 2_000;
+const statusTimeoutMs = 2_000;
 /** A change of membership may wait for a leader, and for the one before it. */
 const changeTimeoutMs = 20_000;
 
@@ -63,13 +63,13 @@ export class MemberAccess {
     return new MemberAccess(urls, { caPem, certificatePem, keyPem });
   }
 
-  /** @throws OperationError when no endpoint has a leader and answers */
+  /** @throws OperationError when no endpoint responds and has a leader */
   async view(): Promise<ClusterView> {
-    const { header, members } = await this.ask((client) => client.memberList(), answerTimeoutMs);
+    const { header, members } = await this.request((client) => client.memberList(), statusTimeoutMs);
     const statuses = await Promise.all(
       members.map(async ({ id, clientUrls }) => {
         const status = await this.#statusAt(clientUrls[0]);
-        // A replaced member's successor may answer in its place.
+        // A replaced member's successor may respond in its place.
         return status?.header?.memberId === id ? status : undefined;
       }),
     );
@@ -87,18 +87,18 @@ export class MemberAccess {
   }
 
   /**
-   * Asks the first endpoint that answers and has a vote: a learner refuses almost everything.
-   * @throws OperationError what it refuses with, or that none answers
+   * Sends a request to the first voter that responds. A learner rejects almost everything.
+   * @throws OperationError if the request is rejected or no voter responds
    */
-  async ask<T>(run: (client: EtcdClient) => Promise<T>, timeoutMs = changeTimeoutMs): Promise<T> {
-    const troubles: string[] = [];
+  async request<T>(run: (client: EtcdClient) => Promise<T>, timeoutMs = changeTimeoutMs): Promise<T> {
+    const skipped: string[] = [];
     for (const url of this.#endpoints) {
       const client = connectEtcd({ url, ...(this.#tls === undefined ? {} : { tls: this.#tls }), timeoutMs });
       try {
-        // Nothing is sent twice: who answers this gets the request.
+        // The request is sent once, to the first member that responds to this probe.
         const status = await this.#statusAt(url);
         if (status === undefined || status.isLearner) {
-          troubles.push(status === undefined ? url : `${url} (a learner)`);
+          skipped.push(status === undefined ? url : `${url} (a learner)`);
           continue;
         }
         return await run(client);
@@ -108,20 +108,20 @@ export class MemberAccess {
         await client.close();
       }
     }
-    throw new OperationError("unavailable", `no voting member is reachable at ${troubles.join(", ")}`, {
+    throw new OperationError("unavailable", `no voting member is reachable at ${skipped.join(", ")}`, {
       remedy: "is the cluster running? see `triarch status`",
     });
   }
 
-  /** Asks this endpoint and no other; it has a vote. */
-  async askAt<T>(url: string, run: (client: EtcdClient) => Promise<T>): Promise<T> {
-    return new MemberAccess([url], this.#tls).ask(run);
+  /** Sends a request to this voter only. */
+  async requestAt<T>(url: string, run: (client: EtcdClient) => Promise<T>): Promise<T> {
+    return new MemberAccess([url], this.#tls).request(run);
   }
 
   async #statusAt(url: string | undefined): Promise<Awaited<ReturnType<EtcdClient["status"]>> | undefined> {
     if (url === undefined) return undefined;
     const tls = this.#tls === undefined ? {} : { tls: this.#tls };
-    const client = connectEtcd({ url, ...tls, timeoutMs: answerTimeoutMs });
+    const client = connectEtcd({ url, ...tls, timeoutMs: statusTimeoutMs });
     try {
       return await client.status();
     } catch {

@@ -58,7 +58,7 @@ export async function changeMember(
   peerUrl: string,
 ): Promise<void> {
   const access = new MemberAccess([etcdUrl], await etcdTls(topology.paths));
-  await access.ask(async (client) => {
+  await access.request(async (client) => {
     if (action.kind === "add-learner") return void (await client.memberAdd({ peerUrls: [peerUrl], isLearner: true }));
     const id = BigInt(`0x${action.id}`);
     if (action.kind === "promote") return client.memberPromote(id);
