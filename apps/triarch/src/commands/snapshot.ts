@@ -3,6 +3,8 @@ import { existsSync } from "node:fs";
 import { mkdtempDisposable, rename, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { snapshotStatus } from "@triarch/bbolt";
+import { checkRestorable } from "@triarch/etcd-server";
 import {
   ageEncrypter,
   bundleArchive,
@@ -16,10 +18,16 @@ import {
   writeChunks,
   type Chunks,
 } from "@triarch/backup";
-import { snapshotStatus } from "@triarch/bbolt";
-import { checkRestorable } from "@triarch/etcd-server";
 import { openAdminAccess, type AdminAccess } from "@triarch/data-dir";
-import { bytesText, messageOf, OperationError, renderTable, usageError, type Step } from "@triarch/operation";
+import {
+  bytesText,
+  messageOf,
+  OperationError,
+  printable,
+  renderTable,
+  usageError,
+  type Step,
+} from "@triarch/operation";
 import {
   collectAttachments,
   downloadSnapshot,
@@ -30,6 +38,7 @@ import {
   s3Object,
   snapshotFailure,
   type ClusterRestoreOptions,
+  type ObjectOutcome,
   type S3Options,
   type SourceOptions,
 } from "@triarch/recovery";
@@ -110,7 +119,9 @@ export async function snapshotRestoreCommand(
   const { namespace } = options;
   try {
     if (namespace !== undefined) {
-      return await restoreNamespace(file, { ...options, namespace }, signal);
+      const print = ({ label, outcome }: ObjectOutcome): void => console.log(printable(`${label} ${outcome}`));
+      const { failed } = await restoreNamespace(file, { ...options, namespace }, print, signal);
+      return failed > 0 ? 1 : 0;
     }
     if (options.dryRun === true)
       throw usageError("--dry-run needs --namespace", "`triarch snapshot check` validates a whole snapshot");

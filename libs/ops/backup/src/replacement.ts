@@ -1,13 +1,15 @@
-// Replaces several paths of a directory as one unit, across crashes. Everything stays inside the directory, which may
-// be a mount point.
+// Replaces several paths of a directory as one unit, across crashes. The directory may be a mount point, and so may the
+// folder that holds a path, or a link to another disk. A rename cannot cross disks, so such a folder gets a work folder
+// and a kept folder of its own: `store/member` waits in `store/.restore/member` and is kept in `store/KEPT/member`.
 //
 // Invariants:
-//  I1. nothing outside the work folder changes before the journal is durable;
+//  I1. nothing outside the work folders changes before the journal is durable;
 //  I2. once it is, `finishReplacement` completes the change, however often it is interrupted;
-//  I3. replaced paths are moved, never deleted.
-import { existsSync } from "node:fs";
-import { mkdir, readFile, rename, rm, writeFile } from "node:fs/promises";
-import { dirname, join } from "node:path";
+//  I3. replaced paths are moved, never deleted, and stay on their disk;
+//  I4. a copy on another disk is complete and durable once the staged path is gone, and is ignored until then.
+import { existsSync, lstatSync, statSync } from "node:fs";
+import { cp, mkdir, readFile, rename, rm, rmdir, writeFile } from "node:fs/promises";
+import { basename, dirname, join } from "node:path";
 import { confinedPath } from "@triarch/base";
 import { BackupError } from "./errors.ts";
 import { syncPath, syncTree } from "./files.ts";
@@ -21,9 +23,11 @@ export interface Replacement {
   readonly install: readonly string[];
 }
 
+const workName = ".restore";
+
 /** The work folder of `root`, and its content. */
 export function replacementPaths(root: string) {
-  const work = join(root, ".restore");
+  const work = join(root, workName);
   return { work, staged: join(work, "staged"), scratch: join(work, "scratch"), journal: join(work, "journal.json") };
 }
 
@@ -32,6 +36,8 @@ export async function commitReplacement(root: string, replacement: Replacement):
   const { staged, journal } = replacementPaths(root);
   requireConfined(root, replacement);
   await syncTree(staged);
+  // Before the commit, so that a full disk changes nothing.
+  for (const path of replacement.install) await transfer(root, path);
   await writeFile(`${journal}.new`, JSON.stringify({ formatVersion: 1, ...replacement }), { flush: true });
   await move(root, { from: `${journal}.new`, to: journal }); // I1
   await finishReplacement(root);
@@ -41,7 +47,7 @@ export async function commitReplacement(root: string, replacement: Replacement):
 
 /** @returns whether there was a committed replacement to finish */
 export async function finishReplacement(root: string): Promise<boolean> {
-  const { work, staged, journal } = replacementPaths(root);
+  const { work, journal } = replacementPaths(root);
   if (!existsSync(journal)) return false;
   const { formatVersion, keptIn, remove, install } = JSON.parse(await readFile(journal, "utf8")) as Replacement & {
     formatVersion: number;
@@ -49,14 +55,79 @@ export async function finishReplacement(root: string): Promise<boolean> {
   if (formatVersion !== 1)
     throw new BackupError(`${journal} was written by a newer version of triarch; use that version`);
   requireConfined(root, { keptIn, remove, install });
-  const pending = install.filter((path) => existsSync(join(staged, path))); // I2
-  for (const path of [...pending.toReversed(), ...remove]) {
-    if (existsSync(join(root, path))) await move(root, { from: join(root, path), to: join(root, keptIn, path) }); // I3
+  // 0.2.0 committed without this step.
+  for (const path of install) await transfer(root, path);
+  const pending = install.flatMap((path) => pendingMove(root, path)); // I2
+  for (const path of [...pending.map(({ path }) => path).toReversed(), ...remove]) {
+    if (!existsSync(join(root, path))) continue;
+    const to = (await isOnOtherDisk(root, path)) ? beside(root, path, keptIn) : join(root, keptIn, path);
+    await move(root, { from: join(root, path), to }); // I3
   }
-  for (const path of pending) await move(root, { from: join(staged, path), to: join(root, path) });
+  for (const { path, from } of pending) await move(root, { from, to: join(root, path) });
+  for (const path of install) {
+    if (dirname(path) !== ".") await rmdir(dirname(beside(root, path, workName))).catch(() => undefined);
+  }
   await rm(journal);
   await syncPath(work);
   return true;
+}
+
+/** The folders that hold what a finished replacement has moved out, one for each disk. */
+export function keptFolders(root: string, { keptIn, remove, install }: Replacement): readonly string[] {
+  const folders = [".", ...[...install, ...remove].map((path) => dirname(path))];
+  return [...new Set(folders)].map((folder) => join(root, folder, keptIn)).filter((folder) => existsSync(folder));
+}
+
+/** Empty if the path has been installed. */
+function pendingMove(root: string, path: string): readonly { readonly path: string; readonly from: string }[] {
+  const candidates = [join(replacementPaths(root).staged, path), beside(root, path, workName)];
+  const from = candidates.find((candidate) => existsSync(candidate));
+  if (from !== undefined) return [{ path, from }];
+  if (existsSync(join(root, path))) return [];
+  throw new BackupError(`the new ${join(root, path)} is missing; mount its disk, then run the command again`);
+}
+
+/** Moves a staged path to the disk on which it is to be installed, if that is another one. */
+async function transfer(root: string, path: string): Promise<void> {
+  const { staged, scratch } = replacementPaths(root);
+  const [from, to, folder] = [join(staged, path), beside(root, path, workName), dirname(join(root, path))];
+  if (!existsSync(from) || dirname(path) === ".") return;
+  if (!existsSync(folder) && lstatSync(folder, { throwIfNoEntry: false }) !== undefined) {
+    throw new BackupError(`${folder} is a link to a path that does not exist; mount its disk, or remove the link`);
+  }
+  await rm(to, { recursive: true, force: true }); // I4
+  if (!(await isOnOtherDisk(root, path))) return;
+  try {
+    await mkdir(dirname(to), { recursive: true, mode: 0o700 });
+    await cp(from, to, { recursive: true });
+    await syncTree(dirname(to));
+    await syncPath(folder);
+  } catch (error) {
+    await rm(to, { recursive: true, force: true });
+    throw error;
+  }
+  const discarded = join(scratch, "transferred");
+  await rm(discarded, { recursive: true, force: true });
+  await move(root, { from, to: discarded }); // I4
+}
+
+/**
+ * Device numbers do not reveal a bind mount. Linux compares the mounts of a rename before it looks for the file, so the
+ * rename of a missing file does.
+ */
+async function isOnOtherDisk(root: string, path: string): Promise<boolean> {
+  const folder = dirname(join(root, path));
+  if (!existsSync(folder)) return false;
+  if (statSync(folder).dev !== statSync(root).dev) return true;
+  return await rename(join(replacementPaths(root).work, ".absent"), join(folder, ".absent")).then(
+    () => false,
+    (error: NodeJS.ErrnoException) => error.code === "EXDEV",
+  );
+}
+
+/** `a/b` becomes `a/NAME/b`. */
+function beside(root: string, path: string, name: string): string {
+  return join(root, dirname(path), name, basename(path));
 }
 
 /** @throws PathError, before anything is moved, if a path is not below the directory */

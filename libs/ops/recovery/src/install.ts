@@ -1,5 +1,4 @@
 // Builds new stores beside the old ones, then switches to them in one crash-safe step.
-import { commitReplacement } from "@triarch/backup";
 import { confinedPath } from "@triarch/base";
 import {
   copyDatabase,
@@ -9,6 +8,7 @@ import {
   type RestoreResult,
 } from "@triarch/etcd-server";
 import { ensurePrivateDirectory, writePrivateFile } from "@triarch/pki";
+import { commitReplacement, keptFolders } from "@triarch/backup";
 import type { Settings } from "@triarch/host-plan";
 import { fullDiskFailure } from "./full-disk.ts";
 import type { Target } from "./target.ts";
@@ -55,12 +55,12 @@ export interface Changes {
   readonly remove?: readonly string[];
 }
 
-/** The caller holds the stores' locks. @returns the folder that keeps what was replaced */
+/** The caller holds the stores' locks. @returns the folders that keep what was replaced */
 export async function installStores(
   { root, staged }: Workspace,
   { stores, description }: Target,
   changes: Changes,
-): Promise<string | undefined> {
+): Promise<readonly string[]> {
   const files = new Map(changes.files);
   if (description !== undefined) {
     // Installed last: without this file, no command starts the directory.
@@ -71,5 +71,6 @@ export async function installStores(
   const install = [...stores.map((store) => memberDataDir(store).root), ...files.keys()];
   const remove = [...(await storeFolders(root)), ...(changes.remove ?? [])].filter((path) => !install.includes(path));
   const keptIn = `before-${changes.operation}-${new Date().toISOString().replaceAll(/[:.]/g, "-")}`;
-  return commitReplacement(root, { keptIn, install, remove });
+  await commitReplacement(root, { keptIn, install, remove });
+  return keptFolders(root, { keptIn, install, remove });
 }

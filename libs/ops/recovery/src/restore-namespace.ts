@@ -4,7 +4,7 @@ import { deepEqual, isObject, listAt, objectAt, textAt, type JsonObject } from "
 import { utf8Text } from "@triarch/base";
 import type { KubeClient } from "@triarch/client";
 import { openAdminAccess } from "@triarch/data-dir";
-import { OperationError, printable } from "@triarch/operation";
+import { OperationError } from "@triarch/operation";
 import {
   forCreation,
   inCreationOrder,
@@ -27,14 +27,21 @@ export interface NamespaceRestoreOptions extends ObjectSourceOptions {
 /** The API server rejected one request; the other objects can still be restored. */
 class Rejection extends Error {}
 
-/** Prints one line per object. @returns 1 if any could not be created */
+export interface ObjectOutcome {
+  /** The object, or the key of a row that cannot be read. Not escaped for a terminal. */
+  readonly label: string;
+  readonly outcome: string;
+}
+
+/** Reports each object as soon as it is done. @returns how many could not be created */
 export async function restoreNamespace(
   file: string,
   options: NamespaceRestoreOptions,
+  report: (outcome: ObjectOutcome) => void,
   signal?: AbortSignal,
-): Promise<number> {
+): Promise<{ readonly failed: number }> {
   const access = await openAdminAccess(options.dataDir);
-  const saved = await readNamespace(file, options, signal);
+  const saved = await readNamespace(file, options, report, signal);
   const selecting = saved.filter(
     ({ resource, object }) => resource.kind === "Service" && objectAt(object, "spec")?.["selector"] !== undefined,
   );
@@ -48,14 +55,15 @@ export async function restoreNamespace(
     signal?.throwIfAborted();
     const skipped = skipReason(item, services);
     const outcome = skipped === undefined ? await restorer.restore(item) : `skipped: ${skipped}`;
-    console.log(printable(`${labelOf(item)} ${outcome}`));
+    report({ label: labelOf(item), outcome });
   }
-  return restorer.failed.size > 0 ? 1 : 0;
+  return { failed: restorer.failed.size };
 }
 
 async function readNamespace(
   file: string,
   options: NamespaceRestoreOptions,
+  report: (outcome: ObjectOutcome) => void,
   signal?: AbortSignal,
 ): Promise<readonly SavedObject[]> {
   await using snapshot = await openObjects(file, options, signal);
@@ -65,7 +73,7 @@ async function readNamespace(
   )) {
     const object = row.decode();
     if (typeof object !== "string") saved.push({ resource: row.resource, object });
-    else if (options.dropUnreadable === true) console.log(printable(`${JSON.stringify(row.key)} skipped: ${object}`));
+    else if (options.dropUnreadable === true) report({ label: JSON.stringify(row.key), outcome: `skipped: ${object}` });
     else
       throw new OperationError("damaged", `cannot read ${JSON.stringify(row.key)}: ${object}`, {
         remedy: "nothing was changed; --drop-unreadable skips such rows",

@@ -1,9 +1,13 @@
 // Compares what is left of each member after the quorum is lost.
-import { salvageMember } from "@triarch/etcd-server";
-import type { AdminAccess } from "@triarch/data-dir";
+import { salvageMember, type StoreMember } from "@triarch/etcd-server";
+import type { AdminAccess, DirectoryOf } from "@triarch/data-dir";
 import type { ServerEndpoint } from "@triarch/host-plan";
 import { messageOf, renderTable } from "@triarch/operation";
-import { liveMembers } from "./live-members.ts";
+import { liveMembers, withMember, type LiveMember } from "./live-members.ts";
+import { isServerOf, withStoreMembers } from "./store-servers.ts";
+
+/** Far more than any cluster has. */
+const surveyedMax = 64;
 
 export interface Survivor extends ServerEndpoint {
   /** Absent for a member on another machine: only its applied state can be fetched. */
@@ -12,46 +16,95 @@ export interface Survivor extends ServerEndpoint {
   readonly index: number;
   readonly commitIndex: number;
   readonly revision: number;
+  /** The cluster's members, according to this store. */
+  readonly members: readonly StoreMember[];
   readonly damage: readonly string[];
 }
 
 export interface Survey {
+  /** The host's list, and the members that the survivors' stores know beyond it. */
+  readonly servers: readonly ServerEndpoint[];
   /** Best first. */
   readonly survivors: readonly Survivor[];
-  readonly lost: readonly { readonly name: string; readonly reason: string }[];
+  readonly lost: readonly LostMember[];
+}
+
+interface LostMember {
+  readonly name: string;
+  readonly reason: string;
 }
 
 /** Reads the stores on this machine from disk, and queries the others. Changes nothing. */
-export async function surveyMembers(access: AdminAccess, scratchDir: string): Promise<Survey> {
-  const { directory } = access;
-  const live = directory.kind === "local" ? [] : await liveMembers(access);
-  const survivors: Survivor[] = [];
-  const lost = [];
-  for (const server of access.servers) {
-    const { name } = server;
-    const status = live.find((member) => member.name === name)?.status;
-    if (directory.kind === "local" || directory.spec.name === name) {
-      const dataDir = directory.kind === "local" ? directory.paths.member(name) : directory.paths.store;
-      await salvageMember({ dataDir, scratchDir }).then(
-        (state) => survivors.push({ ...server, ...state, dataDir }),
-        (error: unknown) => lost.push({ name, reason: messageOf(error) }),
-      );
-    } else if (status === undefined) {
-      lost.push({ name, reason: "unreachable" });
-    } else {
-      const { raftTerm: term, raftAppliedIndex: index, header } = status;
-      survivors.push({ ...server, term, index, commitIndex: index, revision: header?.revision ?? 0, damage: [] });
+export async function surveyMembers(
+  directory: DirectoryOf<"local" | "server">,
+  access: AdminAccess,
+  scratchDir: string,
+): Promise<Survey> {
+  const found: (Survivor | LostMember)[] = [];
+  let { servers } = access;
+  // Each survivor may name further members.
+  while (found.length < Math.min(servers.length, surveyedMax)) {
+    const unvisited = servers.slice(found.length);
+    const remote = unvisited.filter(({ name }) => storeOf(directory, name) === undefined);
+    const live = await liveMembers({ ...access, servers: remote });
+    for (const server of unvisited) {
+      const dataDir = storeOf(directory, server.name);
+      const member = live.find(({ name }) => name === server.name);
+      const state = await (dataDir === undefined
+        ? queryMember(access, server, member?.status)
+        : readMember(server, { dataDir, scratchDir }));
+      found.push(state);
+      if ("members" in state) servers = withStoreMembers(servers, state.members);
     }
   }
-  // A master that restarted on a wiped disk has an empty store.
-  const [empty, kept] = [
-    survivors.filter(({ revision }) => revision <= 1),
-    survivors.filter(({ revision }) => revision > 1),
-  ];
+  // A master of 0.2.0 that restarted on a wiped disk has an empty store.
+  const states = found.map((state) =>
+    "revision" in state && state.revision <= 1 ? { name: state.name, reason: "its store is empty" } : state,
+  );
   return {
-    survivors: kept.sort(byRecency),
-    lost: [...lost, ...empty.map(({ name }) => ({ name, reason: "its store is empty" }))],
+    servers,
+    survivors: states.filter((state) => "revision" in state).sort(byRecency),
+    lost: states.filter((state) => "reason" in state),
   };
+}
+
+/** The undamaged voters, if they are a majority of the voters in the best survivor's store. */
+export function intactQuorum({ survivors }: Pick<Survey, "survivors">): readonly string[] | undefined {
+  const voters = survivors[0]?.members.filter(({ isLearner }) => !isLearner) ?? [];
+  const intact = survivors.filter(
+    (survivor) => survivor.damage.length === 0 && voters.some((voter) => isServerOf(survivor, voter)),
+  );
+  return intact.length > voters.length / 2 ? intact.map(({ name }) => name) : undefined;
+}
+
+/** @returns undefined for a member on another machine */
+function storeOf({ kind, spec, paths }: DirectoryOf<"local" | "server">, name: string): string | undefined {
+  if (kind === "local") return paths.member(name);
+  return spec.name === name ? paths.store : undefined;
+}
+
+function readMember(
+  server: ServerEndpoint,
+  folders: { readonly dataDir: string; readonly scratchDir: string },
+): Promise<Survivor | LostMember> {
+  return salvageMember(folders).then(
+    (state) => ({ ...server, ...state, dataDir: folders.dataDir }),
+    (error: unknown) => ({ name: server.name, reason: messageOf(error) }),
+  );
+}
+
+async function queryMember(
+  access: AdminAccess,
+  server: ServerEndpoint,
+  status: LiveMember["status"] | undefined,
+): Promise<Survivor | LostMember> {
+  const list =
+    status &&
+    (await withMember(access, server, (client) => client.memberList({ linearizable: false })).catch(() => undefined));
+  if (status === undefined || list === undefined) return { name: server.name, reason: "unreachable" };
+  const { raftTerm: term, raftAppliedIndex: index, header } = status;
+  const revision = header?.revision ?? 0;
+  return { ...server, term, index, commitIndex: index, revision, members: list.members, damage: [] };
 }
 
 type Position = Pick<Survivor, "term" | "index" | "commitIndex" | "damage">;

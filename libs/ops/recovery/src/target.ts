@@ -72,7 +72,7 @@ export function loneTarget(kind: "standalone" | "member", members: readonly Init
 }
 
 /** What the operator does after a restore. */
-export function nextSteps({ startCommand, description }: Target, dataDir: string, kept: string | undefined): string {
+export function nextSteps({ startCommand, description }: Target, dataDir: string, kept: readonly string[]): string {
   const spec = description?.spec;
   const flags = startCommand.includes("--config") ? "" : ` --data-dir ${dataDir}`;
   const lines = [`Start it with \`triarch ${startCommand}${flags}\`.`];
@@ -83,6 +83,6 @@ export function nextSteps({ startCommand, description }: Target, dataDir: string
         : `To add a surviving server, restart it with \`triarch server --rejoin --join ${ownEndpoint(spec).apiUrl}\`.`,
     );
   }
-  if (kept !== undefined) lines.push(`The previous data is kept in ${kept}.`);
+  if (kept.length > 0) lines.push(`The previous data is kept in ${kept.join(" and ")}.`);
   return lines.join("\n");
 }

@@ -21,7 +21,8 @@ export interface EtcdClientOptions {
 /** Rejects with `GrpcError`; code 14 when the endpoint is out of reach, 4 when `timeoutMs` is over. */
 export interface EtcdClient {
   status(): Promise<proto.StatusResponse>;
-  memberList(): Promise<proto.Value<typeof proto.MemberListResponse>>;
+  /** @param options.linearizable false reads the member's own view, which needs no quorum */
+  memberList(options?: { readonly linearizable: boolean }): Promise<proto.Value<typeof proto.MemberListResponse>>;
   /** Changes of membership: the store's refusals come with etcd's codes and texts. */
   memberAdd(request: proto.MemberAddRequestInit): Promise<proto.MemberAddResponse>;
   memberRemove(id: bigint): Promise<void>;
@@ -122,20 +123,20 @@ export function connectEtcd(options: EtcdClientOptions): EtcdClient {
 
   return {
     status: () => unary("/etcdserverpb.Maintenance/Status", proto.StatusRequest, {}, proto.StatusResponse),
-    memberList: () =>
-      unary(
-        "/etcdserverpb.Cluster/MemberList",
-        proto.MemberListRequest,
-        { linearizable: true },
-        proto.MemberListResponse,
-      ),
+    memberList: (options = { linearizable: true }) =>
+      unary("/etcdserverpb.Cluster/MemberList", proto.MemberListRequest, options, proto.MemberListResponse),
     memberAdd: (request) =>
       unary("/etcdserverpb.Cluster/MemberAdd", proto.MemberAddRequest, request, proto.MemberAddResponse),
     async memberRemove(id) {
       await unary("/etcdserverpb.Cluster/MemberRemove", proto.MemberRemoveRequest, { id }, proto.MemberRemoveResponse);
     },
     async memberUpdate(id, peerUrls) {
-      await unary("/etcdserverpb.Cluster/MemberUpdate", proto.MemberUpdateRequest, { id, peerUrls: [...peerUrls] }, proto.MemberUpdateResponse);
+      await unary(
+        "/etcdserverpb.Cluster/MemberUpdate",
+        proto.MemberUpdateRequest,
+        { id, peerUrls: [...peerUrls] },
+        proto.MemberUpdateResponse,
+      );
     },
     async memberPromote(id) {
       await unary(

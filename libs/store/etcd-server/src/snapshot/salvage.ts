@@ -13,6 +13,7 @@ import { MvccError } from "@triarch/mvcc";
 import type { Entry } from "@triarch/raft";
 import { truncateAtLogHole, type AppliedPosition, type BucketRow } from "@triarch/store-level";
 import { nodeWalDisk, verifyWal, WalError, walRecords } from "@triarch/wal";
+import { applyMemberChange, loggedChangeOf } from "../members/member-changes.ts";
 import { Membership } from "../members/membership.ts";
 import { applyRequest, type ReplicatedState } from "../server/applier.ts";
 import { memberDataDir } from "../server/data-dir.ts";
@@ -29,6 +30,7 @@ export interface SalvagedMember {
   /** The highest of the included entries that is known to be committed. */
   readonly commitIndex: number;
   readonly revision: number;
+  /** After the last committed change. */
   readonly members: readonly StoreMember[];
   /** Empty if the member can start from its files. */
   readonly damage: readonly string[];
@@ -59,6 +61,8 @@ export async function salvageMember(options: {
   const { index, term } = entries.at(-1) ?? applied;
   if (index === 0 && hole !== undefined) throw new Error(damage.join("; "));
   const rows = entries.flatMap((entry) => rowsOf(state, entry));
+  const committed = entries.filter((entry) => entry.index <= commitIndex);
+  for (const entry of committed) if (entry.type !== "normal") changeMembers(state.membership, entry);
   const { revision } = state.mvcc;
   if (options.output !== undefined) {
     await database.level.write(rows, { index, term });
@@ -108,6 +112,20 @@ async function readTail(directory: string, applied: AppliedPosition) {
     );
   }
   return tail;
+}
+
+/** A joint configuration counts as left. */
+function changeMembers(membership: Membership, entry: Entry): void {
+  const logged = loggedChangeOf(entry);
+  const isLearner = new Map(membership.list().map((member) => [member.id, member.isLearner]));
+  for (const { type, nodeId } of logged.changes) {
+    if (type === "removeNode") isLearner.delete(nodeId);
+    else if (type !== "updateNode") isLearner.set(nodeId, type === "addLearnerNode");
+  }
+  const ids = [...isLearner.keys()];
+  const voters = ids.filter((id) => isLearner.get(id) === false);
+  const learners = ids.filter((id) => isLearner.get(id) === true);
+  applyMemberChange(membership, logged, { voters, learners, votersOutgoing: [], learnersNext: [], autoLeave: false });
 }
 
 function rowsOf(state: ReplicatedState, entry: Entry): readonly BucketRow[] {

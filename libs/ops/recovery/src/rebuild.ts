@@ -1,0 +1,71 @@
+// The steps that recover and repair share.
+import type { AdminAccess, DirectoryOf } from "@triarch/data-dir";
+import type { ServerEndpoint } from "@triarch/host-plan";
+import { OperationError, type Progress } from "@triarch/operation";
+import { installStores, stageStores } from "./install.ts";
+import { memberWithQuorum } from "./live-members.ts";
+import { openSnapshot } from "./source.ts";
+import { localTarget, serverTarget, type Target } from "./target.ts";
+import type { Workspace } from "./workspace.ts";
+
+export interface RebuildOptions<Plan> {
+  readonly progress: Progress;
+  /** Called once, before anything is changed. False cancels the operation. */
+  readonly confirm: (plan: Plan) => boolean | Promise<boolean>;
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface Rebuilt {
+  readonly kind: "rebuilt";
+  readonly root: string;
+  /** The last revision that was kept. */
+  readonly revision: number;
+  readonly target: Target;
+  /** The folders that hold the previous data, one for each disk. */
+  readonly kept: readonly string[];
+}
+
+export const restoreRemedy = "restore a snapshot with `triarch snapshot restore FILE`; nothing was changed";
+
+interface RebuildSource extends Pick<RebuildOptions<never>, "progress" | "signal"> {
+  readonly operation: "recover" | "repair";
+  readonly file: string;
+}
+
+/** Replaces the stores with the state in a snapshot file. The caller holds the stores' locks. */
+export async function rebuild(workspace: Workspace, target: Target, source: RebuildSource): Promise<Rebuilt> {
+  const { operation, file, progress, signal } = source;
+  await using snapshot = await openSnapshot(file, {}, { scratchDir: workspace.scratch });
+  const { snapshotRevision } = await progress.step("Writing the new store", () =>
+    stageStores(workspace, target, { file: snapshot.file, onProgress: () => signal?.throwIfAborted() }),
+  );
+  signal?.throwIfAborted();
+  const kept = await installStores(workspace, target, { operation });
+  return { kind: "rebuilt", root: workspace.root, revision: snapshotRevision, target, kept };
+}
+
+/** @param servers those of the old store, which the new incarnation admits */
+export function targetOfDirectory(
+  { kind, spec }: DirectoryOf<"local" | "server">,
+  servers: readonly ServerEndpoint[],
+): Target {
+  return kind === "local" ? localTarget(spec) : serverTarget(spec, { ...spec, servers });
+}
+
+export async function requireNoQuorum(access: AdminAccess): Promise<void> {
+  const member = await memberWithQuorum(access);
+  if (member === undefined) return;
+  throw new OperationError("quorumIntact", `${member.name} has a quorum, so no recovery is needed`, {
+    remedy: "replace a lost member with `triarch member replace`, or `triarch server --rejoin`; nothing was changed",
+  });
+}
+
+export async function requireConfirmation(
+  response: boolean | Promise<boolean>,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const isConfirmed = await response;
+  signal?.throwIfAborted();
+  if (isConfirmed) return;
+  throw new OperationError("notConfirmed", "not confirmed", { remedy: "pass --yes to continue; nothing was changed" });
+}
