@@ -4,6 +4,7 @@ import { runCommand } from "@triarch/machine";
 import { TestHost } from "./test-host.ts";
 
 const subnets = ["192.0.2", "198.51.100"];
+const subnets6 = ["2001:db8:1::", "2001:db8:2::"];
 
 export class Lab {
   readonly #prefix = `lab${randomBytes(3).toString("hex")}`;
@@ -30,7 +31,13 @@ export class Lab {
 
   /** A host with its own address, default route, host name and data directory. */
   async addHost(name: string, address: string, program: string): Promise<TestHost> {
-    const i = subnets.findIndex((subnet) => address.startsWith(subnet));
+    const isIpv6 = address.includes(":");
+    const i = (isIpv6 ? subnets6 : subnets).findIndex((subnet) => address.startsWith(subnet));
+    const gateway = isIpv6 ? `${subnets6[i]}1` : `${subnets[i]}.1`;
+    if (isIpv6) {
+      const forwarding = "sysctl -qw net.ipv6.conf.all.forwarding=1";
+      await this.#run("router", `ip addr replace ${gateway}/64 dev net${i} nodad`, forwarding);
+    }
     await this.#addNamespace(name);
     await this.#run(
       "router",
@@ -39,9 +46,9 @@ export class Lab {
     );
     await this.#run(
       name,
-      `ip addr add ${address}/24 dev eth0`,
+      isIpv6 ? `ip addr add ${address}/64 dev eth0 nodad` : `ip addr add ${address}/24 dev eth0`,
       "ip link set eth0 up",
-      `ip route add default via ${subnets[i]}.1`,
+      `ip route add default via ${gateway}`,
     );
     const enter = [...this.enter(name), "unshare", "--uts", "sh", "-c", 'hostname "$0" && exec "$@"', name];
     const host = await TestHost.create({ name, address, program, enter });

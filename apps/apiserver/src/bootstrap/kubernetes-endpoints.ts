@@ -1,5 +1,6 @@
 // Keeps the endpoints of the `kubernetes` service equal to the masters that serve: Endpoints and EndpointSlice
 // `default/kubernetes`. Every master reconciles; they all write the same content, so races are harmless.
+import { isIPv6 } from "node:net";
 import { type JsonObject, timeText } from "@triarch/api";
 import type { Clock } from "@triarch/base";
 import type { Logger } from "@triarch/telemetry";
@@ -92,13 +93,16 @@ function endpointsObject(meta: JsonObject, addresses: readonly string[], port: n
   };
 }
 
+/** A slice has one address type. If the masters differ, IPv4 wins, so that they all write the same slice. */
 function sliceObject(meta: JsonObject, addresses: readonly string[], port: number): JsonObject {
+  const family = addresses.length > 0 && addresses.every((address) => isIPv6(address)) ? "IPv6" : "IPv4";
+  const ofFamily = addresses.filter((address) => isIPv6(address) === (family === "IPv6"));
   return {
     kind: "EndpointSlice",
     apiVersion: "discovery.k8s.io/v1",
     metadata: { ...meta, labels: { "kubernetes.io/service-name": "kubernetes" } },
-    addressType: "IPv4",
-    endpoints: addresses.map((address) => ({ addresses: [address], conditions: { ready: true } })),
+    addressType: family,
+    endpoints: ofFamily.map((address) => ({ addresses: [address], conditions: { ready: true } })),
     ports: [{ name: "https", protocol: "TCP", port }],
   };
 }

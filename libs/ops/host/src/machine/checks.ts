@@ -8,6 +8,7 @@ import { hasCommand, missingPackages, tryCommand, workerPackages } from "@triarc
 import { bindAddress, hasWorker, isFree, managesNetwork, supervisorPort, type HostOutline } from "@triarch/data-dir";
 import { setting } from "@triarch/host-plan";
 import { bytesText, isCode, OperationError } from "@triarch/operation";
+import { addressCandidates } from "./address-candidates.ts";
 
 export interface Check {
   readonly name: string;
@@ -167,22 +168,14 @@ async function checkDisk(folder: string): Promise<Check> {
   );
 }
 
-/** The address of the interface with the default route, else the only IPv4 address. */
+/** The address of the interface with the default route, else the only address. IPv4 is preferred. */
 export async function detectAddress(): Promise<string> {
-  const routes = await readFile("/proc/net/route", "utf8").catch(() => "");
-  const uplink = /^(\S+)\t00000000\t/m.exec(routes)?.[1];
-  const candidates = Object.entries(networkInterfaces())
-    .filter(([name]) => (uplink === undefined ? !/^(docker|br-|cni|tri)/.test(name) : name === uplink))
-    .flatMap(([, addresses = []]) => addresses.filter(({ family, internal }) => family === "IPv4" && !internal))
-    .map(({ address }) => address);
-  if (candidates[0] !== undefined && (uplink !== undefined || candidates.length === 1)) return candidates[0];
-  throw new OperationError(
-    "hostCheckFailed",
-    `cannot choose this host's address (found: ${candidates.join(", ") || "none"})`,
-    {
-      remedy: "pass --advertise-address",
-    },
-  );
+  const read = (name: string): Promise<string> => readFile(`/proc/net/${name}`, "utf8").catch(() => "");
+  const [routes, routes6, addresses6] = await Promise.all([read("route"), read("ipv6_route"), read("if_inet6")]);
+  const candidates = addressCandidates({ interfaces: networkInterfaces(), routes, routes6, addresses6 });
+  if (candidates[0] !== undefined && candidates.length === 1) return candidates[0];
+  const message = `cannot choose this host's address (found: ${candidates.join(", ") || "none"})`;
+  throw new OperationError("hostCheckFailed", message, { remedy: "pass --advertise-address" });
 }
 
 /** Whether a socket can be bound to the address. */

@@ -1,0 +1,44 @@
+// Which of a machine's addresses other hosts should use.
+import type { NetworkInterfaceInfo } from "node:os";
+import { canonicalAddress } from "@triarch/apimachinery";
+
+export interface NetworkState {
+  readonly interfaces: NodeJS.Dict<readonly Pick<NetworkInterfaceInfo, "address" | "family" | "internal">[]>;
+  /** The content of /proc/net/route, ipv6_route and if_inet6. */
+  readonly routes: string;
+  readonly routes6: string;
+  readonly addresses6: string;
+}
+
+/** IFA_F_TEMPORARY, IFA_F_DADFAILED and IFA_F_DEPRECATED: such an address is about to go away. */
+const transientFlags = 0x01 | 0x08 | 0x20;
+
+/** One address if a default route decides; otherwise all that could be meant. */
+export function addressCandidates({ interfaces, routes, routes6, addresses6 }: NetworkState): readonly string[] {
+  const transient = transientAddresses(addresses6);
+  const usable = Object.entries(interfaces)
+    .flatMap(([name, addresses = []]) => addresses.map((info) => ({ name, ...info })))
+    .filter(({ internal, address }) => !internal && !/^fe[89ab].:/.test(address) && !transient.includes(address));
+  const uplinks = { IPv4: /^(\S+)\t00000000\t/m.exec(routes)?.[1], IPv6: ipv6Uplink(routes6) };
+  const routed = usable.filter(({ name, family }) => name === uplinks[family]);
+  const preferred = routed.find(({ family }) => family === "IPv4");
+  if (preferred !== undefined) return [preferred.address];
+  if (routed[0] !== undefined) return [routed[0].address];
+  const physical = usable.filter(({ name }) => !/^(docker|br-|cni|tri)/.test(name));
+  const ipv4 = physical.filter(({ family }) => family === "IPv4");
+  return (ipv4.length > 0 ? ipv4 : physical).map(({ address }) => address);
+}
+
+/** The interface of the default route with the lowest metric. The kernel lists unreachable routes on `lo`. */
+function ipv6Uplink(routes: string): string | undefined {
+  const defaults = [...routes.matchAll(/^0{32} 00 \S+ \S+ \S+ (\S+) \S+ \S+ \S+ +(\S+)$/gm)]
+    .map(([, metric = "", name]) => ({ metric: Number.parseInt(metric, 16), name }))
+    .filter(({ name }) => name !== "lo");
+  return defaults.sort((left, right) => left.metric - right.metric)[0]?.name;
+}
+
+function transientAddresses(table: string): readonly (string | undefined)[] {
+  return [...table.matchAll(/^([\da-f]{32}) \S+ \S+ \S+ (\S+)/gm)]
+    .filter(([, , flags = ""]) => (Number.parseInt(flags, 16) & transientFlags) !== 0)
+    .map(([, digits = ""]) => canonicalAddress(digits.replace(/.{4}(?!$)/g, "$&:")));
+}

@@ -1,0 +1,24 @@
+import t from "tap";
+import { addressCandidates } from "../src/machine/address-candidates.ts";
+
+const zeros = "0".repeat(32);
+const route6 = (name: string, metric: string): string =>
+  `${zeros} 00 ${zeros} 00 ${zeros} ${metric} 00000001 00000000 00000003 ${name.padStart(8)}\n`;
+const having = (...addresses: string[]) =>
+  addresses.map((address) => ({ address, family: address.includes(":") ? "IPv6" : "IPv4", internal: false }) as const);
+const unrouted = { routes: "", routes6: route6("lo", "ffffffff"), addresses6: "" };
+
+t.test("the default route decides, and IPv4 is preferred", async (t) => {
+  const interfaces = { eth0: having("fd00:1::1"), eth1: having("fe80::1", "fd00:2::9", "fd00:2::1", "192.0.2.1") };
+  const routes6 = unrouted.routes6 + route6("eth0", "00000400") + route6("eth1", "00000064");
+  const addresses6 = "fd000002000000000000000000000009 03 40 00 01     eth1\n";
+  t.same(addressCandidates({ interfaces, routes: "", routes6, addresses6 }), ["fd00:2::1"], "not temporary");
+  t.same(addressCandidates({ interfaces, routes: "eth1\t00000000\t01\n", routes6, addresses6 }), ["192.0.2.1"]);
+});
+
+t.test("without a default route, every plausible address is a candidate", async (t) => {
+  const interfaces = { docker0: having("172.17.0.1"), eth0: having("fe80::1", "fd00::1") };
+  t.same(addressCandidates({ ...unrouted, interfaces }), ["fd00::1"]);
+  const several = { ...interfaces, eth1: having("192.0.2.1", "192.0.2.2") };
+  t.same(addressCandidates({ ...unrouted, interfaces: several }), ["192.0.2.1", "192.0.2.2"]);
+});
