@@ -55,7 +55,7 @@ t.test("a survivor recovers, the others rejoin, and the pod keeps running", asyn
   t.match((await first.triarch(["snapshot", "restore", BACKUP])).stderr, "still has a quorum");
   await third.mustTriarch(["down"]);
   await runProcedure("Recover a server", { DIR: second.dataDir });
-  await runProcedure("Rejoin the other servers", { DIR: first.dataDir, URL: urlOf(2) });
+  await runProcedure("Start the other servers", { DIR: first.dataDir });
   t.same(await configMaps(first), ["kept", "late"]);
   await runPod(first, "after-recovery");
   t.equal(await container(first), original);
@@ -66,9 +66,8 @@ t.test("a server without its store recovers from a survivor on another host", as
   await first.mustTriarch(["down"]);
   await rm(join(first.dataDir, "store"), { recursive: true });
   t.match(await runProcedure("Recover a server", { DIR: first.dataDir }), "rebuilt from h2");
-  await second.mustTriarch(["down"]);
-  await runProcedure("Rejoin the other servers", { DIR: second.dataDir, URL: urlOf(1) });
-  t.same(await configMaps(second), ["kept", "late", "latest"]);
+  await until("the running server to rejoin", 120_000, () => kubectl(second, "create configmap rejoined"));
+  t.same(await configMaps(first), ["kept", "late", "latest", "rejoined"]);
   await runPod(second, "after-remote-recovery");
   t.equal(await container(second), original);
 });
@@ -76,10 +75,27 @@ t.test("a server without its store recovers from a survivor on another host", as
 t.test("one server restores, the others rejoin, and the pod keeps running", async (t) => {
   await Promise.all([first, second].map((server) => server.mustTriarch(["down"])));
   await runProcedure("Restore a server", { DIR: first.dataDir, BACKUP });
-  await runProcedure("Rejoin the other servers", { DIR: third.dataDir, URL: urlOf(1) });
+  await runProcedure("Start the other servers", { DIR: third.dataDir });
   t.same(await configMaps(third), ["kept"]);
   await runPod(third, "after-restore");
   t.equal(await container(third), original);
+});
+
+t.test("a server that has lost its store rejoins by itself", async (t) => {
+  await runProcedure("Start the other servers", { DIR: second.dataDir });
+  await second.mustTriarch(["down"]);
+  await rm(join(second.dataDir, "store"), { recursive: true });
+  await runProcedure("Start the other servers", { DIR: second.dataDir });
+  t.same(await configMaps(second), ["kept"]);
+  await second.mustTriarch(["down"]);
+});
+
+t.test("a copy does not supersede the original", async (t) => {
+  const copy = await host();
+  await runProcedure("Make a test copy", { DIR: copy.dataDir, BACKUP: bundle, KEY, ADDRESS: "127.0.0.26" });
+  await kubectl(copy, "create configmap copied");
+  t.same([await configMaps(copy), await configMaps(first)], [["copied", "kept"], ["kept"]]);
+  await copy.mustTriarch(["down"]);
 });
 
 t.test("a bundle rebuilds the cluster at a new address", async (t) => {
@@ -93,6 +109,8 @@ t.test("a bundle rebuilds the cluster at a new address", async (t) => {
   });
   t.match(await kubectl(first, `--server ${urlOf(5)} get configmaps`), "kept", "with the old kubeconfig");
   await exerciseWrites(rebuilt);
+  await runProcedure("Rejoin a surviving server", { DIR: third.dataDir, URL: urlOf(5) });
+  t.same(await configMaps(third), ["kept"]);
   await startHost(agent, ["agent", "--join", urlOf(5)]);
   await runPod(rebuilt, "after-rebuild");
 });

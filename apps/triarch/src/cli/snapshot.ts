@@ -73,7 +73,8 @@ function registerRestore(snapshot: Command): void {
       "--new-credentials",
       "replace the CAs and the signing key; old kubeconfigs and tokens stop working",
     ).conflicts("pkiDir"),
-    new Option("--no-schedule", "omit the snapshot's backup schedule; use this for a copy of a cluster"),
+    new Option("--no-schedule", "omit the snapshot's backup schedule"),
+    new Option("--copy", "create a separate cluster that never supersedes the original; implies --no-schedule"),
   ];
   for (const option of wholeCluster) command.addOption(option.conflicts("namespace"));
 }

@@ -13,6 +13,8 @@ import { OperationError } from "@triarch/operation";
 export interface BundleManifest {
   readonly formatVersion: 1;
   readonly clusterId: string;
+  /** The server's incarnation number, which a restore exceeds. Absent for the first one, and in bundles of 0.2.0. */
+  readonly incarnation?: number | undefined;
   /** File settings hold names of attachments. */
   readonly settings: Settings;
   /** Absent in the bundle of a server. */
@@ -51,7 +53,8 @@ export async function collectAttachments({ kind, paths, spec }: DirectoryOf<"loc
       basePort: spec.balancedPort,
     },
   };
-  const manifest: BundleManifest = { formatVersion: 1, clusterId: spec.clusterId, settings, ...local };
+  const incarnation = kind === "server" ? spec.incarnation?.number : undefined;
+  const manifest: BundleManifest = { formatVersion: 1, clusterId: spec.clusterId, incarnation, settings, ...local };
   return attachments.set("manifest.json", utf8(JSON.stringify(manifest, undefined, 2)));
 }
 
@@ -59,7 +62,9 @@ export async function collectAttachments({ kind, paths, spec }: DirectoryOf<"loc
 export function readManifest(attachments: Attachments): BundleManifest | undefined {
   if (attachments.size === 0) return undefined;
   const manifest = JSON.parse(utf8Text(attachment(attachments, "manifest.json"))) as BundleManifest;
-  if (manifest.formatVersion === 1 && /^[\da-f]{6}$/.test(manifest.clusterId) && manifest.settings) return manifest;
+  const { formatVersion, clusterId, incarnation = 0, settings } = manifest;
+  const hasIdentity = /^[\da-f]{6}$/.test(clusterId) && Number.isSafeInteger(incarnation) && incarnation >= 0;
+  if (formatVersion === 1 && hasIdentity && settings) return manifest;
   throw new OperationError("unknownFormat", "the bundle's manifest has an unknown format", {
     remedy: "use the version of triarch that saved it; nothing was changed",
   });

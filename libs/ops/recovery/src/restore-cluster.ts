@@ -5,7 +5,7 @@ import { hostname } from "node:os";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import type { Attachments } from "@triarch/backup";
-import { lastSnapshotKey, snapshotScheduleKey } from "@triarch/etcd-server";
+import { lastSnapshotKey, salvageMember, snapshotScheduleKey } from "@triarch/etcd-server";
 import {
   newClusterSpec,
   openAdminAccess,
@@ -15,7 +15,7 @@ import {
   type DirectoryOf,
   type Runtime,
 } from "@triarch/data-dir";
-import { setting, type Settings } from "@triarch/host-plan";
+import { firstIncarnation, setting, type ServerEndpoint, type Settings } from "@triarch/host-plan";
 import { bytesText, isCode, OperationError, usageError, type Progress } from "@triarch/operation";
 import {
   bundledSettings,
@@ -29,6 +29,7 @@ import { importPki } from "./import-pki.ts";
 import { installStores, stageStores } from "./install.ts";
 import { memberWithQuorum } from "./live-members.ts";
 import { openSnapshot, type SourceOptions } from "./source.ts";
+import { withStoreMembers } from "./store-servers.ts";
 import { RowDecoder } from "./stored-objects.ts";
 import { localTarget, nextSteps, serverTarget, type Target } from "./target.ts";
 import { openWorkspace } from "./workspace.ts";
@@ -47,6 +48,8 @@ export interface ClusterRestoreOptions extends SourceOptions {
   readonly dropUnreadable?: boolean;
   /** False omits the schedule that is stored in the snapshot. */
   readonly schedule?: boolean;
+  /** The result is another cluster, which never supersedes the original and omits its schedule. */
+  readonly copy?: boolean;
 }
 
 /** Their holders are stopped; the new components would wait for these to expire. */
@@ -65,9 +68,10 @@ export async function restoreCluster(
 ): Promise<string> {
   const given = settingsFromFlags(options, ["name", "advertise-address", "cluster-cidr", "quota-backend-bytes"]);
   await using workspace = await openWorkspace(options.dataDir);
-  const directory = await requireDataDirectory(options.dataDir, ["local", "server", "empty"]);
+  const found = await requireDataDirectory(options.dataDir, ["local", "server", "empty"]);
   await workspace.lockStores();
-  if (directory.kind === "server") await requireOthersStopped(options.dataDir);
+  const directory = found.kind === "server" ? await withStoreServers(found, workspace.scratch) : found;
+  if (directory.kind === "server") await requireOthersStopped(options.dataDir, directory.spec.servers);
   const current = directory.kind === "empty" ? {} : directory.spec.settings;
   const quotaBackendBytes = setting({ ...current, ...given }, "quota-backend-bytes");
   await using snapshot = await progress.step(
@@ -84,7 +88,8 @@ export async function restoreCluster(
   const { settings, files, remove } = await configuration(directory, attachments, options);
   const target = targetOf(directory, readManifest(attachments), { ...settings, ...given }, options);
   const decoder = new RowDecoder(await encryptionConfiguration(options.encryptionProviderConfig, attachments, current));
-  const omit = [...electionLeases, ...(options.schedule === false ? [snapshotScheduleKey, lastSnapshotKey] : [])];
+  const keepsSchedule = options.schedule !== false && options.copy !== true;
+  const omit = [...electionLeases, ...(keepsSchedule ? [] : [snapshotScheduleKey, lastSnapshotKey])];
   const review = new ContentReview(decoder, { dropUnreadable: options.dropUnreadable === true, omit });
   await progress.step(
     "Validating and writing rows",
@@ -99,16 +104,23 @@ export async function restoreCluster(
   );
   for (const warning of review.warnings) progress.note(warning);
   signal?.throwIfAborted();
-  const found = review.serviceCidr === undefined ? {} : { "service-cidr": review.serviceCidr };
-  const kept = await installStores(workspace, target, { operation: "restore", settings: found, files, remove });
+  const fromRows = review.serviceCidr === undefined ? {} : { "service-cidr": review.serviceCidr };
+  const kept = await installStores(workspace, target, { operation: "restore", settings: fromRows, files, remove });
   return `Restored into ${workspace.root}.\n${nextSteps(target, options.dataDir, kept)}`;
 }
 
-async function requireOthersStopped(dataDir: string): Promise<void> {
+/** Adds the servers that only the old store knows, if it can still be read. */
+async function withStoreServers(directory: DirectoryOf<"server">, scratchDir: string): Promise<DirectoryOf<"server">> {
+  const { paths, spec } = directory;
+  const old = await salvageMember({ dataDir: paths.store, scratchDir }).catch(() => undefined);
+  return { ...directory, spec: { ...spec, servers: withStoreMembers(spec.servers, old?.members ?? []) } };
+}
+
+async function requireOthersStopped(dataDir: string, servers: readonly ServerEndpoint[]): Promise<void> {
   const access = await openAdminAccess(dataDir).catch((error: unknown) => {
     if (!isCode(error, "ENOENT")) throw error; // A server that has never started has no client certificate.
   });
-  const member = access ? await memberWithQuorum(access) : undefined;
+  const member = access ? await memberWithQuorum({ ...access, servers }) : undefined;
   if (member === undefined) return;
   throw new OperationError(
     "quorumIntact",
@@ -166,6 +178,9 @@ function targetOf(
   const address = options.advertiseAddress ?? old?.address;
   if (address === undefined)
     throw usageError("a server needs its address", "pass --advertise-address IP, or --masters N for a local cluster");
+  const originalId = options.copy === true ? undefined : (bundle?.clusterId ?? old?.clusterId);
+  const clusterId = originalId ?? randomBytes(3).toString("hex");
+  const highestKnown = Math.max(bundle?.incarnation ?? 0, old?.incarnation?.number ?? 0);
   return serverTarget(
     {
       ...old,
@@ -173,7 +188,8 @@ function targetOf(
       role: "server",
       name: options.name ?? old?.name ?? hostname().toLowerCase(),
       address,
-      clusterId: bundle?.clusterId ?? old?.clusterId ?? randomBytes(3).toString("hex"),
+      clusterId,
+      incarnation: { ...firstIncarnation(clusterId), number: highestKnown },
       settings: { ...settings, ...(options.runtime && { runtime: options.runtime }) },
     },
     old,
@@ -192,6 +208,6 @@ function localSpec(
       ({ masters: 3, workers: 2, runtime: hasContainers ? "docker" : "hollow", basePort: 6443 } as const));
   const { masters = base.masters, workers = base.workers, runtime = base.runtime, basePort = base.basePort } = options;
   const shape = { masters, workers, runtime, basePort };
-  if (old === undefined) return newClusterSpec(shape);
+  if (old === undefined || options.copy === true) return newClusterSpec(shape);
   return isDeepStrictEqual(shape, base) ? old : { ...newClusterSpec(shape), clusterId: old.clusterId };
 }

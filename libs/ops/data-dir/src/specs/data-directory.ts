@@ -37,10 +37,19 @@ export async function inspectDataDirectory(dataDir: string): Promise<DataDirecto
   const hasKey = (name: string): boolean => existsSync(join(paths.pki, name));
   if (entries.includes("member"))
     return { kind: hasKey("sa.key") && !hasKey("peer-ca.crt") ? "standalone" : "member", paths };
-  return {
-    kind: entries.every((entry) => entry === "lost+found" || entry === ".restore") ? "empty" : "foreign",
-    paths,
-  };
+  const used = withoutLeftovers(entries);
+  const hasOnlyDisk = used.join() === "store" && (await isBlankDisk(hostPaths(dataDir).store));
+  return { kind: used.length === 0 || hasOnlyDisk ? "empty" : "foreign", paths };
+}
+
+function withoutLeftovers(entries: readonly string[]): readonly string[] {
+  return entries.filter((entry) => entry !== "lost+found" && entry !== ".restore");
+}
+
+/** A disk may be mounted or linked as `store` before the first start or a restore. */
+async function isBlankDisk(store: string): Promise<boolean> {
+  const entries = await readdir(store).catch(() => undefined);
+  return entries !== undefined && withoutLeftovers(entries).length === 0;
 }
 
 const explanations = {

@@ -1,0 +1,59 @@
+// Recovery and restore of a server whose store is a link to another disk.
+import { existsSync } from "node:fs";
+import { mkdir, mkdtempDisposable, readdir, symlink } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import t from "tap";
+import { hostPaths, readHostSpec, writeHostSpec } from "@triarch/data-dir";
+import { TestHost } from "../hosts/test-host.ts";
+import { needsKubectl } from "../support/requirements.ts";
+
+const timeout = 230_000;
+const specOf = (host: TestHost) => readHostSpec(hostPaths(host.dataDir));
+
+t.setTimeout(timeout);
+t.test("one of two voters survives", { timeout, skip: await needsKubectl() }, async (t) => {
+  const create = (n: number): Promise<TestHost> => TestHost.create({ name: `s${n}`, address: `127.0.73.${n}` });
+  const [first, second, rebuilt, copy] = await Promise.all([create(1), create(2), create(3), create(4)]);
+  const disk = await mkdtempDisposable(join(existsSync("/dev/shm") ? "/dev/shm" : tmpdir(), "triarch-disk-"));
+  t.teardown(async () => {
+    await Promise.all([first, second, rebuilt, copy].map((host) => host.destroy()));
+    await disk.remove();
+  });
+  await mkdir(first.dataDir);
+  await symlink(disk.path, join(first.dataDir, "store"));
+  await first.start("server", "--cluster-init", ...first.onLoopback);
+  const token = await first.triarch("token", "create", "--role", "server");
+  await second.start("server", "--join", `https://${first.address}:6443`, "--token", token, ...second.onLoopback);
+  await first.kubectl("create", "configmap", "kept");
+  await first.crash();
+  await second.crash();
+
+  // As if it had stopped just after the join. The number is ahead of every clock, so only a bundle can pass it on.
+  const before = await specOf(first);
+  const incarnation = { clusterId: before.clusterId, number: 9e12, storeId: "", admitted: [] };
+  const servers = before.servers.filter(({ name }) => name === first.name);
+  await writeHostSpec(hostPaths(first.dataDir), { ...before, servers, incarnation });
+  t.match((await first.try("repair", "--yes")).stderr, "this cluster has 2");
+  t.match(await first.triarch("recover", "--yes"), /s2 .*lost: unreachable[^]*rebuilt from s1/);
+  t.same((await specOf(first)).incarnation?.admitted, ["s2"]);
+  t.match(await readdir(disk.path), [/^before-recover-/, "member"], "the old store stays on its disk");
+  t.notOk(existsSync(join(disk.path, "member/owner.json")), "the new store has no tag");
+
+  await first.start("server");
+  await second.start("server");
+  t.equal(await second.kubectl("get", "configmap", "kept", "-o", "name"), "configmap/kept");
+  t.equal((await specOf(second)).incarnation?.number, 9e12 + 1, "the other server has rejoined by itself");
+
+  const [bundle, key] = [join(first.folder, "bundle"), join(first.folder, "key")];
+  await first.triarch("snapshot", "keygen", key);
+  await first.triarch("snapshot", "save", bundle, "--bundle", "--key-file", key);
+  const restore = async (host: TestHost, ...flags: string[]) => {
+    await host.triarch("snapshot", "restore", bundle, "--key-file", key, "--advertise-address", host.address, ...flags);
+    return specOf(host);
+  };
+  t.has(await restore(rebuilt), { clusterId: before.clusterId, incarnation: { number: 9e12 + 2 } });
+  const copied = await restore(copy, "--copy");
+  t.not(copied.clusterId, before.clusterId);
+  t.same([copied.incarnation?.clusterId, copied.formerServers], [copied.clusterId, []]);
+});
