@@ -4,7 +4,7 @@
  * list it writes its hash. What is acknowledged is written to standard output at once, as a line.
  */
 import { writeSync } from "node:fs";
-import { ClassicLevel } from "classic-level";
+import { Level } from "level";
 import { seededRng, utf8 } from "@triarch/base";
 import { startStore, type EtcdServer } from "@triarch/etcd-server";
 import { startRaftNode, type RaftNode, type RaftNodeOptions } from "@triarch/raft-node";
@@ -145,8 +145,8 @@ function watchedDisk(disk: WalDisk, reach: (point: CrashPoint) => void): WalDisk
 
 /** The database's batches, whoever writes them. */
 function reachDatabase(reach: (point: CrashPoint) => void): void {
-  const original = Reflect.get(ClassicLevel.prototype, "_batch") as (...args: unknown[]) => Promise<void>;
-  Reflect.set(ClassicLevel.prototype, "_batch", async function (this: unknown, ...args: unknown[]): Promise<void> {
+  const original = Reflect.get(Level.prototype, "_batch") as (...args: unknown[]) => Promise<void>;
+  Reflect.set(Level.prototype, "_batch", async function (this: unknown, ...args: unknown[]): Promise<void> {
     reach("before the database is written");
     await original.apply(this, args);
     reach("after the database is written");

@@ -34,7 +34,7 @@ export async function bundle(top: string): Promise<string[]> {
     legalComments: "none",
     banner: { js: requireShim },
     define: { __dirname: "import.meta.dirname", __filename: "import.meta.filename" },
-    external: ["classic-level", "cpu-features", "*.node"],
+    external: ["level", "cpu-features", "*.node"],
     logOverride: { "ignored-bare-import": "error" },
     plugins: [pureLibraries(top), deferredDockerModules, lazyBuiltins, lazyUndici(top)],
   } satisfies BuildOptions;

@@ -77,7 +77,7 @@ t.test("what is wrong in a policy is named", async (t) => {
   refused({ level: "None", resources: [{ group: "", resourceNames: ["a"] }] }, /needs at least one of resources/);
   t.throws(() => policyOf([]), /rules must have at least one/);
   t.throws(() => readAuditPolicy("kind: Policy", "p"), /apiVersion and kind must be/);
-  t.throws(() => readAuditPolicy("a: [", "p"), /^p: Flow sequence/);
+  t.throws(() => readAuditPolicy("a: [", "p"), /^p: not valid YAML at line 1/);
 });
 
 t.test("a request has one name: in its answer, which the client may choose, and in the log", async (t) => {

@@ -74,5 +74,5 @@ t.test("a damaged file never crashes the validation", async (t) => {
       errors.add((error as Error).name);
     }
   }
-  t.same([...errors].sort(), ["Error", "YAMLParseError"]);
+  t.same([...errors].sort(), ["ConfigFileError", "Error"]);
 });

@@ -1,7 +1,7 @@
 // What is written about which request: a policy of audit.k8s.io/v1, as kube-apiserver's `--audit-policy-file` has it.
 // The first rule that fits decides; no rule, no event.
 import type { RequestAttributes, UserInfo } from "@triarch/auth";
-import { parse } from "yaml";
+import { parseYaml } from "@triarch/config-file";
 import { UsageError } from "../usage-error.ts";
 
 export const levels = ["None", "Metadata", "Request", "RequestResponse"] as const;
@@ -153,9 +153,9 @@ type Section = Readonly<Record<string, unknown>>;
 
 function parsed(text: string, file: string): unknown {
   try {
-    return parse(text);
+    return parseYaml(text, file);
   } catch (error) {
-    throw new UsageError(`${file}: ${(error as Error).message.split("\n")[0]}`, { cause: error });
+    throw new UsageError((error as Error).message, { cause: error });
   }
 }
 

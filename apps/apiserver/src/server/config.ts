@@ -2,9 +2,9 @@
 // named with the key it is under.
 import { readFile } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
-import { parse as parseYaml } from "yaml";
 import { parseTokenFile } from "@triarch/auth";
 import { decodeText } from "@triarch/base";
+import { parseYaml } from "@triarch/config-file";
 import { readAuditPolicy } from "../audit/policy.ts";
 import { parseListenAddress, UsageError } from "../usage-error.ts";
 import type { MasterOptions } from "./master.ts";
@@ -247,9 +247,9 @@ function lastOf(path: string): string {
 
 function parseText(text: string, file: string): unknown {
   try {
-    return parseYaml(text);
+    return parseYaml(text, file);
   } catch (error) {
-    throw new UsageError(`${file}: ${(error as Error).message.split("\n")[0]}`);
+    throw new UsageError((error as Error).message, { cause: error });
   }
 }
 

@@ -1,9 +1,9 @@
 // Reads a KubeSchedulerConfiguration file. Unknown fields are errors.
 import { readFile } from "node:fs/promises";
-import { parse } from "yaml";
 import * as z from "zod";
 import { decodeText, parseDurationMs } from "@triarch/base";
 import type { LeaderElectionFlags } from "@triarch/component";
+import { parseYaml } from "@triarch/config-file";
 import type { Profile } from "@triarch/scheduling";
 import { type Backoff, defaultBackoff } from "../scheduling-queue.ts";
 import { distinctList, percentage } from "./plugin-args.ts";
@@ -81,7 +81,7 @@ export async function loadConfig(file: string): Promise<SchedulerConfig> {
 
 /** Parses YAML or JSON. As elsewhere in Kubernetes, a null field is an absent one. */
 export function parseConfig(text: string): SchedulerConfig {
-  const { data: config, error } = schema.safeParse(parse(text, (_key, value) => value ?? undefined) ?? {});
+  const { data: config, error } = schema.safeParse(parseYaml(text, "the file") ?? {});
   if (error !== undefined) throw new Error(error.issues.flatMap(describeIssue).join("\n"));
   const profiles = config.profiles.length > 0 ? config.profiles : [profileSchema.parse({})];
   const { kubeconfig, ...clientTuning } = config.clientConnection;

@@ -1,8 +1,9 @@
 // Reads and writes kubeconfig files.
 import { readFile } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
-import { parse, stringify } from "yaml";
+import { stringify } from "yaml";
 import { decodeText } from "@triarch/base";
+import { parseYaml } from "@triarch/config-file";
 import type { ClusterAccess } from "./cluster-access.ts";
 import { accessOf, entryNamed, fail, fieldsOf, serversExtension, stringOf, type Fields } from "./kubeconfig-entries.ts";
 
@@ -19,18 +20,23 @@ export function parseKubeconfig(text: string, file: string): Promise<ClusterAcce
 /** Like `loadKubeconfig`, and reports each file before it is read. */
 export async function readKubeconfig(file: string, beforeRead: (path: string) => void): Promise<ClusterAccess> {
   beforeRead(file);
-  return interpret(decodeText(await readFile(file)), file, beforeRead);
+  return interpret(await readFile(file), file, beforeRead);
 }
 
-async function interpret(text: string, file: string, beforeRead: (path: string) => void): Promise<ClusterAccess> {
+async function interpret(
+  content: string | Uint8Array,
+  file: string,
+  beforeRead: (path: string) => void,
+): Promise<ClusterAccess> {
   const directory = dirname(file);
   const read = (field: string, relativePath: string): Promise<string> => {
     const path = resolve(directory, relativePath);
     beforeRead(path);
     return readFile(path).then(decodeText, (error: unknown) => fail(`${field}: ${(error as Error).message}`));
   };
+  const document = parseYaml(content, `kubeconfig ${file}`, { allowDuplicateKeys: true });
   try {
-    const root = parseMapping(text);
+    const root = fieldsOf(document) ?? fail("not a YAML mapping");
     const entry = (kind: string, name: string): Fields =>
       fieldsOf((entryNamed(root[`${kind}s`], name) ?? fail(`${kind}s has no "${name}"`))[kind]) ?? {};
     const context = entry("context", stringOf(root["current-context"]) ?? fail("current-context is missing"));
@@ -40,17 +46,6 @@ async function interpret(text: string, file: string, beforeRead: (path: string) 
   } catch (error) {
     throw new Error(`kubeconfig ${file}: ${(error as Error).message}`, { cause: error });
   }
-}
-
-function parseMapping(text: string): Fields {
-  let document: unknown;
-  try {
-    document = parse(text, { merge: true, uniqueKeys: false });
-  } catch (error) {
-    // The further lines quote the file, which holds secrets.
-    fail(`not valid YAML: ${(error as Error).message.split(":\n")[0]}`);
-  }
-  return fieldsOf(document) ?? fail("not a YAML mapping");
 }
 
 /** A kubeconfig with one context and an inline certificate or token. `server` is what kubectl uses; `access.servers` goes in the extension. */

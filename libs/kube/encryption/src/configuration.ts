@@ -1,6 +1,5 @@
 // Parses Kubernetes' EncryptionConfiguration. Errors name the field and never quote a key.
-import { decodeText } from "@triarch/base";
-import { parseDocument } from "yaml";
+import { parseYaml } from "@triarch/config-file";
 import { type CipherName, ciphers } from "./ciphers.ts";
 
 /** One key of one provider. */
@@ -15,10 +14,8 @@ export interface EncryptionConfiguration {
 
 /** Parses YAML or JSON. @throws Error naming the file and the field */
 export function parseEncryptionConfiguration(content: string | Uint8Array, file: string): EncryptionConfiguration {
-  const document = parseDocument(typeof content === "string" ? content : decodeText(content));
-  const [error] = document.errors;
-  if (error !== undefined) throw new Error(`${file}: invalid YAML at line ${error.linePos?.[0].line} (${error.code})`);
-  const root = mapAt(document.toJS(), file, ["apiVersion", "kind", "resources"]);
+  // `identity:` without a value names a provider.
+  const root = mapAt(parseYaml(content, file, { keepNulls: true }), file, ["apiVersion", "kind", "resources"]);
   if (root["kind"] !== "EncryptionConfiguration" || root["apiVersion"] !== "apiserver.config.k8s.io/v1") {
     throw new Error(`${file} must have kind EncryptionConfiguration and apiVersion apiserver.config.k8s.io/v1`);
   }

@@ -1,7 +1,5 @@
 // The file of `--thresholds`: upper limits by drill name, and under `default` for every drill.
-import { readFile } from "node:fs/promises";
-import { parse } from "yaml";
-import { decodeText } from "@triarch/base";
+import { readYamlFile } from "@triarch/config-file";
 import { messageOf, OperationError } from "@triarch/operation";
 import { figureLabels, type Thresholds } from "./report.ts";
 
@@ -10,7 +8,7 @@ export type ThresholdFile = Readonly<Record<string, Thresholds>>;
 /** @throws OperationError that names the offending key */
 export async function readThresholds(file: string, drills: readonly string[]): Promise<ThresholdFile> {
   try {
-    const document: unknown = parse(decodeText(await readFile(file)));
+    const document = await readYamlFile(file);
     for (const [drill, limits] of entriesOf(document, "the file", ["default", ...drills])) {
       for (const [figure, limit] of entriesOf(limits, drill, Object.keys(figureLabels))) {
         if (typeof limit !== "number" || !(limit >= 0))

@@ -33,7 +33,7 @@ const whatToDo: Readonly<Record<LevelStoreFailure["code"], string>> = {
   closed: "this is a use after close",
 };
 
-/** Turns what classic-level throws into a failure of ours. */
+/** Turns what `level` throws into a failure of ours. */
 export function levelStoreError(error: unknown, directory: string): LevelStoreError {
   if (error instanceof LevelStoreError) return error;
   const reason = rootCause(error);

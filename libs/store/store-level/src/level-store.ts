@@ -10,8 +10,7 @@
  */
 import { assert, equalBytes, utf8 } from "@triarch/base";
 import type { Row, RowBackend } from "@triarch/mvcc";
-import { ClassicLevel } from "classic-level";
-import type { Snapshot } from "classic-level";
+import { Level } from "level";
 import { mkdir, readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { checkDirectory } from "./directory-check.ts";
@@ -46,7 +45,9 @@ export interface LevelSnapshot {
   close(): Promise<void>;
 }
 
-type Database = ClassicLevel<Uint8Array, Uint8Array>;
+/** The types of `level` omit what its browser version lacks. */
+type Database = Level<Uint8Array, Uint8Array> & { compactRange(start: Uint8Array, end: Uint8Array): Promise<void> };
+type Snapshot = ReturnType<Database["snapshot"]>;
 
 /** What is read often is in the caches above; the system's page cache has the files. */
 const defaultCacheBytes = 16 * 1024 * 1024;
@@ -83,13 +84,13 @@ export async function openLevelStore(options: LevelStoreOptions): Promise<LevelS
     if (create) await mkdir(directory, { recursive: true });
     const existing = await checkDirectory(directory);
     if (!existing && !create) throw new LevelStoreError({ code: "missing" }, directory, "there is no database here");
-    database = new ClassicLevel<Uint8Array, Uint8Array>(directory, {
+    database = new Level<Uint8Array, Uint8Array>(directory, {
       ...views,
       createIfMissing: !existing,
       cacheSize: options.cacheBytes ?? defaultCacheBytes,
       blockSize: blockBytes,
       writeBufferSize: writeBufferBytes,
-    });
+    }) as Database;
     await database.open();
     await checkFormat(database, directory);
     return new LevelStore(database, directory);

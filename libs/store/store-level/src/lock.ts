@@ -1,7 +1,7 @@
 import { mkdtemp, rm, symlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { ClassicLevel } from "classic-level";
+import { Level } from "level";
 import { levelStoreError } from "./errors.ts";
 
 /**
@@ -15,7 +15,7 @@ export async function lockLevelDirectory(directory: string): Promise<AsyncDispos
   const holder = await mkdtemp(join(tmpdir(), "triarch-lock-"));
   try {
     await symlink(resolve(directory, "LOCK"), join(holder, "LOCK"));
-    const database = new ClassicLevel(holder);
+    const database = new Level(holder);
     await database.open();
     return { [Symbol.asyncDispose]: () => database.close() };
   } catch (error) {

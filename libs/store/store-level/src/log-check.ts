@@ -1,5 +1,5 @@
 // LevelDB's recovery skips a damaged block of its log and applies the later batches, so rows vanish while the applied
-// index stays. classic-level has no switch for paranoid checks, so the logs are checked here before LevelDB reads them.
+// index stays. `level` has no switch for paranoid checks, so the logs are checked here before LevelDB reads them.
 // Source: LevelDB doc/log_format.md.
 import { readdir, readFile, rm, truncate } from "node:fs/promises";
 import { join } from "node:path";

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import { utf8 } from "@triarch/base";
-import { ClassicLevel } from "classic-level";
+import { Level } from "level";
 import { openLevelStore } from "../src/index.ts";
 import { failureOf, keysOf, temporaryDirectory } from "./support.ts";
 
@@ -117,7 +117,7 @@ t.test("a directory in use, of others, or missing is refused with what to do", a
   t.equal(foreign?.failure.code, "foreign");
   t.match(foreign?.message, /other files \(db\); choose another/);
 
-  const other = new ClassicLevel(join(directory.path, "other"));
+  const other = new Level(join(directory.path, "other"));
   await other.put("hello", "world");
   await other.close();
   t.equal(

@@ -1,10 +1,10 @@
 // The input of `server` and `agent`. Flags override the configuration file, which overrides stored settings.
 import { readFile } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
-import { parseDocument } from "yaml";
 import { decodeText } from "@triarch/base";
+import { ConfigFileError, readYamlFile } from "@triarch/config-file";
 import { defaultHostDataDir, parseSettings, settingsFromFlags } from "@triarch/data-dir";
-import { settingsOf, type HostRole, type Settings } from "@triarch/host-plan";
+import { settingNames, settingsOf, settingTable, type HostRole, type Settings } from "@triarch/host-plan";
 import { messageOf, OperationError, usageError } from "@triarch/operation";
 import { parseJoinToken, type JoinToken } from "../join/protocol.ts";
 
@@ -33,15 +33,25 @@ export interface HostOptions {
 
 export type ConfigFile = Readonly<Record<string, unknown>>;
 
-/** Every scalar is read as a string, exactly as a flag would be. */
+/** Every scalar becomes the text that a flag would have. Null is the empty text, which selects the default. */
 export async function readConfigFile(file: string | undefined): Promise<ConfigFile> {
   if (file === undefined) return {};
-  const document = parseDocument(await readUserFile(file, "--config"), { schema: "failsafe" });
-  const [error] = document.errors;
-  if (error !== undefined) throw usageError(`${file}: ${error.message.split("\n")[0]}`);
-  const value: unknown = document.toJS() ?? {};
-  if (typeof value !== "object" || Array.isArray(value)) throw usageError(`${file}: must be a map`);
-  return value as ConfigFile;
+  const document = await readYamlFile(file, { scalarsAsTyped: true, keepNulls: true }).catch((cause: unknown) => {
+    if (!(cause instanceof ConfigFileError)) throw cause;
+    throw new OperationError(cause.failure.code === "unreadable" ? "unreadable" : "usage", cause.message, { cause });
+  });
+  if (document === undefined) return {};
+  if (typeof document !== "object" || document === null || Array.isArray(document)) {
+    throw usageError(`${file}: must be a map`, "write `flag-name: value` on each line");
+  }
+  return Object.fromEntries(Object.entries(document).map(([key, value]) => [key, flagValue(key, value)]));
+}
+
+function flagValue(key: string, value: unknown): unknown {
+  if (Array.isArray(value)) return value.map((item: unknown) => item ?? "");
+  const name = settingNames.find((known) => known === key);
+  const isSwitch = key === "cluster-init" || (name !== undefined && settingTable[name].type === "boolean");
+  return isSwitch && typeof value === "string" && /^(true|false)$/i.test(value) ? value.toLowerCase() : (value ?? "");
 }
 
 /** Whether the file configures a bare master, whose certificates and members the operator manages. */
@@ -59,8 +69,8 @@ export function hostOptions(role: HostRole, flags: HostFlags, config: ConfigFile
   );
   const [dataDir, join, token, tokenFile, init = "false"] = startKeys.map((key) => {
     const value = config[key];
-    if (value !== undefined && (typeof value !== "string" || value === ""))
-      throw usageError(`${source.prefix}${key} must be a single value`);
+    if (value === undefined || value === "") return undefined;
+    if (typeof value !== "string") throw usageError(`${source.prefix}${key} must be a single value`);
     return value;
   });
   if (init !== "true" && init !== "false") throw usageError(`${source.prefix}cluster-init must be true or false`);

@@ -1,0 +1,24 @@
+import { join } from "node:path";
+import t, { type Test } from "tap";
+import { hostOptions, readConfigFile } from "../src/run/host-options.ts";
+
+async function optionsOf(t: Test, content: string) {
+  const config = join(t.testdir({ "config.yaml": content }), "config.yaml");
+  return hostOptions("server", { config }, await readConfigFile(config));
+}
+
+t.test("booleans and null mean what YAML says", async (t) => {
+  const options = await optionsOf(t, "cluster-init: TRUE\nworker: False\nzone: null\njoin: ~\ntls-san: ~\n---\n");
+  t.has(options, { clusterInit: true, joinUrl: undefined });
+  t.strictSame(options.settings, { worker: "false", zone: "", "tls-san": [] });
+});
+
+t.test("other values stay as they were typed", async (t) => {
+  const { settings } = await optionsOf(t, "name: 0600\nzone: 1.10\ntls-san: [True, 1e3]\nport: 7443\n");
+  t.strictSame(settings, { name: "0600", zone: "1.10", "tls-san": ["True", "1e3"], port: "7443" });
+});
+
+t.test("a syntax error is a usage error that does not quote the token", async (t) => {
+  const message = /config\.yaml: not valid YAML at line \d, column \d+: [a-z, ]+$/;
+  await t.rejects(optionsOf(t, 'token: "SECRET\n'), { failure: { code: "usage" }, message });
+});
