@@ -4,12 +4,12 @@ import { mkdir, mkdtempDisposable, readdir, symlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import t from "tap";
-import { hostPaths, readHostSpec, writeHostSpec } from "@triarch/data-dir";
+import { hostPaths, requireDataDirectory, writeHostSpec } from "@triarch/data-dir";
 import { TestHost } from "../hosts/test-host.ts";
 import { needsKubectl } from "../support/requirements.ts";
 
 const timeout = 230_000;
-const specOf = (host: TestHost) => readHostSpec(hostPaths(host.dataDir));
+const specOf = async (host: TestHost) => (await requireDataDirectory(host.dataDir, ["server"])).spec;
 
 t.setTimeout(timeout);
 t.test("one of two voters survives", { timeout, skip: await needsKubectl() }, async (t) => {
