@@ -3,6 +3,7 @@ import { localDataDir } from "@triarch/data-dir";
 import { lazy } from "./action.ts";
 import { dataDir, json, port, shape } from "./options.ts";
 import { addSettingFlags } from "./setting-flags.ts";
+import { targeting } from "./target.ts";
 
 /** Registers `up`, `down` and `status`. */
 export function registerLocalCommands(program: Command): void {
@@ -30,10 +31,8 @@ export function registerLocalCommands(program: Command): void {
     .option("--delete-data", "also delete its data directory")
     .action(lazy(async () => (await import("../commands/down.ts")).downCommand));
 
-  program
-    .command("status")
-    .description("show members, leader, lag, elected components and nodes")
-    .addOption(dataDir())
+  targeting(program.command("status"))
+    .description("show members, nodes, how many failures are tolerated, and problems with their remedies")
     .addOption(json())
     .option("--watch", "refresh every second")
     .action(lazy(async () => (await import("../commands/status.ts")).statusCommand));

@@ -1,6 +1,7 @@
 import { Command } from "commander";
 import { version } from "@triarch/operation";
 import { releaseSignals } from "./action.ts";
+import { registerConfigCommands } from "./config.ts";
 import { registerDrillCommands } from "./drill.ts";
 import { registerHostAdminCommands } from "./host-admin.ts";
 import { registerHostCommands } from "./host.ts";
@@ -21,6 +22,7 @@ export function buildProgram(): Command {
   registerLocalCommands(program);
   registerHostCommands(program);
   registerHostAdminCommands(program);
+  registerConfigCommands(program);
   registerSnapshotCommands(program);
   registerMemberCommands(program);
   registerWalCommands(program);

@@ -1,11 +1,10 @@
 import { setTimeout as delay } from "node:timers/promises";
 import colours from "picocolors";
-import { collectStatus, snapshotLine, type ClusterStatus } from "@triarch/admin";
-import { requireDataDirectory } from "@triarch/data-dir";
+import { snapshotLine, statusReader, type ClusterStatus } from "@triarch/admin";
+import type { ClusterTarget } from "@triarch/data-dir";
 import { printable, printableJson, renderTable, type Cell } from "@triarch/operation";
 
-export interface StatusOptions {
-  readonly dataDir: string;
+export interface StatusOptions extends ClusterTarget {
   readonly output?: "json";
   readonly watch?: boolean;
 }
@@ -13,18 +12,15 @@ export interface StatusOptions {
 /** Refresh interval of `--watch`. */
 const watchIntervalMs = 1_000;
 
+/** @returns 1 if the cluster does not serve or is split */
 export async function statusCommand(options: StatusOptions, signal: AbortSignal): Promise<number> {
+  const readStatus = statusReader(options);
   for (;;) {
-    const { kind, spec, paths } = await requireDataDirectory(options.dataDir, ["local", "server", "agent"]);
-    const status = await collectStatus(spec, paths);
+    const status = await readStatus();
     const text = options.output === "json" ? printableJson(status) : renderStatus(status);
     if (options.watch === true && process.stdout.isTTY) process.stdout.write("\u001b[H\u001b[2J");
     console.log(text);
-    const isUp =
-      kind === "agent"
-        ? status.processes.length > 0 && status.nodes[0]?.ready
-        : status.members.some(({ role }) => role === "leader");
-    if (options.watch !== true || signal.aborted) return isUp ? 0 : 1;
+    if (options.watch !== true || signal.aborted) return status.available ? 0 : 1;
     await delay(watchIntervalMs, undefined, { signal }).catch(() => undefined);
     if (signal.aborted) return 0;
   }
@@ -66,8 +62,10 @@ export function renderStatus(status: ClusterStatus): string {
       row.runtime,
     ]),
   );
-  const parts = [`cluster ${status.clusterId}, runtime ${status.runtime}`];
+  const parts = [printable(`cluster ${status.clusterId}, runtime ${status.runtime}`)];
   if (status.members.length > 0) parts.push(members);
+  if (status.failuresTolerated !== null)
+    parts.push(`tolerates ${status.failuresTolerated} more server failure${status.failuresTolerated === 1 ? "" : "s"}`);
   if (status.components.length > 0) parts.push(components);
   if (status.nodes.length > 0) parts.push(nodes);
   const snapshots = status.snapshots === undefined ? undefined : snapshotLine(status.snapshots, Date.now());

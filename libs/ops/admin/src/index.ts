@@ -1,4 +1,6 @@
+export { changeSettings, readSharedSettings } from "./config/change-settings.ts";
+export { sharedSettingName, type SettingChanges } from "./config/proposal.ts";
 export { removeServer } from "./members/server-members.ts";
-export { collectStatus, type ClusterStatus } from "./status/collect.ts";
+export { statusReader, type ClusterStatus } from "./status/collect.ts";
 export { memberProblems } from "./status/members.ts";
 export { readSchedule, snapshotLine } from "./status/snapshots.ts";

@@ -1,4 +1,12 @@
-export { connectWith, openAdminAccess, serversOf, type AdminAccess } from "./access/admin-access.ts";
+export {
+  connectWith,
+  openAdminAccess,
+  openCluster,
+  serversOf,
+  type AdminAccess,
+  type ClusterConnection,
+  type ClusterTarget,
+} from "./access/admin-access.ts";
 export { callApi, isApiReady, releaseLease, type ApiRequest } from "./access/api-calls.ts";
 export {
   findMember,
@@ -7,6 +15,7 @@ export {
   type ClusterView,
   type MemberView,
 } from "./access/member-access.ts";
+export { type AccessGrant } from "./access/remote-access.ts";
 export { certificateStates } from "./credentials/certificate-states.ts";
 export {
   certificateLifetimeMs,
@@ -35,7 +44,7 @@ export {
   requireFiles,
   settingsFromFlags,
 } from "./settings/parse-settings.ts";
-export { digestOf, sharedFileBytesMax, SharedFiles } from "./settings/shared-files.ts";
+export { digestOf, isDigest, sharedFileBytesMax, SharedFiles } from "./settings/shared-files.ts";
 export { validateSharedSettings } from "./settings/validate-shared.ts";
 export {
   advertisedApiPort,
@@ -70,6 +79,7 @@ export {
   asFirstServer,
   hostPaths,
   ownEndpoint,
+  readHostSpec,
   writeHostSpec,
   type HostPaths,
   type HostSpec,

@@ -26,7 +26,7 @@ export {
 } from "./model/observed.ts";
 export { type HostAction, type HostState, type HostView } from "./model/plan.ts";
 export { type HostReport } from "./model/report.ts";
-export { planRollout, settingsTargetOf, type RolloutStatus } from "./rollout/plan-rollout.ts";
+export { planRollout, settingsTargetOf, turnMsMax, type RolloutStatus } from "./rollout/plan-rollout.ts";
 export { type HostRole } from "./settings/role.ts";
 export {
   isEnabled,

@@ -8,6 +8,10 @@ export { advisory, check, checkModules, checkPorts, checkSystem, requirePassed, 
 export { cleanUpNodes } from "./machine/clean-up.ts";
 export { systemdUnit } from "./machine/systemd-unit.ts";
 export { currentReadyCondition, isInRun, isPodReadyInRun, type RunPeriod } from "./machine/this-run.ts";
+export { clusterName, objectsGroup, type ClusterObject } from "./objects/definitions.ts";
+export { hostStatusOf, type HostStatus } from "./objects/host-objects.ts";
+export { callPeer, type FilesMessage, type PeersResponse } from "./peers/peer-client.ts";
+export { requireSafeKeyChange } from "./reconcile/key-change.ts";
 export { type Machine } from "./reconcile/machine.ts";
 export { Reconciler } from "./reconcile/reconciler.ts";
 export { supervise, type Supervised } from "./reconcile/supervise.ts";

@@ -3,7 +3,7 @@ import { writeChunks, type WriteLimits } from "@triarch/backup";
 import { utf8 } from "@triarch/base";
 import { connectEtcd, type EtcdClient } from "@triarch/etcd-grpc";
 import type { StatusResponse } from "@triarch/etcd-proto";
-import type { AdminAccess } from "@triarch/data-dir";
+import type { ClusterConnection } from "@triarch/data-dir";
 import type { ServerEndpoint } from "@triarch/host-plan";
 import { OperationError } from "@triarch/operation";
 
@@ -13,7 +13,7 @@ export interface LiveMember extends ServerEndpoint {
 
 /** Connects for the duration of `work`. */
 export function withMember<T>(
-  { etcdTls }: AdminAccess,
+  { etcdTls }: ClusterConnection,
   { etcdUrl }: ServerEndpoint,
   work: (client: EtcdClient) => Promise<T>,
 ): Promise<T> {
@@ -22,7 +22,7 @@ export function withMember<T>(
 }
 
 /** The members that respond: the leader first, then by applied index. */
-export async function liveMembers(access: AdminAccess): Promise<readonly LiveMember[]> {
+export async function liveMembers(access: ClusterConnection): Promise<readonly LiveMember[]> {
   const results = await Promise.allSettled(
     access.servers.map(async (server) => ({
       ...server,
@@ -36,16 +36,17 @@ export async function liveMembers(access: AdminAccess): Promise<readonly LiveMem
 }
 
 /** @throws OperationError if no member responds */
-export async function newestMember(access: AdminAccess): Promise<LiveMember> {
+export async function newestMember(access: ClusterConnection): Promise<LiveMember> {
   const [member] = await liveMembers(access);
   if (member !== undefined) return member;
-  throw new OperationError("unavailable", "no member responds", {
-    remedy: "is the cluster running? see `triarch status`",
+  const urls = access.servers.map(({ etcdUrl }) => etcdUrl).join(", ");
+  throw new OperationError("unavailable", `no member responds at ${urls}`, {
+    remedy: "is the cluster running, and is its etcd port open to this machine? see `triarch status`",
   });
 }
 
 /** A member that has a quorum. The linearizable read outlasts an election; a leader without a quorum steps down meanwhile. */
-export async function memberWithQuorum(access: AdminAccess): Promise<ServerEndpoint | undefined> {
+export async function memberWithQuorum(access: ClusterConnection): Promise<ServerEndpoint | undefined> {
   const probes = access.servers.map((server) =>
     withMember(access, server, async (client) => {
       await client.range({ key: utf8("health") }).catch(async (error: unknown) => {
@@ -60,7 +61,7 @@ export async function memberWithQuorum(access: AdminAccess): Promise<ServerEndpo
 
 /** Streams a member's applied state into a file; needs no quorum. @returns its size */
 export function downloadSnapshot(
-  access: AdminAccess,
+  access: ClusterConnection,
   member: ServerEndpoint,
   file: string,
   limits: WriteLimits,

@@ -1,199 +1,177 @@
-// Collects what `triarch status` shows: processes from the supervisor, members from the etcd ports, and Lease holders and
-// nodes from the API. A part that does not respond within two seconds is reported as a problem.
-import type { Lease, Node } from "@triarch/apimachinery";
-import { resourceRefs, type KubeClient } from "@triarch/client";
+// Collects what `triarch status` shows: processes and reports from the supervisors, members from the etcd ports, and the
+// rest from the API. A part that does not respond within two seconds is left out and reported.
+import type { BalancedKubeClient, KubeClient } from "@triarch/client";
 import { connectEtcd } from "@triarch/etcd-grpc";
 import {
   certificateStates,
   connectWith,
-  etcdTls,
   kubeconfigOf,
-  serversOf,
+  openCluster,
+  requireDataDirectory,
   topologyOf,
-  type ClusterPaths,
-  type ClusterSpec,
-  type HostSpec,
-  type Topology,
+  type ClusterConnection,
+  type ClusterTarget,
+  type DirectoryOf,
+  type SupervisedDirectory,
 } from "@triarch/data-dir";
 import { messageOf } from "@triarch/operation";
 import { SupervisorClient, type ProcessStatus } from "@triarch/supervisor";
-import { memberProblems, queryMembers, responseTimeoutMs, type MemberStatus } from "./members.ts";
-import type { ScheduleReport } from "./snapshots.ts";
+import type { NamedHostStatus } from "../cluster/objects.ts";
+import { readMachineReports, readReports } from "../cluster/reports.ts";
+import { readApiStatus, readOwnNode, type ApiStatus } from "./api-status.ts";
+import { problemLine, type MachineFacts, type StatusFacts, type StatusProblem } from "./facts.ts";
+import { hostsOf } from "./host-problems.ts";
+import { queryMembers, responseTimeoutMs, type MemberStatus } from "./members.ts";
+import { clusterProblems, toleratedFailures } from "./problems.ts";
+import { readSchedule, readScheduleInEffect, type ScheduleReport } from "./snapshots.ts";
 
-/** A join requires the clocks to agree this well. */
-const clockSkewMaxMs = 60_000;
-
-export interface ClusterStatus {
+/** Also the form of `-o json`, so fields are only added. */
+export interface ClusterStatus extends Pick<ApiStatus, "components" | "nodes"> {
   readonly clusterId: string;
   readonly runtime: string;
+  /** There is one cluster and it has a leader. On an agent: its node is ready. */
+  readonly available: boolean;
+  /** How many more servers may fail before the quorum is lost. Null without a leader, and on an agent. */
+  readonly failuresTolerated: number | null;
   readonly members: readonly MemberStatus[];
-  readonly components: readonly { readonly name: string; readonly holder: string; readonly renewedAt: string }[];
-  readonly nodes: readonly {
-    readonly name: string;
-    readonly ready: boolean;
-    readonly internalIp: string;
-    readonly podCidr: string;
-    readonly runtime: string;
-    /** Last renewal of the node's lease; empty: none. */
-    readonly renewedAt: string;
-  }[];
+  readonly hosts: readonly NamedHostStatus[];
+  /** Of this machine. */
   readonly processes: readonly Pick<ProcessStatus, "name" | "pid" | "state" | "restarts">[];
   /** Undefined: no member responded. */
   readonly snapshots: ScheduleReport | undefined;
-  /** What is wrong, with the remedy. */
+  /** What is wrong, with the remedy: as lines, and in the same order with codes. */
   readonly problems: readonly string[];
+  readonly problemDetails: readonly StatusProblem[];
 }
 
-/** An agent's status has only its processes and its own node. */
-export async function collectStatus(spec: ClusterSpec | HostSpec, paths: ClusterPaths): Promise<ClusterStatus> {
-  const problems: string[] = [];
-  const topology = topologyOf({ spec, paths });
-  const processes = await processStatuses(paths, "role" in spec ? spec.role : "up", problems);
-  const isAgent = topology.masters.length === 0;
-  const isStopped = processes.length === 0 && !("role" in spec);
-  const members = isAgent ? [] : await memberStatuses(spec, paths, processes, isStopped ? [] : problems);
-  const hasLeader = members.some(({ role }) => role === "leader");
-  const [{ components = [], nodes = [] } = {}, snapshots] = await Promise.all([
-    isAgent || hasLeader ? apiStatus(topology, problems) : undefined,
-    snapshotStatus(paths, members, problems),
-  ]);
-  problems.push(...(await certificateProblems(topology, Date.now())));
-  return {
-    clusterId: spec.clusterId,
-    runtime: topology.runtime,
-    members,
-    components,
-    nodes,
-    processes,
-    snapshots,
-    problems,
+/** A remote connection is kept this long, because each one costs a server a signature and a log line. */
+const reconnectAfterMs = 60_000;
+
+/** @returns a function that reads the current status. An agent's has only its processes and its own node. */
+export function statusReader(target: ClusterTarget): () => Promise<ClusterStatus> {
+  let remote: { readonly cluster: ClusterConnection; readonly atMs: number } | undefined;
+  return async () => {
+    if (target.kubeconfig !== undefined) {
+      if (remote === undefined || performance.now() - remote.atMs > reconnectAfterMs)
+        remote = { cluster: await openCluster(target), atMs: performance.now() };
+      return clusterStatus(remote.cluster);
+    }
+    const directory = await requireDataDirectory(target.dataDir, ["local", "server", "agent"]);
+    return directory.kind === "agent" ? agentStatus(directory) : clusterStatus(await openCluster(target));
   };
 }
 
-async function processStatuses(
-  paths: ClusterPaths,
-  command: string,
-  problems: string[],
-): Promise<ClusterStatus["processes"]> {
-  const supervisor = new SupervisorClient(paths);
-  const supervised = await supervisor.status();
-  if (supervised !== undefined) {
-    for (const { name, state, lastExit, logFile } of supervised)
-      if (state === "backoff") problems.push(`${name} exited (${lastExit}); see ${logFile}`);
-    return supervised.map(({ name, pid, state, restarts }) => ({ name, pid, state, restarts }));
-  }
-  const orphans = await supervisor.liveProcesses();
-  problems.push(
-    orphans.length === 0
-      ? `triarch is not running in ${paths.root}; start it with \`triarch ${command}\``
-      : `the supervisor is gone, and ${orphans.length} processes are still running unsupervised; \`triarch ${command}\` restarts them and \`triarch down\` stops them`,
-  );
-  return orphans.map(({ name, pid }) => ({ name, pid, state: "running", restarts: 0 }));
-}
-
-async function certificateProblems(topology: Topology, nowMs: number): Promise<readonly string[]> {
-  const graceMs = 60_000;
-  const overdue = (await certificateStates(topology, nowMs)).filter(
-    ({ state, renewsAtMs }) => state === "expired" || (state === "due" && nowMs > renewsAtMs + graceMs),
-  );
-  return overdue.length === 0
-    ? []
-    : [`${overdue.length} certificates are expired or overdue for renewal; see \`triarch certs check\``];
-}
-
-async function snapshotStatus(
-  paths: ClusterPaths,
-  members: readonly MemberStatus[],
-  problems: string[],
-): Promise<ScheduleReport | undefined> {
-  const member = members.find(({ role }) => role === "leader");
-  if (member === undefined) return undefined;
-  const client = connectEtcd({ url: member.etcdUrl, tls: await etcdTls(paths), timeoutMs: responseTimeoutMs });
-  try {
-    const { readSchedule } = await import("./snapshots.ts");
-    return await readSchedule(client);
-  } catch (error) {
-    problems.push(`the snapshot schedule cannot be read: ${messageOf(error)}`);
-    return undefined;
-  } finally {
-    await client.close();
-  }
-}
-
-/** Queries the members and appends what is wrong with them to `problems`. */
-export async function memberStatuses(
-  spec: ClusterSpec | HostSpec,
-  paths: ClusterPaths,
-  processes: ClusterStatus["processes"],
-  problems: string[],
-): Promise<readonly MemberStatus[]> {
-  const { masters } = topologyOf({ spec, paths });
+async function clusterStatus(cluster: ClusterConnection): Promise<ClusterStatus> {
+  const { directory } = cluster;
+  const machine = directory && (await machineFacts(directory));
+  const masters = directory === undefined ? [] : topologyOf(directory).masters;
   const pidOf = (member: string): number | undefined => {
     const master = masters.find(({ name }) => name === member);
-    return processes.find(({ name }) => name === master?.process)?.pid;
+    return machine?.processes.find(({ name }) => name === master?.process)?.pid;
   };
-  const members = await queryMembers(serversOf({ spec }), await etcdTls(paths), pidOf);
-  problems.push(...memberProblems(members));
-  return members;
+  const [members, direct] = await Promise.all([
+    queryMembers(cluster.servers, cluster.etcdTls, pidOf),
+    readReports(cluster),
+  ]);
+  const leader = members.find(({ role }) => role === "leader");
+  const hasQuorum =
+    leader !== undefined || (machine === undefined && direct.reports.some((report) => report.hasQuorum));
+  const failedReads: string[] = [];
+  const [api, schedules] = await Promise.all([
+    hasQuorum ? fromApi(cluster.connect("triarch-status", responseTimeoutMs), readApiStatus, failedReads) : undefined,
+    leader && readSchedules(cluster, leader, failedReads),
+  ]);
+  const facts = { ...direct, nowMs: Date.now(), machine, members, api, backups: schedules?.inEffect, failedReads };
+  return summarize(cluster, facts, {
+    isServing: leader !== undefined || api !== undefined,
+    snapshots: schedules?.stored,
+  });
 }
 
-type ApiStatus = Pick<ClusterStatus, "components" | "nodes">;
+async function agentStatus(directory: DirectoryOf<"agent">): Promise<ClusterStatus> {
+  const { spec, paths } = directory;
+  const failedReads: string[] = [];
+  const client = connectWith(kubeconfigOf(paths, `${spec.name}-kubelet`), "triarch-status", responseTimeoutMs);
+  const [api, machine, direct] = await Promise.all([
+    fromApi(client, (connected) => readOwnNode(connected, spec.name), failedReads),
+    machineFacts(directory),
+    readMachineReports(paths, []),
+  ]);
+  const facts = { ...direct, nowMs: Date.now(), machine, members: [], api, backups: undefined, failedReads };
+  const isServing = machine.processes.length > 0 && api?.nodes[0]?.ready === true;
+  return summarize(topologyOf(directory), facts, { isServing, snapshots: undefined });
+}
 
-async function apiStatus({ paths, masters, workers }: Topology, problems: string[]): Promise<ApiStatus | undefined> {
-  const name = masters.length === 0 ? workers[0]?.name : undefined;
-  const client = await connectWith(
-    kubeconfigOf(paths, name === undefined ? "admin" : `${name}-kubelet`),
-    "triarch-status",
-    responseTimeoutMs,
+function summarize(
+  { clusterId, runtime }: Pick<ClusterStatus, "clusterId" | "runtime">,
+  facts: Omit<StatusFacts, "members" | "api"> & {
+    readonly members: readonly MemberStatus[];
+    readonly api: ApiStatus | undefined;
+  },
+  { isServing, snapshots }: { readonly isServing: boolean; readonly snapshots: ScheduleReport | undefined },
+): ClusterStatus {
+  const problems = clusterProblems(facts);
+  return {
+    clusterId,
+    runtime,
+    available: isServing && !problems.some(({ code }) => code === "split"),
+    failuresTolerated: toleratedFailures(facts),
+    members: facts.members,
+    components: facts.api?.components ?? [],
+    nodes: facts.api?.nodes ?? [],
+    hosts: hostsOf(facts),
+    processes: (facts.machine?.processes ?? []).map(({ name, pid, state, restarts }) => ({
+      name,
+      pid,
+      state,
+      restarts,
+    })),
+    snapshots,
+    problems: problems.map(problemLine),
+    problemDetails: problems,
+  };
+}
+
+async function machineFacts(directory: SupervisedDirectory): Promise<MachineFacts> {
+  const supervisor = new SupervisorClient(directory.paths);
+  const supervised = await supervisor.status();
+  const orphans = supervised === undefined ? await supervisor.liveProcesses() : [];
+  const [nowMs, graceMs] = [Date.now(), 60_000];
+  const overdue = (await certificateStates(topologyOf(directory), nowMs)).filter(
+    ({ state, renewsAtMs }) => state === "expired" || (state === "due" && nowMs > renewsAtMs + graceMs),
   );
+  return {
+    root: directory.paths.root,
+    command: directory.kind === "local" ? "up" : directory.kind,
+    isSupervised: supervised !== undefined,
+    processes: supervised ?? orphans.map(({ name, pid }) => ({ name, pid, state: "running", restarts: 0 })),
+    overdueCertificates: overdue.length,
+  };
+}
+
+async function fromApi(
+  connecting: Promise<BalancedKubeClient>,
+  read: (client: KubeClient) => Promise<ApiStatus>,
+  failedReads: string[],
+): Promise<ApiStatus | undefined> {
   try {
-    if (name === undefined) return await componentsAndNodes(client);
-    const [node, lease] = await Promise.all([
-      client.get<Node>(resourceRefs.nodes, { name }),
-      client.get<Lease>(resourceRefs.leases, { namespace: "kube-node-lease", name }),
-    ]);
-    return { components: [], nodes: [nodeStatus(node, lease)] };
+    const client = await connecting;
+    return await read(client).finally(() => client.close());
   } catch (error) {
-    problems.push(`cannot read from the API: ${messageOf(error)}`);
+    failedReads.push(`cannot read from the API: ${messageOf(error)}`);
+    return undefined;
+  }
+}
+
+async function readSchedules(cluster: ClusterConnection, leader: MemberStatus, failedReads: string[]) {
+  const client = connectEtcd({ url: leader.etcdUrl, tls: cluster.etcdTls, timeoutMs: responseTimeoutMs });
+  try {
+    const [stored, inEffect] = await Promise.all([readSchedule(client), readScheduleInEffect(client, cluster)]);
+    return { stored, inEffect };
+  } catch (error) {
+    failedReads.push(`the snapshot schedule cannot be read: ${messageOf(error)}`);
     return undefined;
   } finally {
     await client.close();
   }
-}
-
-/** The holders of the components' Leases, and every node. */
-export async function componentsAndNodes(client: KubeClient): Promise<ApiStatus> {
-  const leasesIn = async (namespace: string) =>
-    new Map(
-      (await client.list<Lease>(resourceRefs.leases, { namespace })).items.map((lease) => [
-        lease.metadata?.name,
-        lease,
-      ]),
-    );
-  const [leases, nodeLeases, nodes] = await Promise.all([
-    leasesIn("kube-system"),
-    leasesIn("kube-node-lease"),
-    client.list<Node>(resourceRefs.nodes),
-  ]);
-  return {
-    components: ["kube-scheduler", "kube-controller-manager"].map((name) => {
-      const spec = leases.get(name)?.spec;
-      return { name, holder: spec?.holderIdentity ?? "", renewedAt: spec?.renewTime ?? "" };
-    }),
-    nodes: nodes.items.map((node) => nodeStatus(node, nodeLeases.get(node.metadata?.name))),
-  };
-}
-
-function nodeStatus({ metadata, spec, status }: Node, lease: Lease | undefined): ClusterStatus["nodes"][number] {
-  const { renewTime = "", leaseDurationSeconds = 0 } = lease?.spec ?? {};
-  // The node controller corrects the condition only after its own grace period, which begins again at each start.
-  const isSilent = Date.now() - Date.parse(renewTime) > leaseDurationSeconds * 1_000 + clockSkewMaxMs;
-  return {
-    name: metadata?.name ?? "",
-    ready: status?.conditions?.find(({ type }) => type === "Ready")?.status === "True" && !isSilent,
-    internalIp: status?.addresses?.find(({ type }) => type === "InternalIP")?.address ?? "",
-    podCidr: spec?.podCIDR ?? "",
-    runtime: status?.nodeInfo?.containerRuntimeVersion ?? "",
-    renewedAt: lease?.spec?.renewTime ?? "",
-  };
 }

@@ -10,6 +10,8 @@ export interface MemberStatus {
   readonly name: string;
   /** Hexadecimal, as etcdctl shows it; empty while unreachable. */
   readonly id: string;
+  /** The id of the store that it belongs to, in hexadecimal; empty while unreachable. */
+  readonly storeId: string;
   /** Null unless the member runs on this machine. */
   readonly pid: number | null;
   readonly role: "leader" | "follower" | "learner" | "unreachable";
@@ -46,11 +48,22 @@ export async function queryMembers(
   return responses.map(({ server: { name, apiUrl, etcdUrl }, status }) => {
     const known = { name, pid: pidOf(name) ?? null, apiUrl, etcdUrl };
     if (typeof status === "string")
-      return { ...known, id: "", role: "unreachable", term: 0, revision: 0, appliedIndex: 0, lag: 0, errors: [status] };
+      return {
+        ...known,
+        id: "",
+        storeId: "",
+        role: "unreachable",
+        term: 0,
+        revision: 0,
+        appliedIndex: 0,
+        lag: 0,
+        errors: [status],
+      };
     const memberId = status.header?.memberId ?? 0n;
     return {
       ...known,
       id: memberId.toString(16),
+      storeId: status.header?.clusterId.toString(16) ?? "",
       role: status.isLearner ? "learner" : status.leader === memberId ? "leader" : "follower",
       term: status.raftTerm,
       revision: status.header?.revision ?? 0,

@@ -5,10 +5,13 @@ import {
   decodeLast,
   decodeSchedule,
   lastSnapshotKey,
+  parseDurationMs,
   snapshotScheduleKey,
   type LastSnapshot,
   type SnapshotSchedule,
 } from "@triarch/etcd-server";
+import type { ClusterConnection } from "@triarch/data-dir";
+import { setting, settingNumber } from "@triarch/host-plan";
 import { durationText } from "@triarch/operation";
 
 export interface ScheduleReport {
@@ -22,6 +25,22 @@ export async function readSchedule(client: Pick<EtcdClient, "range">): Promise<S
     (await client.range({ key: utf8(key) })).kvs[0]?.value;
   const [set, last] = await Promise.all([read(snapshotScheduleKey), read(lastSnapshotKey)]);
   return { schedule: set === undefined ? undefined : decodeSchedule(set), last: decodeLast(last) };
+}
+
+/** Like `readSchedule`, with the schedule that servers follow until one is stored. */
+export async function readScheduleInEffect(
+  client: Pick<EtcdClient, "range">,
+  cluster: ClusterConnection,
+): Promise<ScheduleReport> {
+  const [report, stored] = await Promise.all([readSchedule(client), client.range({ key: utf8(snapshotScheduleKey) })]);
+  return stored.kvs.length > 0 ? report : { ...report, schedule: configuredSchedule(cluster) };
+}
+
+function configuredSchedule({ directory, settings, snapshotsDir }: ClusterConnection): SnapshotSchedule | undefined {
+  if (directory?.kind === "local") return undefined;
+  const intervalMs = parseDurationMs(setting(settings, "snapshot-interval"));
+  const keepCount = settingNumber(settings, "snapshot-retention");
+  return intervalMs ? { intervalMs, directory: snapshotsDir, keepCount, compress: true } : undefined;
 }
 
 /** One line for `triarch status`. @returns undefined when there is nothing to tell */

@@ -1,27 +1,65 @@
-// Administrator access to the API and the etcd ports, from the data directory of a local cluster or a server.
+// Administrator access to the API and the etcd ports, from a data directory or from a kubeconfig.
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
 import { seededRng, systemClock } from "@triarch/base";
 import { kubeClientFromFile, type BalancedKubeClient } from "@triarch/client";
-import type { ServerEndpoint } from "@triarch/host-plan";
-import { etcdTls, type ClientTls } from "../credentials/client-tls.ts";
+import { setting, settingList, type ServerEndpoint, type Settings } from "@triarch/host-plan";
+import { etcdTls, readTls, type ClientTls } from "../credentials/client-tls.ts";
 import { etcdUrlOf, peerUrlOf } from "../specs/cluster-spec.ts";
 import { requireDataDirectory, type DirectoryOf, type SupervisedDirectory } from "../specs/data-directory.ts";
 
-export interface AdminAccess {
-  readonly directory: DirectoryOf<"local" | "server">;
+/** Names a cluster. A kubeconfig takes precedence over the data directory. */
+export interface ClusterTarget {
+  readonly dataDir: string;
+  readonly kubeconfig?: string | undefined;
+}
+
+/** What an administrator's commands need of a cluster, on one of its machines or on another. */
+export interface ClusterConnection {
+  /** Undefined on another machine. */
+  readonly directory: DirectoryOf<"local" | "server"> | undefined;
+  readonly clusterId: string;
+  readonly runtime: string;
   readonly servers: readonly ServerEndpoint[];
+  /** The settings of one server, whose files are on that server, and its default folder for scheduled snapshots. */
+  readonly settings: Settings;
+  readonly snapshotsDir: string;
   readonly etcdTls: ClientTls;
+  /** For the API and the supervisors' ports. */
+  readonly adminTls: () => Promise<ClientTls>;
+  /** The content of the EncryptionConfiguration, if there is one. */
+  readonly readEncryptionFile: () => Promise<Uint8Array | undefined>;
   /** A balanced client that the caller closes. */
   readonly connect: (userAgent: string, requestTimeoutMs?: number) => Promise<BalancedKubeClient>;
+}
+
+export interface AdminAccess extends ClusterConnection {
+  readonly directory: DirectoryOf<"local" | "server">;
+}
+
+/** @throws OperationError if the target has no administrator's credentials, or no remote server responds */
+export async function openCluster({ dataDir, kubeconfig }: ClusterTarget): Promise<ClusterConnection> {
+  if (kubeconfig === undefined) return openAdminAccess(dataDir);
+  return (await import("./remote-access.ts")).openRemoteCluster(kubeconfig);
 }
 
 /** @throws OperationError for a kind of directory that has no admin credentials */
 export async function openAdminAccess(dataDir: string): Promise<AdminAccess> {
   const directory = await requireDataDirectory(dataDir, ["local", "server"]);
+  const { spec, paths } = directory;
+  const { settings = {} } = spec;
+  const [encryptionFile] = settingList(settings, "encryption-provider-config");
   return {
     directory,
+    clusterId: spec.clusterId,
+    runtime: "role" in spec ? setting(settings, "runtime") : spec.runtime,
     servers: serversOf(directory),
-    etcdTls: await etcdTls(directory.paths),
-    connect: (userAgent, requestTimeoutMs) => connectWith(directory.paths.kubeconfig, userAgent, requestTimeoutMs),
+    settings,
+    snapshotsDir: join(paths.root, "snapshots"),
+    etcdTls: await etcdTls(paths),
+    adminTls: () => readTls(paths, "admin"),
+    readEncryptionFile: async () => (encryptionFile === undefined ? undefined : readFile(encryptionFile)),
+    connect: (userAgent, requestTimeoutMs) => connectWith(paths.kubeconfig, userAgent, requestTimeoutMs),
   };
 }
 

@@ -2,11 +2,10 @@
 import { readFile } from "node:fs/promises";
 import { connectEtcd, GrpcError, grpcCodes, type EtcdClient, type EtcdClientOptions } from "@triarch/etcd-grpc";
 import { messageOf, OperationError, type FailureCode } from "@triarch/operation";
-import { openAdminAccess } from "./admin-access.ts";
+import { openCluster, type ClusterConnection, type ClusterTarget } from "./admin-access.ts";
 
-export interface AccessOptions {
-  readonly dataDir: string;
-  /** Comma-separated URLs of etcd ports; without them those of the local cluster. */
+export interface AccessOptions extends ClusterTarget {
+  /** Comma-separated URLs of etcd ports; without them those of the target. */
   readonly endpoints?: string;
   readonly cacert?: string;
   readonly cert?: string;
@@ -42,15 +41,16 @@ export class MemberAccess {
     this.#tls = tls;
   }
 
+  static of({ servers, etcdTls }: ClusterConnection): MemberAccess {
+    return new MemberAccess(
+      servers.map((server) => server.etcdUrl),
+      etcdTls,
+    );
+  }
+
   /** @throws OperationError when no cluster or certificate is there */
   static async open(options: AccessOptions): Promise<MemberAccess> {
-    if (options.endpoints === undefined) {
-      const { servers, etcdTls } = await openAdminAccess(options.dataDir);
-      return new MemberAccess(
-        servers.map((server) => server.etcdUrl),
-        etcdTls,
-      );
-    }
+    if (options.endpoints === undefined) return MemberAccess.of(await openCluster(options));
     const { cacert, cert, key } = options;
     const urls = options.endpoints.split(",").map((text) => text.trim());
     if (cacert === undefined || cert === undefined || key === undefined) {
@@ -109,7 +109,7 @@ export class MemberAccess {
       }
     }
     throw new OperationError("unavailable", `no voting member is reachable at ${skipped.join(", ")}`, {
-      remedy: "is the cluster running? see `triarch status`",
+      remedy: "is the cluster running, and is its etcd port open to this machine? see `triarch status`",
     });
   }
 

@@ -55,6 +55,8 @@ export class PortRoutes {
     if (route === "GET /v1/info") return this.#info();
     if (route === "POST /v1/peers") return this.#peers(request);
     if (route === "POST /v1/files") return this.#files(request);
+    if (route === "POST /v1/access" || route === "POST /v1/snapshots")
+      return (await import("./admin-routes.ts")).handleAdminRoute(request, this.#options);
     const action = (["join", "sign", "finish", "abort"] as const).find((name) => route === `POST /v1/${name}`);
     if (action === undefined)
       throw new HttpFailure(404, "not found: this is the supervisor port, not the Kubernetes API");

@@ -1,0 +1,132 @@
+// `triarch config get|set|edit`.
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
+import { parse } from "yaml";
+import { decodeText } from "@triarch/base";
+import { changeSettings, readSharedSettings, sharedSettingName, type SettingChanges } from "@triarch/admin";
+import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/data-dir";
+import {
+  isList,
+  settingList,
+  settingTable,
+  shareableNames,
+  type SettingName,
+  type SharedSettings,
+} from "@triarch/host-plan";
+import { messageOf, OperationError, printable, printableJson, renderTable, usageError } from "@triarch/operation";
+import { printableYaml } from "../output/printable-yaml.ts";
+import { terminalProgress } from "../output/progress.ts";
+
+interface GetOptions extends ClusterTarget {
+  readonly all?: boolean;
+  readonly output?: "json";
+}
+
+interface SetOptions extends ClusterTarget {
+  readonly wait: boolean;
+}
+
+const editHeader = `# The settings that all hosts share; \`triarch config get --all\` lists them. Delete a line to get the default.
+# To change a file, replace its digest with a path on this machine.
+`;
+
+export async function configGetCommand(
+  key: string | undefined,
+  options: GetOptions,
+  signal: AbortSignal,
+): Promise<number> {
+  const only = key === undefined ? undefined : sharedSettingName(key);
+  const settings = await readSharedSettings(await openCluster(options), signal);
+  const valueOf = (name: SettingName) => settings[name] ?? settingTable[name].default ?? (isList(name) ? [] : "");
+  const names = only === undefined ? shareableNames.filter((name) => options.all === true || name in settings) : [only];
+  if (options.output === "json")
+    console.log(printableJson(Object.fromEntries(names.map((name) => [name, valueOf(name)]))));
+  else if (only !== undefined) console.log([valueOf(only)].flat().map(printable).join("\n"));
+  else if (names.length === 0) console.log("Every setting has its default; --all lists them.");
+  else {
+    const rows = names.map((name) => [
+      name,
+      settingList(settings, name).join(" ") || "-",
+      settingTable[name].default ?? "-",
+      settingTable[name].description,
+    ]);
+    console.log(renderTable(["NAME", "VALUE", "DEFAULT", "DESCRIPTION"], rows));
+  }
+  return 0;
+}
+
+export async function configSetCommand(
+  key: string,
+  values: readonly string[],
+  options: SetOptions,
+  signal: AbortSignal,
+): Promise<number> {
+  const changes = { [sharedSettingName(key)]: values.length === 1 ? values[0] : values };
+  return apply(await openCluster(options), changes, options, signal);
+}
+
+/** The edited text is deleted only when the change has succeeded. */
+export async function configEditCommand(options: SetOptions, signal: AbortSignal): Promise<number> {
+  const settings = await readSharedSettings(await openCluster(options), signal);
+  const folder = await mkdtemp(join(tmpdir(), "triarch-config-"));
+  const file = join(folder, "settings.yaml");
+  await writeFile(file, editHeader + (Object.keys(settings).length === 0 ? "" : `${printableYaml(settings)}\n`));
+  try {
+    await runEditor(file);
+    const changes = changesIn(decodeText(await readFile(file)), settings);
+    await apply(await openCluster(options), changes, options, signal);
+  } catch (error) {
+    console.error(printable(`Your text is kept in ${file}.`));
+    throw error;
+  }
+  await rm(folder, { recursive: true });
+  return 0;
+}
+
+async function apply(
+  cluster: ClusterConnection,
+  changes: SettingChanges,
+  { wait }: SetOptions,
+  signal: AbortSignal,
+): Promise<number> {
+  const { changed } = await changeSettings(cluster, changes, { wait, signal, progress: terminalProgress() });
+  if (changed.length === 0) console.log("No setting has changed.");
+  else if (wait) console.log(`Changed ${changed.join(", ")} on every server. Agents follow by themselves.`);
+  else console.log(`Requested a change of ${changed.join(", ")}; \`kubectl get cluster\` shows its progress.`);
+  return 0;
+}
+
+/** The variable may hold arguments, so a shell reads it. */
+async function runEditor(file: string): Promise<void> {
+  const editor = process.env["EDITOR"] || "vi";
+  const [exitCode] = (await once(spawn("sh", ["-c", `${editor} "$1"`, "sh", file], { stdio: "inherit" }), "exit")) as [
+    number | null,
+  ];
+  if (exitCode !== 0)
+    throw new OperationError("notConfirmed", `the editor ${editor} failed`, {
+      remedy: "check $EDITOR; nothing was changed",
+    });
+}
+
+/** Only what was edited, so that another administrator's change to another setting stays. */
+function changesIn(text: string, shown: SharedSettings): SettingChanges {
+  let edited: unknown;
+  try {
+    edited = parse(text, { schema: "failsafe", customTags: ["null"] }) ?? {};
+  } catch (error) {
+    throw usageError(`the text is not valid YAML: ${messageOf(error)}`, "nothing was changed");
+  }
+  if (typeof edited !== "object" || Array.isArray(edited))
+    throw usageError("the text must be a mapping of names to values", "nothing was changed");
+  const [before, after] = [new Map(Object.entries(shown)), new Map<string, unknown>(Object.entries(edited ?? {}))];
+  const names = [...new Set([...before.keys(), ...after.keys()])];
+  return Object.fromEntries(
+    names
+      .filter((name) => !isDeepStrictEqual(before.get(name), after.get(name)))
+      .map((name) => [name, after.get(name) ?? ""]),
+  );
+}

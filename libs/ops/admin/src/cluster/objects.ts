@@ -1,0 +1,30 @@
+// The Cluster and Host objects. A cluster of 0.2.0 has neither.
+import type { KubeObject } from "@triarch/apimachinery";
+import { ApiError, type KubeClient, type ResourceRef } from "@triarch/client";
+import { clusterName, objectsGroup, type ClusterObject, type HostStatus } from "@triarch/host";
+import type { RolloutStatus } from "@triarch/host-plan";
+
+export type NamedHostStatus = HostStatus & { readonly name: string };
+
+const scope = { group: objectsGroup, version: "v1alpha1", namespaced: false };
+export const clustersRef: ResourceRef = { ...scope, resource: "clusters", kind: "Cluster" };
+const hostsRef: ResourceRef = { ...scope, resource: "hosts", kind: "Host" };
+
+export function readClusterObject(client: KubeClient): Promise<ClusterObject | undefined> {
+  return client.get<ClusterObject>(clustersRef, { name: clusterName }).catch(ignoreNotFound);
+}
+
+export async function readAgents(client: KubeClient): Promise<readonly NamedHostStatus[]> {
+  const hosts = await client.list<KubeObject & { readonly status?: HostStatus }>(hostsRef).catch(ignoreNotFound);
+  return (hosts?.items ?? []).flatMap(({ metadata, status }) =>
+    status?.role === "agent" ? [{ name: metadata?.name ?? "", ...status }] : [],
+  );
+}
+
+export function ignoreNotFound(error: unknown): undefined {
+  if (!(error instanceof ApiError && error.code === 404)) throw error;
+}
+
+export function isRollingOut(rollout: RolloutStatus | undefined): boolean {
+  return rollout?.phase === "Progressing" || rollout?.phase === "RollingBack";
+}

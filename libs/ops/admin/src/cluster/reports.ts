@@ -1,0 +1,45 @@
+// What the hosts report directly, which needs no quorum.
+import type { ClusterConnection, ClusterPaths } from "@triarch/data-dir";
+import { callPeer, type PeersResponse } from "@triarch/host";
+import type { HostReport } from "@triarch/host-plan";
+import { HttpFailure, SupervisorClient } from "@triarch/supervisor";
+
+export interface DirectReports {
+  readonly reports: readonly HostReport[];
+  /** The servers that run 0.2.0, and so have no report. */
+  readonly outdated: readonly string[];
+}
+
+/** The reports of all servers that respond, and on a local cluster those of the workers too. */
+export async function readReports({ directory, servers, adminTls }: ClusterConnection): Promise<DirectReports> {
+  if (directory?.kind === "local")
+    return readMachineReports(
+      directory.paths,
+      servers.map(({ name }) => name),
+    );
+  const results = await Promise.all(
+    servers.map(async ({ name, apiUrl }): Promise<DirectReports> => {
+      // A server whose certificates or address are at fault can still report through its socket.
+      if (name === directory?.spec.name) return readMachineReports(directory.paths, [name]);
+      try {
+        const { report } = await callPeer<PeersResponse>(apiUrl, await adminTls(), "peers", {});
+        return { reports: report === undefined ? [] : [report], outdated: [] };
+      } catch (error) {
+        return withoutReport(error, [name]);
+      }
+    }),
+  );
+  return { reports: results.flatMap(({ reports }) => reports), outdated: results.flatMap(({ outdated }) => outdated) };
+}
+
+/** @param servers the names of the servers on this machine */
+export function readMachineReports(paths: ClusterPaths, servers: readonly string[]): Promise<DirectReports> {
+  return new SupervisorClient(paths).call<readonly HostReport[] | undefined>("hosts").then(
+    (reports = []) => ({ reports, outdated: [] }),
+    (error: unknown) => withoutReport(error, servers),
+  );
+}
+
+function withoutReport(error: unknown, servers: readonly string[]): DirectReports {
+  return { reports: [], outdated: error instanceof HttpFailure && error.statusCode === 404 ? servers : [] };
+}

@@ -1,0 +1,99 @@
+// Reads and writes the Cluster object while servers restart.
+import { setTimeout as delay } from "node:timers/promises";
+import { isDeepStrictEqual } from "node:util";
+import { ApiError, TransportError, type KubeClient } from "@triarch/client";
+import type { ClusterObject } from "@triarch/host";
+import type { RolloutStatus, SharedSettings } from "@triarch/host-plan";
+import { durationText, messageOf, OperationError } from "@triarch/operation";
+import { clustersRef, readClusterObject } from "../cluster/objects.ts";
+
+export interface SettingsState {
+  readonly object: ClusterObject;
+  readonly generation: number;
+  readonly spec: SharedSettings;
+  readonly rollout: RolloutStatus;
+}
+
+const pollMs = 200;
+/** Covers an election, and the first seconds of a cluster, in which the leader creates the object. */
+const requestPatienceMs = 20_000;
+
+export class SettingsObject {
+  readonly #client: KubeClient;
+  readonly #signal: AbortSignal | undefined;
+
+  constructor(client: KubeClient, signal: AbortSignal | undefined) {
+    this.#client = client;
+    this.#signal = signal;
+  }
+
+  read(): Promise<SettingsState> {
+    return this.until(async (state) => state, requestPatienceMs);
+  }
+
+  /** @returns the generation that has `settings`. @throws OperationError if the spec is no longer that of `base` */
+  write(base: SettingsState, settings: SharedSettings): Promise<number> {
+    return this.until(async ({ object, generation, spec }) => {
+      // This also recognises an earlier attempt whose response was lost.
+      if (isDeepStrictEqual(spec, settings)) return generation;
+      if (generation !== base.generation) throw changedMeanwhile();
+      return (await this.#client.update<ClusterObject>(clustersRef, { ...object, spec: { settings } })).metadata
+        .generation;
+    }, requestPatienceMs);
+  }
+
+  /** Polls until `probe` returns a value, through conflicts and unavailable servers. */
+  async until<T>(probe: (state: SettingsState) => Promise<T | undefined>, timeoutMs: number): Promise<T> {
+    const deadlineMs = performance.now() + timeoutMs;
+    for (;;) {
+      this.#signal?.throwIfAborted();
+      let failure: OperationError;
+      try {
+        const state = await this.#readOnce();
+        const result = state && (await probe(state));
+        if (result !== undefined) return result;
+        failure = state === undefined ? noClusterObject() : noProgress(state.rollout, timeoutMs);
+      } catch (cause) {
+        if (!isTransient(cause)) throw cause;
+        failure = new OperationError("unavailable", `cannot use the API: ${messageOf(cause)}`, {
+          remedy: "see `triarch status`",
+          cause,
+        });
+      }
+      if (performance.now() > deadlineMs) throw failure;
+      await delay(pollMs);
+    }
+  }
+
+  async #readOnce(): Promise<SettingsState | undefined> {
+    const object = await readClusterObject(this.#client);
+    const rollout = object?.status?.rollout;
+    if (object === undefined || rollout === undefined) return undefined;
+    return { object, generation: object.metadata.generation ?? 0, spec: object.spec?.settings ?? {}, rollout };
+  }
+}
+
+export function changedMeanwhile(): OperationError {
+  return new OperationError("rejected", "another client has changed the settings meanwhile", {
+    remedy: "see `triarch config get`, and repeat the change if it is missing",
+  });
+}
+
+function noClusterObject(): OperationError {
+  return new OperationError("unsupported", "there is no Cluster object, so the leader probably runs 0.2.0", {
+    remedy: "upgrade every server",
+  });
+}
+
+function noProgress({ message }: RolloutStatus, timeoutMs: number): OperationError {
+  return new OperationError("timeout", `no progress in ${durationText(timeoutMs)}${message && `: ${message}`}`, {
+    remedy: "the change stays requested; `triarch status` names what it waits for",
+  });
+}
+
+function isTransient(error: unknown): boolean {
+  return (
+    error instanceof TransportError ||
+    (error instanceof ApiError && (error.code >= 500 || error.code === 409 || error.code === 429))
+  );
+}

@@ -1,0 +1,80 @@
+// The part of the status that needs a quorum: Lease holders, nodes, and the Cluster and Host objects.
+import type { Lease, Node } from "@triarch/apimachinery";
+import { resourceRefs, type KubeClient } from "@triarch/client";
+import type { RolloutStatus } from "@triarch/host-plan";
+import { readAgents, readClusterObject, type NamedHostStatus } from "../cluster/objects.ts";
+
+/** A join requires the clocks to agree this well. */
+const clockSkewMaxMs = 60_000;
+
+export interface NodeStatus {
+  readonly name: string;
+  readonly ready: boolean;
+  readonly internalIp: string;
+  readonly podCidr: string;
+  readonly runtime: string;
+  /** Last renewal of the node's lease; empty: none. */
+  readonly renewedAt: string;
+}
+
+export interface ApiStatus {
+  readonly components: readonly { readonly name: string; readonly holder: string; readonly renewedAt: string }[];
+  readonly nodes: readonly NodeStatus[];
+  readonly agents: readonly NamedHostStatus[];
+  readonly rollout: RolloutStatus | undefined;
+}
+
+export async function readApiStatus(client: KubeClient): Promise<ApiStatus> {
+  const [status, agents, cluster] = await Promise.all([
+    componentsAndNodes(client),
+    readAgents(client),
+    readClusterObject(client),
+  ]);
+  return { ...status, agents, rollout: cluster?.status?.rollout };
+}
+
+/** All that an agent's kubelet may read. */
+export async function readOwnNode(client: KubeClient, name: string): Promise<ApiStatus> {
+  const [node, lease] = await Promise.all([
+    client.get<Node>(resourceRefs.nodes, { name }),
+    client.get<Lease>(resourceRefs.leases, { namespace: "kube-node-lease", name }),
+  ]);
+  return { components: [], nodes: [nodeStatus(node, lease)], agents: [], rollout: undefined };
+}
+
+/** The holders of the components' Leases, and every node. */
+async function componentsAndNodes(client: KubeClient): Promise<Pick<ApiStatus, "components" | "nodes">> {
+  const leasesIn = async (namespace: string) =>
+    new Map(
+      (await client.list<Lease>(resourceRefs.leases, { namespace })).items.map((lease) => [
+        lease.metadata?.name,
+        lease,
+      ]),
+    );
+  const [leases, nodeLeases, nodes] = await Promise.all([
+    leasesIn("kube-system"),
+    leasesIn("kube-node-lease"),
+    client.list<Node>(resourceRefs.nodes),
+  ]);
+  return {
+    components: ["kube-scheduler", "kube-controller-manager"].map((name) => {
+      const spec = leases.get(name)?.spec;
+      return { name, holder: spec?.holderIdentity ?? "", renewedAt: spec?.renewTime ?? "" };
+    }),
+    nodes: nodes.items.map((node) => nodeStatus(node, nodeLeases.get(node.metadata?.name))),
+  };
+}
+
+function nodeStatus({ metadata, spec, status }: Node, lease: Lease | undefined): NodeStatus {
+  const { renewTime = "", leaseDurationSeconds = 0 } = lease?.spec ?? {};
+  // The node controller corrects the condition only after its own grace period, which begins again at each start.
+  const isSilent = Date.now() - Date.parse(renewTime) > leaseDurationSeconds * 1_000 + clockSkewMaxMs;
+  return {
+    name: metadata?.name ?? "",
+    ready: status?.conditions?.find(({ type }) => type === "Ready")?.status === "True" && !isSilent,
+    internalIp: status?.addresses?.find(({ type }) => type === "InternalIP")?.address ?? "",
+    podCidr: spec?.podCIDR ?? "",
+    runtime: status?.nodeInfo?.containerRuntimeVersion ?? "",
+    renewedAt: lease?.spec?.renewTime ?? "",
+  };
+}

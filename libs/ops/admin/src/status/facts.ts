@@ -1,0 +1,70 @@
+// The input and the output of `clusterProblems`.
+import type { HostRole } from "@triarch/host-plan";
+import type { ProcessStatus } from "@triarch/supervisor";
+import type { DirectReports } from "../cluster/reports.ts";
+import type { ApiStatus } from "./api-status.ts";
+import type { MemberStatus } from "./members.ts";
+import type { ScheduleReport } from "./snapshots.ts";
+
+/** Everything that `status` has observed. */
+export interface StatusFacts extends DirectReports {
+  readonly nowMs: number;
+  /** Undefined on another machine. */
+  readonly machine: MachineFacts | undefined;
+  /** Empty on an agent. */
+  readonly members: readonly Pick<MemberStatus, "name" | "role" | "errors" | "storeId" | "etcdUrl">[];
+  /** Undefined without a quorum. */
+  readonly api: Pick<ApiStatus, "nodes" | "agents" | "rollout"> | undefined;
+  readonly backups: ScheduleReport | undefined;
+  /** Reads that failed although there was a leader. */
+  readonly failedReads: readonly string[];
+}
+
+export interface MachineFacts {
+  readonly root: string;
+  /** The command that starts it. */
+  readonly command: "up" | HostRole;
+  readonly isSupervised: boolean;
+  readonly processes: readonly (Pick<ProcessStatus, "name" | "pid" | "state" | "restarts"> & Partial<ProcessStatus>)[];
+  readonly overdueCertificates: number;
+}
+
+export interface StatusProblem {
+  readonly code:
+    | "notRunning"
+    | "processExited"
+    | "certificatesOverdue"
+    | "split"
+    | "member"
+    | "etcdUnreachable"
+    | "readFailed"
+    | "keysDiffer"
+    | "hostBlocked"
+    | "hostDisagrees"
+    | "hostFailing"
+    | "nodeNotReady"
+    | "rolloutFailed"
+    | "rolloutStuck"
+    | "backupFailed"
+    | "backupStale";
+  readonly message: string;
+  /** Absent where the message, which then comes from a host or a member, includes it. */
+  readonly remedy?: string;
+}
+
+export function problemLine({ message, remedy }: StatusProblem): string {
+  return remedy === undefined ? message : `${message}; ${remedy}`;
+}
+
+/** "A: s1, s2; B: s3", or undefined if all hosts have the same value. */
+export function describeDifference<Host extends { readonly name: string }>(
+  hosts: readonly Host[],
+  valueOf: (host: Host) => string | undefined,
+): string | undefined {
+  const groups = Map.groupBy(
+    hosts.filter((host) => valueOf(host) !== undefined),
+    valueOf,
+  );
+  if (groups.size < 2) return undefined;
+  return [...groups].map(([value, group]) => `${value} on ${group.map(({ name }) => name).join(", ")}`).join(" and ");
+}

@@ -1,0 +1,76 @@
+// Problems of single hosts, and differences between them. Pure.
+import { hostStatusOf } from "@triarch/host";
+import { setting } from "@triarch/host-plan";
+import { isRollingOut, type NamedHostStatus } from "../cluster/objects.ts";
+import { describeDifference, type StatusFacts, type StatusProblem } from "./facts.ts";
+
+const fingerprintLength = 12;
+
+/** A superseded server that has stopped serving is not a split. It is reported if it is blocked. */
+export function splitProblems({ members, reports }: StatusFacts): readonly StatusProblem[] {
+  const serving = reports.filter(({ role, isServing }) => role === "server" && isServing);
+  const leaders = members.filter(({ role }) => role === "leader").map(({ name }) => name);
+  const difference =
+    describeDifference(serving, ({ incarnation }) => `incarnation ${incarnation.number}`) ??
+    describeDifference(members, ({ storeId }) => (storeId === "" ? undefined : `store ${storeId}`)) ??
+    describeDifference(serving, ({ storeId }) => storeId && `store ${storeId}`);
+  const rejoin =
+    "stop the servers whose data you do not keep, and start them with `triarch server --join URL --rejoin`";
+  if (difference !== undefined)
+    return [{ code: "split", message: `the cluster is split: ${difference}`, remedy: rejoin }];
+  if (leaders.length < 2) return [];
+  const remedy = `a leader that was cut off steps down within seconds; if this persists, ${rejoin}`;
+  return [{ code: "split", message: `the cluster is split: ${leaders.join(" and ")} each lead`, remedy }];
+}
+
+export function keyProblems({ reports, api }: StatusFacts): readonly StatusProblem[] {
+  const servers = reports.filter(({ role }) => role === "server");
+  const short = (digest: string | undefined) => digest?.replace("sha256:", "").slice(0, fingerprintLength);
+  const keys = new Set(servers.flatMap(({ keyFingerprints }) => Object.keys(keyFingerprints)));
+  const problems = [...keys].flatMap((key): StatusProblem[] => {
+    const difference = describeDifference(servers, ({ keyFingerprints }) => short(keyFingerprints[key]));
+    const remedy = `copy pki/${key}.* from a server that has the cluster's key, and restart the others`;
+    return difference === undefined
+      ? []
+      : [{ code: "keysDiffer", message: `the ${key} key differs: ${difference}`, remedy }];
+  });
+  const encryption = describeDifference(
+    servers,
+    ({ settings }) => short(setting(settings.inEffect, "encryption-provider-config")) || "none",
+  );
+  if (encryption === undefined || isRollingOut(api?.rollout)) return problems;
+  const message = `the encryption configuration differs: ${encryption}`;
+  const remedy =
+    "some servers may not read what others write: restart them with one --encryption-provider-config that lists every key";
+  return [...problems, { code: "keysDiffer", message, remedy }];
+}
+
+/** Each host once. Its direct report is more recent than its Host object. */
+export function hostsOf({ reports, api }: Pick<StatusFacts, "reports" | "api">): readonly NamedHostStatus[] {
+  const direct = reports.map((report) => ({ name: report.name, ...hostStatusOf(report) }));
+  return [...direct, ...(api?.agents ?? []).filter((agent) => !direct.some(({ name }) => name === agent.name))];
+}
+
+export function hostProblems({
+  name,
+  state,
+  message,
+  disagreesOn = [],
+  problems = [],
+}: NamedHostStatus): readonly StatusProblem[] {
+  const found: StatusProblem[] = [];
+  if (state === "Blocked") found.push({ code: "hostBlocked", message: `${name} is blocked: ${message}` });
+  if (disagreesOn.length > 0) {
+    found.push({
+      code: "hostDisagrees",
+      message: `${name} disagrees with the cluster on ${disagreesOn.map((flag) => `--${flag}`).join(", ")}`,
+      remedy:
+        "restart it with the value that `triarch config get` shows, or change all hosts with `triarch config set`",
+    });
+  }
+  const remedy = `run \`triarch doctor\` on ${name}`;
+  return [
+    ...found,
+    ...problems.map((problem): StatusProblem => ({ code: "hostFailing", message: `${name}: ${problem}`, remedy })),
+  ];
+}

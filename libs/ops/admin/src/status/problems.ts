@@ -1,0 +1,132 @@
+// What is wrong with a cluster, and how much more may go wrong. Pure.
+import { failuresTolerated } from "@triarch/host-plan";
+import { durationText } from "@triarch/operation";
+import { isRollingOut } from "../cluster/objects.ts";
+import type { StatusFacts, StatusProblem } from "./facts.ts";
+import { hostProblems, hostsOf, keyProblems, splitProblems } from "./host-problems.ts";
+import { memberProblems } from "./members.ts";
+
+/** A backup is stale when two in a row are missing. This covers the time that one takes, and clocks that differ. */
+const backupGraceMs = 60_000;
+
+/** This machine first, then the store, the hosts, and what can wait. */
+export function clusterProblems(facts: StatusFacts): readonly StatusProblem[] {
+  const remedy = "try again; if it persists, see the API server's log";
+  return [
+    ...machineProblems(facts),
+    ...splitProblems(facts),
+    ...storeProblems(facts),
+    ...facts.failedReads.map((message): StatusProblem => ({ code: "readFailed", message, remedy })),
+    ...keyProblems(facts),
+    ...hostsOf(facts).flatMap(hostProblems),
+    ...nodeProblems(facts),
+    ...rolloutProblems(facts),
+    ...backupProblems(facts),
+  ];
+}
+
+/** How many more voters may fail. Null without a quorum, on an agent, and if the members cannot be reached from here. */
+export function toleratedFailures({ members, reports }: StatusFacts): number | null {
+  const leader = members.find(({ role }) => role === "leader");
+  if (leader === undefined) return null;
+  const learners = reports.filter(({ memberRole }) => memberRole === "learner").map(({ name }) => name);
+  const voters = members.filter(({ name, role }) =>
+    role === "unreachable" ? !learners.includes(name) : role !== "learner",
+  );
+  return failuresTolerated(voters.length, voters.filter(({ storeId }) => storeId === leader.storeId).length);
+}
+
+function machineProblems({ machine }: StatusFacts): readonly StatusProblem[] {
+  if (machine === undefined) return [];
+  const { root, command, isSupervised, processes, overdueCertificates } = machine;
+  const problems: StatusProblem[] = [];
+  if (!isSupervised && processes.length === 0)
+    problems.push({
+      code: "notRunning",
+      message: `triarch is not running in ${root}`,
+      remedy: `start it with \`triarch ${command}\``,
+    });
+  else if (!isSupervised) {
+    problems.push({
+      code: "notRunning",
+      message: `the supervisor is gone, and ${processes.length} processes are still running unsupervised`,
+      remedy: `\`triarch ${command}\` restarts them and \`triarch down\` stops them`,
+    });
+  }
+  for (const { name, lastExit, logFile } of processes.filter(({ state }) => state === "backoff"))
+    problems.push({ code: "processExited", message: `${name} exited (${lastExit})`, remedy: `see ${logFile}` });
+  if (overdueCertificates > 0) {
+    const message = `${overdueCertificates} certificates are expired or overdue for renewal`;
+    problems.push({ code: "certificatesOverdue", message, remedy: "see `triarch certs check`" });
+  }
+  return problems;
+}
+
+function storeProblems({ machine, members, reports }: StatusFacts): readonly StatusProblem[] {
+  const isStopped = machine?.command === "up" && machine.processes.length === 0;
+  if (members.length === 0 || isStopped) return [];
+  const isSilent = members.every(({ role }) => role === "unreachable");
+  if (machine === undefined && isSilent && reports.some(({ hasQuorum }) => hasQuorum)) {
+    const message = `the servers report a quorum, but ${members.map(({ etcdUrl }) => etcdUrl).join(", ")} cannot be reached`;
+    return [
+      {
+        code: "etcdUnreachable",
+        message,
+        remedy: "open the etcd port to this machine, or run the command on a server",
+      },
+    ];
+  }
+  return memberProblems(members).map((message) => ({ code: "member", message }));
+}
+
+function nodeProblems({ api }: StatusFacts): readonly StatusProblem[] {
+  return (api?.nodes ?? [])
+    .filter(({ ready }) => !ready)
+    .map(({ name }) => ({
+      code: "nodeNotReady",
+      message: `node ${name} is not ready`,
+      remedy: `run \`triarch doctor\` on it, or \`kubectl delete node ${name}\` if it is gone for good`,
+    }));
+}
+
+function rolloutProblems({ api, members, reports, outdated }: StatusFacts): readonly StatusProblem[] {
+  const rollout = api?.rollout;
+  if (rollout?.phase === "Rejected" || rollout?.phase === "RolledBack") {
+    const message = `the last change of settings was ${rollout.phase === "Rejected" ? "rejected" : "rolled back"}: ${rollout.message}`;
+    return [{ code: "rolloutFailed", message, remedy: "correct or reset the setting with `triarch config set`" }];
+  }
+  if (!isRollingOut(rollout)) return [];
+  return members.flatMap(({ name, role }): StatusProblem[] => {
+    const state = reports.find((report) => report.name === name)?.state.kind;
+    if (role === "learner" || state === "ready" || (state === "starting" && name === rollout?.turn)) return [];
+    const remedy = outdated.includes(name)
+      ? "it runs 0.2.0: upgrade it"
+      : `bring it back, or run \`triarch member remove ${name}\``;
+    return [{ code: "rolloutStuck", message: `a change of settings is waiting for ${name}`, remedy }];
+  });
+}
+
+function backupProblems({ backups, nowMs }: StatusFacts): readonly StatusProblem[] {
+  const { schedule, last } = backups ?? {};
+  if (schedule === undefined || last === undefined) return [];
+  const remedy = "take one now with `triarch snapshot save`, and see `triarch snapshot schedule`";
+  const ageMs = nowMs - (last.goodAtMs ?? last.atMs);
+  const problems: StatusProblem[] = [];
+  if (last.error !== undefined)
+    problems.push({
+      code: "backupFailed",
+      message: `the last scheduled snapshot failed on ${last.member}: ${last.error}`,
+      remedy,
+    });
+  if (last.goodAtMs !== undefined && ageMs > 2 * schedule.intervalMs + backupGraceMs) {
+    const message = `the last good snapshot is ${durationText(ageMs)} old, and one is due every ${durationText(schedule.intervalMs)}`;
+    problems.push({ code: "backupStale", message, remedy });
+  }
+  if (ageMs < -backupGraceMs)
+    problems.push({
+      code: "backupStale",
+      message: `the last snapshot is dated ${durationText(-ageMs)} in the future`,
+      remedy: `check the clocks; ${remedy}`,
+    });
+  return problems;
+}

@@ -1,0 +1,150 @@
+import t from "tap";
+import { firstIncarnation, type HostReport, type RolloutStatus, type SharedSettings } from "@triarch/host-plan";
+import { problemLine, type StatusFacts } from "../src/status/facts.ts";
+import type { MemberStatus } from "../src/status/members.ts";
+import { clusterProblems, toleratedFailures } from "../src/status/problems.ts";
+
+const hourMs = 3_600_000;
+const nowMs = 100 * hourMs;
+const names = ["s1", "s2", "s3"];
+
+function report(name: string, change: Partial<HostReport> = {}): HostReport {
+  return {
+    name,
+    role: "server",
+    runId: name,
+    address: "127.0.0.1",
+    zone: "",
+    version: "1",
+    incarnation: firstIncarnation("c"),
+    endpoint: { name, apiUrl: "", etcdUrl: "", peerUrl: "" },
+    servers: [],
+    hasQuorum: true,
+    isServing: true,
+    isApiReady: true,
+    state: { kind: "ready" },
+    storeId: "a",
+    memberRole: "voter",
+    certificatesExpireAtMs: 0,
+    keyFingerprints: { ca: "1", sa: "2" },
+    settings: withSettings({}),
+    problems: [],
+    ...change,
+  };
+}
+
+function withSettings(inEffect: SharedSettings, shared = inEffect): HostReport["settings"] {
+  return { inEffect, shared, isOnTrial: false, failure: undefined };
+}
+
+function members(...roles: MemberStatus["role"][]): StatusFacts["members"] {
+  return roles.map((role, i) => ({
+    name: `s${i + 1}`,
+    role,
+    etcdUrl: `https://s${i + 1}:2379`,
+    errors: role === "unreachable" ? ["down"] : [],
+    storeId: role === "unreachable" ? "" : "a",
+  }));
+}
+
+const api = { nodes: [], agents: [], rollout: undefined };
+const healthy: StatusFacts = {
+  nowMs,
+  machine: { root: "/data", command: "server", isSupervised: true, processes: [], overdueCertificates: 0 },
+  members: members("leader", "follower", "follower"),
+  reports: names.map((name) => report(name)),
+  outdated: [],
+  api,
+  backups: undefined,
+  failedReads: [],
+};
+const third = (change: Partial<HostReport>) => ({ reports: [report("s1"), report("s2"), report("s3", change)] });
+const rollout = (phase: RolloutStatus["phase"], turn?: string) => ({
+  api: {
+    ...api,
+    rollout: { storeId: "a", observedGeneration: 2, phase, turn, target: {}, settled: {}, message: "why" },
+  },
+});
+const backup = (ageMs: number, failure: { error?: string } = {}) => ({
+  backups: {
+    schedule: { intervalMs: hourMs, directory: "/b", keepCount: 1 },
+    last: { atMs: nowMs - ageMs, goodAtMs: nowMs - ageMs, member: "s1", durationMs: 1, ...failure },
+  },
+});
+const restored = { incarnation: { ...firstIncarnation("c"), number: 5 }, storeId: "b" };
+const otherKey = third({ settings: withSettings({ "encryption-provider-config": "sha256:abc" }) });
+const silent = members("unreachable", "unreachable", "unreachable");
+const restarting = third({ state: { kind: "starting", message: "" } });
+const agent = { name: "a1", role: "agent", address: "", state: "Ready" } as const;
+const node = { name: "a1", ready: false, internalIp: "", podCidr: "", runtime: "", renewedAt: "" };
+
+const cases: Record<string, readonly [Partial<StatusFacts>, ...RegExp[]]> = {
+  "a healthy cluster": [{}],
+  "servers of 0.2.0": [{ reports: [], outdated: names }],
+  "two leaders": [{ members: members("leader", "leader", "follower") }, /^split .*s1 and s2 each lead/],
+  "two stores, without reports": [
+    {
+      reports: [],
+      members: healthy.members.map((member) => ({ ...member, storeId: member.name === "s3" ? "b" : "a" })),
+    },
+    /^split .*store a on s1, s2 and store b on s3; .*--rejoin/,
+  ],
+  "two incarnations, without a quorum": [
+    { ...third(restored), members: silent, api: undefined },
+    /^split .*incarnation 5 on s3/,
+    /^member quorum is lost/,
+    /s1/,
+    /s2/,
+    /s3/,
+  ],
+  "another incarnation that does not serve": [third({ ...restored, isServing: false })],
+  "another signing key": [third({ keyFingerprints: { ca: "1", sa: "3" } }), /^keysDiffer the sa key .*3 on s3; copy/],
+  "another encryption configuration": [otherKey, /^keysDiffer .*none on s1, s2 and abc on s3/],
+  "the same during a rollout": [{ ...otherKey, ...rollout("Progressing") }],
+  "a flag that disagrees": [
+    third({ settings: withSettings({ timing: "fast" }, {}) }),
+    /^hostDisagrees s3 .*--timing; /,
+  ],
+  "a blocked host": [
+    third({ state: { kind: "blocked", code: "storeMissing", message: "no store", remedy: "mount it" } }),
+    /^hostBlocked s3 is blocked: no store; mount it$/,
+  ],
+  "an agent's rules": [
+    { api: { ...api, agents: [{ ...agent, problems: ["rules fail"] }] } },
+    /^hostFailing a1: rules fail; /,
+  ],
+  "a node that is not ready": [{ api: { ...api, nodes: [node] } }, /^nodeNotReady node a1/],
+  "a rollback": [rollout("RolledBack"), /^rolloutFailed .*rolled back: why; /],
+  "a rejected change": [rollout("Rejected"), /^rolloutFailed .*rejected: why; /],
+  "a server that restarts in its turn": [{ ...restarting, ...rollout("Progressing", "s3") }],
+  "a rollout that waits": [{ ...restarting, ...rollout("Progressing") }, /^rolloutStuck .*member remove s3/],
+  "a rollout that waits for 0.2.0": [
+    { reports: [report("s1"), report("s2")], outdated: ["s3"], ...rollout("Progressing") },
+    /^rolloutStuck .*s3; it runs 0.2.0/,
+  ],
+  "one late backup": [backup(2 * hourMs)],
+  "a stale backup": [backup(3 * hourMs), /^backupStale .*3h old/],
+  "a backup from the future": [backup(-hourMs), /^backupStale .*future/],
+  "a failed backup": [backup(0, { error: "no space" }), /^backupFailed .*no space/],
+  "closed etcd ports": [{ machine: undefined, members: silent }, /^etcdUnreachable .*s1:2379/],
+};
+
+for (const [name, [change, ...expected]] of Object.entries(cases)) {
+  t.test(name, async (t) => {
+    const lines = clusterProblems({ ...healthy, ...change }).map(
+      (problem) => `${problem.code} ${problemLine(problem)}`,
+    );
+    t.equal(lines.length, expected.length, lines.join("\n"));
+    t.match(lines, expected);
+  });
+}
+
+t.test("tolerated failures", async (t) => {
+  const tolerated = (...roles: MemberStatus["role"][]) => toleratedFailures({ ...healthy, members: members(...roles) });
+  t.equal(tolerated("leader"), 0);
+  t.equal(tolerated("leader", "follower", "follower"), 1);
+  t.equal(tolerated("leader", "follower", "unreachable"), 0);
+  t.equal(tolerated("leader", "follower", "learner"), 0);
+  t.equal(tolerated("leader", "follower", "follower", "follower", "follower"), 2);
+  t.equal(tolerated("follower", "unreachable", "unreachable"), null);
+});

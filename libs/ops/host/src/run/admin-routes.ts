@@ -1,0 +1,77 @@
+// What an administrator's commands need from a server when they run on another machine. Neither route needs a quorum.
+import { readdir, stat } from "node:fs/promises";
+import type { IncomingMessage } from "node:http";
+import { isAbsolute, join } from "node:path";
+import type { TLSSocket } from "node:tls";
+import { dayMs, parseCsr, signCsr } from "@triarch/pki";
+import { requireKeyPair, type AccessGrant } from "@triarch/data-dir";
+import { settingList } from "@triarch/host-plan";
+import { isCode, messageOf } from "@triarch/operation";
+import { HttpFailure, readJson } from "@triarch/supervisor";
+import type { PortRoutesOptions } from "./port-routes.ts";
+import { callerOf, requireAdministrator } from "./supervisor-port.ts";
+
+/** POST /v1/snapshots lists the scheduled snapshots in the request's `directory`, by default in the server's own. */
+export interface SnapshotsResponse {
+  readonly directory: string;
+  readonly files: readonly { readonly name: string; readonly sizeBytes: number }[];
+}
+
+const bodyBytesMax = 16 * 1024;
+/** Outlasts `triarch drill run all`. */
+const grantLifetimeMs = 2 * 3_600_000;
+
+export async function handleAdminRoute(
+  request: IncomingMessage,
+  options: PortRoutesOptions,
+): Promise<AccessGrant | SnapshotsResponse> {
+  requireAdministrator(request, "remote commands");
+  const { csrPem, directory = options.host.paths.snapshots } = Object(await readJson(request, bodyBytesMax)) as Record<
+    string,
+    unknown
+  >;
+  return request.url === "/v1/access" ? grantAccess(request, String(csrPem), options) : listSnapshotFiles(directory);
+}
+
+/** The names in the request are ignored, and the certificate does not outlive the caller's own. */
+async function grantAccess(
+  request: IncomingMessage,
+  csrPem: string,
+  { host, supervised, say }: PortRoutesOptions,
+): Promise<AccessGrant> {
+  await parseCsr(csrPem).catch((error: unknown) => {
+    throw new HttpFailure(400, messageOf(error));
+  });
+  const nowMs = Date.now();
+  const remainingMs = Date.parse((request.socket as TLSSocket).getPeerCertificate().valid_to) - nowMs;
+  const validityDays = Math.max(1_000, Math.min(grantLifetimeMs, remainingMs)) / dayMs;
+  const ca = await requireKeyPair(host.paths, "etcd-ca");
+  const certificatePem = await signCsr(ca, csrPem, { commonName: "root", usages: ["client"], nowMs, validityDays });
+  say(`granted store access to ${JSON.stringify(callerOf(request)?.commonName)} from ${request.socket.remoteAddress}`);
+  const { clusterId, servers, settings } = host.spec;
+  return {
+    clusterId,
+    runtime: host.topology.runtime,
+    servers,
+    settings,
+    snapshotsDir: host.paths.snapshots,
+    etcdCaPem: ca.certificatePem,
+    certificatePem,
+    encryptionDigest: settingList(await supervised().files.shared(settings), "encryption-provider-config")[0],
+  };
+}
+
+async function listSnapshotFiles(directory: unknown): Promise<SnapshotsResponse> {
+  if (typeof directory !== "string" || !isAbsolute(directory))
+    throw new HttpFailure(400, "the directory must be an absolute path");
+  const names = await readdir(directory).catch((error: unknown) => {
+    if (isCode(error, "ENOENT")) return [];
+    throw error;
+  });
+  const files = [];
+  for (const name of names.filter((entry) => entry.startsWith("triarch-"))) {
+    const found = await stat(join(directory, name)).catch(() => undefined); // Retention may have deleted it.
+    if (found !== undefined) files.push({ name, sizeBytes: found.size });
+  }
+  return { directory, files };
+}
