@@ -75,7 +75,34 @@ const youngGenerationMiB = 6;
 const stopTimeoutMs = 10_000;
 
 /** @throws Error saying why the store can't start: its data directory, its ports, its options */
-export async function startStoreWorker(options: StoreThreadOptions): Promise<StoreWorker> {
+export async function startStoreWorker(given: StoreThreadOptions): Promise<StoreWorker> {
+  // A master's other options cannot all be cloned: the audit policy is a function.
+  const {
+    name,
+    dataDir,
+    clusterToken,
+    initialCluster,
+    clusterId,
+    join,
+    peer,
+    etcd,
+    tuning,
+    credentialFiles,
+    logLevels,
+  } = given;
+  const options = {
+    name,
+    dataDir,
+    clusterToken,
+    initialCluster,
+    clusterId,
+    join,
+    peer,
+    etcd,
+    tuning,
+    credentialFiles,
+    logLevels,
+  } satisfies Record<keyof StoreThreadOptions, unknown>;
   const { port1, port2 } = new MessageChannel();
   const module = import.meta.url.endsWith(".ts") ? "../store-thread.ts" : "./store-thread.js";
   const worker = new Worker(new URL(module, import.meta.url), {
