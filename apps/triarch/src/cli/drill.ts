@@ -1,6 +1,7 @@
 import type { Command } from "commander";
 import { lazy } from "./action.ts";
-import { dataDir, json } from "./options.ts";
+import { json } from "./options.ts";
+import { targeting } from "./target.ts";
 
 /** Registers `triarch drill`. */
 export function registerDrillCommands(program: Command): void {
@@ -9,10 +10,8 @@ export function registerDrillCommands(program: Command): void {
     .command("list")
     .description("list the drills and what they need")
     .action(lazy(async () => (await import("../commands/drill.ts")).drillListCommand));
-  drill
-    .command("run <name>")
+  targeting(drill.command("run <name>"))
     .description("run a drill, or `all`, on the running cluster; exit code 1 when a check fails")
-    .addOption(dataDir())
     .addOption(json())
     .option("--report <file>", "write an HTML report")
     .option("--junit <file>", "write a JUnit report")

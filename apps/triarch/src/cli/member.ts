@@ -1,13 +1,13 @@
 import { Option, type Command } from "commander";
 import { lazy } from "./action.ts";
-import { dataDir, json } from "./options.ts";
+import { json } from "./options.ts";
+import { targeting } from "./target.ts";
 
 /** Registers `triarch member` and `move-leader`. */
 export function registerMemberCommands(program: Command): void {
   const member = program.command("member").description("list and change the members of the store");
   const access = (command: Command): Command =>
-    command
-      .addOption(dataDir())
+    targeting(command)
       .option("--endpoints <urls>", "etcd URLs to use instead of the data directory, comma-separated")
       .option("--cacert <file>", "with --endpoints: CA certificate of the etcd ports")
       .option("--cert <file>", "with --endpoints: client certificate")

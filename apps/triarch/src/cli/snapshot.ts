@@ -1,6 +1,8 @@
 import { Option, type Command } from "commander";
+import { usageError } from "@triarch/operation";
 import { lazy } from "./action.ts";
 import { count, dataDir, json, keyFile, port, shape } from "./options.ts";
+import { targeting } from "./target.ts";
 
 const files = () => import("../commands/snapshot.ts");
 const objects = () => import("../commands/snapshot-objects.ts");
@@ -31,9 +33,8 @@ export function registerSnapshotCommands(program: Command): void {
 }
 
 function registerSave(snapshot: Command): void {
-  usingS3(snapshot.command("save <file>"))
+  usingS3(targeting(snapshot.command("save <file>")))
     .description("save and verify a snapshot of the running cluster")
-    .addOption(dataDir())
     .option("--bundle", "include the CAs, keys and configuration; needs --key-file or --recipient")
     .option("--compress", "compress with gzip")
     .option("--key-file <file>", "encrypt for the age key in this file")
@@ -49,9 +50,10 @@ function registerSave(snapshot: Command): void {
 }
 
 function registerRestore(snapshot: Command): void {
-  const command = readingObjects(snapshot.command("restore <file>"))
+  const command = readingObjects(
+    targeting(snapshot.command("restore <file>"), (command) => "namespace" in command.opts()),
+  )
     .description("restore a stopped cluster, create a new one, or restore one namespace of a running cluster")
-    .addOption(dataDir())
     .option("-n, --namespace <name>", "recreate the missing objects of this namespace in the running cluster")
     .option("--dry-run", "with --namespace: only print what would be done")
     .option("--drop-unreadable", "omit rows that cannot be served instead of failing")
@@ -77,6 +79,14 @@ function registerRestore(snapshot: Command): void {
     new Option("--copy", "create a separate cluster that never supersedes the original; implies --no-schedule"),
   ];
   for (const option of wholeCluster) command.addOption(option.conflicts("namespace"));
+  command.hook("preAction", () => {
+    const { kubeconfig, namespace } = command.opts<{ kubeconfig?: string; namespace?: string }>();
+    if (kubeconfig !== undefined && namespace === undefined)
+      throw usageError(
+        "a whole cluster is restored on its own machine",
+        "run the command there with --data-dir, or pass --namespace",
+      );
+  });
 }
 
 function registerInspection(snapshot: Command): void {
@@ -84,9 +94,8 @@ function registerInspection(snapshot: Command): void {
     .description("verify a snapshot and print its revision and size")
     .addOption(json())
     .action(lazy(async () => (await files()).snapshotStatusCommand));
-  readingObjects(snapshot.command("check [file]"))
+  readingObjects(targeting(snapshot.command("check [file]"), ({ args }) => args.length === 0))
     .description("list the rows that cannot be served, in a snapshot or in the running cluster")
-    .addOption(dataDir())
     .addOption(json())
     .action(lazy(async () => (await objects()).snapshotCheckCommand));
   readingObjects(snapshot.command("get <file> <resource> [name]"))
@@ -94,9 +103,8 @@ function registerInspection(snapshot: Command): void {
     .option("-n, --namespace <name>", "only this namespace (default: all)")
     .addOption(new Option("-o, --output <format>", "output format").choices(["json", "yaml", "name"]))
     .action(lazy(async () => (await objects()).snapshotGetCommand));
-  readingObjects(snapshot.command("diff <file> [other]"))
+  readingObjects(targeting(snapshot.command("diff <file> [other]"), ({ args }) => args.length === 1))
     .description("compare a snapshot with another or with the running cluster; Secret values are hidden")
-    .addOption(dataDir())
     .option("-n, --namespace <name>", "only this namespace")
     .option("--all", "include Events and Leases")
     .option("--exit-code", "exit with 1 if there are differences")
@@ -105,9 +113,8 @@ function registerInspection(snapshot: Command): void {
 }
 
 function registerSchedule(snapshot: Command): void {
-  usingS3(snapshot.command("schedule"))
+  usingS3(targeting(snapshot.command("schedule")))
     .description("show, set (--every) or stop (--stop) the snapshots that the leader takes and verifies")
-    .addOption(dataDir())
     .option("--every <duration>", "interval, such as 30m, 6h or 1d")
     .option("--directory <dir>", "directory on each master (default: snapshots in the data directory)")
     .option("--keep <n>", "number of snapshots to keep (default 24)")
@@ -119,9 +126,8 @@ function registerSchedule(snapshot: Command): void {
     .option("--stop", "stop taking snapshots")
     .addOption(json())
     .action(lazy(async () => (await schedule()).snapshotScheduleCommand));
-  usingS3(snapshot.command("list"))
+  usingS3(targeting(snapshot.command("list"), (command) => !("directory" in command.opts())))
     .description("list the scheduled snapshots, newest first")
-    .addOption(dataDir())
     .option("--directory <dir>", "directory to list (default: the schedule's)")
     .addOption(new Option("--s3-url <url>", "list s3://BUCKET/PREFIX instead").conflicts("directory"))
     .addOption(json())

@@ -1,16 +1,7 @@
 // `triarch certs` and `triarch kubeconfig`.
-import { dayMs, issueCertificate } from "@triarch/pki";
-import {
-  certificateStates,
-  ensureCredentials,
-  kubeconfigText,
-  requireDataDirectory,
-  requireKeyPair,
-  topologyOf,
-} from "@triarch/data-dir";
-import { InstalledHost, parseServerUrl } from "@triarch/host";
-import { durationText, renderTable, usageError } from "@triarch/operation";
-import { SupervisorClient } from "@triarch/supervisor";
+import { issueKubeconfig, rotateCertificates, type KubeconfigOptions } from "@triarch/admin";
+import { certificateStates, requireDataDirectory, topologyOf } from "@triarch/data-dir";
+import { durationText, renderTable } from "@triarch/operation";
 
 interface CertsOptions {
   readonly dataDir: string;
@@ -48,42 +39,12 @@ export async function certsCheckCommand({ dataDir, output }: CertsOptions): Prom
   return 1;
 }
 
-/** Replaces every leaf certificate and key of this machine. A running supervisor does it, so that there is one writer. */
 export async function certsRotateCommand(options: CertsOptions): Promise<number> {
-  const directory = await requireDataDirectory(options.dataDir, ["local", "server", "agent"]);
-  const supervisor = new SupervisorClient(directory.paths);
-  if ((await supervisor.status()) !== undefined) await supervisor.refresh({ rotate: true });
-  else if (directory.kind === "local") await ensureCredentials(topologyOf(directory), Date.now(), { force: true });
-  else await new InstalledHost(directory.paths, directory.spec).renewCertificates({ rotate: true });
+  await rotateCertificates(options.dataDir);
   return certsCheckCommand(options);
 }
 
-interface KubeconfigOptions {
-  readonly dataDir: string;
-  readonly user?: string;
-  readonly group?: readonly string[];
-  readonly ttl: number;
-  readonly server?: string;
-}
-
-/** Prints a kubeconfig with a new client certificate; without --user, an administrator's. */
 export async function kubeconfigCommand(options: KubeconfigOptions): Promise<number> {
-  if (options.user === undefined && options.group !== undefined) throw usageError("--group needs --user");
-  const { user = "kubernetes-admin", group: organizations = options.user === undefined ? ["system:masters"] : [] } =
-    options;
-  if ([user, ...organizations].includes("")) throw usageError("--user and --group must not be empty");
-  if (options.ttl < 1_000) throw usageError("--ttl must be at least 1s");
-  const server = parseServerUrl(options.server, "--server");
-  const { paths, urls } = topologyOf(await requireDataDirectory(options.dataDir, ["local", "server"]));
-  const ca = await requireKeyPair(paths, "ca");
-  const pair = await issueCertificate(ca, {
-    commonName: user,
-    organizations,
-    usages: ["client"],
-    nowMs: Date.now(),
-    validityDays: options.ttl / dayMs,
-  });
-  const endpoints = server === undefined ? { server: urls.kubectl, servers: urls.api } : { server, servers: [server] };
-  process.stdout.write(kubeconfigText({ ...endpoints, user, caPem: ca.certificatePem }, pair));
+  process.stdout.write(await issueKubeconfig(options));
   return 0;
 }

@@ -1,20 +1,8 @@
-// `triarch doctor`: checks a host before it joins, or diagnoses one that has.
-import { readFile } from "node:fs/promises";
-import { join } from "node:path";
-import { publicKeyPin } from "@triarch/pki";
-import {
-  certificateStates,
-  isListening,
-  requireDataDirectory,
-  settingsFromFlags,
-  topologyOf,
-  type DirectoryOf,
-  type SupervisedDirectory,
-} from "@triarch/data-dir";
-import { advisory, check, checkPorts, checkSystem, discoverCa, outlineOf, type Check } from "@triarch/host";
+// `triarch doctor`.
+import { diagnoseHost } from "@triarch/admin";
+import { settingsFromFlags } from "@triarch/data-dir";
 import { settingNames, type HostRole } from "@triarch/host-plan";
-import { messageOf, OperationError, printableJson, renderTable } from "@triarch/operation";
-import { SupervisorClient } from "@triarch/supervisor";
+import { printableJson, renderTable } from "@triarch/operation";
 
 interface DoctorOptions {
   readonly dataDir: string;
@@ -24,9 +12,10 @@ interface DoctorOptions {
 
 /** @returns 1 if a check failed */
 export async function doctorCommand(options: DoctorOptions): Promise<number> {
-  const directory = await requireDataDirectory(options.dataDir, ["local", "server", "agent", "empty"]);
-  const checks =
-    directory.kind === "empty" ? await checkNewHost(options, directory.paths.root) : await checkInstalled(directory);
+  const checks = await diagnoseHost(options.dataDir, {
+    role: options.role,
+    settings: settingsFromFlags(options, settingNames),
+  });
   const rows = checks.map(({ name, result, detail, remedy }) => [
     name,
     result,
@@ -34,73 +23,4 @@ export async function doctorCommand(options: DoctorOptions): Promise<number> {
   ]);
   console.log(options.output === "json" ? printableJson({ checks }) : renderTable(["CHECK", "RESULT", "DETAIL"], rows));
   return checks.some(({ result }) => result === "failed") ? 1 : 0;
-}
-
-async function checkNewHost(options: DoctorOptions, root: string): Promise<readonly Check[]> {
-  const settings = { worker: String(options.role === undefined), ...settingsFromFlags(options, settingNames) };
-  const outline = await outlineOf({ role: options.role ?? "server", settings });
-  const identity: Check = { name: "name and address", result: "ok", detail: `${outline.name}, ${outline.address}` };
-  return [identity, ...(await checkPorts(outline)), ...(await checkSystem(outline, root))];
-}
-
-async function checkInstalled(directory: SupervisedDirectory): Promise<readonly Check[]> {
-  const topology = topologyOf(directory);
-  const { root } = directory.paths;
-  const processes = await new SupervisorClient(directory.paths).status();
-  const unusable = (await certificateStates(topology, Date.now())).filter(
-    ({ state }) => state !== "valid" && state !== "due",
-  );
-  const checks = [
-    advisory(
-      check(
-        "supervisor",
-        processes !== undefined,
-        "not running",
-        `start it with \`triarch ${directory.kind === "local" ? "up" : directory.kind}\``,
-      ),
-    ),
-    ...(processes ?? []).map(({ name, state, logFile }) =>
-      check(name, state === "running", `its state is ${state}`, `see ${logFile}`),
-    ),
-    check(
-      "certificates",
-      unusable.length === 0,
-      unusable.map(({ name, state }) => `${name} is ${state}`).join(", "),
-      "run `triarch certs rotate`",
-    ),
-  ];
-  if (directory.kind === "local") {
-    const settings = { ...topology.settings, runtime: topology.runtime };
-    return [...checks, ...(await checkSystem({ role: "agent", name: "local", address: "127.0.0.1", settings }, root))];
-  }
-  const ports = processes === undefined ? await checkPorts(directory.spec) : [];
-  return [...checks, ...ports, ...(await checkSystem(directory.spec, root)), ...(await checkServers(directory))];
-}
-
-/** Each other server has the same CA, a clock that agrees, and open ports. */
-async function checkServers({ spec, paths }: DirectoryOf<"server" | "agent">): Promise<readonly Check[]> {
-  const others = spec.servers.filter(({ name }) => name !== spec.name);
-  return Promise.all(
-    others.map(async ({ name, apiUrl, etcdUrl, peerUrl }) => {
-      try {
-        await discoverCa(apiUrl, publicKeyPin(await readFile(join(paths.pki, "ca.crt"), "utf8")));
-      } catch (error) {
-        return check(
-          `server ${name}`,
-          false,
-          messageOf(error),
-          (error instanceof OperationError && error.remedy) || "check the pki folder",
-        );
-      }
-      const closed: string[] = [];
-      for (const url of spec.role === "server" ? [apiUrl, etcdUrl, peerUrl] : [apiUrl])
-        if (!(await isListening(new URL(url)))) closed.push(url);
-      return check(
-        `server ${name}`,
-        closed.length === 0,
-        `cannot connect to ${closed.join(", ")}`,
-        "check that server and the firewall",
-      );
-    }),
-  );
 }

@@ -1,21 +1,14 @@
 // `triarch snapshot get`, `diff` and `check`. None of them changes anything.
-import { hash } from "node:crypto";
 import { apiVersionOf, convertToVersion } from "@triarch/api";
 import { exactJson, objectAt, type JsonObject, type JsonValue } from "@triarch/apimachinery";
+import { differenceTitle, snapshotDifferences, type Difference } from "@triarch/admin";
 import { OperationError, printable, printableJson, printableLines, renderTable } from "@triarch/operation";
 import {
-  belongsTo,
-  diffObjects,
   metadataField,
-  namespaceOfKey,
   openObjects,
   qualifiedName,
   resolveResource,
-  type FieldChange,
-  type KeyResource,
-  type ObjectRow,
   type ObjectSourceOptions,
-  type SnapshotObjects,
 } from "@triarch/recovery";
 import { printableYaml } from "../output/printable-yaml.ts";
 
@@ -102,15 +95,6 @@ export async function snapshotCheckCommand(
   return unreadable.length > 0 ? 1 : 0;
 }
 
-interface Difference {
-  readonly change: "added" | "deleted" | "changed";
-  readonly resource: string;
-  readonly namespace: string;
-  readonly name: string;
-  /** Absent if a side is missing or unreadable. */
-  readonly fields: readonly FieldChange[] | undefined;
-}
-
 /** Prints what changed from `file` to `other`, or to the running cluster. */
 export async function snapshotDiffCommand(
   file: string,
@@ -120,60 +104,13 @@ export async function snapshotDiffCommand(
 ): Promise<number> {
   await using before = await openObjects(file, options, signal);
   await using after = await openObjects(other, options, signal);
-  const { all = false, namespace } = options;
-  const select = (key: string, resource: KeyResource): boolean =>
-    (all || (resource.kind !== "Event" && resource.kind !== "Lease")) &&
-    (namespace === undefined || belongsTo(namespace, key, resource));
-  const differences = (await compare({ before, after }, select)).sort((left, right) =>
-    titleOf(left) < titleOf(right) ? -1 : 1,
-  );
+  const differences = await snapshotDifferences({ before, after }, options);
   console.log(
     options.output === "json"
       ? printableLines(exactJson(differences, 2))
       : differences.map(renderDifference).join("\n") || "No differences.",
   );
   return options.exitCode === true && differences.length > 0 ? 1 : 0;
-}
-
-/** Only objects whose stored bytes differ are decoded and held in memory. */
-async function compare(
-  { before, after }: Record<"before" | "after", SnapshotObjects>,
-  select: (key: string, resource: KeyResource) => boolean,
-): Promise<Difference[]> {
-  const digests = new Map<string, string>();
-  for await (const { key, value } of before.rows(select)) digests.set(key, hash("sha256", value));
-  const differences: Difference[] = [];
-  const rewritten = new Map<string, JsonObject | string>();
-  for await (const row of after.rows(select)) {
-    if (!digests.has(row.key)) differences.push(differenceOf("added", row));
-    else if (digests.get(row.key) === hash("sha256", row.value)) digests.delete(row.key);
-    else rewritten.set(row.key, row.decode());
-  }
-  for await (const row of before.rows((key) => digests.has(key))) {
-    const [old, current] = [row.decode(), rewritten.get(row.key)];
-    const fields = typeof old === "object" && typeof current === "object" ? diffObjects(old, current) : undefined;
-    if (fields?.length !== 0)
-      differences.push(differenceOf(current === undefined ? "deleted" : "changed", row, fields));
-  }
-  return differences;
-}
-
-function differenceOf(
-  change: Difference["change"],
-  { key, resource }: ObjectRow,
-  fields?: readonly FieldChange[],
-): Difference {
-  return {
-    change,
-    resource: qualifiedName(resource),
-    namespace: namespaceOfKey(key, resource),
-    name: key.slice(key.lastIndexOf("/") + 1),
-    fields,
-  };
-}
-
-function titleOf({ resource, namespace, name }: Difference): string {
-  return `${resource} ${namespace && `${namespace}/`}${name}`;
 }
 
 function renderDifference(difference: Difference): string {
@@ -183,7 +120,7 @@ function renderDifference(difference: Difference): string {
   const details =
     fields?.map(({ path, before, after }) => `${path}: ${shown(before)} -> ${shown(after)}`) ??
     (change === "changed" ? ["(encrypted or unreadable)"] : []);
-  return [`${{ added: "+", deleted: "-", changed: "~" }[change]} ${titleOf(difference)}`, ...details]
+  return [`${{ added: "+", deleted: "-", changed: "~" }[change]} ${differenceTitle(difference)}`, ...details]
     .map(printable)
     .join("\n    ");
 }

@@ -1,6 +1,15 @@
 export { changeSettings, readSharedSettings } from "./config/change-settings.ts";
 export { sharedSettingName, type SettingChanges } from "./config/proposal.ts";
-export { removeServer } from "./members/server-members.ts";
+export { issueKubeconfig, rotateCertificates, type KubeconfigOptions } from "./credentials/certificates.ts";
+export { createJoinToken, deleteJoinToken, listJoinTokens, type TokenRequest } from "./credentials/tokens.ts";
+export { diagnoseHost } from "./doctor/diagnose.ts";
+export { addBareMaster } from "./members/bare-master.ts";
+export { addMember, promoteMember, removeMember, replaceMaster } from "./members/change-members.ts";
+export { transferLeadership } from "./members/move-leader.ts";
+export { differenceTitle, snapshotDifferences, type Difference } from "./snapshots/compare.ts";
+export { listSnapshots, type SnapshotListOptions } from "./snapshots/list.ts";
+export { saveSnapshot, verifySnapshotFile, type SnapshotSaveOptions } from "./snapshots/save.ts";
+export { scheduleSnapshots, type ScheduleOptions } from "./snapshots/schedule.ts";
 export { statusReader, type ClusterStatus } from "./status/collect.ts";
 export { memberProblems } from "./status/members.ts";
-export { readSchedule, snapshotLine } from "./status/snapshots.ts";
+export { snapshotLine } from "./status/snapshots.ts";

@@ -5,7 +5,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { Namespace, Node, Pod } from "@triarch/apimachinery";
 import type { Clock } from "@triarch/base";
 import { resourceRefs } from "@triarch/client";
-import type { AdminAccess } from "@triarch/data-dir";
+import type { ClusterConnection } from "@triarch/data-dir";
 import { messageOf, type Progress } from "@triarch/operation";
 import { requestExample } from "@triarch/provision";
 import { ApiLoad } from "./api-load.ts";
@@ -23,7 +23,7 @@ const coolDownMs = 1_000;
 const namespacePrefix = "triarch-drill-";
 
 export interface EngineOptions {
-  readonly access: AdminAccess;
+  readonly access: ClusterConnection;
   readonly machines: Machines;
   readonly clock: Clock;
   readonly progress: Progress;
@@ -41,7 +41,7 @@ interface Run extends DrillParts, EngineOptions {
 export async function runDrill(scenario: Scenario, options: EngineOptions): Promise<Evidence> {
   const { access, clock } = options;
   const { servers } = access;
-  const cluster = { id: access.directory.spec.clusterId, members: servers.map(({ name }) => name) };
+  const cluster = { id: access.clusterId, members: servers.map(({ name }) => name) };
   const evidence: Evidence = { cluster, startedAtMs: clock.nowMs(), endedAtMs: 0, faults: [], errors: [] };
   const recordError = (error: unknown): void => void evidence.errors.push(messageOf(error));
   const cleanUp = new AsyncDisposableStack();

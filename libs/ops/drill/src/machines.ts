@@ -1,14 +1,8 @@
 // The machines that run the cluster's processes, as a drill controls them.
-import { runCommand } from "@triarch/machine";
+import { replaceMaster } from "@triarch/admin";
 import type { ClusterPaths } from "@triarch/data-dir";
-import {
-  injectFault,
-  machineState,
-  ownProgram,
-  type ActiveFault,
-  type Fault,
-  type MachineState,
-} from "@triarch/supervisor";
+import type { Progress } from "@triarch/operation";
+import { injectFault, machineState, type ActiveFault, type Fault, type MachineState } from "@triarch/supervisor";
 import type { Target } from "./scenario.ts";
 
 export interface Machines {
@@ -22,19 +16,14 @@ export interface Machines {
 }
 
 /** The one machine of a cluster made by `triarch up`. */
-export function localMachine(paths: ClusterPaths): Machines {
+export function localMachine(paths: ClusterPaths, progress: Progress): Machines {
   const processOf = ({ component, owner }: Target): string => (component === "kubelet" ? `${owner}-kubelet` : owner);
-  const [file, ...args] = ownProgram();
   return {
     processOf,
     state: () => machineState(paths),
     inject: (target, fault) => injectFault(paths.root, { process: processOf(target), fault }),
-    // In its own session, so that Ctrl-C cannot leave the member half replaced.
+    // It ignores the drill's signal, so that Ctrl-C does not leave the member half replaced.
     replaceMember: (name) =>
-      runCommand(
-        "setsid",
-        ["--wait", file, ...args, "member", "replace", name, "--delete-data", "--data-dir", paths.root],
-        { timeoutMs: 180_000 },
-      ),
+      replaceMaster(name, { dataDir: paths.root, deleteData: true, progress, signal: AbortSignal.timeout(180_000) }),
   };
 }

@@ -3,7 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { Client } from "undici";
 import type { Clock } from "@triarch/base";
 import { connectEtcd } from "@triarch/etcd-grpc";
-import { readTls, type AdminAccess, type ClientTls } from "@triarch/data-dir";
+import type { ClientTls, ClusterConnection } from "@triarch/data-dir";
 import type { ServerEndpoint } from "@triarch/host-plan";
 import type { Role, RoleChange } from "./report.ts";
 
@@ -12,13 +12,13 @@ const timeoutMs = 1_000;
 
 export class MemberObserver {
   readonly changes: RoleChange[] = [];
-  readonly #access: AdminAccess;
+  readonly #access: ClusterConnection;
   readonly #clock: Clock;
   readonly #roles = new Map<string, Role>();
   readonly #polling: Promise<unknown>;
   #closed = false;
 
-  constructor(access: AdminAccess, clock: Clock) {
+  constructor(access: ClusterConnection, clock: Clock) {
     this.#access = access;
     this.#clock = clock;
     this.#polling = Promise.all(access.servers.map((server) => this.#poll(server)));
@@ -30,9 +30,9 @@ export class MemberObserver {
 
   /** Whether one member leads, all others follow, and each serves a linearizable read and is ready. */
   async allReady(): Promise<boolean> {
-    const { servers, directory, etcdTls } = this.#access;
+    const { servers, etcdTls } = this.#access;
     if (this.withRole("leader").length !== 1 || this.withRole("follower").length !== servers.length - 1) return false;
-    const adminTls = await readTls(directory.paths, "admin");
+    const adminTls = await this.#access.adminTls();
     await Promise.all(
       servers.flatMap(({ apiUrl, etcdUrl }) => [get(apiUrl, "/readyz", adminTls), get(etcdUrl, "/readyz", etcdTls)]),
     );

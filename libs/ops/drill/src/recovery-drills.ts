@@ -1,10 +1,10 @@
 // Drills that rehearse a recovery on a scratch copy. The real cluster only serves one snapshot.
-import { mkdtempDisposable, rm } from "node:fs/promises";
+import { mkdtempDisposable, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { assertDefined, utf8 } from "@triarch/base";
 import { runCommand } from "@triarch/machine";
-import type { AdminAccess } from "@triarch/data-dir";
+import type { AdminAccess, ClusterConnection } from "@triarch/data-dir";
 import { settingList } from "@triarch/host-plan";
 import { messageOf, type Progress } from "@triarch/operation";
 import {
@@ -33,18 +33,19 @@ type RecoveryDrill = (typeof recoveryDrills)[number];
 
 const writeCount = 100;
 const written = { key: utf8("/triarch/drill/"), rangeEnd: utf8("/triarch/drill0"), countOnly: true };
-/** These expire, or are rewritten by masters that start. */
+
 interface RunOptions {
   readonly signal: AbortSignal;
   readonly progress: Progress;
 }
 
+/** These expire, or are rewritten by masters that start. */
 const transientKinds = ["Event", "Lease", "Endpoints", "EndpointSlice"];
 
 /** The recovery time is reported as `catchUpMs`. */
 export async function runRecoveryDrill(
   drill: RecoveryDrill,
-  access: AdminAccess,
+  access: ClusterConnection,
   thresholds: Thresholds,
   options: RunOptions,
 ): Promise<DrillReport> {
@@ -57,18 +58,20 @@ export async function runRecoveryDrill(
   );
   if (outcome) {
     const { catchUpMs, objects, lostObjects, acknowledged, lostWrites } = outcome;
-    check("recovery time", catchUpMs <= (thresholds.catchUpMs ?? Infinity), `${catchUpMs} ms until the API was ready`);
+    const detail = `${catchUpMs} ms until the API was ready`;
+    if (thresholds.catchUpMs !== undefined) check("recovery time", catchUpMs <= thresholds.catchUpMs, detail);
+    else checks.push({ name: "recovery time", result: "skipped", detail: `${detail}; catchUpMs has no threshold` });
     check("objects", lostObjects === 0, `${lostObjects} of ${objects} lost`);
     if (acknowledged > 0)
       check("acknowledged writes", lostWrites <= (thresholds.lostWrites ?? 0), `${lostWrites} of ${acknowledged} lost`);
   }
-  const passed = checks.every(({ result }) => result === "passed");
+  const passed = checks.every(({ result }) => result !== "failed");
   return {
     ...(Object.fromEntries(Object.keys(figureLabels).map((figure) => [figure, null])) as Figures),
     ...(outcome ? { catchUpMs: outcome.catchUpMs, lostWrites: outcome.lostWrites + outcome.lostObjects } : {}),
     drill: drill.name,
     description: drill.description,
-    cluster: { id: access.directory.spec.clusterId, members: access.servers.map(({ name }) => name) },
+    cluster: { id: access.clusterId, members: access.servers.map(({ name }) => name) },
     startedAt: started.toISOString(),
     durationMs: Date.now() - started.getTime(),
     result: passed ? "passed" : "failed",
@@ -86,14 +89,15 @@ export async function runRecoveryDrill(
   };
 }
 
-async function rehearse({ name, masters }: RecoveryDrill, access: AdminAccess, { signal, progress }: RunOptions) {
+async function rehearse({ name, masters }: RecoveryDrill, access: ClusterConnection, { signal, progress }: RunOptions) {
   await using folder = await mkdtempDisposable(join(tmpdir(), "triarch-drill-"));
   await using cleanup = new AsyncDisposableStack();
   const [file, dataDir] = [join(folder.path, "snapshot.db"), join(folder.path, "data")];
   await downloadSnapshot(access, await newestMember(access), file, { signal });
-  const { settings = {} } = access.directory.spec;
-  const [encryptionProviderConfig] = settingList(settings, "encryption-provider-config");
-  const [quotaBackendBytes] = settingList(settings, "quota-backend-bytes");
+  const encryptionFile = await access.readEncryptionFile();
+  const encryptionProviderConfig = encryptionFile && join(folder.path, "encryption.yaml");
+  if (encryptionProviderConfig) await writeFile(encryptionProviderConfig, encryptionFile, { mode: 0o600 });
+  const [quotaBackendBytes] = settingList(access.settings, "quota-backend-bytes");
   const options = {
     dataDir,
     masters,

@@ -1,7 +1,7 @@
 // The hosts of an installed cluster, controlled through their supervisor ports with the administrator's certificate.
 import type { Node } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
-import { readTls, type AdminAccess } from "@triarch/data-dir";
+import type { ClusterConnection } from "@triarch/data-dir";
 import { hostPort } from "@triarch/host-plan";
 import { messageOf, OperationError } from "@triarch/operation";
 import { faultLeaseMs, requestJson, type FaultCall, type MachineState } from "@triarch/supervisor";
@@ -11,9 +11,9 @@ import type { Target } from "./scenario.ts";
 const processName = ({ component }: Target): string => (component === "master" ? "apiserver" : component);
 
 /** Every server must allow faults. An agent that does not is left out of the restart count. */
-export async function remoteMachines(access: AdminAccess): Promise<Machines> {
+export async function remoteMachines(access: ClusterConnection): Promise<Machines> {
   const addresses = await supervisorAddresses(access);
-  const { caPem: ca, certificatePem: cert, keyPem: key } = await readTls(access.directory.paths, "admin");
+  const { caPem: ca, certificatePem: cert, keyPem: key } = await access.adminTls();
   const call = <T>(host: string, body: FaultCall): Promise<T> =>
     requestJson<T>(`https://${addresses.get(host) ?? ""}/v1/faults`, { body, ca, cert, key, timeoutMs: 30_000 }).catch(
       (cause: unknown) => {
@@ -64,7 +64,7 @@ export async function remoteMachines(access: AdminAccess): Promise<Machines> {
 }
 
 /** The supervisor's port follows the API port. */
-async function supervisorAddresses({ servers, connect }: AdminAccess): Promise<ReadonlyMap<string, string>> {
+async function supervisorAddresses({ servers, connect }: ClusterConnection): Promise<ReadonlyMap<string, string>> {
   const port = Number(new URL(servers[0]?.apiUrl ?? "").port) + 1;
   const addresses = new Map<string, string>();
   const client = await connect("triarch-drill");

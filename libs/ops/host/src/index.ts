@@ -15,6 +15,7 @@ export { requireSafeKeyChange } from "./reconcile/key-change.ts";
 export { type Machine } from "./reconcile/machine.ts";
 export { Reconciler } from "./reconcile/reconciler.ts";
 export { supervise, type Supervised } from "./reconcile/supervise.ts";
+export { type SnapshotsResponse } from "./run/admin-routes.ts";
 export { enroll, outlineOf } from "./run/enroll.ts";
 export {
   hostOptions,

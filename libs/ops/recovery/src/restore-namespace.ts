@@ -3,7 +3,7 @@
 import { deepEqual, isObject, listAt, objectAt, textAt, type JsonObject } from "@triarch/apimachinery";
 import { utf8Text } from "@triarch/base";
 import type { KubeClient } from "@triarch/client";
-import { openAdminAccess } from "@triarch/data-dir";
+import { openCluster } from "@triarch/data-dir";
 import { OperationError } from "@triarch/operation";
 import {
   forCreation,
@@ -40,7 +40,7 @@ export async function restoreNamespace(
   report: (outcome: ObjectOutcome) => void,
   signal?: AbortSignal,
 ): Promise<{ readonly failed: number }> {
-  const access = await openAdminAccess(options.dataDir);
+  const access = await openCluster(options);
   const saved = await readNamespace(file, options, report, signal);
   const selecting = saved.filter(
     ({ resource, object }) => resource.kind === "Service" && objectAt(object, "spec")?.["selector"] !== undefined,

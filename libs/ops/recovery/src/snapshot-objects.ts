@@ -1,10 +1,12 @@
 // The Kubernetes objects of a snapshot, or of the running cluster.
 import { mkdtempDisposable } from "node:fs/promises";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { customResources, resources, type ResourceInfo } from "@triarch/api";
 import type { JsonObject } from "@triarch/apimachinery";
+import { parseEncryptionConfiguration } from "@triarch/encryption";
 import { liveRows, type LiveRow } from "@triarch/etcd-server";
-import { inspectDataDirectory, openAdminAccess } from "@triarch/data-dir";
+import { inspectDataDirectory, openAdminAccess, openCluster } from "@triarch/data-dir";
 import { messageOf, OperationError } from "@triarch/operation";
 import { encryptionConfiguration } from "./bundle.ts";
 import { downloadSnapshot, newestMember } from "./live-members.ts";
@@ -13,6 +15,8 @@ import { namespaceOfKey, qualifiedName, resourceOfKey, RowDecoder, type KeyResou
 
 export interface ObjectSourceOptions extends SourceOptions {
   readonly dataDir?: string;
+  /** Reaches the running cluster from another machine, in place of `dataDir`. */
+  readonly kubeconfig?: string | undefined;
   readonly encryptionProviderConfig?: string;
 }
 
@@ -33,20 +37,27 @@ export async function openObjects(
   signal?: AbortSignal,
 ): Promise<SnapshotObjects> {
   await using cleanup = new AsyncDisposableStack();
+  const { dataDir = ".", kubeconfig } = options;
+  const remote = kubeconfig === undefined ? undefined : await openCluster({ dataDir, kubeconfig });
   let file = location;
   if (file === undefined) {
-    const access = await openAdminAccess(options.dataDir ?? ".");
+    const access = remote ?? (await openAdminAccess(dataDir));
     file = join(
-      cleanup.use(await mkdtempDisposable(join(access.directory.paths.root, ".triarch-save-"))).path,
+      cleanup.use(await mkdtempDisposable(join(access.directory?.paths.root ?? tmpdir(), ".triarch-save-"))).path,
       "live.db",
     );
     await downloadSnapshot(access, await newestMember(access), file, { signal });
   }
   const { reader, attachments } = cleanup.use(await openSnapshot(file, options, { signal }));
-  const directory = options.dataDir === undefined ? undefined : await inspectDataDirectory(options.dataDir);
+  const directory =
+    options.dataDir === undefined || remote !== undefined ? undefined : await inspectDataDirectory(options.dataDir);
   const settings = directory !== undefined && "spec" in directory ? directory.spec.settings : undefined;
+  const configured = await encryptionConfiguration(options.encryptionProviderConfig, attachments, settings);
+  const fetched = configured === undefined ? await remote?.readEncryptionFile() : undefined;
   const decoder = new RowDecoder(
-    await encryptionConfiguration(options.encryptionProviderConfig, attachments, settings),
+    fetched === undefined
+      ? configured
+      : parseEncryptionConfiguration(fetched, "the cluster's encryption-provider-config"),
   );
   const held = cleanup.move();
   return {

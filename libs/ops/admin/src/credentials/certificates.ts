@@ -1,0 +1,44 @@
+// This machine's certificates, and kubeconfigs for users.
+import { dayMs, issueCertificate } from "@triarch/pki";
+import { ensureCredentials, kubeconfigText, requireDataDirectory, requireKeyPair, topologyOf } from "@triarch/data-dir";
+import { InstalledHost, parseServerUrl } from "@triarch/host";
+import { usageError } from "@triarch/operation";
+import { SupervisorClient } from "@triarch/supervisor";
+
+/** Replaces every leaf certificate and key of this machine. A running supervisor does it, so that there is one writer. */
+export async function rotateCertificates(dataDir: string): Promise<void> {
+  const directory = await requireDataDirectory(dataDir, ["local", "server", "agent"]);
+  const supervisor = new SupervisorClient(directory.paths);
+  if ((await supervisor.status()) !== undefined) await supervisor.refresh({ rotate: true });
+  else if (directory.kind === "local") await ensureCredentials(topologyOf(directory), Date.now(), { force: true });
+  else await new InstalledHost(directory.paths, directory.spec).renewCertificates({ rotate: true });
+}
+
+export interface KubeconfigOptions {
+  readonly dataDir: string;
+  readonly user?: string;
+  readonly group?: readonly string[];
+  readonly ttl: number;
+  readonly server?: string;
+}
+
+/** A kubeconfig with a new client certificate; without --user, an administrator's. */
+export async function issueKubeconfig(options: KubeconfigOptions): Promise<string> {
+  if (options.user === undefined && options.group !== undefined) throw usageError("--group needs --user");
+  const { user = "kubernetes-admin", group: organizations = options.user === undefined ? ["system:masters"] : [] } =
+    options;
+  if ([user, ...organizations].includes("")) throw usageError("--user and --group must not be empty");
+  if (options.ttl < 1_000) throw usageError("--ttl must be at least 1s");
+  const server = parseServerUrl(options.server, "--server");
+  const { paths, urls } = topologyOf(await requireDataDirectory(options.dataDir, ["local", "server"]));
+  const ca = await requireKeyPair(paths, "ca");
+  const pair = await issueCertificate(ca, {
+    commonName: user,
+    organizations,
+    usages: ["client"],
+    nowMs: Date.now(),
+    validityDays: options.ttl / dayMs,
+  });
+  const endpoints = server === undefined ? { server: urls.kubectl, servers: urls.api } : { server, servers: [server] };
+  return kubeconfigText({ ...endpoints, user, caPem: ca.certificatePem }, pair);
+}

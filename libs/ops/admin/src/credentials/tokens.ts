@@ -1,0 +1,79 @@
+// Join tokens, stored as Kubernetes bootstrap token Secrets.
+import type { Secret } from "@triarch/apimachinery";
+import { bootstrapSecretName, bootstrapSecretType, bootstrapTokenSecret, generateBootstrapToken } from "@triarch/auth";
+import { resourceRefs, type KubeClient } from "@triarch/client";
+import { publicKeyPin } from "@triarch/pki";
+import { connectWith, ownEndpoint, readTls, requireDataDirectory, type DirectoryOf } from "@triarch/data-dir";
+import { formatJoinToken, joinGroup, parseJoinToken } from "@triarch/host";
+import type { HostRole } from "@triarch/host-plan";
+
+const namespace = "kube-system";
+
+export interface TokenRequest {
+  readonly role: HostRole;
+  /** In milliseconds; 0 never expires. */
+  readonly ttl: number;
+  readonly description?: string;
+}
+
+export interface CreatedToken {
+  readonly token: string;
+  readonly joinUrl: string;
+  readonly expiresAtMs: number | undefined;
+}
+
+export function createJoinToken(dataDir: string, { role, ttl, description }: TokenRequest): Promise<CreatedToken> {
+  return onServer(dataDir, async (client, { paths, spec }) => {
+    const bootstrap = generateBootstrapToken();
+    const expiresAtMs = ttl === 0 ? undefined : Date.now() + ttl;
+    await client.create(
+      resourceRefs.secrets,
+      bootstrapTokenSecret(bootstrap, { groups: [joinGroup(role)], expiresAtMs, description }),
+    );
+    const token = formatJoinToken({ bootstrap, caPin: publicKeyPin((await readTls(paths, "admin")).caPem) });
+    return { token, joinUrl: ownEndpoint(spec).apiUrl, expiresAtMs };
+  });
+}
+
+/** Without their secrets. */
+export function listJoinTokens(
+  dataDir: string,
+): Promise<readonly Record<"id" | "role" | "expires" | "description", string>[]> {
+  return onServer(dataDir, async (client) => {
+    const { items } = await client.list<Secret>(resourceRefs.secrets, {
+      namespace,
+      fieldSelector: `type=${bootstrapSecretType}`,
+    });
+    return items.map(({ data }) => {
+      const field = (key: string): string => Buffer.from(data?.[key] ?? "", "base64").toString();
+      const role =
+        (["server", "agent"] as const).find((name) =>
+          field("auth-extra-groups").split(",").includes(joinGroup(name)),
+        ) ?? "none";
+      return {
+        id: field("token-id"),
+        role,
+        expires: field("expiration") || "never",
+        description: field("description"),
+      };
+    });
+  });
+}
+
+/** Hosts that joined with it are not affected. @returns its id */
+export function deleteJoinToken(dataDir: string, idOrToken: string): Promise<string> {
+  return onServer(dataDir, async (client) => {
+    const id = parseJoinToken(idOrToken)?.bootstrap.id ?? idOrToken;
+    await client.delete(resourceRefs.secrets, { namespace, name: bootstrapSecretName(id) });
+    return id;
+  });
+}
+
+async function onServer<T>(
+  dataDir: string,
+  run: (client: KubeClient, server: DirectoryOf<"server">) => Promise<T>,
+): Promise<T> {
+  const server = await requireDataDirectory(dataDir, ["server"]);
+  const client = await connectWith(server.paths.kubeconfig, "triarch-token", 20_000);
+  return run(client, server).finally(() => client.close());
+}

@@ -1,0 +1,96 @@
+// Checks a host before it joins, or diagnoses one that has.
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
+import { publicKeyPin } from "@triarch/pki";
+import {
+  certificateStates,
+  isListening,
+  requireDataDirectory,
+  topologyOf,
+  type DirectoryOf,
+  type SupervisedDirectory,
+} from "@triarch/data-dir";
+import { advisory, check, checkPorts, checkSystem, discoverCa, outlineOf, type Check } from "@triarch/host";
+import type { HostRole, Settings } from "@triarch/host-plan";
+import { messageOf, OperationError } from "@triarch/operation";
+import { SupervisorClient } from "@triarch/supervisor";
+
+/** What a host that has not joined yet is to become. Without a role: a server with a worker. */
+export interface IntendedHost {
+  readonly role: HostRole | undefined;
+  readonly settings: Settings;
+}
+
+export async function diagnoseHost(dataDir: string, intended: IntendedHost): Promise<readonly Check[]> {
+  const directory = await requireDataDirectory(dataDir, ["local", "server", "agent", "empty"]);
+  return directory.kind === "empty" ? checkNewHost(intended, directory.paths.root) : checkInstalled(directory);
+}
+
+async function checkNewHost(intended: IntendedHost, root: string): Promise<readonly Check[]> {
+  const settings = { worker: String(intended.role === undefined), ...intended.settings };
+  const outline = await outlineOf({ role: intended.role ?? "server", settings });
+  const identity: Check = { name: "name and address", result: "ok", detail: `${outline.name}, ${outline.address}` };
+  return [identity, ...(await checkPorts(outline)), ...(await checkSystem(outline, root))];
+}
+
+async function checkInstalled(directory: SupervisedDirectory): Promise<readonly Check[]> {
+  const topology = topologyOf(directory);
+  const { root } = directory.paths;
+  const processes = await new SupervisorClient(directory.paths).status();
+  const unusable = (await certificateStates(topology, Date.now())).filter(
+    ({ state }) => state !== "valid" && state !== "due",
+  );
+  const checks = [
+    advisory(
+      check(
+        "supervisor",
+        processes !== undefined,
+        "not running",
+        `start it with \`triarch ${directory.kind === "local" ? "up" : directory.kind}\``,
+      ),
+    ),
+    ...(processes ?? []).map(({ name, state, logFile }) =>
+      check(name, state === "running", `its state is ${state}`, `see ${logFile}`),
+    ),
+    check(
+      "certificates",
+      unusable.length === 0,
+      unusable.map(({ name, state }) => `${name} is ${state}`).join(", "),
+      "run `triarch certs rotate`",
+    ),
+  ];
+  if (directory.kind === "local") {
+    const settings = { ...topology.settings, runtime: topology.runtime };
+    return [...checks, ...(await checkSystem({ role: "agent", name: "local", address: "127.0.0.1", settings }, root))];
+  }
+  const ports = processes === undefined ? await checkPorts(directory.spec) : [];
+  return [...checks, ...ports, ...(await checkSystem(directory.spec, root)), ...(await checkServers(directory))];
+}
+
+/** Each other server has the same CA, a clock that agrees, and open ports. */
+async function checkServers({ spec, paths }: DirectoryOf<"server" | "agent">): Promise<readonly Check[]> {
+  const others = spec.servers.filter(({ name }) => name !== spec.name);
+  return Promise.all(
+    others.map(async ({ name, apiUrl, etcdUrl, peerUrl }) => {
+      try {
+        await discoverCa(apiUrl, publicKeyPin(await readFile(join(paths.pki, "ca.crt"), "utf8")));
+      } catch (error) {
+        return check(
+          `server ${name}`,
+          false,
+          messageOf(error),
+          (error instanceof OperationError && error.remedy) || "check the pki folder",
+        );
+      }
+      const closed: string[] = [];
+      for (const url of spec.role === "server" ? [apiUrl, etcdUrl, peerUrl] : [apiUrl])
+        if (!(await isListening(new URL(url)))) closed.push(url);
+      return check(
+        `server ${name}`,
+        closed.length === 0,
+        `cannot connect to ${closed.join(", ")}`,
+        "check that server and the firewall",
+      );
+    }),
+  );
+}

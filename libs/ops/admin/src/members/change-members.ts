@@ -1,0 +1,99 @@
+// Changes of the store's membership. Each returns the members afterwards.
+import {
+  findMember,
+  MemberAccess,
+  openAdminAccess,
+  openCluster,
+  type AccessOptions,
+  type ClusterView,
+  type MasterSpec,
+} from "@triarch/data-dir";
+import { OperationError, usageError, type Progress } from "@triarch/operation";
+import { addLocalMember, removeLocalMember, replaceLocalMember, type LocalCluster } from "@triarch/provision";
+import { removeServer } from "./server-members.ts";
+
+export interface MemberChangeOptions extends AccessOptions {
+  readonly progress: Progress;
+  readonly signal: AbortSignal;
+  readonly deleteData?: boolean;
+}
+
+/** Starts another master of a local cluster. */
+export async function addMember(
+  name: string,
+  options: MemberChangeOptions & { readonly promote: boolean },
+): Promise<ClusterView> {
+  const cluster = await localCluster(options);
+  await addLocalMember(cluster, name, options);
+  return cluster.access.view();
+}
+
+export async function promoteMember(nameOrId: string, options: AccessOptions): Promise<ClusterView> {
+  const access = await MemberAccess.open(options);
+  const { id } = findMember(await access.view(), nameOrId);
+  await access.request((client) => client.memberPromote(id));
+  return access.view();
+}
+
+export async function removeMember(nameOrId: string, options: MemberChangeOptions): Promise<ClusterView> {
+  const cluster = options.endpoints === undefined ? await openCluster(options) : undefined;
+  const isLocal = cluster?.directory?.kind === "local";
+  if (!isLocal && options.deleteData === true)
+    throw usageError(
+      "--delete-data applies only to a local cluster",
+      "run `triarch down --delete-data` on the removed host",
+    );
+  if (cluster !== undefined && !isLocal)
+    return removeServer(cluster, findMember(await MemberAccess.of(cluster).view(), nameOrId));
+  const local = isLocal ? await localCluster(options) : undefined;
+  const master = local && findMaster(local, nameOrId);
+  if (local !== undefined && master !== undefined) {
+    await removeLocalMember(local, master, { deleteData: options.deleteData === true });
+  } else {
+    const access = await MemberAccess.open(options);
+    const { id } = findMember(await access.view(), nameOrId);
+    await access.request((client) => client.memberRemove(id));
+  }
+  // The endpoints are read again, without the removed master.
+  return (await MemberAccess.open(options)).view();
+}
+
+/** Replaces a master of a local cluster with an empty one. */
+export async function replaceMaster(name: string, options: MemberChangeOptions): Promise<ClusterView> {
+  const cluster = await localCluster(options);
+  const master = findMaster(cluster, name);
+  if (master === undefined) {
+    throw new OperationError("notFound", `there is no master ${name} in this cluster`, {
+      remedy: `masters are ${cluster.spec.masters.map((known) => known.name).join(", ")}`,
+    });
+  }
+  await replaceLocalMember(cluster, master, { deleteData: options.deleteData === true });
+  return cluster.access.view();
+}
+
+async function localCluster({
+  endpoints,
+  kubeconfig,
+  dataDir,
+  progress,
+  signal,
+}: MemberChangeOptions): Promise<LocalCluster> {
+  if (endpoints !== undefined)
+    throw usageError(
+      "only the local cluster's processes can be started from here",
+      "leave --endpoints out, or use --config-only on other machines",
+    );
+  const cluster = kubeconfig === undefined ? await openAdminAccess(dataDir) : undefined;
+  if (cluster?.directory.kind !== "local") {
+    throw usageError(
+      "a server joins from its own machine",
+      "run `triarch member remove NAME` for a lost server, then `triarch token create --role server` and the command that it prints",
+    );
+  }
+  const { spec, paths } = cluster.directory;
+  return { spec, paths, access: MemberAccess.of(cluster), progress, signal };
+}
+
+function findMaster({ spec }: LocalCluster, nameOrId: string): MasterSpec | undefined {
+  return spec.masters.find(({ name, memberId }) => name === nameOrId || memberId === nameOrId);
+}

@@ -1,0 +1,143 @@
+// Saves a verified snapshot of the running cluster to a file or a bucket.
+import { existsSync } from "node:fs";
+import { mkdtempDisposable, rename } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import {
+  ageEncrypter,
+  bundleArchive,
+  chunksOf,
+  gzipped,
+  isS3Url,
+  openS3Folder,
+  recipientsOf,
+  syncPath,
+  writeChunks,
+  type Chunks,
+} from "@triarch/backup";
+import { snapshotStatus } from "@triarch/bbolt";
+import { checkRestorable } from "@triarch/etcd-server";
+import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/data-dir";
+import { bytesText, messageOf, OperationError, usageError, type Progress, type Step } from "@triarch/operation";
+import {
+  collectAttachments,
+  downloadSnapshot,
+  newestMember,
+  openSnapshot,
+  s3Object,
+  snapshotFailure,
+  type S3Options,
+  type SourceOptions,
+} from "@triarch/recovery";
+
+export interface SnapshotSaveOptions extends S3Options, ClusterTarget {
+  readonly bundle?: boolean;
+  readonly compress?: boolean;
+  readonly keyFile?: string;
+  readonly recipient?: readonly string[];
+}
+
+/** The destination is written or replaced only by a complete, verified snapshot. */
+export async function saveSnapshot(
+  destination: string,
+  options: SnapshotSaveOptions,
+  progress: Progress,
+  signal?: AbortSignal,
+): Promise<{
+  readonly revision: number;
+  readonly totalKeys: number;
+  readonly sizeBytes: number;
+  readonly hash: string;
+}> {
+  const access = await openCluster(options);
+  const pack = await packer(access, options);
+  const member = await newestMember(access);
+  if (member.status.leader === 0n) progress.note(`${member.name} has no leader; its data may be out of date`);
+  await using nearby = await scratchIn(isS3Url(destination) ? tmpdir() : dirname(destination));
+  // The plaintext of an encrypted backup stays off the backup medium.
+  await using local = pack && (await scratchIn(access.directory?.paths.root ?? tmpdir()));
+  const part = join(nearby.path, "part");
+  const plain = local ? join(local.path, "snapshot.db") : part;
+  const limits = (step: Step) => ({ signal, onProgress: (size: number) => step.detail(bytesText(size)) });
+  let size = await progress.step(
+    `Saving from ${member.name}`,
+    (step) => downloadSnapshot(access, member, plain, limits(step)),
+    bytesText,
+  );
+  const { revision, totalKeys, hash } = await progress.step("Verifying", () => verifySnapshotFile(plain, {}));
+  if (pack) size = await progress.step("Packing", (step) => writeChunks(part, pack(plain), limits(step)), bytesText);
+  const replaced = isS3Url(destination)
+    ? await progress.step("Uploading", (step) => upload(part, s3Object(destination, options), step, signal))
+    : await publish(part, destination);
+  if (replaced) progress.note(`replaced the existing ${destination}`);
+  return { revision, totalKeys, sizeBytes: size, hash };
+}
+
+/** @returns undefined if the snapshot is saved as it is */
+async function packer(
+  { directory }: ClusterConnection,
+  { bundle, compress, keyFile, recipient = [] }: SnapshotSaveOptions,
+): Promise<((file: string) => Chunks) | undefined> {
+  if (bundle && directory === undefined) {
+    throw new OperationError("unsupported", "a bundle contains the CAs' keys, which are not sent to another machine", {
+      remedy: "run the command on a server, or omit --bundle",
+    });
+  }
+  const recipients = [...recipient, ...(keyFile === undefined ? [] : await recipientsOf(keyFile))];
+  const content = (file: string): Chunks => (compress ? gzipped(chunksOf(file)) : chunksOf(file));
+  if (recipients.length === 0) {
+    if (!bundle) return compress ? content : undefined;
+    throw usageError(
+      "a bundle contains the cluster's keys and must be encrypted",
+      "pass --key-file or --recipient; `triarch snapshot keygen FILE` creates a key",
+    );
+  }
+  const encrypt = await ageEncrypter(recipients);
+  const attachments = bundle && directory && (await collectAttachments(directory));
+  return (file) => encrypt(attachments ? gzipped(bundleArchive(file, attachments)) : content(file));
+}
+
+function scratchIn(folder: string): ReturnType<typeof mkdtempDisposable> {
+  return mkdtempDisposable(join(folder, ".triarch-save-")).catch((error: unknown) => {
+    throw new OperationError("unwritable", `cannot write to ${folder}: ${messageOf(error)}`, { cause: error });
+  });
+}
+
+/** @returns whether a file was replaced */
+async function publish(part: string, destination: string): Promise<boolean> {
+  const replaced = existsSync(destination);
+  await syncPath(part);
+  await rename(part, destination);
+  await syncPath(dirname(destination));
+  return replaced;
+}
+
+/** @returns whether an object was replaced */
+async function upload(
+  file: string,
+  { location, name }: ReturnType<typeof s3Object>,
+  step: Step,
+  signal?: AbortSignal,
+): Promise<boolean> {
+  using folder = await openS3Folder(location, signal);
+  const replaced = (await folder.list({ startingWith: name })).some((object) => object.name === name);
+  await folder.upload(name, file, (size) => step.detail(bytesText(size)));
+  return replaced;
+}
+
+/** Verifies a snapshot. */
+export async function verifySnapshotFile(file: string, options: SourceOptions, signal?: AbortSignal) {
+  await using snapshot = await openSnapshot(file, options, { signal });
+  try {
+    const status = await snapshotStatus(snapshot.source, undefined);
+    await checkRestorable(snapshot.reader);
+    return {
+      ...status,
+      hash: status.hash.toString(16).padStart(8, "0"),
+      encrypted: snapshot.encrypted,
+      bundle: snapshot.attachments.size > 0,
+    };
+  } catch (error) {
+    throw snapshotFailure(file, error);
+  }
+}
