@@ -69,14 +69,15 @@ t.test("the first rule that fits decides", async (t) => {
 
 t.test("what is wrong in a policy is named", async (t) => {
   const refused = (rule: object, message: RegExp) => t.throws(() => policyOf([rule]), { name: "UsageError", message });
-  refused({ level: "All" }, /policy\.yaml: rules\[0\]\.level must be one of None, Metadata/);
-  refused({ level: "None", user: ["a"] }, /rules\[0\]\.user is not known/);
-  refused({ level: "None", omitStages: ["Done"] }, /rules\[0\]\.omitStages has "Done"/);
+  refused({ level: "All" }, /policy\.yaml: rules\[0\]\.level: must be one of None, Metadata/);
+  refused({ level: "None", user: ["a"] }, /rules\[0\]\.user: unknown field; use level, users/);
+  refused({ level: "None", omitStages: ["Done"] }, /rules\[0\]\.omitStages\[0\]: must be one of RequestReceived/);
   refused({ level: "None", nonResourceURLs: ["/a*b"] }, /only at its end/);
   refused({ level: "None", nonResourceURLs: ["/a"], namespaces: ["a"] }, /write two rules/);
   refused({ level: "None", resources: [{ group: "", resourceNames: ["a"] }] }, /needs at least one of resources/);
-  t.throws(() => policyOf([]), /rules must have at least one/);
-  t.throws(() => readAuditPolicy("kind: Policy", "p"), /apiVersion and kind must be/);
+  t.doesNotThrow(() => policyOf([{ level: "None", verbs: "get", users: null, resources: [{ resources: "pods" }] }]));
+  t.throws(() => policyOf([]), /rules: must have at least one/);
+  t.throws(() => readAuditPolicy("kind: Policy", "p"), /p: apiVersion: must be audit/);
   t.throws(() => readAuditPolicy("a: [", "p"), /^p: not valid YAML at line 1/);
 });
 

@@ -60,7 +60,7 @@ t.test("an invalid file is rejected with the offending field", async (t) => {
   ] as const) {
     t.throws(() => parseConfig(header + body), { message });
   }
-  await t.rejects(loadConfig("absent.yaml"), { message: "--config absent.yaml: ENOENT" });
+  await t.rejects(loadConfig("absent.yaml"), { message: "absent.yaml: cannot be read (ENOENT)" });
 });
 
 t.test("a damaged file never crashes the validation", async (t) => {
@@ -74,5 +74,5 @@ t.test("a damaged file never crashes the validation", async (t) => {
       errors.add((error as Error).name);
     }
   }
-  t.same([...errors].sort(), ["ConfigFileError", "Error"]);
+  t.same([...errors].sort(), ["ConfigFileError"]);
 });

@@ -116,7 +116,7 @@ t.test("a thresholds file is validated", async (t) => {
   });
   const read = (name: string) => readThresholds(join(folder, name), ["leader-kill"]);
   t.strictSame(await read("saved"), { default: { longestGapMs: 200 } });
-  await t.rejects(read("drill"), /unknown key "leader-kil"/);
-  await t.rejects(read("figure"), /default has the unknown key "gap"/);
-  await t.rejects(read("value"), /default.longestGapMs must be a number/);
+  await t.rejects(read("drill"), /\["leader-kil"\]: unknown field; use default, leader-kill/);
+  await t.rejects(read("figure"), /default.gap: unknown field/);
+  await t.rejects(read("value"), /default.longestGapMs: must be a number/);
 });

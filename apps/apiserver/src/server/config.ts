@@ -5,7 +5,6 @@ import { dirname, resolve } from "node:path";
 import { parseTokenFile } from "@triarch/auth";
 import { decodeText } from "@triarch/base";
 import { parseYaml } from "@triarch/config-file";
-import { readAuditPolicy } from "../audit/policy.ts";
 import { parseListenAddress, UsageError } from "../usage-error.ts";
 import type { MasterOptions } from "./master.ts";
 import { readSecurity } from "./security-config.ts";
@@ -191,6 +190,7 @@ export class ConfigReader {
   async audit(root: Section): Promise<MasterOptions["audit"]> {
     if (root["audit"] === undefined) return undefined;
     const given = this.section(root, "audit", ["policyFile", "logFile", "maxSizeMegabytes", "maxBackups"]);
+    const { readAuditPolicy } = await import("../audit/policy.ts");
     return {
       policy: readAuditPolicy(
         await this.file(given, "audit.policyFile"),

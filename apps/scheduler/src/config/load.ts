@@ -1,9 +1,9 @@
 // Reads a KubeSchedulerConfiguration file. Unknown fields are errors.
-import { readFile } from "node:fs/promises";
 import * as z from "zod";
-import { decodeText, parseDurationMs } from "@triarch/base";
+import { parseDurationMs } from "@triarch/base";
 import type { LeaderElectionFlags } from "@triarch/component";
-import { parseYaml } from "@triarch/config-file";
+import { parseYaml, readYamlFile } from "@triarch/config-file";
+import { validate } from "@triarch/config-file/schema";
 import type { Profile } from "@triarch/scheduling";
 import { type Backoff, defaultBackoff } from "../scheduling-queue.ts";
 import { distinctList, percentage } from "./plugin-args.ts";
@@ -70,19 +70,18 @@ const schema = z
     message: "must be at least podInitialBackoffSeconds",
   });
 
-/** @throws Error that names the file and each offending field */
+/** @throws ConfigFileError that names the file and each offending field */
 export async function loadConfig(file: string): Promise<SchedulerConfig> {
-  try {
-    return parseConfig(decodeText(await readFile(file)));
-  } catch (cause) {
-    throw new Error(`--config ${file}: ${(cause as Error).message}`, { cause });
-  }
+  return configOf(await readYamlFile(file), file);
 }
 
-/** Parses YAML or JSON. As elsewhere in Kubernetes, a null field is an absent one. */
-export function parseConfig(text: string): SchedulerConfig {
-  const { data: config, error } = schema.safeParse(parseYaml(text, "the file") ?? {});
-  if (error !== undefined) throw new Error(error.issues.flatMap(describeIssue).join("\n"));
+/** Like `loadConfig`, for YAML or JSON that was already read. */
+export function parseConfig(text: string, file = "--config"): SchedulerConfig {
+  return configOf(parseYaml(text, file), file);
+}
+
+function configOf(document: unknown, file: string): SchedulerConfig {
+  const config = validate(schema, document ?? {}, file);
   const profiles = config.profiles.length > 0 ? config.profiles : [profileSchema.parse({})];
   const { kubeconfig, ...clientTuning } = config.clientConnection;
   const election = config.leaderElection;
@@ -103,10 +102,4 @@ export function parseConfig(text: string): SchedulerConfig {
       ...Object.keys(clientTuning).map((field) => `clientConnection.${field}`),
     ],
   };
-}
-
-function describeIssue(issue: z.core.$ZodIssue): string[] {
-  if (issue.code === "unrecognized_keys")
-    return issue.keys.map((key) => `${z.core.toDotPath([...issue.path, key])}: unknown field`);
-  return [`${z.core.toDotPath(issue.path) || "top level"}: ${issue.message}`];
 }

@@ -1,5 +1,5 @@
 // Parses Kubernetes' EncryptionConfiguration. Errors name the field and never quote a key.
-import { parseYaml } from "@triarch/config-file";
+import { fieldName, parseYaml } from "@triarch/config-file";
 import { type CipherName, ciphers } from "./ciphers.ts";
 
 /** One key of one provider. */
@@ -53,7 +53,8 @@ function resourceAt(value: unknown, path: string): string {
 }
 
 function providerAt(value: unknown, path: string): EncryptionKey[] {
-  const [entry, ...others] = Object.entries(mapAt(value, path, ["identity", ...Object.keys(ciphers)]));
+  const given = Object.entries(mapAt(value, path, ["identity", ...Object.keys(ciphers)]));
+  const [entry, ...others] = given.length > 1 ? given.filter(([, settings]) => settings !== null) : given;
   if (entry === undefined || others.length > 0) throw new Error(`${path} must name exactly one provider`);
   const provider = entry[0] as EncryptionKey["provider"];
   if (provider === "identity") return [{ provider }];
@@ -81,7 +82,8 @@ function providerAt(value: unknown, path: string): EncryptionKey[] {
 function mapAt(value: unknown, path: string, known: readonly string[]): Readonly<Record<string, unknown>> {
   if (typeof value !== "object" || value === null || Array.isArray(value)) throw new Error(`${path} must be a map`);
   const unknown = Object.keys(value).find((key) => !known.includes(key));
-  if (unknown !== undefined) throw new Error(`${path}: "${unknown}" is not supported; use ${known.join(", ")}`);
+  if (unknown !== undefined)
+    throw new Error(`${path}: "${fieldName(unknown)}" is not supported; use ${known.join(", ")}`);
   return value as Record<string, unknown>;
 }
 

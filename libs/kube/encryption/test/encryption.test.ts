@@ -37,6 +37,11 @@ t.test("the first matching rule applies, and mistakes are named", async (t) => {
   const plain = Buffer.from("{}");
   t.equal(transformerFor(parse(exempt, all), secrets).toStorage("/a", plain), plain);
   t.throws(() => transformerFor(parse(all), secrets).fromStorage("/a", plain), /identity/);
+  const withProviders = (...providers: object[]) => parse({ ...all, providers });
+  t.same(
+    withProviders({ aesgcm: { keys }, aescbc: null }, { identity: null }),
+    withProviders({ aesgcm: { keys } }, { identity: {} }),
+  );
   t.throws(() => parse(all, exempt), /masked/);
   t.throws(() => parse({ ...all, providers: [{ kms: {} }] }), /"kms" is not supported/);
   t.throws(

@@ -14,3 +14,8 @@ export class ConfigFileError extends Error {
     this.failure = failure;
   }
 }
+
+/** An unknown field's name for a message. Without the space after its colon, a secret becomes part of the name. */
+export function fieldName(key: string): string {
+  return /^[\w.-]{1,31}$/.test(key) ? key : `${/^[a-z][\w-]{0,15}:/i.exec(key)?.[0] ?? ""}...`;
+}

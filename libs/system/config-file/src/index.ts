@@ -1,2 +1,2 @@
-export { ConfigFileError, type ConfigFileFailure } from "./errors.ts";
+export { ConfigFileError, fieldName, type ConfigFileFailure } from "./errors.ts";
 export { parseYaml, readYamlFile, type YamlOptions } from "./yaml.ts";
