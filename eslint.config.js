@@ -13,6 +13,19 @@ const folderOrders = {
   "libs/ops/supervisor": ["faults", "control", "processes"],
   "libs/ops/data-dir": ["access", "processes", "credentials", "topology", "specs", "settings"],
   "libs/ops/host": ["run", "reconcile", "peers", "objects", "join", "machine"],
+  "apps/kubelet": [
+    "server",
+    "static",
+    "node",
+    "resources",
+    "pods",
+    "admission",
+    "probes",
+    "images",
+    "volumes",
+    "containers",
+    "model",
+  ],
 };
 
 /** A request flows from transport through filters and handlers to the registry, and from there to storage. */

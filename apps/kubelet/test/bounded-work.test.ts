@@ -3,7 +3,7 @@ import fc from "fast-check";
 import t from "tap";
 import { utf8 } from "@triarch/base";
 import { rejectReservedPorts } from "../src/admission/reserved-ports.ts";
-import { parseEnvFile } from "../src/containers/env-file.ts";
+import { parseEnvFile } from "../src/volumes/env-file.ts";
 import { expand, expandAll } from "../src/containers/expansion.ts";
 import { credentialsFor } from "../src/images/pull-credentials.ts";
 

@@ -8,7 +8,7 @@ import { ManualClock, utf8 } from "@triarch/base";
 import type { KubeClient } from "@triarch/client";
 import { containerResources, oomScoreAdjust } from "../src/containers/container-resources.ts";
 import { containerSecurity } from "../src/containers/container-security.ts";
-import { parseEnvFile } from "../src/containers/env-file.ts";
+import { parseEnvFile } from "../src/volumes/env-file.ts";
 import { apiConfigSource, ConfigError, type ConfigSource } from "../src/containers/config-source.ts";
 import { environment } from "../src/containers/environment.ts";
 import { expand } from "../src/containers/expansion.ts";

@@ -3,7 +3,8 @@ import t from "tap";
 import type { Container, Pod, PodSpec } from "@triarch/apimachinery";
 import type { ContainerRecord, ContainerRunState, Sandbox } from "@triarch/cri";
 import type { KnownContainer } from "../src/pods/pod-history.ts";
-import { planPod, type ObservedPod, type PodPlan, type ProbeOutcome } from "../src/pods/pod-plan.ts";
+import { planPod, type ObservedPod, type PodPlan } from "../src/pods/pod-plan.ts";
+import type { ProbeOutcome } from "../src/model/outcomes.ts";
 
 const identity = { uid: "u1", namespace: "default", name: "p" };
 const running: ContainerRunState = { kind: "running", startedAtMs: 1 };

@@ -5,7 +5,7 @@ import { ManualClock } from "@triarch/base";
 import type { ContainerRecord, ContainerRunState } from "@triarch/cri";
 import { withHistory } from "../src/pods/pod-history.ts";
 import { podStatus, type StatusInput } from "../src/pods/pod-status.ts";
-import { backoffMaxMs, RestartBackoff } from "../src/pods/restart-backoff.ts";
+import { backoffMaxMs, RestartBackoff } from "../src/model/restart-backoff.ts";
 
 const identity = { uid: "u1", namespace: "default", name: "p" };
 const nowMs = Date.UTC(2026, 0, 2, 3, 4, 5);

@@ -2,8 +2,8 @@
 // can have changed since. Pure.
 import { addTo, amounts, podRequests, untoleratedTaint, type Node, type Pod } from "@triarch/apimachinery";
 import { selectsNode } from "@triarch/scheduling";
-import { isCritical, isStatic, type PodFailure } from "../pods/pod-containers.ts";
-import { dotted, hostPorts } from "../pods/sandbox-config.ts";
+import { isCritical, isStatic, type PodFailure } from "../model/pod-containers.ts";
+import { dotted, hostPorts } from "../model/host-claims.ts";
 
 export interface NodeFitInput {
   readonly node: Node;

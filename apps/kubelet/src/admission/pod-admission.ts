@@ -1,7 +1,7 @@
 // The pods that hold this node's resources.
 import type { Node, Pod } from "@triarch/apimachinery";
-import type { Waiting } from "../pods/container-status.ts";
-import { isStatic, uidOf, type PodFailure } from "../pods/pod-containers.ts";
+import { isStatic, uidOf, type PodFailure } from "../model/pod-containers.ts";
+import type { Waiting } from "../model/outcomes.ts";
 import { admissionFailure, shortages, shortageText, type NodeFitInput } from "./node-fit.ts";
 
 export interface PodAdmissionOptions {

@@ -2,7 +2,7 @@
 import type { Pod } from "@triarch/apimachinery";
 import { tunnelPort } from "@triarch/cni";
 import { ConfigError } from "../containers/config-source.ts";
-import { hostPorts } from "../pods/sandbox-config.ts";
+import { hostPorts } from "../model/host-claims.ts";
 
 /** A pod with host networking gets no such rule, and cannot bind a port that is in use. @throws ConfigError */
 export function rejectReservedPorts(pod: Pod, reservedTcpPorts: readonly number[]): void {

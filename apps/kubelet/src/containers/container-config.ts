@@ -1,7 +1,7 @@
 // The runtime's configuration of a container. Pure.
 import type { Container, Pod } from "@triarch/apimachinery";
 import type { ContainerConfig, ContainerSecurity, Mount } from "@triarch/cri";
-import { resourcesAnnotation } from "../pods/resize.ts";
+import { resourcesAnnotation } from "./resize.ts";
 import { containerResources, oomScoreAdjust } from "./container-resources.ts";
 import { expandAll } from "./expansion.ts";
 

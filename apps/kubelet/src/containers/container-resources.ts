@@ -1,7 +1,7 @@
 // Requests and limits in the kernel's units. Pure.
 import { amounts, type Container, type Pod } from "@triarch/apimachinery";
 import type { ContainerResources } from "@triarch/cri";
-import { allContainers } from "../pods/pod-containers.ts";
+import { allContainers } from "../model/pod-containers.ts";
 
 const sharesPerCpu = 1024;
 const sharesMin = 2;

@@ -1,6 +1,6 @@
 // What a pod can learn about itself: fields of its object, addresses, resources of its containers.
 import { type ObjectFieldSelector, parseQuantity, type Pod, type ResourceFieldSelector } from "@triarch/apimachinery";
-import { containerNamed } from "../pods/pod-containers.ts";
+import { containerNamed } from "../model/pod-containers.ts";
 import { ConfigError } from "./config-source.ts";
 
 export interface NodeFacts {

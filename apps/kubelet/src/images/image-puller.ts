@@ -3,11 +3,13 @@ import { readFile } from "node:fs/promises";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import type { Pod } from "@triarch/apimachinery";
-import type { ImageInfo, RegistryCredentials } from "@triarch/cri";
-import { messageOf } from "../containers/config-source.ts";
-import type { EventSink, PodContext } from "../pods/pod-context.ts";
-import { RestartBackoff } from "../pods/restart-backoff.ts";
+import type { Clock } from "@triarch/base";
+import type { ImageInfo, NodeRuntime, RegistryCredentials } from "@triarch/cri";
+import { messageOf, type ConfigSource } from "../containers/config-source.ts";
+import { RestartBackoff } from "../model/restart-backoff.ts";
+import type { EventSink } from "../model/outcomes.ts";
 import { credentialsFor } from "./pull-credentials.ts";
+import type { PulledImages } from "./pulled-images.ts";
 
 /** The container has to wait; `reason` is what its status shows. */
 export class ImageError extends Error {
@@ -28,7 +30,12 @@ export interface ImageRequest {
   readonly signal: AbortSignal;
 }
 
-type PullContext = Pick<PodContext, "runtime" | "source" | "clock" | "pulledImages">;
+interface PullContext {
+  readonly runtime: NodeRuntime;
+  readonly source: ConfigSource;
+  readonly clock: Clock;
+  readonly pulledImages: PulledImages | undefined;
+}
 
 export class ImagePuller {
   readonly #context: PullContext;

@@ -6,7 +6,7 @@ import type { Lister } from "@triarch/informer";
 import type { ContainerRuntime } from "@triarch/cri";
 import type { Logger } from "@triarch/telemetry";
 import { messageOf } from "../containers/config-source.ts";
-import { SerialTask } from "../pods/serial-task.ts";
+import { SerialTask } from "../model/serial-task.ts";
 import type { Pressure } from "../resources/eviction-manager.ts";
 import { keepNodeLease } from "./node-lease.ts";
 import {

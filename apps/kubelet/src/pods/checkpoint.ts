@@ -5,7 +5,7 @@ import type { Pod } from "@triarch/apimachinery";
 import { isFileName } from "@triarch/base";
 import type { NodeDirectories } from "../volumes/node-directories.ts";
 import type { VolumePath } from "../volumes/pod-volumes.ts";
-import { uidOf } from "./pod-containers.ts";
+import { uidOf } from "../model/pod-containers.ts";
 
 export interface Checkpoint {
   /** With the status that the kubelet computed last, which the API may not have received. */

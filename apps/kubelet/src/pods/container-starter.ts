@@ -10,8 +10,8 @@ import { containerSecurity, seccompProfileOf } from "../containers/container-sec
 import { ImageError } from "../images/image-puller.ts";
 import { runHook } from "../probes/probe-check.ts";
 import { containerMounts } from "../volumes/container-mounts.ts";
-import type { Waiting } from "./container-status.ts";
-import { graceSecondsOf, type PodContainer } from "./pod-containers.ts";
+import type { Waiting } from "../model/outcomes.ts";
+import { graceSecondsOf, type PodContainer } from "../model/pod-containers.ts";
 import { eventsOf, type PodContext } from "./pod-context.ts";
 import { running, type KnownContainer } from "./pod-history.ts";
 import type { PodResources } from "./pod-resources.ts";

@@ -7,16 +7,10 @@ import {
   type VolumeMount,
   type VolumeMountStatus,
 } from "@triarch/apimachinery";
-import { statusNamed, type PodContainer } from "./pod-containers.ts";
+import type { ProbeOutcome, Waiting } from "../model/outcomes.ts";
+import { statusNamed, type PodContainer } from "../model/pod-containers.ts";
 import { unknownExit, type KnownContainer } from "./pod-history.ts";
-import type { ProbeOutcome } from "./pod-plan.ts";
-import { resizeStep } from "./resize.ts";
-
-/** Why a container that should run does not: image pull, configuration, back-off. */
-export interface Waiting {
-  readonly reason: string;
-  readonly message: string;
-}
+import { resizeStep } from "../containers/resize.ts";
 
 export interface ContainerStatusInput {
   /** With the resources that the node has allocated, and the previous status. */

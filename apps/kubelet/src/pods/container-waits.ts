@@ -1,11 +1,11 @@
 // Why each container of a pod is waiting, and until when: after a crash, or after a step that failed.
 import type { Pod } from "@triarch/apimachinery";
 import type { Clock } from "@triarch/base";
-import type { Waiting } from "./container-status.ts";
-import { allContainers } from "./pod-containers.ts";
+import type { Waiting } from "../model/outcomes.ts";
+import { allContainers } from "../model/pod-containers.ts";
 import { newestByName, type KnownContainer } from "./pod-history.ts";
 import { hasEnded } from "./pod-plan.ts";
-import { RestartBackoff } from "./restart-backoff.ts";
+import { RestartBackoff } from "../model/restart-backoff.ts";
 
 /** A failed step is repeated after this delay, which doubles up to the maximum. */
 const retryFirstMs = 500;

@@ -12,7 +12,8 @@ import type { PulledImages } from "../images/pulled-images.ts";
 import type { ClusterDns } from "../volumes/network-files.ts";
 import type { NodeDirectories } from "../volumes/node-directories.ts";
 import type { ObjectWatches } from "../volumes/object-watches.ts";
-import { podReference } from "./pod-containers.ts";
+import type { EventSink } from "../model/outcomes.ts";
+import { podReference } from "../model/pod-containers.ts";
 import type { StatusReporter } from "./status-reporter.ts";
 
 export interface PodContext {
@@ -38,8 +39,6 @@ export interface PodContext {
   readonly timers: Timers;
   readonly logger: Logger;
 }
-
-export type EventSink = (type: "Normal" | "Warning", reason: string, message: string) => void;
 
 /** Records events about a pod, or about one of its containers. */
 export function eventsOf({ recorder }: Pick<PodContext, "recorder">, pod: Pod, containerName?: string): EventSink {

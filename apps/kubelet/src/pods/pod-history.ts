@@ -2,7 +2,7 @@
 // stands in for them, so that restart counts continue and a pod that must run once does not run again. Pure.
 import { parseTime, type ContainerState, type ContainerStatus, type Pod } from "@triarch/apimachinery";
 import type { ContainerRecord } from "@triarch/cri";
-import { allStatuses, uidOf } from "./pod-containers.ts";
+import { allStatuses, uidOf } from "../model/pod-containers.ts";
 
 export interface KnownContainer extends ContainerRecord {
   /** Known from the status only. */

@@ -2,7 +2,7 @@
 import type { Pod } from "@triarch/apimachinery";
 import type { ContainerRecord } from "@triarch/cri";
 import { runHook } from "../probes/probe-check.ts";
-import { allContainers, containerNamed } from "./pod-containers.ts";
+import { allContainers, containerNamed } from "../model/pod-containers.ts";
 import { eventsOf, type PodContext } from "./pod-context.ts";
 import { running } from "./pod-history.ts";
 

@@ -3,10 +3,10 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { Pod } from "@triarch/apimachinery";
 import { readCheckpoints, type Checkpoint } from "./checkpoint.ts";
-import { isStatic, uidOf, type PodFailure } from "./pod-containers.ts";
+import { isStatic, uidOf, type PodFailure } from "../model/pod-containers.ts";
 import type { PodContext } from "./pod-context.ts";
 import { PodWorker } from "./pod-worker.ts";
-import { SerialTask } from "./serial-task.ts";
+import { SerialTask } from "../model/serial-task.ts";
 
 const relistMs = 10_000;
 /** The longest wait for calls in flight at shutdown. The next kubelet continues from what it finds. */

@@ -2,9 +2,10 @@
 // the same state gives the same actions, whatever happened before.
 import type { Container, Pod } from "@triarch/apimachinery";
 import type { ContainerRecord, Sandbox } from "@triarch/cri";
-import { allContainers, restartsAfter, type PodContainer } from "./pod-containers.ts";
+import type { ProbeOutcome } from "../model/outcomes.ts";
+import { allContainers, restartsAfter, type PodContainer } from "../model/pod-containers.ts";
 import { newestByName, running, type KnownContainer } from "./pod-history.ts";
-import { resizeStep } from "./resize.ts";
+import { resizeStep } from "../containers/resize.ts";
 
 export type PodAction =
   | { readonly kind: "removeSandbox"; readonly id: string }
@@ -27,16 +28,6 @@ export interface PodPlan {
   readonly actions: readonly PodAction[];
   /** When back-off ends, wall clock milliseconds. */
   readonly wakeAtMs?: number;
-}
-
-export interface ProbeOutcome {
-  /** The startup probe passed, or there is none. */
-  readonly started: boolean;
-  readonly ready: boolean;
-  /** A liveness or startup probe reached its failure threshold: the container has to stop. */
-  readonly failed?: string;
-  /** The failed probe's own grace period. */
-  readonly graceSeconds?: number | undefined;
 }
 
 export interface ObservedPod {

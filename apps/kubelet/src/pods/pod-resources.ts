@@ -2,7 +2,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { Container, Pod } from "@triarch/apimachinery";
 import { ConfigError } from "../containers/config-source.ts";
-import { readEnvFile } from "../containers/env-file.ts";
+import { readEnvFile } from "../volumes/env-file.ts";
 import { environment } from "../containers/environment.ts";
 import { ImagePuller } from "../images/image-puller.ts";
 import { prepareClaim } from "../volumes/host-volumes.ts";

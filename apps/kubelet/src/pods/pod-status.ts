@@ -2,11 +2,12 @@
 // Kubernetes' kubelet, because clients and controllers depend on them.
 import { timeText, type ContainerStatus, type Pod, type PodCondition, type PodStatus } from "@triarch/apimachinery";
 import type { Sandbox } from "@triarch/cri";
-import { containerStatus, type ContainerStatusInput, type Waiting } from "./container-status.ts";
-import { allContainers, isTerminal, type PodContainer, type PodFailure } from "./pod-containers.ts";
+import type { Waiting } from "../model/outcomes.ts";
+import { containerStatus, type ContainerStatusInput } from "./container-status.ts";
+import { allContainers, isTerminal, type PodContainer, type PodFailure } from "../model/pod-containers.ts";
 import { newestByName, running, type KnownContainer } from "./pod-history.ts";
 import { hasEnded } from "./pod-plan.ts";
-import { resizeStep } from "./resize.ts";
+import { resizeStep } from "../containers/resize.ts";
 
 export interface StatusInput extends ContainerStatusInput {
   readonly sandbox: Sandbox | undefined;

@@ -8,8 +8,8 @@
 import { parseTime, type Pod, type PodStatus } from "@triarch/apimachinery";
 import type { PodRecord } from "@triarch/cri";
 import { ProbeManager, type ProbedContainer } from "../probes/probe-manager.ts";
+import type { Waiting } from "../model/outcomes.ts";
 import { checkpointWriter, type Checkpoint } from "./checkpoint.ts";
-import type { Waiting } from "./container-status.ts";
 import {
   containerNamed,
   graceSecondsOf,
@@ -18,14 +18,14 @@ import {
   statusNamed,
   uidOf,
   type PodFailure,
-} from "./pod-containers.ts";
+} from "../model/pod-containers.ts";
 import { eventsOf, type PodContext } from "./pod-context.ts";
 import { planPod } from "./pod-plan.ts";
 import { PodResources } from "./pod-resources.ts";
 import { PodRunner, type PodView } from "./pod-runner.ts";
 import { podIpsOf, podStatus } from "./pod-status.ts";
-import { beforeResize } from "./resize.ts";
-import { SerialTask } from "./serial-task.ts";
+import { beforeResize } from "../containers/resize.ts";
+import { SerialTask } from "../model/serial-task.ts";
 import { VolumeRefresher } from "./volume-refresher.ts";
 
 /** The delay after the runtime has failed. */

@@ -2,7 +2,7 @@
 import type { Pod } from "@triarch/apimachinery";
 import type { PodIdentity, PortMapping, SandboxConfig } from "@triarch/cri";
 import { podHostname } from "../volumes/network-files.ts";
-import { allContainers } from "./pod-containers.ts";
+import { dotted, hostPorts } from "../model/host-claims.ts";
 
 export function sandboxConfig(
   pod: Pod,
@@ -27,20 +27,4 @@ export function sandboxConfig(
 
 export function podIdentity({ metadata }: Pod): PodIdentity {
   return { uid: metadata?.uid ?? "", namespace: metadata?.namespace ?? "", name: metadata?.name ?? "" };
-}
-
-export function hostPorts(pod: Pod): readonly PortMapping[] {
-  return allContainers(pod)
-    .filter(({ role }) => role === "main" || role === "sidecar")
-    .flatMap(({ container }) => container.ports ?? [])
-    .flatMap(({ hostPort = 0, containerPort, protocol = "TCP", hostIP = "" }): PortMapping[] => {
-      if (hostPort === 0) return [];
-      const mapping = { hostPort, containerPort, protocol: protocol.toLowerCase() as PortMapping["protocol"] };
-      return [hostIP === "" ? mapping : { ...mapping, hostIp: hostIP }];
-    });
-}
-
-/** In a sysctl name whose first separator is a slash, slashes and dots trade places. */
-export function dotted(name: string): string {
-  return /^[^.]*\//.test(name) ? name.replaceAll(/[./]/g, (separator) => (separator === "." ? "/" : ".")) : name;
 }

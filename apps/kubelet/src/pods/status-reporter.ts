@@ -4,7 +4,7 @@ import { deepEqual, type JsonObject, type Pod, type PodStatus } from "@triarch/a
 import { ApiError, resourceRefs, type KubeClient } from "@triarch/client";
 import { createWorkQueue, type WorkQueue } from "@triarch/informer";
 import type { Logger } from "@triarch/telemetry";
-import { isStatic, uidOf } from "./pod-containers.ts";
+import { isStatic, uidOf } from "../model/pod-containers.ts";
 import { resizeConditions } from "./pod-status.ts";
 
 interface Report {

@@ -2,9 +2,9 @@
 // It runs beside the pod's syncs, which must not wait for the API.
 import type { Pod } from "@triarch/apimachinery";
 import type { PodVolumes } from "../volumes/pod-volumes.ts";
-import { allContainers } from "./pod-containers.ts";
+import { allContainers } from "../model/pod-containers.ts";
 import { eventsOf, type PodContext } from "./pod-context.ts";
-import { SerialTask } from "./serial-task.ts";
+import { SerialTask } from "../model/serial-task.ts";
 
 const refreshMs = 60_000;
 const retryMs = 10_000;

@@ -2,7 +2,7 @@
 // outcome wakes the pod's worker. Liveness and readiness begin when the startup probe has passed.
 import type { Container, Probe } from "@triarch/apimachinery";
 import type { Clock, Timer, Timers } from "@triarch/base";
-import type { ProbeOutcome } from "../pods/pod-plan.ts";
+import type { ProbeOutcome } from "../model/outcomes.ts";
 import { runProbe, type CheckResult, type ProbeTarget } from "./probe-check.ts";
 
 export type ProbeKind = "Startup" | "Liveness" | "Readiness";

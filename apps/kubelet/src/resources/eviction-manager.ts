@@ -3,7 +3,7 @@ import type { Pod } from "@triarch/apimachinery";
 import type { Clock } from "@triarch/base";
 import type { Logger } from "@triarch/telemetry";
 import type { PulledImages } from "../images/pulled-images.ts";
-import { allContainers, isCritical, uidOf } from "../pods/pod-containers.ts";
+import { allContainers, isCritical, uidOf } from "../model/pod-containers.ts";
 import type { PodManager } from "../pods/pod-manager.ts";
 import {
   chooseVictim,

@@ -1,7 +1,7 @@
 // When the node is short of memory or disk, which pod goes first, and which pods exceed their own storage limits. Pure.
 import { amounts, isQuantity, podRequests, type Pod } from "@triarch/apimachinery";
 import { podLimit } from "../containers/container-resources.ts";
-import { allContainers, isCritical } from "../pods/pod-containers.ts";
+import { allContainers, isCritical } from "../model/pod-containers.ts";
 
 export const signals = ["memory.available", "nodefs.available", "nodefs.inodesFree", "imagefs.available"] as const;
 export type Signal = (typeof signals)[number];

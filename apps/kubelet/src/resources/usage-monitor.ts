@@ -5,7 +5,7 @@ import type { Pod } from "@triarch/apimachinery";
 import { isFileName, type Clock } from "@triarch/base";
 import type { ContainerUsage, NodeRuntime } from "@triarch/cri";
 import { tryCommand } from "@triarch/machine";
-import { uidOf } from "../pods/pod-containers.ts";
+import { uidOf } from "../model/pod-containers.ts";
 import { newestByName } from "../pods/pod-history.ts";
 import type { NodeDirectories } from "../volumes/node-directories.ts";
 import type { Level, Levels, PodDiskUsage } from "./eviction-plan.ts";

@@ -2,7 +2,7 @@
 import { Transform, type Readable, type TransformCallback } from "node:stream";
 import { parseTime, type Pod } from "@triarch/apimachinery";
 import type { ContainerRuntime } from "@triarch/cri";
-import { statusNamed } from "../pods/pod-containers.ts";
+import { statusNamed } from "../model/pod-containers.ts";
 import type { PodManager } from "../pods/pod-manager.ts";
 
 /** An error response; `message` is what kubectl prints. */

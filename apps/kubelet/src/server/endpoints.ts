@@ -4,7 +4,7 @@ import { utf8Text } from "@triarch/base";
 import { createRegistry, Gauge, startHealthServer, type Registry } from "@triarch/telemetry";
 import type { KubeletOptions } from "../kubelet-options.ts";
 import type { NodeAgent } from "../node/node-agent.ts";
-import { allStatuses } from "../pods/pod-containers.ts";
+import { allStatuses } from "../model/pod-containers.ts";
 import type { PodManager } from "../pods/pod-manager.ts";
 import type { Sample } from "../resources/usage-monitor.ts";
 import { startKubeletServer } from "./kubelet-server.ts";

@@ -4,7 +4,7 @@ import { parse } from "yaml";
 import { dns1123Label, dns1123Subdomain, podRequests, type Node, type Pod } from "@triarch/apimachinery";
 import { decodeText } from "@triarch/base";
 import { rejectUnsupported } from "../admission/unsupported-fields.ts";
-import { allContainers, configAnnotations, uidOf } from "../pods/pod-containers.ts";
+import { allContainers, configAnnotations, uidOf } from "../model/pod-containers.ts";
 import { projectionsOf } from "../volumes/projected-files.ts";
 
 /**

@@ -7,9 +7,9 @@ import { resourceRefs, type KubeClient } from "@triarch/client";
 import { objectKey, splitKey, type Lister } from "@triarch/informer";
 import type { Logger } from "@triarch/telemetry";
 import { messageOf } from "../containers/config-source.ts";
-import { configAnnotations, isMirror, uidOf } from "../pods/pod-containers.ts";
+import { configAnnotations, isMirror, uidOf } from "../model/pod-containers.ts";
 import type { PodManager } from "../pods/pod-manager.ts";
-import { SerialTask } from "../pods/serial-task.ts";
+import { SerialTask } from "../model/serial-task.ts";
 import { mirrorPod, staticPod } from "./manifest.ts";
 
 const scanMs = 2_000;

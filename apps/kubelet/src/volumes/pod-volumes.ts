@@ -6,7 +6,7 @@ import { mountTmpfs, removeMountedTree } from "@triarch/machine";
 import { ConfigError, messageOf, type ConfigSource } from "../containers/config-source.ts";
 import type { NodeFacts } from "../containers/downward-api.ts";
 import { podLimit } from "../containers/container-resources.ts";
-import { uidOf } from "../pods/pod-containers.ts";
+import { uidOf } from "../model/pod-containers.ts";
 import { applyFsGroup } from "./fs-group.ts";
 import { prepareHostPath, type ClaimedPath } from "./host-volumes.ts";
 import type { NodeDirectories } from "./node-directories.ts";

@@ -3,7 +3,7 @@ import type { KeyToPath, Pod, Volume, VolumeProjection } from "@triarch/apimachi
 import { utf8 } from "@triarch/base";
 import { ConfigError, type ConfigSource } from "../containers/config-source.ts";
 import { fieldValue, resourceValue, type NodeFacts } from "../containers/downward-api.ts";
-import { allContainers } from "../pods/pod-containers.ts";
+import { allContainers } from "../model/pod-containers.ts";
 
 export interface VolumeFile {
   /** Relative, may name folders. */

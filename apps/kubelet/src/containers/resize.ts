@@ -2,8 +2,8 @@
 // difference fits. Pure.
 import { amounts, type Container, type Pod, type ResourceRequirements } from "@triarch/apimachinery";
 import type { ContainerRecord } from "@triarch/cri";
-import { containerResources } from "../containers/container-resources.ts";
-import { allContainers, statusNamed } from "./pod-containers.ts";
+import { containerResources } from "./container-resources.ts";
+import { allContainers, statusNamed } from "../model/pod-containers.ts";
 
 const resizable = ["cpu", "memory"];
 

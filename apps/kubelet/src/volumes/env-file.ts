@@ -1,8 +1,8 @@
 // Files of variables that an init container writes and `fileKeyRef` reads.
 import { readFile } from "node:fs/promises";
 import { decodeText } from "@triarch/base";
-import { pinInside } from "../volumes/pinned-path.ts";
-import { ConfigError } from "./config-source.ts";
+import { pinInside } from "./pinned-path.ts";
+import { ConfigError } from "../containers/config-source.ts";
 
 const fileBytesMax = 1024 * 1024;
 

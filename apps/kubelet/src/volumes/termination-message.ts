@@ -2,7 +2,7 @@
 import { open } from "node:fs/promises";
 import type { Container } from "@triarch/apimachinery";
 import type { ContainerRecord, ContainerRuntime } from "@triarch/cri";
-import type { NodeDirectories } from "../volumes/node-directories.ts";
+import type { NodeDirectories } from "./node-directories.ts";
 
 const messageBytesMax = 4096;
 const logBytesMax = 2048;
