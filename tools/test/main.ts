@@ -14,8 +14,8 @@ import { takeDownLeftOvers } from "./test-clusters.ts";
 const top = join(import.meta.dirname, "..", "..");
 const fileTimeoutMs = 540_000;
 const longFileTimeoutMs = 5_400_000;
-/** These tests start only API servers on free ports. */
-const sharingFiles = /^test\/(clients|conformance)\/.*\.test\.ts$/;
+/** These tests start only API servers on free ports. The snapshot test starts a cluster. */
+const sharingFiles = /^test\/(clients|api)\/(?!int64-snapshot).*\.test\.ts$/;
 
 interface Options {
   readonly long: boolean;
