@@ -88,8 +88,3 @@ function fromQuery(query: URLSearchParams): JsonObject {
     dryRun: query.getAll("dryRun"),
   };
 }
-
-/** The delete options of a body that was decoded; anything else counts as none. */
-export function deleteOptionsBody(value: unknown): JsonObject | undefined {
-  return isObject(value as JsonObject) ? (value as JsonObject) : undefined;
-}

@@ -10,8 +10,7 @@ export {
 } from "./endpoint-slices.ts";
 export type { EndpointSlicePlan } from "./endpoint-slices.ts";
 export { ingressIps, planLoadBalancer } from "./load-balancer.ts";
-export { choosePodCidr, freeSubnet, podRangesOf } from "./node-ipam.ts";
-export type { PodCidrChoice } from "./node-ipam.ts";
+export { freeSubnet, podRangesOf } from "./node-ipam.ts";
 export { controllerOf, isActive, isBeingDeleted, isReady, stableJson, timeMs } from "./objects.ts";
 export { planReplicaSet } from "./replica-set.ts";
 export type { ReplicaSetPlan } from "./replica-set.ts";
@@ -25,14 +24,7 @@ export { planGarbage } from "./garbage.ts";
 export type { GarbagePlan, OwnerState } from "./garbage.ts";
 export { deletionPhase, OwnerGraph } from "./owner-graph.ts";
 export type { DeletionPhase, GraphNode } from "./owner-graph.ts";
-export {
-  isDisrupted,
-  nodeReadiness,
-  notReadyConditions,
-  planNodeHealth,
-  planNodeTaints,
-  taintKeys,
-} from "./node-health.ts";
+export { nodeReadiness, notReadyConditions, planNodeHealth, planNodeTaints, taintKeys } from "./node-health.ts";
 export type { NodeHealthPlan } from "./node-health.ts";
 export { hasEnded, planPodGarbage, terminatedPodsMax } from "./pod-garbage.ts";
 export type { PodGarbagePlan } from "./pod-garbage.ts";
@@ -70,7 +62,15 @@ export { finishedCondition, ttlLeftMs } from "./job-outcome.ts";
 export { isTracked, jobTrackingFinalizer } from "./job-pods.ts";
 export type { JobBackoff } from "./job-tally.ts";
 export * from "./volume-matching.ts";
+export {
+  isReservedFor,
+  storageClassOf,
+  volumeAnnotation,
+  volumeAnnotations,
+  volumeMismatch,
+} from "@triarch/apimachinery";
 export * from "./volume-binding.ts";
 export * from "./local-path.ts";
 export * from "./autoscaler-replicas.ts";
 export * from "./autoscaler-behavior.ts";
+export { choosePodCidr, isDisrupted, type PodCidrChoice } from "./compat/nodes.ts";

@@ -6,8 +6,10 @@ import {
   type PersistentVolume,
   type PersistentVolumeClaim,
   type StorageClass,
+  volumeAnnotation,
+  volumeAnnotations,
 } from "@triarch/apimachinery";
-import { claimReference, volumeAnnotation, volumeAnnotations } from "./volume-matching.ts";
+import { claimReference } from "./volume-matching.ts";
 import { nameOf, uidOf } from "./workload.ts";
 
 export { reclaimingNode } from "@triarch/apimachinery";

@@ -6,8 +6,6 @@ import { stableJson } from "./objects.ts";
 
 /** A node that never told its state gets this long after it was first seen. */
 export const nodeStartupGraceMs = 60_000;
-/** From this share of silent nodes on (and more than two) it is rather our view that broke: nobody is sent off. */
-export const disruptedShare = 0.55;
 
 export const taintKeys = {
   notReady: "node.kubernetes.io/not-ready",
@@ -120,12 +118,6 @@ export function planNodeTaints(
   const kept = present.filter((one) => !isOurs(one) || wanted.some((want) => same(want, one)));
   const added = wanted.filter((want) => !present.some((one) => same(want, one)));
   return added.length === 0 && kept.length === present.length ? undefined : [...kept, ...added];
-}
-
-/** True: so many nodes are not ready that sending pods off would only do harm. */
-export function isDisrupted(nodes: readonly Node[]): boolean {
-  const bad = nodes.filter((node) => nodeReadiness(node) !== "True").length;
-  return bad > 0 && (bad === nodes.length || (bad > 2 && bad / nodes.length >= disruptedShare));
 }
 
 /** The pod's conditions with Ready at False; undefined when it is not ready anyway. */

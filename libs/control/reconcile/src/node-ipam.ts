@@ -6,20 +6,6 @@ export type NodeMaskSizes = Readonly<Record<IpFamily, number>>;
 
 export const defaultNodeMaskSizes: NodeMaskSizes = { IPv4: 24, IPv6: 64 };
 
-export type PodCidrChoice =
-  | { readonly kind: "assign"; readonly podCidr: string }
-  | { readonly kind: "done" }
-  /** Every subnet is taken. */
-  | { readonly kind: "exhausted" };
-
-/** Chooses a subnet of the default size from a single range, such as `10.244.0.0/16`. */
-export function choosePodCidr(node: Node, nodes: readonly Node[], clusterCidr: string): PodCidrChoice {
-  if (node.spec?.podCIDR !== undefined) return { kind: "done" };
-  const range = parseIpRange(clusterCidr);
-  const podCidr = range && freeSubnet(range, defaultNodeMaskSizes[range.family], nodes.flatMap(podRangesOf));
-  return podCidr === undefined ? { kind: "exhausted" } : { kind: "assign", podCidr };
-}
-
 /** The ranges that are assigned to a node. */
 export function podRangesOf({ spec }: Node): IpRange[] {
   return (spec?.podCIDRs ?? [spec?.podCIDR ?? ""]).flatMap((cidr) => parseIpRange(cidr) ?? []);

@@ -1,21 +1,18 @@
 // Binds claims to volumes and releases volumes. A binding is two pointers, written volume first: the volume's
 // resourceVersion decides between competing claims, and a half-written binding is completed by the next plan.
 import {
+  isReservedFor,
+  storageClassOf,
+  volumeAnnotation,
+  volumeAnnotations,
+  volumeMismatch,
   defaultStorageAnnotations,
   type PersistentVolume,
   type PersistentVolumeClaim,
   type StorageClass,
 } from "@triarch/apimachinery";
 import type { Owned } from "./objects.ts";
-import {
-  bestVolume,
-  claimReference,
-  isReservedFor,
-  storageClassOf,
-  volumeAnnotation,
-  volumeAnnotations,
-  volumeMismatch,
-} from "./volume-matching.ts";
+import { bestVolume, claimReference } from "./volume-matching.ts";
 import { byCreation, compact, nameOf, uidOf, type PlannedEvent } from "./workload.ts";
 
 /** The desired objects; they may equal the stored ones. */

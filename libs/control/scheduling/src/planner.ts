@@ -148,6 +148,8 @@ function preemptionMessage(preemption: Preemption | undefined): string {
   if (preemption === undefined || preemption.kind === "found") return "";
   const outcome =
     preemption.kind === "ineligible" ? `not eligible due to ${preemption.reason}.` : summary(preemption.rejections);
+  // kube-scheduler's DynamicResources plugin runs before preemption and adds this clause for every pod without claims.
+  // triarch allocates no devices, but keeps the clause so that the messages are identical.
   return ` no new claims to deallocate, preemption: ${outcome}`;
 }
 

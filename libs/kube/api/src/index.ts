@@ -53,7 +53,6 @@ export type { Amounts } from "./defaults/pod-resources.ts";
 export { apiVersionOf, findKind, findResource, resources } from "./schema/resources.ts";
 
 // Metadata, errors and their documents.
-export { RecurringTexts } from "./meta/recurring-texts.ts";
 
 // What is special about each kind.
 export type {
@@ -68,7 +67,7 @@ export { strategyFor } from "./kinds/registry.ts";
 export type { StrategyKey } from "./kinds/registry.ts";
 export { goesAfterUpdate, planDeletion } from "./kinds/deletion.ts";
 export type { DeletionOptions, DeletionPlan, PropagationPolicy } from "./kinds/deletion.ts";
-export { bindPod, containerNames, qosClass } from "./kinds/pods.ts";
+export { qosClass } from "./kinds/pods.ts";
 export { podEphemeralContainers, podResize } from "./kinds/pod-subresources.ts";
 export { needsClusterIp, needsHealthCheckNodePort, needsNodePort } from "./kinds/services.ts";
 export { initServiceFamilies } from "./kinds/service-families.ts";
@@ -80,7 +79,6 @@ export type { Condition as StatusCondition } from "./kinds/own-status.ts";
 export { localAvailable, remoteAvailable, silentCondition, unreachableCondition } from "./kinds/api-availability.ts";
 export type { ApiServiceBacking } from "./kinds/api-availability.ts";
 export { fixedFlowSchemas, fixedPriorityLevels } from "./validation/fixed-flow-control.ts";
-export { validateScale } from "./kinds/scale.ts";
 export { tokenVolumePrefix } from "./kinds/pods.ts";
 export { requestedOrganizations } from "./validation/pem.ts";
 
@@ -139,3 +137,5 @@ export { validateBounded } from "./validation/bounded-validation.ts";
 export { applyInStages } from "./apply/field-manager.ts";
 export type { Stages } from "./apply/stages.ts";
 export { valueText } from "./patch/strategic-lists.ts";
+export { bindPod, containerNames, validateScale } from "./compat/kinds.ts";
+export { RecurringTexts } from "./compat/recurring-texts.ts";

@@ -2,7 +2,7 @@
 import t from "tap";
 import { assertDefined } from "@triarch/base";
 import { deepCopy, findResource, type MutableObject, strategyFor } from "@triarch/api";
-import { RecurringTexts } from "../src/meta/recurring-texts.ts";
+import { RecurringTexts } from "../src/compat/recurring-texts.ts";
 
 t.test("texts that never come again are let pass, but for some", async (t) => {
   const texts = new RecurringTexts<string>(100, 10);

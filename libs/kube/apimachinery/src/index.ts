@@ -72,3 +72,4 @@ export * from "./pods/tolerations.ts";
 export { parseAddressPool, type AddressSpan } from "./net/address-pool.ts";
 export * from "./volumes/matching.ts";
 export * from "./volumes/local-path.ts";
+export { subdomainName } from "./compat/names.ts";

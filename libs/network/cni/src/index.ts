@@ -1,11 +1,11 @@
-export { planNodeRoutes, removeNodeRoutes, routeProtocol, syncNodeRoutes } from "./node-routes.ts";
-export type { NodeRoute, RoutePlan } from "./node-routes.ts";
+export { planNodeRoutes, removeNodeRoutes, syncNodeRoutes } from "./compat/node-routes.ts";
+export type { NodeRoute, RoutePlan } from "./compat/node-routes.ts";
 export { CniError, cniVersion, runCniPlugin } from "./cni-plugin.ts";
 export type { CniCall, CniCommand, CniResult } from "./cni-plugin.ts";
 export { PodNetwork } from "./pod-network.ts";
 export type { PodNetworkOptions, PodNetworkRequest } from "./pod-network.ts";
 export { linkWithAddress, listLinks, queryIp } from "./links.ts";
 export type { Link } from "./links.ts";
-export { ownRoutes, syncRouting } from "./routing.ts";
+export { ownRoutes, routeProtocol, syncRouting } from "./routing.ts";
 export { connectedLink, planRouting, tunnelEndpoint, tunnelPort } from "./routing-plan.ts";
 export type { Peer, RoutingInput, RoutingMode } from "./routing-plan.ts";

@@ -2,7 +2,6 @@
 import { runCommand, tryCommand } from "@triarch/machine";
 import type { IpFamily } from "@triarch/apimachinery";
 import { listLinks, queryIp, type Link } from "./links.ts";
-import { routeProtocol } from "./node-routes.ts";
 import {
   planRouting,
   tunnelName,
@@ -11,6 +10,9 @@ import {
   type RoutingInput,
   type RoutingPlan,
 } from "./routing-plan.ts";
+
+/** Marks our routes in the kernel's table, so that only they are ever removed. */
+export const routeProtocol = 98;
 
 type Tunnel = NonNullable<RoutingPlan["tunnel"]>;
 

@@ -1,5 +1,6 @@
 export { IptablesError, readChains, saveTable } from "./commands.ts";
 export type { IpFamily, TableName, TableText } from "./commands.ts";
-export { applyRules, removeRules, RuleSet } from "./rule-set.ts";
+export { removeRules, RuleSet } from "./rule-set.ts";
 export type { Fallback, RuleSetOptions, Section } from "./rule-set.ts";
 export type { Jump } from "./table-state.ts";
+export { applyRules } from "./compat/apply-rules.ts";

@@ -118,20 +118,6 @@ export class RuleSet {
   }
 }
 
-/**
- * Replaces the given IPv4 chains, deletes the other chains that `owns` claims, and adds missing jumps.
- * @throws IptablesError with the rejected line; that table is unchanged
- */
-export async function applyRules(options: {
-  readonly tables: Readonly<Record<TableName, TableText>>;
-  readonly jumps: readonly Jump[];
-  readonly owns: (chain: string) => boolean;
-}): Promise<void> {
-  const rules = new RuleSet({ ...options, family: "IPv4" });
-  rules.set("all", options.tables);
-  await rules.commit();
-}
-
 /** Deletes every chain that `owns` claims and every jump into one. */
 export async function removeRules(owns: (chain: string) => boolean, family: IpFamily = "IPv4"): Promise<void> {
   await new RuleSet({ family, jumps: [], owns }).commit();

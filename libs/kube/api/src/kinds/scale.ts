@@ -44,13 +44,6 @@ export const replicaScale: ScaleAccess = {
   },
 };
 
-/** What is wrong with a Scale that a client sent. */
-export function validateScale(scale: JsonObject): readonly FieldError[] {
-  const errors: Errors = [];
-  checkNonNegative(errors, "spec.replicas", numberAt(objectAt(scale, "spec"), "replicas"));
-  return errors;
-}
-
 export function selectorChange(next: JsonObject, old: JsonObject): readonly FieldError[] {
   const [selector, before] = [
     objectAt(objectAt(next, "spec") ?? {}, "selector"),

@@ -2,15 +2,7 @@
 import type { JsonObject } from "../json.ts";
 import { type FieldError, forbidden, invalid, required, tooLong } from "./field-error.ts";
 import { carryField, childOf, isObject, listAt, type MutableObject, objectAt, textAt } from "./mutable.ts";
-import {
-  dns1123Label,
-  dns1123Subdomain,
-  labelKey,
-  labelValue,
-  type NameCheck,
-  pathSegment,
-  qualifiedName,
-} from "./names.ts";
+import { dns1123Label, labelKey, labelValue, type NameCheck, pathSegment, qualifiedName } from "./names.ts";
 import { timeText } from "./time.ts";
 import { isNumeric } from "../exact-json.ts";
 
@@ -257,6 +249,3 @@ function sortedEntries(map: unknown): readonly (readonly [string, string])[] {
     .filter((entry): entry is [string, string] => typeof entry[1] === "string")
     .sort(([left], [right]) => (left < right ? -1 : 1));
 }
-
-/** The names most kinds use. */
-export const subdomainName: NameCheck = dns1123Subdomain;

@@ -2,9 +2,7 @@
 // `ip route`, in the current network namespace.
 import type { Node } from "@triarch/apimachinery";
 import { runCommand } from "@triarch/machine";
-
-/** Marks our routes in the kernel's table, so that only they are ever removed. */
-export const routeProtocol = 98;
+import { routeProtocol } from "../routing.ts";
 
 export interface NodeRoute {
   readonly podCidr: string;
@@ -16,7 +14,10 @@ export interface RoutePlan {
   readonly remove: readonly NodeRoute[];
 }
 
-/** Wanted routes: to every node but our own that has a pod network and an internal address. */
+/**
+ * Wanted routes: to every node but our own that has a pod network and an internal address.
+ * @deprecated Use `planRouting`, which also covers IPv6 and the tunnel.
+ */
 export function planNodeRoutes(nodes: readonly Node[], ownName: string, present: readonly NodeRoute[]): RoutePlan {
   const wanted = new Map<string, NodeRoute>();
   for (const node of nodes) {
@@ -33,7 +34,10 @@ export function planNodeRoutes(nodes: readonly Node[], ownName: string, present:
   };
 }
 
-/** @throws CommandError of the `ip` command that failed */
+/**
+ * @throws CommandError of the `ip` command that failed
+ * @deprecated Use `syncRouting`.
+ */
 export async function syncNodeRoutes(nodes: readonly Node[], ownName: string): Promise<RoutePlan> {
   const plan = planNodeRoutes(nodes, ownName, await presentRoutes());
   for (const { podCidr } of plan.remove)
@@ -44,7 +48,10 @@ export async function syncNodeRoutes(nodes: readonly Node[], ownName: string): P
   return plan;
 }
 
-/** Takes all our routes away. */
+/**
+ * Takes all our routes away.
+ * @deprecated Use `syncRouting` without peers.
+ */
 export async function removeNodeRoutes(): Promise<void> {
   for (const { podCidr } of await presentRoutes()) {
     await runCommand("ip", ["route", "del", podCidr, "proto", String(routeProtocol)]);
