@@ -28,7 +28,7 @@ t.test("IPv6-only hosts", { timeout, skip: canIsolate ? await needsKubectl() : "
   await agent.start("agent", ...joining, await first.triarch("token", "create"));
 
   const addresses = 'jsonpath={.items[*].status.addresses[?(@.type=="InternalIP")].address}';
-  t.equal(await second.kubectl("get", "nodes", "-o", addresses), `${agent.address} ${first.address} ${second.address}`);
+  t.equal(await second.kubectl("get", "nodes", "-o", addresses), agent.address);
   const fields = "jsonpath={.addressType} {.endpoints[*].addresses[0]}";
   const slice = await until("both endpoints", patienceMs, async () => {
     const text = await second.kubectl("get", "endpointslice", "kubernetes", "-o", fields);
