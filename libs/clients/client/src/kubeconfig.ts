@@ -34,7 +34,7 @@ async function interpret(
     beforeRead(path);
     return readFile(path).then(decodeText, (error: unknown) => fail(`${field}: ${(error as Error).message}`));
   };
-  const document = parseYaml(content, `kubeconfig ${file}`, { allowDuplicateKeys: true });
+  const document = parseYaml(content, `kubeconfig ${file}`, { allowDuplicateKeys: true, keepNulls: true });
   try {
     const root = fieldsOf(document) ?? fail("not a YAML mapping");
     const entry = (kind: string, name: string): Fields =>

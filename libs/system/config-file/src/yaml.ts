@@ -51,6 +51,11 @@ export function parseYaml(content: string | Uint8Array, file: string, options: Y
   const [document, ...others] = documents.filter((candidate) => !isEmpty(candidate));
   if (others.length > 0) throw invalid(`has ${others.length + 1} YAML documents; remove the \`---\` between them`);
   if (document === undefined) return undefined;
+  const offset = options.keepNulls === true ? undefined : findBareKey(document);
+  if (offset !== undefined) {
+    const line = text.slice(0, offset).split("\n").length;
+    throw invalid(`a key at line ${line} has no value; write \`key: value\`, with a space after the colon`);
+  }
   if (options.scalarsAsTyped === true) restoreSource(document);
   try {
     return document.toJS(options.keepNulls === true ? {} : { reviver: dropNullField });
@@ -74,6 +79,17 @@ function describe({ code, linePos }: YAMLError): string {
 
 function isEmpty({ contents }: Document): boolean {
   return contents === null || (isScalar(contents) && contents.value === null);
+}
+
+/** `{ limit:200 }` is one key with a null value, which must not be dropped silently. @returns its offset */
+function findBareKey(document: Document): number | undefined {
+  let offset: number | undefined;
+  visit(document, {
+    Pair(_key, { key, value }) {
+      if (value === null && isScalar(key)) offset ??= key.range?.[0];
+    },
+  });
+  return offset;
 }
 
 function restoreSource(document: Document): void {

@@ -7,7 +7,7 @@ const schema = z.strictObject({ keys: z.array(z.strictObject({ name: z.string(),
 
 t.test("each problem names the file, the field and the remedy, and no value", async (t) => {
   t.same(validate(schema, parseYaml("keys: []", "f"), "f"), { keys: [] });
-  const document = parseYaml("keys: [{ mode: SECRET, secret:SECRET }]\nkey: SECRET", "f");
+  const document = parseYaml("keys: [{ mode: SECRET, secret:SECRET }]\nkey: SECRET", "f", { keepNulls: true });
   const message = [
     "f: keys[0].name: is missing; add it",
     "f: keys[0].mode: must be one of a, b",

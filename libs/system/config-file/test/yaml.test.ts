@@ -9,6 +9,7 @@ t.test("the ways in which a file is saved do not change its meaning", async (t) 
   for (const form of [...forms, text.replaceAll("\n", "\r\n"), Buffer.from(utf16).swap16()]) {
     t.strictSame(parseYaml(form, "f"), { a: true, e: [1, null] });
   }
+  t.strictSame(parseYaml("{ a: , b: 1 }", "f"), { b: 1 });
   for (const empty of ["", "# nothing\n", "---\n---\n"]) t.equal(parseYaml(empty, "f"), undefined);
 });
 
@@ -22,6 +23,7 @@ t.test("an error names the file and the remedy, and quotes nothing", async (t) =
   const cases = [
     ["a: 1\na: SECRET", /^f: not valid YAML at line 2, column 1: the key is repeated; keep one$/],
     ["a: SECRET\n---\nb: 2", /^f: has 2 YAML documents; remove/],
+    ["a: 1\nb: { c:SECRET }", /^f: a key at line 2 has no value; write/],
     ["a: *SECRET", /^f: .*quote values that begin with \*$/],
     ['a: "SECRET', /^f: not valid YAML at line 1.*is missing$/],
     [Buffer.from("a: SECRET\xe9", "latin1"), /save it as UTF-8$/],
