@@ -6,6 +6,7 @@ import { blocked, recording, refused, type HostPlan, type HostView } from "../mo
 import { currentPeers, ownQuorum } from "./plan-incarnation.ts";
 
 const formerAddressesMax = 8;
+const serversMax = 16;
 
 export function planCopy(view: HostView): HostPlan | undefined {
   const { desired, observed } = view;
@@ -40,7 +41,7 @@ export function planAddress({ desired, observed }: HostView): HostPlan | undefin
   const next = address.requested ?? (isGone ? observed.detectedAddress : undefined);
   if (next !== undefined) {
     const former = [address.current, ...address.former].slice(0, formerAddressesMax);
-    const moved = { current: next, moves: address.moves + 1, isLocal: false, former };
+    const moved = { current: next, moves: address.moves + 1, isLocal: address.requested === undefined, former };
     return recording({ address: moved }, `moved from ${address.current} to ${next}`);
   }
   if (isGone) {
@@ -55,7 +56,7 @@ export function planServerList(view: HostView): HostPlan | undefined {
   const { desired } = view;
   if (desired.servers.length === 0) return undefined;
   const peers = currentPeers(view);
-  const voters = ownQuorum(view)?.servers ?? hearsay(view, peers) ?? desired.servers;
+  const voters = ownQuorum(view)?.servers ?? hearsay(view, peers) ?? withMovedNewcomers(desired, peers);
   const known = [desired.endpoint, ...desired.servers, ...peers.flatMap((peer) => [peer.endpoint, ...peer.servers])];
   const servers = voters.map((voter) => {
     const isSame = ({ id, name }: ServerEndpoint) => id !== undefined && name === voter.name && id === (voter.id ?? id);
@@ -67,6 +68,14 @@ export function planServerList(view: HostView): HostPlan | undefined {
   const isUnchanged =
     keyOf(servers) === keyOf(desired.servers) && formerServers.length === desired.formerServers.length;
   return isUnchanged || servers.length === 0 ? undefined : recording({ servers, formerServers });
+}
+
+/** A member that joined and moved since this host last had a quorum may be needed for the next one. */
+function withMovedNewcomers({ role, servers }: DesiredHost, peers: readonly Peer[]): readonly ServerEndpoint[] {
+  const isNewcomer = ({ id, name, moves = 0 }: ServerEndpoint): boolean =>
+    moves > 0 && !servers.some((server) => (server.id === undefined ? server.name === name : server.id === id));
+  const newcomer = role === "server" ? peers.map(({ endpoint }) => endpoint).find(isNewcomer) : undefined;
+  return newcomer === undefined || servers.length >= serversMax ? servers : [...servers, newcomer];
 }
 
 /** An agent keeps telling a namesake at another address: the cluster may have been rebuilt under the same names. */

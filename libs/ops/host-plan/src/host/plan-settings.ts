@@ -1,5 +1,6 @@
 // Applies the cluster's settings to one host, and goes back if the host does not become ready with them.
 import type { SettingsTrial } from "../model/desired.ts";
+import type { ServerEndpoint } from "../model/endpoint.ts";
 import { recording, starting, type HostPlan, type HostState, type HostView } from "../model/plan.ts";
 import { governedSettings, sameSettings } from "../settings/shared-settings.ts";
 import { currentPeers, ownQuorum } from "./plan-incarnation.ts";
@@ -49,5 +50,9 @@ export function mayInterruptMaster(view: HostView): boolean {
   if (desired.role === "agent" || !observed.isApiReady) return true;
   const others = ownQuorum(view)?.members.filter(({ id, isLearner }) => !isLearner && id !== desired.endpoint.id);
   const peers = currentPeers(view);
-  return others?.every(({ id }) => peers.some((peer) => peer.endpoint.id === id && peer.isApiReady)) === true;
+  // After a change of addresses, the others may reach each other only through this host.
+  const isOutdated = ({ id, peerUrl }: ServerEndpoint): boolean =>
+    id !== undefined && peers.some(({ endpoint }) => endpoint.id === id && endpoint.peerUrl !== peerUrl);
+  const dependable = peers.filter((peer) => peer.isApiReady && !peer.servers.some(isOutdated));
+  return others?.every(({ id }) => dependable.some((peer) => peer.endpoint.id === id)) === true;
 }

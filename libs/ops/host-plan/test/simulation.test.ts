@@ -1,0 +1,48 @@
+import t from "tap";
+import { simulate, type Plant } from "./simulation/simulate.ts";
+import { storeOwner } from "../src/host/plan-membership.ts";
+import { compareIncarnations } from "../src/model/incarnation.ts";
+
+const seeds = Array.from({ length: 500 }, (_, i) => i + 1);
+
+function firstViolation(plant: Plant): string | undefined {
+  for (const seed of seeds) {
+    const { violation } = simulate(seed, plant) ?? {};
+    if (violation !== undefined) return violation;
+  }
+  return undefined;
+}
+
+t.setTimeout(110_000);
+
+t.test("no accident breaks a promise, and the cluster converges", async (t) => {
+  t.equal(
+    firstViolation((_, observed) => observed),
+    undefined,
+    "replay with: npm run simulate:hosts -- 1 SEED",
+  );
+});
+
+t.test("it finds a server that takes a missing store for a new one", async (t) => {
+  const plant: Plant = ({ membership }, observed) => {
+    if (membership.kind !== "member" || observed.store.tag !== undefined || observed.store.hasDatabase) return observed;
+    return { ...observed, store: { ...observed.store, tag: { owner: storeOwner(membership), phase: "blank" } } };
+  };
+  t.match(firstViolation(plant), /started an empty store in place of one that it had/);
+});
+
+t.test("it finds servers that resume the old cluster after a restore", async (t) => {
+  const plant: Plant = ({ incarnation }, observed) => {
+    const peers = observed.peers?.filter((peer) => compareIncarnations(peer.incarnation, incarnation) <= 0);
+    return { ...observed, peers, notices: [] };
+  };
+  t.match(firstViolation(plant), /serves a superseded store/);
+});
+
+t.test("it finds a copied directory that starts beside its original", async (t) => {
+  const plant: Plant = ({ name }, observed) => ({
+    ...observed,
+    peers: observed.peers?.filter((peer) => peer.name !== name),
+  });
+  t.match(firstViolation(plant), /a copy of h\d started its member/);
+});

@@ -1,0 +1,162 @@
+// Machines, disks, stores and a network, as far as the plans can tell them apart. Raft is reduced to its quorum rule.
+import type { DesiredHost, QuorumMember } from "../../src/model/desired.ts";
+import type { ServerEndpoint } from "../../src/model/endpoint.ts";
+import type { Incarnation } from "../../src/model/incarnation.ts";
+import type { Peer, ProcessGroup, StoreTag } from "../../src/model/observed.ts";
+import type { HostState } from "../../src/model/plan.ts";
+import type { RolloutStatus } from "../../src/rollout/plan-rollout.ts";
+import type { Settings } from "../../src/settings/settings.ts";
+import type { SharedSettings } from "../../src/settings/shared-settings.ts";
+
+export const yearMs = 365 * 86_400_000;
+
+export interface Disk {
+  tag?: StoreTag;
+  /** Whose data it holds. */
+  data?: { readonly storeId: string; readonly memberId: string; readonly hasLog: boolean };
+}
+
+export interface SimulatedMachine {
+  desired: DesiredHost;
+  disk: Disk;
+  /** The disk that is not mounted. */
+  unmounted?: Disk | undefined;
+  address: string;
+  clockOffsetMs: number;
+  side: number;
+  certificate?: { readonly issuedAtMs: number; readonly address: string };
+  isCopy?: boolean;
+  joinUrl?: string | undefined;
+  run?: Run | undefined;
+}
+
+/** What a crash of the machine loses. */
+export interface Run {
+  readonly id: string;
+  /** What each started group was started with. */
+  readonly groups: Map<ProcessGroup, string>;
+  readonly callers: Map<string, Peer>;
+  readonly notices: Incarnation[];
+  master?:
+    | { readonly memberId: string; readonly storeId: string; readonly settings: Settings; readonly sinceMs: number }
+    | undefined;
+  trialSinceMs: number;
+  state: HostState;
+}
+
+export interface Store {
+  readonly id: string;
+  members: QuorumMember[];
+  cluster: { spec: SharedSettings; generation: number; status: RolloutStatus | undefined };
+}
+
+/** A broken promise. */
+export class Violation extends Error {}
+
+export const urlOf = (address: string) => `https://${address}:1`;
+
+export function endpointOf({ name, address, membership }: Omit<DesiredHost, "endpoint">): ServerEndpoint {
+  const url = urlOf(address.current);
+  const ids =
+    membership.kind === "member" ? { id: membership.id, ...(address.moves > 0 && { moves: address.moves }) } : {};
+  return { name, apiUrl: url, etcdUrl: url, peerUrl: url, ...ids };
+}
+
+export class World {
+  readonly machines: SimulatedMachine[] = [];
+  readonly stores = new Map<string, Store>();
+  /** Members that have held data. None of them may start without it. */
+  readonly startedMembers = new Set<string>();
+  nowMs = 50 * yearMs;
+  #ids = 0;
+
+  nextId(prefix: string): string {
+    return `${prefix}${String(++this.#ids).padStart(3, "0")}`;
+  }
+
+  boot(machine: SimulatedMachine): void {
+    const state = { kind: "starting", message: "" } as const;
+    machine.run ??= {
+      id: this.nextId("run"),
+      groups: new Map(),
+      callers: new Map(),
+      notices: [],
+      trialSinceMs: this.nowMs,
+      state,
+    };
+  }
+
+  /** Both run, share a side of the partition, and accept each other's certificates by their own clocks. */
+  reaches(from: SimulatedMachine, to: SimulatedMachine): boolean {
+    const accepts = (verifier: SimulatedMachine, { certificate }: SimulatedMachine) => {
+      const ageMs = this.nowMs + verifier.clockOffsetMs - (certificate?.issuedAtMs ?? Infinity);
+      return ageMs >= 0 && ageMs < yearMs;
+    };
+    return to.run !== undefined && from.side === to.side && accepts(from, to) && accepts(to, from);
+  }
+
+  /** Its master has finished starting, on its own store, with settings that work. */
+  isMasterUp({ run, disk, desired, address }: SimulatedMachine): boolean {
+    const master = run?.master;
+    if (master === undefined || this.nowMs === master.sinceMs || master.settings.timing === "broken") return false;
+    const hasOwnDisk =
+      (disk.data?.memberId ?? (disk.tag?.phase === "blank" ? master.memberId : "")) === master.memberId;
+    return hasOwnDisk && desired.address.current === address;
+  }
+
+  /** The masters that exchange Raft messages with this one, itself included. */
+  connected(machine: SimulatedMachine): readonly SimulatedMachine[] {
+    const store = this.stores.get(machine.run?.master?.storeId ?? "");
+    if (store === undefined || !this.isMasterUp(machine)) return [];
+    const memberOf = ({ run }: SimulatedMachine) => store.members.find(({ id }) => id === run?.master?.memberId);
+    const dials = (from: SimulatedMachine, to: SimulatedMachine) => {
+      const moved = from.desired.servers.find(({ id, moves = 0 }) => id === memberOf(to)?.id && moves > 0);
+      return (moved ?? memberOf(to))?.peerUrl === urlOf(to.address);
+    };
+    const linked = (other: SimulatedMachine) =>
+      this.reaches(machine, other) && dials(machine, other) && dials(other, machine);
+    if (memberOf(machine) === undefined) return [];
+    return this.machines.filter(
+      (other) => this.isMasterUp(other) && memberOf(other) && (other === machine || linked(other)),
+    );
+  }
+
+  /** The store, if this machine's master is connected to a majority of its voters. */
+  quorumOf(machine: SimulatedMachine): Store | undefined {
+    const store = this.stores.get(machine.run?.master?.storeId ?? "");
+    const voters = store?.members.filter(({ isLearner }) => !isLearner) ?? [];
+    const connected = this.connected(machine).filter(({ disk }) => disk.data !== undefined);
+    const present = voters.filter(({ id }) => connected.some(({ run }) => run?.master?.memberId === id));
+    return present.length * 2 > voters.length ? store : undefined;
+  }
+
+  hasQuorum(storeId: string): boolean {
+    return this.machines.some((machine) => this.quorumOf(machine)?.id === storeId);
+  }
+
+  describe(): readonly string[] {
+    const machines = this.machines.map(({ desired: { name, address, membership, servers }, disk, run, ...machine }) => {
+      const known = servers.map(({ id, peerUrl }) => `${id}=${peerUrl}`);
+      const state = { membership: { ...membership, initialMembers: undefined }, disk, state: run?.state, known };
+      return `${name} at ${machine.address}, recorded as ${address.current}: ${JSON.stringify(state)}`;
+    });
+    return [...machines, ...[...this.stores.values()].map(({ id, members }) => `${id}: ${JSON.stringify(members)}`)];
+  }
+
+  /** Time passes: masters write their logs, and learners copy the state and publish their names. */
+  tick(): void {
+    this.nowMs += 5_000;
+    for (const machine of this.machines) {
+      const { memberId, storeId } = machine.run?.master ?? {};
+      const store = this.stores.get(storeId ?? "");
+      if (memberId === undefined || store === undefined || !this.isMasterUp(machine)) continue;
+      const isLearner = store.members.find(({ id }) => id === memberId)?.isLearner;
+      if (machine.disk.data === undefined && isLearner !== false && this.quorumOf(machine) === undefined) continue;
+      machine.disk.data = { storeId: store.id, memberId, hasLog: true };
+      this.startedMembers.add(memberId);
+      store.members = store.members.map((member) =>
+        member.id === memberId ? { ...member, name: machine.desired.name } : member,
+      );
+    }
+  }
+}
