@@ -30,7 +30,7 @@ export class Lab {
   }
 
   /** A host with its own address, default route, host name and data directory. */
-  async addHost(name: string, address: string, program: string): Promise<TestHost> {
+  async addHost(name: string, address: string, program?: string): Promise<TestHost> {
     const isIpv6 = address.includes(":");
     const i = (isIpv6 ? subnets6 : subnets).findIndex((subnet) => address.startsWith(subnet));
     const gateway = isIpv6 ? `${subnets6[i]}1` : `${subnets[i]}.1`;
@@ -54,6 +54,17 @@ export class Lab {
     const host = await TestHost.create({ name, address, program, enter });
     this.#hosts.push(host);
     return host;
+  }
+
+  /** As DHCP would: the host's only address is replaced by another in its subnet. */
+  async readdress({ name }: TestHost, address: string): Promise<void> {
+    const subnet = subnets.find((prefix) => address.startsWith(prefix));
+    await this.#run(
+      name,
+      "ip -4 addr flush dev eth0",
+      `ip addr add ${address}/24 dev eth0`,
+      `ip route replace default via ${subnet}.1`,
+    );
   }
 
   /** From now on, packets to the host get no response. */

@@ -18,7 +18,7 @@ export interface HostShape {
   /** The command prefix that enters the host's namespaces. */
   readonly enter?: readonly string[];
   /** Default: this checkout's command. */
-  readonly program?: string;
+  readonly program?: string | undefined;
 }
 
 export class TestHost {
@@ -27,7 +27,7 @@ export class TestHost {
   readonly folder: string;
   readonly dataDir: string;
   readonly #enter: readonly string[];
-  readonly #triarch: readonly string[];
+  #triarch: readonly string[];
   #running: BackgroundProgram | undefined;
 
   private constructor({ name, address, enter = [], program = triarchProgram(top) }: HostShape, folder: string) {
@@ -54,6 +54,11 @@ export class TestHost {
   /** The flags of a first start on a loopback address. */
   get onLoopback(): readonly string[] {
     return ["--name", this.name, "--bind-address", this.address, "--runtime", "hollow"];
+  }
+
+  /** Later commands use this checkout. */
+  upgrade(): void {
+    this.#triarch = [process.execPath, triarchProgram(top)];
   }
 
   run(...command: string[]): Promise<CommandResult> {

@@ -1,27 +1,18 @@
-// A rolling upgrade from release 0.1.0 under load. TRIARCH_RELEASE names an installed checkout of the release; without
-// it, the test makes one from this repository's history.
+// A rolling upgrade from release 0.1.0 under load.
 import { join } from "node:path";
 import t from "tap";
 import { clusterPaths } from "@triarch/data-dir";
 import { SupervisorClient } from "@triarch/supervisor";
 import { triarchProgram } from "../../tools/test/test-clusters.ts";
-import { runAsUser } from "../install/install-package.ts";
 import { must, TestCluster, top } from "../support/cluster.ts";
 import { runProgram, startProgram, type BackgroundProgram } from "../support/command.ts";
 import { needsKubectl } from "../support/requirements.ts";
 import { until } from "../support/until.ts";
+import { checkOutRelease } from "./release.ts";
 import { startWriter } from "./writer.ts";
 
 const timeout = 1_200_000;
-const releaseCommit = "4ebaed4";
 const basePort = 21_800;
-
-async function checkOutRelease(folder: string): Promise<string> {
-  await runAsUser(top, "git", "clone", "--quiet", "--no-checkout", top, folder);
-  await runAsUser(folder, "git", "checkout", "--quiet", releaseCommit);
-  await runAsUser(folder, "npm", "ci", "--prefer-offline", "--no-audit", "--ignore-scripts");
-  return folder;
-}
 
 t.setTimeout(timeout);
 t.test("a rolling upgrade from 0.1.0 loses nothing", { timeout, skip: await needsKubectl() }, async (t) => {
@@ -33,7 +24,7 @@ t.test("a rolling upgrade from 0.1.0 loses nothing", { timeout, skip: await need
   };
   t.teardown(() => stopUpgraded().finally(() => cluster.destroy()));
   await cluster.mustTriarch(["--version"]); // Builds the bundle if it is stale.
-  const release = process.env["TRIARCH_RELEASE"] ?? (await checkOutRelease(cluster.file("release")));
+  const release = await checkOutRelease("4ebaed4");
   const flags = [
     "--detach",
     "--runtime=hollow",

@@ -217,6 +217,9 @@ export function simulate(
     return undefined;
   } catch (error) {
     if (!(error instanceof Violation)) throw error;
-    return { violation: `seed ${seed}: ${error.message}`, trace: [...simulation.trace, ...simulation.world.describe()] };
+    return {
+      violation: `seed ${seed}: ${error.message}`,
+      trace: [...simulation.trace, ...simulation.world.describe()],
+    };
   }
 }
