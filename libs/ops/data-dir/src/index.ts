@@ -84,6 +84,7 @@ export {
   type HostPaths,
   type HostSpec,
 } from "./specs/host-spec.ts";
+export { observeStore, setStoreAside, writeStoreTag } from "./specs/store-directory.ts";
 export { membershipOf, memberStateOf, noMemberState, storedSettings } from "./specs/stored-state.ts";
 export {
   bindAddress,

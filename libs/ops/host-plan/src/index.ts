@@ -1,6 +1,6 @@
 export { planHost } from "./host/plan-host.ts";
 export { expectedStoreId, ownQuorum } from "./host/plan-incarnation.ts";
-export { mayRunMaster } from "./host/plan-membership.ts";
+export { mayRunMaster, storeOwner } from "./host/plan-membership.ts";
 export {
   type ActiveMembership,
   type DesiredHost,

@@ -9,6 +9,7 @@ import {
 } from "@triarch/etcd-server";
 import { ensurePrivateDirectory, writePrivateFile } from "@triarch/pki";
 import { commitReplacement, keptFolders } from "@triarch/backup";
+import { writeStoreTag } from "@triarch/data-dir";
 import type { Settings } from "@triarch/host-plan";
 import { fullDiskFailure } from "./full-disk.ts";
 import type { Target } from "./target.ts";
@@ -58,9 +59,12 @@ export interface Changes {
 /** The caller holds the stores' locks. @returns the folders that keep what was replaced */
 export async function installStores(
   { root, staged }: Workspace,
-  { stores, description }: Target,
+  { stores, owners = [], description }: Target,
   changes: Changes,
 ): Promise<readonly string[]> {
+  for (const [i, owner] of owners.entries()) {
+    await writeStoreTag(confinedPath(staged, stores[i] ?? ""), { owner, phase: "restored" });
+  }
   const files = new Map(changes.files);
   if (description !== undefined) {
     // Installed last: without this file, no command starts the directory.

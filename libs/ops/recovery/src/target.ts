@@ -1,9 +1,11 @@
 // The members that a restore creates. They get new member and cluster ids, which fences out every old member; the
 // names, ports and container labels stay.
 import { randomUUID } from "node:crypto";
+import { assertDefined } from "@triarch/base";
 import { clusterIdOf, memberIdOf, memberIdText, type InitialMember } from "@triarch/etcd-server";
 import {
   asFirstServer,
+  idsOf,
   noMemberState,
   ownEndpoint,
   peerUrlOf,
@@ -12,12 +14,15 @@ import {
   type HostSpec,
   type MasterSpec,
 } from "@triarch/data-dir";
+import { storeOwner } from "@triarch/host-plan";
 
 export interface Target {
   readonly members: readonly InitialMember[];
   readonly clusterToken: string;
   /** The members' directories, relative to the data directory. */
   readonly stores: readonly string[];
+  /** The owner that each store is tagged with, in the order of `stores`. A bare member has none. */
+  readonly owners?: readonly string[];
   readonly description?: { readonly file: string; readonly spec: ClusterSpec | HostSpec };
   readonly startCommand: string;
 }
@@ -27,19 +32,22 @@ export function localTarget(old: ClusterSpec): Target {
   const clusterToken = randomUUID();
   const idOf = (master: MasterSpec): bigint => memberIdOf([peerUrlOf(master)], clusterToken);
   const masters = old.masters.map((master) => {
-    return { ...master, ...noMemberState, memberId: memberIdText(idOf(master)), joined: undefined };
+    const memberId = memberIdText(idOf(master));
+    return { ...master, ...noMemberState, storeState: "tagged" as const, memberId, joined: undefined };
   });
+  const storeId = clusterIdOf(masters.map(idOf));
   return {
     members: masters.map((master) => ({ name: master.name, peerUrls: [peerUrlOf(master)], id: idOf(master) })),
     clusterToken,
     stores: masters.map(({ name }) => name),
+    owners: masters.map((master) => storeOwner({ storeId: storeId.toString(16), id: idOf(master).toString(16) })),
     description: {
       file: "cluster.json",
       spec: {
         ...old,
         masters,
         sharedSettings: { shared: old.sharedSettings?.shared },
-        storeId: memberIdText(clusterIdOf(masters.map(idOf))),
+        storeId: memberIdText(storeId),
       },
     },
     startCommand: "up",
@@ -49,14 +57,13 @@ export function localTarget(old: ClusterSpec): Target {
 /** One server, which the others rejoin. @param old what the directory held before */
 export function serverTarget(server: Omit<HostSpec, "servers">, old: HostSpec | undefined): Target {
   const clusterToken = randomUUID();
+  const spec = withNewIncarnation(asFirstServer(server, clusterToken, "restored"), old, Date.now());
   return {
     members: [{ name: server.name, peerUrls: [ownEndpoint(server).peerUrl] }],
     clusterToken,
     stores: ["store"],
-    description: {
-      file: "host.json",
-      spec: withNewIncarnation(asFirstServer(server, clusterToken, "restored"), old, Date.now()),
-    },
+    owners: [storeOwner(idsOf(assertDefined(spec.store, "a restored server has a member"), spec.name))],
+    description: { file: "host.json", spec: { ...spec, storeState: "tagged" } },
     startCommand: "server",
   };
 }

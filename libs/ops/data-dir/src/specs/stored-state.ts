@@ -6,7 +6,7 @@ export interface MemberState {
   /** The member has been added and does not vote yet. */
   readonly learner?: true | undefined;
   readonly staysLearner?: true | undefined;
-  /** Absent: the store was written by a restore or by 0.2.0, and has no tag yet. */
+  /** Absent: the store was written by 0.2.0, and has no tag yet. */
   readonly storeState?: "new" | "tagged" | undefined;
   /** While it has no member: the one whose data was lost. */
   readonly replaces?: JoiningMembership["replaces"];

@@ -4,7 +4,7 @@ import type { ObservedStore, StoreTag } from "../model/observed.ts";
 import { blocked, recording, refused, starting, type HostPlan, type HostView } from "../model/plan.ts";
 import { ownQuorum } from "./plan-incarnation.ts";
 
-export function storeOwner({ storeId, id }: ActiveMembership): string {
+export function storeOwner({ storeId, id }: Pick<ActiveMembership, "storeId" | "id">): string {
   return `${storeId}/${id}`;
 }
 

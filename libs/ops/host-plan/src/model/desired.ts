@@ -64,7 +64,7 @@ export interface ActiveMembership {
   readonly isLearner: boolean;
   readonly staysLearner?: boolean | undefined;
   /**
-   * `new`: the only state in which it may create an empty store. `untagged`: a restore or 0.2.0 wrote the store.
+   * `new`: the only state in which it may create an empty store. `untagged`: 0.2.0 wrote the store.
    * `tagged`: the store names this member as its owner.
    */
   readonly store: "new" | "untagged" | "tagged";

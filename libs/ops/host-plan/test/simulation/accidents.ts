@@ -2,6 +2,7 @@
 import type { Rng } from "@triarch/base";
 import { record } from "./execute.ts";
 import { endpointOf, urlOf, yearMs, type SimulatedMachine, type World } from "./world.ts";
+import { storeOwner } from "../../src/host/plan-membership.ts";
 import type { Membership, QuorumMember } from "../../src/model/desired.ts";
 import { compareIncarnations, firstIncarnation, nextIncarnationNumber } from "../../src/model/incarnation.ts";
 import type { HostRole } from "../../src/settings/role.ts";
@@ -36,8 +37,11 @@ export function restore(world: World, machine: SimulatedMachine): void {
   const members = [{ id, name, peerUrl: urlOf(address.current), isLearner: false }];
   world.stores.set(storeId, { id: storeId, members, cluster: structuredClone(world.stores.get("first")!.cluster) });
   machine.run = undefined;
-  machine.disk = { data: { storeId, memberId: id, hasLog: false } };
-  record(machine, { membership: { kind: "member", id, storeId, isLearner: false, store: "untagged" } });
+  machine.disk = {
+    data: { storeId, memberId: id, hasLog: false },
+    tag: { owner: storeOwner({ storeId, id }), phase: "restored" },
+  };
+  record(machine, { membership: { kind: "member", id, storeId, isLearner: false, store: "tagged" } });
   const former = [...servers, ...formerServers].filter((server) => server.name !== name);
   const number = nextIncarnationNumber(incarnation.number, world.nowMs + machine.clockOffsetMs);
   const origin = machine.desired.endpoint;

@@ -1,13 +1,12 @@
 // Carries out one action of a plan.
 import { assertDefined, assertNever } from "@triarch/base";
-import type { SharedFiles } from "@triarch/data-dir";
+import { setStoreAside, writeStoreTag, type SharedFiles } from "@triarch/data-dir";
 import type { DesiredHost, HostAction } from "@triarch/host-plan";
 import { settingsAfter } from "./apply-settings.ts";
 import type { Credentials } from "./credentials.ts";
 import type { Machine } from "./machine.ts";
 import type { Observation } from "./observer.ts";
 import type { ProcessGroups } from "./process-groups.ts";
-import { setStoreAside, writeStoreTag } from "./store-directory.ts";
 
 export interface Executor {
   readonly machine: Machine;

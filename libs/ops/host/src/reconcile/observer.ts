@@ -1,7 +1,7 @@
 // Finds out what `planHost` needs to know about one host. It changes nothing.
 import { randomUUID } from "node:crypto";
 import type { Node } from "@triarch/apimachinery";
-import { callApi, isApiReady } from "@triarch/data-dir";
+import { callApi, isApiReady, observeStore } from "@triarch/data-dir";
 import {
   expectedStoreId,
   isStarted,
@@ -19,7 +19,6 @@ import { messageOf } from "@triarch/operation";
 import { currentReadyCondition } from "../machine/this-run.ts";
 import type { Machine, PeerNews } from "./machine.ts";
 import type { ProcessGroups } from "./process-groups.ts";
-import { observeStore } from "./store-directory.ts";
 
 export interface ObserverOptions {
   readonly machine: Machine;

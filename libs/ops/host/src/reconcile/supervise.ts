@@ -1,6 +1,7 @@
 // Joins a supervisor, which knows only processes, to the reconciler of a machine.
 import {
   certificateStates,
+  observeStore,
   processesOf,
   releaseLease,
   SharedFiles,
@@ -13,7 +14,6 @@ import { Supervisor, type ProcessSpec, type SupervisorOptions } from "@triarch/s
 import { ClusterObjects } from "../objects/cluster-objects.ts";
 import type { Machine } from "./machine.ts";
 import { Reconciler } from "./reconciler.ts";
-import { observeStore } from "./store-directory.ts";
 
 export interface SuperviseOptions {
   readonly machine: Machine;

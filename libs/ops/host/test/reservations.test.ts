@@ -3,8 +3,9 @@ import t from "tap";
 import type { Secret } from "@triarch/apimachinery";
 import { isHostRemoved } from "@triarch/auth";
 import { seededRng } from "@triarch/base";
-import { HostRegistry, Reservations, type ApiCall, type Claim } from "@triarch/host";
 import { HttpFailure } from "@triarch/supervisor";
+import { HostRegistry, type ApiCall } from "../src/join/host-registry.ts";
+import { Reservations, type Claim } from "../src/join/reservations.ts";
 
 const url = "https://192.0.2.1:2380";
 const cluster = { settings: {}, servers: [{ name: "s1", apiUrl: url, etcdUrl: url, peerUrl: url }] };

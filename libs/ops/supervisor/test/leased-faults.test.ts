@@ -1,5 +1,5 @@
 import t from "tap";
-import { LeasedFaults } from "@triarch/supervisor";
+import { LeasedFaults } from "../src/faults/leased-faults.ts";
 
 t.test("a remote fault is validated, and healed when its lease expires", async (t) => {
   const timers = new Set<() => void>();

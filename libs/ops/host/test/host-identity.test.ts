@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import t from "tap";
-import { namesOverlap, requireFreeIdentity, type HostIdentity } from "@triarch/host";
+import { namesOverlap, requireFreeIdentity, type HostIdentity } from "../src/join/host-identity.ts";
 
 const settings = { "tls-san": ["*.K8s.example.test"], "oidc-issuer-url": "https://login.example.test/realm" };
 const others: HostIdentity[] = [

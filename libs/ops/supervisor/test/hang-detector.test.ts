@@ -1,5 +1,5 @@
 import t from "tap";
-import { HangDetector, probeIntervalMs, type SilentInterval } from "@triarch/supervisor";
+import { HangDetector, probeIntervalMs, type SilentInterval } from "../src/processes/hang-detector.ts";
 
 const silent: SilentInterval = { elapsedMs: probeIntervalMs, cpuWaitMs: 0, waitsForDisk: false };
 
