@@ -4,7 +4,6 @@ import {
   invalid,
   invalidObject,
   isNumeric,
-  isObject,
   type JsonObject,
   listAt,
   notSupported,

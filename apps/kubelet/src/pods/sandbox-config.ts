@@ -1,6 +1,6 @@
 // The runtime's configuration of a pod's sandbox. Pure.
 import type { Pod } from "@triarch/apimachinery";
-import type { PodIdentity, PortMapping, SandboxConfig } from "@triarch/cri";
+import type { PodIdentity, SandboxConfig } from "@triarch/cri";
 import { podHostname } from "../volumes/network-files.ts";
 import { dotted, hostPorts } from "../model/host-claims.ts";
 

@@ -1,22 +1,18 @@
 // Pods: phase and QoS class at birth, a spec that is nearly immutable, deletion with grace, binding to a node.
 import {
-  type Binding,
   carryField,
   childOf,
-  type Container,
   type FieldError,
   forbidden,
   isObject,
   type JsonObject,
   listAt,
-  type MutableObject,
   objectAt,
   ownField,
   parseQuantity,
   type Pod,
   type PodSpec,
   textAt,
-  timeText,
   typed,
 } from "@triarch/apimachinery";
 import type { Errors } from "../validation/basics.ts";
