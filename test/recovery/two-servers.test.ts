@@ -4,7 +4,7 @@ import { mkdir, mkdtempDisposable, readdir, symlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import t from "tap";
-import { hostPaths, requireDataDirectory, writeHostSpec } from "@triarch/data-dir";
+import { hostPaths, observeStore, requireDataDirectory, writeHostSpec } from "@triarch/data-dir";
 import { TestHost } from "../hosts/test-host.ts";
 import { needsKubectl } from "../support/requirements.ts";
 
@@ -38,7 +38,8 @@ t.test("one of two voters survives", { timeout, skip: await needsKubectl() }, as
   t.match(await first.triarch("recover", "--yes"), /s2 .*lost: unreachable[^]*rebuilt from s1/);
   t.same((await specOf(first)).incarnation?.admitted, ["s2"]);
   t.match(await readdir(disk.path), [/^before-recover-/, "member"], "the old store stays on its disk");
-  t.notOk(existsSync(join(disk.path, "member/owner.json")), "the new store has no tag");
+  const owner = new RegExp(`^${(await specOf(first)).incarnation?.storeId}/`);
+  t.match(observeStore(disk.path).tag, { owner, phase: "restored" }, "the old tag is not carried over");
 
   await first.start("server");
   await second.start("server");
