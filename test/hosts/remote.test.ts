@@ -35,7 +35,7 @@ t.test("remote administration", { timeout }, async (t) => {
     for (const file of ["alice", kubeconfigOf(clusterPaths(a1.dataDir), "a1-kubelet")])
       t.match(await run([], ["member", "list", "--kubeconfig", file]), { exitCode: 1, stderr: /system:masters/ });
     const tls = await readTls(clusterPaths(a1.dataDir), "a1-kubelet");
-    await t.rejects(callPeer(`https://${s1.address}:6443`, tls, "snapshots", {}), { statusCode: 403 });
+    await t.rejects(callPeer(`https://${s1.address}:6443`, tls, "snapshots", {}), /system:masters/);
   });
 
   await t.test("status, also through $KUBECONFIG", async (t) => {

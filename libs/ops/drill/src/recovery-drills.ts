@@ -3,7 +3,6 @@ import { mkdtempDisposable, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { assertDefined, utf8 } from "@triarch/base";
-import { runCommand } from "@triarch/machine";
 import type { AdminAccess, ClusterConnection } from "@triarch/data-dir";
 import { settingList } from "@triarch/host-plan";
 import { messageOf, type Progress } from "@triarch/operation";
@@ -13,6 +12,7 @@ import {
   liveMembers,
   newestMember,
   openObjects,
+  recoverCluster,
   restoreCluster,
   startMasters,
   withMember,
@@ -120,14 +120,7 @@ async function rehearse({ name, masters }: RecoveryDrill, access: ClusterConnect
   if (acknowledged > 0) {
     await progress.step("Destroying two masters", () => writeThenLoseQuorum(scratch));
     sinceMs = performance.now();
-    const command = [
-      assertDefined(process.argv[1], "a drill runs in the CLI"),
-      "recover",
-      "--yes",
-      "--data-dir",
-      dataDir,
-    ];
-    await progress.step("Recovering", () => runCommand(process.execPath, command, { timeoutMs: 600_000 }));
+    await recoverCluster(dataDir, { progress, signal, confirm: () => true });
     await start();
   }
   const catchUpMs = Math.round(performance.now() - sinceMs);

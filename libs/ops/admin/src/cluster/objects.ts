@@ -1,6 +1,5 @@
 // The Cluster and Host objects. A cluster of 0.2.0 has neither.
-import type { KubeObject } from "@triarch/apimachinery";
-import { ApiError, type KubeClient, type ResourceRef } from "@triarch/client";
+import { ApiError, type KubeClient, type KubeObject, type ResourceRef } from "@triarch/client";
 import { clusterName, objectsGroup, type ClusterObject, type HostStatus } from "@triarch/host";
 import type { RolloutStatus } from "@triarch/host-plan";
 
