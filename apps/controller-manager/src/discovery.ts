@@ -1,4 +1,5 @@
 // Which resources the API serves: read from aggregated discovery, two requests in all.
+import { parseUntrustedJson } from "@triarch/base";
 import type { KubeClient, ResourceRef } from "@triarch/client";
 
 const accept = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList";
@@ -44,7 +45,7 @@ export async function discoverResources(client: KubeClient, signal?: AbortSignal
       ...(signal === undefined ? {} : { signal }),
     });
     if (answer.statusCode !== 200) throw new Error(`discovery: GET ${path} responded with HTTP ${answer.statusCode}`);
-    const list = JSON.parse(new TextDecoder().decode(answer.body)) as GroupList;
+    const list = parseUntrustedJson(new TextDecoder().decode(answer.body)) as GroupList;
     for (const group of list.items ?? []) {
       const name = group.metadata?.name ?? "";
       for (const version of group.versions ?? []) {

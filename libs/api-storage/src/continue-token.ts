@@ -1,6 +1,6 @@
 // The `continue` of a paged list, in Kubernetes' form: base64 of JSON with the revision that all pages show and the key
 // (relative to the list's prefix) after which the next page starts. Opaque to clients.
-import { utf8 } from "@triarch/base";
+import { utf8, parseUntrustedJson } from "@triarch/base";
 import { StorageError } from "./errors.ts";
 
 export interface ContinuePoint {
@@ -26,7 +26,7 @@ export function decodeContinue(token: string): ContinuePoint {
   const text = Buffer.from(token, "base64url").toString("latin1");
   let parsed: unknown;
   try {
-    parsed = JSON.parse(Buffer.from(text, "latin1").toString("utf8"));
+    parsed = parseUntrustedJson(Buffer.from(text, "latin1").toString("utf8"));
   } catch {
     throw invalid(whyNotJson(text));
   }

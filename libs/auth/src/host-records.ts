@@ -2,6 +2,7 @@
 // whether the host's certificates are still valid. It outlives the host, as the evidence of its removal.
 //
 //   joining ──confirmed──► member ──its Node is deleted──► removed ──a join with a token──► joining
+import { parseUntrustedJson } from "@triarch/base";
 import type { CertificateSubject } from "./authenticate.ts";
 import { nodeNameOf } from "./user.ts";
 
@@ -41,7 +42,7 @@ export function encodeHostRecord(record: HostRecord): { readonly host: string } 
 /** @param encoded the Secret's `data.host` @returns undefined if it is not a record */
 export function decodeHostRecord(encoded: string | undefined): HostRecord | undefined {
   try {
-    const record = JSON.parse(atob(encoded ?? "")) as HostRecord;
+    const record = parseUntrustedJson(atob(encoded ?? "")) as HostRecord;
     const required = [record.name, record.role, record.address, record.secretHash];
     return required.every((field) => typeof field === "string") ? record : undefined;
   } catch {

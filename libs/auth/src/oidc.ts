@@ -3,6 +3,7 @@ import type { Clock } from "@triarch/base";
 import { createLocalJWKSet, errors, type JSONWebKeySet, type JWTPayload, jwtVerify, type JWTVerifyGetKey } from "jose";
 import { invalidTokenText, type TokenVerifier } from "./authenticate.ts";
 import { issuerOf } from "./signing-keys.ts";
+import { checkTokenDepth } from "./token-depth.ts";
 import type { UserInfo } from "./user.ts";
 
 /** An identity provider and the mapping of its claims to a user. */
@@ -44,6 +45,7 @@ export function oidcVerifier(settings: OidcSettings, environment: OidcEnvironmen
       const audiences = environment.audiences.filter((audience) => wanted.includes(audience));
       if (audiences.length === 0) return { kind: "refused", why: invalidTokenText };
       try {
+        checkTokenDepth(token);
         const { payload } = await jwtVerify(token, keys, {
           issuer: settings.issuerUrl,
           audience: settings.clientId,

@@ -1,6 +1,7 @@
 // The keys of service account tokens. One signs; it and any number of others verify, which allows rotation.
 import { createHash, createPrivateKey, createPublicKey, type KeyObject } from "node:crypto";
 import { decodeJwt, errors, type JWTPayload, jwtVerify, type JWTVerifyOptions } from "jose";
+import { checkTokenDepth } from "./token-depth.ts";
 
 /** A public key with Kubernetes' key id. */
 export interface VerificationKey {
@@ -38,6 +39,7 @@ export async function verifyWithAny(
   keys: readonly VerificationKey[],
   options: JWTVerifyOptions,
 ): Promise<JWTPayload> {
+  checkTokenDepth(token);
   for (const { publicKey, algorithm } of keys) {
     try {
       return (await jwtVerify(token, publicKey, { ...options, algorithms: [algorithm] })).payload;
@@ -53,6 +55,7 @@ export async function verifyWithAny(
 export function issuerOf(token: string): string | undefined {
   if (token.split(".", 4).length !== 3) return undefined;
   try {
+    checkTokenDepth(token);
     return decodeJwt(token).iss;
   } catch {
     return undefined;

@@ -29,3 +29,4 @@ export type { ScenarioStep } from "./scenario.ts";
 export { serialQueue } from "./serial-queue.ts";
 export { systemTimers } from "./timers.ts";
 export type { Timer, Timers } from "./timers.ts";
+export { isNestedTooDeeply, jsonDepthMax, parseUntrustedJson } from "./untrusted-json.ts";

@@ -2,6 +2,7 @@
 // when it provably was not processed.
 import { setMaxListeners } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
+import { parseUntrustedJson } from "@triarch/base";
 import type { Status } from "@triarch/apimachinery";
 import type { Clock, Rng } from "@triarch/base";
 import type { Logger } from "@triarch/telemetry";
@@ -238,7 +239,7 @@ function laneOf({ streaming, path }: HttpRequest): Lane {
 export function apiErrorOf(statusCode: number, body: Uint8Array): ApiError {
   const text = Buffer.from(body).toString("utf8");
   try {
-    const status = JSON.parse(text) as Status;
+    const status = parseUntrustedJson(text) as Status;
     if (status.kind === "Status") return new ApiError(statusCode, status);
   } catch {
     // Not JSON: a proxy's page, or a plain-text response.

@@ -1,6 +1,7 @@
 // The JSON gateway: POST of a request as JSON to /v3/..., the answer as JSON; streams as one JSON object a line. Bytes are
 // base64, 64-bit integers strings, names those of the .proto files. Source: etcd's documentation of its gRPC gateway.
 import type { Writable } from "node:stream";
+import { parseUntrustedJson } from "@triarch/base";
 import { DecodeError } from "@triarch/etcd-proto";
 import { tokenOf, type Callers, type Methods } from "./auth-callers.ts";
 import { receiveBytesMax } from "./frames.ts";
@@ -111,11 +112,11 @@ async function readRequests(exchange: HttpExchange, partial: PartialMessages): P
   const text = body.toString("utf8").trim();
   if (text === "") return [{}];
   try {
-    return [JSON.parse(text) as unknown];
+    return [parseUntrustedJson(text)];
   } catch (error) {
     const lines = text.split("\n").filter((line) => line.trim() !== "");
     try {
-      if (lines.length > 1) return lines.map((line) => JSON.parse(line) as unknown);
+      if (lines.length > 1) return lines.map((line) => parseUntrustedJson(line));
     } catch {
       // told below, as for a single value
     }

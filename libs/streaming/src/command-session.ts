@@ -2,6 +2,7 @@
 // end is told on the error channel.
 import type { Duplex, Writable } from "node:stream";
 import { finished } from "node:stream/promises";
+import { parseUntrustedJson } from "@triarch/base";
 import { endMessage, type CommandEnd } from "./command-end.ts";
 import type { CommandRequest, StreamingTarget, TerminalSize } from "./streaming-target.ts";
 
@@ -82,7 +83,7 @@ function resizes(channel: Duplex | undefined): { readonly onResize: (handler: (s
 
 function sizeOf(text: string): TerminalSize | undefined {
   try {
-    const { Width, Height } = JSON.parse(text) as { readonly Width?: unknown; readonly Height?: unknown };
+    const { Width, Height } = parseUntrustedJson(text) as { readonly Width?: unknown; readonly Height?: unknown };
     return isCells(Width) && isCells(Height) ? { width: Width, height: Height } : undefined;
   } catch {
     return undefined;

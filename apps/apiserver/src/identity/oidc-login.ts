@@ -1,4 +1,5 @@
 // Connects the OIDC verifier to its provider over HTTPS.
+import { parseUntrustedJson } from "@triarch/base";
 import { Agent, request } from "undici";
 import { type OidcEnvironment, type OidcSettings, oidcVerifier, type TokenVerifier } from "@triarch/auth";
 import type { Logger } from "@triarch/telemetry";
@@ -25,7 +26,7 @@ async function getJson(url: string, ca: string | undefined): Promise<unknown> {
     const { statusCode, body } = await request(url, { dispatcher, signal: AbortSignal.timeout(requestTimeoutMs) });
     const text = await body.text();
     if (statusCode !== 200) throw new Error(`${url} returned HTTP ${statusCode}`);
-    return JSON.parse(text);
+    return parseUntrustedJson(text);
   } finally {
     await dispatcher.destroy();
   }

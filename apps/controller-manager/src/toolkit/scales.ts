@@ -1,4 +1,5 @@
 // The scale subresource of any kind, built-in or custom.
+import { parseUntrustedJson } from "@triarch/base";
 import type { CrossVersionObjectReference, Scale, Status } from "@triarch/apimachinery";
 import { ApiError, resourcePath, type KubeClient, type ResourceRef } from "@triarch/client";
 import type { ControllerContext } from "../controller.ts";
@@ -10,8 +11,11 @@ const rediscoverMs = 5_000;
 export async function getJson<T>(client: KubeClient, path: string): Promise<T> {
   const { statusCode, body } = await client.raw({ method: "GET", path });
   const text = new TextDecoder().decode(body);
-  if (statusCode === 200) return JSON.parse(text) as T;
-  throw new ApiError(statusCode, text.startsWith("{") ? (JSON.parse(text) as Status) : { message: text.trim() });
+  if (statusCode === 200) return parseUntrustedJson(text) as T;
+  throw new ApiError(
+    statusCode,
+    text.startsWith("{") ? (parseUntrustedJson(text) as Status) : { message: text.trim() },
+  );
 }
 
 /** Resolves kinds through discovery, which is read again when a kind is unknown. */

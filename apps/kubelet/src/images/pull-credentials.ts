@@ -1,6 +1,6 @@
 // Finds an image's credentials in Docker configuration files, which is also the format of pull secrets. Pure.
 import { base64Bytes } from "@triarch/apimachinery";
-import { decodeText, utf8Text } from "@triarch/base";
+import { decodeText, utf8Text, parseUntrustedJson } from "@triarch/base";
 import type { RegistryCredentials } from "@triarch/cri";
 
 interface AuthEntry {
@@ -27,7 +27,7 @@ const dockerHubAliases = ["index.docker.io", "registry-1.docker.io"];
  */
 export function credentialsFor(image: string, file: Uint8Array): readonly RegistryCredentials[] {
   try {
-    const config = JSON.parse(decodeText(file)) as { readonly auths?: Record<string, AuthEntry> };
+    const config = parseUntrustedJson(decodeText(file)) as { readonly auths?: Record<string, AuthEntry> };
     const repository = repositoryOf(image);
     return Object.entries(config.auths ?? (config as Record<string, AuthEntry>))
       .filter(([registry]) => matches(registry, repository))

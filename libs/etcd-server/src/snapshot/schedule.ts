@@ -3,7 +3,7 @@
  * go. The schedule and the last result are two keys of the store itself, so every master knows them, whoever leads.
  */
 import { parseS3Location, type S3Location } from "@triarch/backup";
-import { utf8, utf8Text } from "@triarch/base";
+import { utf8, utf8Text, parseUntrustedJson } from "@triarch/base";
 
 export const snapshotScheduleKey = "/triarch/snapshots/schedule";
 export const lastSnapshotKey = "/triarch/snapshots/last";
@@ -70,7 +70,7 @@ export function encodeSchedule(schedule: SnapshotSchedule | undefined): Uint8Arr
 
 /** @returns undefined: stopped. @throws RangeError | SyntaxError when it is none */
 export function decodeSchedule(value: Uint8Array): SnapshotSchedule | undefined {
-  const parsed = JSON.parse(utf8Text(value)) as SnapshotSchedule & { readonly stopped?: boolean };
+  const parsed = parseUntrustedJson(utf8Text(value)) as SnapshotSchedule & { readonly stopped?: boolean };
   return parsed.stopped === true ? undefined : checkSchedule(parsed);
 }
 
@@ -81,7 +81,7 @@ export function encodeLast(last: LastSnapshot): Uint8Array {
 /** @returns undefined when there is none that can be read: then one is due */
 export function decodeLast(value: Uint8Array | undefined): LastSnapshot | undefined {
   try {
-    return value === undefined ? undefined : (JSON.parse(utf8Text(value)) as LastSnapshot);
+    return value === undefined ? undefined : (parseUntrustedJson(utf8Text(value)) as LastSnapshot);
   } catch {
     return undefined;
   }

@@ -3,7 +3,7 @@
  * own identity, or with the reason why it refuses. Both log a refusal. Under TLS both also have a certificate of the
  * peers' authority.
  */
-import { utf8, utf8Text } from "@triarch/base";
+import { utf8, utf8Text, parseUntrustedJson } from "@triarch/base";
 import type { MemberId } from "@triarch/raft";
 import { DecodeError } from "../codec/varint.ts";
 import { negotiateVersion, versionSkewMessage, type VersionRange } from "./protocol-version.ts";
@@ -113,7 +113,7 @@ function encode(fields: object): Uint8Array {
 function decode(payload: Uint8Array): Identity & { version: number; fields: Readonly<Record<string, unknown>> } {
   let parsed: unknown;
   try {
-    parsed = JSON.parse(utf8Text(payload));
+    parsed = parseUntrustedJson(utf8Text(payload));
   } catch (error) {
     throw new DecodeError("the handshake is not JSON: the client is not a triarch peer", { cause: error });
   }
