@@ -6,7 +6,12 @@ import { createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { NodeRuntime } from "@triarch/cri";
+import type * as etcdServer from "@triarch/etcd-server";
 import { silentLogger as logger } from "@triarch/telemetry";
+import type * as nodeDirectories from "../../apps/kubelet/src/volumes/node-directories.ts";
+import type * as checkpoints from "../../apps/kubelet/src/pods/checkpoint.ts";
+import type * as pulledImages from "../../apps/kubelet/src/images/pulled-images.ts";
+import type * as compaction from "../../libs/etcd-server/src/server/compaction-progress.ts";
 import { peerCluster } from "./host-fixture.ts";
 
 export const checkpoint = {
@@ -25,30 +30,22 @@ export async function recordFiles(checkout: string, out: string): Promise<void> 
     import(globSync(join(checkout, pattern))[0] ?? pattern) as Promise<T>;
   const folder = mkdtempSync(join(tmpdir(), "triarch-record-"));
 
-  const { NodeDirectories } = await load<typeof import("../../apps/kubelet/src/volumes/node-directories.ts")>(
-    "apps/kubelet/src/**/node-directories.ts",
-  );
-  const { checkpointWriter } = await load<typeof import("../../apps/kubelet/src/pods/checkpoint.ts")>(
-    "apps/kubelet/src/**/checkpoint.ts",
-  );
+  const { NodeDirectories } = await load<typeof nodeDirectories>("apps/kubelet/src/**/node-directories.ts");
+  const { checkpointWriter } = await load<typeof checkpoints>("apps/kubelet/src/**/checkpoint.ts");
   const directories = new NodeDirectories(folder);
   await checkpointWriter(directories)(checkpoint);
   copyFileSync(directories.memory(checkpoint.pod.metadata.uid, "checkpoint.json"), join(out, "checkpoint.json"));
 
-  const { PulledImages } = await load<typeof import("../../apps/kubelet/src/images/pulled-images.ts")>(
-    "apps/kubelet/src/**/pulled-images.ts",
-  );
+  const { PulledImages } = await load<typeof pulledImages>("apps/kubelet/src/**/pulled-images.ts");
   const images = new PulledImages({} as NodeRuntime, join(out, "pulled-images.json"));
   await images.pulled(pulledImage.image, pulledImage.id, undefined);
 
-  const { CompactionProgressFile } = await load<
-    typeof import("../../libs/etcd-server/src/server/compaction-progress.ts")
-  >("libs/**/etcd-server/src/**/compaction-progress.ts");
+  const { CompactionProgressFile } = await load<typeof compaction>("libs/**/etcd-server/src/**/compaction-progress.ts");
   const progress = new CompactionProgressFile(join(out, "compaction.json"), logger);
   progress.save(compactionProgress);
   await progress.close();
 
-  const { startStore } = await load<typeof import("@triarch/etcd-server")>("libs/**/etcd-server/src/index.ts");
+  const { startStore } = await load<typeof etcdServer>("libs/**/etcd-server/src/index.ts");
   const peer = createServer().listen(18_790, "127.0.68.2");
   const connection = once(peer, "connection") as Promise<[Socket]>;
   const listenPeer = { host: "127.0.68.1", port: 18_790 };

@@ -1,6 +1,7 @@
 // JSON over HTTP with Node's own client, for the supervisor's socket and port.
 import { request as httpRequest, type IncomingMessage, type ServerResponse } from "node:http";
 import { request as httpsRequest, type RequestOptions } from "node:https";
+import { parseUntrustedJson } from "@triarch/base";
 import { CommandFailure, messageOf } from "./errors.ts";
 
 const defaultBodyBytesMax = 4 * 1024 * 1024;
@@ -55,7 +56,7 @@ export async function readJson(
     chunks.push(chunk);
   }
   try {
-    return sizeBytes === 0 ? {} : JSON.parse(Buffer.concat(chunks).toString("utf8"));
+    return sizeBytes === 0 ? {} : parseUntrustedJson(Buffer.concat(chunks).toString("utf8"));
   } catch {
     throw new HttpFailure(400, "the body is not valid JSON");
   }
