@@ -1,7 +1,8 @@
-// Closes connections that hold a slot of the port without making requests.
+// Closes connections that hold a slot of the port without making requests, and responses that are not read.
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { ServerHttp2Session } from "node:http2";
 import type { Socket } from "node:net";
+import { StalledReaders } from "@triarch/listener";
 import type { PortLimits } from "./port-limits.ts";
 
 /** Expires after `timeoutMs` without a request in flight. */
@@ -29,10 +30,12 @@ class IdleTimer {
 
 export class ConnectionTimeouts {
   readonly #limits: PortLimits;
+  readonly #stalledReaders: StalledReaders;
   readonly #http1 = new WeakMap<Socket, IdleTimer>();
 
   constructor(limits: PortLimits) {
     this.#limits = limits;
+    this.#stalledReaders = new StalledReaders(limits.responseStallTimeoutMs);
   }
 
   /** Each request head must be complete in time. @returns cancels this, for a socket that turns out to be HTTP/2 */
@@ -44,6 +47,7 @@ export class ConnectionTimeouts {
   }
 
   watchRequest(request: IncomingMessage, response: ServerResponse): void {
+    this.#stalledReaders.watch(request.socket);
     const idle = this.#http1.get(request.socket);
     if (idle === undefined) return;
     idle.begin();
@@ -55,6 +59,7 @@ export class ConnectionTimeouts {
     const idle = new IdleTimer(this.#limits.idleTimeoutMs, () => session.destroy());
     session.once("remoteSettings", () => clearTimeout(preface));
     session.on("stream", (stream) => {
+      this.#stalledReaders.watch(stream);
       idle.begin();
       stream.once("close", idle.end);
     });

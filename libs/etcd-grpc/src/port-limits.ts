@@ -1,4 +1,4 @@
-/** Bounds on what slow or numerous clients can hold. No timeout is extended by a trickle of bytes. */
+/** Bounds on what slow or numerous clients can hold. No timeout for a request is extended by a trickle of bytes. */
 export interface PortLimits {
   /** Shared among source addresses, see `@triarch/listener`. */
   readonly connectionsMax: number;
@@ -8,6 +8,8 @@ export interface PortLimits {
   readonly idleTimeoutMs: number;
   /** For the rest of a request message or body that has begun. */
   readonly messageTimeoutMs: number;
+  /** For a response whose client reads nothing of what is waiting for it. */
+  readonly responseStallTimeoutMs: number;
   /** Incomplete messages and bodies of all clients. */
   readonly partialBytesMax: number;
 }
@@ -17,5 +19,6 @@ export const defaultPortLimits: PortLimits = {
   handshakeTimeoutMs: 10_000,
   idleTimeoutMs: 300_000,
   messageTimeoutMs: 30_000,
+  responseStallTimeoutMs: 120_000,
   partialBytesMax: 256 * 1024 * 1024,
 };

@@ -8,6 +8,7 @@ export { DecodeError } from "./decode-error.ts";
 export type { JsonValue } from "./json.ts";
 export { nestingDepthMax } from "./message.ts";
 export type { Init, MessageType, Value } from "./message.ts";
+export { withinMessageLimit } from "./message-limit.ts";
 export * from "./mvccpb.ts";
 export * from "./raft-internal.ts";
 export * from "./watch.ts";

@@ -11,6 +11,7 @@ import { compileMessage } from "./compile.ts";
 import { DecodeError } from "./decode-error.ts";
 import type { Field } from "./fields.ts";
 import type { JsonValue } from "./json.ts";
+import { countMessage } from "./message-limit.ts";
 
 /** Messages nested deeper than this are refused on decode (a nested transaction is the only one that can be). */
 export const nestingDepthMax = 100;
@@ -69,6 +70,7 @@ export function defineMessage<const F extends { readonly [K in keyof F]: Pick<Fi
     if (depth > nestingDepthMax) throw new RangeError(`nested deeper than ${nestingDepthMax} messages`);
     const end = reader.pos + length;
     if (end > reader.len) throw new RangeError(`length ${length} at offset ${reader.pos} runs past the end`);
+    countMessage();
     const value = zero();
     fill(value, reader, end, depth);
     if (reader.pos !== end) throw new RangeError(`a field runs past the end of its message at offset ${end}`);
@@ -88,6 +90,7 @@ export function defineMessage<const F extends { readonly [K in keyof F]: Pick<Fi
     if (typeof json !== "object" || json === null || Array.isArray(json))
       throw new DecodeError(`not a ${name}: no object`);
     const given = json as Readonly<Record<string, unknown>>;
+    countMessage();
     const value = zero();
     for (const { key, field, jsonName } of ordered) {
       const form = given[jsonName] ?? given[key];

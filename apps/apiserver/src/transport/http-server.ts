@@ -8,6 +8,7 @@ import type { Http2SecureServer, ServerHttp2Session } from "node:http2";
 import type { Socket } from "node:net";
 import { internalError, tooManyRequests } from "@triarch/api";
 import { assertDefined, systemTimers } from "@triarch/base";
+import { StalledReaders } from "@triarch/listener";
 import type { Logger } from "@triarch/telemetry";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import type { WebSocket } from "ws";
@@ -16,7 +17,7 @@ import { Activity } from "./activity.ts";
 import { createApp, type ServerTls, transportStatus, warningHeaders } from "./app.ts";
 import { ClientSignal, isOver } from "./client-signal.ts";
 import { Cohorts } from "./cohorts.ts";
-import { closeAfterEnd, closeWhenIdle, enforceHttp1Deadlines } from "./deadlines.ts";
+import { closeAfterEnd, closeWhenIdle, enforceHttp1Deadlines, http2StreamOf } from "./deadlines.ts";
 import { defaultTransportLimits, type TransportLimits } from "./limits.ts";
 import { listen, type ListenAddress, type Listeners } from "./listeners.ts";
 import { acceptsGzip, compressedBytesMin, compressedHeaders } from "./compression.ts";
@@ -80,11 +81,13 @@ class HttpFront implements HttpServer {
   readonly #upgrades = new WeakMap<FastifyRequest, { readonly answer: StreamAnswer; readonly signal: ClientSignal }>();
   readonly #activity = new Activity();
   readonly #cohorts = new Cohorts(systemTimers);
+  readonly #stalledReaders: StalledReaders;
   #listeners: Listeners | undefined;
   #draining = false;
 
   constructor(options: HttpServerOptions, app: FastifyInstance, limits: TransportLimits) {
     this.#limits = limits;
+    this.#stalledReaders = new StalledReaders(limits.responseStallTimeoutMs);
     this.#options = options;
     this.#app = app;
   }
@@ -109,6 +112,7 @@ class HttpFront implements HttpServer {
       this.#send(reply, statusAnswer(transportStatus(error)), []);
     });
     app.addHook("onRequest", (request, reply, done) => {
+      this.#stalledReaders.watch(http2StreamOf(request.raw) ?? request.raw.socket);
       if (request.ws) {
         this.#beforeUpgrade(request, reply).then(() => done(), done);
         return;
@@ -269,10 +273,7 @@ class HttpFront implements HttpServer {
   }
 
   #serveWebSocket(socket: WebSocket, request: FastifyRequest): void {
-    const { answer, signal } = assertDefined(
-      this.#upgrades.get(request),
-      "an upgrade was let through without an answer",
-    );
+    const { answer, signal } = assertDefined(this.#upgrades.get(request), "an upgrade was accepted without a response");
     this.#activity.countStream(socket);
     socket.on("error", () => socket.terminate());
     this.#run(answer, webSocketSink(socket, signal.get()));

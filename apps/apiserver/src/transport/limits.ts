@@ -1,4 +1,4 @@
-// What a client may hold of the API port before its request has arrived. docs/operating.md lists these values.
+// What a slow client may hold of the API port. docs/operating.md lists these values.
 import { readFileSync } from "node:fs";
 
 export interface TransportLimits {
@@ -7,6 +7,8 @@ export interface TransportLimits {
   readonly requestReadTimeoutMs: number;
   /** For a connection without requests. Longer than our clients keep theirs, so that the client closes first. */
   readonly idleTimeoutMs: number;
+  /** For a response whose client reads nothing of what is waiting for it. Tunnels have no such deadline. */
+  readonly responseStallTimeoutMs: number;
   /** How long a client may keep sending after its response, so that a reset does not discard that response. */
   readonly lingerMs: number;
   readonly connectionsMax: number;
@@ -29,6 +31,7 @@ export function defaultTransportLimits(): TransportLimits {
     handshakeTimeoutMs: 30_000,
     requestReadTimeoutMs: 60_000,
     idleTimeoutMs: 90_000,
+    responseStallTimeoutMs: 120_000,
     lingerMs: 5_000,
     connectionsMax: Math.min(connectionsMax, Math.floor(openFilesMax() * descriptorShare)),
     uploadBytesMax: 128 * 1024 * 1024,

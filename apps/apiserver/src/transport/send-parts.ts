@@ -93,5 +93,6 @@ async function* withPauses(parts: Iterable<Uint8Array>): AsyncGenerator<Uint8Arr
 
 /** The client has gone. */
 function isPrematureClose(error: Error): boolean {
-  return (error as NodeJS.ErrnoException).code === "ERR_STREAM_PREMATURE_CLOSE";
+  const { code } = error as NodeJS.ErrnoException;
+  return code === "ERR_STREAM_PREMATURE_CLOSE" || code === "ERR_STALLED_READER";
 }
