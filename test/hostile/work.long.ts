@@ -3,6 +3,7 @@
 import t from "tap";
 import { decodingCases, patchCases, validationCases } from "./work/built-in-cases.ts";
 import { customCases, ordinaryCases } from "./work/custom-cases.ts";
+import { lateCases } from "./work/late-cases.ts";
 import { startMeasuredServer } from "./work/measure.ts";
 
 const stallMsMax = 2_000;
@@ -12,7 +13,14 @@ t.setTimeout(900_000);
 const server = await startMeasuredServer();
 t.teardown(() => server.close());
 
-for (const work of [...ordinaryCases, ...decodingCases, ...validationCases, ...patchCases, ...customCases]) {
+for (const work of [
+  ...ordinaryCases,
+  ...decodingCases,
+  ...validationCases,
+  ...patchCases,
+  ...customCases,
+  ...lateCases,
+]) {
   const { statusCode, response, stallMs } = await server.measure(work);
   t.equal(statusCode, work.statusCode, work.name);
   t.ok(stallMs < stallMsMax, `${work.name}: ${Math.round(stallMs)} ms of CPU at a stretch`);

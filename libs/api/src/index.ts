@@ -63,6 +63,7 @@ export type {
   ScaleAccess,
   SubresourceRules,
   WriteContext,
+  StagedValidation,
 } from "./kinds/strategy.ts";
 export { strategyFor } from "./kinds/registry.ts";
 export type { StrategyKey } from "./kinds/registry.ts";
@@ -85,7 +86,13 @@ export { tokenVolumePrefix } from "./kinds/pods.ts";
 export { requestedOrganizations } from "./validation/pem.ts";
 
 // Policies of admission.
-export { compileConditions, compilePolicy, judgeByPolicy, meetsConditions } from "./policies/validating-policy.ts";
+export {
+  compileConditions,
+  compilePolicy,
+  evaluatePolicy,
+  judgeByPolicy,
+  meetsConditions,
+} from "./policies/validating-policy.ts";
 export type { ExpressionInput, NamedExpression } from "./policies/expressions.ts";
 export {
   admissionReview,

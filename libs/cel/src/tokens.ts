@@ -18,15 +18,17 @@ const texts = [
   `'(?:${escapes}|[^\\\\'\\n\\r])*'`,
   String.raw`[rR](?:"""[^]*?"""|'''[^]*?'''|"[^"\n\r]*"|'[^'\n\r]*')`,
 ].join("|");
+/** In the order of `patterns`, each of which is one capturing group. */
+const kinds: readonly TokenKind[] = ["bytes", "string", "double", "uint", "int", "quoted", "word", "sign"];
 const patterns = [
-  `(?<bytes>[bB](?:${texts}))`,
-  `(?<string>${texts})`,
-  String.raw`(?<double>\d+\.\d+(?:[eE][+-]?\d+)?|\d+[eE][+-]?\d+|\.\d+(?:[eE][+-]?\d+)?)`,
-  String.raw`(?<uint>(?:0x[0-9a-fA-F]+|\d+)[uU])`,
-  String.raw`(?<int>0x[0-9a-fA-F]+|\d+)`,
-  "(?<quoted>`[A-Za-z0-9_.\\-/ ]+`)",
-  "(?<word>[A-Za-z_][A-Za-z0-9_]*)",
-  String.raw`(?<sign><=|>=|==|!=|&&|\|\||[<>!?:.,+\-*/%()[\]{}])`,
+  `([bB](?:${texts}))`,
+  `(${texts})`,
+  String.raw`(\d+\.\d+(?:[eE][+-]?\d+)?|\d+[eE][+-]?\d+|\.\d+(?:[eE][+-]?\d+)?)`,
+  String.raw`((?:0x[0-9a-fA-F]+|\d+)[uU])`,
+  String.raw`(0x[0-9a-fA-F]+|\d+)`,
+  "(`[A-Za-z0-9_.\\-/ ]+`)",
+  "([A-Za-z_][A-Za-z0-9_]*)",
+  String.raw`(<=|>=|==|!=|&&|\|\||[<>!?:.,+\-*/%()[\]{}])`,
 ];
 const tokenPattern = new RegExp(patterns.join("|"), "y");
 const space = /(?:[\t \r\n\f]|\/\/[^\n]*)*/y;
@@ -39,7 +41,7 @@ export function tokensOf(expression: string, problems: CelProblem[]): readonly T
   let at = 0;
   for (;;) {
     space.lastIndex = at;
-    space.exec(expression);
+    space.test(expression);
     at = space.lastIndex;
     if (at >= expression.length) break;
     tokenPattern.lastIndex = at;
@@ -51,7 +53,7 @@ export function tokensOf(expression: string, problems: CelProblem[]): readonly T
       at += text.length;
       continue;
     }
-    const kind = Object.entries(match.groups ?? {}).find(([, text]) => text !== undefined)?.[0] as TokenKind;
+    const kind = kinds[match.indexOf(match[0], 1) - 1] as TokenKind;
     tokens.push({ kind, text: match[0], at });
     at = tokenPattern.lastIndex;
   }

@@ -3,11 +3,12 @@
 // Exit code 1: a case got another status than expected, or held the main thread for longer than the target.
 import { decodingCases, patchCases, validationCases } from "./built-in-cases.ts";
 import { customCases, ordinaryCases } from "./custom-cases.ts";
+import { lateCases } from "./late-cases.ts";
 import { startMeasuredServer } from "./measure.ts";
 
 const stallTargetMs = 250;
 const pattern = new RegExp(process.argv[2] ?? "");
-const cases = [...ordinaryCases, ...decodingCases, ...validationCases, ...patchCases, ...customCases];
+const cases = [...ordinaryCases, ...decodingCases, ...validationCases, ...patchCases, ...customCases, ...lateCases];
 
 function print(name: string, columns: readonly (string | number)[], note = ""): void {
   const cells = columns.map((cell) => String(typeof cell === "number" ? Math.round(cell) : cell).padStart(10));

@@ -24,7 +24,7 @@ import { StorageError, type EncodedObject } from "@triarch/api-storage";
 import type { Allocation } from "../services/service-allocator.ts";
 import { withStatusErrors, statusOfStorageError } from "../request/failures.ts";
 import { hooksFor, noAllocation } from "./kind-hooks.ts";
-import { checkObjectSize, noPause, type Pause } from "./large-objects.ts";
+import { checkObjectSize, finishValidation, noPause, type Pause } from "./large-objects.ts";
 import { dropRepeatedOwners } from "./owner-references.ts";
 import { addWarnings, dropServerFields, type Registry, type WriteRequest } from "./registry.ts";
 import { storedResource } from "../resources/stored-version.ts";
@@ -137,13 +137,15 @@ async function prepareNamed(registry: Registry, request: CreateRequest, pause: P
   prepareMetaForCreate(object, registry.newUid(), nowMs);
   const context = { nowMs, user: request.user };
   strategy.prepareForCreate(object, context);
-  if (pause !== noPause) checkObjectSize(object);
+  if (pause !== noPause) await checkObjectSize(object)();
   const hooks = hooksFor(resource);
   const allocation = (await hooks.allocate?.(registry, request, object)) ?? noAllocation;
   try {
     const errors = [
       ...((await hooks.validateCreate?.(registry, request, object)) ?? []),
-      ...validateBounded(() => strategy.validateCreate(object, context)),
+      ...(strategy.validateInStages === undefined
+        ? validateBounded(() => strategy.validateCreate(object, context))
+        : await finishValidation(strategy.validateInStages("main", object), pause)),
     ];
     if (errors.length > 0) {
       throw new StatusError(invalidObject(resource, textAt(childOf(object, "metadata"), "name"), errors));

@@ -4,9 +4,11 @@ import {
   type DocumentSize,
   documentSize,
   documentValuesMax,
+  type FieldError,
   jsonDepthMax,
   type JsonObject,
   requestEntityTooLarge,
+  type StagedValidation,
   type Stages,
   StatusError,
   tooManyValues,
@@ -50,6 +52,16 @@ export async function runStages<T>(stages: Stages<T>, pause: Pause): Promise<T> 
     if (stage.done === true) return stage.value;
     if (pause !== noPause) await pause();
   }
+}
+
+/** CEL rules can be costly on a small object too, so their stages always pause. */
+export async function finishValidation(
+  { errors, rules }: StagedValidation,
+  pause: Pause,
+): Promise<readonly FieldError[]> {
+  if (rules === undefined) return errors;
+  await pause();
+  return [...errors, ...(await runStages(rules, yieldToOthers))];
 }
 
 function pauseAt({ values }: DocumentSize): Pause {

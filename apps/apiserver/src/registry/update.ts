@@ -29,7 +29,7 @@ import { type Change, type EncodedObject, storeKey } from "@triarch/api-storage"
 import { hooksFor } from "./kind-hooks.ts";
 import { afterDelete } from "./after-delete.ts";
 import { checkNames, prepareCreate } from "./create.ts";
-import { checkObjectSize, isSmallStored, noPause, pauseFor } from "./large-objects.ts";
+import { checkObjectSize, finishValidation, isSmallStored, noPause, pauseFor } from "./large-objects.ts";
 import { dropRepeatedOwners } from "./owner-references.ts";
 import { addWarnings, dropServerFields, type Registry, type WriteRequest, type WriteResult } from "./registry.ts";
 import { servedObject, storedResource } from "../resources/stored-version.ts";
@@ -165,7 +165,12 @@ class Update {
     if (target === "main") this.#allocation = await hooks.allocate?.(this.#registry, this.#request, next, old);
     const hookErrors =
       target === "status" ? await hooks.validateStatusUpdate?.(this.#registry, this.#request, next, old) : undefined;
-    const errors = [...(hookErrors ?? []), ...validateBounded(() => this.#errors(target, next, old))];
+    const staged = typeof target === "object" ? undefined : strategy.validateInStages?.(target, next, old);
+    const ownErrors =
+      staged === undefined
+        ? validateBounded(() => this.#errors(target, next, old))
+        : await finishValidation(staged, pause);
+    const errors = [...(hookErrors ?? []), ...ownErrors];
     if (errors.length > 0) throw new StatusError(invalidObject(resource, name, errors));
     await pause();
     if (target === "main") addWarnings(warnings, strategy.warnings?.(next, old));

@@ -13,3 +13,15 @@ export async function yieldToOthers(): Promise<void> {
 export function pauseAfterParsing(body: Uint8Array): Promise<void> | undefined {
   return body.length > unpausedBodyBytesMax ? yieldToOthers() : undefined;
 }
+
+const sliceMsMax = 20;
+
+/** For steps of unknown cost: the result pauses only once a slice of time has passed since its last pause. */
+export function pauseWhenDue(): () => Promise<void> | undefined {
+  let sliceStartMs = performance.now();
+  const pause = async (): Promise<void> => {
+    await yieldToOthers();
+    sliceStartMs = performance.now();
+  };
+  return () => (performance.now() - sliceStartMs > sliceMsMax ? pause() : undefined);
+}

@@ -15,6 +15,7 @@ import {
   causesMax,
   duplicate,
   type FieldError,
+  fieldErrorsMax,
   fieldErrorText,
   forbidden,
   invalid,
@@ -27,6 +28,7 @@ import {
   textAt,
   withoutErrorBudget,
 } from "@triarch/apimachinery";
+import { finish, type Stages } from "../apply/stages.ts";
 import { Correlation } from "../validation/correlation.ts";
 import { type CelShape, celShape } from "../validation/crd-cel-types.ts";
 import { rulesOf } from "../validation/crd-rules.ts";
@@ -34,6 +36,8 @@ import { propertiesOf, schemaAt, type SchemaNode, schemasAt } from "../validatio
 
 const ruleCostMax = 1_000_000;
 const objectCostMax = 10_000_000;
+/** Evaluation may pause after the rule that uses up this much. */
+const stageCostMax = 100_000;
 const messageBytesMax = 5 * 1024;
 const outOfBudget = "validation failed due to running out of cost budget, no further validation rules will be run";
 
@@ -117,10 +121,10 @@ export interface RuleVerdict {
   readonly warnings: readonly string[];
 }
 
-/** Cost: at most `objectCostMax` of CEL's units. @param old absent for a new object */
-export function judgeByRules(tree: RuleTree, object: JsonObject, old: JsonObject | undefined): RuleVerdict {
+/** Cheap rules take one stage. Cost: at most `objectCostMax` of CEL's units. @param old absent for a new object */
+export function* evaluateRules(tree: RuleTree, object: JsonObject, old: JsonObject | undefined): Stages<RuleVerdict> {
   const judge = new RuleJudge();
-  judge.visit(tree, "", { value: object, old, isInherited: false });
+  yield* judge.visit(tree, "", { value: object, old, isInherited: false });
   return judge;
 }
 
@@ -128,7 +132,7 @@ export function judgeByRules(tree: RuleTree, object: JsonObject, old: JsonObject
 export function judgeDefault(tree: RuleTree, path: string, value: JsonValue): readonly FieldError[] {
   const errorsFrom = (old: JsonValue | undefined): readonly FieldError[] => {
     const judge = new RuleJudge(false);
-    judge.visit(tree, path, { value, old, isInherited: false });
+    finish(judge.visit(tree, path, { value, old, isInherited: false }));
     return judge.errors;
   };
   const kept = errorsFrom(value);
@@ -147,21 +151,26 @@ class RuleJudge implements RuleVerdict {
   readonly warnings: string[] = [];
   readonly #letsStay: boolean;
   #costLeft = objectCostMax;
+  #stageEndsAtCostLeft = objectCostMax - stageCostMax;
 
   /** @param letsStay what is wrong but did not change is only warned of */
   constructor(letsStay = true) {
     this.#letsStay = letsStay;
   }
 
-  visit(tree: RuleTree, path: string, { value, old, isInherited }: Subject): void {
-    if (value === null || this.#costLeft < 0) return;
+  get #isStopped(): boolean {
+    return this.#costLeft < 0 || this.errors.length > fieldErrorsMax;
+  }
+
+  *visit(tree: RuleTree, path: string, { value, old, isInherited }: Subject): Stages<void> {
+    if (value === null || this.#isStopped) return;
     const correlation = new Correlation(tree.node, value, old);
     const mayStay = this.#letsStay && (isInherited || correlation.isUnchanged);
-    this.#judge(tree, path, correlation, mayStay);
-    for (const part of tree.also) this.visit(part, path, { value, old, isInherited });
+    if (tree.rules.length > 0) yield* this.#evaluate(tree, path, correlation, mayStay);
+    for (const part of tree.also) yield* this.visit(part, path, { value, old, isInherited });
     if (isList(value) && tree.items !== undefined) {
       for (const [i, item] of value.entries()) {
-        this.visit(tree.items, `${path}[${i}]`, {
+        yield* this.visit(tree.items, `${path}[${i}]`, {
           value: item,
           old: correlation.item(tree.node, item),
           isInherited: mayStay,
@@ -174,17 +183,25 @@ class RuleJudge implements RuleVerdict {
       const inner = known ?? tree.values;
       if (inner === undefined || field === undefined) continue;
       const at = known === undefined ? `${path}[${name}]` : path === "" ? name : `${path}.${name}`;
-      this.visit(inner, at, { value: field, old: correlation.field(name), isInherited: mayStay });
+      yield* this.visit(inner, at, { value: field, old: correlation.field(name), isInherited: mayStay });
     }
   }
 
-  #judge({ node, shape, rules }: RuleTree, path: string, { value, old }: Correlation, mayStay: boolean): void {
-    if (rules.length === 0) return;
+  *#evaluate(
+    { node, shape, rules }: RuleTree,
+    path: string,
+    { value, old }: Correlation,
+    mayStay: boolean,
+  ): Stages<void> {
     const self = fromJson(value, shape.type);
     const oldSelf = old === undefined || old === null ? undefined : fromJson(old, shape.type);
     const { type = "" } = node;
     for (const compiled of rules) {
-      if (this.#costLeft < 0) return;
+      if (this.#isStopped) return;
+      if (this.#costLeft < this.#stageEndsAtCostLeft) {
+        this.#stageEndsAtCostLeft = this.#costLeft - stageCostMax;
+        yield;
+      }
       const { rule, program, usesOld } = compiled;
       const isOptional = rule["optionalOldSelf"] === true;
       if (usesOld && oldSelf === undefined && !isOptional) continue;

@@ -4,27 +4,28 @@ import {
   carryField,
   childOf,
   deepEqual,
-  dns1123Subdomain,
   type FieldError,
   generationOf,
   invalid,
   type JsonObject,
   type JsonValue,
+  judging,
   labelKey,
   objectAt,
   ownField,
-  validateObjectMeta,
   withoutErrorBudget,
 } from "@triarch/apimachinery";
+import { finish, type Stages } from "../apply/stages.ts";
 import { defineStrategy, keepMetadata } from "../kinds/generic.ts";
-import type { KindStrategy } from "../kinds/strategy.ts";
+import type { KindStrategy, StagedValidation } from "../kinds/strategy.ts";
 import type { Errors } from "../validation/basics.ts";
+import { validateBounded } from "../validation/bounded-validation.ts";
 import { goValueText } from "../patch/patch-error.ts";
 import type { SchemaNode } from "../validation/crd-tree.ts";
 import { withSchemaBudget } from "../validation/schema-budget.ts";
 import { withCompileBudget } from "@triarch/cel";
 import { checkSchemaValue, type ValuePlace } from "../validation/schema-values.ts";
-import { compileRules, judgeByRules, type RuleTree } from "./custom-rules.ts";
+import { compileRules, evaluateRules, type RuleTree } from "./custom-rules.ts";
 import { type CustomScale, scaleAccess, scaleErrors } from "./custom-scale.ts";
 import { embeddedErrors } from "./embedded-resources.ts";
 import { parseJsonPath } from "./json-path.ts";
@@ -59,40 +60,44 @@ export function customStrategy(rules: CustomRules): KindStrategy {
     if (tree === null) tree = withCompileBudget(Infinity, () => compileRules(schema, true));
     return tree;
   };
-  const metaRules = { namespaced, nameCheck: dns1123Subdomain, anyFinalizer: true };
   const ratcheted = new WeakMap<JsonObject, readonly string[]>();
-  const withRules = (errors: readonly FieldError[], object: JsonObject, old?: JsonObject): readonly FieldError[] => {
-    const compiled = ruleTree();
-    if (compiled === undefined) return atRoot(errors);
-    // What is wrong with the metadata of a new object counts too; it is told by others.
-    const ofMetadata = old === undefined ? validateObjectMeta(object, metaRules) : [];
-    if ([...ofMetadata, ...errors].some(({ type }) => blocking.has(type))) return atRoot([...errors, notAllChecked]);
-    const verdict = judgeByRules(compiled, object, old);
+  function* ruleErrors(compiled: RuleTree, object: JsonObject, old?: JsonObject): Stages<readonly FieldError[]> {
+    const verdict = yield* evaluateRules(compiled, object, old);
     ratcheted.set(object, verdict.warnings);
-    return atRoot([...errors, ...verdict.errors]);
-  };
+    return atRoot(verdict.errors);
+  }
   /** What was there twice already may stay so. */
   const listErrors = (object: JsonObject, old?: JsonObject): readonly FieldError[] =>
     old === undefined || withoutErrorBudget(() => listTypeErrors(schema, old)).length === 0
       ? listTypeErrors(schema, object)
       : [];
-  const judge = (object: JsonObject, old?: JsonObject): readonly FieldError[] =>
-    withRules(
-      [
-        ...schemaErrors(schema, object, old),
-        ...scaleErrors(scale, object, true),
-        ...embeddedErrors(schema, object),
-        ...listErrors(object, old),
-      ],
-      object,
-      old,
+  const ownErrors = (target: "main" | "status", object: JsonObject, old?: JsonObject): readonly FieldError[] =>
+    target === "status" && old !== undefined
+      ? [...statusErrors(schema, object, old), ...scaleErrors(scale, object, false), ...listErrors(object, old)]
+      : [
+          ...schemaErrors(schema, object, old),
+          ...scaleErrors(scale, object, true),
+          ...embeddedErrors(schema, object),
+          ...listErrors(object, old),
+        ];
+  const validateInStages = (target: "main" | "status", object: JsonObject, old?: JsonObject): StagedValidation => {
+    const own = atRoot(
+      validateBounded(() =>
+        judging(old === undefined ? [object] : [object, old], () => ownErrors(target, object, old)),
+      ),
     );
-  const judgeStatus = (object: JsonObject, old: JsonObject): readonly FieldError[] =>
-    withRules(
-      [...statusErrors(schema, object, old), ...scaleErrors(scale, object, false), ...listErrors(object, old)],
-      object,
-      old,
-    );
+    const ofMetadata = validateBounded(() => {
+      if (old === undefined) return common.validateCreate(object, { nowMs: 0 });
+      return target === "status" ? common.validateStatusUpdate(object, old) : common.validateUpdate(object, old);
+    });
+    const errors = [...ofMetadata, ...own];
+    const compiled = ruleTree();
+    if (compiled === undefined) return { errors };
+    // Errors in the metadata block the rules of a new object only.
+    const isBlocked = (old === undefined ? errors : own).some(({ type }) => blocking.has(type));
+    if (isBlocked) return { errors: [...errors, ...atRoot([notAllChecked])] };
+    return { errors, rules: ruleErrors(compiled, object, old) };
+  };
   const fieldName = (path: string): string => path.replace(/^\./, "");
   const indexed = indexedPaths.map((path) => ({ name: fieldName(path), path: parseJsonPath(path) }));
   const common = defineStrategy({
@@ -101,8 +106,6 @@ export function customStrategy(rules: CustomRules): KindStrategy {
     allowUnconditionalUpdate: false,
     ...(hasStatus ? { initialStatus: {} } : {}),
     prepareStatusUpdate: keepMetadata,
-    validate: judge,
-    validateStatus: judgeStatus,
     selectorFields: selectablePaths.map(fieldName),
     selectorValues: (object) =>
       Object.fromEntries(indexed.map(({ name, path }) => [name, shownValue(path.find(object)[0])])),
@@ -111,6 +114,10 @@ export function customStrategy(rules: CustomRules): KindStrategy {
   });
   return {
     ...common,
+    validateInStages,
+    validateCreate: (object) => allErrors(validateInStages("main", object)),
+    validateUpdate: (next, old) => allErrors(validateInStages("main", next, old)),
+    validateStatusUpdate: (next, old) => allErrors(validateInStages("status", next, old)),
     prepareForCreate: (object) => {
       if (hasStatus) Reflect.deleteProperty(object, "status");
       childOf(object, "metadata")["generation"] = 1;
@@ -122,6 +129,10 @@ export function customStrategy(rules: CustomRules): KindStrategy {
       }
     },
   };
+}
+
+function allErrors({ errors, rules }: StagedValidation): readonly FieldError[] {
+  return rules === undefined ? errors : [...errors, ...finish(rules)];
 }
 
 const notAllChecked = invalid(

@@ -106,12 +106,15 @@ function checkStaysEnded(errors: Errors, next: JsonObject, old: JsonObject): voi
   const allMayRestart = restartsAll(spec);
   for (const list of statusLists) {
     if (allMayRestart && list !== "ephemeralContainerStatuses") continue;
+    const running = new Set(
+      (status[list] ?? []).filter(({ state }) => state?.terminated === undefined).map(({ name }) => name),
+    );
+    const declared = list === "ephemeralContainerStatuses" ? [] : (containers[list] ?? []);
+    const names = declared.map(({ name }) => name);
     (before[list] ?? []).forEach(({ name, state }, i) => {
       const exitCode = state?.terminated?.exitCode;
-      const runsAgain = (status[list] ?? []).some((one) => one.name === name && one.state?.terminated === undefined);
-      if (exitCode === undefined || !runsAgain) return;
-      const container =
-        list === "ephemeralContainerStatuses" ? undefined : containers[list]?.find((one) => one.name === name);
+      if (exitCode === undefined || !running.has(name)) return;
+      const container = declared[firstIndexOf(names, name)];
       if (container !== undefined && mayRestart(container, spec, exitCode)) return;
       errors.push(forbidden(`status.${list}[${i}].state`, "may not be transitioned to non-terminated state"));
     });
@@ -151,7 +154,7 @@ function checkAllocated(
     const container = containers[firstIndexOf(names, name)];
     allocatedResourcesStatus.forEach((allocated, j) => {
       const field = `${path}[${i}].allocatedResourcesStatus[${j}]`;
-      if (container !== undefined) checkAskedFor(errors, `${field}.name`, allocated.name ?? "", container);
+      if (container !== undefined) checkRequested(errors, `${field}.name`, allocated.name ?? "", container);
       const seen = new Set<string>();
       (allocated.resources ?? []).forEach(({ health, resourceID = "" }, k) => {
         checkEnum(errors, `${field}.resources[${k}].health`, health, healths, "unsupported");
@@ -162,16 +165,30 @@ function checkAllocated(
   });
 }
 
-function checkAskedFor(errors: Errors, path: string, name: string, container: Container): void {
-  const { claims = [], requests = {} } = container.resources ?? {};
+function checkRequested(errors: Errors, path: string, name: string, container: Container): void {
+  const { requests = {} } = container.resources ?? {};
   if (name.startsWith("claim:")) {
-    const names = claims.map(({ name: claim, request = "" }) => `claim:${claim}${request === "" ? "" : `/${request}`}`);
-    if (names.includes(name)) return;
+    if (claimNamesOf(container).has(name)) return;
     const forms = "'claim:<claimName>/<request>' or 'claim:<claimName>' if request is empty";
     errors.push(invalid(path, name, `must match one of the container's resource claims in a format ${forms}`));
   } else if (!Object.hasOwn(requests, name)) {
     errors.push(invalid(path, name, "must match one of the container's resource requests"));
   }
+}
+
+/** Any number of statuses may name the same container. */
+const claimNames = new WeakMap<Container, ReadonlySet<string>>();
+
+function claimNamesOf(container: Container): ReadonlySet<string> {
+  let names = claimNames.get(container);
+  if (names === undefined) {
+    const claims = container.resources?.claims ?? [];
+    names = new Set(
+      claims.map(({ name, request = "" }) => (request === "" ? `claim:${name}` : `claim:${name}/${request}`)),
+    );
+    claimNames.set(container, names);
+  }
+  return names;
 }
 
 function checkClaims(errors: Errors, next: JsonObject): void {

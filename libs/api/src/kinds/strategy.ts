@@ -2,6 +2,7 @@
 // Order of a write: structure check, defaults, `prepare…`, admission, `validate…`, store. Strategies never see nulls or
 // wrong types (the structure check has gone before), hold no state and touch nothing but the object they are given.
 import type { FieldError, JsonObject, MutableObject } from "@triarch/apimachinery";
+import type { Stages } from "../apply/stages.ts";
 
 /** Who writes, as far as objects remember it. */
 export interface Requester {
@@ -30,6 +31,13 @@ export interface ScaleAccess {
   missingField?(object: JsonObject): string | undefined;
 }
 
+export interface StagedValidation {
+  /** The errors of everything but the CEL rules. */
+  readonly errors: readonly FieldError[];
+  /** Evaluates the CEL rules, and yields only after costly ones. Absent where none are to be evaluated. */
+  readonly rules?: Stages<readonly FieldError[]>;
+}
+
 export interface KindStrategy {
   /** Drops status, sets what every new object of the kind has. `metadata.generation` is 1 for kinds that count it. */
   prepareForCreate(object: MutableObject, context: WriteContext): void;
@@ -40,6 +48,8 @@ export interface KindStrategy {
   validateCreate(object: JsonObject, context: WriteContext): readonly FieldError[];
   validateUpdate(next: JsonObject, old: JsonObject): readonly FieldError[];
   validateStatusUpdate(next: JsonObject, old: JsonObject): readonly FieldError[];
+  /** The three above for a caller that can pause. Only custom resources have it. @param old absent for a create */
+  validateInStages?(target: "main" | "status", object: JsonObject, old?: JsonObject): StagedValidation;
   /** Values for field selectors; `metadata.name`, and `metadata.namespace` for namespaced kinds, are always there. */
   fieldsForSelector(object: JsonObject): Readonly<Record<string, string>>;
   /** Every label a field selector may name on this kind. */

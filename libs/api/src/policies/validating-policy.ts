@@ -6,6 +6,7 @@ import {
   type ValidatingAdmissionPolicy,
   type ValidatingAdmissionPolicySpec,
 } from "@triarch/apimachinery";
+import { finish, type Stages } from "../apply/stages.ts";
 import { type CelType, type CelValue, dyn, isError } from "@triarch/cel";
 import { admissionScope, type ScopeOptions } from "../validation/admission-cel.ts";
 import { type Sparse, sparse } from "../validation/sparse.ts";
@@ -155,13 +156,23 @@ export function meetsConditions(conditions: readonly NamedExpression[], input: E
 
 /** Cost: bounded by `policyCostMax` units for conditions and messages, and as many for annotations. */
 export function judgeByPolicy(policy: CompiledPolicy, input: ExpressionInput): PolicyVerdict {
+  return finish(evaluatePolicy(policy, input));
+}
+
+/** `judgeByPolicy` with a stage for each validation and audit annotation. */
+export function* evaluatePolicy(policy: CompiledPolicy, input: ExpressionInput): Stages<PolicyVerdict> {
   const isMet = meetsConditions(policy.conditions, input);
   if (typeof isMet === "string") return verdict(policy.ignoresErrors ? [] : [failure(-1, isMet)]);
   if (!isMet) return verdict([]);
   const run = new ExpressionRun({ ...input, variables: policy.variables }, policyCostMax);
   try {
-    const found = policy.validations.flatMap((validation, i) => judgeOne(policy, validation, i, run) ?? []);
-    return { ...verdict(found), ...annotate(policy, input) };
+    const found: PolicyFailure[] = [];
+    for (const [i, validation] of policy.validations.entries()) {
+      yield;
+      const failed = judgeOne(policy, validation, i, run);
+      if (failed !== undefined) found.push(failed);
+    }
+    return { ...verdict(found), ...(yield* annotate(policy, input)) };
   } catch (error) {
     if (error instanceof BudgetError) return verdict(policy.ignoresErrors ? [] : [failure(-1, error.message)]);
     throw error;
@@ -196,14 +207,15 @@ function usableMessage(value: CelValue): string {
   return text.includes("\n") || new TextEncoder().encode(text).length > messageBytesMax ? "" : text;
 }
 
-function annotate(
+function* annotate(
   { annotations, variables, ignoresErrors }: CompiledPolicy,
   input: ExpressionInput,
-): Pick<PolicyVerdict, "annotations" | "annotationErrors"> {
+): Stages<Pick<PolicyVerdict, "annotations" | "annotationErrors">> {
   const run = new ExpressionRun({ ...input, variables }, policyCostMax);
   const made = new Map<string, string>();
   const errors: string[] = [];
   for (const annotation of annotations) {
+    yield;
     const value = run.evaluate(annotation);
     const text = typeof value === "string" ? value.trim() : "";
     if (isError(value) && !ignoresErrors) errors.push(value.message);

@@ -37,7 +37,7 @@ export function validateDefinitionSpec(object: JsonObject, old?: JsonObject, isS
   const errors: Errors = [];
   checkGroupAndScope(errors, spec);
   const versions = readVersions(object);
-  const before = old === undefined ? [] : readVersions(old);
+  const before = new Map((old === undefined ? [] : readVersions(old)).map((version) => [version.name, version]));
   checkVersions(errors, objectAt(object, "spec") ?? {}, versions, before);
   const { names = {} } = spec;
   for (const field of ["plural", "singular", "kind", "listKind"] as const) {
@@ -69,6 +69,8 @@ interface Version extends Sparse<CustomResourceDefinitionVersion> {
   readonly openApi: SchemaNode | undefined;
 }
 
+type VersionsByName = ReadonlyMap<string | undefined, Version>;
+
 function readVersions(definition: JsonObject): readonly Version[] {
   const documents = listAt(objectAt(definition, "spec") ?? {}, "versions").filter(isObject);
   return documents.map((document) => ({
@@ -78,19 +80,21 @@ function readVersions(definition: JsonObject): readonly Version[] {
   }));
 }
 
-/** What all versions have alike is told of the definition, not of its versions, as in Kubernetes' own form. */
-function isShared(versions: readonly Version[], field: VersionField): boolean {
+/** Errors in a field that all versions share are reported once, for the definition, as in Kubernetes' internal form. */
+function sharedFields(versions: readonly Version[]): (field: VersionField) => boolean {
   const [first] = versions;
-  return versions.every(({ document }) => semanticEqual(document[field], first?.document[field]));
+  const known = new Map<VersionField, boolean>();
+  return (field) => {
+    const isShared =
+      known.get(field) ?? versions.every(({ document }) => semanticEqual(document[field], first?.document[field]));
+    known.set(field, isShared);
+    return isShared;
+  };
 }
 
-function checkVersions(
-  errors: Errors,
-  spec: JsonObject,
-  versions: readonly Version[],
-  before: readonly Version[],
-): void {
-  if (!isShared(versions, "schema") || versions[0]?.openApi === undefined) {
+function checkVersions(errors: Errors, spec: JsonObject, versions: readonly Version[], before: VersionsByName): void {
+  const isShared = sharedFields(versions);
+  if (!isShared("schema") || versions[0]?.openApi === undefined) {
     versions.forEach(({ openApi }, i) => {
       if (openApi === undefined) errors.push(required(`spec.versions[${i}].schema.openAPIV3Schema`));
     });
@@ -101,13 +105,13 @@ function checkVersions(
     checkWarning(errors, `${path}.deprecationWarning`, version);
     const hasStatus = version.subresources?.status !== undefined;
     const paths = { schema: `${path}.schema`, others: path };
-    checkParts(errors, paths, version, { before, hasStatus, isChecked: (field) => !isShared(versions, field) });
+    checkParts(errors, paths, version, { before, hasStatus, isChecked: (field) => !isShared(field) });
   });
   const names = versions.map(({ name = "" }) => name);
   const shown =
     versions.length === 0
       ? fieldOrEmptied(spec, "versions")
-      : versions.map(({ document }) => shownVersion(document, (field) => isShared(versions, field)));
+      : versions.map(({ document }) => shownVersion(document, isShared));
   if (new Set(names).size < names.length) {
     errors.push(invalid("spec.versions", shown, "must contain unique version names"));
   }
@@ -118,12 +122,12 @@ function checkVersions(
   if (names[0] !== undefined && names[0] !== "") checkVersionName(errors, "spec.version", names[0]);
 }
 
-function checkShared(errors: Errors, versions: readonly Version[], before: readonly Version[]): void {
+function checkShared(errors: Errors, versions: readonly Version[], before: VersionsByName): void {
   const [first] = versions;
   if (first === undefined) return;
   const hasStatus = versions.some(({ subresources }) => subresources?.status !== undefined);
   const paths = { schema: "spec.validation", others: "spec" };
-  checkParts(errors, paths, first, { before, hasStatus, isChecked: (field) => isShared(versions, field) });
+  checkParts(errors, paths, first, { before, hasStatus, isChecked: sharedFields(versions) });
 }
 
 function checkParts(
@@ -134,11 +138,11 @@ function checkParts(
     before,
     hasStatus,
     isChecked,
-  }: { before: readonly Version[]; hasStatus: boolean; isChecked: (field: VersionField) => boolean },
+  }: { before: VersionsByName; hasStatus: boolean; isChecked: (field: VersionField) => boolean },
 ): void {
   const { openApi, subresources, additionalPrinterColumns = [], selectableFields = [] } = version;
   if (isChecked("schema") && openApi !== undefined) {
-    const stored = before.find(({ name }) => name === version.name)?.openApi;
+    const stored = before.get(version.name)?.openApi;
     const isUnchanged = stored !== undefined && semanticEqual(openApi, stored);
     errors.push(...validateSchema(`${paths.schema}.openAPIV3Schema`, openApi, { hasStatus, isUnchanged }));
   }

@@ -9,6 +9,7 @@ import {
   type MutatingPolicy,
   StatusError,
 } from "@triarch/api";
+import { pauseWhenDue } from "../../request/pause.ts";
 import { type AdmissionPlugin, type AdmissionRequest, refusedName } from "../admission.ts";
 import { changeWritten } from "../changed-object.ts";
 import { admissionSubject } from "../subjects.ts";
@@ -25,7 +26,9 @@ export function mutatingPolicies(options: PolicyOptions): AdmissionPlugin {
     const operation = old === undefined ? "CREATE" : "UPDATE";
     const problems: Problem[] = [];
     let isChanged = false;
+    const pause = pauseWhenDue();
     for (const call of await source.callsFor(admissionSubject(operation, request, next, old))) {
+      await pause();
       const { policy, binding } = call;
       if (isRepeated && !policy.isRepeated) continue;
       const refuse = (why: string, reason: Problem["reason"]): void => {

@@ -4,14 +4,16 @@ import {
   type AdmissionSubject,
   type CompiledPolicy,
   compilePolicy,
+  evaluatePolicy,
   failure,
   forbiddenRequest,
   type JsonObject,
-  judgeByPolicy,
   type PolicyFailure,
   type PolicyVerdict,
   StatusError,
 } from "@triarch/api";
+import { runStages } from "../../registry/large-objects.ts";
+import { pauseWhenDue } from "../../request/pause.ts";
 import type { AdmissionPlugin, AdmissionRequest } from "../admission.ts";
 import { admissionSubject } from "../subjects.ts";
 import { type PolicyOptions, PolicySource } from "./policy-source.ts";
@@ -38,10 +40,16 @@ export function validatingPolicies(options: PolicyOptions): AdmissionPlugin {
     const calls = await source.callsFor(subject);
     if (calls.length === 0) return;
     const report = new Report(request);
+    const pause = pauseWhenDue();
     for (const call of calls) {
+      await pause();
       const { policy, binding, actions } = call;
       if ("problem" in call) report.deny({ policy: policy.name, binding, message: call.problem, reason: "" });
-      else report.add({ policy: policy.name, binding: binding ?? "", actions }, judgeByPolicy(policy, call.input));
+      else
+        report.add(
+          { policy: policy.name, binding: binding ?? "", actions },
+          await runStages(evaluatePolicy(policy, call.input), pause),
+        );
     }
     report.end(request, subject);
   };
