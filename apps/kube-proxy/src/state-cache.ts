@@ -36,8 +36,7 @@ export async function loadStateCache(stateDir: string, { logger }: Component): P
       nodes: fill(new Indexer<Node>(), file.nodes),
     };
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== "ENOENT")
-      logger.warn({ error: String(error) }, "ignoring the object cache");
+    if ((error as NodeJS.ErrnoException).code !== "ENOENT") logger.warn({ error }, "ignoring the object cache");
     return undefined;
   }
 }

@@ -85,10 +85,7 @@ async function assemble(
   await mkdir(dataDir, { recursive: true });
   if (isReal) await directories.create();
   await pulledImages.load().catch((error: unknown) => {
-    logger.warn(
-      { error: String(error) },
-      "pulled-images.json is damaged; the images that it lists will not be collected",
-    );
+    logger.warn({ error }, "pulled-images.json is damaged; the images that it lists will not be collected");
   });
   const facts = await machineFacts(dataDir);
   const thresholds = isReal ? (options.evictionThresholds ?? parseThresholds(defaultThresholds)) : [];
@@ -151,7 +148,7 @@ function startHousekeeping(
     pressureChanged: (pressure) => parts.agent.setPressure(pressure),
   });
   const rounds = new SerialTask(timers, async () => {
-    await evictions.round().catch((error: unknown) => logger.warn({ error: String(error) }, "housekeeping failed"));
+    await evictions.round().catch((error: unknown) => logger.warn({ error }, "housekeeping failed"));
     return housekeepingMs;
   });
   rounds.request();

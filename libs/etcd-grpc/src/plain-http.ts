@@ -46,7 +46,7 @@ export class PlainHttp {
 
   #serve(exchange: HttpExchange): void {
     this.#answer(exchange).catch((error: unknown) => {
-      this.#options.logger.warn({ error: String(error) }, "failed to serve an HTTP request on the etcd port");
+      this.#options.logger.warn({ error }, "failed to serve an HTTP request on the etcd port");
       exchange.cut();
     });
   }

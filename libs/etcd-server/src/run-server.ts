@@ -80,10 +80,7 @@ export function runServer(options: StoreOptions, identity: Identity, local: Loca
     try {
       await flusher.flush();
     } catch (error) {
-      logger.error(
-        { error: String(error) },
-        "final database flush failed; the entries are replayed from the WAL at the next start",
-      );
+      logger.error({ error }, "final database flush failed; the entries are replayed from the WAL at the next start");
     }
     await local.database.close();
   };

@@ -45,7 +45,7 @@ export function checkRevisions(history: readonly KeyOperation[]): readonly strin
     if (byRevision[i + 1]?.revision === write.revision) lines.push(`two writes were told revision ${write.revision}`);
     if (earliestReturn < write.calledAt) {
       lines.push(
-        `revision ${write.revision} was given to a write that was called after a greater one had been answered`,
+        `revision ${write.revision} was given to a write that was called after a greater one had been returned`,
       );
     }
     earliestReturn = Math.min(earliestReturn, write.returnedAt);

@@ -60,7 +60,7 @@ export function checkAtomic({ name, answers }: WatchTrace): readonly string[] {
     if (answer.kind !== "events") continue;
     const first = answer.events[0];
     if (first !== undefined && first.modRevision === last?.revision && !last.fragment) {
-      lines.push(`${name}: the events of revision ${first.modRevision} came in two answers`);
+      lines.push(`${name}: the events of revision ${first.modRevision} came in two responses`);
     }
     const end = answer.events.at(-1);
     if (end !== undefined) last = { revision: end.modRevision, fragment: answer.fragment };
@@ -98,7 +98,7 @@ export function checkResumable(trace: WatchTrace, history: readonly SeenEvent[])
   const missed =
     wanted !== undefined && wanted.modRevision <= told && (first?.modRevision ?? Infinity) > wanted.modRevision;
   return [
-    ...early.map((event) => `${name}: revision ${event.modRevision} came, asked for was ${startRevision} and later`),
+    ...early.map((event) => `${name}: revision ${event.modRevision} arrived, but the watch starts at ${startRevision}`),
     ...(missed ? [`${name}: started at ${startRevision}, and ${eventText(wanted)} never came`] : []),
   ];
 }

@@ -309,7 +309,7 @@ export class MvccStore implements ReadView {
     if (txn.changes.length === 0) return { response, rows: [] };
     assert(
       this.#revision === txn.beginRevision,
-      () => `another write has ended while that of ${txn.revision} was under way`,
+      () => `another write finished while the write of revision ${txn.revision} was in flight`,
     );
     this.#revision = txn.revision;
     txn.settleLeases();

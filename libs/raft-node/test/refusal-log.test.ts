@@ -14,21 +14,21 @@ function refusalLog(): { log: RefusalLog; lines: object[]; pass: (ms: number) =>
 t.test("the same refusal is told once a minute, with how often it came", (t) => {
   const { log, lines, pass } = refusalLog();
   for (let n = 0; n < 100; n++) {
-    log.tell("peer refused", { address: "10.0.0.9", reason: "another cluster" });
+    log.tell("peer rejected", { address: "10.0.0.9", reason: "another cluster" });
     pass(500);
   }
-  t.same(lines, [{ address: "10.0.0.9", reason: "another cluster", text: "peer refused" }]);
+  t.same(lines, [{ address: "10.0.0.9", reason: "another cluster", text: "peer rejected" }]);
   pass(refusalRepeatMs);
-  log.tell("peer refused", { address: "10.0.0.9", reason: "another cluster" });
+  log.tell("peer rejected", { address: "10.0.0.9", reason: "another cluster" });
   t.match(lines[1], { repeats: 99 });
-  log.tell("peer refused", { address: "10.0.0.10", reason: "another cluster" });
+  log.tell("peer rejected", { address: "10.0.0.10", reason: "another cluster" });
   t.equal(lines.length, 3, "another one is told at once");
   t.end();
 });
 
 t.test("memory is bounded", (t) => {
   const { log, lines } = refusalLog();
-  const tell = (n: number): void => log.tell("peer refused", { address: String(n) });
+  const tell = (n: number): void => log.tell("peer rejected", { address: String(n) });
   for (let n = 0; n <= refusalsMax; n++) tell(n);
   t.equal(lines.length, refusalsMax + 1);
   tell(refusalsMax);

@@ -171,7 +171,7 @@ class HollowRuntime implements NodeRuntime {
   }
 
   async connect(): Promise<never> {
-    throw new Error("hollow containers run nothing, so nobody listens in them");
+    throw new Error("hollow containers run nothing, so they have no open ports");
   }
 
   async imageId(image: string): Promise<string> {

@@ -213,7 +213,7 @@ function refuse(socket: Duplex, error: unknown): void {
   const { statusCode, message } = error instanceof StreamRefused ? error : new StreamRefused(400, String(error));
   socket.end(
     [
-      `HTTP/1.1 ${statusCode} Refused`,
+      `HTTP/1.1 ${statusCode} Rejected`,
       "Content-Type: text/plain; charset=utf-8",
       `Content-Length: ${Buffer.byteLength(message)}`,
       "Connection: close",

@@ -64,5 +64,5 @@ async function leaseProblem({ api }: ResourceCall, name: string): Promise<string
   const spec = objectAt(lease ?? {}, "spec");
   const renewedMs = parseTime(textAt(spec, "renewTime")) ?? 0;
   const endMs = renewedMs + (numberAt(spec, "leaseDurationSeconds") ?? 0) * 1000;
-  return endMs > api.registry.clock.nowMs() ? undefined : `nobody holds the Lease kube-system/${name}`;
+  return endMs > api.registry.clock.nowMs() ? undefined : `the Lease kube-system/${name} has no holder`;
 }

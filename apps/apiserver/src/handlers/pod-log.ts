@@ -88,7 +88,11 @@ async function askKubelet<T>(work: () => Promise<T>): Promise<T> {
 function kubeletFailure(statusCode: number, text: string) {
   if (statusCode === 404) return { ...notFound({ group: "", resource: "pods" }, ""), message: text };
   if (statusCode === 400) return badRequest(text);
-  return failure(statusCode < 400 ? 500 : statusCode, "InternalError", `the kubelet answered ${statusCode}: ${text}`);
+  return failure(
+    statusCode < 400 ? 500 : statusCode,
+    "InternalError",
+    `the kubelet responded with status ${statusCode}: ${text}`,
+  );
 }
 
 async function errorText(body: Readable): Promise<string> {

@@ -40,5 +40,7 @@ export async function nodeNamed(api: Api, name: string): Promise<JsonObject> {
 /** @throws StatusError 503 */
 export function kubeletsOf({ kubelets }: Api): KubeletAccess {
   if (kubelets !== undefined) return kubelets;
-  throw new StatusError(serviceUnavailable("this server has no client certificate for kubelets, so it can't ask them"));
+  throw new StatusError(
+    serviceUnavailable("this server has no client certificate for kubelets, so it cannot connect to them"),
+  );
 }

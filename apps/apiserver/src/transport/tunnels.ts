@@ -69,7 +69,7 @@ export class Tunnels {
         writeSwitching(socket, answer);
         return answer.run(client, cut);
       case "stream":
-        logger.error({ url: request.url }, "a tunnel's path answered with a stream");
+        logger.error({ url: request.url }, "the handler of a tunnel path returned a stream");
         socket.destroy();
     }
   }

@@ -58,7 +58,7 @@ export function webhookClient(parts: { readonly store: ResourceStore; readonly r
         const text = await readText(body);
         if (statusCode >= 200 && statusCode < 300) return parseJson(text, { findDuplicates: false }).value;
         throw new WebhookCallError(
-          `the server answered with status ${statusCode}: ${JSON.stringify(text.slice(0, 200))}`,
+          `the server responded with status ${statusCode}: ${JSON.stringify(text.slice(0, 200))}`,
         );
       } catch (error) {
         if (error instanceof WebhookCallError) throw error;

@@ -60,7 +60,7 @@ export async function startKubeletServer(options: KubeletServerOptions): Promise
     },
     (request, response) => {
       handle(options, request, response).catch((error: unknown) => {
-        options.logger.warn({ path: request.url, error: String(error) }, "request failed");
+        options.logger.warn({ path: request.url, error }, "request failed");
         if (response.headersSent) response.destroy();
         else respond(response, 500, error instanceof Error ? error.message : String(error));
       });
@@ -87,7 +87,7 @@ export async function startKubeletServer(options: KubeletServerOptions): Promise
     watchKeyPair(options.tlsFiles, {
       onChange: ({ certificatePem, keyPem }) =>
         server.setSecureContext({ cert: certificatePem, key: keyPem, ca: options.clientCa }),
-      onError: (error) => options.logger.warn({ error: String(error) }, "cannot reload the serving certificate"),
+      onError: (error) => options.logger.warn({ error }, "cannot reload the serving certificate"),
     });
   const address = server.address();
   return {

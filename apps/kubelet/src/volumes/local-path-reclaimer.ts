@@ -30,7 +30,7 @@ export async function runLocalPathReclaimer(options: ReclaimerOptions, signal: A
       await reclaim(options);
       queue.forget(nodeName);
     } catch (error) {
-      logger.warn({ error: String(error) }, "failed to reclaim local-path volumes, retrying");
+      logger.warn({ error }, "failed to reclaim local-path volumes, retrying");
       queue.addRateLimited(nodeName);
     }
     queue.done(nodeName);

@@ -33,7 +33,7 @@ export class CompactionProgressFile {
   /** Writes in the background, unless an earlier write is still in flight. */
   save(progress: CompactionProgress): void {
     this.#writing ??= this.#write(progress)
-      .catch((error: unknown) => this.#logger.debug({ error: String(error) }, "failed to save compaction progress"))
+      .catch((error: unknown) => this.#logger.debug({ error }, "failed to save compaction progress"))
       .finally(() => (this.#writing = undefined));
   }
 

@@ -151,7 +151,7 @@ export class Maintenance {
     this.#rewriting = this.#database.level
       .compactFiles()
       .catch((error: unknown) => {
-        this.#logger.warn({ error: String(error) }, "compacting the database's files failed");
+        this.#logger.warn({ error }, "compacting the database's files failed");
       })
       .finally(() => (this.#rewriting = undefined));
     return true;

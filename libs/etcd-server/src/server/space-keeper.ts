@@ -67,7 +67,7 @@ export class SpaceKeeper {
     if (this.#measuring) return;
     this.#measuring = true;
     this.#measure(propose)
-      .catch((error: unknown) => this.#logger.warn({ error: String(error) }, "measuring the database failed"))
+      .catch((error: unknown) => this.#logger.warn({ error }, "measuring the database failed"))
       .finally(() => (this.#measuring = false));
   }
 

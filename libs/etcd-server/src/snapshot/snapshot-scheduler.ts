@@ -122,7 +122,7 @@ export class SnapshotScheduler {
     try {
       await this.#options.proposer.propose({ put: { key: utf8(lastSnapshotKey), value: encodeLast(last) } });
     } catch (error) {
-      this.#options.logger.warn({ error: String(error) }, "the result of the snapshot was not stored");
+      this.#options.logger.warn({ error }, "the result of the snapshot was not stored");
     }
   }
 

@@ -65,7 +65,7 @@ export class InboundServer {
     this.#server = createPeerServer(
       options.tls,
       (socket) => this.#accept(socket),
-      (reason, address) => refusals.tell("peer connection refused: TLS", { address, reason }),
+      (reason, address) => refusals.tell("peer connection rejected: TLS", { address, reason }),
     );
     // Before TLS: what has not finished its handshake must end with the server, too.
     this.#server.on("connection", (socket: Socket) => {
@@ -193,7 +193,7 @@ export class InboundServer {
     );
     if (refusal !== "") {
       const address = socket.remoteAddress ?? "unknown";
-      this.#refusals.tell("peer refused", { address, peer: hello.memberId.toString(16), reason: refusal });
+      this.#refusals.tell("peer rejected", { address, peer: hello.memberId.toString(16), reason: refusal });
       socket.end(answer);
       return undefined;
     }
@@ -212,7 +212,7 @@ export class InboundServer {
       logger.info({ ...fields, index: state.index }, "sending snapshot to recovering member");
       await serveState(socket, message, state.chunks);
     } catch (error) {
-      logger.warn({ ...fields, error: String(error) }, "failed to send snapshot to recovering member");
+      logger.warn({ ...fields, error }, "failed to send snapshot to recovering member");
       socket.destroy();
     } finally {
       this.#serving = undefined;
@@ -269,7 +269,7 @@ export class InboundServer {
       await this.#options.onSnapshot(received);
       socket.write(frame(frameTypes.snapshotTaken, emptyBytes));
     } catch (error) {
-      this.#options.logger.warn({ error: String(error) }, "an arriving snapshot was dropped");
+      this.#options.logger.warn({ error }, "an arriving snapshot was dropped");
       socket.destroy();
     } finally {
       await this.#releaseSpool();

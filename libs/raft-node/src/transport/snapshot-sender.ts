@@ -90,7 +90,7 @@ class SnapshotConnection {
           if (type !== frameTypes.answer) return;
           const { refusal } = decodeAnswer(bytes.subarray(start, end));
           if (refusal === "") welcome.resolve();
-          else socket.destroy(new Error(`refused: ${refusal}`));
+          else socket.destroy(new Error(`rejected by the peer: ${refusal}`));
         });
       } catch (error) {
         socket.destroy(error as Error);

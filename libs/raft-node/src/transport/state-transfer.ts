@@ -69,7 +69,7 @@ export async function fetchState(options: {
   try {
     const answer = await take(frames, frameTypes.answer);
     const { refusal } = decodeAnswer(answer);
-    if (refusal !== "") throw new Error(`refused: ${refusal}`);
+    if (refusal !== "") throw new Error(`rejected by the peer: ${refusal}`);
     const bytes = await take(frames, frameTypes.message);
     const { snapshot } = decodeMessage(bytes, 0, bytes.length);
     if (snapshot === undefined) throw new DecodeError("the snapshot has no metadata");

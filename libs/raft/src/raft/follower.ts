@@ -93,7 +93,7 @@ function handleAppend(raft: Raft, message: Message): void {
   // Name the highest entry that can match: no term of ours above the leader's term at that index can.
   const hint = log.findConflictByTerm(Math.min(message.index, log.lastIndex()), message.logTerm);
   if (raft.logs)
-    raft.logText("debug", `append after ${message.logTerm}/${message.index} refused, hint ${hint.term}/${hint.index}`);
+    raft.logText("debug", `append after ${message.logTerm}/${message.index} rejected, hint ${hint.term}/${hint.index}`);
   raft.send("MsgAppResp", message.from, {
     index: message.index,
     reject: true,
