@@ -37,7 +37,11 @@ const cases = [
 for (const [collection, prefix, object] of cases) {
   t.test(`${collection}: read, list, patch and delete`, async (t) => {
     const path = `${collection}/big`;
-    await server.store.put({ key: utf8(`${prefix}/default/big`), value: utf8(JSON.stringify(object)) });
+    await server.store.put({
+      key: `${prefix}/default/big`,
+      expectedModRevision: 0,
+      value: utf8(JSON.stringify(object)),
+    });
     await until("it is served", async () => (await server.call("GET", path)).statusCode === 200);
     t.ok(documentSize((await server.call("GET", path)).body).values > documentValuesMax);
     const accept = "application/vnd.kubernetes.protobuf, application/json";

@@ -42,7 +42,13 @@ export type { JsonText } from "./structure/json-text.ts";
 export { aggregatedDiscovery, coreVersions, groupDocument, groupList, resourceList } from "./discovery/discovery.ts";
 export { readResourceList } from "./discovery/remote-versions.ts";
 export type { RemoteVersion } from "./discovery/remote-versions.ts";
-export { openApiDocument, openApiIndex, openApiV2Document } from "./openapi/documents.ts";
+export {
+  openApiDocument,
+  openApiIndex,
+  openApiIndexInStages,
+  openApiV2Document,
+  openApiV2InStages,
+} from "./openapi/documents.ts";
 export type { OpenApiDocument, OpenApiV2Document } from "./openapi/documents.ts";
 export { customPatchContentTypes, patchContentTypes } from "./openapi/operations.ts";
 export { convertToVersion, storageApiVersion } from "./schema/versions.ts";
@@ -130,7 +136,13 @@ export { goValueText, jsonTypeName, malformedPatch, PatchError, unreadablePatch 
 
 // Server-side apply and the owners of fields.
 export type { ApplyDeduced, ApplyList, ApplyMap, ApplyScalar, ApplyType, ListKey } from "./apply/apply-type.ts";
-export { applyConfiguration, keepUnchangedTimes, trackCreate, trackUpdate } from "./apply/field-manager.ts";
+export {
+  applyConfiguration,
+  keepUnchangedTimes,
+  trackCreate,
+  trackUpdate,
+  trackUpdateInStages,
+} from "./apply/field-manager.ts";
 export type { ApplyWrite } from "./apply/field-manager.ts";
 export type { ManagedResource, ManagedWrite } from "./apply/managed-scope.ts";
 export { managedFieldsAfterScale, managedFieldsOfScale } from "./apply/scale-fields.ts";
@@ -144,5 +156,5 @@ export { ageText } from "./tables/cells.ts";
 export { podSummary } from "./tables/pods.ts";
 export { validateBounded } from "./validation/bounded-validation.ts";
 export { applyInStages } from "./apply/field-manager.ts";
-export type { Stages } from "./apply/stages.ts";
+export { finish as finishStages, type Stages } from "./apply/stages.ts";
 export { valueText } from "./patch/strategic-lists.ts";

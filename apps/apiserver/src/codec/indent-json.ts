@@ -16,15 +16,26 @@ export function indentAnswer(answer: Answer): Answer {
   return { ...answer, body: indentBody(answer.body) };
 }
 
+/** Indentation can multiply the size by fifty, so longer input is indented while it is sent. */
+const sliceBytesMax = 64 * 1024;
+
 function indentBody(body: DocumentAnswer["body"]): DocumentAnswer["body"] {
+  if (typeof body === "string") return indentBody(Buffer.from(body));
+  if ("parts" in body) return { parts: () => indentedParts(body.parts()) };
+  return body.length <= sliceBytesMax ? new JsonIndenter().part(body) : { parts: () => indentedParts([body]) };
+}
+
+/** An empty part lets other requests run. */
+function* indentedParts(parts: Iterable<Uint8Array>): Generator<Uint8Array> {
   const indenter = new JsonIndenter();
-  if (typeof body === "string") return indenter.part(Buffer.from(body));
-  if (!("parts" in body)) return indenter.part(body);
-  return {
-    *parts() {
-      for (const part of body.parts()) yield part.length === 0 ? part : indenter.part(part);
-    },
-  };
+  const pause = new Uint8Array(0);
+  for (const part of parts) {
+    for (let at = 0; at < part.length; at += sliceBytesMax) {
+      yield indenter.part(part.subarray(at, at + sliceBytesMax));
+      yield pause;
+    }
+    if (part.length === 0) yield pause;
+  }
 }
 
 const [quote, backslash, comma, colon, lineFeed, space] = [0x22, 0x5c, 0x2c, 0x3a, 0x0a, 0x20];

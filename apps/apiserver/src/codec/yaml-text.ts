@@ -28,7 +28,10 @@ const yamlForm = {
 
 /** The first line has no indentation, and the last no line break. */
 function block(value: JsonValue, indent: string): string {
-  if (!isBlock(value, indent)) return flow(value);
+  return isBlock(value, indent) ? blockLines(value, indent) : flow(value);
+}
+
+function blockLines(value: JsonValue, indent: string): string {
   const lines = isList(value)
     ? value.map((item) => `- ${block(item, `${indent}  `)}`)
     : entriesOf(value).map(([key, member]) => entry(key, member, indent));
@@ -39,7 +42,7 @@ function entry(key: string, value: JsonValue, indent: string): string {
   const name = flow(key);
   const head = name.length > implicitKeyLengthMax ? `? ${name}\n${indent}:` : `${name}:`;
   const inner = isList(value) ? indent : `${indent}  `;
-  return isBlock(value, inner) ? `${head}\n${inner}${block(value, inner)}` : `${head} ${flow(value)}`;
+  return isBlock(value, inner) ? `${head}\n${inner}${blockLines(value, inner)}` : `${head} ${flow(value)}`;
 }
 
 function isBlock(value: JsonValue, indent: string): boolean {

@@ -8,15 +8,18 @@ import {
   groupList,
   type JsonObject,
   openApiDocument,
-  openApiIndex,
-  openApiV2Document,
+  openApiIndexInStages,
+  openApiV2InStages,
   type ResourceInfo,
   resourceList,
 } from "@triarch/api";
+import { serialQueue } from "@triarch/base";
 import { forward } from "../aggregation/forward.ts";
 import type { RemoteApis } from "../aggregation/remote-apis.ts";
 import type { MetricsApi } from "../resource-metrics/metrics-api.ts";
 import { parseAccept } from "../codec/accept.ts";
+import { runStages } from "../registry/large-objects.ts";
+import { pauseWhenDue } from "../request/pause.ts";
 import type { CustomResources } from "../resources/custom-resources.ts";
 import { type Answer, type ApiRequest, type DocumentAnswer, jsonAnswer, jsonType } from "../request/answer.ts";
 
@@ -109,7 +112,10 @@ export async function openApiAnswer(
   if (elsewhere !== undefined) return forward(remoteApis, elsewhere, request);
   const added = await customResources.all();
   if (path === "/openapi/v2") return openApiV2Answer(request, added);
-  if (path === "/openapi/v3") return jsonAnswer(openApiIndex(added, await remoteApis.versions()));
+  if (path === "/openapi/v3") {
+    const remote = await remoteApis.versions();
+    return jsonAnswer(await runStages(openApiIndexInStages(added, remote), pauseWhenDue()));
+  }
   if (!path.startsWith(openApiPrefix)) return undefined;
   const document = openApiDocument(path.slice(openApiPrefix.length), added);
   if (document === undefined) return undefined;
@@ -123,9 +129,12 @@ export async function openApiAnswer(
   return unlessKnown(request, { kind: "document", statusCode: 200, contentType: jsonType, body, headers: kept }, hash);
 }
 
+/** Concurrent requests wait for one build and then find its result cached. Their seats bound the queue. */
+const oneV2BuildAtATime = serialQueue();
+
 /** Protobuf only for those who name it: it is what client-go takes, and nothing a person reads. */
-function openApiV2Answer(request: ApiRequest, added: readonly ResourceInfo[]): Answer {
-  const { text, message, hash } = openApiV2Document(added);
+async function openApiV2Answer(request: ApiRequest, added: readonly ResourceInfo[]): Promise<Answer> {
+  const { text, message, hash } = await oneV2BuildAtATime(() => runStages(openApiV2InStages(added), pauseWhenDue()));
   const asked = parseAccept(request.headers.accept ?? "").find(
     ({ mediaType }) => mediaType in openApiV2Types,
   )?.mediaType;

@@ -17,9 +17,9 @@ import { objectAnswer } from "../codec/encode.ts";
 import { fieldManagerOf, readWriteOptions, type WriteOptions } from "../codec/write-options.ts";
 import { pauseFor, runStages } from "../registry/large-objects.ts";
 import { updateObject } from "../registry/update.ts";
-import { pauseAfterParsing } from "../request/pause.ts";
+import { pauseAfterParsing, pauseWhenDue } from "../request/pause.ts";
 import { checkMayCreate, kindOf, type ResourceCall, viewOptions, writeRequest } from "./api.ts";
-import { readPatch } from "./patched-document.ts";
+import { readStagedPatch } from "./patched-document.ts";
 import { rejectForeignPod } from "./pod-projection.ts";
 import type { WriteTarget } from "./write.ts";
 
@@ -30,7 +30,7 @@ export async function handlePatch(call: ResourceCall, target: WriteTarget): Prom
   if (isApply(request)) return handleApply(call, target);
   const form = negotiate(request.headers.accept, resource);
   const { dryRun, fieldValidation } = readWriteOptions(request.query, "PatchOptions");
-  const patch = readPatch(request, kindOf(resource), fieldValidation);
+  const patch = readStagedPatch(request, kindOf(resource), fieldValidation);
   await pauseAfterParsing(request.body);
   const { object } = await updateObject(api.registry, {
     ...writeRequest(call, dryRun),
@@ -41,7 +41,7 @@ export async function handlePatch(call: ResourceCall, target: WriteTarget): Prom
     produce: (current) => {
       if (current === undefined) throw new StatusError(notFound(resource, info.name));
       rejectForeignPod(call, current);
-      return patch(current);
+      return runStages(patch(current), pauseWhenDue());
     },
   });
   return objectAnswer(resource, object, form, viewOptions(call));

@@ -11,6 +11,7 @@ import {
   type Finding,
   findingsMax,
   findingText,
+  finishStages,
   goValueText,
   isObject,
   type JsonObject,
@@ -22,6 +23,7 @@ import {
   parseJson,
   type PatchError,
   readObject,
+  type Stages,
   StatusError,
   textAt,
   unreadablePatch,
@@ -42,23 +44,36 @@ const operationFields: ReadonlySet<string> = new Set(["op", "path", "from", "val
 
 /** The patch in the body as a function; how it is written is the content type's to say. */
 export function readPatch(request: ApiRequest, expected: ExpectedKind, validation: FieldValidation): ApplyPatch {
+  const stagesOf = readStagedPatch(request, expected, validation);
+  return (current) => finishStages(stagesOf(current));
+}
+
+/** `readPatch` for a caller that pauses between patching and reading the result. */
+export function readStagedPatch(
+  request: ApiRequest,
+  expected: ExpectedKind,
+  validation: FieldValidation,
+): (current: JsonObject) => Stages<MutableObject> {
   switch (contentTypeOf(request)) {
     case "application/json-patch+json": {
       const { patch, strict } = jsonPatch(parsePatch(request.body, validation, "error decoding patch: "), validation);
-      return (current) => {
+      return function* (current) {
         const document = applyJsonPatch(current, patch);
+        yield;
         // Operations can nest and copy values far beyond what a body may hold.
         checkObjectSize(document, current);
         const refuse = (problem: string): PatchError => unreadablePatch(exactJson(document), problem);
+        yield;
         return read({ document, strict, expected, validation, warnings: request.warnings, refuse });
       };
     }
     case "application/merge-patch+json": {
       const { value, strict } = parsePatch(request.body, validation, "error decoding patch: ");
       if (value === null) throw malformedPatch("Invalid JSON Patch");
-      return (current) => {
+      return function* (current) {
         const document = applyMergePatch(current, value);
         const refuse = (problem: string): PatchError => unreadablePatch(exactJson(document), problem);
+        yield;
         return read({ document, strict, expected, validation, warnings: request.warnings, refuse });
       };
     }
@@ -66,12 +81,13 @@ export function readPatch(request: ApiRequest, expected: ExpectedKind, validatio
       // What merges how, only the types of Kubernetes say.
       if (expected.custom !== undefined) throw new StatusError(unsupportedMediaType(customPatchContentTypes));
       const { value, strict } = parsePatch(request.body, validation, "");
-      return (current) => {
+      return function* (current) {
         const { kind, apiVersion } = expected;
         // Which kind it is, the path says: another one in the patch counts for nothing.
         const merged = applyStrategicMergePatch(current, value ?? {}, expected.typeName, fieldSchema);
         const refuse = (problem: string): PatchError => unreadablePatch(goValueText(value), problem);
         const document = { ...merged, kind, apiVersion };
+        yield;
         return read({ document, strict, expected, validation, warnings: request.warnings, refuse, converted: true });
       };
     }

@@ -21,6 +21,7 @@ import {
   type SubresourceRules,
   textAt,
   trackUpdate,
+  trackUpdateInStages,
   validateBounded,
 } from "@triarch/api";
 import type { Allocation } from "../services/service-allocator.ts";
@@ -29,7 +30,7 @@ import { type Change, type EncodedObject, storeKey } from "@triarch/api-storage"
 import { hooksFor } from "./kind-hooks.ts";
 import { afterDelete } from "./after-delete.ts";
 import { checkNames, prepareCreate } from "./create.ts";
-import { checkObjectSize, finishValidation, isSmallStored, noPause, pauseFor } from "./large-objects.ts";
+import { checkObjectSize, finishValidation, isSmallStored, noPause, pauseFor, runStages } from "./large-objects.ts";
 import { dropRepeatedOwners } from "./owner-references.ts";
 import { addWarnings, dropServerFields, type Registry, type WriteRequest, type WriteResult } from "./registry.ts";
 import { servedObject, storedResource } from "../resources/stored-version.ts";
@@ -149,7 +150,11 @@ class Update {
     const pause = isSmall ? noPause : checkObjectSize(next, old);
     await pause();
     const nowMs = this.#registry.clock.nowMs();
-    if (manager !== undefined) trackUpdate({ resource, subresource, manager, nowMs }, next, old);
+    if (manager !== undefined) {
+      const write = { resource, subresource, manager, nowMs };
+      if (pause === noPause) trackUpdate(write, next, old);
+      else await runStages(trackUpdateInStages(write, next, old), pause);
+    }
     await pause();
     // What admission changes counts as the client's: the kind's own preparation sees it, and may take it back.
     if (target !== "raw") await this.#registry.admission.admitUpdate(this.#request, next, old);
@@ -159,6 +164,7 @@ class Update {
     else if (target === "status") strategy.prepareForStatusUpdate(next, old, { nowMs });
     else if (typeof target === "object") target.prepare(next, old, { nowMs });
     if (target === "raw") return;
+    await pause();
     if (pause !== noPause) checkObjectSize(next, old);
     await pause();
     const hooks = hooksFor(resource);

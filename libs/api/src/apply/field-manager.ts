@@ -35,7 +35,7 @@ import {
   writeEntry,
   writeManagers,
 } from "./managers.ts";
-import { type Applied, applyOwned, ownersAfterUpdate } from "./ownership.ts";
+import { type Applied, applyOwned, ownersAfterUpdate, ownersAfterUpdateInStages } from "./ownership.ts";
 import { type ManagedWrite, type ManagedScope, scopeOf } from "./managed-scope.ts";
 import { finish, type Stages } from "./stages.ts";
 
@@ -87,6 +87,11 @@ function whereKnown<T>(work: () => T | undefined): T | undefined {
  * Cost: O(objects); the entries are read only when something changed.
  */
 export function trackUpdate(write: ManagedWrite, next: MutableObject, old: JsonObject): void {
+  finish(trackUpdateInStages(write, next, old));
+}
+
+/** `trackUpdate` for a caller that pauses between the stages of a large object. */
+export function* trackUpdateInStages(write: ManagedWrite, next: MutableObject, old: JsonObject): Stages<void> {
   const base = baseOf(write, managedFieldsOf(next), managedFieldsOf(old));
   const meta = childOf(next, "metadata");
   delete meta["managedFields"];
@@ -98,9 +103,16 @@ export function trackUpdate(write: ManagedWrite, next: MutableObject, old: JsonO
     self: selfOf(write, "Update"),
     time: timeText(write.nowMs),
   };
-  const owners = whereKnown(() => ownersAfterUpdate(scopeOf(write), update) ?? "unchanged");
-  if (owners === "unchanged") meta["managedFields"] = base as MutableValue;
-  else if (owners !== undefined) setManagers(next, capUpdateManagers(owners));
+  let owners: Managers | undefined;
+  try {
+    owners = yield* ownersAfterUpdateInStages(scopeOf(write), update);
+  } catch (error) {
+    // As in `whereKnown`.
+    if (error instanceof ItemError) return;
+    throw error;
+  }
+  if (owners === undefined) meta["managedFields"] = base as MutableValue;
+  else setManagers(next, capUpdateManagers(owners));
 }
 
 /** The list an update builds upon: the client's, where it sends a readable one; undefined: none, nothing is tracked. */

@@ -10,7 +10,7 @@ import { type ManagerEntry, type ManagerId, managerId, type ManagerName, type Ma
 import { mergeConfiguration } from "./merge.ts";
 import { difference, emptyPathSet, intersection, isEmptySet, type PathSet, union, unionOfAll } from "./path-set.ts";
 import { collapseAtomic, removeFields, withNamedFields } from "./prune.ts";
-import type { Stages } from "./stages.ts";
+import { finish, type Stages } from "./stages.ts";
 import { identityFields, onlyTracked, type TrackedFields } from "./untracked-fields.ts";
 
 /** How an object looks in another version. */
@@ -45,11 +45,18 @@ type Working = Map<ManagerId, ManagerEntry>;
  * Cost: O(objects + fields of all managers).
  */
 export function ownersAfterUpdate(scope: OwnershipScope, update: Update): Managers | undefined {
+  return finish(ownersAfterUpdateInStages(scope, update));
+}
+
+export function* ownersAfterUpdateInStages(scope: OwnershipScope, update: Update): Stages<Managers | undefined> {
   const { before, after, self, time } = update;
   const comparison = compareObjects(scope.type, before, after);
   if (isSame(comparison)) return undefined;
+  yield;
   const working = currentShape(scope, update.managers());
+  yield;
   settle(scope, working, { before, after, comparison });
+  yield;
   const taken = ownable(scope, union(comparison.modified, comparison.added));
   if (isEmptySet(taken)) return working;
   const id = managerId(self);
@@ -80,12 +87,14 @@ export function* applyOwned(
   const working = currentShape(scope, managers);
   const id = managerId(self);
   const last = working.get(id);
+  yield;
   const named = onlyTracked(fieldSet(scope.type, config), scope.tracked);
   working.set(id, { ...self, time: last?.time, fields: named });
   yield;
   const merged = mergeConfiguration(scope.type, live, config);
   yield;
   const next = last === undefined ? merged : yield* withoutGivenUp(scope, merged, working, last);
+  yield;
   const comparison = compareObjects(scope.type, live, next);
   yield;
   const conflicts = settle(scope, working, { before: live, after: next, comparison, applier: id, force });
@@ -194,7 +203,9 @@ function* withoutGivenUp(
   }
   yield;
   // And what the manager never named: only what it gave up goes.
-  const gone = intersection(difference(namedIn(own, whole), namedIn(own, pruned)), lastNamed);
+  const namedInWhole = namedIn(own, whole);
+  yield;
+  const gone = intersection(difference(namedInWhole, namedIn(own, pruned)), lastNamed);
   yield;
   const result = removeFields(own.type, whole, gone);
   return last.apiVersion === scope.apiVersion

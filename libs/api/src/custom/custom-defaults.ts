@@ -26,11 +26,11 @@ interface Room {
 /**
  * Changes `value` in place. Defaults of what is made by a default are filled in too.
  *
- * @throws StatusError 413 past `defaultedCharactersMax` or `documentValuesMax`
+ * @throws StatusError 413 past `defaultedCharactersMax` or `valuesMax`
  * Cost: O(value + schema + what is added)
  */
-export function fillDefaults(node: SchemaNode | undefined, value: MutableValue): void {
-  fill(node, value, { characters: defaultedCharactersMax, values: documentValuesMax });
+export function fillDefaults(node: SchemaNode | undefined, value: MutableValue, valuesMax = documentValuesMax): void {
+  fill(node, value, { characters: defaultedCharactersMax, values: valuesMax });
 }
 
 function fill(node: SchemaNode | undefined, value: MutableValue, room: Room): void {

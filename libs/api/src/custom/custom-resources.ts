@@ -132,7 +132,8 @@ function customType(version: Version, shared: Shared): Omit<CustomType, "definit
       // Its version is gone from the definition.
       if (own === undefined) return stored;
       const { object } = readCustom(own, stored, keepsAll);
-      fillDefaults(own, object);
+      // A stored object stays readable when its schema gains defaults.
+      fillDefaults(own, object, Infinity);
       return object;
     },
     applyType: customApplyType(schema, true),

@@ -3,6 +3,7 @@
 // OpenAPI v2: one document for all of them, in two forms.
 import { hex } from "@triarch/base";
 import { exactJson, type JsonObject, kubernetesVersion } from "@triarch/apimachinery";
+import { finish, type Stages } from "../apply/stages.ts";
 import { contentHash } from "../schema/content-hash.ts";
 import type { ResourceInfo } from "../schema/resource-info.ts";
 import type { RemoteVersion } from "../discovery/remote-versions.ts";
@@ -35,10 +36,17 @@ let v2: (OpenApiV2Document & { readonly of: Added }) | undefined;
 
 /** `GET /openapi/v3`. @param remote documents of other API servers: only they know the hashes */
 export function openApiIndex(added: Added = [], remote: readonly RemoteVersion[] = []): JsonObject {
-  const paths = [...servedPaths(resources), ...servedPaths(added)].map((path) => {
+  return finish(openApiIndexInStages(added, remote));
+}
+
+/** `openApiIndex` with a stage for each group version. */
+export function* openApiIndexInStages(added: Added, remote: readonly RemoteVersion[]): Stages<JsonObject> {
+  const paths: (readonly [string, JsonObject])[] = [];
+  for (const path of [...servedPaths(resources), ...servedPaths(added)]) {
     const hash = openApiDocument(path, added)?.hash ?? "";
-    return [path, { serverRelativeURL: `/openapi/v3/${path}?hash=${hash}` }] as const;
-  });
+    paths.push([path, { serverRelativeURL: `/openapi/v3/${path}?hash=${hash}` }]);
+    yield;
+  }
   const elsewhere = remote.map(({ group, version }) => {
     const path = `apis/${group}/${version}`;
     return [path, { serverRelativeURL: `/openapi/v3/${path}` }] as const;
@@ -82,12 +90,22 @@ function documentOf(document: JsonObject): OpenApiDocument {
 
 /** `GET /openapi/v2`, made on first use and after each change of the definitions. */
 export function openApiV2Document(added: Added = []): OpenApiV2Document {
+  return finish(openApiV2InStages(added));
+}
+
+/** `openApiV2Document` with a stage for each group version and for each of the two encodings. */
+export function* openApiV2InStages(added: Added): Stages<OpenApiV2Document> {
   if (v2 !== undefined && isSame(v2.of, added)) return v2;
-  const document = openApiV2(
-    [resources, added].flatMap((infos) => servedPaths(infos).map((path) => buildDocument(path, infos, true))),
-  );
-  v2 = { ...documentOf(document), message: openApiV2Message(document), of: added };
+  const document = yield* openApiV2(plainDocuments(added));
+  yield;
+  const json = documentOf(document);
+  yield;
+  v2 = { ...json, message: openApiV2Message(document), of: added };
   return v2;
+}
+
+function* plainDocuments(added: Added): Generator<JsonObject> {
+  for (const infos of [resources, added]) for (const path of servedPaths(infos)) yield buildDocument(path, infos, true);
 }
 
 function servedPaths(infos: readonly ResourceInfo[]): readonly string[] {

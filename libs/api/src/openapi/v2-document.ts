@@ -1,6 +1,7 @@
 // OpenAPI v2: one document for everything, for clients that do not know v3. It is the v3 documents said again: schemas
 // become definitions, request bodies become body parameters, content types become `consumes` and `produces`.
 import { type JsonObject, type JsonValue, kubernetesVersion } from "@triarch/apimachinery";
+import type { Stages } from "../apply/stages.ts";
 
 type Writable = Record<string, JsonValue | undefined>;
 
@@ -14,10 +15,11 @@ const unionTypes: Readonly<Record<string, JsonObject>> = {
 };
 
 /** @param documents v3, as `openApiDocument` makes them */
-export function openApiV2(documents: Iterable<JsonObject>): JsonObject {
+export function* openApiV2(documents: Iterable<JsonObject>): Stages<JsonObject> {
   const paths = new Map<string, JsonObject>();
   const definitions = new Map<string, JsonObject>();
   for (const document of documents) {
+    yield;
     for (const [path, item] of Object.entries(objectAt(document, "paths")))
       paths.set(path, pathItem(item as JsonObject));
     const { schemas } = objectAt(document, "components") as { readonly schemas?: JsonObject };

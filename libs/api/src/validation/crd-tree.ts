@@ -35,7 +35,9 @@ export function propertiesOf({ properties }: SchemaNode): Properties {
   if (properties === undefined || properties === null) return none;
   const known = sorted.get(properties);
   if (known !== undefined) return known;
-  const made = Object.entries(properties).sort(([left], [right]) => (left < right ? -1 : 1));
+  const made = Object.keys(properties)
+    .sort()
+    .map((name) => [name, properties[name] as SchemaNode] as const);
   sorted.set(properties, made);
   return made;
 }
