@@ -8,6 +8,7 @@ import {
   definitions,
   list,
   map,
+  nested,
   patch,
   pod,
   pods,
@@ -38,6 +39,9 @@ export const lateCases: readonly WorkCase[] = [
     ];
   }),
   work("crd: many versions", 201, () => post(definitions, withVersions("versions", 10_000))),
+  work("crd: a deeply nested null", 201, () =>
+    post(definitions, definition("nulls", { type: "object", example: nested(900, { a: null }) })),
+  ),
   work("policy: the whole CEL budget", 422, () => {
     const resourceRules = [{ apiGroups: [""], apiVersions: ["v1"], operations: ["CREATE"], resources: ["configmaps"] }];
     const matchConstraints = { resourceRules, objectSelector: { matchLabels: { costly: "true" } } };

@@ -165,21 +165,24 @@ export function judging<T>(objects: readonly JsonObject[], judge: () => T): T {
   }
 }
 
+/** Visits each value once, and copies only the objects and lists that lead to a null field. */
 function withoutNulls(value: JsonObject): JsonObject {
+  let changed: Map<string, JsonValue> | undefined;
   // No list of keys is made: documents are plain.
   for (const key in value) {
     const field = value[key];
     if (typeof field !== "object") continue;
-    if (field === null || plain(field) !== field) return copyWithoutNulls(value);
+    const read = plain(field);
+    if (field === null || read !== field) (changed ??= new Map()).set(key, read);
   }
-  return value;
+  return changed === undefined ? value : copyWithoutNulls(value, changed);
 }
 
-function copyWithoutNulls(value: JsonObject): JsonObject {
+function copyWithoutNulls(value: JsonObject, changed: ReadonlyMap<string, JsonValue>): JsonObject {
   const copy: MutableObject = {};
   for (const key of Object.keys(value)) {
-    const field = value[key];
-    if (field !== undefined && field !== null) setOwn(copy, key, plain(field) as MutableValue);
+    const field = changed.get(key) ?? value[key];
+    if (field !== undefined && field !== null) setOwn(copy, key, field as MutableValue);
   }
   return copy;
 }
@@ -188,11 +191,13 @@ function copyWithoutNulls(value: JsonObject): JsonObject {
 function plain(value: JsonValue): JsonValue {
   if (typeof value !== "object" || value === null) return value;
   if (!isList(value)) return withoutNulls(value);
+  let copy: JsonValue[] | undefined;
   for (let i = 0; i < value.length; i++) {
     const item = value[i] as JsonValue;
-    if (plain(item) !== item) return value.map(plain);
+    const read = plain(item);
+    if (!Object.is(read, item)) (copy ??= [...value])[i] = read;
   }
-  return value;
+  return copy ?? value;
 }
 
 function isVoid(value: JsonValue | undefined): boolean {
