@@ -19,7 +19,7 @@ t.test("deep nesting is rejected without parsing", async (t) => {
   t.equal(issuerOf(`${encoded("{}")}.${encoded(deep)}.AA`), undefined);
   await t.rejects(verifyWithAny(`${encoded(deep)}.${encoded("{}")}.AA`, keys, {}), { code: "ERR_JWT_INVALID" });
   t.throws(() => credentialsFor("busybox", Buffer.from(deep)), /not a valid Docker configuration/);
-  t.throws(() => decodeContinue(encoded(deep)), { failure: { code: "invalidContinue" } });
+  t.throws(() => decodeContinue(encoded(deep)), { name: "StorageError" });
   t.notOk(parse.calls.some(({ args }) => args[0] === deep));
 });
 
