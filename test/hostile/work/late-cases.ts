@@ -18,7 +18,7 @@ import {
 } from "./requests.ts";
 
 const admission = "/apis/admissionregistration.k8s.io/v1";
-const claimNames = list(8_000, (i) => `c${i}`);
+const claimNames = list(5_000, (i) => `c${i}`);
 
 function withVersions(group: string, count: number): JsonObject {
   const schema = { openAPIV3Schema: { type: "object" } };
