@@ -4,9 +4,9 @@ import { gzipSync } from "node:zlib";
 import t from "tap";
 import { maps, refused, startTarget, stillServes, type Attack } from "./target.ts";
 
+t.setTimeout(120_000);
 const target = await startTarget();
 t.teardown(() => target.close());
-t.setTimeout(120_000);
 
 const post = (contentType: string, body: string | Uint8Array): Attack => ({
   method: "POST",

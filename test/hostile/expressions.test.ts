@@ -3,9 +3,9 @@
 import t from "tap";
 import { type Attack, maps, refused, startTarget, stillServes } from "./target.ts";
 
+t.setTimeout(120_000);
 const target = await startTarget();
 t.teardown(() => target.close());
-t.setTimeout(120_000);
 
 const group = "hostile.example.com";
 const definitions = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";

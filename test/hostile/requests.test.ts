@@ -4,9 +4,9 @@ import { connect, type Socket } from "node:net";
 import t from "tap";
 import { authorization, maps, refused, startTarget, stillServes } from "./target.ts";
 
+t.setTimeout(120_000);
 const target = await startTarget();
 t.teardown(() => target.close());
-t.setTimeout(120_000);
 
 /** What a request with this request line gets. */
 async function statusOf(requestLine: string, ...headers: readonly string[]): Promise<number> {
