@@ -18,8 +18,7 @@ import { forward } from "../aggregation/forward.ts";
 import type { RemoteApis } from "../aggregation/remote-apis.ts";
 import type { MetricsApi } from "../resource-metrics/metrics-api.ts";
 import { parseAccept } from "../codec/accept.ts";
-import { runStages } from "../registry/large-objects.ts";
-import { pauseWhenDue } from "../request/pause.ts";
+import { pauseWhenDue, runStages } from "../request/pause.ts";
 import type { CustomResources } from "../resources/custom-resources.ts";
 import { type Answer, type ApiRequest, type DocumentAnswer, jsonAnswer, jsonType } from "../request/answer.ts";
 

@@ -9,13 +9,12 @@ import {
   type JsonObject,
   requestEntityTooLarge,
   type StagedValidation,
-  type Stages,
   StatusError,
   tooManyValues,
 } from "@triarch/api";
 import type { EncodedObject } from "@triarch/api-storage";
 import type { ApiRequest } from "../request/answer.ts";
-import { yieldToOthers } from "../request/pause.ts";
+import { runStages, yieldToOthers } from "../request/pause.ts";
 
 /** A whole write of an object up to this size takes a few tens of milliseconds. */
 const unpausedValuesMax = 2_000;
@@ -44,14 +43,6 @@ export function isSmallStored(object: EncodedObject | undefined): boolean {
 
 export function pauseFor(...objects: readonly (JsonObject | undefined)[]): Pause {
   return pauseAt(documentSize(objects.filter((object) => object !== undefined)));
-}
-
-export async function runStages<T>(stages: Stages<T>, pause: Pause): Promise<T> {
-  for (;;) {
-    const stage = stages.next();
-    if (stage.done === true) return stage.value;
-    if (pause !== noPause) await pause();
-  }
 }
 
 /** CEL rules can be costly on a small object too, so their stages always pause. */

@@ -25,12 +25,13 @@ import {
   validateBounded,
 } from "@triarch/api";
 import type { Allocation } from "../services/service-allocator.ts";
+import { runStages } from "../request/pause.ts";
 import { withStatusErrors } from "../request/failures.ts";
 import { type Change, type EncodedObject, storeKey } from "@triarch/api-storage";
 import { hooksFor } from "./kind-hooks.ts";
 import { afterDelete } from "./after-delete.ts";
 import { checkNames, prepareCreate } from "./create.ts";
-import { checkObjectSize, finishValidation, isSmallStored, noPause, pauseFor, runStages } from "./large-objects.ts";
+import { checkObjectSize, finishValidation, isSmallStored, noPause, pauseFor } from "./large-objects.ts";
 import { dropRepeatedOwners } from "./owner-references.ts";
 import { addWarnings, dropServerFields, type Registry, type WriteRequest, type WriteResult } from "./registry.ts";
 import { servedObject, storedResource } from "../resources/stored-version.ts";

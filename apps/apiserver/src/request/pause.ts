@@ -1,4 +1,5 @@
 // Lets other requests run between the stages of a large one. Small requests never wait.
+import type { Stages } from "@triarch/api";
 import { systemTimers } from "@triarch/base";
 
 /** A body up to this size is parsed in a few milliseconds. */
@@ -24,4 +25,13 @@ export function pauseWhenDue(): () => Promise<void> | undefined {
     sliceStartMs = performance.now();
   };
   return () => (performance.now() - sliceStartMs > sliceMsMax ? pause() : undefined);
+}
+
+export async function runStages<T>(stages: Stages<T>, pause: () => Promise<void> | undefined): Promise<T> {
+  for (;;) {
+    const stage = stages.next();
+    if (stage.done === true) return stage.value;
+    const paused = pause();
+    if (paused !== undefined) await paused;
+  }
 }

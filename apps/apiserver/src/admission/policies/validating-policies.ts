@@ -12,8 +12,7 @@ import {
   type PolicyVerdict,
   StatusError,
 } from "@triarch/api";
-import { runStages } from "../../registry/large-objects.ts";
-import { pauseWhenDue } from "../../request/pause.ts";
+import { pauseWhenDue, runStages } from "../../request/pause.ts";
 import type { AdmissionPlugin, AdmissionRequest } from "../admission.ts";
 import { admissionSubject } from "../subjects.ts";
 import { type PolicyOptions, PolicySource } from "./policy-source.ts";
