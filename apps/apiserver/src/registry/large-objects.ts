@@ -4,16 +4,17 @@ import {
   type DocumentSize,
   documentSize,
   documentValuesMax,
+  type FieldError,
   jsonDepthMax,
   type JsonObject,
   requestEntityTooLarge,
-  type Stages,
+  type StagedValidation,
   StatusError,
   tooManyValues,
 } from "@triarch/api";
 import type { EncodedObject } from "@triarch/api-storage";
 import type { ApiRequest } from "../request/answer.ts";
-import { yieldToOthers } from "../request/pause.ts";
+import { runStages, yieldToOthers } from "../request/pause.ts";
 
 /** A whole write of an object up to this size takes a few tens of milliseconds. */
 const unpausedValuesMax = 2_000;
@@ -44,12 +45,14 @@ export function pauseFor(...objects: readonly (JsonObject | undefined)[]): Pause
   return pauseAt(documentSize(objects.filter((object) => object !== undefined)));
 }
 
-export async function runStages<T>(stages: Stages<T>, pause: Pause): Promise<T> {
-  for (;;) {
-    const stage = stages.next();
-    if (stage.done === true) return stage.value;
-    if (pause !== noPause) await pause();
-  }
+/** CEL rules can be costly on a small object too, so their stages always pause. */
+export async function finishValidation(
+  { errors, rules }: StagedValidation,
+  pause: Pause,
+): Promise<readonly FieldError[]> {
+  if (rules === undefined) return errors;
+  await pause();
+  return [...errors, ...(await runStages(rules, yieldToOthers))];
 }
 
 function pauseAt({ values }: DocumentSize): Pause {

@@ -21,15 +21,17 @@ import {
   type SubresourceRules,
   textAt,
   trackUpdate,
+  trackUpdateInStages,
   validateBounded,
 } from "@triarch/api";
 import type { Allocation } from "../services/service-allocator.ts";
+import { runStages } from "../request/pause.ts";
 import { withStatusErrors } from "../request/failures.ts";
 import { type Change, type EncodedObject, storeKey } from "@triarch/api-storage";
 import { hooksFor } from "./kind-hooks.ts";
 import { afterDelete } from "./after-delete.ts";
 import { checkNames, prepareCreate } from "./create.ts";
-import { checkObjectSize, isSmallStored, noPause, pauseFor } from "./large-objects.ts";
+import { checkObjectSize, finishValidation, isSmallStored, noPause, pauseFor } from "./large-objects.ts";
 import { dropRepeatedOwners } from "./owner-references.ts";
 import { addWarnings, dropServerFields, type Registry, type WriteRequest, type WriteResult } from "./registry.ts";
 import { servedObject, storedResource } from "../resources/stored-version.ts";
@@ -149,7 +151,11 @@ class Update {
     const pause = isSmall ? noPause : checkObjectSize(next, old);
     await pause();
     const nowMs = this.#registry.clock.nowMs();
-    if (manager !== undefined) trackUpdate({ resource, subresource, manager, nowMs }, next, old);
+    if (manager !== undefined) {
+      const write = { resource, subresource, manager, nowMs };
+      if (pause === noPause) trackUpdate(write, next, old);
+      else await runStages(trackUpdateInStages(write, next, old), pause);
+    }
     await pause();
     // What admission changes counts as the client's: the kind's own preparation sees it, and may take it back.
     if (target !== "raw") await this.#registry.admission.admitUpdate(this.#request, next, old);
@@ -159,13 +165,19 @@ class Update {
     else if (target === "status") strategy.prepareForStatusUpdate(next, old, { nowMs });
     else if (typeof target === "object") target.prepare(next, old, { nowMs });
     if (target === "raw") return;
+    await pause();
     if (pause !== noPause) checkObjectSize(next, old);
     await pause();
     const hooks = hooksFor(resource);
     if (target === "main") this.#allocation = await hooks.allocate?.(this.#registry, this.#request, next, old);
     const hookErrors =
       target === "status" ? await hooks.validateStatusUpdate?.(this.#registry, this.#request, next, old) : undefined;
-    const errors = [...(hookErrors ?? []), ...validateBounded(() => this.#errors(target, next, old))];
+    const staged = typeof target === "object" ? undefined : strategy.validateInStages?.(target, next, old);
+    const ownErrors =
+      staged === undefined
+        ? validateBounded(() => this.#errors(target, next, old))
+        : await finishValidation(staged, pause);
+    const errors = [...(hookErrors ?? []), ...ownErrors];
     if (errors.length > 0) throw new StatusError(invalidObject(resource, name, errors));
     await pause();
     if (target === "main") addWarnings(warnings, strategy.warnings?.(next, old));

@@ -42,7 +42,13 @@ export type { JsonText } from "./structure/json-text.ts";
 export { aggregatedDiscovery, coreVersions, groupDocument, groupList, resourceList } from "./discovery/discovery.ts";
 export { readResourceList } from "./discovery/remote-versions.ts";
 export type { RemoteVersion } from "./discovery/remote-versions.ts";
-export { openApiDocument, openApiIndex, openApiV2Document } from "./openapi/documents.ts";
+export {
+  openApiDocument,
+  openApiIndex,
+  openApiIndexInStages,
+  openApiV2Document,
+  openApiV2InStages,
+} from "./openapi/documents.ts";
 export type { OpenApiDocument, OpenApiV2Document } from "./openapi/documents.ts";
 export { customPatchContentTypes, patchContentTypes } from "./openapi/operations.ts";
 export { convertToVersion, storageApiVersion } from "./schema/versions.ts";
@@ -62,6 +68,7 @@ export type {
   ScaleAccess,
   SubresourceRules,
   WriteContext,
+  StagedValidation,
 } from "./kinds/strategy.ts";
 export { strategyFor } from "./kinds/registry.ts";
 export type { StrategyKey } from "./kinds/registry.ts";
@@ -83,7 +90,13 @@ export { tokenVolumePrefix } from "./kinds/pods.ts";
 export { requestedOrganizations } from "./validation/pem.ts";
 
 // Policies of admission.
-export { compileConditions, compilePolicy, judgeByPolicy, meetsConditions } from "./policies/validating-policy.ts";
+export {
+  compileConditions,
+  compilePolicy,
+  evaluatePolicy,
+  judgeByPolicy,
+  meetsConditions,
+} from "./policies/validating-policy.ts";
 export type { ExpressionInput, NamedExpression } from "./policies/expressions.ts";
 export {
   admissionReview,
@@ -121,7 +134,13 @@ export { goValueText, jsonTypeName, malformedPatch, PatchError, unreadablePatch 
 
 // Server-side apply and the owners of fields.
 export type { ApplyDeduced, ApplyList, ApplyMap, ApplyScalar, ApplyType, ListKey } from "./apply/apply-type.ts";
-export { applyConfiguration, keepUnchangedTimes, trackCreate, trackUpdate } from "./apply/field-manager.ts";
+export {
+  applyConfiguration,
+  keepUnchangedTimes,
+  trackCreate,
+  trackUpdate,
+  trackUpdateInStages,
+} from "./apply/field-manager.ts";
 export type { ApplyWrite } from "./apply/field-manager.ts";
 export type { ManagedResource, ManagedWrite } from "./apply/managed-scope.ts";
 export { managedFieldsAfterScale, managedFieldsOfScale } from "./apply/scale-fields.ts";
@@ -135,7 +154,7 @@ export { ageText } from "./tables/cells.ts";
 export { podSummary } from "./tables/pods.ts";
 export { validateBounded } from "./validation/bounded-validation.ts";
 export { applyInStages } from "./apply/field-manager.ts";
-export type { Stages } from "./apply/stages.ts";
+export { finish as finishStages, type Stages } from "./apply/stages.ts";
 export { valueText } from "./patch/strategic-lists.ts";
 export { bindPod, containerNames, validateScale } from "./compat/kinds.ts";
 export { RecurringTexts } from "./compat/recurring-texts.ts";
