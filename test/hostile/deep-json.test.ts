@@ -5,8 +5,8 @@ import { join } from "node:path";
 import t from "tap";
 import { parseUntrustedJson } from "@triarch/base";
 import { credentialsFor } from "../../apps/kubelet/src/images/pull-credentials.ts";
-import { decodeContinue } from "../../libs/api-storage/src/continue-token.ts";
-import { issuerOf, verificationKeys, verifyWithAny } from "../../libs/auth/src/signing-keys.ts";
+import { decodeContinue } from "../../libs/kube/api-storage/src/continue-token.ts";
+import { issuerOf, verificationKeys, verifyWithAny } from "../../libs/kube/auth/src/signing-keys.ts";
 
 const deep = '{"a":'.repeat(1_500);
 const encoded = (text: string): string => Buffer.from(text).toString("base64url");

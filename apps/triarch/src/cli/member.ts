@@ -14,7 +14,7 @@ export function registerMemberCommands(program: Command): void {
       .option("--key <file>", "with --endpoints: client key")
       .addOption(json());
   const logLevel = (): Option =>
-    new Option("--log-level <levels>", "log level of the master's processes").default("info");
+    new Option("--log-level <levels>", "log level of the master's processes (default: the cluster's)");
   access(member.command("list").description("list members and their roles")).action(
     lazy(async () => (await import("../commands/member.ts")).memberListCommand),
   );
@@ -32,7 +32,7 @@ export function registerMemberCommands(program: Command): void {
   );
   access(member.command("remove <member>").description("remove a member permanently"))
     .option("--delete-data", "also delete its data")
-    .addOption(logLevel())
+    .addOption(logLevel().hideHelp()) // Accepted for released scripts. A removal starts no process.
     .action(lazy(async () => (await import("../commands/member.ts")).memberRemoveCommand));
   access(
     member.command("replace <name>").description("replace a local master with an empty one that has a new member id"),

@@ -26,7 +26,7 @@ export interface MemberAddOptions extends MemberOptions {
   readonly configOnly?: boolean;
   readonly peerUrl?: string;
   readonly clientUrl?: string;
-  readonly logLevel: string;
+  readonly logLevel?: string;
 }
 
 /** On a local cluster starts another master; with `--config-only` tells the cluster and prints a configuration. */
@@ -43,7 +43,7 @@ export async function memberPromoteCommand(nameOrId: string, options: MemberOpti
 
 export interface MemberRemoveOptions extends MemberOptions {
   readonly deleteData?: boolean;
-  readonly logLevel: string;
+  readonly logLevel?: string;
 }
 
 export async function memberRemoveCommand(

@@ -19,6 +19,8 @@ import { firstIncarnation, type DesiredHost, type HostChange, type Membership } 
 
 export class LocalMachine implements Machine {
   readonly keptStoreSuffix = "replaced";
+  /** From `member add` and `member replace`, for this run only. A level takes effect with the next write. */
+  readonly masterLogLevels = new Map<string, string | undefined>();
   readonly #paths: ClusterPaths;
   readonly #logLevel: string | undefined;
   readonly #filesChanged: () => Promise<void>;
@@ -71,8 +73,9 @@ export class LocalMachine implements Machine {
 
   #stateOf(spec: ClusterSpec) {
     const base = localTopology(spec, this.#paths);
-    const topology =
-      this.#logLevel === undefined ? base : { ...base, settings: { ...base.settings, "log-level": this.#logLevel } };
+    const settings = { ...base.settings, ...(this.#logLevel !== undefined && { "log-level": this.#logLevel }) };
+    const masters = base.masters.map((master) => ({ ...master, logLevel: this.masterLogLevels.get(master.name) }));
+    const topology = { ...base, settings, masters };
     return { spec, topology, hosts: localHosts(spec, base) };
   }
 }

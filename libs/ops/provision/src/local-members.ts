@@ -27,11 +27,11 @@ export interface LocalCluster {
 export async function addLocalMember(
   cluster: LocalCluster,
   name: string,
-  { promote }: { readonly promote: boolean },
+  { promote, logLevel }: { readonly promote: boolean; readonly logLevel?: string | undefined },
 ): Promise<void> {
   const supervisor = await requireSupervisor(cluster.paths);
   if (!cluster.spec.masters.some((master) => master.name === name)) requireRoomForLearner(await cluster.access.view());
-  await cluster.progress.step(`Adding ${name} as a learner`, () => supervisor.call("add-master", { name, promote }));
+  await cluster.progress.step(`Adding ${name} as a learner`, () => supervisor.call("add-master", { name, promote, logLevel }));
   await waitUntilReady(cluster, name, promote ? "Catching up and promoting it" : "Catching up");
 }
 
@@ -53,13 +53,13 @@ export async function removeLocalMember(
 export async function replaceLocalMember(
   cluster: LocalCluster,
   { name }: MasterSpec,
-  { deleteData }: { readonly deleteData: boolean },
+  { deleteData, logLevel }: { readonly deleteData: boolean; readonly logLevel?: string | undefined },
 ): Promise<void> {
   const supervisor = await requireSupervisor(cluster.paths);
   const view = await cluster.access.view();
   const id = memberOf(cluster, view, name)?.id;
   requireQuorumWithout(view, id, name);
-  const request = { name, deleteData, memberId: id?.toString(16) };
+  const request = { name, deleteData, logLevel, memberId: id?.toString(16) };
   await cluster.progress.step(`Replacing the member of ${name}`, () => supervisor.call("replace-master", request));
   await waitUntilReady(cluster, name, "Catching up and promoting it");
 }

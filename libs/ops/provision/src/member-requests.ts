@@ -24,6 +24,7 @@ export interface MemberRequest {
   readonly name: string;
   readonly promote?: boolean;
   readonly deleteData?: boolean;
+  readonly logLevel?: string;
   /** The member to replace. If the master has another one by now, it has replaced itself. */
   readonly memberId?: string;
 }
@@ -48,10 +49,12 @@ export function memberRequests(
       await machine.write({ ...spec, masters: spec.masters.filter((master) => master.name !== name) });
       await machine.writeFiles();
       await stop(name);
+      machine.masterLogLevels.delete(name);
       await rm(configFileOf(paths, name), { force: true });
       if (deleteData === true) await rm(paths.member(name), { recursive: true, force: true });
     }),
-    "replace-master": between(async ({ name, deleteData, memberId }) => {
+    "replace-master": between(async ({ name, deleteData, memberId, logLevel }) => {
+      machine.masterLogLevels.set(name, logLevel);
       const { membership } = machine.hosts.find((host) => host.name === name) ?? {};
       if (membership?.kind === "removed") await machine.record(name, { membership: { kind: "joining" } });
       if (membership?.kind !== "member" || membership.id !== memberId) return;
@@ -64,7 +67,7 @@ export function memberRequests(
   };
 }
 
-async function addMaster(machine: LocalMachine, { name, promote }: MemberRequest): Promise<void> {
+async function addMaster(machine: LocalMachine, { name, promote, logLevel }: MemberRequest): Promise<void> {
   const spec = withPinnedIds(machine.spec);
   requireFreeName(spec, machine.topology.paths, name);
   const master = { ...nextMaster(spec, name), staysLearner: promote === false || undefined };
@@ -73,6 +76,7 @@ async function addMaster(machine: LocalMachine, { name, promote }: MemberRequest
     await runCommand("ip", ["addr", "replace", `${master.advertiseIp}/24`, "dev", bridgeName(spec.clusterId)]);
   }
   const masters = [...spec.masters, master].sort((left, right) => slotOf(spec, left) - slotOf(spec, right));
+  machine.masterLogLevels.set(name, logLevel);
   await machine.write({ ...spec, masters });
 }
 

@@ -13,6 +13,8 @@ import { addLocalMember, removeLocalMember, replaceLocalMember, type LocalCluste
 import { removeServer } from "./server-members.ts";
 
 export interface MemberChangeOptions extends AccessOptions {
+  /** Of a local master that is started, until the cluster stops. */
+  readonly logLevel?: string | undefined;
   readonly progress: Progress;
   readonly signal: AbortSignal;
   readonly deleteData?: boolean;
@@ -67,7 +69,7 @@ export async function replaceMaster(name: string, options: MemberChangeOptions):
       remedy: `masters are ${cluster.spec.masters.map((known) => known.name).join(", ")}`,
     });
   }
-  await replaceLocalMember(cluster, master, { deleteData: options.deleteData === true });
+  await replaceLocalMember(cluster, master, { ...options, deleteData: options.deleteData === true });
   return cluster.access.view();
 }
 

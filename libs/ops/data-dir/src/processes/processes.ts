@@ -41,11 +41,13 @@ export function processesOf(topology: Topology): readonly HostProcess[] {
       return { ...spec, host, fingerprint: words.join("\0") };
     };
   const members = masters.filter(({ store }) => store !== undefined);
+  const seenBy = ({ logLevel }: MasterPlan): Topology =>
+    logLevel === undefined ? topology : { ...topology, settings: { ...topology.settings, "log-level": logLevel } };
   const proxies =
     hostProxy === undefined ? [] : [component(topology, "kube-proxy", hostProxy, hostProxyFlags(topology))];
   return [
-    ...members.map((master) => masterProcess(topology, master)),
-    ...members.flatMap((master) => electedProcesses(topology, master).map(ownedBy(master.name))),
+    ...members.map((master) => masterProcess(seenBy(master), master)),
+    ...members.flatMap((master) => electedProcesses(seenBy(master), master).map(ownedBy(master.name))),
     ...workers.flatMap((worker) => workerProcesses(topology, worker).map(ownedBy(worker.name))),
     ...proxies.map(ownedBy(masters[0]?.name ?? "")),
   ];

@@ -24,6 +24,8 @@ export interface MasterPlan {
   readonly advertise: string | undefined;
   /** Undefined until a joining server has been added. */
   readonly store: StoreIdentity | undefined;
+  /** Overrides the setting for this master. */
+  readonly logLevel?: string | undefined;
   /** Tells it the URLs of peers that have moved. */
   readonly peerUrlsFile?: string;
   readonly scheduler: ComponentPlan & { readonly identity: string };
