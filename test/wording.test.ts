@@ -29,7 +29,7 @@ t.test("only messages are checked", async (t) => {
 });
 
 t.test("no message in the product uses an avoided word", async (t) => {
-  const files = globSync("{libs,apps}/*/src/**/*.ts", { cwd: root });
+  const files = globSync(["{libs,apps}/*/src/**/*.ts", "libs/*/*/src/**/*.ts"], { cwd: root });
   t.ok(files.length > 0);
   const found = files.flatMap((file) =>
     avoidedMessages(readFileSync(join(root, file), "utf8")).map((text) => `${file}: ${text}`),

@@ -42,7 +42,8 @@ t.test("masters come and go while a writer goes on", { skip, timeout: fileTimeou
   const writer = startWriter(cluster);
   t.teardown(() => void writer.stop()); // before the cluster goes: the last teardown comes first
 
-  const four = await members("member", "add", "m4");
+  const four = await members("member", "add", "m4", "--log-level", "debug");
+  t.match(await cluster.readText("logs/m4.log"), '"level":"debug"');
   t.same(four.map(({ name, role }) => [name, role === "leader" || role === "follower"]).sort(), [
     ["m1", true],
     ["m2", true],

@@ -12,6 +12,8 @@ const growthFactor = 8;
 const costRatioMax = 32;
 /** Smaller costs are mostly garbage collection and compilation. */
 const costFloorMs = 40;
+/** Costs also jump where the objects outgrow the young generation. Below this, the next size decides. */
+const earlyCostFloorMs = 150;
 const confirmations = 4;
 
 export interface Finding {
@@ -90,12 +92,13 @@ export class Fuzzer {
       if (this.#findings.has("growth")) return;
       const large = inputOf(Math.floor(largestBytes / divisor));
       let largeMs = await this.#costMs(large);
-      if (largeMs < costFloorMs) continue;
+      const floorMs = divisor === 1 ? costFloorMs : earlyCostFloorMs;
+      if (largeMs < floorMs) continue;
       const small = inputOf(Math.floor(largestBytes / divisor / growthFactor));
       // The small input's cost is a mean over as many bytes as the large one has, so both include garbage collection.
       let smallMs = 0;
       for (let count = 0; count < growthFactor; count++) smallMs += (await this.#costMs(small)) / growthFactor;
-      const isSuperlinear = () => largeMs >= costFloorMs && largeMs > smallMs * costRatioMax;
+      const isSuperlinear = () => largeMs >= floorMs && largeMs > smallMs * costRatioMax;
       for (let count = 0; count < confirmations && isSuperlinear(); count++) {
         largeMs = Math.min(largeMs, await this.#costMs(large));
       }
