@@ -83,7 +83,10 @@ t.test("invalid settings are named", async (t) => {
     typo: "1",
   };
   for (const [key, value] of Object.entries(invalid))
-    t.throws(() => hostOptions("server", { config: "f" }, { [key]: value }), { message: `f: ${key} `, exitCode: 2 });
+    t.throws(() => hostOptions("server", { config: "f" }, { [key]: value }), {
+      message: `f: ${key} `,
+      failure: { code: "usage" },
+    });
   t.throws(() => mergeSettings(undefined, { "cluster-cidr": "10.0.0.0/8" }), /overlap/);
   t.throws(() => mergeSettings({}, { "cluster-domain": "other" }), /cannot change from cluster.local/);
   t.strictSame(mergeSettings({ zone: "a", worker: "true" }, { zone: "" }), { worker: "true" });
