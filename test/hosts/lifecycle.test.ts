@@ -13,7 +13,7 @@ const storesAside = async ({ dataDir }: TestHost) =>
 
 t.setTimeout(options.timeout);
 t.test("three servers", options, async (t) => {
-  const create = (name: string, n: number) => TestHost.create({ name, address: `127.0.71.${n}` });
+  const create = (name: string, n: number) => TestHost.create({ name, address: `127.0.81.${n}` });
   const [s1, s2, s3, agent] = [
     await create("s1", 1),
     await create("s2", 2),

@@ -13,8 +13,8 @@ const options = { timeout: 240_000, skip: await needsKubectl() };
 
 t.setTimeout(options.timeout);
 t.test("a server and an agent renew their certificates", options, async (t) => {
-  const server = await TestHost.create({ name: "s1", address: "127.0.72.1" });
-  const agent = await TestHost.create({ name: "a1", address: "127.0.72.2" });
+  const server = await TestHost.create({ name: "s1", address: "127.0.82.1" });
+  const agent = await TestHost.create({ name: "a1", address: "127.0.82.2" });
   t.teardown(() => Promise.all([server, agent].map((host) => host.destroy())));
   await server.start("server", "--cluster-init", ...server.onLoopback, "--certificate-lifetime", "20s");
   const token = await server.triarch("token", "create");

@@ -15,7 +15,7 @@ t.setTimeout(2 * options.timeout);
 const program = triarchProgram(await checkOutRelease("d391066"));
 
 t.test("three servers and an agent", options, async (t) => {
-  const create = (name: string, n: number) => TestHost.create({ name, address: `127.0.73.${n}`, program });
+  const create = (name: string, n: number) => TestHost.create({ name, address: `127.0.83.${n}`, program });
   const [s1, s2, s3, agent] = [
     await create("s1", 1),
     await create("s2", 2),
