@@ -1,9 +1,8 @@
-export { namesOverlap, requireFreeIdentity, type HostIdentity } from "./join/host-identity.ts";
-export { HostRegistry, recordOf, recordSecret, type ApiCall } from "./join/host-registry.ts";
+export { requireFreeIdentity } from "./join/host-identity.ts";
+export { recordOf, recordSecret } from "./join/host-registry.ts";
 export { discoverCa } from "./join/join-client.ts";
 export { formatJoinToken, joinGroup, parseJoinToken, type SignResponse } from "./join/protocol.ts";
 export { parseCredentials, parseCsrs, parseJoinRequest } from "./join/requests.ts";
-export { Reservations, type Claim } from "./join/reservations.ts";
 export { advisory, check, checkModules, checkPorts, checkSystem, requirePassed, type Check } from "./machine/checks.ts";
 export { cleanUpNodes } from "./machine/clean-up.ts";
 export { systemdUnit } from "./machine/systemd-unit.ts";

@@ -44,7 +44,11 @@ export class OperationError extends Error {
   /** What the operator can do. */
   readonly remedy: string | undefined;
 
-  constructor(code: FailureCode, message: string, options: { readonly remedy?: string; readonly cause?: unknown } = {}) {
+  constructor(
+    code: FailureCode,
+    message: string,
+    options: { readonly remedy?: string; readonly cause?: unknown } = {},
+  ) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause });
     this.failure = { code };
     this.remedy = options.remedy;

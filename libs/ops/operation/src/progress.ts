@@ -10,4 +10,3 @@ export interface Progress {
   step<T>(title: string, work: (step: Step) => Promise<T>, summary?: (result: T) => string): Promise<T>;
   note(text: string): void;
 }
-

@@ -31,7 +31,9 @@ export async function addLocalMember(
 ): Promise<void> {
   const supervisor = await requireSupervisor(cluster.paths);
   if (!cluster.spec.masters.some((master) => master.name === name)) requireRoomForLearner(await cluster.access.view());
-  await cluster.progress.step(`Adding ${name} as a learner`, () => supervisor.call("add-master", { name, promote, logLevel }));
+  await cluster.progress.step(`Adding ${name} as a learner`, () =>
+    supervisor.call("add-master", { name, promote, logLevel }),
+  );
   await waitUntilReady(cluster, name, promote ? "Catching up and promoting it" : "Catching up");
 }
 

@@ -7,7 +7,6 @@ export { faultLeaseMs, LeasedFaults, type FaultCall } from "./faults/leased-faul
 export { machineState, remoteFaultHandler, type MachineState } from "./faults/this-machine.ts";
 export { SupervisedProcess } from "./processes/child-process.ts";
 export { isCrashLooping, logTail, requireNoCrashLoop } from "./processes/crash-loop.ts";
-export { HangDetector, probeIntervalMs, type SilentInterval } from "./processes/hang-detector.ts";
 export { rotateLog } from "./processes/log-rotation.ts";
 export {
   stopOrder,
