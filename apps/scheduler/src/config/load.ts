@@ -2,8 +2,7 @@
 import * as z from "zod";
 import { parseDurationMs } from "@triarch/base";
 import type { LeaderElectionFlags } from "@triarch/component";
-import { parseYaml, readYamlFile } from "@triarch/config-file";
-import { validate } from "@triarch/config-file/schema";
+import { parseYaml, readYamlFile, validate } from "@triarch/config-file";
 import type { Profile } from "@triarch/scheduling";
 import { type Backoff, defaultBackoff } from "../scheduling-queue.ts";
 import { distinctList, percentage } from "./plugin-args.ts";

@@ -1,7 +1,6 @@
 // The file of `--thresholds`: upper limits by drill name, and under `default` for every drill.
 import * as z from "zod/mini";
-import { readYamlFile } from "@triarch/config-file";
-import { validate } from "@triarch/config-file/schema";
+import { readYamlFile, validate } from "@triarch/config-file";
 import { messageOf, OperationError } from "@triarch/operation";
 import { figureLabels, type Thresholds } from "./report.ts";
 

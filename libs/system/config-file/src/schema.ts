@@ -1,6 +1,14 @@
-// Validation with zod. It is a separate entry point, so that only a process that validates a file loads zod.
-import { safeParse, toDotPath, type $ZodIssue, type $ZodRawIssue, type $ZodType, type output } from "zod/v4/core";
+// Validation with a zod schema. Every process loads this package, so it imports only zod's types.
+import type { $ZodIssue, $ZodRawIssue, $ZodType, output, ParseContext } from "zod/v4/core";
 import { ConfigFileError, fieldName } from "./errors.ts";
+
+/** What the schemas of `zod` and `zod/mini` have in common. */
+interface Parser {
+  safeParse(
+    value: unknown,
+    context?: ParseContext<$ZodIssue>,
+  ): { readonly data?: unknown; readonly error?: { readonly issues: readonly $ZodIssue[] } | undefined };
+}
 
 const problemsMax = 20;
 const typeNames: Readonly<Record<string, string>> = {
@@ -17,9 +25,13 @@ const typeNames: Readonly<Record<string, string>> = {
  * @param file its name in messages
  * @throws ConfigFileError "invalid", with a problem for each offending field
  */
-export function validate<Schema extends $ZodType>(schema: Schema, value: unknown, file: string): output<Schema> {
-  const result = safeParse(schema, value, { error: remedyOf });
-  if (result.success) return result.data;
+export function validate<Schema extends $ZodType & Parser>(
+  schema: Schema,
+  value: unknown,
+  file: string,
+): output<Schema> {
+  const result = schema.safeParse(value, { error: remedyOf });
+  if (result.error === undefined) return result.data as output<Schema>;
   const problems = result.error.issues.flatMap(problemsOf).slice(0, problemsMax);
   throw new ConfigFileError(file, { code: "invalid", problems });
 }
@@ -43,5 +55,12 @@ function remedyOf(issue: $ZodRawIssue): string | undefined {
 function problemsOf(issue: $ZodIssue): string[] {
   const paths =
     issue.code === "unrecognized_keys" ? issue.keys.map((key) => [...issue.path, fieldName(key)]) : [issue.path];
-  return paths.map((path) => `${toDotPath(path) || "top level"}: ${issue.message}`);
+  return paths.map((path) => `${dottedPath(path) || "top level"}: ${issue.message}`);
+}
+
+function dottedPath(path: readonly PropertyKey[]): string {
+  const steps = path.map((step) =>
+    typeof step === "string" && /^\w+$/.test(step) ? `.${step}` : `[${JSON.stringify(step)}]`,
+  );
+  return steps.join("").replace(/^\./, "");
 }
