@@ -5,13 +5,13 @@ export { formatJoinToken, joinGroup, parseJoinToken, type SignResponse } from ".
 export { parseCredentials, parseCsrs, parseJoinRequest } from "./join/requests.ts";
 export { advisory, check, checkModules, checkPorts, checkSystem, requirePassed, type Check } from "./machine/checks.ts";
 export { cleanUpNodes } from "./machine/clean-up.ts";
+export { type Machine } from "./machine/machine.ts";
 export { systemdUnit } from "./machine/systemd-unit.ts";
 export { currentReadyCondition, isInRun, isPodReadyInRun, type RunPeriod } from "./machine/this-run.ts";
 export { clusterName, objectsGroup, type ClusterObject } from "./objects/definitions.ts";
 export { hostStatusOf, type HostStatus } from "./objects/host-objects.ts";
 export { callPeer, type FilesMessage, type PeersResponse } from "./peers/peer-client.ts";
 export { requireSafeKeyChange } from "./reconcile/key-change.ts";
-export { type Machine } from "./reconcile/machine.ts";
 export { Reconciler } from "./reconcile/reconciler.ts";
 export { supervise, type Supervised } from "./reconcile/supervise.ts";
 export { type SnapshotsResponse } from "./run/admin-routes.ts";

@@ -12,7 +12,7 @@ import {
   type SharedSettings,
 } from "@triarch/host-plan";
 import { hasFailed } from "@triarch/operation";
-import type { Machine } from "../reconcile/machine.ts";
+import type { Machine } from "../machine/machine.ts";
 import { clusterName, clustersPath, objectDefinitions, objectsApiVersion, type ClusterObject } from "./definitions.ts";
 import { applyObject, HostObjects, hostStatusOf, type HostStatus } from "./host-objects.ts";
 

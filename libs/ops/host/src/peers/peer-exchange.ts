@@ -12,8 +12,8 @@ import {
 import { HttpFailure } from "@triarch/supervisor";
 import { callServer } from "../join/join-client.ts";
 import type { ClusterInfo } from "../join/protocol.ts";
+import type { PeerNews } from "../machine/machine.ts";
 import { hostStatusOf } from "../objects/host-objects.ts";
-import type { PeerNews } from "../reconcile/machine.ts";
 import { signIncarnation } from "./incarnation-signature.ts";
 import { callPeer, type PeersRequest, type PeersResponse } from "./peer-client.ts";
 

@@ -5,7 +5,7 @@ import { certificateInfo, coversNames, keyPairPaths, readOptionalFile } from "@t
 import { caNames, identitiesOf, type Identity } from "@triarch/data-dir";
 import type { CredentialPeriod } from "@triarch/host-plan";
 import { OperationError } from "@triarch/operation";
-import type { Machine } from "./machine.ts";
+import type { Machine } from "../machine/machine.ts";
 
 export class Credentials {
   readonly #machine: Machine;

@@ -2,9 +2,9 @@
 import { assertDefined, assertNever } from "@triarch/base";
 import { setStoreAside, writeStoreTag, type SharedFiles } from "@triarch/data-dir";
 import type { DesiredHost, HostAction } from "@triarch/host-plan";
+import type { Machine } from "../machine/machine.ts";
 import { settingsAfter } from "./apply-settings.ts";
 import type { Credentials } from "./credentials.ts";
-import type { Machine } from "./machine.ts";
 import type { Observation } from "./observer.ts";
 import type { ProcessGroups } from "./process-groups.ts";
 

@@ -16,8 +16,8 @@ import {
   type RolloutStatus,
 } from "@triarch/host-plan";
 import { messageOf } from "@triarch/operation";
+import type { Machine, PeerNews } from "../machine/machine.ts";
 import { currentReadyCondition } from "../machine/this-run.ts";
-import type { Machine, PeerNews } from "./machine.ts";
 import type { ProcessGroups } from "./process-groups.ts";
 
 export interface ObserverOptions {

@@ -12,10 +12,10 @@ import {
 } from "@triarch/host-plan";
 import { messageOf, OperationError } from "@triarch/operation";
 import type { Supervisor } from "@triarch/supervisor";
+import type { Machine } from "../machine/machine.ts";
 import type { ClusterObjects } from "../objects/cluster-objects.ts";
 import { Credentials } from "./credentials.ts";
 import { execute } from "./execute.ts";
-import type { Machine } from "./machine.ts";
 import { Observer, type Observation } from "./observer.ts";
 import { ProcessGroups } from "./process-groups.ts";
 import { hostReport } from "./report.ts";

@@ -11,8 +11,8 @@ import {
 import { mayRunMaster, settingNumber } from "@triarch/host-plan";
 import { messageOf } from "@triarch/operation";
 import { Supervisor, type ProcessSpec, type SupervisorOptions } from "@triarch/supervisor";
+import type { Machine } from "../machine/machine.ts";
 import { ClusterObjects } from "../objects/cluster-objects.ts";
-import type { Machine } from "./machine.ts";
 import { Reconciler } from "./reconciler.ts";
 
 export interface SuperviseOptions {

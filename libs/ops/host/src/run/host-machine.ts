@@ -2,9 +2,9 @@
 import { readTls, withHostChange } from "@triarch/data-dir";
 import { hasFailed, messageOf, OperationError } from "@triarch/operation";
 import { detectAddress, isOwnAddress } from "../machine/checks.ts";
+import type { Machine } from "../machine/machine.ts";
 import { callPeer, type FilesMessage } from "../peers/peer-client.ts";
 import type { PeerExchange } from "../peers/peer-exchange.ts";
-import type { Machine } from "../reconcile/machine.ts";
 import type { InstalledHost } from "./installed-host.ts";
 import type { ServerChores } from "./server-chores.ts";
 import type { SupervisorPort } from "./supervisor-port.ts";

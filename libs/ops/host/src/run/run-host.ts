@@ -81,7 +81,7 @@ async function discardJoin(host: InstalledHost, say: HostContext["say"]): Promis
 export function hostLogger(paths: HostPaths): HostContext["say"] {
   return (message) => {
     const line = `${new Date().toISOString()} ${printable(message)}`;
-    console.error(line);
+    process.stderr.write(`${line}\n`);
     try {
       appendFileSync(paths.log("supervisor"), `${line}\n`, { mode: 0o600 });
     } catch {
