@@ -14,8 +14,8 @@ import { takeDownLeftOvers } from "./test-clusters.ts";
 const top = join(import.meta.dirname, "..", "..");
 const fileTimeoutMs = 540_000;
 const longFileTimeoutMs = 5_400_000;
-/** These tests start only API servers on free ports. The snapshot test starts a cluster. */
-const sharingFiles = /^test\/(clients|api)\/(?!int64-snapshot).*\.test\.ts$/;
+/** These tests have ports or addresses of their own, and spend much of their time waiting. */
+const sharingFiles = /^test\/(clients|api|hosts|recovery)\/(?!int64-snapshot).*\.test\.ts$/;
 
 interface Options {
   readonly long: boolean;
