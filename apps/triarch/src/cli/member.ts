@@ -32,7 +32,7 @@ export function registerMemberCommands(program: Command): void {
   );
   access(member.command("remove <member>").description("remove a member permanently"))
     .option("--delete-data", "also delete its data")
-    .addOption(logLevel().hideHelp()) // Accepted for released scripts. A removal starts no process.
+    .option("--log-level <levels>", "deprecated: a removal starts no process")
     .action(lazy(async () => (await import("../commands/member.ts")).memberRemoveCommand));
   access(
     member.command("replace <name>").description("replace a local master with an empty one that has a new member id"),
