@@ -84,7 +84,8 @@ export class Observer {
       learnerLag: members?.lag,
       isApiReady: isReady,
       nodeProblem,
-      target: news?.target ?? (rollout && settingsTargetOf(rollout, desired)),
+      // An agent has its target from a server. A local worker has none, because it shares the masters' settings.
+      target: desired.role === "agent" ? news?.target : rollout && settingsTargetOf(rollout, desired),
       masterAgeMs: performance.now() - (groups.started(master?.process ?? "")?.startedAtMonotonicMs ?? Infinity),
       trialAgeMs: this.#trialAgeMs(desired),
     };
