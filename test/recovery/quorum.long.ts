@@ -66,14 +66,15 @@ t.test("a power cut leaves a gap in the last write of every WAL", async (t) => {
   await exerciseWrites(cluster);
 });
 
-t.test("a master that returns with its old disk is fenced out, and can be replaced", async (t) => {
+t.test("a master that returns with its old disk is not started on it, and rejoins", async (t) => {
   await rename(join(DIR, "m2"), cluster.file("current"));
   await rename(cluster.file("m2-m1"), join(DIR, "m2"));
   await cluster.kill("m2");
+  const rejoined = /the store of m2 belongs to another member[^]*promoted m2/;
   await until(
-    "the rejection",
+    "m2 to rejoin",
     60_000,
-    async () => /is not in this cluster/.exec(await cluster.readText("logs/m2.log")) ?? undefined,
+    async () => rejoined.exec(await cluster.readText("logs/supervisor.log")) ?? undefined,
   );
   await runProcedure("Replace a master", { DIR, NAME: "m2" });
   t.same(await configMaps(cluster), written);

@@ -100,7 +100,9 @@ export class Observer {
     const { machine, reports } = this.#options;
     if (machine.network !== undefined) return machine.network.exchange(reports.get(name));
     const others = [...reports.values()].filter((report) => report.role === "server" && report.name !== name);
-    return { peers: others, reports: others, notices: [] };
+    // A master that is about to restart reports itself unready. Here hosts take turns, so it still counts until it does.
+    const peers = others.map((report) => ({ ...report, isApiReady: report.hasQuorum }));
+    return { peers, reports: others, notices: [] };
   }
 
   /** A server that works reads its own member. Any other reads those of the peers, also of ones that run 0.2.0. */
