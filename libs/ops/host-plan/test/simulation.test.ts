@@ -23,10 +23,12 @@ t.test("no accident breaks a promise, and the cluster converges", async (t) => {
   );
 });
 
-t.test("it finds a server that takes a missing store for a new one", async (t) => {
+t.test("it finds a server that does not notice that its store is missing", async (t) => {
   const plant: Plant = ({ membership }, observed) => {
-    if (membership.kind !== "member" || observed.store.tag !== undefined || observed.store.hasDatabase) return observed;
-    return { ...observed, store: { ...observed.store, tag: { owner: storeOwner(membership), phase: "blank" } } };
+    if (membership.kind !== "member" || membership.store !== "started" || observed.store.tag !== undefined)
+      return observed;
+    const tag = { owner: storeOwner(membership), phase: "started" } as const;
+    return { ...observed, store: { ...observed.store, tag, hasLog: true } };
   };
   t.match(firstViolation(plant), /started an empty store in place of one that it had/);
 });

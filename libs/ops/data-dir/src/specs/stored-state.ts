@@ -7,7 +7,7 @@ export interface MemberState {
   readonly learner?: true | undefined;
   readonly staysLearner?: true | undefined;
   /** Absent: the store was written by 0.2.0, and has no tag yet. */
-  readonly storeState?: "new" | "tagged" | undefined;
+  readonly storeState?: "new" | "tagged" | "started" | undefined;
   /** While it has no member: the one whose data was lost. */
   readonly replaces?: JoiningMembership["replaces"];
   readonly removed?: "member removed" | "superseded" | undefined;

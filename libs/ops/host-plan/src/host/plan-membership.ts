@@ -13,6 +13,7 @@ export function mayRunMaster({ membership }: Pick<DesiredHost, "membership">, st
   if (membership.kind !== "member") return false;
   if (store.tag === undefined) return membership.store === "untagged" && (store.hasDatabase || store.hasLog);
   if (store.tag.owner !== storeOwner(membership)) return false;
+  if (membership.store === "started" && store.tag.phase !== "started") return false;
   return { blank: true, restored: store.hasDatabase, started: store.hasLog }[store.tag.phase];
 }
 
@@ -57,7 +58,8 @@ function planMember(view: HostView, membership: ActiveMembership): HostPlan | un
   if (!mayRunMaster(desired, store)) return planLostStore(view, membership);
   if (store.hasLog && store.tag?.phase !== "started") return tag("started");
   if (store.tag === undefined) return tag("restored");
-  return membership.store === "tagged" ? undefined : recording({ membership: { ...membership, store: "tagged" } });
+  const state = store.tag.phase === "started" ? "started" : "tagged";
+  return membership.store === state ? undefined : recording({ membership: { ...membership, store: state } });
 }
 
 /** The other servers remove a learner that stays away, so a returning server that was still a learner tries again. */

@@ -43,7 +43,9 @@ function memberActions(view: HostView): readonly HostAction[] {
   const member = ownQuorum(view)?.members.find(({ id }) => id === endpoint.id);
   if (membership.kind !== "member" || member === undefined) return [];
   if (member.peerUrl !== endpoint.peerUrl) return [{ kind: "update-member", id: member.id }];
-  const hasCaughtUp = (view.observed.learnerLag ?? Infinity) <= promotionLagMax;
+  // A master that is about to restart would be a voter that is down.
+  const { groups, learnerLag = Infinity } = view.observed;
+  const hasCaughtUp = groups.master === "running" && learnerLag <= promotionLagMax;
   return member.isLearner && membership.staysLearner !== true && hasCaughtUp
     ? [{ kind: "promote", id: member.id }]
     : [];

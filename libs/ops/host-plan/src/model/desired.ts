@@ -65,9 +65,9 @@ export interface ActiveMembership {
   readonly staysLearner?: boolean | undefined;
   /**
    * `new`: the only state in which it may create an empty store. `untagged`: 0.2.0 wrote the store.
-   * `tagged`: the store names this member as its owner.
+   * `tagged`: the store names this member as its owner. `started`: it also has had a log.
    */
-  readonly store: "new" | "untagged" | "tagged";
+  readonly store: "new" | "untagged" | "tagged" | "started";
   /** The members that a new learner calls first. Present only in the change that makes it one. */
   readonly initialMembers?: readonly QuorumMember[];
 }

@@ -19,7 +19,7 @@ export function appliesTo(role: HostRole, name: SettingName): boolean {
 export function differingSettings(left: SharedSettings, right: SharedSettings): readonly SettingName[] {
   const valueOf = (settings: SharedSettings, name: SettingName): string =>
     JSON.stringify([settings[name] ?? settingTable[name].default ?? []].flat());
-  return shareableNames.filter((name) => valueOf(left, name) !== valueOf(right, name));
+  return shareableNames.filter((name) => left[name] !== right[name] && valueOf(left, name) !== valueOf(right, name));
 }
 
 export function sameSettings(left: SharedSettings, right: SharedSettings): boolean {
