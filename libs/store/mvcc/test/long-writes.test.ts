@@ -196,5 +196,5 @@ t.test("another write before the last slice is a bug that is noticed", async (t)
   f.store.put({ key: utf8("other") });
   t.throws(() => {
     while (steps.next().done !== true);
-  }, /another write has ended/);
+  }, /another write finished while/);
 });
