@@ -23,8 +23,16 @@ export function planIncarnation({ desired, observed }: HostView): HostPlan | und
   const informant = peers.find((peer) => compareIncarnations(peer.incarnation, incarnation) === 0);
   const servers = informant?.servers ?? (incarnation.origin === undefined ? [] : [incarnation.origin]);
   const formerServers = [...desired.servers, ...desired.formerServers].slice(0, formerServersMax);
+  // A trial or a failure belongs to a rollout of the superseded store.
+  const { values, shared } = desired.settings.trial?.previous ?? desired.settings;
   return recording(
-    { incarnation, servers, formerServers, membership: membershipAfter(desired, incarnation) },
+    {
+      incarnation,
+      servers,
+      formerServers,
+      settings: { values, shared },
+      membership: membershipAfter(desired, incarnation),
+    },
     `the cluster was restored or recovered on ${incarnation.origin?.name ?? "another server"}; the previous store is superseded`,
   );
 }
