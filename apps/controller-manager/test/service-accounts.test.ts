@@ -21,7 +21,8 @@ t.test("a controller writes as its own account, also after that account is delet
   const path = "/apis/admissionregistration.k8s.io/v1/mutatingadmissionpolic";
   const metadata = { name: "writer" };
   const rule = { apiGroups: [""], apiVersions: ["v1"], operations: ["CREATE"], resources: ["configmaps"] };
-  const expression = "Object{data: {'writer': request.userInfo.username}}";
+  // An annotation, because the controller removes other keys from the data.
+  const expression = "Object{metadata: Object.metadata{annotations: {'writer': request.userInfo.username}}}";
   const spec = {
     matchConstraints: { resourceRules: [rule] },
     reinvocationPolicy: "Never",
@@ -30,12 +31,15 @@ t.test("a controller writes as its own account, also after that account is delet
   await client.raw({ method: "POST", path: `${path}ies`, body: { metadata, spec } });
   await client.raw({ method: "POST", path: `${path}ybindings`, body: { metadata, spec: { policyName: "writer" } } });
   const probe: ConfigMap = { metadata: { namespace: "default", name: "probe" }, data: {} };
-  await until(async () => (await client.create(resourceRefs.configMaps, probe, { dryRun: true })).data?.["writer"]);
+  await until(
+    async () =>
+      (await client.create(resourceRefs.configMaps, probe, { dryRun: true })).metadata?.annotations?.["writer"],
+  );
 
   const written = async (namespace: string) => {
     await client.create(resourceRefs.namespaces, { metadata: { name: namespace } });
     const key = { namespace, name: "kube-root-ca.crt" };
-    return (await until(() => client.get<ConfigMap>(resourceRefs.configMaps, key))).data?.["writer"];
+    return (await until(() => client.get<ConfigMap>(resourceRefs.configMaps, key))).metadata?.annotations?.["writer"];
   };
   const account = { namespace: "kube-system", name: "root-ca-cert-publisher" };
   const user = `system:serviceaccount:kube-system:${account.name}`;
