@@ -17,6 +17,9 @@ const longFileTimeoutMs = 5_400_000;
 /** These tests have ports or addresses of their own, and spend much of their time waiting. */
 const sharingFiles = /^test\/(clients|api|hosts|recovery)\/(?!int64-snapshot).*\.test\.ts$/;
 
+/** Each uses one core and no port, like the type check and the linter, beside which they run. */
+const computingFiles = /^test\/(fuzz\/|simulation\/|raft-interaction\/|planted-violations|wording)/;
+
 interface Options {
   readonly long: boolean;
   /** Part of a step's name; undefined runs all. */
@@ -48,10 +51,13 @@ function plan(options: Options): readonly Step[] {
     files.filter((name) => name.endsWith(ending)).map((name) => fileStep(join("test", name), timeoutMs));
   if (options.long) return ofKind(".long.ts", longFileTimeoutMs).filter(matches);
   const unit = unitStep(top, options.only);
+  const tests = ofKind(".test.ts", fileTimeoutMs).filter(matches);
+  const checks = [workspaceStep(top, "lint"), workspaceStep(top, "typecheck")].filter(matches);
+  const computing = [...checks, ...tests.filter(({ name }) => computingFiles.test(name))];
   return [
-    ...[workspaceStep(top, "typecheck"), workspaceStep(top, "lint")].filter(matches),
+    ...computing.map((step) => ({ ...step, sharesMachine: true })),
     ...(unit === undefined ? [] : [unit]),
-    ...ofKind(".test.ts", fileTimeoutMs).filter(matches),
+    ...tests.filter(({ name }) => !computingFiles.test(name)),
   ];
 }
 
