@@ -47,6 +47,7 @@ export function parseCsrs(body: unknown, count: number): readonly string[] {
 /** The address that a host has now. 0.2.0 does not send it. @throws HttpFailure 400 */
 export function parseAddress(body: unknown): string | undefined {
   const { address } = fieldsOf(body);
-  if (address === undefined || (typeof address === "string" && (isIpv4(address) || isIpv6(address)))) return address;
+  if (address === undefined || address === "") return undefined;
+  if (typeof address === "string" && (isIpv4(address) || isIpv6(address))) return address;
   throw invalid("address");
 }
