@@ -1,0 +1,45 @@
+import { Agent as HttpAgent } from "node:http";
+import { Agent as HttpsAgent } from "node:https";
+import { createSecureContext, getCACertificates, type SecureContext } from "node:tls";
+import { proxyEnvOf } from "./proxy-settings.ts";
+
+export interface OutboundOptions {
+  /** PEM certificates that replace every other CA. */
+  readonly ca?: readonly string[];
+  /** PEM certificates that are trusted beside Node's and the system's. Ignored with `ca`. */
+  readonly extraCa?: readonly string[];
+  /** Holds the proxy variables; `process.env` by default. */
+  readonly env?: NodeJS.ProcessEnv;
+}
+
+/** Closes an unused connection, and a tunnel to which the proxy does not respond. It never cuts a request. */
+const idleTimeoutMs = 30_000;
+
+/** Parsing some hundred certificates takes tens of milliseconds, so agents without CAs of their own share this. */
+let sharedContext: SecureContext | undefined;
+
+/**
+ * Creates a keep-alive agent that honours the proxy variables. The caller destroys it.
+ * @throws ProxySettingError
+ */
+export function outboundAgent(protocol: "http:" | "https:", options: OutboundOptions = {}): HttpAgent {
+  const common = {
+    keepAlive: true,
+    timeout: idleTimeoutMs,
+    proxyEnv: proxyEnvOf(protocol, options.env ?? process.env),
+  };
+  if (protocol === "http:") return new HttpAgent(common);
+  return new HttpsAgent({ ...common, secureContext: secureContextOf(options) });
+}
+
+/** Node's CAs, those of NODE_EXTRA_CA_CERTS, and the system's. */
+export function trustedCertificates(): string[] {
+  return [...new Set([...getCACertificates("default"), ...getCACertificates("system")])];
+}
+
+function secureContextOf({ ca, extraCa = [] }: OutboundOptions): SecureContext {
+  if (ca !== undefined) return createSecureContext({ ca: [...ca] });
+  if (extraCa.length > 0) return createSecureContext({ ca: [...trustedCertificates(), ...extraCa] });
+  sharedContext ??= createSecureContext({ ca: trustedCertificates() });
+  return sharedContext;
+}
