@@ -35,7 +35,11 @@ function fail(what, remedy) {
 function npm(args) {
   // Under `npm install -g` or `npm pack --dry-run`, the environment carries settings that must not apply here.
   const here = ["--global=false", "--location=project", "--dry-run=false", `--prefix=${top}`];
-  const result = spawnSync("npm", [...args, ...here], { cwd: top, stdio: ["ignore", "pipe", "pipe"], encoding: "utf8" });
+  const result = spawnSync("npm", [...args, ...here], {
+    cwd: top,
+    stdio: ["ignore", "pipe", "pipe"],
+    encoding: "utf8",
+  });
   if (result.status !== 0) {
     process.stderr.write(`${result.stdout ?? ""}${result.stderr ?? ""}\n`);
     fail(`\`npm ${args.join(" ")}\` failed${result.error ? `: ${result.error.message}` : ""}`, "see its output above");
@@ -45,6 +49,8 @@ function npm(args) {
 function ownNodeVersion() {
   if (!existsSync(ownNode)) return undefined;
   const result = spawnSync(ownNode, ["--version"], { encoding: "utf8" });
+  if (result.stderr?.includes("libatomic.so.1"))
+    fail("libatomic.so.1 is missing", "run `apt-get install libatomic1` or `dnf install libatomic`");
   return result.status === 0 ? result.stdout.trim() : undefined;
 }
 

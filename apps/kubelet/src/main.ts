@@ -11,7 +11,7 @@ import {
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { systemClock } from "@triarch/base";
-import { dockerClient, ensureLocalImage, localImage } from "@triarch/machine";
+import { dockerClient, ensureLocalImage, findCniPluginDir, localImage } from "@triarch/machine";
 import { createDockerRuntime } from "@triarch/runtime-docker";
 import { createHollowRuntime } from "@triarch/runtime-hollow";
 import type { NodeRuntime } from "@triarch/cri";
@@ -66,7 +66,7 @@ const command = componentCommand({ name: "kubelet", description: "runs the pods 
   .option("--runtime <name>", "docker or hollow", "docker")
   .option("--max-pods <count>", "maximum number of pods", "110")
   .option("--pause-image <image>", "image of pod sandboxes; it needs a `sleep`", localImage)
-  .option("--cni-plugin-dir <folder>", "where the CNI plugins are", "/usr/lib/cni")
+  .option("--cni-plugin-dir <folder>", "where the CNI plugins are", findCniPluginDir())
   .option("--cluster-dns <ip>", "name server of pods; without it they use the node's")
   .option("--cluster-domain <domain>", "domain of Services", "cluster.local")
   .option("--status-period <seconds>", "time between node status heartbeats", "10")

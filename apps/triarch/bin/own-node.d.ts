@@ -1,1 +1,2 @@
 export function ownNode(): string;
+export function requireStartable(node: string): void;

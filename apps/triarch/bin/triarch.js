@@ -7,7 +7,7 @@ import module from "node:module";
 import { constants, homedir } from "node:os";
 import { join } from "node:path";
 import { hideToken } from "./hide-token.js";
-import { ownNode } from "./own-node.js";
+import { ownNode, requireStartable } from "./own-node.js";
 
 const top = new URL("../../../", import.meta.url);
 
@@ -24,6 +24,7 @@ async function runCommandLine() {
 }
 
 function restartOn(node) {
+  requireStartable(node);
   const args = process.argv.slice(1);
   process.execve?.(node, [node, ...args], process.env); // Node 22.15 and later; it does not return
   const child = spawn(node, args, { stdio: "inherit" });

@@ -54,7 +54,14 @@ function registerServiceCommands(service: Command): void {
       .addArgument(new Argument("[role]", "default: the role that this host has").choices(["server", "agent"]))
       .option("--unit-dir <dir>", "only change the unit file in this folder, without calling systemctl");
   const install = subcommand("install", "write, enable and start the unit; takes the flags of `server` or `agent`");
-  addHostFlags(install.option("--dry-run", "print the unit and change nothing"), "server");
+  install
+    .option("--dry-run", "print the unit and change nothing")
+    .addOption(
+      new Option("--wait <duration>", "how long to wait until the host is ready; 0 only starts it")
+        .argParser(duration)
+        .default(duration("15m"), "15m"),
+    );
+  addHostFlags(install, "server");
   install.action(lazy(async () => (await import("../commands/service.ts")).serviceInstallCommand));
   subcommand("uninstall", "stop and remove the unit; the data stays").action(
     lazy(async () => (await import("../commands/service.ts")).serviceUninstallCommand),

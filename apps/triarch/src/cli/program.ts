@@ -1,6 +1,7 @@
 import { Command } from "commander";
 import { version } from "@triarch/operation";
 import { releaseSignals } from "./action.ts";
+import { registerCompletionCommand } from "./completion.ts";
 import { registerConfigCommands } from "./config.ts";
 import { registerDrillCommands } from "./drill.ts";
 import { registerHostAdminCommands } from "./host-admin.ts";
@@ -28,6 +29,7 @@ export function buildProgram(): Command {
   registerWalCommands(program);
   registerDrillCommands(program);
   registerRelayCommands(program);
+  registerCompletionCommand(program);
   program.command("supervise <plan>", { hidden: true }).action(async (plan: string) => {
     const { superviseCommand } = await import("../commands/supervise.ts");
     releaseSignals();

@@ -1,31 +1,45 @@
 // `triarch service`: systemd units. The host is enrolled first, so that the unit needs no token and no settings.
 import { existsSync } from "node:fs";
-import { mkdir, rm } from "node:fs/promises";
+import { mkdir, realpath, rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { runCommand } from "@triarch/machine";
+import { tryCommand } from "@triarch/machine";
 import { writePrivateFile } from "@triarch/pki";
 import {
   defaultHostDataDir,
+  hostPaths,
   inspectDataDirectory,
   mergeSettings,
   requireDataDirectory,
   settingsFromFlags,
 } from "@triarch/data-dir";
-import { enroll, hostOptions, readConfigFile, systemdUnit, type HostFlags, type HostOptions } from "@triarch/host";
+import {
+  enroll,
+  hostOptions,
+  readConfigFile,
+  startUnit,
+  systemctl,
+  systemdUnit,
+  unitCacheFolder,
+  unitName,
+  type HostFlags,
+  type HostOptions,
+} from "@triarch/host";
 import { settingNames, settingsOf, type HostRole } from "@triarch/host-plan";
-import { OperationError, usageError } from "@triarch/operation";
+import { OperationError, printable, usageError } from "@triarch/operation";
 import { ownProgram, SupervisorClient } from "@triarch/supervisor";
 
 const systemUnitDir = "/etc/systemd/system";
-const unitName = (role: HostRole): string => `triarch-${role}.service`;
+const journalLinesMax = 12;
 
 interface ServiceFlags extends HostFlags {
   /** With another folder, systemctl is not called. */
   readonly unitDir?: string;
   readonly dryRun?: boolean;
+  /** Milliseconds to wait until the host is ready. */
+  readonly wait?: number;
 }
 
-/** Enrolls the host if it is new, writes its unit, and enables and starts it. */
+/** Enrolls the host if it is new, writes its unit, starts it and waits until it is ready. */
 export async function serviceInstallCommand(
   givenRole: HostRole | undefined,
   flags: ServiceFlags,
@@ -55,10 +69,34 @@ export async function serviceInstallCommand(
   await writePrivateFile(file, unit, 0o644);
   console.log(`Wrote ${file}.`);
   if (!managed) return 0;
-  for (const args of [["daemon-reload"], ["enable", unitName(role)], ["restart", unitName(role)]])
-    await systemctl(...args);
-  console.log(`Started it. Follow it with \`journalctl -fu ${unitName(role)}\`.`);
+  await systemctl("daemon-reload");
+  await systemctl("enable", unitName(role));
+  await startHost(options, flags.wait ?? 0, signal);
   return 0;
+}
+
+/** @throws OperationError unless the host is ready within the timeout, or that is 0 */
+async function startHost({ role, dataDir }: HostOptions, timeoutMs: number, signal: AbortSignal): Promise<void> {
+  const unit = unitName(role);
+  const since = `@${(Date.now() / 1000).toFixed(3)}`;
+  const outcome = await startUnit(unit, { timeoutMs, signal, say: (line) => console.error(printable(line)) });
+  const follow = `\`journalctl -fu ${unit}\``;
+  if (outcome.kind === "ready") return console.log(`The ${printable(outcome.status)}. Its log is in ${follow}.`);
+  if (outcome.kind === "waiting") {
+    if (timeoutMs === 0) return console.log(`Started it. Follow it with ${follow}.`);
+    throw new OperationError(signal.aborted ? "interrupted" : "timeout", `${unit} is not ready yet`, {
+      remedy: `it keeps starting; follow it with ${follow}`,
+    });
+  }
+  const journal = await tryCommand("journalctl", ["-u", unit, "--since", since, "-o", "cat", "--no-pager"]);
+  const lines = journal.stdout.trimEnd().split("\n").slice(-journalLinesMax);
+  const isRolledBack = !existsSync(hostPaths(dataDir).spec);
+  if (isRolledBack) await removeUnit(unit, undefined);
+  throw new OperationError("notRunning", [`${unit} failed:`, ...lines].join("\n  "), {
+    remedy: isRolledBack
+      ? "the join was rolled back and the unit removed; correct the cause and repeat the command"
+      : `correct the cause and run \`triarch service install\` again; see ${follow}`,
+  });
 }
 
 /** Stops and removes the units. Data and containers stay. */
@@ -69,12 +107,19 @@ export async function serviceUninstallCommand(role: HostRole | undefined, { unit
     .filter((name) => existsSync(join(folder, name)));
   if (units.length === 0) console.log(`There is no triarch unit in ${folder}.`);
   for (const name of units) {
-    if (unitDir === undefined) await systemctl("disable", "--now", name);
-    await rm(join(folder, name));
-    if (unitDir === undefined) await systemctl("daemon-reload");
+    await removeUnit(name, unitDir);
     console.log(`Removed ${name}. \`triarch down --data-dir DIR --delete-data\` removes containers and data.`);
   }
   return 0;
+}
+
+async function removeUnit(name: string, unitDir: string | undefined): Promise<void> {
+  if (unitDir !== undefined) return rm(join(unitDir, name));
+  requireSystemd();
+  await systemctl("disable", "--now", name);
+  await rm(join(systemUnitDir, name));
+  await systemctl("daemon-reload");
+  await rm(unitCacheFolder, { recursive: true, force: true });
 }
 
 async function unitOf({ role, dataDir, settings: given }: HostOptions, config: string | undefined): Promise<string> {
@@ -91,10 +136,16 @@ async function unitOf({ role, dataDir, settings: given }: HostOptions, config: s
     directory.paths.root,
     ...(config === undefined ? [] : ["--config", resolve(config)]),
   ];
+  const { root, store, kubelet, spec: awaitedFile } = hostPaths(dataDir);
+  const used = [root, role === "server" ? store : [], kubelet, config === undefined ? [] : resolve(config)].flat();
+  // systemd does not follow links, and the store may be one.
+  const targets = await Promise.all(used.map((path) => realpath(path).catch(() => path)));
   return systemdUnit({
     role,
     command,
-    needsDocker: settings.runtime !== "hollow" && (role === "agent" || settings.worker === "true"),
+    paths: [...new Set([...used, ...targets])],
+    awaitedFile,
+    needsDocker: (settings.runtime ?? "docker") === "docker" && (role === "agent" || settings.worker === "true"),
   });
 }
 
@@ -113,9 +164,4 @@ function requireSystemd(): void {
   throw new OperationError("hostCheckFailed", "managing a service needs root and a running systemd", {
     remedy: "use sudo; --dry-run prints the unit and --unit-dir only writes it",
   });
-}
-
-async function systemctl(...args: string[]): Promise<void> {
-  requireSystemd();
-  await runCommand("systemctl", args, { timeoutMs: 120_000 });
 }

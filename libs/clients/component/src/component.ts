@@ -1,11 +1,13 @@
 // The lifecycle that all component programs share: parse flags, run until a signal, release resources, set the exit code.
 import { randomInt } from "node:crypto";
+import { writeSync } from "node:fs";
 import { Command, CommanderError } from "commander";
 import { seededRng, systemClock, type Clock, type Rng } from "@triarch/base";
 import { type BalancedKubeClient, kubeClientFromFile, type KubeClientOptions } from "@triarch/client";
 import {
   createLogger,
   createRegistry,
+  logFd,
   serveLiveness,
   startHealthServer,
   type HealthCheck,
@@ -70,7 +72,13 @@ export async function runComponent<Flags extends ComponentFlags>(
 function reportFailure(name: string, error: unknown): number {
   // commander has printed its own message.
   if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2;
-  process.stderr.write(`${name}: ${error instanceof Error ? error.message : String(error)}\n`);
+  const line = `${name}: ${error instanceof Error ? error.message : String(error)}\n`;
+  try {
+    // A thread's standard error is the supervisor's, which names the thread's log as the place to look.
+    writeSync(logFd(), line);
+  } catch {
+    process.stderr.write(line);
+  }
   return 1;
 }
 

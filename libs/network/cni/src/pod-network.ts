@@ -2,13 +2,14 @@
 // recorded on disk, so that a restarted kubelet knows the pod's addresses and can undo it with the same configuration.
 import { mkdir, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { findCniPluginDir } from "@triarch/machine";
 import { runCniPlugin, cniVersion, type CniCommand, type CniResult } from "./cni-plugin.ts";
 import { linkWithAddress, listLinks, podMtu } from "./links.ts";
 import { pinNamespace } from "./namespace-identity.ts";
 import { builtInList, loadNetworkList, pluginInput, type NetworkList } from "./network-list.ts";
 
 export interface PodNetworkOptions {
-  /** Default `/usr/lib/cni`. */
+  /** Default: where the distribution installs them. */
   readonly pluginDir?: string | undefined;
   /** Holds address reservations and results; one per node. */
   readonly stateDir: string;
@@ -57,7 +58,7 @@ export class PodNetwork {
 
   constructor(options: PodNetworkOptions) {
     this.#options = options;
-    this.#pluginDir = options.pluginDir ?? "/usr/lib/cni";
+    this.#pluginDir = options.pluginDir ?? findCniPluginDir();
     this.#resultsDir = join(options.stateDir, "results");
     this.#mtu = options.mtu;
   }

@@ -2,13 +2,13 @@ import { spawn } from "node:child_process";
 import { existsSync, mkdirSync, openSync, readFileSync, rmSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import Docker from "dockerode";
-import { commandPath } from "./command.ts";
+import { commandPath, runCommand, tryCommand } from "./command.ts";
 
 /** How long a Docker Engine that we started may take until its socket answers. */
 const engineStartMs = 30_000;
 
-export function dockerClient(): Docker {
-  return new Docker();
+export function dockerClient({ timeoutMs }: { readonly timeoutMs?: number } = {}): Docker {
+  return timeoutMs === undefined ? new Docker() : new Docker({ timeout: timeoutMs });
 }
 
 /** The engine's version, or undefined when no socket answers. */
@@ -21,10 +21,21 @@ export async function dockerVersion(docker = dockerClient()): Promise<string | u
 }
 
 /**
- * Starts `dockerd` detached, so that containers outlive the caller, and waits until it answers.
- * @throws Error naming the log when it does not answer in 30 s
+ * Starts the engine and waits until it responds. Where systemd has a unit for it, that is started, because a second
+ * dockerd would lack the unit's settings and keep it from starting. Otherwise dockerd runs detached.
+ * @returns its version
+ * @throws Error that names the log if it does not respond in 30 s
  */
 export async function startDockerEngine(logFolder: string): Promise<string> {
+  const unit = await tryCommand("systemctl", ["show", "--property=LoadState", "--value", "docker.service"]);
+  if (unit.exitCode !== 0 || unit.stdout.trim() === "not-found") return startDetached(logFolder);
+  await runCommand("systemctl", ["start", "docker.service"], { timeoutMs: 4 * engineStartMs });
+  const version = await dockerVersion();
+  if (version === undefined) throw new Error("docker.service does not respond; see `journalctl -u docker`");
+  return version;
+}
+
+async function startDetached(logFolder: string): Promise<string> {
   mkdirSync(logFolder, { recursive: true });
   removeStalePidFile("/var/run/docker.pid", "dockerd");
   removeStalePidFile("/var/run/docker/containerd/containerd.pid", "containerd");

@@ -1,28 +1,48 @@
-import { access } from "node:fs/promises";
-import { hasCommand, runCommand } from "./command.ts";
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { hasCommand, runCommand, tryCommand } from "./command.ts";
+import { findCniPluginDir, findStaticBusybox } from "./system-files.ts";
 
-/** A Debian package and how to see that what we need of it is there (it may have come another way). */
+/** A Debian package, and a test for the part of it that triarch needs, which may have been installed another way. */
 export interface SystemPackage {
   readonly name: string;
   readonly purpose: string;
+  /** The name in the Red Hat family, if it differs. */
+  readonly rpmName?: string;
+  /** Installed with it where the distribution has them. */
+  readonly companions?: readonly string[];
   present(): Promise<boolean>;
-}
-
-async function hasFile(path: string): Promise<boolean> {
-  return access(path).then(
-    () => true,
-    () => false,
-  );
 }
 
 /** What workers with real containers need. */
 export const workerPackages: readonly SystemPackage[] = [
-  { name: "docker.io", purpose: "container engine", present: () => hasCommand("dockerd") },
-  { name: "iproute2", purpose: "network namespaces", present: () => hasCommand("ip") },
-  { name: "iptables", purpose: "Service addresses", present: () => hasCommand("iptables-restore") },
-  { name: "conntrack", purpose: "stale UDP flows", present: () => hasCommand("conntrack") },
-  { name: "containernetworking-plugins", purpose: "pod network", present: () => hasFile("/usr/lib/cni/bridge") },
-  { name: "busybox-static", purpose: "the local image", present: () => hasFile("/bin/busybox") },
+  {
+    name: "docker.io",
+    purpose: "container engine",
+    rpmName: "docker-ce",
+    // docker.io only recommends them. Pulls need the certificates, and Debian 13 packages the client separately.
+    companions: ["ca-certificates", "docker-cli"],
+    present: () => hasCommand("dockerd"),
+  },
+  { name: "iproute2", purpose: "network namespaces", rpmName: "iproute", present: () => hasCommand("ip") },
+  {
+    name: "iptables",
+    purpose: "Service addresses",
+    rpmName: "iptables-nft",
+    present: () => hasCommand("iptables-restore"),
+  },
+  { name: "conntrack", purpose: "stale UDP flows", rpmName: "conntrack-tools", present: () => hasCommand("conntrack") },
+  {
+    name: "containernetworking-plugins",
+    purpose: "pod network",
+    present: async () => existsSync(join(findCniPluginDir(), "bridge")),
+  },
+  {
+    name: "busybox-static",
+    purpose: "the local image",
+    rpmName: "busybox",
+    present: async () => (await findStaticBusybox()) !== undefined,
+  },
 ];
 
 /** What the tests need beside it. */
@@ -36,20 +56,30 @@ export const testPackages: readonly SystemPackage[] = [
 ];
 
 export async function missingPackages(wanted: readonly SystemPackage[]): Promise<SystemPackage[]> {
-  const present = await Promise.all(wanted.map((one) => one.present()));
+  const present = await Promise.all(wanted.map((candidate) => candidate.present()));
   return wanted.filter((_, i) => present[i] !== true);
 }
 
+/** The command that an operator runs on this machine to install the packages. */
+export async function installCommand(wanted: readonly SystemPackage[], isInstalled = hasCommand): Promise<string> {
+  if (!(await isInstalled("apt-get")) && (await isInstalled("dnf")))
+    return `dnf install ${wanted.map(({ name, rpmName = name }) => rpmName).join(" ")}`;
+  return `apt-get install ${wanted.map(({ name }) => name).join(" ")}`;
+}
+
 /**
- * Installs Debian packages; needs root and apt. Services are not started by the installation (`policy-rc.d` is asked
- * through the environment), the caller starts what it needs.
- * @throws CommandError with apt's own words
+ * Installs Debian packages without recommended ones. It needs root and apt.
+ * @throws CommandError with apt's output
  */
 export async function installPackages(wanted: readonly SystemPackage[]): Promise<void> {
   const env = { DEBIAN_FRONTEND: "noninteractive" };
-  const names = wanted.map((one) => one.name);
-  const install = (): Promise<string> =>
-    runCommand("apt-get", ["install", "-y", "--no-install-recommends", ...names], { env, timeoutMs: 600_000 });
+  const install = async (): Promise<string> => {
+    const names = wanted.map(({ name }) => name);
+    for (const name of wanted.flatMap(({ companions = [] }) => companions)) {
+      if ((await tryCommand("apt-cache", ["show", name])).stdout.includes(`Package: ${name}\n`)) names.push(name);
+    }
+    return runCommand("apt-get", ["install", "-y", "--no-install-recommends", ...names], { env, timeoutMs: 600_000 });
+  };
   try {
     await install();
   } catch {

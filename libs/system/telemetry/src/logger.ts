@@ -72,7 +72,7 @@ export function createLogger(options: LoggerOptions): Logger {
 }
 
 /** A component that runs as a thread of the supervisor is given its own log file. */
-function logFd(): number {
+export function logFd(): number {
   return isMainThread ? 2 : Number(process.env["TRIARCH_LOG_FD"] ?? 2);
 }
 

@@ -8,9 +8,20 @@ import {
   requireDataDirectory,
   topologyOf,
   type DirectoryOf,
+  type HostOutline,
   type SupervisedDirectory,
 } from "@triarch/data-dir";
-import { advisory, check, checkPorts, checkSystem, discoverCa, outlineOf, type Check } from "@triarch/host";
+import {
+  advisory,
+  check,
+  checkDiskLatency,
+  checkPorts,
+  checkSurroundings,
+  checkSystem,
+  discoverCa,
+  outlineOf,
+  type Check,
+} from "@triarch/host";
 import type { HostRole, Settings } from "@triarch/host-plan";
 import { messageOf, OperationError } from "@triarch/operation";
 import { SupervisorClient } from "@triarch/supervisor";
@@ -30,7 +41,12 @@ async function checkNewHost(intended: IntendedHost, root: string): Promise<reado
   const settings = { worker: String(intended.role === undefined), ...intended.settings };
   const outline = await outlineOf({ role: intended.role ?? "server", settings });
   const identity: Check = { name: "name and address", result: "ok", detail: `${outline.name}, ${outline.address}` };
-  return [identity, ...(await checkPorts(outline)), ...(await checkSystem(outline, root))];
+  return [identity, ...(await checkPorts(outline)), ...(await checkMachine(outline, root))];
+}
+
+async function checkMachine(host: HostOutline, root: string): Promise<readonly Check[]> {
+  const disk = host.role === "server" ? [await checkDiskLatency(root)] : [];
+  return [...(await checkSystem(host, root)), ...disk, ...(await checkSurroundings(host))];
 }
 
 async function checkInstalled(directory: SupervisedDirectory): Promise<readonly Check[]> {
@@ -64,7 +80,7 @@ async function checkInstalled(directory: SupervisedDirectory): Promise<readonly 
     return [...checks, ...(await checkSystem({ role: "agent", name: "local", address: "127.0.0.1", settings }, root))];
   }
   const ports = processes === undefined ? await checkPorts(directory.spec) : [];
-  return [...checks, ...ports, ...(await checkSystem(directory.spec, root)), ...(await checkServers(directory))];
+  return [...checks, ...ports, ...(await checkMachine(directory.spec, root)), ...(await checkServers(directory))];
 }
 
 /** Each other server has the same CA, a clock that agrees, and open ports. */

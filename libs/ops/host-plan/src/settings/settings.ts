@@ -91,6 +91,7 @@ export const settingTable = {
     choices: ["auto", "vxlan", "direct", "none"],
     local,
   }),
+  "vxlan-port": cluster("port", "UDP port of the tunnel between nodes", { default: "8472", local }),
   timing: cluster("string", "fast marks a silent node after 5 s and replaces its pods 10 s later", {
     default: "default",
     choices: ["default", "fast"],

@@ -101,7 +101,7 @@ export class JoinService {
   }
 
   /** @returns the token's id */
-  async #checkToken({ token, role }: JoinRequest): Promise<string> {
+  async #checkToken({ token, role }: Pick<JoinRequest, "token" | "role">): Promise<string> {
     const parsed = parseBootstrapToken(token);
     const user =
       parsed === undefined
@@ -141,15 +141,33 @@ export class JoinService {
     const record = await this.#record(body);
     if (this.#reservations.isJoining(record)) return record;
     const nodeUid = (await this.#registry.node(record.name))?.metadata?.uid;
+    if (nodeUid === undefined && record.joiningSinceMs !== undefined) return this.#resume(record);
     if (nodeUid === undefined || isHostRemoved(record, nodeUid)) throw notRegistered();
     return record;
   }
 
+  /** A host that starts long after it enrolled reserves its names again, for as long as its token is valid. */
+  async #resume(record: Versioned<HostRecord>): Promise<Versioned<HostRecord>> {
+    const { name, role, address, apiNames, secretHash, tokenId } = record;
+    if (tokenId === undefined) throw notRegistered();
+    const stored = (await this.#registry.secret(bootstrapSecretName(tokenId)))?.data?.["token-secret"] ?? "";
+    await this.#checkToken({ role, token: `${tokenId}.${atob(stored)}` });
+    const cluster = { settings: this.#topology.settings, servers: await this.#options.currentServers() };
+    const claim = { name, role, address, apiNames, secretHash, tokenId };
+    await this.#options.inTurn(() => this.#reservations.reserve(claim, cluster));
+    return this.#ownRecord(name, secretHash);
+  }
+
   async #record(body: unknown): Promise<Versioned<HostRecord>> {
     const credentials = parseCredentials(body);
-    const record = credentials && (await this.#registry.get(credentials.name));
-    if (credentials !== undefined && record?.secretHash === hashSecret(credentials.secret)) return record;
-    throw notRegistered();
+    if (credentials === undefined) throw notRegistered();
+    return this.#ownRecord(credentials.name, hashSecret(credentials.secret));
+  }
+
+  async #ownRecord(name: string, secretHash: string): Promise<Versioned<HostRecord>> {
+    const record = await this.#registry.get(name);
+    if (record?.secretHash !== secretHash) throw notRegistered();
+    return record;
   }
 
   async #sharedWith(role: HostRole): Promise<Pick<JoinResponse, "settings" | "pki" | "files">> {

@@ -4,38 +4,13 @@ import { readFile, statfs } from "node:fs/promises";
 import { networkInterfaces, release } from "node:os";
 import { dirname } from "node:path";
 import { containsAddress } from "@triarch/apimachinery";
-import { hasCommand, missingPackages, tryCommand, workerPackages } from "@triarch/machine";
+import { hasCommand, tryCommand } from "@triarch/machine";
 import { bindAddress, hasWorker, isFree, managesNetwork, supervisorPort, type HostOutline } from "@triarch/data-dir";
 import { setting } from "@triarch/host-plan";
 import { bytesText, isCode, OperationError } from "@triarch/operation";
 import { addressCandidates } from "./address-candidates.ts";
-
-export interface Check {
-  readonly name: string;
-  readonly result: "ok" | "warning" | "failed";
-  readonly detail: string;
-  readonly remedy?: string;
-}
-
-/** A check that fails with `problem` unless it `holds`. */
-export function check(name: string, holds: boolean, problem: string, remedy: string): Check {
-  return holds ? { name, result: "ok", detail: "" } : { name, result: "failed", detail: problem, remedy };
-}
-
-/** Makes a failure a warning. */
-export function advisory(checked: Check): Check {
-  return checked.result === "failed" ? { ...checked, result: "warning" } : checked;
-}
-
-/** @throws OperationError that lists every failed check */
-export function requirePassed(checks: readonly Check[]): void {
-  const failed = checks.filter(({ result }) => result === "failed");
-  if (failed.length === 0) return;
-  const remedies = new Set(failed.map(({ remedy }) => remedy));
-  throw new OperationError("hostCheckFailed", failed.map(({ detail }) => detail).join("; "), {
-    remedy: [...remedies].join("; "),
-  });
-}
+import { advisory, check, type Check } from "./check.ts";
+import { checkDockerEngine, checkPackages } from "./worker-checks.ts";
 
 /** The addresses belong to this machine and the ports are free. */
 export async function checkPorts(host: HostOutline): Promise<readonly Check[]> {
@@ -80,26 +55,11 @@ export async function checkSystem(host: HostOutline, dataDir: string): Promise<r
   const isRoot = process.platform === "linux" && process.getuid?.() === 0;
   checks.push(check("root on Linux", isRoot, "the pod network needs root on Linux", "use sudo, or --runtime hollow"));
   if (!isRoot) return checks;
-  const needed = workerPackages.filter(
-    ({ name }) => hasWorker(host) || ["iproute2", "iptables", "conntrack"].includes(name),
-  );
-  const missing = (await missingPackages(needed)).map(({ name }) => name);
-  checks.push(
-    check(
-      "packages",
-      missing.length === 0,
-      `not installed: ${missing.join(", ")}`,
-      `apt-get install ${missing.join(" ")}`,
-    ),
-  );
-  if (missing.length > 0) return checks;
+  const packages = await checkPackages(host);
+  checks.push(...packages);
+  if (packages.some(({ result }) => result === "failed")) return checks;
   checks.push(...(await checkModules(host)));
-  if (hasWorker(host)) {
-    const { exitCode } = await tryCommand("docker", ["version"], { timeoutMs: 20_000 });
-    checks.push(
-      check("Docker Engine", exitCode === 0, "the Docker Engine does not respond", "systemctl enable --now docker"),
-    );
-  }
+  if (hasWorker(host) && setting(host.settings, "runtime") === "docker") checks.push(await checkDockerEngine());
   return checks;
 }
 

@@ -1,34 +1,53 @@
 import type { HostRole } from "@triarch/host-plan";
 
-/** The unit that runs a server or an agent. It uses no mount namespace: Docker must see the kubelet's mounts. */
-export function systemdUnit({
-  role,
-  command,
-  needsDocker,
-}: {
+export const unitEnvironmentFile = "/etc/default/triarch";
+export const unitCacheFolder = "/var/cache/triarch";
+
+export interface UnitOptions {
   readonly role: HostRole;
   readonly command: readonly string[];
   readonly needsDocker: boolean;
-}): string {
-  const dependencies = `network-online.target${needsDocker ? " docker.service" : ""}`;
-  // systemd expands variables in the arguments, but not in the program's path.
-  const words = command.map((word, i) => quote(i === 0 ? word : word.replaceAll("$", "$$$$")));
+  /** Absolute paths whose file systems must be mounted first. */
+  readonly paths?: readonly string[];
+  /** The unit retries until this file exists, which covers a mount that systemd does not know. */
+  readonly awaitedFile?: string;
+}
+
+export function unitName(role: HostRole): string {
+  return `triarch-${role}.service`;
+}
+
+/** The unit that runs a server or an agent. It uses no mount namespace: the engine must see the kubelet's mounts. */
+export function systemdUnit({ role, command, needsDocker, paths = [], awaitedFile }: UnitOptions): string {
+  const mounts = paths.map((path) => `RequiresMountsFor=${quote(path)}\n`).join("");
+  const wait = awaitedFile === undefined ? "" : `ExecStartPre=${commandLine(["test", "-e", awaitedFile])}\n`;
   return `[Unit]
 Description=triarch ${role}
-Wants=${dependencies}
-After=${dependencies} time-sync.target
-StartLimitIntervalSec=0
+# A host is ready only with a quorum of servers. The default dependencies would make the boot wait for that.
+DefaultDependencies=no
+Requires=sysinit.target
+After=sysinit.target basic.target
+Conflicts=shutdown.target
+Before=shutdown.target
+Wants=network-online.target${needsDocker ? " docker.service" : ""}
+After=network-online.target time-sync.target docker.service containerd.service crio.service
+${mounts}StartLimitIntervalSec=0
 
 [Service]
-Type=exec
-ExecStart=${words.join(" ")}
+Type=notify
+NotifyAccess=all
+${wait}ExecStart=${commandLine(command)}
 CacheDirectory=triarch
 Environment=NODE_COMPILE_CACHE=%C/triarch
+EnvironmentFile=-${unitEnvironmentFile}
 Restart=on-failure
 RestartSec=2
 RestartPreventExitStatus=2
 KillMode=mixed
+# Below Guaranteed pods, which have -997.
+OOMScoreAdjust=-999
 OOMPolicy=continue
+TimeoutStartSec=infinity
 TimeoutStopSec=90
 LimitNOFILE=1048576
 TasksMax=infinity
@@ -36,6 +55,11 @@ TasksMax=infinity
 [Install]
 WantedBy=multi-user.target
 `;
+}
+
+/** systemd expands variables in the arguments, but not in the program's path. */
+function commandLine(command: readonly string[]): string {
+  return command.map((word, i) => quote(i === 0 ? word : word.replaceAll("$", "$$$$"))).join(" ");
 }
 
 /** systemd reads JSON's string escapes; a percent sign starts a specifier. */

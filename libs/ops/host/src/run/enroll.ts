@@ -25,7 +25,9 @@ import { messageOf, OperationError, usageError } from "@triarch/operation";
 import { SupervisorClient } from "@triarch/supervisor";
 import { callServer, discoverCa, whenAvailable } from "../join/join-client.ts";
 import type { JoinRequest, JoinResponse } from "../join/protocol.ts";
-import { checkPorts, checkSystem, detectAddress, isOwnAddress, requirePassed } from "../machine/checks.ts";
+import { requirePassed } from "../machine/check.ts";
+import { checkPorts, checkSystem, detectAddress, isOwnAddress } from "../machine/checks.ts";
+import { checkSurroundings } from "../machine/environment-checks.ts";
 import type { HostOptions } from "./host-options.ts";
 import { InstalledHost } from "./installed-host.ts";
 import type { HostContext } from "./run-host.ts";
@@ -65,6 +67,7 @@ async function preflight(outline: HostOutline, paths: HostPaths, { say }: HostCo
   await requireFiles(outline.settings);
   const checks = [...(await checkPorts(outline)), ...(await checkSystem(outline, paths.root))];
   requirePassed(checks);
+  if (!existsSync(paths.spec)) checks.push(...(await checkSurroundings(outline)));
   for (const { result, detail, remedy } of checks) if (result === "warning") say(`warning: ${detail}; ${remedy}`);
 }
 

@@ -6,6 +6,7 @@ import type { HostPaths } from "@triarch/data-dir";
 import { isEnabled } from "@triarch/host-plan";
 import { messageOf, printable } from "@triarch/operation";
 import { Unavailable } from "../join/join-client.ts";
+import { ServiceNotifier } from "../machine/systemd-notify.ts";
 import { PeerExchange } from "../peers/peer-exchange.ts";
 import { supervise } from "../reconcile/supervise.ts";
 import { hostMachine } from "./host-machine.ts";
@@ -21,6 +22,7 @@ export interface HostContext {
 
 /** Runs until the signal aborts or `triarch down` stops the supervisor. */
 export async function runHost(host: InstalledHost, { signal, say }: HostContext): Promise<void> {
+  const notifier = new ServiceNotifier(process.env, say);
   const faults = isEnabled(host.spec.settings, "allow-faults")
     ? (await import("./faults.ts")).faultHandler(host.paths, say)
     : undefined;
@@ -37,7 +39,12 @@ export async function runHost(host: InstalledHost, { signal, say }: HostContext)
     await supervisor.open();
     if (signal.aborted) stop();
     signal.addEventListener("abort", stop, { once: true });
-    await reconciler.run(([outcome]) => watch.afterPass(outcome));
+    await reconciler.run(async ([outcome]) => {
+      await watch.afterPass(outcome);
+      const state = outcome?.report.state;
+      if (state?.kind === "ready") await notifier.update(`${host.spec.role} ${host.spec.name} is ready`, true);
+      else if (state !== undefined) await notifier.update(`waiting: ${state.message}`, false);
+    });
   } catch (error) {
     failure = { error };
   }

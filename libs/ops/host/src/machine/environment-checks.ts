@@ -1,0 +1,90 @@
+// What makes a host that starts correctly unreliable or exposed. All results are warnings.
+import { existsSync } from "node:fs";
+import { open, rm } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { containsAddress } from "@triarch/apimachinery";
+import { tryCommand } from "@triarch/machine";
+import { hostPaths, managesNetwork, type HostOutline } from "@triarch/data-dir";
+import { messageOf } from "@triarch/operation";
+import { advisory, check, type Check } from "./check.ts";
+import { checkFirewalld, checkUfw, type RunProgram } from "./firewall-checks.ts";
+
+/** Private, shared, loopback and link-local ranges, and those for documentation and benchmarks. */
+const unroutedRanges = [
+  ...["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "127.0.0.0/8", "169.254.0.0/16"],
+  ...["192.0.2.0/24", "198.51.100.0/24", "203.0.113.0/24", "198.18.0.0/15"],
+  ...["::1/128", "fc00::/7", "fe80::/10", "2001:db8::/32"],
+];
+/** Every write to the store waits for one sync on a majority of the servers. */
+const syncMedianMaxMs = 10;
+const syncSamplesMax = 30;
+const syncMeasurementMaxMs = 2_000;
+
+const runProgram: RunProgram = (program, args) =>
+  tryCommand(program, args, { env: { LC_ALL: "C" }, timeoutMs: 20_000 });
+
+/** A host on a loopback address belongs to a cluster on one machine, to which none of this applies. */
+export async function checkSurroundings(host: HostOutline, run = runProgram): Promise<readonly Check[]> {
+  if (host.address.startsWith("127.") || host.address === "::1") return [];
+  const groups = await Promise.all([
+    checkFirewalld(host, run),
+    checkUfw(host, run),
+    checkTimeSync(run),
+    managesNetwork(host) ? checkCloudSetup(run) : [],
+  ]);
+  return [checkAddressIsPrivate(host), ...groups.flat()];
+}
+
+function checkAddressIsPrivate({ address }: HostOutline): Check {
+  const isPrivate = unroutedRanges.some((cidr) => containsAddress(cidr, address));
+  const problem = `${address} is a public address, and VXLAN is neither authenticated nor encrypted`;
+  const remedy = "pass a private address as --bind-address, or allow the cluster's ports only from its hosts";
+  return advisory(check("private address", isPrivate, problem, remedy));
+}
+
+async function checkTimeSync(run: RunProgram): Promise<readonly Check[]> {
+  const { exitCode, stdout } = await run("timedatectl", ["show", "--property=NTPSynchronized", "--value"]);
+  if (exitCode !== 0) return [];
+  const remedy = "install chrony or systemd-timesyncd, and run `timedatectl set-ntp true`";
+  return [advisory(check("clock", stdout.trim() === "yes", "the clock is not synchronized", remedy))];
+}
+
+async function checkCloudSetup(run: RunProgram): Promise<readonly Check[]> {
+  const { stdout } = await run("systemctl", ["is-enabled", "nm-cloud-setup.service", "nm-cloud-setup.timer"]);
+  if (!stdout.split("\n").includes("enabled")) return [];
+  const problem = "nm-cloud-setup adds a routing table that overrides the routes to pods";
+  const remedy = "systemctl disable nm-cloud-setup.service nm-cloud-setup.timer, then reboot";
+  return [advisory(check("nm-cloud-setup", false, problem, remedy))];
+}
+
+/** Measures appends on the file system of the store, or of the nearest folder above it that exists. */
+export async function checkDiskLatency(dataDir: string, measure = measureSyncs): Promise<Check> {
+  let folder = hostPaths(dataDir).store;
+  while (!existsSync(folder)) folder = dirname(folder);
+  let samples: readonly number[];
+  try {
+    samples = (await measure(folder)).toSorted((left, right) => left - right);
+  } catch (error) {
+    const problem = `cannot write in ${folder}: ${messageOf(error)}`;
+    return advisory(check("fdatasync", false, problem, "use sudo, or choose another --data-dir"));
+  }
+  const medianMs = samples[samples.length >> 1] ?? 0;
+  const detail = `an fdatasync in ${folder} takes ${medianMs.toFixed(1)} ms`;
+  const remedy = `put the store on an SSD that other programs do not keep busy; it should take under ${syncMedianMaxMs} ms`;
+  return { ...advisory(check("fdatasync", medianMs <= syncMedianMaxMs, detail, remedy)), detail };
+}
+
+async function measureSyncs(folder: string): Promise<readonly number[]> {
+  const path = join(folder, `.triarch-doctor-${process.pid}`);
+  await using file = await open(path, "wx", 0o600);
+  await rm(path);
+  const samples: number[] = [];
+  const deadlineMs = performance.now() + syncMeasurementMaxMs;
+  while (samples.length < syncSamplesMax && performance.now() < deadlineMs) {
+    await file.write(Buffer.alloc(4096, 1));
+    const startedAtMs = performance.now();
+    await file.datasync();
+    samples.push(performance.now() - startedAtMs);
+  }
+  return samples;
+}

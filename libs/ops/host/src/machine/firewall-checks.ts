@@ -1,0 +1,74 @@
+// Host firewalls that would block the cluster. The results are warnings: rules can allow traffic in ways not read here.
+import { isIPv6 } from "node:net";
+import { containsAddress } from "@triarch/apimachinery";
+import type { CommandResult } from "@triarch/machine";
+import { hasWorker, managesNetwork, supervisorPort, type HostOutline } from "@triarch/data-dir";
+import { setting } from "@triarch/host-plan";
+import { advisory, check, type Check } from "./check.ts";
+
+/** Exit code 127 means that the program is not installed. */
+export type RunProgram = (program: string, args: readonly string[]) => Promise<CommandResult>;
+
+/** The source addresses of hosts inside the VXLAN tunnel. */
+const tunnelRange = "240.0.0.0/4";
+
+/** What other hosts connect to, as `PORT/PROTOCOL`. */
+export function inboundPorts(host: HostOutline): readonly string[] {
+  const { role, settings } = host;
+  const names = role === "server" ? (["port", "etcd-port", "peer-port"] as const) : [];
+  const tcp = [
+    ...names.map((name) => setting(settings, name)),
+    ...[supervisorPort(host) ?? []].flat(),
+    ...(hasWorker(host) ? [setting(settings, "kubelet-port"), 10_256] : []),
+  ];
+  const hasTunnel = managesNetwork(host) && !["direct", "none"].includes(setting(settings, "pod-routing"));
+  return [...tcp.map((port) => `${port}/tcp`), ...(hasTunnel ? [`${setting(settings, "vxlan-port")}/udp`] : [])];
+}
+
+/** firewalld has its own nftables table, so it rejects packets that kube-proxy's rules have accepted. */
+export async function checkFirewalld(host: HostOutline, run: RunProgram): Promise<readonly Check[]> {
+  const firewallCmd = async (...args: string[]): Promise<string[]> =>
+    (await run("firewall-cmd", args)).stdout.split(/\s+/);
+  if ((await run("firewall-cmd", ["--state"])).exitCode !== 0) return [];
+  const trusted = await firewallCmd("--zone=trusted", "--list-sources");
+  const clusterRanges = (["cluster-cidr", "service-cidr"] as const).flatMap((name) =>
+    setting(host.settings, name).split(","),
+  );
+  const ranges = (managesNetwork(host) ? [...clusterRanges, tunnelRange] : []).filter(
+    (cidr) => !trusted.includes(cidr),
+  );
+  const trustsHosts = trusted.some((cidr) => cidr.includes("/") && containsAddress(cidr, host.address));
+  const open = await firewallCmd("--list-ports");
+  const ports = trustsHosts ? [] : inboundPorts(host).filter((port) => !open.some((rule) => coversPort(rule, port)));
+  const sources = [...ranges, ...(ports.length > 0 ? [hostsPlaceholder(host)] : [])];
+  const additions = sources.map((cidr) => `--add-source=${cidr}`).join(" ");
+  const problem = `firewalld is running and does not allow ${[...ranges, ...ports].join(", ")}`;
+  const remedy = `firewall-cmd --permanent --zone=trusted ${additions} && firewall-cmd --reload`;
+  return [advisory(check("firewalld", sources.length === 0, problem, remedy))];
+}
+
+/** ufw uses iptables, where kube-proxy's rules come first, so only the ports between hosts need rules. */
+export async function checkUfw(host: HostOutline, run: RunProgram): Promise<readonly Check[]> {
+  const { stdout } = await run("ufw", ["status", "verbose"]);
+  if (!stdout.startsWith("Status: active")) return [];
+  const rules = [...stdout.matchAll(/^(\S+).*? +(?:ALLOW|LIMIT) IN /gm)].map(([, target = ""]) => target);
+  const allowsAll = stdout.includes("allow (incoming)") || rules.includes("Anywhere");
+  const closed = inboundPorts(host).filter((port) => !allowsAll && !rules.some((rule) => coversPort(rule, port)));
+  const problem = `ufw is active and does not allow ${closed.join(", ")}`;
+  return [advisory(check("ufw", closed.length === 0, problem, `ufw allow from ${hostsPlaceholder(host)}`))];
+}
+
+function hostsPlaceholder({ address }: HostOutline): string {
+  return isIPv6(address) ? "HOSTS_PREFIX" : "HOSTS_SUBNET";
+}
+
+/** @param rule such as `6443`, `2379-2380/tcp` or `80,6443:6444/tcp` */
+function coversPort(rule: string, wanted: string): boolean {
+  const [port, protocol] = wanted.split("/");
+  const [ranges = "", ruleProtocol = protocol] = rule.split("/");
+  const includes = (range: string): boolean => {
+    const [first = NaN, last = first] = range.split(/[-:]/).map(Number);
+    return first <= Number(port) && Number(port) <= last;
+  };
+  return ruleProtocol === protocol && ranges.split(",").some(includes);
+}

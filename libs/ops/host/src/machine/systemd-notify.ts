@@ -1,0 +1,34 @@
+// Tells systemd when the host is ready, and what it waits for until then.
+import { serialQueue } from "@triarch/base";
+import { tryCommand } from "@triarch/machine";
+import { printable } from "@triarch/operation";
+
+/** Does nothing outside a unit. Node has no datagram sockets in the Unix domain, so it runs systemd-notify. */
+export class ServiceNotifier {
+  readonly #socket: string | undefined;
+  readonly #say: (line: string) => void;
+  readonly #inTurn = serialQueue();
+  #isReady = false;
+  #status = "";
+
+  /** Removes NOTIFY_SOCKET from `env`, so that no child process speaks for the unit. */
+  constructor(env: NodeJS.ProcessEnv, say: (line: string) => void) {
+    this.#socket = env["NOTIFY_SOCKET"];
+    this.#say = say;
+    delete env["NOTIFY_SOCKET"];
+  }
+
+  /** Sends only changes. One that fails is sent again by the next call. */
+  update(status: string, isReady: boolean): Promise<void> {
+    return this.#inTurn(async () => {
+      const becomesReady = isReady && !this.#isReady;
+      if (this.#socket === undefined || (status === this.#status && !becomesReady)) return;
+      const args = [`--status=${printable(status)}`, ...(becomesReady ? ["--ready"] : [])];
+      const options = { env: { NOTIFY_SOCKET: this.#socket }, timeoutMs: 10_000 };
+      const { exitCode, stderr } = await tryCommand("systemd-notify", args, options);
+      if (exitCode !== 0) return this.#say(`cannot notify systemd: ${stderr.trim()}`);
+      this.#status = status;
+      this.#isReady ||= isReady;
+    });
+  }
+}

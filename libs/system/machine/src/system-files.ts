@@ -1,0 +1,32 @@
+// Finds the programs that distributions install in different places.
+import { existsSync } from "node:fs";
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
+
+/** Of Debian, of the Red Hat family, and of the plugins' own releases. */
+const cniPluginDirs = ["/usr/lib/cni", "/usr/libexec/cni", "/opt/cni/bin"] as const;
+const busyboxPaths = ["/bin/busybox", "/usr/sbin/busybox", "/usr/bin/busybox-static", "/bin/busybox.static"];
+
+/** The first folder that has the bridge plugin, else the first candidate. */
+export function findCniPluginDir(candidates: readonly [string, ...string[]] = cniPluginDirs): string {
+  return candidates.find((folder) => existsSync(join(folder, "bridge"))) ?? candidates[0];
+}
+
+/** A busybox that runs without libraries. Debian's dynamic and static packages use the same path. */
+export async function findStaticBusybox(candidates: readonly string[] = busyboxPaths): Promise<string | undefined> {
+  for (const path of candidates) {
+    const content = await readFile(path).catch(() => undefined);
+    if (content !== undefined && isStaticElf(content)) return path;
+  }
+  return undefined;
+}
+
+/** Whether it is a 64-bit little-endian ELF program that names no loader (PT_INTERP). */
+function isStaticElf(file: Buffer): boolean {
+  const interpreterType = 3;
+  if (file.length < 64 || file.toString("latin1", 0, 6) !== "\x7fELF\x02\x01") return false;
+  const tableOffset = Number(file.readBigUInt64LE(32));
+  const entryBytes = file.readUInt16LE(54);
+  const offsets = Array.from({ length: file.readUInt16LE(56) }, (_, i) => tableOffset + i * entryBytes);
+  return offsets.every((offset) => offset + 4 <= file.length && file.readUInt32LE(offset) !== interpreterType);
+}

@@ -1,0 +1,204 @@
+// Follows the install guide in a virtual machine, then disrupts it. Run it on an idle machine.
+// TRIARCH_GUEST_RUNTIMES selects `docker` or `cri`. A failure prints the end of the guest's logs.
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import t, { type Test } from "tap";
+import type { Pod } from "@triarch/apimachinery";
+import { hasCommand } from "@triarch/machine";
+import { findKubectl } from "../../tools/test/client-programs.ts";
+import { top } from "../support/cluster.ts";
+import { until } from "../support/until.ts";
+import { buildDeb } from "./build-packages.ts";
+import { apiUrl, Guest, guestAddress, patienceMs } from "./guest.ts";
+import { run } from "./run.ts";
+
+const tools = ["qemu-system-x86_64", "mmdebstrap", "mke2fs", "ssh"];
+const kubectlProgram = await findKubectl(top);
+const hasTools = (await Promise.all(tools.map(hasCommand))).every(Boolean) && kubectlProgram !== undefined;
+const canRun = hasTools && process.getuid?.() === 0 && process.arch === "x64";
+const timeout = 5_300_000;
+const image = "triarch/busybox:local";
+const runtimes = {
+  docker: { unit: "docker", name: /^docker:/ },
+  cri: { unit: "containerd", name: /^containerd:/ },
+};
+const selected = Object.entries(runtimes).filter(([name]) =>
+  (process.env["TRIARCH_GUEST_RUNTIMES"] ?? name).includes(name),
+);
+
+let guest: Guest;
+let upgrades = 0;
+
+async function kubectl(...args: string[]): Promise<string> {
+  const flags = ["--kubeconfig", join(guest.folder, "kubeconfig"), "--cache-dir", join(guest.folder, "cache")];
+  return (await run(kubectlProgram ?? "", [...flags, ...args], 120_000)).trim();
+}
+
+/** Polls slowly, because each attempt takes the guest's only processor. */
+function eventually<T>(what: string, look: () => Promise<T | undefined>): Promise<T> {
+  return until(what, patienceMs / 2, async () => {
+    await new Promise((resolve) => setTimeout(resolve, 3_000));
+    return look();
+  });
+}
+
+async function createPod(name: string, script: string, container: object = {}, spec: object = {}): Promise<void> {
+  const containers = [{ name, image, command: ["sh", "-c", script], ...container }];
+  const pod = { apiVersion: "v1", kind: "Pod", metadata: { name }, spec: { containers, ...spec } };
+  await writeFile(join(guest.folder, "pod.json"), JSON.stringify(pod));
+  await kubectl("create", "--validate=false", "-f", join(guest.folder, "pod.json"));
+}
+
+function podWhen(name: string, holds: (status: NonNullable<Pod["status"]>) => boolean): Promise<Pod> {
+  return eventually(`pod ${name}`, async () => {
+    const pod = JSON.parse(await kubectl("get", "pod", name, "-o", "json")) as Pod;
+    if (!holds(pod.status ?? {})) throw new Error(JSON.stringify(pod.status));
+    return pod;
+  });
+}
+
+/** Each start of the container appends a line to its volume, which it serves. */
+function served(): Promise<string> {
+  return eventually("the Service", () => guest.run("curl -fsS -m 10 http://10.96.0.80/starts"));
+}
+
+/** Waits until the host works again, and checks that nothing was lost. @returns the starts of the container */
+async function recovered(t: Test, marker: string): Promise<string> {
+  await eventually("the unit", () => guest.run("systemctl is-active triarch-server"));
+  t.equal(await eventually("the API", () => kubectl("get", "configmap", marker, "-o", "name")), `configmap/${marker}`);
+  const viaDns = ["exec", "web", "--", "wget", "-qO-", "http://web.default.svc.cluster.local/kept"];
+  t.equal(await eventually("DNS and the Service from a pod", () => kubectl(...viaDns)), "data", "the volume is intact");
+  return served();
+}
+
+async function disrupt(t: Test, marker: string, action: () => Promise<unknown>): Promise<boolean> {
+  const before = await served();
+  await kubectl("create", "configmap", marker);
+  await action();
+  return (await recovered(t, marker)) === before;
+}
+
+async function install(t: Test, runtime: string, name: RegExp): Promise<void> {
+  const output = await guest.run(`triarch service install server --cluster-init --worker --runtime ${runtime}`);
+  t.match(output, "The server guest is ready");
+  await writeFile(join(guest.folder, "kubeconfig"), await guest.run(`triarch kubeconfig --server ${apiUrl}`));
+  t.match(await kubectl("get", "node", "guest", "-o", "jsonpath={.status.nodeInfo.containerRuntimeVersion}"), name);
+  const scores = "for pid in $(pgrep -f '^/usr/lib/triarch/'); do cat /proc/$pid/oom_score_adj; done | sort -u";
+  t.equal(await guest.run(scores), "-999", "the control plane is protected from the OOM killer");
+}
+
+async function workload(t: Test): Promise<void> {
+  const script = `[ -e /data/kept ] || echo data >/data/kept; cat /proc/sys/kernel/random/uuid >>/data/starts; sync
+    trap exit TERM; httpd -f -p 8080 -h /data & wait`;
+  const container = {
+    volumeMounts: [{ name: "data", mountPath: "/data" }],
+    resources: { limits: { memory: "64Mi", cpu: "500m" } },
+  };
+  await createPod("web", script, container, { volumes: [{ name: "data", emptyDir: {} }] });
+  await kubectl("label", "pod", "web", "app=web");
+  await kubectl("expose", "pod", "web", "--port=80", "--target-port=8080", "--cluster-ip=10.96.0.80");
+  await kubectl("create", "configmap", "first");
+  await recovered(t, "first");
+  const limits = await kubectl("exec", "web", "--", "cat", "/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/cpu.max");
+  t.equal(limits, `${64 * 2 ** 20}\n50000 100000`, "cgroup v2 has the limits");
+}
+
+async function limitsAndEviction(t: Test): Promise<void> {
+  const never = { restartPolicy: "Never", terminationGracePeriodSeconds: 1 };
+  await createPod(
+    "hungry",
+    "exec dd if=/dev/zero of=/dev/null bs=100M",
+    { resources: { limits: { memory: "32Mi" } } },
+    never,
+  );
+  const volumes = [{ name: "small", emptyDir: { sizeLimit: "1Mi" } }];
+  const mounts = { volumeMounts: [{ name: "small", mountPath: "/small" }] };
+  await createPod("full", "dd if=/dev/zero of=/small/file bs=1M count=4; sleep 9999", mounts, { ...never, volumes });
+  const hungry = await podWhen("hungry", ({ phase }) => phase === "Failed");
+  t.equal(hungry.status?.containerStatuses?.[0]?.state?.terminated?.reason, "OOMKilled");
+  t.equal((await podWhen("full", ({ phase }) => phase === "Failed")).status?.reason, "Evicted");
+  await kubectl("delete", "pod", "hungry", "full", "--wait=false");
+}
+
+/** A second unit on the same machine, with simulated containers. */
+async function agentJoins(t: Test): Promise<void> {
+  await guest.run("ip address replace 10.0.2.16/32 dev lo");
+  const token = await guest.run("triarch token create");
+  const command = `triarch service install agent --join https://${guestAddress}:6443 --token ${token} --name second \
+    --bind-address 10.0.2.16 --kubelet-port 10260 --runtime hollow --data-dir /var/lib/second`;
+  const failed = await guest.try(`${command} --kubelet-arg no-such-flag=1`);
+  t.match(failed, { code: 1, stderr: /kubelet keeps exiting[^]*no-such-flag[^]*the join was rolled back/ });
+  t.equal(await guest.run("ls /etc/systemd/system | grep triarch"), "triarch-server.service");
+  t.match(await guest.run(command), "The agent second is ready");
+  await guest.run("triarch service uninstall agent; triarch down --data-dir /var/lib/second --delete-data");
+  await guest.run("ip address del 10.0.2.16/32 dev lo");
+  await kubectl("delete", "node", "second");
+}
+
+async function upgrade(t: Test): Promise<void> {
+  const mainPid = (): Promise<string> => guest.run("systemctl show --property=MainPID --value triarch-server");
+  const before = await mainPid();
+  await guest.copyIn(await buildDeb(guest.folder, `1.0.${++upgrades}`), "/root/next.deb");
+  await guest.run("apt-get install -y /root/next.deb");
+  t.not(
+    await eventually("the restart", async () => ([before, "0"].includes(await mainPid()) ? undefined : mainPid())),
+    before,
+  );
+}
+
+async function removal(t: Test): Promise<void> {
+  await guest.run("triarch service uninstall; triarch down --data-dir /var/lib/triarch --delete-data");
+  const leftOvers = `docker ps -aq; ctr -n k8s.io containers list -q; iptables-save | grep -E 'KUBE|TRIARCH' || true
+    grep triarch /proc/mounts || true; ls -d /var/lib/triarch /var/cache/triarch 2>/dev/null || true`;
+  t.equal(await guest.run(leftOvers), "");
+}
+
+t.setTimeout(timeout);
+await t.test(
+  "Debian 13",
+  { timeout, skip: !canRun && `needs root, x86-64, kubectl and ${tools.join(", ")}` },
+  async (t) => {
+    guest = await Guest.create();
+    t.teardown(() => guest.destroy());
+    const step = async (name: string, body: (t: Test) => Promise<unknown>): Promise<void> => {
+      if (!t.passing()) return;
+      await t.test(name, { timeout }, body);
+      const logs = "journalctl -n 60 --no-pager -u 'triarch-*'; tail -n 25 /var/lib/triarch/logs/*.log";
+      if (!t.passing()) t.comment((await guest.try(logs)).stdout);
+    };
+    await step("the package installs, and doctor finds no failure", async (t) => {
+      const [deb] = await Promise.all([buildDeb(guest.folder, "1.0.0"), guest.boot()]);
+      await guest.copyIn(deb, "/root/triarch.deb");
+      await guest.run("apt-get install -y /root/triarch.deb; systemctl start docker");
+      t.match(await guest.run("stat -fc %T /sys/fs/cgroup; iptables --version"), /cgroup2fs\n.*nf_tables/);
+      t.match(await guest.run("triarch doctor"), /Docker Engine +ok/);
+      t.comment(await guest.run("uname -r; systemctl --version | head -1; dockerd --version; containerd --version"));
+    });
+    for (const [runtime, { unit, name }] of selected) {
+      await step(`${runtime}: service install`, (t) => install(t, runtime, name));
+      await step(`${runtime}: a Service, DNS and limits`, workload);
+      await step(`${runtime}: an OOM kill and an eviction`, limitsAndEviction);
+      await step(`${runtime}: doctor --cluster`, async (t) =>
+        t.match(await guest.run("triarch doctor --cluster"), /DNS +ok/),
+      );
+      await step(`${runtime}: a restart of the unit`, async (t) => {
+        t.ok(
+          await disrupt(t, "restart", () => guest.run("systemctl restart triarch-server")),
+          "the container kept running",
+        );
+      });
+      await step(`${runtime}: a restart of the engine`, (t) =>
+        disrupt(t, "engine", () => guest.run(`systemctl restart ${unit}`)),
+      );
+      await step(`${runtime}: a package upgrade`, async (t) => {
+        t.ok(await disrupt(t, "upgrade", () => upgrade(t)), "the container kept running");
+      });
+      await step(`${runtime}: a reboot`, (t) => disrupt(t, "reboot", () => guest.reboot()));
+      await step(`${runtime}: a power cut`, (t) =>
+        disrupt(t, "power", () => guest.cutPower().then(() => guest.boot())),
+      );
+      if (runtime === selected[0]?.[0]) await step("service install reports the result of a join", agentJoins);
+      await step(`${runtime}: removal`, removal);
+    }
+  },
+);
