@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { run } from "./run.ts";
 
-export const cacheFolder = process.env.TRIARCH_GUEST_CACHE ?? "/var/cache/triarch-guest";
+export const cacheFolder = process.env["TRIARCH_GUEST_CACHE"] ?? "/var/cache/triarch-guest";
 
 export interface RootRequest {
   readonly suite: "bookworm" | "trixie";
@@ -31,7 +31,7 @@ export async function debianRoot({ suite, packages }: RootRequest): Promise<stri
     ...(packages.length > 0 ? [`--include=${packages.join()}`] : []),
     suite,
     partial,
-    process.env.TRIARCH_DEBIAN_MIRROR ?? "http://deb.debian.org/debian",
+    process.env["TRIARCH_DEBIAN_MIRROR"] ?? "http://deb.debian.org/debian",
   ]);
   renameSync(partial, folder);
   return folder;
