@@ -1,10 +1,13 @@
 // DNS messages on the wire: response codes, size limits and TCP framing.
 import { isIPv4, isIPv6 } from "node:net";
 import packet, { type Answer, type DecodedPacket, type OptAnswer, type Packet } from "dns-packet";
+import { MessageWriter } from "./compression.ts";
 import { hasEncodableNames, isEncodableName } from "./names.ts";
 
 export const rcodes = { noError: 0, formErr: 1, servFail: 2, nxDomain: 3, notImp: 4, refused: 5 } as const;
 export const opcodeMask = 0x7800;
+const responseFlag = 0x8000;
+const ednsRecordBytes = 11;
 /** The largest UDP payload that avoids fragmentation on common paths. */
 const udpBytesMax = 1232;
 
@@ -45,24 +48,17 @@ export function encodeResponse(query: Packet, given: Resolution, transport: "udp
   const bytesMax = transport === "tcp" ? 65_535 : Math.min(udpBytesMax, Math.max(512, edns?.udpPayloadSize ?? 0));
   const echoed = (query.flags ?? 0) & (opcodeMask | packet.RECURSION_DESIRED);
   const authority = resolution.authoritative === true ? packet.AUTHORITATIVE_ANSWER : 0;
-  const response = {
-    type: "response" as const,
-    id: query.id,
-    flags: echoed | authority | packet.RECURSION_AVAILABLE | resolution.rcode,
-    questions: query.questions?.slice(0, 1).filter(({ name }) => isEncodableName(name)),
-    answers: [] as Answer[],
-    authorities: [] as Answer[],
-    additionals: (edns === undefined ? [] : [ednsRecord]) as Answer[],
-  };
-  let size = packet.encodingLength(response);
+  let flags = responseFlag | echoed | authority | packet.RECURSION_AVAILABLE | resolution.rcode;
+  const writer = new MessageWriter();
+  const [question] = query.questions ?? [];
+  if (question !== undefined && isEncodableName(question.name)) writer.addQuestion(question);
+  const recordBytesMax = bytesMax - (edns === undefined ? 0 : ednsRecordBytes);
   for (const section of ["answers", "authorities", "additionals"] as const) {
-    for (const record of resolution[section] ?? []) {
-      size += packet.encodingLength({ answers: [record] }) - packet.encodingLength({});
-      if (size <= bytesMax) response[section].push(record);
-      else if (section === "answers") response.flags |= packet.TRUNCATED_RESPONSE;
-    }
+    const isComplete = (resolution[section] ?? []).every((record) => writer.addRecord(section, record, recordBytesMax));
+    if (!isComplete && section === "answers") flags |= packet.TRUNCATED_RESPONSE;
   }
-  return packet.encode(response);
+  if (edns !== undefined) writer.addRecord("additionals", ednsRecord, bytesMax);
+  return writer.finish(query.id ?? 0, flags);
 }
 
 /** Leaves out the records that would corrupt the message. If those were all the answers, the lookup has failed. */

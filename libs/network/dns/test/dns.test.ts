@@ -185,3 +185,46 @@ t.test("damaged queries do not stop the server", async (t) => {
     { host: "127.0.0.53", port: 53 },
   ]);
 });
+
+t.test("names are compressed, so that common responses fit in 512 bytes", async (t) => {
+  const respond = async (name: string, answers: packet.Answer[], transport: "udp" | "tcp" = "udp") => {
+    const query = packet.encode({ type: "query", id: 7, questions: [{ type: "A", name }] });
+    const resolve = async () => ({ rcode: rcodes.noError, answers });
+    const bytes = await respondToMessage(query, transport, { resolve, onError: (error) => t.error(error) });
+    const { flag_tc: isTruncated, answers: decoded = [] } = packet.decode(bytes ?? Buffer.alloc(0));
+    const records = decoded.map((record) => ({
+      type: record.type,
+      name: record.name,
+      data: "data" in record && record.data,
+    }));
+    return { sizeBytes: bytes?.length, isTruncated, records };
+  };
+  const link = (i: number): string => `link${i}.a-storage-account.privatelink.blob.core.cloud.example.test`;
+  const chain: packet.Answer[] = [0, 1, 2, 3].map((i) => ({ type: "CNAME", name: link(i), data: link(i + 1) }));
+  chain.push({ type: "A", name: link(4), data: "192.0.2.1" });
+  t.ok(packet.encodingLength({ answers: chain }) > 512);
+  t.has(await respond(link(0), chain), { isTruncated: false, records: chain });
+
+  const name = svc("db");
+  const addresses = (count: number) => many.slice(0, count).map((data): packet.Answer => ({ type: "A", name, data }));
+  const questionBytes = 12 + name.length + 2 + 4;
+  t.same(await respond(name, addresses(20)), {
+    sizeBytes: questionBytes + 20 * 16,
+    isTruncated: false,
+    records: addresses(20),
+  });
+  const fitting = Math.floor((512 - questionBytes) / 16);
+  t.same(await respond(name, addresses(200)), {
+    sizeBytes: questionBytes + fitting * 16,
+    isTruncated: true,
+    records: addresses(fitting),
+  });
+
+  // Each name appears twice, also beyond the 16 KiB that a pointer can reach.
+  const large = Array.from({ length: 2_000 }, (_, i): packet.Answer => ({
+    type: "PTR",
+    name: `n${i >> 1}.test`,
+    data: `N${i >> 1}.test`,
+  }));
+  t.same((await respond(name, large, "tcp")).records, large);
+});
