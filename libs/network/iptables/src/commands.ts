@@ -28,6 +28,14 @@ export async function saveTable(table: TableName, family: IpFamily = "IPv4"): Pr
   }).catch((error: Error) => {
     throw new IptablesError(`cannot read table ${table}; install iptables and run as root: ${error.message}`);
   });
+  // iptables-nft then prints only this comment and exits with 0. Taken for an empty table, it would get every jump again.
+  if (/^# Table .* is incompatible/m.test(stdout)) {
+    const name = `${family === "IPv4" ? "ip" : "ip6"} ${table}`;
+    throw new IptablesError(
+      `cannot read table ${table}: another program has added an nftables rule that iptables cannot express; ` +
+        `find it with \`nft list table ${name}\` and move it to a table of its own`,
+    );
+  }
   return stdout.split("\n");
 }
 

@@ -88,3 +88,13 @@ for (const [family, program] of [
     t.same(await kernel(), original);
   });
 }
+
+const hasNft = able && (await hasCommand("nft")) && (await runCommand("iptables", ["--version"])).includes("nf_tables");
+t.test("a table that iptables cannot print is not taken for empty", { skip: !hasNft && "needs nft" }, async (t) => {
+  const rules = new RuleSet({ family: "IPv4", owns, jumps: [{ table: "filter", chain: "FORWARD", rule: "-j OURS" }] });
+  rules.set("A", section("A", "DROP"));
+  await rules.commit();
+  await runCommand("nft", ["add rule ip filter FORWARD ct state vmap { established : accept, invalid : drop }"]);
+  await t.rejects(rules.repair(), /nft list table ip filter/);
+  t.equal((await runCommand("nft", ["list chain ip filter FORWARD"])).match(/jump OURS/g)?.length, 1);
+});
