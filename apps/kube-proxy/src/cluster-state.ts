@@ -64,6 +64,15 @@ export function masterIps(slices: Lister<EndpointSlice>): string[] {
   return slices.byIndex("service", apiService).flatMap(sliceIndexes.ip).filter(isPlainIp);
 }
 
+export function apiPorts(slices: Lister<EndpointSlice>): number[] {
+  const ports = slices.byIndex("service", apiService).flatMap((slice) => slice.ports ?? []);
+  return ports.flatMap(({ port }) => port ?? []).filter(isPort);
+}
+
+export function isPort(value: number): boolean {
+  return Number.isInteger(value) && value >= 1 && value <= 65_535;
+}
+
 /** In canonical form, without malformed ones. */
 export function podCidrsOf(node: Node | undefined): readonly string[] {
   return declaredPodCidrs(node).flatMap((cidr) => networkCidr(cidr) ?? []);

@@ -4,6 +4,7 @@ import type { Fallback, IpFamily, Section } from "@triarch/iptables";
 import type { ClusterInformers, ClusterView } from "./cluster-state.ts";
 import type { ProxyFlags } from "./flags.ts";
 import type { ProxyMetrics } from "./metrics.ts";
+import type { PathProber } from "./path-prober.ts";
 import type { ProblemReporter } from "./problem-reporter.ts";
 
 /** What the parts of a running kube-proxy share. */
@@ -14,6 +15,7 @@ export interface ProxyContext {
   readonly informers: ClusterInformers;
   readonly metrics: ProxyMetrics;
   readonly problems: ProblemReporter;
+  readonly prober: PathProber;
   /** Disposed after all loops have stopped. */
   readonly resources: DisposableStack;
   /** The informers' objects once synced; before that the cache on disk, if there is one. */

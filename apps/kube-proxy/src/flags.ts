@@ -1,7 +1,7 @@
 // The command line of kube-proxy.
 import { isIP } from "node:net";
 import { InvalidArgumentError, Option, type Command } from "commander";
-import type { RoutingMode } from "@triarch/cni";
+import { tunnelPort, type RoutingMode } from "@triarch/cni";
 import {
   booleanFlag,
   componentCommand,
@@ -24,6 +24,7 @@ export interface ProxyFlags extends ComponentFlags {
   readonly dnsUpstream: readonly string[];
   readonly nodeRoutes: boolean;
   readonly podRouting: RoutingMode;
+  readonly vxlanPort: number;
   readonly tunnelPeer: readonly string[];
   readonly serverIp: readonly string[];
   readonly reservedPorts: readonly number[];
@@ -51,10 +52,14 @@ export function proxyCommand(): Command {
     .option("--dns-upstream <ips>", "upstream name servers, instead of those in --resolv-conf", ipsFlag, [])
     .option("--node-routes", "route to the pods of other nodes and masquerade pod egress", false)
     .addOption(
-      new Option("--pod-routing <mode>", "auto uses VXLAN only between subnets")
+      new Option(
+        "--pod-routing <mode>",
+        "auto routes directly where a probe shows that it works, and uses VXLAN elsewhere",
+      )
         .choices(["auto", "vxlan", "direct"])
         .default("auto"),
     )
+    .option("--vxlan-port <port>", "UDP port of the tunnel; the same on every host", portFlag, tunnelPort)
     .option("--tunnel-peer <ips>", "hosts other than nodes and masters that reach pods over VXLAN", ipsFlag, [])
     .option("--server-ip <ips>", "addresses of servers, beside those that the API publishes", ipsFlag, [])
     .option("--reserved-ports <ports>", "TCP ports of the control plane, which no Service may take", portsFlag, [])

@@ -8,6 +8,8 @@ import { objectKey } from "@triarch/informer";
 import { limitConnections } from "@triarch/listener";
 import type { ProxyContext } from "./context.ts";
 import { isPlainIp } from "./flags.ts";
+import { probeHeader } from "./path-prober.ts";
+import { probesPaths } from "./pod-routing.ts";
 import { reservedTcpPorts } from "./protected-hosts.ts";
 import { SyncLoop } from "./sync-loop.ts";
 
@@ -76,12 +78,13 @@ export function createHealthServer(listener: RequestListener, timeoutMs = reques
   });
 }
 
-function healthz({ flags, isHealthy }: ProxyContext): Listener {
+function healthz({ flags, isHealthy, prober }: ProxyContext): Listener {
   const create = (): Server =>
     createHealthServer((_request, response) => {
+      if (probesPaths(flags)) response.setHeader(probeHeader, "1");
       response.writeHead(isHealthy() ? 200 : 503, { "content-type": "application/json" });
       response.end(JSON.stringify({ healthy: isHealthy() }));
-    });
+    }).on("connection", (socket) => prober.noteConnection(socket.remoteAddress));
   return { port: flags.healthzPort, identity: "healthz", create };
 }
 

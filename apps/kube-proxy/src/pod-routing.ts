@@ -1,7 +1,9 @@
 // Keeps the routes to other nodes' pods and to the Service range.
-import { syncRouting, type Peer } from "@triarch/cni";
+import { connectedLink, linkWithAddress, listLinks, ownRoutes, syncRouting, tunnelName, type Peer } from "@triarch/cni";
 import { containsAddress, familyOf } from "@triarch/service-rules";
+import { heldAddresses, holdAddresses, releaseAddress } from "./addresses.ts";
 import {
+  apiPorts,
   apiService,
   internalIps,
   masterIps,
@@ -11,21 +13,44 @@ import {
   type ClusterInformers,
 } from "./cluster-state.ts";
 import type { ProxyFlags } from "./flags.ts";
+import type { PathProber, ProbeTarget } from "./path-prober.ts";
 import { SyncLoop } from "./sync-loop.ts";
 
+/** Probes need IPv4 pod addresses. Without them, a peer in a connected subnet is routed to directly. */
+export function probesPaths({ nodeRoutes, podRouting, clusterCidr }: ProxyFlags): boolean {
+  return nodeRoutes && podRouting === "auto" && clusterCidr.some(isIpv4);
+}
+
+/** The first address of the IPv4 pod range. */
+export function probeAddressOf(podCidrs: readonly string[]): string | undefined {
+  return podCidrs.find(isIpv4)?.split("/")[0];
+}
+
 /** The loop must run only after the informers have synced. */
-export function podRoutingLoop(flags: ProxyFlags, informers: ClusterInformers): SyncLoop {
+export function podRoutingLoop(flags: ProxyFlags, informers: ClusterInformers, prober: PathProber): SyncLoop {
+  let isFirstSync = true;
   const loop = new SyncLoop("routes", flags.syncPeriod, async () => {
     const families = flags.clusterCidr.map(familyOf);
+    const node = informers.nodes.lister.get(flags.nodeName);
+    const peers = flags.nodeRoutes ? peersOf(flags, informers) : [];
+    const source = probesPaths(flags) ? probeAddressOf(podCidrsOf(node)) : undefined;
+    if (isFirstSync || source !== prober.source) await releaseProbeAddresses(flags, source);
+    isFirstSync = false;
+    const targets = probesPaths(flags) ? await prepareProbes(flags, informers, peers, source) : [];
+    prober.source = source;
+    const targetOf = new Map(targets.map((target) => [target.ip, target]));
     const problems = await syncRouting({
       mode: flags.podRouting,
+      tunnelPort: flags.vxlanPort,
       families,
-      ownIps: flags.nodeIp.length > 0 ? flags.nodeIp : internalIps(informers.nodes.lister.get(flags.nodeName)),
-      peers: flags.nodeRoutes ? peersOf(flags, informers) : [],
+      ownIps: flags.nodeIp.length > 0 ? flags.nodeIp : internalIps(node),
+      peers: peers.map((peer) => withVerdict(peer, targetOf.get(peer.ips.find(isIpv4) ?? ""), prober)),
       serviceCidrs: flags.serviceCidr.filter((cidr) => families.includes(familyOf(cidr))),
     });
+    prober.setTargets(flags.host || source !== undefined ? targets : []);
     if (problems.length > 0) throw new Error(problems.join("; "));
   });
+  prober.onChange = loop.request;
   onNodeChange(informers.nodes, loop.request);
   informers.slices.onChange(({ object }) => {
     if (serviceKeyOf(object) === apiService) loop.request();
@@ -33,6 +58,54 @@ export function podRoutingLoop(flags: ProxyFlags, informers: ClusterInformers): 
   return loop;
 }
 
+function withVerdict(peer: Peer, target: ProbeTarget | undefined, prober: PathProber): Peer {
+  if (target === undefined) return peer;
+  const route = prober.routeTo(target);
+  return {
+    ips: peer.ips,
+    podCidrs: route === undefined ? [] : peer.podCidrs,
+    probeAddress: probeAddressOf(peer.podCidrs),
+    needsTunnel: route === "tunnel",
+  };
+}
+
+/** Holds this node's probe address. @returns the peers to probe: those in a connected subnet */
+async function prepareProbes(
+  flags: ProxyFlags,
+  { slices }: ClusterInformers,
+  peers: readonly Peer[],
+  source: string | undefined,
+): Promise<ProbeTarget[]> {
+  const [links, routes] = await Promise.all([listLinks(), ownRoutes("IPv4")]);
+  if (source !== undefined && linkWithAddress(links, source) === undefined)
+    await holdAddresses([{ ip: source, device: "lo" }], "forever");
+  const deviceOf = new Map(routes.map(({ dst, dev }) => [dst, dev]));
+  // A server that is not a node needs no route to another server.
+  const masters = flags.host ? [] : masterIps(slices.lister);
+  const targets = new Map<string, ProbeTarget>();
+  for (const { ips, podCidrs } of peers) {
+    const ip = ips.find(isIpv4) ?? "127.0.0.1";
+    const isNeighbour = !ip.startsWith("127.") && connectedLink(links, ip) && !linkWithAddress(links, ip);
+    const probeAddress = probeAddressOf(podCidrs);
+    const port = probeAddress === undefined ? apiPorts(slices.lister)[0] : flags.healthzPort;
+    if (!isNeighbour || targets.has(ip) || port === undefined) continue;
+    if (probeAddress === undefined && !masters.includes(ip)) continue;
+    const device = deviceOf.get(podCidrs.find(isIpv4) ?? "");
+    const initialRoute = device === undefined ? undefined : device === tunnelName ? "tunnel" : "direct";
+    targets.set(ip, { ip, probeAddress, port, initialRoute });
+  }
+  return [...targets.values()];
+}
+
+/** The address of a former pod range now belongs to another node. */
+async function releaseProbeAddresses({ clusterCidr }: ProxyFlags, kept: string | undefined): Promise<void> {
+  for (const address of await heldAddresses()) {
+    const isProbe = address.device === "lo" && clusterCidr.some((cidr) => containsAddress(cidr, address.ip));
+    if (isProbe && address.ip !== kept) await releaseAddress(address);
+  }
+}
+
+/** Nodes first. */
 function peersOf(flags: ProxyFlags, { nodes, slices }: ClusterInformers): Peer[] {
   // Masters need a tunnel for replies even if they are not nodes.
   const masters = masterIps(slices.lister);
@@ -51,4 +124,8 @@ function peersOf(flags: ProxyFlags, { nodes, slices }: ClusterInformers): Peer[]
 function isSubnet(cidr: string, range: string): boolean {
   const [address = "", length] = cidr.split("/");
   return containsAddress(range, address) && Number(length) >= Number(range.split("/")[1]);
+}
+
+function isIpv4(addressOrCidr: string): boolean {
+  return familyOf(addressOrCidr) === "IPv4";
 }

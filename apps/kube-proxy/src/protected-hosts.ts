@@ -1,8 +1,7 @@
 // The addresses and ports of the cluster's own hosts, which no Service may capture.
 import { networkInterfaces } from "node:os";
-import { tunnelPort } from "@triarch/cni";
 import type { ProtectedHosts } from "@triarch/service-rules";
-import { apiService, masterIps, nodeIps, type ClusterView } from "./cluster-state.ts";
+import { apiPorts as apiPortsOf, masterIps, nodeIps, type ClusterView } from "./cluster-state.ts";
 import type { ProxyFlags } from "./flags.ts";
 
 /** Beyond this, the address that has not been published for the longest time is forgotten. */
@@ -28,10 +27,7 @@ export function protectedHostsReader(flags: ProxyFlags, { nodes, slices }: HostI
     }
     for (const ip of [...seen].slice(0, -formerServersMax)) seen.delete(ip);
     const serverIps = new Set([...flags.serverIp, ...published, ...seen]);
-    const apiPorts = slices.lister
-      .byIndex("service", apiService)
-      .flatMap((slice) => slice.ports ?? [])
-      .flatMap(({ port }) => port ?? []);
+    const apiPorts = apiPortsOf(slices.lister);
     const supervisorPorts = apiPorts.map((port) => port + 1);
     const own = nodes.lister.get(flags.nodeName);
     const ownKubeletPort = own?.status?.daemonEndpoints?.kubeletEndpoint?.Port ?? [];
@@ -49,7 +45,7 @@ export function protectedHostsReader(flags: ProxyFlags, { nodes, slices }: HostI
         return ips.map((ip) => ({ ip, tcpPorts }));
       }),
       tcpPorts: reservedTcpPorts(flags).concat(ownKubeletPort),
-      udpPorts: [tunnelPort],
+      udpPorts: [flags.vxlanPort],
       serviceCidrs: flags.serviceCidr,
     };
   };

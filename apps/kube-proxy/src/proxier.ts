@@ -16,8 +16,10 @@ import {
   type UdpFrontend,
 } from "@triarch/service-rules";
 import {
+  apiPorts,
   apiService,
   internalIps,
+  isPort,
   nodeProblems,
   onNodeChange,
   podCidrsOf,
@@ -63,7 +65,8 @@ export class Proxier {
   #guard: HostGuard | undefined;
   #hosts: ProtectedHosts | undefined;
   #configKey = "";
-  #pendingSysctls: Sysctls | undefined;
+  #sysctls: Sysctls | undefined;
+  #hasWrittenSysctls = false;
 
   constructor(options: ProxierOptions) {
     const { family, flags, informers, ownership } = (this.#options = options);
@@ -97,18 +100,23 @@ export class Proxier {
     const { family, flags, ownership, metrics, component } = this.#options;
     const observe = metrics.syncDuration.startTimer();
     try {
-      if (this.#pendingSysctls === undefined) {
+      if (this.#sysctls === undefined) {
         const { wanted, record } = await planSysctls(family, ownership, flags, component.logger);
         this.#rules.set("sysctls", record);
-        this.#pendingSysctls = wanted;
+        this.#sysctls = wanted;
       }
       const config = this.#planNode();
       const guard = this.#currentGuard(periodic);
       for (const key of this.#changed) this.#planService(key, config, guard);
       this.#changed.clear();
       const commands = await (periodic ? this.#rules.repair() : this.#rules.commit());
-      await writeSysctls(this.#pendingSysctls);
-      this.#pendingSysctls = new Map();
+      // A network manager or `sysctl --system` may reset them. On another host they are only restored, once.
+      if (!this.#hasWrittenSysctls || (periodic && !flags.host)) {
+        const written = await writeSysctls(this.#sysctls);
+        if (this.#hasWrittenSysctls && written.length > 0)
+          component.logger.warn({ sysctls: written }, "set kernel parameters again that another program had changed");
+      }
+      this.#hasWrittenSysctls = true;
       if (commands > 0) observe();
       metrics.commands.inc(commands);
       this.isHealthy = true;
@@ -146,7 +154,10 @@ export class Proxier {
     const { nat, filter } = planBaseRules(config);
     // "~" sorts after every Service. A host that is not a node keeps its own forwarding policy.
     this.#rules.set("~base", this.#renamed({ nat, filter: flags.host ? { ...filter, rules: [] } : filter }));
-    this.#rules.set("~node", nodeRules(flags, family, podCidrsOf(node)));
+    const kubeletPort = node?.status?.daemonEndpoints?.kubeletEndpoint?.Port ?? 0;
+    const ownApiPorts = apiPorts(informers.slices.lister).filter((port) => flags.reservedPorts.includes(port));
+    const podFacingPorts = [...new Set([kubeletPort, ...ownApiPorts])].filter(isPort);
+    this.#rules.set("~node", nodeRules(flags, family, podCidrsOf(node), podFacingPorts));
     const marker = { chains: ownership.prefix === "KUBE-" ? [markerChain] : [], rules: [] };
     this.#rules.set("marker", { nat: marker, filter: marker });
     return { ...config, endpointComments: services.length <= commentedServicesMax };

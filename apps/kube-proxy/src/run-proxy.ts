@@ -12,7 +12,8 @@ import { listenersLoop } from "./listeners.ts";
 import { proxyMetrics } from "./metrics.ts";
 import { inheritedPolicies, networkPolicyLoop, policySection } from "./network-policies.ts";
 import { detectOwnership } from "./ownership.ts";
-import { podRoutingLoop } from "./pod-routing.ts";
+import { PathProber } from "./path-prober.ts";
+import { podRoutingLoop, probesPaths } from "./pod-routing.ts";
 import { ProblemReporter } from "./problem-reporter.ts";
 import { Proxier } from "./proxier.ts";
 import { loadStateCache, runStateCache } from "./state-cache.ts";
@@ -47,6 +48,7 @@ export async function runProxy(given: ProxyFlags, component: Component): Promise
     informers,
     metrics,
     problems,
+    prober: new PathProber(component),
     resources,
     view: () => view,
     setSection: (family, name, section, fallback) =>
@@ -71,7 +73,8 @@ export async function runProxy(given: ProxyFlags, component: Component): Promise
     synced = true;
     logger.info({ node: flags.nodeName }, "informers synced");
     const loops = proxiers.map(({ loop }) => loop);
-    if (flags.nodeRoutes || flags.serviceCidr.length > 0) loops.push(podRoutingLoop(flags, informers));
+    if (flags.nodeRoutes || flags.serviceCidr.length > 0) loops.push(podRoutingLoop(flags, informers, context.prober));
+    if (probesPaths(flags)) loops.push(context.prober.loop);
     if (flags.networkPolicy) loops.push(networkPolicyLoop(context));
     running.push(...loops.map((loop) => loop.run(component)));
     if (flags.stateDir !== undefined) running.push(runStateCache(flags.stateDir, informers, component));

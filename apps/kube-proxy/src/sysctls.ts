@@ -32,18 +32,21 @@ export async function planSysctls(
   const wanted = flags.host ? new Map(original) : await nodeSysctls(family, flags, logger);
   for (const [path, value] of wanted) {
     const current = await read(path);
-    if (current === undefined || current === value) wanted.delete(path);
-    else if (!original.has(path)) original.set(path, current);
+    if (current !== undefined && current !== value && !original.has(path)) original.set(path, current);
   }
   const rules = [...original].map(([path, value]) => `-A ${chain} -m comment --comment "${path}=${value}"`);
   return { wanted, record: { filter: { chains: [chain], rules } } };
 }
 
-/** Skips the settings of interfaces that no longer exist. */
-export async function writeSysctls(sysctls: Sysctls): Promise<void> {
+/** Skips the settings of interfaces that no longer exist. @returns the paths that had another value */
+export async function writeSysctls(sysctls: Sysctls): Promise<string[]> {
+  const written: string[] = [];
   for (const [path, value] of sysctls) {
-    if (((await read(path)) ?? value) !== value) await writeFile(`/proc/sys/${path}`, value);
+    if (((await read(path)) ?? value) === value) continue;
+    await writeFile(`/proc/sys/${path}`, value);
+    written.push(path);
   }
+  return written;
 }
 
 async function nodeSysctls(family: IpFamily, flags: ProxyFlags, logger: Logger): Promise<Map<string, string>> {

@@ -97,7 +97,7 @@ export async function addNode(
 
 export function startProxy(folder: string, name: HostName): ChildProcess {
   const common =
-    "--node-routes --cluster-cidr 10.244.0.0/16,fd00:244::/56 --service-cidr 10.96.0.0/16,fd00:96::/108 --sync-period 3s --log-level warn";
+    "--node-routes --cluster-cidr 10.244.0.0/16,fd00:244::/56 --service-cidr 10.96.0.0/16,fd00:96::/108 --vxlan-port 4789 --sync-period 3s --log-level warn";
   // The master's test server stands for a control plane port that only this host knows.
   const hostRole = "--host --reserved-ports 8080";
   const role = name === "master" ? hostRole : `--node-name ${name} --cluster-dns 10.96.0.10 --resolv-conf /dev/null`;

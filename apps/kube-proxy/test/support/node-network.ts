@@ -15,7 +15,7 @@ const folder = await mkdtemp(join(tmpdir(), "node-network-"));
 const { client, close } = await startLabApi(folder);
 await Promise.all([
   addNode(client, folder, "n1", ["a", "b"]),
-  addNode(client, folder, "n2", []),
+  addNode(client, folder, "n2", ["d"]),
   addNode(client, folder, "n3", ["c"]),
 ]);
 await setEndpoint(client, "kubernetes", hostIps.master);
@@ -40,7 +40,14 @@ for (const host of ["master", "n2"]) await shell(host, foreignRules);
 const before = { master: await hostState("master"), n2: await hostState("n2") };
 
 const proxies = new Map((["n1", "n2", "n3", "master"] as const).map((name) => [name, startProxy(folder, name)]));
-const peers = [new Peer("a"), new Peer("b"), new Peer("c"), new Peer("master"), new Peer("outside")] as const;
+const peers = [
+  new Peer("a"),
+  new Peer("b"),
+  new Peer("c"),
+  new Peer("master"),
+  new Peer("outside"),
+  new Peer("d"),
+] as const;
 const [a, b, c, master, outside] = peers;
 t.teardown(async () => {
   await Promise.all([...proxies.values(), ...peers.map((peer) => peer.process)].map(kill));
@@ -69,6 +76,29 @@ await t.test("a master without a worker", slow, async (t) => {
   t.equal(await outside.tcp(hostIps.master, 30080)(), "ECONNREFUSED", "but not for other hosts");
 });
 
+await t.test("a subnet is routed directly only while it carries pod addresses", slow, async (t) => {
+  const device = (host: string, cidr: string) => async () =>
+    /dev (\S+)/.exec(await shell(host, `ip route show ${cidr}`))?.[1] ?? "none";
+  await expect(t, "between nodes", device("n1", "10.244.2.0/24"), "eth0");
+  // As a cloud does. The restart makes the hosts probe now, and not within a minute.
+  const filter = "FORWARD -i lan1 -o lan1 -s 10.244.0.0/16 -j DROP";
+  const restart = async (...names: ("n1" | "n2" | "master")[]): Promise<void> => {
+    for (const name of names) {
+      await kill(proxies.get(name));
+      proxies.set(name, startProxy(folder, name));
+    }
+  };
+  await runCommand("sh", ["-ec", `echo 1 > /proc/sys/net/bridge/bridge-nf-call-iptables; iptables -I ${filter}`]);
+  await restart("n1", "n2", "master");
+  await expect(t, "one node falls back", device("n1", "10.244.2.0/24"), "triarch-vx");
+  await expect(t, "and the other", device("n2", "10.244.1.0/24"), "triarch-vx");
+  await expect(t, "pods reach each other", a.tcp("10.244.2.2"), "d from 10.244.1.2");
+  await expect(t, "the master reaches pods through the tunnel", master.tcp("10.244.1.2"), "a from 250.1.1.20");
+  await runCommand("iptables", ["-D", ...filter.split(" ")]);
+  await expect(t, "the direct route returns", device("n1", "10.244.2.0/24"), "eth0");
+  await expect(t, "for the master too", master.tcp("10.244.1.2"), `a from ${hostIps.master}`);
+});
+
 await t.test("a UDP flow follows an endpoint change", slow, async (t) => {
   await expect(t, "before", a.udp("10.96.0.80", 80), "c from");
   await setEndpoint(client, "web", "10.244.1.3");
@@ -77,8 +107,21 @@ await t.test("a UDP flow follows an endpoint change", slow, async (t) => {
 });
 
 await t.test("outside changes are repaired", slow, async (t) => {
-  await shell("n1", "iptables -t nat -F; iptables -F; ip link del triarch-vx");
-  await expect(t, "rules and tunnel", a.tcp("10.96.0.80", 80), "c from");
+  await shell("n1", "iptables -t nat -F; iptables -F; ip link del triarch-vx; echo 0 > /proc/sys/net/ipv4/ip_forward");
+  await expect(t, "rules, tunnel and forwarding", a.tcp("10.96.0.80", 80), "c from");
+});
+
+await t.test("pods reach their own kubelet behind a host firewall", slow, async (t) => {
+  const status = { daemonEndpoints: { kubeletEndpoint: { Port: 8080 } } };
+  const server = new Peer("n1");
+  t.teardown(() => kill(server.process));
+  await expect(t, "without a firewall", a.tcp(hostIps.n1), "n1 from 10.244.1.2");
+  await shell("n1", "iptables -A INPUT -p tcp --dport 8080 -j REJECT");
+  await expect(t, "another port is closed", a.tcp(hostIps.n1), "ECONNREFUSED");
+  await client.patch(resourceRefs.nodes, { name: "n1" }, { status }, { type: "merge", subresource: "status" });
+  await expect(t, "the kubelet's port is open", a.tcp(hostIps.n1), "n1 from 10.244.1.2");
+  await expect(t, "but not for other hosts", outside.tcp(hostIps.n1), "ECONNREFUSED");
+  await shell("n1", "iptables -D INPUT -p tcp --dport 8080 -j REJECT");
 });
 
 await t.test("NetworkPolicy", slow, async (t) => {

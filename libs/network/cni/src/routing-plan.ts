@@ -4,6 +4,7 @@ import { cidrFamily, containsAddress, ipFamily, type IpFamily } from "@triarch/a
 import { linkWithAddress, podMtu, type Link } from "./links.ts";
 
 export const tunnelName = "triarch-vx";
+/** The default. */
 export const tunnelPort = 8472;
 
 export type RoutingMode = "auto" | "vxlan" | "direct";
@@ -12,10 +13,15 @@ export type RoutingMode = "auto" | "vxlan" | "direct";
 export interface Peer {
   readonly ips: readonly string[];
   readonly podCidrs: readonly string[];
+  /** Use the tunnel although the peer is in a connected subnet. */
+  readonly needsTunnel?: boolean;
+  /** An IPv4 address that is routed directly in any case, to test that path. */
+  readonly probeAddress?: string | undefined;
 }
 
 export interface RoutingInput {
   readonly mode: RoutingMode;
+  readonly tunnelPort?: number;
   readonly families: readonly IpFamily[];
   readonly ownIps: readonly string[];
   readonly peers: readonly Peer[];
@@ -74,9 +80,12 @@ export function planRouting(input: RoutingInput, links: readonly Link[]): Routin
     if (peer.ips.length === 0 || peer.ips.some((ip) => ip.startsWith("127.") || linkWithAddress(links, ip))) continue;
     const underlay = peer.ips.find((ip) => ipFamily(ip) === "IPv4");
     const endpoint = own === undefined || underlay === undefined ? undefined : tunnelEndpoint(underlay);
+    const probeHop = peer.probeAddress === undefined ? undefined : directHop(peer, "IPv4", links);
+    if (peer.probeAddress !== undefined && probeHop !== undefined) routes.push({ dst: peer.probeAddress, ...probeHop });
+    const prefersTunnel = input.mode === "vxlan" || (peer.needsTunnel === true && endpoint !== undefined);
     for (const family of input.families) {
       const cidrs = peer.podCidrs.filter((cidr) => cidrFamily(cidr) === family);
-      const direct = input.mode === "vxlan" ? undefined : directHop(peer, family, links);
+      const direct = prefersTunnel ? undefined : directHop(peer, family, links);
       const rival = endpoint && endpoints.get(endpoint.addresses.IPv4);
       if (direct !== undefined) {
         routes.push(...cidrs.map((dst) => ({ dst, ...direct })));

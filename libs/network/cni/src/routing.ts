@@ -23,7 +23,8 @@ export async function syncRouting(input: RoutingInput): Promise<string[]> {
   const links = await listLinks();
   const { tunnel, routes, problems } = planRouting(input, links);
   const device = links.find((link) => link.name === tunnelName);
-  const failures = await batch("ip", deviceCommands(tunnel, device, input.families));
+  const presentPort = device === undefined ? undefined : await devicePort();
+  const failures = await batch("ip", deviceCommands(tunnel, device && { ...device, port: presentPort }, input));
   if (tunnel !== undefined && failures.length === 0) failures.push(...(await syncTunnelPeers(tunnel, input.families)));
   const present = await Promise.all(input.families.map(ownRoutes));
   failures.push(...(await batch("ip", difference("route", present.flat().map(routeText), routes.map(routeText)))));
@@ -41,17 +42,30 @@ function routeText({ dst, gateway, dev, metric = 0 }: Route): string {
   return `${dst} ${gateway === undefined ? "" : `via ${gateway} `}dev ${dev} proto ${routeProtocol} metric ${priority}`;
 }
 
-function deviceCommands(tunnel: Tunnel | undefined, device: Link | undefined, families: readonly IpFamily[]): string[] {
+async function devicePort(): Promise<number | undefined> {
+  const rows = await queryIp<{ linkinfo?: { info_data?: { port?: number } } }>("-details", "link", "show", tunnelName);
+  return rows[0]?.linkinfo?.info_data?.port;
+}
+
+function deviceCommands(
+  tunnel: Tunnel | undefined,
+  device: (Link & { readonly port: number | undefined }) | undefined,
+  { families, tunnelPort: port = tunnelPort }: RoutingInput,
+): string[] {
   const remove = device === undefined ? [] : [`link del ${tunnelName}`];
   if (tunnel === undefined) return remove;
   const { own, mtu } = tunnel;
   const addresses = families.map((family) => own.addresses[family]);
-  if (device?.mtu === mtu && addresses.every((ip) => device.addresses.some((address) => address.ip === ip))) {
+  if (
+    device?.mtu === mtu &&
+    device.port === port &&
+    addresses.every((ip) => device.addresses.some((address) => address.ip === ip))
+  ) {
     return [`link set ${tunnelName} up`];
   }
   return [
     ...remove,
-    `link add ${tunnelName} address ${own.mac} mtu ${mtu} up type vxlan id ${tunnelId} local ${own.ip} dstport ${tunnelPort} nolearning`,
+    `link add ${tunnelName} address ${own.mac} mtu ${mtu} up type vxlan id ${tunnelId} local ${own.ip} dstport ${port} nolearning`,
     ...addresses.map((ip) => `address add ${ip} dev ${tunnelName}${ip.includes(":") ? " nodad" : ""}`),
   ];
 }

@@ -112,6 +112,6 @@ function routingFlags({ settings, urls }: Topology): Flags {
     "resolv-conf": settings["resolv-conf"],
     ...(settings["pod-routing"] === "none"
       ? { "network-policy": "false" }
-      : { "node-routes": true, "pod-routing": settings["pod-routing"] }),
+      : { "node-routes": true, "pod-routing": settings["pod-routing"], "vxlan-port": settings["vxlan-port"] }),
   };
 }
