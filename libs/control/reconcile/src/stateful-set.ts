@@ -54,7 +54,7 @@ function steps(set: StatefulSet, pods: readonly Pod[], revisions: StatefulRevisi
     const ordinal = (ordinals?.start ?? 0) + position;
     const pod = byOrdinal.get(ordinal);
     if (pod === undefined)
-      create.push(statefulPod(set, ordinal, ordinal < firstUpdated(set) ? revisions.current : revisions.update));
+      create.push(statefulPod(set, ordinal, ordinal < firstCreatedUpdated(set) ? revisions.current : revisions.update));
     else if (hasEnded(pod)) remove.push(pod);
     if (ordered && (pod === undefined || !healthy(pod))) return { create, remove };
   }
@@ -70,6 +70,13 @@ function steps(set: StatefulSet, pods: readonly Pod[], revisions: StatefulRevisi
 /** Ordinals below this one stay at the current revision. */
 function firstUpdated({ spec }: StatefulSet): number {
   return (spec?.ordinals?.start ?? 0) + (spec?.updateStrategy?.rollingUpdate?.partition ?? 0);
+}
+
+/** Without `rollingUpdate`, a lost pod that the rollout has not reached returns at the current revision. */
+function firstCreatedUpdated(set: StatefulSet): number {
+  const { updateStrategy, ordinals } = set.spec ?? {};
+  if (updateStrategy?.type !== "RollingUpdate" || updateStrategy.rollingUpdate !== undefined) return firstUpdated(set);
+  return (ordinals?.start ?? 0) + (set.status?.currentReplicas ?? 0);
 }
 
 /** The outdated pods to delete now. `members` is in descending order. */

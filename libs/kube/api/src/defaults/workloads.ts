@@ -40,8 +40,12 @@ export const appsDefaults: Readonly<Record<string, Defaulter>> = {
     const spec = ensureObject(object, "spec");
     setDefaults(spec, { replicas: 1, revisionHistoryLimit: 10, podManagementPolicy: "OrderedReady" });
     const strategy = ensureObject(spec, "updateStrategy");
+    // With the type given, rollingUpdate stays unset, and the controller does not treat that as partition 0.
+    if (!strategy["type"]) ensureObject(strategy, "rollingUpdate");
     setDefaults(strategy, { type: "RollingUpdate" });
-    if (strategy["type"] === "RollingUpdate") setDefaults(ensureObject(strategy, "rollingUpdate"), { partition: 0 });
+    const rollingUpdate = objectIn(strategy, "rollingUpdate");
+    if (strategy["type"] === "RollingUpdate" && rollingUpdate !== undefined)
+      setDefaults(rollingUpdate, { partition: 0 });
     setDefaults(ensureObject(spec, "persistentVolumeClaimRetentionPolicy"), {
       whenDeleted: "Retain",
       whenScaled: "Retain",
