@@ -17,6 +17,7 @@ import { admissionChain } from "../admission/admission.ts";
 import { createObject } from "../registry/create.ts";
 import type { Registry } from "../registry/registry.ts";
 import { type ObjectKey, isReadable, type ResourceStore, StorageError } from "@triarch/api-storage";
+import { staleAfterMs } from "../services/cluster-ips.ts";
 import { builtInApiServices } from "./api-services.ts";
 import { flowControlManager, flowSchemas, priorityLevels } from "./flow-control.ts";
 import { isTransient } from "./retry.ts";
@@ -110,8 +111,11 @@ export async function furnishNamespace(
   await ensure(registry, "", "v1", "serviceaccounts", namespace, { metadata: { name: "default" } });
 }
 
-/** How long a create that races with another master is retried. */
-const ensureTimeoutMs = 15_000;
+/**
+ * How long a create that races with another master is retried. A write that timed out may have left the Service's
+ * address allocated, and that is released only when it is stale.
+ */
+const ensureTimeoutMs = staleAfterMs + 15_000;
 const ensureRetryMs = 50;
 
 /**

@@ -164,7 +164,7 @@ function rangesOf(object: JsonObject): readonly ServiceCidr[] {
 }
 
 /** An allocation this old whose service does not have the address is left over. */
-const staleAfterMs = 60_000;
+export const staleAfterMs = 60_000;
 
 /** The dynamic part first, then what is meant for people. */
 function* searchOrder(cidr: ServiceCidr): Generator<bigint> {
