@@ -1,7 +1,7 @@
 // Connects the OIDC verifier to its provider over HTTPS.
 import { parseUntrustedJson } from "@triarch/base";
-import { Agent, request } from "undici";
 import { type OidcEnvironment, type OidcSettings, oidcVerifier, type TokenVerifier } from "@triarch/auth";
+import { outboundAgent, outboundRequest } from "@triarch/outbound";
 import type { Logger } from "@triarch/telemetry";
 
 const requestTimeoutMs = 5_000;
@@ -21,13 +21,19 @@ export function oidcLogin(
 }
 
 async function getJson(url: string, ca: string | undefined): Promise<unknown> {
-  const dispatcher = new Agent({ maxResponseSize: responseBytesMax, connect: { ca } });
+  const agent = outboundAgent("https:", ca === undefined ? {} : { ca: [ca] });
   try {
-    const { statusCode, body } = await request(url, { dispatcher, signal: AbortSignal.timeout(requestTimeoutMs) });
-    const text = await body.text();
-    if (statusCode !== 200) throw new Error(`${url} returned HTTP ${statusCode}`);
-    return parseUntrustedJson(text);
+    const response = await outboundRequest(url, { agent, signal: AbortSignal.timeout(requestTimeoutMs) });
+    if (response.statusCode !== 200) throw new Error(`${url} returned HTTP ${response.statusCode ?? 0}`);
+    const chunks: Buffer[] = [];
+    let sizeBytes = 0;
+    for await (const chunk of response as AsyncIterable<Buffer>) {
+      sizeBytes += chunk.length;
+      if (sizeBytes > responseBytesMax) throw new Error(`${url} returned more than ${responseBytesMax} bytes`);
+      chunks.push(chunk);
+    }
+    return parseUntrustedJson(new TextDecoder().decode(Buffer.concat(chunks)));
   } finally {
-    await dispatcher.destroy();
+    agent.destroy();
   }
 }

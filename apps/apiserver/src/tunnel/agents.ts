@@ -1,10 +1,16 @@
 // Connections by whom they believe: one pool for each certificate authority, so that no server is taken for another one's.
-import type { Agent } from "undici";
+import type { Agent as UndiciAgent } from "undici";
 
 /** Pools that are kept; past it the one that was used longest ago ends, after its requests. */
 const agentsMax = 64;
 
-export class Agents {
+interface Pool {
+  /** Ends after the requests in flight. */
+  close(): Promise<void>;
+  destroy(): Promise<void>;
+}
+
+export class Agents<Agent extends Pool = UndiciAgent> {
   readonly #agents = new Map<string, Agent>();
   readonly #make: (authority: string) => Agent;
 

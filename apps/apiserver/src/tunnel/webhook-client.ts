@@ -1,5 +1,5 @@
 // Calls to webhooks: JSON over TLS, to a URL or to one of a service's endpoints. Each certificate authority has its own
-// connections, so that a webhook is never believed for another one's certificate.
+// connections, so that a webhook is never believed for another one's certificate. Only a URL may be reached through a proxy.
 import {
   exactJson,
   findResource,
@@ -13,6 +13,7 @@ import {
 import { assertDefined, type Rng } from "@triarch/base";
 import { Agent, request } from "undici";
 import { type ResourceStore, StorageError } from "@triarch/api-storage";
+import { outboundAgent, outboundRequest, trustedCertificates, type OutboundRequest } from "@triarch/outbound";
 import { Agents } from "./agents.ts";
 import { hostOf } from "./proxy-target.ts";
 import { resolveService } from "./service-resolver.ts";
@@ -42,19 +43,24 @@ interface Target {
 
 export function webhookClient(parts: { readonly store: ResourceStore; readonly rng: Rng }): WebhookClient {
   const agents = new Agents(makeAgent);
+  const urlAgents = new Agents(makeUrlAgent);
   return {
     post: async (config, document, timeoutMs) => {
       const { origin, path, host } = await findTarget(parts, config);
       const url = `${origin}${path}${path.includes("?") ? "&" : "?"}timeout=${Math.ceil(timeoutMs / 1000)}s`;
       const shown = `Post "https://${host}${url.slice(origin.length)}"`;
       try {
-        const { statusCode, body } = await request(url, {
+        const caBundle = config.caBundle ?? "";
+        const options = {
           method: "POST",
-          dispatcher: agents.get(config.caBundle ?? ""),
           headers: { host, "content-type": "application/json", accept: "application/json" },
           body: exactJson(document),
           signal: AbortSignal.timeout(timeoutMs),
-        });
+        };
+        const { statusCode = 0, body } =
+          config.service === undefined
+            ? await urlAgents.get(caBundle).request(url, options)
+            : await request(url, { ...options, dispatcher: agents.get(caBundle) });
         const text = await readText(body);
         if (statusCode >= 200 && statusCode < 300) return parseJson(text, { findDuplicates: false }).value;
         throw new WebhookCallError(
@@ -67,13 +73,31 @@ export function webhookClient(parts: { readonly store: ResourceStore; readonly r
         throw new WebhookCallError(`${shown}: ${why}`, { cause: error });
       }
     },
-    close: () => agents.close(),
+    close: async () => void (await Promise.all([agents.close(), urlAgents.close()])),
   };
 }
 
+function decodeBundle(caBundle: string): string[] {
+  return [Buffer.from(caBundle, "base64").toString()];
+}
+
 function makeAgent(caBundle: string): Agent {
-  const ca = caBundle === "" ? {} : { ca: Buffer.from(caBundle, "base64").toString() };
-  return new Agent({ connections: connectionsPerAddressMax, connect: { ...ca } });
+  const ca = caBundle === "" ? trustedCertificates() : decodeBundle(caBundle);
+  return new Agent({ connections: connectionsPerAddressMax, connect: { ca } });
+}
+
+function makeUrlAgent(caBundle: string) {
+  const agent = outboundAgent("https:", caBundle === "" ? {} : { ca: decodeBundle(caBundle) });
+  agent.maxSockets = connectionsPerAddressMax;
+  return {
+    request: async (url: string, options: Omit<OutboundRequest, "agent">) => {
+      const body = await outboundRequest(url, { ...options, agent });
+      return { statusCode: body.statusCode, body };
+    },
+    // The agent closes its connections when they are idle.
+    close: async () => undefined,
+    destroy: async () => agent.destroy(),
+  };
 }
 
 async function readText(body: AsyncIterable<Uint8Array>): Promise<string> {
