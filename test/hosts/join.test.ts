@@ -71,6 +71,47 @@ t.test("a server and an agent", { timeout, skip: await needsKubectl() }, async (
     "no name stays reserved",
   );
 
+  const failingKubelet = await other.try(
+    "agent",
+    "--join",
+    url,
+    "--token",
+    token,
+    ...other.onLoopback,
+    "--kubelet-arg=typo=1",
+  );
+  t.match(
+    failingKubelet.stderr,
+    /the end of \S+kubelet.log:\s+error: unknown option '--typo=1'/,
+    "the log has the cause",
+  );
+
+  // The unit of an enrolled host starts after its reservation has run out.
+  const enrollLongAgo = async (given: string): Promise<void> => {
+    await other.triarch(
+      "service",
+      "install",
+      "agent",
+      "--unit-dir=.",
+      "--join",
+      url,
+      "--token",
+      given,
+      ...other.onLoopback,
+    );
+    const secret = ["secret", "triarch-host-other", "-n", "kube-system"];
+    const record = JSON.parse(atob(await server.kubectl("get", ...secret, "-o", "jsonpath={.data.host}"))) as object;
+    const host = btoa(JSON.stringify({ ...record, joiningSinceMs: Date.now() - 600_000 }));
+    await server.kubectl("patch", ...secret, "-p", JSON.stringify({ data: { host } }));
+  };
+  const revoked = await server.triarch("token", "create");
+  await enrollLongAgo(revoked);
+  await server.triarch("token", "delete", revoked.split(/[:.]/)[2] ?? "");
+  t.match(await other.try("agent"), { exitCode: 1, stderr: /token is invalid/ }, "not after its token was deleted");
+  await enrollLongAgo(token);
+  await other.start("agent");
+  t.equal(await other.stop(), 0, "but while its token is valid");
+
   const kubeconfig = join(server.folder, "alice");
   await writeFile(kubeconfig, await server.triarch("kubeconfig", "--user", "alice", "--group", "dev"));
   t.match(await server.kubectl("--kubeconfig", kubeconfig, "auth", "whoami"), /alice[^]*\[dev system:authenticated\]/);

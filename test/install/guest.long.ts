@@ -2,6 +2,7 @@
 // TRIARCH_GUEST_RUNTIMES selects `docker` or `cri`. A failure prints the end of the guest's logs.
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import t, { type Test } from "tap";
 import type { Pod } from "@triarch/apimachinery";
 import { hasCommand } from "@triarch/machine";
@@ -10,7 +11,7 @@ import { top } from "../support/cluster.ts";
 import { until } from "../support/until.ts";
 import { buildDeb } from "./build-packages.ts";
 import { apiUrl, Guest, guestAddress, patienceMs } from "./guest.ts";
-import { run } from "./run.ts";
+import { attempt } from "./run.ts";
 
 const tools = ["qemu-system-x86_64", "mmdebstrap", "mke2fs", "ssh"];
 const kubectlProgram = await findKubectl(top);
@@ -29,16 +30,27 @@ const selected = Object.entries(runtimes).filter(([name]) =>
 let guest: Guest;
 let upgrades = 0;
 
+/** kubectl allows 10 s of real time for a handshake. Nothing has been sent by then, so the command is repeated. */
 async function kubectl(...args: string[]): Promise<string> {
   const flags = ["--kubeconfig", join(guest.folder, "kubeconfig"), "--cache-dir", join(guest.folder, "cache")];
-  return (await run(kubectlProgram ?? "", [...flags, ...args], 120_000)).trim();
+  const { code, stdout, stderr } = await until("a handshake", patienceMs, async () => {
+    const result = await attempt(kubectlProgram ?? "", [...flags, ...args], 300_000);
+    return result.code !== 0 && result.stderr.includes("TLS handshake timeout") ? undefined : result;
+  });
+  if (code !== 0) throw new Error(`kubectl ${args.join(" ")}: ${stderr}`);
+  return stdout.trim();
 }
 
-/** Polls slowly, because each attempt takes the guest's only processor. */
+/** Pauses after each failure, because the attempts take the guest's only processor. */
 function eventually<T>(what: string, look: () => Promise<T | undefined>): Promise<T> {
   return until(what, patienceMs / 2, async () => {
-    await new Promise((resolve) => setTimeout(resolve, 3_000));
-    return look();
+    let found: T | undefined;
+    try {
+      found = await look();
+      return found;
+    } finally {
+      if (found === undefined) await delay(10_000);
+    }
   });
 }
 
@@ -161,10 +173,9 @@ await t.test(
     guest = await Guest.create();
     t.teardown(() => guest.destroy());
     const step = async (name: string, body: (t: Test) => Promise<unknown>): Promise<void> => {
-      if (!t.passing()) return;
-      await t.test(name, { timeout }, body);
+      const result = await t.test(name, { timeout }, body);
       const logs = "journalctl -n 60 --no-pager -u 'triarch-*'; tail -n 25 /var/lib/triarch/logs/*.log";
-      if (!t.passing()) t.comment((await guest.try(logs)).stdout);
+      if (result?.ok !== true) t.comment((await guest.try(logs)).stdout);
     };
     await step("the package installs, and doctor finds no failure", async (t) => {
       const [deb] = await Promise.all([buildDeb(guest.folder, "1.0.0"), guest.boot()]);
@@ -176,7 +187,9 @@ await t.test(
     });
     for (const [runtime, { unit, name }] of selected) {
       await step(`${runtime}: service install`, (t) => install(t, runtime, name));
+      if (!t.passing()) return;
       await step(`${runtime}: a Service, DNS and limits`, workload);
+      if (!t.passing()) return;
       await step(`${runtime}: an OOM kill and an eviction`, limitsAndEviction);
       await step(`${runtime}: doctor --cluster`, async (t) =>
         t.match(await guest.run("triarch doctor --cluster"), /DNS +ok/),

@@ -10,9 +10,15 @@ import { attempt, run, type Result } from "./run.ts";
 
 export const guestAddress = "10.0.2.15";
 export const apiUrl = "https://127.0.0.1:19643";
-/** For any one step. Emulation is some ten times slower than the machine. */
-export const patienceMs = 900_000;
+/** For any one step. */
+export const patienceMs = 1_800_000;
 
+const accelerated = "-accel kvm -cpu host -smp 2";
+/**
+ * Emulation is some 25 times slower than the machine, which no timeout allows for. With -icount the guest's clock
+ * advances by 1 ns per instruction, so it sees one slow but real processor. Emulating AVX costs more than it gains.
+ */
+const emulated = "-accel tcg,tb-size=1024 -cpu Westmere -smp 1 -icount shift=0,sleep=on";
 const sshPort = 19_622;
 const packages = [
   ..."systemd systemd-sysv systemd-resolved udev dbus kmod procps openssh-server curl jq apparmor e2fsprogs".split(" "),
@@ -44,10 +50,8 @@ export class Guest {
   async boot(): Promise<void> {
     const forwards = `hostfwd=tcp:127.0.0.1:${sshPort}-:22,hostfwd=tcp:${new URL(apiUrl).host}-:6443`;
     const kernelOptions = "root=LABEL=guest rw console=ttyS0 systemd.default_timeout_start_sec=600";
-    // Emulating AVX costs more than it gains.
-    const cpu = existsSync("/dev/kvm") ? "-accel kvm -cpu host" : "-accel tcg,tb-size=1024 -cpu Westmere";
     const args = [
-      ...`${cpu} -smp ${process.env["TRIARCH_GUEST_CPUS"] ?? 1} -m 3072 -nodefaults -display none`.split(" "),
+      ...`${existsSync("/dev/kvm") ? accelerated : emulated} -m 3072 -nodefaults -display none`.split(" "),
       ...["-serial", `file:${join(this.folder, "console.log")}`, "-append", `${kernelOptions} mitigations=off`],
       ...["-kernel", join(this.#root, "vmlinuz"), "-initrd", join(this.#root, "initrd.img")],
       ...["-drive", `file=${join(this.folder, "disk.img")},format=raw,if=virtio`, "-device", "virtio-rng-pci"],
@@ -106,7 +110,7 @@ export class Guest {
       LogLevel: "ERROR",
       BatchMode: "yes",
       ConnectTimeout: 20,
-      ServerAliveInterval: 30,
+      ServerAliveInterval: 60,
       ControlMaster: "auto",
       ControlPath: join(this.folder, "ssh"),
       ControlPersist: 600,

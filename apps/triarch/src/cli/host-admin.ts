@@ -5,7 +5,7 @@ import { addHostFlags } from "./host.ts";
 import { dataDir, duration, json } from "./options.ts";
 import { collect, flagSyntax } from "./setting-flags.ts";
 
-/** Registers `kubeconfig`, `certs`, `doctor` and `service`. */
+/** Registers `kubeconfig`, `certs`, `doctor`, `support-bundle` and `service`. */
 export function registerHostAdminCommands(program: Command): void {
   program
     .command("kubeconfig")
@@ -39,9 +39,23 @@ export function registerHostAdminCommands(program: Command): void {
     .addOption(
       new Option("--role <role>", "intended role (default: a server with a worker)").choices(["server", "agent"]),
     )
+    .option("--cluster", "test each pair of hosts instead: ports, pod traffic, MTU, DNS and clocks")
+    .addOption(new Option("--kubeconfig <file>", "test the cluster from another machine").implies({ cluster: true }))
+    .option("--image <image>", "busybox image of the test pods of --cluster", "triarch/busybox:local")
+    .addOption(
+      new Option("--timeout <duration>", "how long --cluster waits for its pods")
+        .argParser(duration)
+        .default(duration("2m"), "2m"),
+    )
     .action(lazy(async () => (await import("../commands/doctor.ts")).doctorCommand));
   for (const name of ["name", "bind-address", "advertise-address", "port", "runtime"] as const)
     doctor.option(flagSyntax(name), settingTable[name].description);
+
+  program
+    .command("support-bundle [file]")
+    .description("write this machine's status, logs and settings to a .tar.gz, without credentials")
+    .addOption(dataDir())
+    .action(lazy(async () => (await import("../commands/support-bundle.ts")).supportBundleCommand));
 
   registerServiceCommands(program.command("service").description("manage the systemd unit of a server or an agent"));
 }

@@ -1,5 +1,5 @@
 // `triarch doctor`.
-import { diagnoseHost } from "@triarch/admin";
+import { diagnoseCluster, diagnoseHost } from "@triarch/admin";
 import { settingsFromFlags } from "@triarch/data-dir";
 import { settingNames, type HostRole } from "@triarch/host-plan";
 import { printableJson, renderTable } from "@triarch/operation";
@@ -7,15 +7,19 @@ import { printableJson, renderTable } from "@triarch/operation";
 interface DoctorOptions {
   readonly dataDir: string;
   readonly role?: HostRole;
+  readonly cluster?: boolean;
+  readonly kubeconfig?: string;
+  readonly image: string;
+  /** Milliseconds. */
+  readonly timeout: number;
   readonly output?: "json";
 }
 
 /** @returns 1 if a check failed */
-export async function doctorCommand(options: DoctorOptions): Promise<number> {
-  const checks = await diagnoseHost(options.dataDir, {
-    role: options.role,
-    settings: settingsFromFlags(options, settingNames),
-  });
+export async function doctorCommand(options: DoctorOptions, signal: AbortSignal): Promise<number> {
+  const checks = await (options.cluster === true
+    ? diagnoseCluster({ ...options, timeoutMs: options.timeout, signal })
+    : diagnoseHost(options.dataDir, { role: options.role, settings: settingsFromFlags(options, settingNames) }));
   const rows = checks.map(({ name, result, detail, remedy }) => [
     name,
     result,

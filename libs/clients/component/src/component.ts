@@ -46,6 +46,7 @@ export function componentCommand(program: { name: string; description: string; h
     .description(program.description)
     .option("--health-port <port>", "port of /metrics, /livez and /readyz on 127.0.0.1", portFlag, program.healthPort)
     .option("--log-level <levels>", "log level, optionally per component: info,NAME=debug", logLevelFlag, "info")
+    .configureOutput({ writeErr: writeToLog })
     .exitOverride();
 }
 
@@ -72,14 +73,17 @@ export async function runComponent<Flags extends ComponentFlags>(
 function reportFailure(name: string, error: unknown): number {
   // commander has printed its own message.
   if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2;
-  const line = `${name}: ${error instanceof Error ? error.message : String(error)}\n`;
-  try {
-    // A thread's standard error is the supervisor's, which names the thread's log as the place to look.
-    writeSync(logFd(), line);
-  } catch {
-    process.stderr.write(line);
-  }
+  writeToLog(`${name}: ${error instanceof Error ? error.message : String(error)}\n`);
   return 1;
+}
+
+/** A thread's standard error is the supervisor's, which names the thread's log as the place to look. */
+function writeToLog(text: string): void {
+  try {
+    writeSync(logFd(), text);
+  } catch {
+    process.stderr.write(text);
+  }
 }
 
 function createComponent(

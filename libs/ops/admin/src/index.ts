@@ -1,8 +1,10 @@
+export { writeSupportBundle } from "./bundle/write-bundle.ts";
 export { changeSettings, readSharedSettings } from "./config/change-settings.ts";
 export { sharedSettingName, type SettingChanges } from "./config/proposal.ts";
 export { issueKubeconfig, rotateCertificates, type KubeconfigOptions } from "./credentials/certificates.ts";
 export { createJoinToken, deleteJoinToken, listJoinTokens, type TokenRequest } from "./credentials/tokens.ts";
 export { diagnoseHost } from "./doctor/diagnose.ts";
+export { diagnoseCluster } from "./doctor/diagnose-cluster.ts";
 export { addBareMaster } from "./members/bare-master.ts";
 export { addMember, promoteMember, removeMember, replaceMaster } from "./members/change-members.ts";
 export { transferLeadership } from "./members/move-leader.ts";

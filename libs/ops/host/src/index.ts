@@ -15,6 +15,7 @@ export { currentReadyCondition, isInRun, isPodReadyInRun, type RunPeriod } from 
 export { clusterName, objectsGroup, type ClusterObject } from "./objects/definitions.ts";
 export { hostStatusOf, type HostStatus } from "./objects/host-objects.ts";
 export { callPeer, type FilesMessage, type PeersResponse } from "./peers/peer-client.ts";
+export { downloadBytes, downloadPath, runProbes, type Probe, type ProbesResponse } from "./peers/probes.ts";
 export { requireSafeKeyChange } from "./reconcile/key-change.ts";
 export { Reconciler } from "./reconcile/reconciler.ts";
 export { supervise, type Supervised } from "./reconcile/supervise.ts";

@@ -54,6 +54,7 @@ export class PortRoutes {
       throw new HttpFailure(404, "this host is an agent", "use the address of a server");
     if (route === "GET /v1/info") return this.#info();
     if (route === "POST /v1/peers") return this.#peers(request);
+    if (route === "POST /v1/probes") return (await import("./probe-routes.ts")).handleProbes(request);
     if (route === "POST /v1/files") return this.#files(request);
     if (route === "POST /v1/access" || route === "POST /v1/snapshots")
       return (await import("./admin-routes.ts")).handleAdminRoute(request, this.#options);

@@ -1,0 +1,65 @@
+// The launcher, the units' text and shell completion.
+import { chmodSync, symlinkSync } from "node:fs";
+import { join } from "node:path";
+import t from "tap";
+import { hasCommand, runCommand } from "@triarch/machine";
+import { requireStartable } from "../bin/own-node.js";
+import { buildProgram } from "../src/cli/program.ts";
+import { serviceInstallCommand } from "../src/commands/service.ts";
+import { completionScript } from "../src/output/completion.ts";
+
+t.test("the launcher names the package of a missing library", async (t) => {
+  const message = "node: error while loading shared libraries: libatomic.so.1: cannot open shared object file";
+  const node = join(t.testdir({ node: `#!/bin/sh\necho '${message}' >&2; exit 127\n` }), "node");
+  chmodSync(node, 0o755);
+  t.throws(() => requireStartable(node), /libatomic.so.1 is missing: run `apt-get install libatomic1`/);
+  t.doesNotThrow(() => requireStartable(process.execPath));
+});
+
+t.test("a unit waits for the mounts of its data, its store and its configuration", async (t) => {
+  const folder = t.testdir({ data: {}, disk: {}, "host.yaml": "" });
+  symlinkSync(join(folder, "disk"), join(folder, "data/store"));
+  const flags = { dataDir: join(folder, "data"), config: join(folder, "host.yaml"), dryRun: true };
+  const written = t.capture(process.stdout, "write");
+  await serviceInstallCommand("server", flags, new AbortController().signal);
+  written.restore();
+  const lines = String(written()[0]?.args[0]).split("\n");
+  const expected = [
+    ...["data", "disk", "host.yaml"].map((name) => `RequiresMountsFor=${join(folder, name)}`),
+    ...["Type=notify", "OOMScoreAdjust=-999", "EnvironmentFile=-/etc/default/triarch"],
+  ];
+  t.same(
+    expected.filter((line) => !lines.includes(line)),
+    [],
+  );
+});
+
+/** Scripts that print the candidates for the end of `line`. */
+const drivers = {
+  bash: (line: string) =>
+    `COMP_WORDS=(${line.replace(/ $/, ' ""')}); COMP_CWORD=$((\${#COMP_WORDS[@]} - 1)); _triarch; echo "\${COMPREPLY[@]}"`,
+  zsh: (line: string) => `words=(${line.replace(/ $/, ' ""')}); CURRENT=$#words; _triarch`,
+  fish: (line: string) => `complete -C '${line}'`,
+};
+const zshBuiltins = "compdef() { :; }; _files() { :; }; compadd() { shift; echo ${(M)@:#$words[CURRENT]*}; }\n";
+
+for (const shell of ["bash", "zsh", "fish"] as const) {
+  t.test(
+    `${shell} completes commands, flags and choices`,
+    { skip: !(await hasCommand(shell)) && `needs ${shell}` },
+    async (t) => {
+      const script = `${shell === "zsh" ? zshBuiltins : ""}${completionScript(shell, buildProgram())}`;
+      const cwd = t.testdir();
+      const complete = async (line: string): Promise<string[]> =>
+        (await runCommand(shell, ["-c", `${script}\n${drivers[shell](line)}`], { cwd }))
+          .split(/\s+/)
+          .filter(Boolean)
+          .sort();
+      t.same(await complete("triarch ser"), ["server", "service"]);
+      t.same(await complete("triarch service install ag"), ["agent"]);
+      t.same(await complete("triarch service install server --worker --cluster-i"), ["--cluster-init"]);
+      t.same(await complete("triarch server --pod-routing "), ["auto", "direct", "none", "vxlan"]);
+      t.same(await complete("triarch doctor --data-dir "), []);
+    },
+  );
+}

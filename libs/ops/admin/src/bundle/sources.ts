@@ -1,0 +1,100 @@
+// What a support bundle holds. It is a list of what is allowed: keys, kubeconfigs, the store, snapshots, volumes, audit
+// logs and Kubernetes objects are never copied.
+import { open, readdir, readFile } from "node:fs/promises";
+import { arch, cpus, loadavg, release, totalmem } from "node:os";
+import { join } from "node:path";
+import { parseEnv } from "node:util";
+import { hostPaths, inspectDataDirectory, topologyOf } from "@triarch/data-dir";
+import { unitEnvironmentFile } from "@triarch/host";
+import { settingList } from "@triarch/host-plan";
+import { tryCommand } from "@triarch/machine";
+import { version } from "@triarch/operation";
+import { diagnoseHost } from "../doctor/diagnose.ts";
+import { statusReader } from "../status/collect.ts";
+import { secretsOfVariables } from "./redact.ts";
+
+export interface Source {
+  /** The path in the bundle. */
+  readonly name: string;
+  readonly read: () => Promise<string>;
+}
+
+/** Of a longer log, the end is kept. */
+const logBytesMax = 4 * 2 ** 20;
+
+const commands = {
+  "os-release": "cat /etc/os-release",
+  disks: "df -h --local",
+  memory: "cat /proc/meminfo",
+  addresses: "ip -details address",
+  routes: "ip route show table all",
+  iptables: "iptables-save",
+  ip6tables: "ip6tables-save",
+  units:
+    "systemctl show --property=Id,ActiveState,SubState,StatusText,NRestarts,ExecStart triarch-server triarch-agent",
+  journal: "journalctl --no-pager --lines=2000 --unit=triarch-server --unit=triarch-agent",
+};
+
+export async function sourcesOf(dataDir: string, environmentFile = unitEnvironmentFile): Promise<readonly Source[]> {
+  const { root, logs } = hostPaths(dataDir);
+  const json = (name: string, read: () => Promise<unknown>): Source => ({
+    name,
+    read: async () => `${JSON.stringify(await read(), undefined, 2)}\n`,
+  });
+  const specs = (await readdir(root).catch(() => [])).filter((name) => ["host.json", "cluster.json"].includes(name));
+  const logFiles = (await readdir(logs, { withFileTypes: true }).catch(() => []))
+    .filter((entry) => entry.isFile() && /(?<!audit)\.log(\.1)?$/.test(entry.name))
+    .map(({ name }) => name);
+  return [
+    json("machine.json", async () => ({
+      version,
+      node: process.version,
+      kernel: release(),
+      architecture: arch(),
+      processors: cpus().length,
+      memoryBytes: totalmem(),
+      loadAverage: loadavg(),
+      time: new Date().toISOString(),
+      unitVariables: Object.keys(await readVariables(environmentFile)),
+    })),
+    json("status.json", statusReader({ dataDir })),
+    json("doctor.json", () => diagnoseHost(dataDir, { role: undefined, settings: {} })),
+    ...specs.map((name) => ({ name, read: () => readFile(join(root, name), "utf8") })),
+    ...logFiles.map((name) => ({ name: `logs/${name}`, read: () => readEnd(join(logs, name)) })),
+    ...Object.entries(commands).map(([name, line]) => ({ name: `system/${name}.txt`, read: () => outputOf(line) })),
+  ];
+}
+
+/** The secrets of this machine that have no recognisable form. */
+export async function knownSecrets(dataDir: string, environmentFile = unitEnvironmentFile): Promise<string[]> {
+  const read = (file: string): Promise<string> => readFile(file, "utf8").catch(() => "");
+  const directory = await inspectDataDirectory(dataDir).catch(() => undefined);
+  const settings = directory !== undefined && "spec" in directory ? topologyOf(directory).settings : {};
+  const encryption = await Promise.all(settingList(settings, "encryption-provider-config").map(read));
+  return [
+    (await read(hostPaths(dataDir).secret)).trim(),
+    ...encryption.flatMap((text) => [...text.matchAll(/secret"?\s*:\s*["']?([\w+/=]+)/g)].map(([, key = ""]) => key)),
+    ...secretsOfVariables(process.env),
+    ...secretsOfVariables(await readVariables(environmentFile)),
+  ];
+}
+
+async function readVariables(file: string): Promise<NodeJS.Dict<string>> {
+  return parseEnv(await readFile(file, "utf8").catch(() => ""));
+}
+
+/** Starts at a whole line, because part of a secret would not be recognised. */
+async function readEnd(path: string): Promise<string> {
+  await using file = await open(path);
+  const { size } = await file.stat();
+  const position = Math.max(0, size - logBytesMax);
+  const { buffer, bytesRead } = await file.read({ buffer: Buffer.alloc(size - position), position });
+  const text = buffer.toString("utf8", 0, bytesRead);
+  return position === 0 ? text : text.replace(/^.*\n?/, "");
+}
+
+async function outputOf(line: string): Promise<string> {
+  const [program = "", ...args] = line.split(" ");
+  const { stdout, stderr } = await tryCommand(program, args, { timeoutMs: 20_000 });
+  return `$ ${line}\n${stdout}${stderr}`;
+}

@@ -1,0 +1,165 @@
+// Tests each pair of hosts: servers through their supervisors, and workers through two short-lived pods each.
+import { randomBytes } from "node:crypto";
+import { isIP } from "node:net";
+import type { Node, Pod } from "@triarch/apimachinery";
+import { resourceRefs, type KubeClient } from "@triarch/client";
+import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/data-dir";
+import { advisory, callPeer, check, runProbes, type Check, type ProbesResponse } from "@triarch/host";
+import { setting, type ServerEndpoint } from "@triarch/host-plan";
+import { messageOf } from "@triarch/operation";
+import { HttpFailure } from "@triarch/supervisor";
+import {
+  clockCheck,
+  pairChecks,
+  serverProbes,
+  workerProbes,
+  type ProbedCluster,
+  type ProbedNode,
+} from "./cluster-plan.ts";
+import { clientScript, parseReport, runPods, serverScript, type PodOptions } from "./probe-pods.ts";
+
+export interface ClusterDiagnosisOptions extends ClusterTarget, Pick<PodOptions, "image" | "timeoutMs" | "signal"> {}
+
+/** Without a quorum, only the servers are tested. */
+export async function diagnoseCluster(options: ClusterDiagnosisOptions): Promise<readonly Check[]> {
+  const cluster = await openCluster(options);
+  const client = await cluster.connect("triarch-doctor", 30_000);
+  try {
+    let nodes: readonly Node[];
+    try {
+      nodes = (await client.list<Node>(resourceRefs.nodes)).items;
+    } catch (error) {
+      const api = check("API", false, `cannot list the nodes: ${messageOf(error)}`, "see `triarch status`");
+      return [api, ...(await checkServers(cluster, probedCluster(cluster, [], new Map())))];
+    }
+    const untested = nodes.flatMap((node) => obstacleOf(node) ?? []);
+    const usable = nodes.filter((node) => obstacleOf(node) === undefined);
+    if (usable.length === 0)
+      return [...untested, ...(await checkServers(cluster, probedCluster(cluster, nodes, new Map())))];
+    await using namespace = await temporaryNamespace(client);
+    const podOptions = { ...options, client, namespace: namespace.name };
+    const pods = await runPods(podOptions, "server", new Map(usable.map((node) => [nameOf(node), serverScript])));
+    const probed = probedCluster(cluster, nodes, pods);
+    const notRunning = [...pods]
+      .filter(([, pod]) => podIpOf(pod) === undefined)
+      .map(([name, pod]) => podFailure(name, pod));
+    const workers = await checkWorkers(podOptions, cluster, probed);
+    return [...untested, ...notRunning, ...(await checkServers(cluster, probed)), ...workers];
+  } finally {
+    await client.close();
+  }
+}
+
+function nameOf({ metadata }: Node): string {
+  return metadata?.name ?? "";
+}
+
+function obstacleOf(node: Node): Check | undefined {
+  const name = `${nameOf(node)} pods`;
+  if (node.status?.conditions?.find(({ type }) => type === "Ready")?.status !== "True")
+    return check(name, false, "the node is not ready", "run `triarch doctor` there");
+  if (node.status.nodeInfo?.containerRuntimeVersion?.startsWith("hollow") !== true) return undefined;
+  return advisory(check(name, false, "not tested, because its containers are simulated", "use a container runtime"));
+}
+
+/** Addresses come from the nodes and go into a script, so anything but a plain IP address is dropped. */
+function plainIp(text = ""): string | undefined {
+  return isIP(text) !== 0 && !text.includes("%") ? text : undefined;
+}
+
+function podIpOf(pod: Pod | undefined): string | undefined {
+  return pod?.status?.phase === "Running" ? plainIp(pod.status.podIP) : undefined;
+}
+
+function probedCluster(
+  cluster: ClusterConnection,
+  nodes: readonly Node[],
+  pods: ReadonlyMap<string, Pod>,
+): ProbedCluster {
+  const probed = nodes.flatMap((node): ProbedNode[] => {
+    const address = plainIp(node.status?.addresses?.find(({ type }) => type === "InternalIP")?.address);
+    const kubeletPort = node.status?.daemonEndpoints?.kubeletEndpoint?.Port ?? 0;
+    if (address === undefined || kubeletPort < 1 || kubeletPort > 65_535) return [];
+    return [{ name: nameOf(node), address, kubeletPort, podIp: podIpOf(pods.get(nameOf(node))) }];
+  });
+  // The masters of `triarch up` share this machine, and have no supervisor port.
+  const servers = cluster.directory?.kind === "local" ? [] : cluster.servers;
+  return { servers, nodes: probed, vxlanPort: setting(cluster.settings, "vxlan-port") };
+}
+
+async function temporaryNamespace(client: KubeClient): Promise<AsyncDisposable & { readonly name: string }> {
+  const name = `triarch-doctor-${randomBytes(3).toString("hex")}`;
+  await client.create(resourceRefs.namespaces, { metadata: { name } });
+  const remove = async (): Promise<void> => void (await client.delete(resourceRefs.namespaces, { name }));
+  try {
+    // Pods need it, and its controller may be slower than this command.
+    await client.patch(
+      resourceRefs.serviceAccounts,
+      { namespace: name, name: "default" },
+      { apiVersion: "v1", kind: "ServiceAccount", metadata: { namespace: name, name: "default" } },
+      { type: "apply" },
+    );
+  } catch (error) {
+    await remove();
+    throw error;
+  }
+  return { name, [Symbol.asyncDispose]: remove };
+}
+
+function podFailure(node: string, pod: Pod | undefined): Check {
+  const { waiting, terminated } = pod?.status?.containerStatuses?.[0]?.state ?? {};
+  const reason = waiting?.message ?? waiting?.reason ?? terminated?.reason ?? pod?.status?.message ?? "no status";
+  const remedy = "run `triarch doctor` there; --image names another busybox, and --timeout allows more time";
+  return check(`${node} pods`, false, `a test pod did not run: ${reason}`, remedy);
+}
+
+async function checkServers(cluster: ClusterConnection, probed: ProbedCluster): Promise<Check[]> {
+  if (cluster.directory?.kind !== "local")
+    return (await Promise.all(probed.servers.map((server) => checkServer(server, cluster, probed)))).flat();
+  const probes = serverProbes("", probed);
+  return pairChecks("masters", probes, (await runProbes(probes)).passed, probed);
+}
+
+async function checkServer(
+  { name, apiUrl }: ServerEndpoint,
+  cluster: ClusterConnection,
+  probed: ProbedCluster,
+): Promise<Check[]> {
+  const probes = serverProbes(name, probed);
+  const call = async (body: object): Promise<ProbesResponse> =>
+    callPeer<ProbesResponse>(apiUrl, await cluster.adminTls(), "probes", body, 30_000);
+  try {
+    const fromMs = Date.now();
+    const clock = clockCheck(name, (await call({ probes: [] })).nowMs, { fromMs, toMs: Date.now() });
+    return [clock, ...pairChecks(name, probes, (await call({ probes })).passed, probed)];
+  } catch (error) {
+    if (error instanceof HttpFailure && error.statusCode === 404)
+      return [advisory(check(name, false, "not tested, because it runs an older version", "upgrade it"))];
+    return [check(name, false, messageOf(error), "run `triarch doctor` there")];
+  }
+}
+
+async function checkWorkers(options: PodOptions, cluster: ClusterConnection, probed: ProbedCluster): Promise<Check[]> {
+  const workers = probed.nodes.filter(({ podIp }) => podIp !== undefined);
+  const plans = workers.map(({ name }) => ({ name, probes: workerProbes(name, probed) }));
+  const domain = setting(cluster.settings, "cluster-domain");
+  const fromMs = Date.now();
+  const pods = await runPods(
+    options,
+    "client",
+    new Map(plans.map(({ name, probes }) => [name, clientScript(probes, domain)])),
+  );
+  const observed = { fromMs, toMs: Date.now() };
+  return plans.flatMap(({ name, probes }) => {
+    const report = parseReport(pods.get(name), probes.length);
+    if (report === undefined) return [podFailure(name, pods.get(name))];
+    const remedy = "run `triarch doctor` there, and see logs/kube-proxy.log";
+    const isServer = probed.servers.some((server) => server.name === name);
+    return [
+      ...(isServer ? [] : [clockCheck(name, report.nowMs, observed)]),
+      check(`${name} DNS`, report.resolvesNames, "a pod cannot resolve the kubernetes Service", remedy),
+      check(`${name} Services`, report.reachesApi, "a pod cannot reach the kubernetes Service", remedy),
+      ...pairChecks(isServer ? `${name} pods` : name, probes, report.passed, probed),
+    ];
+  });
+}

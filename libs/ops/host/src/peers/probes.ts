@@ -1,0 +1,66 @@
+// Connection tests that a server runs for `triarch doctor --cluster`. Only their success is reported.
+import { once } from "node:events";
+import { get, type IncomingMessage } from "node:http";
+import { isIP } from "node:net";
+import { isListening } from "@triarch/data-dir";
+import { hostPort } from "@triarch/host-plan";
+import { HttpFailure } from "@triarch/supervisor";
+
+export interface Probe {
+  /** `download` fetches `downloadPath`, whose packets are as large as the path's MTU claims to allow. */
+  readonly kind: "connect" | "download";
+  readonly host: string;
+  readonly port: number;
+}
+
+/** The response to POST /v1/probes, whose body is `{ probes }`. */
+export interface ProbesResponse {
+  /** In the order of the request. */
+  readonly passed: readonly boolean[];
+  readonly nowMs: number;
+}
+
+export const probesMax = 256;
+export const downloadPath = "/triarch-doctor";
+export const downloadBytes = 64 * 1024;
+const downloadTimeoutMs = 5_000;
+
+/** @throws HttpFailure 400 */
+export function parseProbes(body: unknown): readonly Probe[] {
+  const { probes } = Object(body) as { readonly probes?: unknown };
+  if (!Array.isArray(probes) || probes.length > probesMax || !probes.every(isProbe))
+    throw new HttpFailure(400, `probes must be a list of at most ${probesMax} kinds, IP addresses and ports`);
+  return probes;
+}
+
+function isProbe(value: unknown): value is Probe {
+  const { kind, host, port } = Object(value) as Record<string, unknown>;
+  const isAddress = typeof host === "string" && isIP(host) !== 0 && !host.includes("%");
+  const isPort = typeof port === "number" && Number.isInteger(port) && port >= 1 && port <= 65_535;
+  return (kind === "connect" || kind === "download") && isAddress && isPort;
+}
+
+export async function runProbes(probes: readonly Probe[]): Promise<ProbesResponse> {
+  const results = probes.map(({ kind, host, port }) =>
+    kind === "connect" ? isListening(new URL(`https://${hostPort(host, port)}`)) : canDownload(host, port),
+  );
+  return { passed: await Promise.all(results), nowMs: Date.now() };
+}
+
+async function canDownload(host: string, port: number): Promise<boolean> {
+  const request = get({ host, port, path: downloadPath, agent: false, signal: AbortSignal.timeout(downloadTimeoutMs) });
+  try {
+    const [response] = (await once(request, "response")) as [IncomingMessage];
+    request.on("error", () => undefined);
+    let sizeBytes = 0;
+    for await (const chunk of response) {
+      sizeBytes += (chunk as Buffer).length;
+      if (sizeBytes >= downloadBytes) return true;
+    }
+    return false;
+  } catch {
+    return false;
+  } finally {
+    request.destroy();
+  }
+}
