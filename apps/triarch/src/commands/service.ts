@@ -64,6 +64,8 @@ export async function serviceInstallCommand(
   await mkdir(flags.unitDir ?? systemUnitDir, { recursive: true });
   const { kind, paths } = await inspectDataDirectory(options.dataDir);
   if (managed) await new SupervisorClient(paths).shutDown();
+  // A unit that keeps failing would start again during the enrolment.
+  if (managed && existsSync(file)) await systemctl("stop", unitName(role));
   const hasChanges = Object.keys(options.settings).length > 0 || options.rejoin || options.joinUrl !== undefined;
   if (kind === "empty" || hasChanges) await enroll(options, { signal, say: console.error });
   await writePrivateFile(file, unit, 0o644);

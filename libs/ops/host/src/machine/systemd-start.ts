@@ -24,6 +24,8 @@ export async function startUnit(unit: string, options: StartOptions): Promise<St
   const { timeoutMs, signal, say, systemctl: call = systemctl } = options;
   // A restart that does not block would show the previous run as active.
   await call("stop", unit);
+  // Clears the count of restarts. It fails for a unit that systemd has unloaded, which has none.
+  await call("reset-failed", unit).catch(() => undefined);
   await call("start", "--no-block", unit);
   const deadlineMs = performance.now() + timeoutMs;
   let shown = "";

@@ -42,7 +42,8 @@ Environment=NODE_COMPILE_CACHE=%C/triarch
 EnvironmentFile=-${unitEnvironmentFile}
 Restart=on-failure
 RestartSec=2
-RestartPreventExitStatus=2
+# systemd counts any exit before readiness as a failure, also that after \`triarch down\`.
+RestartPreventExitStatus=0 2
 KillMode=mixed
 # Below Guaranteed pods, which have -997.
 OOMScoreAdjust=-999
