@@ -1,8 +1,20 @@
 export { CommandError, commandPath, hasCommand, runCommand, tryCommand } from "./command.ts";
 export type { CommandOptions, CommandResult } from "./command.ts";
 export { dockerClient, dockerVersion, removeStalePidFile, startDockerEngine } from "./docker-engine.ts";
-export { ensureLocalImage, localImage } from "./local-image.ts";
+export { ensureLocalImage, loadDockerImages, localImage, localPauseImage, withBusyboxArchive } from "./local-image.ts";
+export {
+  ctr,
+  importIntoContainerd,
+  importLocalImages,
+  privateEndpoint,
+  startContainerd,
+  stopContainerd,
+  systemCriEndpoint,
+} from "./containerd.ts";
+export type { PrivateContainerd } from "./containerd.ts";
 export { installCommand, installPackages, missingPackages, testPackages, workerPackages } from "./system-packages.ts";
 export { findCniPluginDir, findStaticBusybox } from "./system-files.ts";
 export type { SystemPackage } from "./system-packages.ts";
 export { bindMount, mountsBelow, mountTmpfs, removeMountedTree, unmountBelow } from "./mounts.ts";
+export { PodCgroups } from "./pod-cgroups.ts";
+export { watchShutdown, type ShutdownWatch } from "./shutdown-watch.ts";

@@ -21,14 +21,25 @@ export async function mountTmpfs(directory: string, options: readonly string[]):
   return true;
 }
 
-/** `source` is not resolved in advance, so `/proc/PID/fd/N` binds exactly the open file. */
+/**
+ * `source` is not resolved in advance, so `/proc/PID/fd/N` binds exactly the open file. The bind leaves the source's
+ * peer group, so that unmounting it never detaches a file system that the host has mounted below the source.
+ */
 export async function bindMount(source: string, target: string): Promise<void> {
   await runCommand("mount", ["--no-canonicalize", "--bind", source, target]);
+  await runCommand("mount", ["--no-canonicalize", "--make-slave", target]);
+  // Shared again, in a group of its own, so that the host's mounts still reach containers.
+  await runCommand("mount", ["--no-canonicalize", "--make-shared", target]);
 }
 
 /** Detaches every mount at or below `directory`, also busy ones. */
 export async function unmountBelow(directory: string): Promise<void> {
-  for (const path of await mountsBelow(directory)) await runCommand("umount", ["--lazy", "--no-canonicalize", path]);
+  const paths = await mountsBelow(directory);
+  // A bind that an earlier release made is still a peer of its source, to which an unmount below it would propagate.
+  const hasMountsBelow = (path: string): boolean => paths.some((other) => other.startsWith(`${path}/`));
+  for (const path of paths.filter(hasMountsBelow))
+    await runCommand("mount", ["--no-canonicalize", "--make-rslave", path]);
+  for (const path of paths) await runCommand("umount", ["--lazy", "--no-canonicalize", path]);
 }
 
 /** Removes a tree. It unmounts first and fails if that fails, so it never deletes files through a bind mount. */

@@ -48,6 +48,7 @@ export const workerPackages: readonly SystemPackage[] = [
 /** What the tests need beside it. */
 export const testPackages: readonly SystemPackage[] = [
   { name: "etcd-client", purpose: "etcdctl, unmodified", present: () => hasCommand("etcdctl") },
+  { name: "containerd", purpose: "the CRI runtime", present: () => hasCommand("containerd") },
   { name: "docker-registry", purpose: "image pulls", present: () => hasCommand("docker-registry") },
   { name: "strace", purpose: "disk faults in drills", present: () => hasCommand("strace") },
   { name: "chromium", purpose: "drill reports", present: () => hasCommand("chromium") },

@@ -1,0 +1,114 @@
+// Delays the machine's shutdown with an inhibitor lock of systemd-logind, and reports when a shutdown begins. That covers
+// `systemctl reboot` and the power button, which is also how clouds stop a preempted machine.
+import { spawn, type ChildProcessWithoutNullStreams } from "node:child_process";
+import { mkdir, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+import { runCommand, tryCommand } from "./command.ts";
+
+export interface ShutdownWatch {
+  /** Shown by `systemd-inhibit --list`. */
+  readonly reason: string;
+  /** logind's limit on delays is raised to this until the next boot. Absent: the limit stays. */
+  readonly wantedDelayMs?: number;
+  /** The shutdown continues when this settles, or after `delayMs`. */
+  prepare(delayMs: number): Promise<void>;
+  /** A shutdown that had begun was cancelled. */
+  resume?(): void;
+  warn(message: string): void;
+  /** Default /run/systemd/logind.conf.d. */
+  readonly configDir?: string;
+}
+
+const manager = ["org.freedesktop.login1", "/org/freedesktop/login1", "org.freedesktop.login1.Manager"] as const;
+const retryMs = 30_000;
+const reloadPollMs = 200;
+const reloadPollsMax = 10;
+
+/** Runs until the signal aborts. On a machine without logind it warns once and returns. */
+export async function watchShutdown(watch: ShutdownWatch, signal: AbortSignal): Promise<void> {
+  try {
+    await raiseDelayLimit(watch);
+  } catch (error) {
+    return watch.warn(`graceful shutdown is off, because systemd-logind is not available: ${String(error)}`);
+  }
+  while (!signal.aborted) {
+    await followLogind(watch, signal).catch((error: unknown) => {
+      if (!signal.aborted) watch.warn(`cannot watch for a shutdown, retrying: ${String(error)}`);
+    });
+    await delay(retryMs, undefined, { signal }).catch(() => undefined);
+  }
+}
+
+async function followLogind(watch: ShutdownWatch, signal: AbortSignal): Promise<void> {
+  const match = `type='signal',sender='${manager[0]}',interface='${manager[2]}',member='PrepareForShutdown'`;
+  const monitor = start("busctl", ["monitor", "--json=short", `--match=${match}`], signal);
+  let lock: ChildProcessWithoutNullStreams | undefined;
+  // The property is the truth. Output of the monitor is only the reason to read it.
+  const check = async (): Promise<void> => {
+    if ((await property("PreparingForShutdown")) !== true) {
+      if (lock === undefined) watch.resume?.();
+      lock ??= await takeLock(watch, signal);
+    } else if (lock !== undefined) {
+      const held = lock;
+      lock = undefined;
+      await watch.prepare(await delayLimitMs()).finally(() => held.stdin.end());
+    }
+  };
+  try {
+    await check();
+    for await (const _output of monitor.stdout) await check();
+    throw new Error("busctl monitor exited");
+  } finally {
+    monitor.kill();
+    lock?.stdin.end();
+  }
+}
+
+/** The lock lasts as long as `cat`, which exits when its input closes: also when this process is killed. */
+async function takeLock({ reason }: ShutdownWatch, signal: AbortSignal): Promise<ChildProcessWithoutNullStreams> {
+  const lock = start(
+    "systemd-inhibit",
+    ["--what=shutdown", "--mode=delay", "--who=triarch", `--why=${reason}`, "cat"],
+    signal,
+  );
+  lock.stdin.write("\n");
+  const isHeld = await new Promise((resolve) => lock.stdout.once("data", () => resolve(true)).once("close", resolve));
+  if (isHeld !== true) throw new Error("systemd-inhibit could not take a delay lock");
+  return lock;
+}
+
+function start(file: string, args: readonly string[], signal: AbortSignal): ChildProcessWithoutNullStreams {
+  const child = spawn(file, args, { signal });
+  // Callers see a failure as the end of the output.
+  child.on("error", () => undefined).stdin.on("error", () => undefined);
+  child.stderr.resume();
+  return child;
+}
+
+async function raiseDelayLimit(watch: ShutdownWatch): Promise<void> {
+  const { wantedDelayMs = 0, configDir = "/run/systemd/logind.conf.d" } = watch;
+  if ((await delayLimitMs()) >= wantedDelayMs) return;
+  await mkdir(configDir, { recursive: true });
+  await writeFile(
+    join(configDir, "zz-triarch.conf"),
+    `[Login]\nInhibitDelayMaxSec=${Math.ceil(wantedDelayMs / 1000)}\n`,
+  );
+  await tryCommand("systemctl", ["kill", "--signal=HUP", "systemd-logind.service"]);
+  for (let poll = 0; poll < reloadPollsMax; poll += 1) {
+    if ((await delayLimitMs()) >= wantedDelayMs) return;
+    await delay(reloadPollMs);
+  }
+  watch.warn(
+    `logind delays a shutdown by only ${(await delayLimitMs()) / 1000} s; raise InhibitDelayMaxSec in logind.conf`,
+  );
+}
+
+async function delayLimitMs(): Promise<number> {
+  return Number(await property("InhibitDelayMaxUSec")) / 1000;
+}
+
+async function property(name: string): Promise<unknown> {
+  const output = await runCommand("busctl", ["get-property", "--json=short", ...manager, name]);
+  return (JSON.parse(output) as { readonly data: unknown }).data;
+}

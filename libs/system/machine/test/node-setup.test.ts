@@ -1,0 +1,90 @@
+// Pod cgroups on fixture directories, the local image's archive, and bind mounts.
+import { spawnSync } from "node:child_process";
+import { readFile, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { Readable } from "node:stream";
+import type Docker from "dockerode";
+import t from "tap";
+import { findStaticBusybox, loadDockerImages, PodCgroups, runCommand, withBusyboxArchive } from "../src/index.ts";
+
+const limits = { cpuShares: 1024, cpuQuotaMicros: 25_500, memoryLimitBytes: 64 << 20 };
+const read = (root: string, ...files: string[]) => Promise.all(files.map((file) => readFile(join(root, file), "utf8")));
+
+t.test("cgroup v2", async (t) => {
+  const root = t.testdir({ "cgroup.controllers": "cpuset cpu io memory pids\n" });
+  const cgroups = new PodCgroups({ driver: "cgroupfs", root });
+  t.equal(await cgroups.workingSetBytes("a-b"), 0);
+  await cgroups.apply("a-b", limits);
+  const pod = join(root, cgroups.parentOf("a-b"));
+  t.same(await read(pod, "cpu.weight", "cpu.max", "memory.max"), ["39", "25500 100000", "67108864"]);
+  t.same(await read(root, "cgroup.subtree_control", "kubepods/cgroup.subtree_control"), [
+    "+cpu +memory",
+    "+cpu +memory",
+  ]);
+  await writeFile(join(pod, "memory.current"), "900\n");
+  await writeFile(join(pod, "memory.stat"), "anon 500\ninactive_file 300\n");
+  t.equal(await cgroups.workingSetBytes("a-b"), 600);
+  t.equal(cgroups.parentOf("../x"), "/kubepods/pod___x");
+});
+
+t.test("cgroup v1", async (t) => {
+  const root = t.testdir({ cpu: {}, memory: {} });
+  await new PodCgroups({ driver: "cgroupfs", root }).apply("a", limits);
+  const files = [
+    "cpu/kubepods/poda/cpu.shares",
+    "cpu/kubepods/poda/cpu.cfs_quota_us",
+    "memory/kubepods/poda/memory.limit_in_bytes",
+  ];
+  t.same(await read(root, ...files), ["1024", "25500", "67108864"]);
+});
+
+t.test("the systemd driver uses a slice", async (t) => {
+  const root = t.testdir({ "cgroup.controllers": "", "kubepods.slice": { "kubepods-poda_b.slice": {} } });
+  const calls: string[] = [];
+  const cgroups = new PodCgroups({ driver: "systemd", root, systemctl: async (args) => calls.push(args.join(" ")) });
+  await cgroups.apply("a-b", limits);
+  await cgroups.remove("a-b");
+  await cgroups.remove("a-b");
+  t.same(calls, [
+    "set-property --runtime kubepods-poda_b.slice CPUWeight=39 CPUQuota=25.5% MemoryMax=67108864",
+    "start kubepods-poda_b.slice",
+    "stop kubepods-poda_b.slice",
+  ]);
+});
+
+t.test(
+  "the image does not depend on the umask",
+  { skip: !(await findStaticBusybox()) && "needs busybox" },
+  async (t) => {
+    const listing = (archive: string) => runCommand("sh", ["-c", 'tar -xOf "$0" layer.tar | tar -tv', archive]);
+    const usual = await withBusyboxArchive({ "a:1": {} }, listing);
+    const umask = process.umask(0o077);
+    t.equal(await withBusyboxArchive({ "a:1": {} }, listing).finally(() => process.umask(umask)), usual);
+    t.match(usual, /^drwxr-xr-x .* \.\/bin\/$/m);
+  },
+);
+
+t.test("an import that fails is reported", async (t) => {
+  const docker = { loadImage: async () => Readable.from(['{"errorDetail":{"message":"no space left"}}\n']) };
+  await t.rejects(loadDockerImages(docker as unknown as Docker, import.meta.filename), /no space left/);
+});
+
+const mayMount = spawnSync("unshare", ["--mount", "true"]).status === 0;
+t.test(
+  "removing a bind leaves what the host mounted below its source",
+  { skip: !mayMount && "needs root" },
+  async (t) => {
+    const script = `
+    import { existsSync } from "node:fs";
+    import { bindMount, runCommand, unmountBelow } from ${JSON.stringify(join(import.meta.dirname, "../src/index.ts"))};
+    const sh = (text) => runCommand("sh", ["-ec", text]);
+    await sh("mount -t tmpfs t top; mount --make-shared top; mkdir -p top/source/disk top/pod/new top/pod/old");
+    await bindMount("top/source", "top/pod/new");
+    await sh("mount --bind top/source top/pod/old; mount -t tmpfs t top/source/disk; touch top/source/disk/data");
+    console.log(existsSync("top/pod/new/disk/data"));
+    await unmountBelow("top/pod");
+    console.log(existsSync("top/source/disk/data"), existsSync("top/pod/new/disk"));`;
+    const args = ["--mount", process.execPath, "--input-type=module", "--eval", script];
+    t.equal(await runCommand("unshare", args, { cwd: t.testdir({ top: {} }) }), "true\ntrue false\n");
+  },
+);
