@@ -35,6 +35,24 @@ export interface SandboxConfig {
   readonly annotations?: Readonly<Record<string, string>> | undefined;
   readonly portMappings: readonly PortMapping[];
   readonly sysctls: Readonly<Record<string, string>>;
+  /** One of the pod's containers is privileged. */
+  readonly privileged?: boolean;
+  /** The pod's cgroup: a path, or a slice with the systemd driver. Its containers are created there too. */
+  readonly cgroupParent?: string | undefined;
+  /** The host ids that the pod's user and group ids from 0 map to. Needs `RuntimeFeatures.userNamespaces`. */
+  readonly userNamespace?: IdRange | undefined;
+}
+
+export interface IdRange {
+  readonly hostId: number;
+  readonly length: number;
+}
+
+export interface Device {
+  readonly hostPath: string;
+  readonly containerPath: string;
+  /** Some of `rwm`. */
+  readonly permissions: string;
 }
 
 export interface Sandbox {
@@ -77,6 +95,12 @@ export interface ContainerSecurity {
   readonly noNewPrivileges: boolean;
   /** `unconfined`, or a profile as JSON. Absent: the runtime's default. */
   readonly seccomp?: string | undefined;
+  /** The file that holds the profile in `seccomp`. */
+  readonly seccompFile?: string | undefined;
+  /** The image's /etc/group adds no groups. See `RuntimeFeatures.strictGroups`. */
+  readonly strictGroups?: boolean;
+  /** No part of /proc or /sys is hidden. Needs a user namespace. */
+  readonly unmaskedProc?: boolean;
   /** `unconfined`, or the name of a loaded profile. Absent: the runtime's default. */
   readonly appArmor?: string | undefined;
   readonly seLinux?: Readonly<Partial<Record<"user" | "role" | "type" | "level", string>>> | undefined;
@@ -104,6 +128,11 @@ export interface ContainerConfig {
   readonly oomScoreAdjust?: number;
   /** The id of a container whose process namespace this one joins. */
   readonly pidOf?: string | undefined;
+  readonly devices?: readonly Device[];
+  /** Names in the Container Device Interface. They need `RuntimeFeatures.deviceAnnotations`. */
+  readonly cdiDevices?: readonly string[];
+  /** From device plugins, for the runtime's hooks. They need `RuntimeFeatures.deviceAnnotations`. */
+  readonly deviceAnnotations?: Readonly<Record<string, string>>;
   /** Opaque to the runtime, and returned in the container's record. */
   readonly annotation?: string;
 }
@@ -172,8 +201,10 @@ export interface PullOptions {
 
 /** Every method rejects with an Error that names the sandbox, container or image. Removing what is gone is no error. */
 export interface ContainerRuntime {
-  /** `docker` or `hollow`: the scheme of container ids in status, and of containerRuntimeVersion. */
+  /** The scheme of container ids and of containerRuntimeVersion, such as `docker`. Behaviour never depends on it. */
   readonly scheme: string;
+  /** Nothing really runs, so pods need no files, cgroups or devices, and probes pass. */
+  readonly simulated?: boolean;
   /** @throws Error when the runtime does not respond */
   version(): Promise<string>;
   /** The node's pod CIDRs, separated by commas. Sandboxes cannot be created before this call. Idempotent. */
@@ -203,7 +234,7 @@ export interface ContainerRuntime {
   /** The command is killed at the timeout or when the signal aborts. @throws CommandTimeoutError */
   exec(id: string, command: readonly string[], timeoutMs: number, signal?: AbortSignal): Promise<ExecResult>;
 
-  /** A command with its streams, for people; it is killed when the signal aborts. Resolves when its output was written. */
+  /** A command with its streams. The signal kills it, or under CRI closes its streams. Resolves after its output. */
   runCommand(
     id: string,
     command: { readonly command: readonly string[]; readonly tty: boolean },
@@ -211,7 +242,7 @@ export interface ContainerRuntime {
   ): Promise<CommandEnd>;
   /** The container's own process; it goes on when the signal aborts. Resolves when it ends or the signal came. */
   attach(id: string, streams: ContainerStreams): Promise<CommandEnd>;
-  /** A connection to a port of the pod's own loopback address. @throws Error when nobody listens there */
+  /** A connection to a port of the pod's loopback address. If nothing listens, the call or the connection fails. */
   connect(sandboxId: string, port: number, signal: AbortSignal): Promise<Duplex>;
 
   /** The id of an image that is present. */

@@ -1,7 +1,16 @@
 // What a kubelet needs beyond running containers: resizing, usage, image management and clean-up.
 import type { ContainerResources, ContainerRuntime, PodIdentity } from "./container-runtime.ts";
 
+export type CgroupDriver = "cgroupfs" | "systemd";
+
 export interface RuntimeFeatures {
+  /** How the runtime names cgroups. Absent: it takes no `cgroupParent`. */
+  readonly cgroupDriver?: CgroupDriver | undefined;
+  readonly userNamespaces?: boolean;
+  /** When the image's groups can be left out. Default `withGroup`: only if the container names its group. */
+  readonly strictGroups?: "always" | "withGroup" | "never";
+  /** It takes a container's `cdiDevices` and `deviceAnnotations`. */
+  readonly deviceAnnotations?: boolean;
   readonly appArmor: boolean;
   readonly seLinux: boolean;
   readonly recursiveReadOnly: boolean;
@@ -47,4 +56,11 @@ export interface NodeRuntime extends ContainerRuntime {
 /** The command was still running at its timeout. Any other error of `exec` means that the runtime failed. */
 export class CommandTimeoutError extends Error {
   override readonly name = "CommandTimeoutError";
+}
+
+/** Runtimes report any OOM kill in a container, also that of a child process which the container survived. */
+export function exitReasonOf(exitCode: number, hadOomKill: boolean): string {
+  const killedBySigkill = 137;
+  if (hadOomKill && exitCode === killedBySigkill) return "OOMKilled";
+  return exitCode === 0 ? "Completed" : "Error";
 }

@@ -53,6 +53,7 @@ export function sandboxOptions(
       ...(nodeNamespace === undefined
         ? {}
         : { CapAdd: ["SYS_ADMIN"], Binds: [`${nodeNamespace}:${nodeNamespaceFile}`] }),
+      ...(config.cgroupParent === undefined ? {} : { CgroupParent: config.cgroupParent }),
       CpuShares: 2,
       OomScoreAdj: sandboxOomScoreAdjust,
       Sysctls: { ...config.sysctls },
@@ -91,6 +92,13 @@ export function containerOptions(
       Mounts: config.mounts.map((mount) => mountSettings(mount, environment.recursiveReadOnly)),
       OomScoreAdj: config.oomScoreAdjust ?? 0,
       Privileged: security.privileged,
+      // Node agents map processes to cgroups, which needs the host's view of them.
+      ...(security.privileged ? { CgroupnsMode: "host" } : {}),
+      Devices: (config.devices ?? []).map(({ hostPath, containerPath, permissions }) => ({
+        PathOnHost: hostPath,
+        PathInContainer: containerPath,
+        CgroupPermissions: permissions,
+      })),
       ReadonlyRootfs: security.readOnlyRootFilesystem,
       CapAdd: [...security.addCapabilities],
       CapDrop: [...security.dropCapabilities],
@@ -118,6 +126,7 @@ function namespaceOptions({ Id, HostConfig: host, Config }: ContainerInspectInfo
     IpcMode: host.IpcMode === "host" ? "host" : `container:${Id}`,
     PidMode: host.PidMode === "host" ? "host" : pidOwner === undefined ? "" : `container:${pidOwner}`,
     Runtime: host.Runtime,
+    CgroupParent: host.CgroupParent,
   };
 }
 

@@ -23,9 +23,11 @@ import type {
   SandboxConfig,
 } from "@triarch/cri";
 import { attachTo, execute, runCommand } from "./commands.ts";
+import { hasUnifiedCgroups, killAsGroup, membershipOf, requireLocalProcess } from "./container-process.ts";
 import { containerOptions, resourceOptions, sandboxOptions, type PauseImage } from "./create-options.ts";
 import { Engine, jsonLines, statusCodeOf, unlessDone } from "./engine.ts";
-import { extractImage, imageInfo, pullImage, removeImage } from "./images.ts";
+import { engineFeatures, type EngineInfo } from "./engine-info.ts";
+import { extractImage, ImageDigests, imageInfo, pullImage, removeImage } from "./images.ts";
 import { containerRecord } from "./inspect.ts";
 import { labelNames, nodeFilter, podLabels, podOf, type NodeLabels } from "./labels.ts";
 import { LogFrames } from "./log-stream.ts";
@@ -38,6 +40,8 @@ export interface DockerRuntimeOptions extends NodeLabels {
   /** Holds the pod network's state; one per node. */
   readonly stateDir: string;
   readonly pause: PauseImage;
+  /** Provides the pause image again after it was removed, as `docker image prune --all` does. */
+  readonly restorePauseImage?: () => Promise<unknown>;
   readonly docker?: Docker;
   readonly cniPluginDir?: string;
   /** A third-party CNI configuration, which replaces the built-in network. */
@@ -65,6 +69,7 @@ class DockerRuntime implements NodeRuntime {
   readonly #engine: Engine;
   readonly #network: PodNetwork;
   readonly #usage: UsageReader;
+  readonly #digests: ImageDigests;
   #podCidrs: readonly string[] | undefined;
   #features: RuntimeFeatures | undefined;
   #limits: HostLimits | undefined;
@@ -74,6 +79,7 @@ class DockerRuntime implements NodeRuntime {
     this.#options = options;
     this.#engine = new Engine(options.docker ?? dockerClient(), options.timeoutMs);
     this.#network = new PodNetwork({ stateDir, pluginDir, confDir, nodeIp });
+    this.#digests = new ImageDigests(this.#engine);
     this.#usage = new UsageReader(this.#engine, options);
   }
 
@@ -84,18 +90,8 @@ class DockerRuntime implements NodeRuntime {
   async features(): Promise<RuntimeFeatures> {
     if (this.#features !== undefined) return this.#features;
     const engine = this.#engine;
-    const info = (await engine.call("info", () => engine.docker.info())) as {
-      readonly SecurityOptions?: readonly string[] | null;
-      readonly DockerRootDir?: string;
-    };
-    const has = (name: string): boolean =>
-      info.SecurityOptions?.some((text) => text.startsWith(`name=${name}`)) === true;
-    return (this.#features = {
-      appArmor: has("apparmor"),
-      seLinux: has("selinux"),
-      recursiveReadOnly: await engine.speaks(recursiveReadOnlyApiMinor),
-      storageDir: info.DockerRootDir,
-    });
+    const info = (await engine.call("info", () => engine.docker.info())) as EngineInfo;
+    return (this.#features = engineFeatures(info, await engine.speaks(recursiveReadOnlyApiMinor)));
   }
 
   setPodCidr(podCidrs: string): void {
@@ -109,11 +105,17 @@ class DockerRuntime implements NodeRuntime {
       throw new Error(`sandbox of pod ${pod.name}: the node has no podCIDR yet`);
     }
     const nodeNamespace = hostNetwork ? await nodeNamespacePath() : undefined;
-    const id = await this.#create(sandboxOptions(this.#options, this.#options.pause, config, nodeNamespace));
+    const options = sandboxOptions(this.#options, this.#options.pause, config, nodeNamespace);
+    const id = await this.#create(options).catch(async (error: unknown) => {
+      if (statusCodeOf(error) !== 404 || this.#options.restorePauseImage === undefined) throw error;
+      await this.#options.restorePauseImage();
+      return this.#create(options);
+    });
     try {
-      await this.startContainer(id);
+      await this.#start(id);
       const info = await this.#engine.mustInspect(id);
       if (!info.State.Running) throw new Error(`the sandbox exited with code ${info.State.ExitCode}`);
+      await requireLocalProcess(id, info.State.Pid);
       if (nodeNamespace !== undefined) await untilInNodeNamespace(info.State.Pid);
       if (!hostNetwork) {
         await this.#network.add(podCidrs ?? [], {
@@ -147,7 +149,9 @@ class DockerRuntime implements NodeRuntime {
   }
 
   async startContainer(id: string): Promise<void> {
-    await this.#engine.call("start container", (abortSignal) => this.#container(id).start({ abortSignal }));
+    await this.#start(id);
+    if (!hasUnifiedCgroups()) return;
+    await killAsGroup((await membershipOf(id, (await this.#engine.inspect(id))?.State.Pid)) ?? "");
   }
 
   async stopContainer(id: string, graceSeconds: number): Promise<void> {
@@ -172,12 +176,15 @@ class DockerRuntime implements NodeRuntime {
     const infos = (await Promise.all(found.map(({ Id }) => this.#engine.inspect(Id)))).filter((info) => !!info);
     const { sandbox = [], container = [] } = Object.groupBy(infos, (info) => info.Config.Labels[labelNames.kind] ?? "");
     const sandboxes = await Promise.all(sandbox.map((info) => this.#sandbox(info)));
+    const containers = await Promise.all(
+      container.map(async (info) => containerRecord(info, await this.#digests.of(info.Image, info.Config.Image))),
+    );
     return {
       pod: podOf(first.Labels),
       sandboxes: sandboxes.sort((left, right) => right.attempt - left.attempt),
-      containers: container
-        .map(containerRecord)
-        .sort((left, right) => right.attempt - left.attempt || right.createdAtMs - left.createdAtMs),
+      containers: containers.sort(
+        (left, right) => right.attempt - left.attempt || right.createdAtMs - left.createdAtMs,
+      ),
     };
   }
 
@@ -236,6 +243,7 @@ class DockerRuntime implements NodeRuntime {
   async connect(sandboxId: string, port: number, signal: AbortSignal): Promise<Duplex> {
     const { State: state } = await this.#engine.mustInspect(sandboxId);
     if (!state.Running) throw new Error("the pod is not running");
+    await requireLocalProcess(sandboxId, state.Pid);
     return connectInPod(state.Pid, port, signal);
   }
 
@@ -285,6 +293,10 @@ class DockerRuntime implements NodeRuntime {
 
   #container(id: string): Docker.Container {
     return this.#engine.docker.getContainer(id);
+  }
+
+  async #start(id: string): Promise<void> {
+    await this.#engine.call("start container", (abortSignal) => this.#container(id).start({ abortSignal }));
   }
 
   async #sandbox(info: Docker.ContainerInspectInfo): Promise<Sandbox> {

@@ -7,9 +7,42 @@ import type { ImageInfo, PullOptions } from "@triarch/cri";
 import { jsonLines, statusCodeOf, unlessMissing, type Engine } from "./engine.ts";
 import { labelNames, type Labels } from "./labels.ts";
 
-/** A pull that reports no progress for this long is cancelled. */
+/** Pulls are cancelled when none of them has reported progress for this long. */
 const pullStallMs = 120_000;
 const extractTimeoutMs = 600_000;
+/** Beyond this, the cache is emptied. */
+const cachedDigestsMax = 1_024;
+
+/** Docker downloads three layers at a time over all pulls, so a healthy pull can be silent while another progresses. */
+const stallTimers = new Set<NodeJS.Timeout>();
+
+interface PullLine {
+  readonly error?: string;
+  readonly errorDetail?: { readonly message?: string };
+}
+
+/** The registry digests of images, by image id. */
+export class ImageDigests {
+  readonly #engine: Engine;
+  readonly #digests = new Map<string, readonly string[]>();
+
+  constructor(engine: Engine) {
+    this.#engine = engine;
+  }
+
+  /** @returns the digest in the repository of `reference`, or else in any; undefined for an image that was built locally */
+  async of(imageId: string, reference: string): Promise<string | undefined> {
+    let digests = this.#digests.get(imageId);
+    if (digests === undefined) {
+      const image = this.#engine.docker.getImage(imageId);
+      digests = (await unlessMissing(this.#engine.call("inspect image", () => image.inspect())))?.RepoDigests ?? [];
+      if (this.#digests.size >= cachedDigestsMax) this.#digests.clear();
+      this.#digests.set(imageId, digests);
+    }
+    const repository = reference.replace(/(:[^/@]*)?(@.*)?$/, "");
+    return digests.find((digest) => digest.startsWith(`${repository}@`)) ?? digests[0];
+  }
+}
 
 export async function imageInfo(engine: Engine, image: string): Promise<ImageInfo | undefined> {
   const found = await unlessMissing(
@@ -29,12 +62,14 @@ export async function pullImage(engine: Engine, image: string, { credentials, si
   const stream = (await engine.call("pull image", pull, { signal })) as Readable;
   if (signal !== undefined) addAbortSignal(signal, stream);
   const stall = setTimeout(() => stream.destroy(new Error(`no progress for ${pullStallMs / 1000} s`)), pullStallMs);
+  stallTimers.add(stall);
   try {
-    for await (const { error } of jsonLines<{ readonly error?: string }>(stream)) {
-      if (error !== undefined) throw new Error(error);
-      stall.refresh();
+    for await (const { error, errorDetail } of jsonLines<PullLine>(stream)) {
+      if (error !== undefined || errorDetail !== undefined) throw new Error(errorDetail?.message ?? error);
+      for (const timer of stallTimers) timer.refresh();
     }
   } finally {
+    stallTimers.delete(stall);
     clearTimeout(stall);
   }
   const pulled = await imageInfo(engine, image);

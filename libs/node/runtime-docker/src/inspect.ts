@@ -1,9 +1,10 @@
 // From Docker's inspect responses to records.
 import type { ContainerInspectInfo } from "dockerode";
-import type { ContainerRecord, ContainerResources, ContainerRunState } from "@triarch/cri";
+import { exitReasonOf, type ContainerRecord, type ContainerResources, type ContainerRunState } from "@triarch/cri";
 import { labelNames, podOf } from "./labels.ts";
 
-export function containerRecord(info: ContainerInspectInfo): ContainerRecord {
+/** @param repoDigest `REPOSITORY@DIGEST` of the image, if it came from a registry */
+export function containerRecord(info: ContainerInspectInfo, repoDigest?: string): ContainerRecord {
   const labels = info.Config.Labels;
   return {
     id: info.Id,
@@ -12,7 +13,7 @@ export function containerRecord(info: ContainerInspectInfo): ContainerRecord {
     name: labels[labelNames.container] ?? "",
     attempt: Number(labels[labelNames.attempt] ?? 0),
     image: labels[labelNames.image] ?? info.Config.Image,
-    imageId: `docker://${info.Image}`,
+    imageId: repoDigest ?? `docker://${info.Image}`,
     createdAtMs: timeMs(info.Created),
     state: runState(info),
     resources: resourcesOf(info),
@@ -40,15 +41,9 @@ function runState(info: ContainerInspectInfo): ContainerRunState {
     startedAtMs,
     finishedAtMs: Math.max(timeMs(state.FinishedAt), startedAtMs),
     exitCode: state.ExitCode,
-    reason: exitReason(state, neverStarted),
+    reason: neverStarted ? "ContainerCannotRun" : exitReasonOf(state.ExitCode, state.OOMKilled),
     ...(state.Error === "" ? {} : { message: state.Error }),
   };
-}
-
-function exitReason(state: ContainerInspectInfo["State"], neverStarted: boolean): string {
-  if (neverStarted) return "ContainerCannotRun";
-  if (state.OOMKilled) return "OOMKilled";
-  return state.ExitCode === 0 ? "Completed" : "Error";
 }
 
 /** Docker writes the year 1 for "never". */

@@ -7,7 +7,8 @@ const socket = connect({ host: "localhost", port, allowHalfOpen: true, autoSelec
 socket.once("connect", () => {
   process.stderr.write("connected\n");
   process.stdin.pipe(socket);
-  socket.pipe(process.stdout);
+  // A pipe never ends standard output, and a client may be waiting for the end of the response.
+  socket.once("end", () => process.stdout.end()).pipe(process.stdout);
 });
 socket.on("error", (error: Error & { readonly code?: string }) => {
   process.stderr.write(`${error.code ?? ""} ${error.message}\n`);

@@ -9,7 +9,12 @@ const capabilities = `CHOWN DAC_OVERRIDE DAC_READ_SEARCH FOWNER FSETID KILL SETG
   SYS_ADMIN SYS_BOOT SYS_NICE SYS_RESOURCE SYS_TIME SYS_TTY_CONFIG MKNOD LEASE AUDIT_WRITE AUDIT_CONTROL SETFCAP
   MAC_OVERRIDE MAC_ADMIN SYSLOG WAKE_ALARM BLOCK_SUSPEND AUDIT_READ`.split(/\s+/);
 
+/** What containers had before Docker 29 lowered the soft limit to 1,024. */
+const openFilesWanted = 1_048_576;
+
 export interface HostLimits {
+  /** The highest limit on open files that a container can be given. */
+  readonly openFilesMax?: number;
   readonly missingCapabilities: readonly string[];
   readonly oomScoreAdjust: number;
   /** Paths under /dev. */
@@ -18,8 +23,12 @@ export interface HostLimits {
 
 export function readHostLimits(): HostLimits {
   const [, bounding = "0"] = /^CapBnd:\s*(\w+)$/m.exec(readFileSync("/proc/self/status", "utf8")) ?? [];
+  const missingCapabilities = capabilities.filter((_, bit) => ((BigInt(`0x${bounding}`) >> BigInt(bit)) & 1n) === 0n);
+  const [, hardLimit] = /^Max open files\s+\d+\s+(\d+)/m.exec(readFileSync("/proc/self/limits", "utf8")) ?? [];
+  const kernelLimit = readFileSync("/proc/sys/fs/nr_open", "utf8");
   return {
-    missingCapabilities: capabilities.filter((_, bit) => ((BigInt(`0x${bounding}`) >> BigInt(bit)) & 1n) === 0n),
+    missingCapabilities,
+    openFilesMax: Number(missingCapabilities.includes("SYS_RESOURCE") ? (hardLimit ?? kernelLimit) : kernelLimit),
     oomScoreAdjust: Number(readFileSync("/proc/self/oom_score_adj", "utf8")),
     devices: () =>
       readdirSync("/dev", { recursive: true, withFileTypes: true })
@@ -33,7 +42,12 @@ export function readHostLimits(): HostLimits {
 export function withinHostLimits(options: HostConfig, limits: HostLimits, engineAdapts: boolean): HostConfig {
   const { missingCapabilities: missing } = limits;
   const oomFloor = missing.includes("SYS_RESOURCE") ? Math.max(0, limits.oomScoreAdjust) : -1000;
-  const adjusted = { ...options, OomScoreAdj: Math.max(oomFloor, options.OomScoreAdj ?? 0) };
+  const openFiles = Math.min(openFilesWanted, limits.openFilesMax ?? openFilesWanted);
+  const adjusted = {
+    ...options,
+    OomScoreAdj: Math.max(oomFloor, options.OomScoreAdj ?? 0),
+    Ulimits: [{ Name: "nofile", Soft: openFiles, Hard: openFiles }],
+  };
   if (options.Privileged !== true || missing.length === 0 || engineAdapts) return adjusted;
   // Everything that Docker's flag grants, except the missing capabilities and a writable /sys.
   return {
@@ -45,6 +59,9 @@ export function withinHostLimits(options: HostConfig, limits: HostLimits, engine
     MaskedPaths: [],
     ReadonlyPaths: [],
     DeviceCgroupRules: ["a *:* rwm"],
-    Devices: limits.devices().map((path) => ({ PathOnHost: path, PathInContainer: path, CgroupPermissions: "rwm" })),
+    Devices: [
+      ...limits.devices().map((path) => ({ PathOnHost: path, PathInContainer: path, CgroupPermissions: "rwm" })),
+      ...((options.Devices ?? []) as readonly unknown[]),
+    ],
   };
 }

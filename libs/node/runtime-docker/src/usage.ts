@@ -1,8 +1,9 @@
 // Resource usage of a node's containers.
-import { readFile, stat } from "node:fs/promises";
+import { stat } from "node:fs/promises";
 import { json } from "node:stream/consumers";
 import type { ContainerUsage } from "@triarch/cri";
 import { cgroupReader } from "./cgroup-usage.ts";
+import { killAsGroup, membershipOf } from "./container-process.ts";
 import type { Engine } from "./engine.ts";
 import { labelNames, nodeFilter, podOf, type NodeLabels } from "./labels.ts";
 
@@ -43,13 +44,16 @@ export class UsageReader {
 
   async #reader(id: string): Promise<(() => ContainerUsage) | undefined> {
     const info = await this.#engine.inspect(id);
-    const membership = await readFile(`/proc/${info?.State.Pid}/cgroup`, "utf8").catch(() => "");
-    if (info === undefined || !membership.includes(id)) return undefined;
-    // A container that runs its own init system moves its first process into a child cgroup.
-    const read = cgroupReader(membership.replaceAll(new RegExp(`(${id}[^/\\n]*)/.*`, "g"), "$1"));
+    const membership = await membershipOf(id, info?.State.Pid);
+    if (info === undefined || membership === undefined) return undefined;
+    const read = cgroupReader(membership);
     const { Labels: labels } = info.Config;
     const identity = { id, pod: podOf(labels), name: labels[labelNames.container] ?? "" };
     const startedAtMs = Date.parse(info.State.StartedAt);
-    return () => ({ ...identity, startedAtMs, ...read() });
+    return () => {
+      // systemd resets this when it reloads, and a container of an earlier release never had it.
+      void killAsGroup(membership);
+      return { ...identity, startedAtMs, ...read() };
+    };
   }
 }

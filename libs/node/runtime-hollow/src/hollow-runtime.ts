@@ -32,6 +32,7 @@ export function createHollowRuntime(options: HollowRuntimeOptions): NodeRuntime 
 
 class HollowRuntime implements NodeRuntime {
   readonly scheme = "hollow";
+  readonly simulated = true;
   readonly #options: HollowRuntimeOptions;
   readonly #sandboxes = new Map<string, Sandbox>();
   readonly #containers = new Map<string, ContainerRecord>();

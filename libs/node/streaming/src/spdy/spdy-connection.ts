@@ -18,6 +18,11 @@ export interface SpdyConnectionOptions {
   readonly onData?: () => void;
   /** Streams open at once; further ones are refused. */
   readonly streamsMax?: number;
+  /**
+   * A reset, or the end of the transport, ends a stream after its unread data instead of destroying it. Go's server
+   * resets each stream right after its last data. The caller destroys the streams.
+   */
+  readonly keepsUnread?: boolean;
 }
 
 const streamsMaxDefault = 512;
@@ -58,7 +63,7 @@ export class SpdyConnection {
       }
     } finally {
       this.#headerReader.close();
-      for (const stream of [...this.#streams.values()]) stream.destroy();
+      for (const stream of [...this.#streams.values()]) this.#abandon(stream);
     }
   }
 
@@ -109,7 +114,7 @@ export class SpdyConnection {
         const id = streamIdOf(payload);
         const stream = this.#streams.get(id);
         this.#streams.delete(id);
-        return void stream?.destroy();
+        return stream && this.#abandon(stream);
       }
       case frameTypes.ping:
         if (streamIdOf(payload) % 2 !== Math.abs(this.#lastOwnId) % 2) {
@@ -137,6 +142,11 @@ export class SpdyConnection {
     }
     this.#write(controlFrame(frameTypes.synReply, 0, id, this.#headerWriter.write(new Map())));
     if (fin) await stream.receive(Buffer.alloc(0), true);
+  }
+
+  #abandon(stream: SpdyStream): void {
+    if (this.#options.keepsUnread === true) void stream.receive(Buffer.alloc(0), true);
+    else stream.destroy();
   }
 
   #add(id: number, headers: SpdyHeaders): SpdyStream {

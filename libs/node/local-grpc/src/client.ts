@@ -1,0 +1,97 @@
+// A gRPC client for one Unix socket. It connects on demand, so the first call after the server's restart succeeds.
+import { connect, constants, type ClientHttp2Session, type IncomingHttpHeaders } from "node:http2";
+import { createConnection } from "node:net";
+import { unescape } from "node:querystring";
+import { frame, grpcCodes, LocalGrpcError, messagesOf, type Method } from "./protocol.ts";
+
+export interface CallOptions {
+  /** Absent: no limit. */
+  readonly timeoutMs?: number | undefined;
+  /** Cancels the call, which rejects with the signal's reason. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+const timerMaxMs = 2 ** 31 - 1;
+
+export class GrpcClient {
+  readonly socketPath: string;
+  #session: ClientHttp2Session | undefined;
+
+  constructor(socketPath: string) {
+    this.socketPath = socketPath;
+  }
+
+  /** @throws LocalGrpcError with the server's status, or `unavailable` or `deadlineExceeded` */
+  async call<Request, RequestInit, Response, ResponseInit>(
+    method: Method<Request, RequestInit, Response, ResponseInit>,
+    request: NoInfer<RequestInit>,
+    options: CallOptions,
+  ): Promise<Response> {
+    let last: Response | undefined;
+    for await (const response of this.stream(method, request, options)) last = response;
+    if (last === undefined) throw new LocalGrpcError(grpcCodes.internal, `${method.path} returned no message`);
+    return last;
+  }
+
+  /** @throws LocalGrpcError as `call` does */
+  async *stream<Request, RequestInit, Response, ResponseInit>(
+    method: Method<Request, RequestInit, Response, ResponseInit>,
+    request: NoInfer<RequestInit>,
+    { timeoutMs, signal }: CallOptions,
+  ): AsyncGenerator<Response> {
+    signal?.throwIfAborted();
+    const body = frame(method.request.encode(request));
+    const headers = { ":method": "POST", ":path": method.path, "content-type": "application/grpc", te: "trailers" };
+    const stream = this.#connected().request(headers);
+    const status: IncomingHttpHeaders = {};
+    for (const event of ["response", "trailers"]) stream.once(event, (part: object) => Object.assign(status, part));
+    let cancellation: unknown;
+    const cancel = (reason: unknown): void => {
+      cancellation ??= reason;
+      stream.close(constants.NGHTTP2_CANCEL);
+      stream.destroy();
+    };
+    const onAbort = (): void => cancel(signal?.reason);
+    const onTimeout = (): void => cancel(this.#timedOut(method.path, timeoutMs ?? 0));
+    const timer = timeoutMs === undefined ? undefined : setTimeout(onTimeout, Math.min(timeoutMs, timerMaxMs));
+    signal?.addEventListener("abort", onAbort, { once: true });
+    try {
+      stream.end(body);
+      for await (const bytes of messagesOf(stream)) yield method.response.decode(bytes);
+    } catch (error) {
+      if (cancellation === undefined) throw error instanceof LocalGrpcError ? error : this.#unavailable(error);
+    } finally {
+      clearTimeout(timer);
+      signal?.removeEventListener("abort", onAbort);
+      if (!stream.closed) stream.close(constants.NGHTTP2_CANCEL);
+    }
+    if (cancellation !== undefined) throw cancellation;
+    if (status["grpc-status"] === undefined) throw this.#unavailable(new Error("the connection was closed"));
+    const code = Number(status["grpc-status"]);
+    if (code !== grpcCodes.ok) throw new LocalGrpcError(code, unescape(String(status["grpc-message"] ?? code)));
+  }
+
+  /** Calls in flight fail. A later call connects again. */
+  close(): void {
+    this.#session?.destroy();
+  }
+
+  #connected(): ClientHttp2Session {
+    if (this.#session !== undefined && !this.#session.closed && !this.#session.destroyed) return this.#session;
+    const session = connect("http://localhost", { createConnection: () => createConnection(this.socketPath) });
+    // Each stream reports the error too.
+    session.on("error", () => undefined);
+    return (this.#session = session);
+  }
+
+  #timedOut(path: string, timeoutMs: number): LocalGrpcError {
+    const message = `${this.socketPath} did not respond to "${path.split("/").at(-1)}" within ${timeoutMs / 1000} s`;
+    return new LocalGrpcError(grpcCodes.deadlineExceeded, message);
+  }
+
+  #unavailable(error: unknown): LocalGrpcError {
+    const { message, cause } = error as Error;
+    const reason = cause instanceof Error ? cause.message : message;
+    return new LocalGrpcError(grpcCodes.unavailable, `cannot reach ${this.socketPath}: ${reason}`, { cause: error });
+  }
+}

@@ -1,0 +1,57 @@
+import { once } from "node:events";
+import { mkdtempDisposableSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Readable } from "node:stream";
+import t from "tap";
+import { field, GrpcClient, grpcCodes, handle, LocalGrpcError, message, method, serveGrpc } from "../src/index.ts";
+import { frame, messagesOf } from "../src/protocol.ts";
+
+const note = message({ text: field.string(1), count: field.integer(2), labels: field.stringMap(3) });
+const named = (name: string) => method(`/test.Notes/${name}`, note, note);
+const [echo, hang, absent] = [named("Echo"), named("Hang"), named("Absent")];
+
+t.test("messages have the standard wire form, and unknown fields are skipped", (t) => {
+  const bytes = Buffer.from(note.encode({ text: "a", count: -1, labels: { k: "v" } }));
+  t.equal(bytes.toString("hex"), "0a0161" + "10ffffffffffffffffff01" + "1a060a016b120176");
+  t.same(message({ count: field.integer(2), other: field.strings(9) }).decode(bytes), { count: -1, other: [] });
+  t.equal(note.decode(note.encode({ count: 2 ** 52 + 1 })).count, 2 ** 52 + 1);
+  t.throws(() => note.decode(bytes.subarray(0, -1)));
+  t.end();
+});
+
+t.test("frames are split at any boundary, and bounded", async (t) => {
+  const read = (...chunks: Buffer[]) => Array.fromAsync(messagesOf(Readable.from(chunks)), (bytes) => bytes.toString());
+  const bytes = Buffer.concat(["one", "", "three"].map((text) => frame(Buffer.from(text))));
+  for (let at = 1; at < bytes.length; at += 1)
+    t.same(await read(bytes.subarray(0, at), bytes.subarray(at)), ["one", "", "three"]);
+  await t.rejects(read(bytes.subarray(0, -1)), { code: grpcCodes.internal });
+  await t.rejects(read(Buffer.from([0, 255, 0, 0, 0])), { code: grpcCodes.resourceExhausted });
+});
+
+t.test("calls, statuses, timeouts and a server that comes back", async (t) => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), "grpc-"));
+  const socket = join(folder.path, "test.sock");
+  const handlers = [
+    handle(echo, (request) => {
+      if (request.text === "") throw new LocalGrpcError(grpcCodes.notFound, "100% empty ✓");
+      return request;
+    }),
+    handle(hang, (_request, signal) => once(signal, "abort").then(() => ({}))),
+  ];
+  const client = new GrpcClient(socket);
+  await t.rejects(client.call(echo, {}, {}), { code: grpcCodes.unavailable, message: /ENOENT/ });
+  const server = await serveGrpc(socket, handlers);
+  t.equal((await client.call(echo, { text: "x".repeat(1e6) }, {})).text.length, 1e6);
+  await t.rejects(client.call(echo, {}, {}), { code: grpcCodes.notFound, message: "100% empty ✓" });
+  await t.rejects(client.call(absent, {}, {}), { code: grpcCodes.unimplemented });
+  await t.rejects(client.call(hang, {}, { timeoutMs: 20 }), { code: grpcCodes.deadlineExceeded });
+  await t.rejects(client.call(hang, {}, { signal: AbortSignal.timeout(20) }), { name: "TimeoutError" });
+  const cut = t.rejects(client.call(hang, {}, {}), { code: grpcCodes.unavailable });
+  await server.close();
+  await cut;
+  const next = await serveGrpc(socket, handlers);
+  t.equal((await client.call(echo, { text: "again" }, {})).text, "again");
+  client.close();
+  await next.close();
+});

@@ -1,0 +1,3 @@
+export { createCriRuntime } from "./cri-runtime.ts";
+export type { CriRuntimeOptions } from "./cri-runtime.ts";
+export { criVersion, removeCriPods } from "./maintenance.ts";

@@ -1,0 +1,66 @@
+// exec and attach over version 4 of Kubernetes' remote command protocol: one SPDY stream for each standard stream, one
+// for terminal sizes, and one on which the server reports the result.
+import type { Writable } from "node:stream";
+import { finished } from "node:stream/promises";
+import type { CommandEnd, ContainerStreams } from "@triarch/cri";
+import type { SpdyStream } from "@triarch/streaming";
+import { openSession, textOf } from "./spdy-session.ts";
+
+interface Status {
+  readonly status?: string;
+  readonly message?: string;
+  readonly details?: { readonly causes?: readonly { readonly reason?: string; readonly message?: string }[] };
+}
+
+export interface WantedStreams {
+  readonly tty: boolean;
+  readonly stdin: boolean;
+  readonly stdout: boolean;
+  readonly stderr: boolean;
+}
+
+/** A terminal has no separate error stream, and the runtime requires at least one stream. */
+export function wantedStreams({ stdin, stdout, stderr }: ContainerStreams, tty: boolean): WantedStreams {
+  const hasStderr = stderr !== undefined && !tty;
+  return { tty, stdin: stdin !== undefined, stdout: stdout !== undefined || !hasStderr, stderr: hasStderr };
+}
+
+/** Resolves after all output has been handed over, or when the signal aborts. */
+export async function runRemoteCommand(url: string, tty: boolean, streams: ContainerStreams): Promise<CommandEnd> {
+  const wanted = wantedStreams(streams, tty);
+  const session = await openSession(url, "v4.channel.k8s.io", streams.signal);
+  const open = (streamtype: string): SpdyStream => session.open({ streamtype });
+  const result = textOf(open("error"));
+  const input = wanted.stdin ? open("stdin") : undefined;
+  const outputs = [
+    wanted.stdout ? copyOutput(open("stdout"), streams.stdout) : undefined,
+    wanted.stderr ? copyOutput(open("stderr"), streams.stderr) : undefined,
+  ];
+  if (tty) {
+    const sizes = open("resize");
+    streams.onResize(({ width, height }) => void sizes.write(`${JSON.stringify({ Width: width, Height: height })}\n`));
+  }
+  if (input !== undefined) streams.stdin?.pipe(input);
+  const [status] = await Promise.all([result, ...outputs]);
+  if (input !== undefined) streams.stdin?.unpipe(input);
+  session.close();
+  return streams.signal.aborted ? { exitCode: 0 } : commandEnd(status);
+}
+
+async function copyOutput(source: SpdyStream, target: Writable | undefined): Promise<void> {
+  // Output that has no reader is dropped, so that the command can end.
+  const discard = (): void => void source.resume();
+  if (target === undefined) discard();
+  else source.pipe(target, { end: false }).once("close", discard);
+  await finished(source, { writable: false }).catch(() => undefined);
+  target?.off("close", discard);
+}
+
+function commandEnd(text: string): CommandEnd {
+  if (text === "") throw new Error("the runtime closed the connection before the command ended");
+  const { status, message, details } = JSON.parse(text) as Status;
+  if (status === "Success") return { exitCode: 0 };
+  const exitCode = details?.causes?.find(({ reason }) => reason === "ExitCode")?.message;
+  if (exitCode === undefined) throw new Error(details?.causes?.[0]?.message ?? message);
+  return { exitCode: Number(exitCode) };
+}

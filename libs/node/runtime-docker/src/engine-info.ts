@@ -1,0 +1,31 @@
+// What an engine can do, from its `info`. Pure.
+import type { RuntimeFeatures } from "@triarch/cri";
+
+export interface EngineInfo {
+  readonly SecurityOptions?: readonly string[] | null;
+  readonly DockerRootDir?: string;
+  readonly CgroupDriver?: string;
+  readonly DriverStatus?: readonly (readonly string[])[] | null;
+  readonly Containerd?: { readonly Address?: string } | null;
+}
+
+/** @throws Error for a rootless engine, whose containers the CNI plugins cannot attach */
+export function engineFeatures(info: EngineInfo, recursiveReadOnly: boolean): RuntimeFeatures {
+  const has = (name: string): boolean => info.SecurityOptions?.some((text) => text.startsWith(`name=${name}`)) === true;
+  if (has("rootless"))
+    throw new Error("rootless Docker is not supported; use the system's engine, and unset DOCKER_HOST");
+  const { CgroupDriver: driver } = info;
+  return {
+    appArmor: has("apparmor"),
+    seLinux: has("selinux"),
+    recursiveReadOnly,
+    cgroupDriver: driver === "systemd" || driver === "cgroupfs" ? driver : undefined,
+    storageDir: usesSystemContainerdStore(info) ? "/var/lib/containerd" : info.DockerRootDir,
+  };
+}
+
+/** A containerd that dockerd starts itself has its socket in Docker's run directory, and its data below DockerRootDir. */
+function usesSystemContainerdStore({ DriverStatus, Containerd }: EngineInfo): boolean {
+  const hasSnapshotter = DriverStatus?.some(([, value]) => value?.startsWith("io.containerd.snapshotter")) === true;
+  return hasSnapshotter && Containerd?.Address?.includes("/docker/containerd/") !== true;
+}

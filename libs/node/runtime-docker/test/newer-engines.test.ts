@@ -1,0 +1,77 @@
+// What newer engines and cgroup v2 need, on recorded responses and fixture directories.
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
+import { PassThrough } from "node:stream";
+import { mock } from "node:test";
+import { setImmediate as turn } from "node:timers/promises";
+import type Docker from "dockerode";
+import t from "tap";
+import { exitReasonOf } from "@triarch/cri";
+import { killAsGroup, requireLocalProcess } from "../src/container-process.ts";
+import { engineFeatures } from "../src/engine-info.ts";
+import { Engine } from "../src/engine.ts";
+import { ImageDigests, pullImage } from "../src/images.ts";
+import { withinHostLimits } from "../src/restricted-host.ts";
+
+function engineWith(pulls: PassThrough[]): Engine {
+  const image = { Id: "sha256:1", RepoDigests: ["other@sha256:a", "host:5000/app@sha256:b"] };
+  const docker = { pull: async () => pulls.shift(), getImage: () => ({ inspect: async () => image }) };
+  return new Engine(docker as unknown as Docker);
+}
+
+t.test("images of the containerd store are in containerd's directory", (t) => {
+  const info = { DockerRootDir: "/data", DriverStatus: [["driver-type", "io.containerd.snapshotter.v1"]] };
+  t.equal(engineFeatures(info, true).storageDir, "/var/lib/containerd");
+  t.equal(
+    engineFeatures({ ...info, Containerd: { Address: "/run/docker/containerd/containerd.sock" } }, true).storageDir,
+    "/data",
+  );
+  t.equal(engineFeatures({ ...info, DriverStatus: [["Backing Filesystem", "extfs"]] }, true).storageDir, "/data");
+  t.end();
+});
+
+t.test("an engine that is rootless or elsewhere is rejected", async (t) => {
+  t.throws(() => engineFeatures({ SecurityOptions: ["name=rootless"] }, true), /rootless/);
+  await t.rejects(requireLocalProcess("a".repeat(64), process.pid), /not on this machine/);
+});
+
+t.test("OOM kills", async (t) => {
+  const root = t.testdir({ "docker-1.scope": { "memory.oom.group": "0" } });
+  await killAsGroup("0::/docker-1.scope\n", root);
+  t.equal(await readFile(join(root, "docker-1.scope/memory.oom.group"), "utf8"), "1");
+  t.same(
+    [0, 1, 137].map((code) => exitReasonOf(code, true)),
+    ["Completed", "Error", "OOMKilled"],
+  );
+});
+
+t.test("the limit on open files is as high as the host allows", (t) => {
+  const ulimits = (openFilesMax: number): unknown =>
+    withinHostLimits({}, { missingCapabilities: [], oomScoreAdjust: 0, devices: () => [], openFilesMax }, true).Ulimits;
+  t.match([ulimits(2 ** 30), ulimits(4096)], [[{ Soft: 1_048_576 }], [{ Soft: 4096, Hard: 4096 }]]);
+  t.end();
+});
+
+t.test("imageID is the digest in the container's repository", async (t) => {
+  t.equal(await new ImageDigests(engineWith([])).of("sha256:1", "host:5000/app:1"), "host:5000/app@sha256:b");
+});
+
+t.test("a pull waits while another progresses, and fails on errorDetail", async (t) => {
+  const [queued, active] = [new PassThrough(), new PassThrough()];
+  const engine = engineWith([queued, active]);
+  const timers = mock.method(globalThis, "setTimeout");
+  const pulls = [pullImage(engine, "queued", {}), pullImage(engine, "active", {})];
+  await turn();
+  const refreshes = timers.mock.calls
+    .slice(-2)
+    .flatMap(({ result }) => (result ? [mock.method(result, "refresh")] : []));
+  timers.mock.restore();
+  active.end('{"status":"Downloading"}\n');
+  await pulls[1];
+  t.same(
+    refreshes.map((refresh) => refresh.mock.callCount()),
+    [1, 1],
+  );
+  queued.end('{"errorDetail":{"message":"denied"}}\n');
+  await t.rejects(Promise.all(pulls), /denied/);
+});
