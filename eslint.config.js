@@ -21,6 +21,7 @@ const folderOrders = {
     "pods",
     "admission",
     "probes",
+    "devices",
     "images",
     "volumes",
     "containers",

@@ -36,4 +36,7 @@ export interface KubeletOptions extends Registration {
   readonly evictionThresholds?: readonly Threshold[] | undefined;
   readonly pressureTransitionMs?: number | undefined;
   readonly housekeepingMs?: number | undefined;
+  readonly devicePluginDir?: string | undefined;
+  /** How long the machine's shutdown waits for the pods. Absent or 0: it does not. */
+  readonly shutdownGraceMs?: number | undefined;
 }

@@ -2,17 +2,21 @@
 import { once } from "node:events";
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { deepEqual, localPath, type Node, type PersistentVolume, type Pod, type Service } from "@triarch/apimachinery";
 import { systemTimers as timers } from "@triarch/base";
 import { createEventRecorder, resourceRefs } from "@triarch/client";
 import { createInformer, type Informer } from "@triarch/informer";
+import { PodCgroups, watchShutdown } from "@triarch/machine";
 import { PodAdmission } from "./admission/pod-admission.ts";
 import { apiConfigSource } from "./containers/config-source.ts";
+import type { DeviceManager } from "./devices/device-manager.ts";
 import { PulledImages } from "./images/pulled-images.ts";
 import type { KubeletOptions } from "./kubelet-options.ts";
+import { stopPodsInOrder } from "./node/graceful-shutdown.ts";
 import { NodeAgent } from "./node/node-agent.ts";
 import { machineFacts, type MachineFacts, type NodeStatusInput } from "./node/node-status.ts";
-import { isMirror, uidOf } from "./model/pod-containers.ts";
+import { isMirror, isStatic, uidOf } from "./model/pod-containers.ts";
 import type { PodContext } from "./pods/pod-context.ts";
 import { PodManager } from "./pods/pod-manager.ts";
 import { SerialTask } from "./model/serial-task.ts";
@@ -48,6 +52,7 @@ export async function runKubelet(options: KubeletOptions, signal: AbortSignal): 
 
   const reporter = new StatusReporter({ client, logger, mirrorOf: (pod) => mirrorOf(pods.lister, pod) });
   const { context, agent, thresholds, root } = await assemble(options, { nodes, services, reporter, isSynced });
+  resources.defer(() => context.devices?.close());
   const manager = new PodManager(context);
   const usage = startHousekeeping(options, { context, manager, agent, thresholds }, resources);
   await serveEndpoints(options, { manager, agent, isSynced, usage }, resources);
@@ -59,6 +64,7 @@ export async function runKubelet(options: KubeletOptions, signal: AbortSignal): 
   resources.defer(() => statics.close());
   await statics.start();
   followNode(nodes, { runtime, agent, statics });
+  void followShutdown(options, { context, manager, agent, reporter }, signal);
 
   const followApi = async (): Promise<void> => {
     await Promise.all([pods, services, nodes].map((informer) => informer.start(signal)));
@@ -79,7 +85,7 @@ async function assemble(
   api: { nodes: Informer<Node>; services: Informer<Service>; reporter: StatusReporter; isSynced: () => boolean },
 ): Promise<{ context: PodContext; agent: NodeAgent; thresholds: readonly Threshold[]; root: string }> {
   const { client, runtime, clock, rng, logger, nodeName, dataDir, allowedUnsafeSysctls = [] } = options;
-  const isReal = runtime.scheme !== "hollow";
+  const isReal = runtime.simulated !== true;
   const directories = new NodeDirectories(dataDir);
   const pulledImages = new PulledImages(runtime, join(dataDir, "pulled-images.json"));
   await mkdir(dataDir, { recursive: true });
@@ -91,7 +97,19 @@ async function assemble(
   const thresholds = isReal ? (options.evictionThresholds ?? parseThresholds(defaultThresholds)) : [];
   const allocatable = allocatableOf(facts, options, thresholds);
   const annotations = { [localPath.rootAnnotation]: directories.localPath };
-  const agent = new NodeAgent({ ...options, timers, nodes: api.nodes.lister, facts, allocatable, annotations });
+  const devices = isReal ? await deviceManager(options, () => agent.changed()) : undefined;
+  const deviceCounts = () => devices?.counts();
+  const agent: NodeAgent = new NodeAgent({
+    ...options,
+    timers,
+    nodes: api.nodes.lister,
+    facts,
+    allocatable,
+    annotations,
+    deviceCounts,
+  });
+  await devices?.start().catch((error: unknown) => logger.warn({ error }, "device plugins cannot register"));
+  const { cgroupDriver: driver } = await runtime.features();
   const freshNode = async (): Promise<Node> =>
     agent.view(await client.get<Node>(resourceRefs.nodes, { name: nodeName }));
   const context: PodContext = {
@@ -103,6 +121,8 @@ async function assemble(
     logger,
     directories: isReal ? directories : undefined,
     pulledImages: isReal ? pulledImages : undefined,
+    devices,
+    cgroups: driver === undefined ? undefined : new PodCgroups({ driver }),
     source: apiConfigSource(client, clock),
     watches: new ObjectWatches({ client, clock, rng, logger }),
     services: api.services.lister,
@@ -114,6 +134,43 @@ async function assemble(
     recorder: createEventRecorder({ client, component: "kubelet", host: nodeName, clock, rng }),
   };
   return { context, agent, thresholds, root: directories.localPath };
+}
+
+async function deviceManager(
+  { devicePluginDir: directory, dataDir, logger }: KubeletOptions,
+  changed: () => void,
+): Promise<DeviceManager | undefined> {
+  if (directory === undefined) return undefined;
+  const { DeviceManager } = await import("./devices/device-manager.ts");
+  return new DeviceManager({ directory, file: join(dataDir, "devices.json"), logger, changed });
+}
+
+async function followShutdown(
+  { shutdownGraceMs: wantedDelayMs = 0, clock, logger }: KubeletOptions,
+  {
+    context,
+    manager,
+    agent,
+    reporter,
+  }: { context: PodContext; manager: PodManager; agent: NodeAgent; reporter: StatusReporter },
+  signal: AbortSignal,
+): Promise<void> {
+  if (wantedDelayMs === 0) return;
+  const setShuttingDown = (value: boolean): void => {
+    context.admission.isShuttingDown = value;
+    agent.setShuttingDown(value);
+  };
+  const isReported = (): boolean => manager.pods().every((pod) => isStatic(pod) || reporter.hasFinalStatus(uidOf(pod)));
+  const prepare = async (delayMs: number): Promise<void> => {
+    logger.info({}, "the machine is shutting down; stopping pods");
+    setShuttingDown(true);
+    await stopPodsInOrder({ manager, isReported, clock, sleep: delay }, Math.min(delayMs, wantedDelayMs));
+  };
+  const warn = (message: string): void => logger.warn({}, message);
+  await watchShutdown(
+    { reason: "Stopping pods", wantedDelayMs, prepare, resume: () => setShuttingDown(false), warn },
+    signal,
+  );
 }
 
 function allocatableOf(

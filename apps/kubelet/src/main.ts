@@ -1,4 +1,4 @@
-// kubelet: one process per node, inside the node's network namespace (Docker) or anywhere (hollow).
+// kubelet: one process per node, inside the node's network namespace unless its containers are simulated.
 import type { Taint } from "@triarch/apimachinery";
 import {
   componentCommand,
@@ -9,43 +9,33 @@ import {
   type ComponentFlags,
 } from "@triarch/component";
 import { readFile } from "node:fs/promises";
-import { join } from "node:path";
 import { systemClock } from "@triarch/base";
-import { dockerClient, ensureLocalImage, findCniPluginDir, localImage } from "@triarch/machine";
-import { createDockerRuntime } from "@triarch/runtime-docker";
-import { createHollowRuntime } from "@triarch/runtime-hollow";
-import type { NodeRuntime } from "@triarch/cri";
+import { findCniPluginDir, localImage } from "@triarch/machine";
 import { runKubelet } from "./kubelet.ts";
 import { labelsFlag, taintsFlag } from "./node/registration-flags.ts";
 import { defaultThresholds, type Threshold } from "./resources/eviction-plan.ts";
 import { reservedFlag, thresholdsFlag, type Reserved } from "./resources/resource-flags.ts";
+import { createRuntime, type RuntimeFlags } from "./runtime-choice.ts";
 
-interface Options extends ComponentFlags {
+interface Options extends ComponentFlags, RuntimeFlags {
+  readonly devicePluginDir?: string;
+  readonly shutdownGracePeriod?: number;
   readonly nodeLabels?: Record<string, string>;
   readonly registerWithTaints?: Taint[];
   readonly resolvConf?: string;
   readonly podManifestPath?: string;
-  readonly cniConfDir?: string;
   readonly allowedUnsafeSysctls?: string;
   readonly reservedPorts?: readonly number[];
   readonly systemReserved?: Reserved;
   readonly evictionHard?: readonly Threshold[];
   readonly evictionPressureTransitionPeriod?: number;
   readonly housekeepingInterval?: number;
-  readonly runtimeRequestTimeout?: number;
-  readonly nodeName: string;
-  readonly nodeIp: string;
   readonly port: string;
   readonly kubeconfig: string;
-  readonly dataDir: string;
-  readonly runtime: string;
-  readonly clusterId: string;
   readonly tlsCert: string;
   readonly tlsKey: string;
   readonly clientCa: string;
   readonly maxPods: string;
-  readonly pauseImage: string;
-  readonly cniPluginDir: string;
   readonly clusterDns?: string;
   readonly clusterDomain: string;
   readonly statusPeriod: string;
@@ -63,9 +53,17 @@ const command = componentCommand({ name: "kubelet", description: "runs the pods 
   .requiredOption("--tls-key <file>", "its key")
   .requiredOption("--client-ca <file>", "CA that verifies clients of the kubelet API")
   .option("--port <port>", "port of the kubelet API", "10250")
-  .option("--runtime <name>", "docker or hollow", "docker")
+  .option("--runtime <name>", "docker, cri or hollow", "docker")
+  .option("--container-runtime-endpoint <socket>", "of the CRI runtime (default: containerd's, or CRI-O's)")
+  .option("--container-log-dir <folder>", "gets the logs of CRI containers (default: container-logs in --data-dir)")
+  .option("--device-plugin-dir <folder>", "where device plugins register (default: none can)")
+  .option(
+    "--shutdown-grace-period <duration>",
+    "time to stop pods when the machine shuts down (default: 0)",
+    (value) => (/^0s?$/.test(value) ? 0 : durationFlag(value)),
+  )
   .option("--max-pods <count>", "maximum number of pods", "110")
-  .option("--pause-image <image>", "image of pod sandboxes; it needs a `sleep`", localImage)
+  .option("--pause-image <image>", "image of pod sandboxes on Docker; it needs a `sleep`", localImage)
   .option("--cni-plugin-dir <folder>", "where the CNI plugins are", findCniPluginDir())
   .option("--cluster-dns <ip>", "name server of pods; without it they use the node's")
   .option("--cluster-domain <domain>", "domain of Services", "cluster.local")
@@ -87,7 +85,7 @@ const command = componentCommand({ name: "kubelet", description: "runs the pods 
     durationFlag,
   )
   .option("--housekeeping-interval <duration>", "time between usage samples (default: 10s)", durationFlag)
-  .option("--runtime-request-timeout <duration>", "timeout of each Docker call (default: 2m)", durationFlag);
+  .option("--runtime-request-timeout <duration>", "timeout of each call to the runtime (default: 2m)", durationFlag);
 
 async function run(options: Options, { logger, rng, registry, signal, connect }: Component): Promise<void> {
   const [cert, key, clientCa] = await Promise.all(
@@ -95,7 +93,7 @@ async function run(options: Options, { logger, rng, registry, signal, connect }:
   );
   if (cert === undefined || key === undefined || clientCa === undefined)
     throw new Error("certificate files are missing");
-  const runtime = await makeRuntime(options);
+  const runtime = await createRuntime(options);
   const client = await connect(options.kubeconfig);
   await runKubelet(
     {
@@ -119,6 +117,8 @@ async function run(options: Options, { logger, rng, registry, signal, connect }:
       evictionThresholds: options.evictionHard,
       pressureTransitionMs: options.evictionPressureTransitionPeriod,
       housekeepingMs: options.housekeepingInterval,
+      devicePluginDir: options.devicePluginDir,
+      shutdownGraceMs: options.shutdownGracePeriod,
       labels: options.nodeLabels,
       taints: options.registerWithTaints,
       tlsFiles: { certificateFile: options.tlsCert, keyFile: options.tlsKey },
@@ -133,29 +133,6 @@ async function run(options: Options, { logger, rng, registry, signal, connect }:
     },
     signal,
   );
-}
-
-async function makeRuntime(options: Options): Promise<NodeRuntime> {
-  const { nodeName, clusterId } = options;
-  if (options.runtime === "hollow") return createHollowRuntime({ clock: systemClock, nodeName });
-  if (options.runtime !== "docker") throw new Error(`--runtime ${options.runtime}: docker and hollow are known`);
-  const docker = dockerClient();
-  const runtime = createDockerRuntime({
-    clusterId,
-    nodeName,
-    docker,
-    stateDir: join(options.dataDir, "cni"),
-    cniPluginDir: options.cniPluginDir,
-    cniConfDir: options.cniConfDir,
-    nodeIp: options.nodeIp,
-    timeoutMs: options.runtimeRequestTimeout,
-    pause: { image: options.pauseImage },
-  });
-  // This call has a timeout, so a hung engine is reported instead of blocking the start.
-  await runtime.version();
-  if (options.pauseImage === localImage) await ensureLocalImage(docker);
-  else if ((await runtime.imageId(options.pauseImage)) === undefined) await runtime.pullImage(options.pauseImage);
-  return runtime;
 }
 
 await runComponent(command, run);

@@ -63,6 +63,8 @@ function text(plan: PodPlan): string {
           return `remove ${action.id}`;
         case "resizeContainer":
           return `resize ${action.id}`;
+        case "resizePod":
+          return "resize pod";
         case "tearDown":
           return "tear down";
       }

@@ -14,7 +14,7 @@ const { signal } = new AbortController();
 const failure = { ok: false, failure: "no" };
 
 function target(container: Partial<Container> = {}, error = new Error("engine is down")) {
-  const runtime = { scheme: "docker", exec: () => Promise.reject(error) };
+  const runtime = { exec: () => Promise.reject(error) };
   return { container: { name: "c", ...container }, containerId: "id", podIp: "127.0.0.1", runtime };
 }
 

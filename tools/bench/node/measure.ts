@@ -1,16 +1,23 @@
 // Runs inside the node's network namespace, and prints its figures as JSON. Usage: measure.ts ROUNDS
-import { readFile } from "node:fs/promises";
+import { mkdtemp, readFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { Pod } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
-import { localImage, runCommand } from "@triarch/machine";
+import { localImage, removeMountedTree, runCommand } from "@triarch/machine";
 import { idle, namespace, podsOn } from "../../../apps/kubelet/test/support/pods.ts";
-import { removeContainers } from "../../../apps/kubelet/test/support/session.ts";
-import { isReady, startTestNode } from "../../../apps/kubelet/test/support/test-node.ts";
+import {
+  newNetworkNamespace,
+  removeContainers,
+  sessionContainerd,
+} from "../../../apps/kubelet/test/support/session.ts";
+import { isReady, startTestNode, type TestNode } from "../../../apps/kubelet/test/support/test-node.ts";
 import { median, progress } from "../figures.ts";
 
 export interface NodeFigures {
   readonly podMs: number;
+  readonly criPodMs: number;
   readonly bothMs: number;
   readonly singleMs: number;
   readonly idlePercent: number;
@@ -22,7 +29,18 @@ const idleSeconds = 60;
 const ticksPerSecond = 100;
 
 const node = await startTestNode("docker", "10.99.7.0/24");
-const pods = podsOn(node);
+const resources = new AsyncDisposableStack();
+
+/** A second node on containerd. Its runtime and its pods are in another network namespace. */
+async function startCriNode(): Promise<TestNode> {
+  const folder = await mkdtemp(join(tmpdir(), "bench-containerd-"));
+  resources.defer(() => removeMountedTree(folder));
+  const enter = await newNetworkNamespace(resources);
+  const endpoint = await sessionContainerd({ folder, enter, clusterId: node.clusterId }, resources);
+  const criNode = await startTestNode("cri", "10.99.8.0/24", [`--container-runtime-endpoint=${endpoint}`]);
+  resources.defer(() => criNode.close());
+  return criNode;
+}
 
 async function timed(work: () => Promise<unknown>): Promise<number> {
   const startedAtMs = performance.now();
@@ -30,10 +48,10 @@ async function timed(work: () => Promise<unknown>): Promise<number> {
   return performance.now() - startedAtMs;
 }
 
-async function startPod(name: string): Promise<void> {
-  const resourceVersion = (await pods.create(name, idle)).metadata?.resourceVersion ?? "";
+async function startPod(on: TestNode, name: string): Promise<void> {
+  const resourceVersion = (await podsOn(on).create(name, idle)).metadata?.resourceVersion ?? "";
   const select = { namespace, fieldSelector: `metadata.name=${name}`, resourceVersion, timeoutSeconds: 120 };
-  for await (const event of node.client.watch<Pod>(resourceRefs.pods, select)) {
+  for await (const event of on.client.watch<Pod>(resourceRefs.pods, select)) {
     if (event.type === "MODIFIED" && isReady(event.object)) return;
   }
   throw new Error(`pod ${name} did not become ready`);
@@ -53,24 +71,34 @@ async function cpuSeconds(): Promise<number> {
 
 try {
   const rounds: Omit<NodeFigures, "idlePercent">[] = [];
-  await startPod("warm-up");
+  const criNode = await startCriNode();
+  for (const on of [node, criNode]) await startPod(on, "warm-up");
   while (rounds.length < Math.min(Number(process.argv[2]), idlePods - 1)) {
     rounds.push({
-      podMs: await timed(() => startPod(`timed-${rounds.length}`)),
+      podMs: await timed(() => startPod(node, `timed-${rounds.length}`)),
+      criPodMs: await timed(() => startPod(criNode, `timed-${rounds.length}`)),
       bothMs: await timed(async () => dockerRun(`--network=container:${await dockerRun()}`)),
       singleMs: await timed(() => dockerRun()),
     });
   }
+  await resources.disposeAsync();
   await removeContainers(`${node.clusterId}-peer`);
   progress(`starting ${idlePods} pods, then waiting ${idleSeconds} s`);
-  for (let count = rounds.length + 1; count < idlePods; count++) await startPod(`idle-${count}`);
+  for (let count = rounds.length + 1; count < idlePods; count++) await startPod(node, `idle-${count}`);
   const before = await cpuSeconds();
   await delay(idleSeconds * 1000);
   const of = (key: keyof (typeof rounds)[number]): number => median(rounds.map((round) => round[key]));
   const idlePercent = (((await cpuSeconds()) - before) / idleSeconds) * 100;
-  const figures: NodeFigures = { podMs: of("podMs"), bothMs: of("bothMs"), singleMs: of("singleMs"), idlePercent };
+  const figures: NodeFigures = {
+    podMs: of("podMs"),
+    criPodMs: of("criPodMs"),
+    bothMs: of("bothMs"),
+    singleMs: of("singleMs"),
+    idlePercent,
+  };
   console.log(JSON.stringify(figures));
 } finally {
+  await resources.disposeAsync();
   await node.close();
   for (const suffix of ["", "-peer"]) await removeContainers(`${node.clusterId}${suffix}`);
 }

@@ -13,6 +13,8 @@ export interface Rejection {
   readonly fields: string;
   /** Only this value is rejected, and the field is listed as implemented. A string matches as a prefix. */
   readonly value?: string | boolean;
+  /** A runtime with this feature supports it. */
+  readonly unless?: "userNamespaces";
   readonly remedy: string;
 }
 
@@ -35,7 +37,8 @@ const types: Readonly<Record<string, TypeSupport | string>> = {
       restartPolicy terminationGracePeriodSeconds activeDeadlineSeconds dnsPolicy dnsConfig:PodDNSConfig serviceAccountName
       nodeName nodeSelector hostNetwork hostPID hostIPC hostUsers shareProcessNamespace securityContext:PodSecurityContext
       imagePullSecrets:LocalObjectReference hostname subdomain setHostnameAsFQDN hostnameOverride hostAliases:HostAlias
-      priority priorityClassName readinessGates:PodReadinessGate runtimeClassName enableServiceLinks overhead os:PodOS`,
+      priority priorityClassName readinessGates:PodReadinessGate runtimeClassName enableServiceLinks overhead os:PodOS
+      resources:ResourceRequirements`,
     // Admission at the node repeats the scheduler's checks of node affinity and NoExecute taints.
     irrelevant: `serviceAccount automountServiceAccountToken affinity tolerations schedulerName preemptionPolicy
       topologySpreadConstraints schedulingGates schedulingGroup`,
@@ -43,9 +46,9 @@ const types: Readonly<Record<string, TypeSupport | string>> = {
       {
         fields: "hostUsers",
         value: false,
-        remedy: "Docker cannot give a pod its own user namespace; use runAsNonRoot",
+        unless: "userNamespaces",
+        remedy: "it needs a runtime with user namespaces, such as containerd 2; otherwise use runAsNonRoot",
       },
-      { fields: "resources", remedy: "set resources on each container" },
       { fields: "resourceClaims", remedy: noDynamicResources },
     ],
   },
@@ -58,16 +61,20 @@ const types: Readonly<Record<string, TypeSupport | string>> = {
   SecurityContext: {
     implemented: `${identity} capabilities:Capabilities privileged readOnlyRootFilesystem allowPrivilegeEscalation procMount`,
     irrelevant: "windowsOptions",
-    rejected: [{ fields: "procMount", value: "Unmasked", remedy: "it needs a user namespace; use Default" }],
+    rejected: [
+      {
+        fields: "procMount",
+        value: "Unmasked",
+        unless: "userNamespaces",
+        remedy: "it needs a runtime with user namespaces; otherwise use Default",
+      },
+    ],
   },
   ResourceRequirements: {
     implemented: "limits requests",
     rejected: [{ fields: "claims", remedy: noDynamicResources }],
   },
-  ContainerRestartRule: {
-    implemented: "action exitCodes:ContainerRestartRuleOnExitCodes",
-    rejected: [{ fields: "action", value: "RestartAllContainers", remedy: "use Restart" }],
-  },
+  ContainerRestartRule: "action exitCodes:ContainerRestartRuleOnExitCodes",
   Probe: `${handlers} tcpSocket:TCPSocketAction grpc:GRPCAction initialDelaySeconds timeoutSeconds periodSeconds
     successThreshold failureThreshold terminationGracePeriodSeconds`,
   LifecycleHandler: {

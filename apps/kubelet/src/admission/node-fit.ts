@@ -1,7 +1,8 @@
 // Whether a pod may run on this node. The scheduler has checked most of this, but a pod can name its node, and the node
 // can have changed since. Pure.
-import { addTo, amounts, podRequests, untoleratedTaint, type Node, type Pod } from "@triarch/apimachinery";
+import { addTo, amounts, untoleratedTaint, type Node, type Pod } from "@triarch/apimachinery";
 import { selectsNode } from "@triarch/scheduling";
+import { effectiveRequests } from "../containers/container-resources.ts";
 import { isCritical, isStatic, type PodFailure } from "../model/pod-containers.ts";
 import { dotted, hostPorts } from "../model/host-claims.ts";
 
@@ -51,8 +52,8 @@ export function admissionFailure(pod: Pod, input: NodeFitInput): PodFailure | un
 export function shortages(pod: Pod, { node, others }: NodeFitInput): readonly Shortage[] {
   const allocatable = amounts(node.status?.allocatable);
   const used = new Map([["pods", others.length]]);
-  for (const other of others) addTo(used, podRequests(other));
-  return [["pods", 1] as const, ...podRequests(pod)]
+  for (const other of others) addTo(used, effectiveRequests(other));
+  return [["pods", 1] as const, ...effectiveRequests(pod)]
     .map(([resource, requested]) => ({
       resource,
       requested,

@@ -13,6 +13,7 @@ export interface PodAdmissionOptions {
 }
 
 export class PodAdmission {
+  isShuttingDown = false;
   readonly #options: PodAdmissionOptions;
   readonly #admitted = new Map<string, Pod>();
 
@@ -22,6 +23,8 @@ export class PodAdmission {
 
   /** Reserves the pod's resources if it fits. @throws Error if the decision needs the API, and it is unreachable */
   async admit(pod: Pod): Promise<PodFailure | undefined> {
+    if (this.isShuttingDown)
+      return { reason: "NodeShutdown", message: "Pod was rejected as the node is shutting down." };
     let failure = admissionFailure(pod, this.#input(pod, this.#options.node()));
     // A rejection is final, and the cached Node may be older than what the scheduler saw.
     if (failure !== undefined && !isStatic(pod)) {

@@ -1,7 +1,10 @@
 // Finds the fields of a pod that the kubelet would not honour. Pure.
 import type { Container, Pod } from "@triarch/apimachinery";
+import type { RuntimeFeatures } from "@triarch/cri";
 import { ConfigError } from "../containers/config-source.ts";
 import { fieldSupport, type Rejection } from "./field-support.ts";
+
+type Features = Pick<RuntimeFeatures, "userNamespaces">;
 
 export class UnsupportedFieldError extends ConfigError {}
 
@@ -9,17 +12,17 @@ export class UnsupportedFieldError extends ConfigError {}
  * An ephemeral container counts only when it is the one to start, so that it cannot block the others.
  * @throws UnsupportedFieldError naming each field and what to do instead
  */
-export function rejectUnsupported({ spec }: Pod, starting?: Container): void {
+export function rejectUnsupported({ spec }: Pod, starting?: Container, features: Features = {}): void {
   const ephemeralContainers = (spec?.ephemeralContainers ?? []).map((container) =>
     container === starting ? container : {},
   );
-  const problems = [...problemsOf({ ...spec, ephemeralContainers }, "PodSpec", "spec")];
+  const problems = [...problemsOf({ ...spec, ephemeralContainers }, "PodSpec", "spec", features)];
   if (problems.length > 0) throw new UnsupportedFieldError(problems.join(". "));
 }
 
-function* problemsOf(value: unknown, type: string, path: string): Generator<string> {
+function* problemsOf(value: unknown, type: string, path: string, features: Features): Generator<string> {
   if (Array.isArray(value)) {
-    for (const [index, item] of value.entries()) yield* problemsOf(item, type, `${path}[${index}]`);
+    for (const [index, item] of value.entries()) yield* problemsOf(item, type, `${path}[${index}]`, features);
     return;
   }
   if (typeof value !== "object" || value === null) {
@@ -29,15 +32,16 @@ function* problemsOf(value: unknown, type: string, path: string): Generator<stri
   for (const [name, child] of Object.entries(value)) {
     const field = fieldSupport.get(type)?.get(name);
     if (field === undefined) yield `${path}.${name} is not a known field`;
-    else if (field.rejection !== undefined && isRejected(child, field.rejection)) {
+    else if (field.rejection !== undefined && isRejected(child, field.rejection, features)) {
       const shown = field.rejection.value === undefined ? "" : `: ${String(child)}`;
       yield `${path}.${name}${shown} is not supported; ${field.rejection.remedy}`;
-    } else if (field.type !== undefined) yield* problemsOf(child, field.type, `${path}.${name}`);
+    } else if (field.type !== undefined) yield* problemsOf(child, field.type, `${path}.${name}`, features);
   }
 }
 
 /** Charts often leave an empty list or object, which asks for nothing. */
-function isRejected(actual: unknown, { value }: Rejection): boolean {
+function isRejected(actual: unknown, { value, unless }: Rejection, features: Features): boolean {
+  if (unless !== undefined && features[unless] === true) return false;
   if (typeof value === "string") return typeof actual === "string" && actual.startsWith(value);
   return value === undefined ? Object.keys(actual ?? {}).length > 0 : actual === value;
 }

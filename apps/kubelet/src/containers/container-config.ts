@@ -14,6 +14,7 @@ export function containerConfig(options: {
   readonly security: ContainerSecurity;
   readonly nodeMemoryBytes: number;
   readonly pidOf: string | undefined;
+  readonly round?: number;
 }): ContainerConfig {
   const { pod, container, attempt, env, mounts, security, pidOf } = options;
   const { command = [], args = [], workingDir = "" } = container;
@@ -26,9 +27,9 @@ export function containerConfig(options: {
     ...(workingDir === "" ? {} : { workingDir }),
     env: [...env].map(([name, value]) => ({ name, value })),
     mounts,
-    resources: containerResources(container),
+    resources: containerResources(container, pod),
     oomScoreAdjust: oomScoreAdjust(pod, container, options.nodeMemoryBytes),
-    annotation: resourcesAnnotation(container),
+    annotation: resourcesAnnotation(container, options.round),
     security,
     pidOf,
     stdin: container.stdin === true,

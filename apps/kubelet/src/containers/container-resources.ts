@@ -1,5 +1,5 @@
 // Requests and limits in the kernel's units. Pure.
-import { amounts, type Container, type Pod } from "@triarch/apimachinery";
+import { addTo, amounts, podRequests, type Amounts, type Container, type Pod } from "@triarch/apimachinery";
 import type { ContainerResources } from "@triarch/cri";
 import { allContainers } from "../model/pod-containers.ts";
 
@@ -13,9 +13,35 @@ const quotaMicrosMin = 1_000;
 const guaranteedOomScore = -997;
 const bestEffortOomScore = 1000;
 
-export function containerResources({ resources }: Container): ContainerResources {
-  const limits = amounts(resources?.limits);
-  const cpuRequest = amounts(resources?.requests).get("cpu") ?? limits.get("cpu") ?? 0;
+/** A container without a limit of its own gets the pod-level one, so that it can read it in its own cgroup. */
+export function containerResources({ resources }: Container, pod?: Pod): ContainerResources {
+  const own = amounts(resources?.limits);
+  const cpuRequest = amounts(resources?.requests).get("cpu") ?? own.get("cpu") ?? 0;
+  return inKernelUnits(cpuRequest, new Map([...amounts(pod?.spec?.resources?.limits), ...own]));
+}
+
+export function hasPodResources({ spec }: Pod): boolean {
+  return Object.keys({ ...spec?.resources?.requests, ...spec?.resources?.limits }).length > 0;
+}
+
+/** What the pod takes from the node. A pod-level request replaces the containers' total. */
+export function effectiveRequests(pod: Pod): Amounts {
+  return new Map([...podRequests(pod), ...withOverhead(pod, "requests")]);
+}
+
+export function podCgroupResources(pod: Pod): ContainerResources {
+  return inKernelUnits(effectiveRequests(pod).get("cpu") ?? 0, withOverhead(pod, "limits"));
+}
+
+function withOverhead({ spec }: Pod, side: "requests" | "limits"): Amounts {
+  const total = new Map(
+    [...amounts(spec?.resources?.[side])].filter(([, amount]) => side === "requests" || amount > 0),
+  );
+  addTo(total, new Map([...amounts(spec?.overhead)].filter(([name]) => total.has(name))));
+  return total;
+}
+
+function inKernelUnits(cpuRequest: number, limits: Amounts): ContainerResources {
   const quota = (limits.get("cpu") ?? 0) * quotaMicrosPerMilli;
   const memory = limits.get("memory") ?? 0;
   return {
@@ -27,6 +53,8 @@ export function containerResources({ resources }: Container): ContainerResources
 
 /** The most that the pod's containers can use together; undefined if one of them has no limit. */
 export function podLimit(pod: Pod, resource: string): number | undefined {
+  const podLevel = amounts(pod.spec?.resources?.limits).get(resource) ?? 0;
+  if (podLevel > 0) return podLevel;
   let [sum, initMax] = [0, 0];
   for (const { container, role } of allContainers(pod).filter(({ role }) => role !== "ephemeral")) {
     const limit = amounts(container.resources?.limits).get(resource) ?? 0;
@@ -46,6 +74,9 @@ export function oomScoreAdjust(pod: Pod, container: Container, nodeMemoryBytes: 
   // A sidecar must not be killed before the containers that it serves.
   const isSidecar = pod.spec?.initContainers?.includes(container) === true && container.restartPolicy === "Always";
   const floor = isSidecar ? Math.min(...(pod.spec?.containers ?? []).map(requestOf)) : 0;
-  const score = 1000 - Math.floor((1000 * Math.max(floor, requestOf(container))) / nodeMemoryBytes);
+  // The containers share equally what the pod requests beyond their own requests.
+  const unclaimed = (effectiveRequests(pod).get("memory") ?? 0) - (podRequests(pod).get("memory") ?? 0);
+  const request = Math.max(floor, requestOf(container)) + unclaimed / Math.max(1, allContainers(pod).length);
+  const score = 1000 - Math.floor((1000 * request) / nodeMemoryBytes);
   return Math.min(bestEffortOomScore - 1, Math.max(1000 + guaranteedOomScore, score));
 }

@@ -1,6 +1,6 @@
 // A container's identity and confinement, from the pod's and its own security context. Pure.
 import type { Container, Pod, SeccompProfile } from "@triarch/apimachinery";
-import type { ContainerSecurity } from "@triarch/cri";
+import type { ContainerSecurity, RuntimeFeatures } from "@triarch/cri";
 import { ConfigError } from "./config-source.ts";
 
 export interface SecurityInput {
@@ -8,6 +8,8 @@ export interface SecurityInput {
   readonly imageUser: string | undefined;
   /** The content of the file that `seccompProfileOf` names. */
   readonly seccompJson?: string | undefined;
+  readonly seccompFile?: string | undefined;
+  readonly strictGroups?: RuntimeFeatures["strictGroups"];
 }
 
 export function seccompProfileOf(pod: Pod, container: Container): SeccompProfile | undefined {
@@ -22,8 +24,12 @@ export function containerSecurity(pod: Pod, container: Container, input: Securit
   // `USER` is NAME or UID, optionally followed by :GROUP.
   const imageUser = input.imageUser === undefined ? undefined : input.imageUser.split(":")[0] || "0";
   if (runAsNonRoot === true) checkNonRoot(runAsUser, imageUser);
-  // Docker adds the user's groups from the image's /etc/group unless it is given a group.
-  if (podContext.supplementalGroupsPolicy === "Strict" && runAsGroup === undefined) {
+  const isStrict = podContext.supplementalGroupsPolicy === "Strict";
+  const { strictGroups = "withGroup", seccompFile } = input;
+  if (isStrict && strictGroups === "never") {
+    throw new ConfigError("supplementalGroupsPolicy: Strict needs a newer runtime, such as containerd 2");
+  }
+  if (isStrict && strictGroups === "withGroup" && runAsGroup === undefined) {
     throw new ConfigError("supplementalGroupsPolicy: Strict is supported only together with runAsGroup");
   }
   const user = runAsGroup === undefined ? runAsUser?.toString() : `${runAsUser ?? imageUser ?? 0}:${runAsGroup}`;
@@ -39,6 +45,9 @@ export function containerSecurity(pod: Pod, container: Container, input: Securit
     seccomp: seccompProfileOf(pod, container)?.type === "Unconfined" ? "unconfined" : input.seccompJson,
     appArmor: appArmorProfile?.type === "Unconfined" ? "unconfined" : appArmorProfile?.localhostProfile,
     seLinux: seLinuxOptions,
+    ...(seccompFile === undefined ? {} : { seccompFile }),
+    ...(isStrict ? { strictGroups: true } : {}),
+    ...(own.procMount === "Unmasked" ? { unmaskedProc: true } : {}),
   };
 }
 

@@ -66,7 +66,8 @@ export function resourceValue(
   const limits = container.resources?.limits;
   const own =
     side === "requests" ? (container.resources?.requests?.[resource] ?? limits?.[resource]) : limits?.[resource];
-  const text = own ?? (side === "requests" ? "0" : nodeLimit(resource, node));
+  const inherited = pod.spec?.resources?.limits?.[resource] ?? nodeLimit(resource, node);
+  const text = own ?? (side === "requests" ? "0" : inherited);
   if (text === undefined) throw new ConfigError(`resourceFieldRef: "${selector.resource}" is not known`);
   const unit = parseQuantity(selector.divisor === undefined || selector.divisor === "0" ? "1" : selector.divisor).nanos;
   const { nanos } = parseQuantity(text);

@@ -12,23 +12,39 @@ export function beforeResize(pod: Pod): Pod | undefined {
   const reported = ({ name }: Container): ResourceRequirements | undefined => statusNamed(pod, name)?.resources;
   const isResized = (container: Container): boolean =>
     reported(container) !== undefined && changedResources(container.resources, reported(container)).length > 0;
-  if (pod.spec === undefined || !allContainers(pod).some(({ container }) => isResized(container))) return undefined;
+  const { resources } = pod.status ?? {};
+  const podLevel = resources !== undefined && changedResources(pod.spec?.resources, resources).length > 0;
+  if (pod.spec === undefined || !(podLevel || allContainers(pod).some(({ container }) => isResized(container))))
+    return undefined;
   const revert = (container: Container): Container =>
     isResized(container) ? { ...container, resources: reported(container) ?? {} } : container;
   const { containers, initContainers = [] } = pod.spec;
   return {
     ...pod,
-    spec: { ...pod.spec, containers: containers.map(revert), initContainers: initContainers.map(revert) },
+    spec: {
+      ...pod.spec,
+      ...(podLevel && { resources }),
+      containers: containers.map(revert),
+      initContainers: initContainers.map(revert),
+    },
   };
 }
 
-/** Stored with a container, to tell later which resources it was created with. */
-export function resourcesAnnotation({ resources = {} }: Container): string {
-  return JSON.stringify(resources);
+/** Stored with a container, to tell later which resources it was created with, and in which restart round. */
+export function resourcesAnnotation({ resources = {} }: Container, round = 0): string {
+  return JSON.stringify(round === 0 ? resources : { ...resources, round });
+}
+
+/** cgroup v2 accepts a limit below the usage and kills the container. @throws Error unless the limit is safe */
+export function requireAboveUsage(limitBytes: number, usedBytes: number | undefined): void {
+  if (usedBytes === undefined) throw new Error("cannot lower the memory limit while the usage is unknown");
+  if (usedBytes >= limitBytes) {
+    throw new Error(`cannot lower the memory limit to ${limitBytes} bytes while more than that is in use`);
+  }
 }
 
 /** What a running container needs in order to have the resources of its spec. */
-export function resizeStep(container: Container, record: ContainerRecord): "restart" | "update" | undefined {
+export function resizeStep(container: Container, record: ContainerRecord, pod?: Pod): "restart" | "update" | undefined {
   if (record.resources === undefined) return undefined;
   const createdWith = JSON.parse(record.annotation ?? resourcesAnnotation(container)) as ResourceRequirements;
   const changed = changedResources(container.resources, createdWith);
@@ -36,7 +52,7 @@ export function resizeStep(container: Container, record: ContainerRecord): "rest
     ({ resourceName, restartPolicy }) => restartPolicy === "RestartContainer" && changed.includes(resourceName),
   );
   if (needsRestart === true) return "restart";
-  const wanted = containerResources(container);
+  const wanted = containerResources(container, pod);
   const fields = ["cpuShares", "cpuQuotaMicros", "memoryLimitBytes"] as const;
   // The runtime cannot lift a limit, and the API does not allow removing one.
   return fields.some((field) => wanted[field] !== undefined && wanted[field] !== record.resources?.[field])

@@ -1,5 +1,12 @@
 // Facts about a pod and its containers. Pure.
-import type { Container, ContainerStatus, ObjectReference, Pod, PodStatus } from "@triarch/apimachinery";
+import type {
+  Container,
+  ContainerRestartRule,
+  ContainerStatus,
+  ObjectReference,
+  Pod,
+  PodStatus,
+} from "@triarch/apimachinery";
 
 export type ContainerRole = "init" | "sidecar" | "main" | "ephemeral";
 
@@ -13,6 +20,11 @@ export interface PodFailure {
   readonly reason: string;
   readonly message: string;
 }
+
+export const shutdownFailure: PodFailure = {
+  reason: "Terminated",
+  message: "Pod was terminated in response to imminent node shutdown.",
+};
 
 export const specFields = {
   init: "initContainers",
@@ -57,11 +69,16 @@ export function statusNamed(pod: Pod, name: string): ContainerStatus | undefined
 /** Whether a container that exited with this code starts again: by its rules, its own policy, or the pod's. */
 export function restartsAfter(pod: Pod, { container, role }: PodContainer, exitCode: number): boolean {
   if (role === "ephemeral" || (role === "init" && exitCode === 0)) return false;
-  const matchesRule = container.restartPolicyRules?.some(
+  const matchesRule = matchingRule(container, exitCode) !== undefined;
+  const policy = container.restartPolicy ?? pod.spec?.restartPolicy ?? "Always";
+  return matchesRule || policy === "Always" || (policy === "OnFailure" && exitCode !== 0);
+}
+
+/** The first rule that matches decides. */
+export function matchingRule({ restartPolicyRules }: Container, exitCode: number): ContainerRestartRule | undefined {
+  return restartPolicyRules?.find(
     ({ exitCodes }) => (exitCodes?.values ?? []).includes(exitCode) === (exitCodes?.operator === "In"),
   );
-  const policy = container.restartPolicy ?? pod.spec?.restartPolicy ?? "Always";
-  return matchesRule === true || policy === "Always" || (policy === "OnFailure" && exitCode !== 0);
 }
 
 export function isTerminal(status: PodStatus | undefined): boolean {

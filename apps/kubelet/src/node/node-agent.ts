@@ -36,6 +36,7 @@ export interface NodeAgentOptions extends Registration {
   readonly allocatable: NodeStatusInput["allocatable"];
   /** Kept on the Node. */
   readonly annotations: Readonly<Record<string, string>>;
+  readonly deviceCounts?: () => NodeStatusInput["devices"];
   readonly statusPeriodMs: number;
   readonly leasePeriodMs: number;
   readonly leaseDurationSeconds: number;
@@ -50,6 +51,7 @@ export class NodeAgent {
     runtimeError: undefined,
   };
   #lastHeartbeatMs: number | undefined;
+  #isShuttingDown = false;
 
   constructor(options: NodeAgentOptions) {
     this.#options = options;
@@ -82,6 +84,11 @@ export class NodeAgent {
     if (previous.memory !== pressure.memory || previous.disk !== pressure.disk) this.changed();
   }
 
+  setShuttingDown(isShuttingDown: boolean): void {
+    if (isShuttingDown !== this.#isShuttingDown) this.changed();
+    this.#isShuttingDown = isShuttingDown;
+  }
+
   async run(signal: AbortSignal): Promise<void> {
     this.changed();
     await keepNodeLease(this.#options, signal);
@@ -109,6 +116,8 @@ export class NodeAgent {
       ...this.#options,
       ...this.#runtime,
       pressure: this.#pressure,
+      devices: this.#options.deviceCounts?.(),
+      isShuttingDown: this.#isShuttingDown,
       podCidr: stored?.spec?.podCIDR,
       nowMs: this.#options.clock.nowMs(),
       previous: stored?.status,

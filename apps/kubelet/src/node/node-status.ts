@@ -10,6 +10,7 @@ import {
   type Taint,
   timeText,
 } from "@triarch/apimachinery";
+import type { DeviceCounts } from "../devices/device-manager.ts";
 import type { Pressure } from "../resources/eviction-manager.ts";
 
 export interface MachineFacts {
@@ -53,6 +54,8 @@ export interface NodeStatusInput {
   /** What is left for pods. */
   readonly allocatable: Pick<MachineFacts, "cpuMillis" | "memoryBytes" | "storageBytes">;
   readonly pressure: Pressure;
+  readonly devices?: DeviceCounts | undefined;
+  readonly isShuttingDown?: boolean;
   /** `docker://20.10.24` */
   readonly runtimeVersion: string | undefined;
   /** Why the runtime is unusable. */
@@ -82,13 +85,15 @@ export function nodeStatus(input: NodeStatusInput): NodeStatus {
   });
   // Operators advertise extended resources in the capacity. All of them are allocatable.
   const extended = Object.entries(input.previous?.capacity ?? {}).filter(([name]) => name.includes("/"));
+  const devices = (kind: "total" | "healthy") =>
+    Object.fromEntries([...(input.devices ?? [])].map(([name, counts]) => [name, String(counts[kind])]));
   return {
     addresses: [
       { type: "InternalIP", address: input.nodeIp },
       { type: "Hostname", address: input.nodeName },
     ],
-    capacity: resources(facts),
-    allocatable: { ...Object.fromEntries(extended), ...resources(input.allocatable) },
+    capacity: { ...devices("total"), ...resources(facts) },
+    allocatable: { ...Object.fromEntries(extended), ...devices("healthy"), ...resources(input.allocatable) },
     conditions: conditions(input),
     daemonEndpoints: { kubeletEndpoint: { Port: input.port } },
     nodeInfo: {
@@ -114,6 +119,7 @@ function conditions(input: NodeStatusInput): readonly NodeCondition[] {
     return { type, status, reason, message, lastHeartbeatTime: time, lastTransitionTime };
   };
   const problems = [
+    ...(input.isShuttingDown === true ? ["node is shutting down"] : []),
     ...(input.runtimeError === undefined ? [] : [`container runtime is down: ${input.runtimeError}`]),
     ...(input.podCidr === undefined ? ["node has no podCIDR yet"] : []),
   ];

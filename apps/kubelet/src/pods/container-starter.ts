@@ -7,6 +7,7 @@ import { rejectUnsupported } from "../admission/unsupported-fields.ts";
 import { ConfigError, messageOf } from "../containers/config-source.ts";
 import { containerConfig } from "../containers/container-config.ts";
 import { containerSecurity, seccompProfileOf } from "../containers/container-security.ts";
+import { withDevices } from "../devices/device-config.ts";
 import { ImageError } from "../images/image-puller.ts";
 import { runHook } from "../probes/probe-check.ts";
 import { containerMounts } from "../volumes/container-mounts.ts";
@@ -16,6 +17,7 @@ import { eventsOf, type PodContext } from "./pod-context.ts";
 import { running, type KnownContainer } from "./pod-history.ts";
 import type { PodResources } from "./pod-resources.ts";
 import { podIpsOf } from "./pod-status.ts";
+import { currentRound } from "./restart-rounds.ts";
 
 export interface StartRequest extends PodContainer {
   readonly pod: Pod;
@@ -34,7 +36,7 @@ export async function startContainer(context: PodContext, request: StartRequest)
   const event = eventsOf(context, pod, container.name);
   let reason = "CreateContainerError";
   try {
-    if (context.directories !== undefined) rejectUnsupported(pod, container);
+    if (context.directories !== undefined) rejectUnsupported(pod, container, await runtime.features());
     const { image = "", imagePullPolicy: policy } = container;
     const id = await create(context, request, await resources.images.ensure({ pod, image, policy, event, signal }));
     event("Normal", "Created", `Container created: ${container.name}`);
@@ -63,8 +65,10 @@ async function create(context: PodContext, request: StartRequest, image: ImageIn
   const mounts = await mountsOf(context, request, env, podIps);
   const nodeMemoryBytes = context.node.memoryBytes ?? context.node.allocatable.memoryBytes;
   const pidOf = targetOf(request);
-  const config = containerConfig({ pod, container, attempt, env, mounts, security, nodeMemoryBytes, pidOf });
-  return context.runtime.createContainer(sandbox, config);
+  const round = currentRound(pod, request.containers);
+  const config = containerConfig({ pod, container, attempt, env, mounts, security, nodeMemoryBytes, pidOf, round });
+  const grants = (await context.devices?.prepare(pod, request)) ?? [];
+  return context.runtime.createContainer(sandbox, withDevices(config, grants, await context.runtime.features()));
 }
 
 async function mountsOf(
@@ -94,13 +98,14 @@ async function securityOf(
     throw new ConfigError("cannot enforce appArmorProfile: AppArmor is not enabled on the host");
   }
   if (!features.seLinux && Object.keys(seLinuxOptions).length > 0) {
-    const message = "seLinuxOptions has no effect: SELinux is not enabled in Docker";
+    const message = "seLinuxOptions has no effect: SELinux is not enabled in the container runtime";
     eventsOf(context, pod, container.name)("Warning", "SELinuxDisabled", message);
   }
   const { type, localhostProfile = "" } = seccompProfileOf(pod, container) ?? {};
-  const seccompJson =
-    type === "Localhost" ? await readProfile(confinedPath(directories.seccomp, localhostProfile)) : undefined;
-  return containerSecurity(pod, container, { imageUser: image.user, seccompJson });
+  const seccompFile = type === "Localhost" ? confinedPath(directories.seccomp, localhostProfile) : undefined;
+  const seccompJson = seccompFile === undefined ? undefined : await readProfile(seccompFile);
+  const { strictGroups } = features;
+  return containerSecurity(pod, container, { imageUser: image.user, seccompJson, seccompFile, strictGroups });
 }
 
 async function readProfile(file: string): Promise<string> {

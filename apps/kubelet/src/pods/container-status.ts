@@ -81,7 +81,7 @@ function resourcesOf(
   runningRecord: KnownContainer | undefined,
 ): Pick<ContainerStatus, "resources" | "allocatedResources"> {
   const { resources = {} } = container;
-  const isResizing = runningRecord !== undefined && resizeStep(container, runningRecord) !== undefined;
+  const isResizing = runningRecord !== undefined && resizeStep(container, runningRecord, pod) !== undefined;
   return {
     resources: isResizing ? (statusNamed(pod, container.name)?.resources ?? resources) : resources,
     ...(resources.requests === undefined ? {} : { allocatedResources: resources.requests }),

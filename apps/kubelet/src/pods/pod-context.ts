@@ -4,10 +4,12 @@ import type { Clock, Timers } from "@triarch/base";
 import type { EventRecorder, KubeClient } from "@triarch/client";
 import type { NodeRuntime } from "@triarch/cri";
 import type { Lister } from "@triarch/informer";
+import type { PodCgroups } from "@triarch/machine";
 import type { Logger } from "@triarch/telemetry";
 import type { PodAdmission } from "../admission/pod-admission.ts";
 import type { ConfigSource } from "../containers/config-source.ts";
 import type { NodeFacts } from "../containers/downward-api.ts";
+import type { DeviceManager } from "../devices/device-manager.ts";
 import type { PulledImages } from "../images/pulled-images.ts";
 import type { ClusterDns } from "../volumes/network-files.ts";
 import type { NodeDirectories } from "../volumes/node-directories.ts";
@@ -21,6 +23,8 @@ export interface PodContext {
   /** Absent with the hollow runtime, which needs no files. */
   readonly directories: NodeDirectories | undefined;
   readonly pulledImages: PulledImages | undefined;
+  readonly cgroups?: PodCgroups | undefined;
+  readonly devices?: DeviceManager | undefined;
   readonly client: Pick<KubeClient, "get">;
   readonly source: ConfigSource;
   readonly watches: Pick<ObjectWatches, "watch">;

@@ -9,6 +9,8 @@ export interface KnownContainer extends ContainerRecord {
   readonly missing?: boolean;
   /** The kubelet stopped it in order to restart it, whatever its restart policy. */
   readonly replacing?: boolean;
+  /** All containers of the pod are restarting, and this one is from before that. */
+  readonly superseded?: boolean;
 }
 
 /** How Kubernetes reports a container whose end is unknown. */
@@ -45,7 +47,7 @@ function pastRun(
   const { exitCode, reason = "", message } = terminated ?? unknownExit;
   const finishedAtMs = parseTime(terminated?.finishedAt ?? "") ?? nowMs;
   return {
-    id: id.replace(/^\w+:\/\//, ""),
+    id: id.replace(/^[\w-]+:\/\//, ""),
     pod: { uid: uidOf(pod), namespace: pod.metadata?.namespace ?? "", name: pod.metadata?.name ?? "" },
     sandboxId: "",
     name: status.name,

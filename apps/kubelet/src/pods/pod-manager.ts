@@ -60,7 +60,11 @@ export class PodManager {
   }
 
   evict(pod: Pod, failure: PodFailure): void {
-    this.#workers.get(uidOf(pod))?.terminate(failure, 0);
+    this.terminate(pod, failure, 0);
+  }
+
+  terminate(pod: Pod, failure: PodFailure, graceSeconds: number): void {
+    this.#workers.get(uidOf(pod))?.terminate(failure, graceSeconds);
   }
 
   relist(): void {

@@ -12,6 +12,7 @@ export type PodAction =
   | { readonly kind: "createSandbox"; readonly attempt: number }
   | ({ readonly kind: "startContainer"; readonly attempt: number } & PodContainer)
   | { readonly kind: "resizeContainer"; readonly container: Container; readonly id: string }
+  | { readonly kind: "resizePod" }
   | {
       readonly kind: "stopContainer";
       readonly record: ContainerRecord;
@@ -35,6 +36,8 @@ export interface ObservedPod {
   readonly sandboxes: readonly Sandbox[];
   /** Newest first. */
   readonly containers: readonly KnownContainer[];
+  /** The pod's cgroup does not have the pod-level resources. */
+  readonly podResizeDue?: boolean;
   probe(containerId: string): ProbeOutcome;
   /** When this container, or the sandbox, may be started or resized again; undefined: now. */
   waitUntilMs(name: string): number | undefined;
@@ -98,6 +101,12 @@ function planSandbox(planning: Planning, sandbox: Sandbox | undefined): void {
 
 function planContainers(planning: Planning, sandbox: Sandbox): void {
   const { pod, newest, observed } = planning;
+  const superseded = running(observed.containers).filter((record) => record.superseded === true);
+  for (const record of superseded) {
+    planning.actions.push({ kind: "stopContainer", record, reason: "Restarting all containers", graceSeconds: 0 });
+  }
+  if (superseded.length > 0) return;
+  if (observed.podResizeDue === true && isDue(planning, sandboxName)) planning.actions.push({ kind: "resizePod" });
   const entries = allContainers(pod);
   const inSandbox = ({ container }: PodContainer): boolean => newest.get(container.name)?.sandboxId === sandbox.id;
   const lastBegun = entries.findLastIndex((entry) => entry.role !== "ephemeral" && inSandbox(entry));
@@ -132,7 +141,7 @@ function planRunning(planning: Planning, entry: PodContainer, record: KnownConta
   const { pod, actions, observed } = planning;
   const { container, role } = entry;
   const { failed, graceSeconds } = observed.probe(record.id);
-  const resize = resizeStep(container, record);
+  const resize = resizeStep(container, record, pod);
   const replace = (change: string): unknown =>
     actions.push({ kind: "stopContainer", record, reason: `Container ${container.name} ${change}`, replace: true });
   if (role !== "init" && (container.image ?? record.image) !== record.image) {

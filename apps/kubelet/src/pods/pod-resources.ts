@@ -68,10 +68,11 @@ export class PodResources {
     return values;
   }
 
-  /** Drops the Secret values of a pod that will not run again. */
+  /** Drops the Secret values and the devices of a pod that will not run again. */
   async release(uid: string): Promise<void> {
     this.#environments.clear();
     this.volumes?.paths.clear();
+    await this.#context.devices?.release(uid);
     await this.#context.directories?.removeVolumes(uid);
   }
 }

@@ -7,16 +7,20 @@ import { rejectReservedPorts } from "../admission/reserved-ports.ts";
 import { rejectUnsupported, UnsupportedFieldError } from "../admission/unsupported-fields.ts";
 import { messageOf } from "../containers/config-source.ts";
 import { containerResources } from "../containers/container-resources.ts";
+import { requireAboveUsage } from "../containers/resize.ts";
+import { assignIdRange } from "../volumes/user-namespaces.ts";
 import { terminationMessage } from "../volumes/termination-message.ts";
 import { startContainer } from "./container-starter.ts";
 import { ContainerWaits } from "./container-waits.ts";
 import { allContainers, containerNamed, graceSecondsOf, uidOf } from "../model/pod-containers.ts";
+import { PodCgroup } from "./pod-cgroup.ts";
 import { eventsOf, type PodContext } from "./pod-context.ts";
 import { withHistory, type KnownContainer } from "./pod-history.ts";
 import { killPod, stopContainer, type StopRequest } from "./pod-killer.ts";
 import { sandboxName, type PodAction } from "./pod-plan.ts";
 import type { PodResources } from "./pod-resources.ts";
 import { podIpsOf } from "./pod-status.ts";
+import { withRounds } from "./restart-rounds.ts";
 import { sandboxConfig } from "./sandbox-config.ts";
 
 /** A pod and what exists of it, at one moment. */
@@ -26,14 +30,17 @@ export interface PodView {
   readonly sandboxes: readonly Sandbox[];
   /** Newest first. */
   readonly containers: readonly KnownContainer[];
+  /** The pod's cgroup does not have the pod-level resources. */
+  readonly podResizeDue: boolean;
 }
 
 type Action<Kind extends PodAction["kind"]> = Extract<PodAction, { kind: Kind }>;
 
 export class PodRunner {
   readonly waits: ContainerWaits;
-  /** Why the last resize failed. */
-  resizeError: string | undefined;
+  readonly #cgroup: PodCgroup;
+  /** Why the last resize failed, by the name of the container or `sandboxName`. */
+  readonly #resizeErrors = new Map<string, string>();
   readonly #context: PodContext;
   readonly #resources: PodResources;
   /** These three are keyed by container id, and an entry goes when its container does. */
@@ -47,13 +54,18 @@ export class PodRunner {
     this.#context = context;
     this.#resources = resources;
     this.waits = new ContainerWaits(context.clock);
+    this.#cgroup = new PodCgroup(context);
+  }
+
+  get resizeError(): string | undefined {
+    return [...this.#resizeErrors.values()].at(-1);
   }
 
   /** Combines the runtime's record with what only the kubelet knows. */
   async view(pod: Pod, record: PodRecord | undefined): Promise<PodView> {
     const records = await Promise.all((record?.containers ?? []).map((container) => this.#annotate(pod, container)));
-    const containers = withHistory(pod, records, this.#context.clock.nowMs());
-    return { pod, sandboxes: record?.sandboxes ?? [], containers };
+    const containers = withRounds(pod, withHistory(pod, records, this.#context.clock.nowMs()));
+    return { pod, sandboxes: record?.sandboxes ?? [], containers, podResizeDue: this.#cgroup.isOutdated(pod) };
   }
 
   /** @throws Error if the runtime fails to stop or remove something, or the signal aborts */
@@ -65,7 +77,8 @@ export class PodRunner {
       else if (action.kind === "removeContainer") await this.#remove(action.id);
       else if (action.kind === "createSandbox") await this.#createSandbox(view.pod, action, signal);
       else if (action.kind === "startContainer") await this.#start(view, action, signal);
-      else if (action.kind === "resizeContainer") await this.#resize(view.pod, action);
+      else if (action.kind === "resizeContainer") await this.#resizeContainer(view, action);
+      else if (action.kind === "resizePod") await this.#resize(view.pod, undefined, () => this.#cgroup.apply(view.pod));
       else if (action.kind === "stopContainer") await this.#stop(view, action, signal);
       else if (action.kind !== "tearDown") assertNever(action);
     }
@@ -76,6 +89,7 @@ export class PodRunner {
     const uid = uidOf(view.pod);
     await killPod(this.#context, uid, this.#stopRequest(view, deadlineMs, signal));
     await this.#resources.release(uid);
+    await this.#cgroup.remove(uid);
   }
 
   /** Removes the rest of a terminated pod. */
@@ -108,15 +122,18 @@ export class PodRunner {
     const event = eventsOf(this.#context, pod);
     let reason = "FailedMount";
     try {
-      if (directories !== undefined) rejectUnsupported(pod);
+      if (directories !== undefined) rejectUnsupported(pod, undefined, await runtime.features());
       await this.#resources.volumes?.setUp(pod, false, signal);
       signal.throwIfAborted();
       reason = "FailedCreatePodSandBox";
       if (directories !== undefined) rejectReservedPorts(pod, this.#context.reservedPorts);
       const runtimeHandler = await this.#runtimeHandler(pod);
-      await runtime.createSandbox(
-        sandboxConfig(pod, { attempt, nodeName: node.nodeName, domain: dns.domain, runtimeHandler }),
-      );
+      await runtime.createSandbox({
+        ...sandboxConfig(pod, { attempt, nodeName: node.nodeName, domain: dns.domain, runtimeHandler }),
+        cgroupParent: await this.#cgroup.apply(pod),
+        userNamespace:
+          pod.spec?.hostUsers === false ? directories && assignIdRange(directories, uidOf(pod)) : undefined,
+      });
       this.waits.stepSucceeded(sandboxName);
     } catch (error) {
       signal.throwIfAborted();
@@ -156,15 +173,32 @@ export class PodRunner {
     }
   }
 
-  async #resize(pod: Pod, { container, id }: Action<"resizeContainer">): Promise<void> {
+  #resizeContainer({ pod, containers }: PodView, { container, id }: Action<"resizeContainer">): Promise<void> {
+    const { runtime } = this.#context;
+    const wanted = containerResources(container, pod);
+    const { memoryLimitBytes: limit = Infinity } = wanted;
+    const present = containers.find((record) => record.id === id)?.resources?.memoryLimitBytes ?? Infinity;
+    return this.#resize(pod, container.name, async () => {
+      if (limit < present && runtime.simulated !== true) {
+        requireAboveUsage(limit, (await runtime.usage()).find((usage) => usage.id === id)?.workingSetBytes);
+      }
+      await runtime.updateContainer(id, wanted);
+      // The pod's CPU weight follows its containers' requests.
+      await this.#cgroup.apply(pod);
+    });
+  }
+
+  /** @param containerName undefined for the pod itself */
+  async #resize(pod: Pod, containerName: string | undefined, apply: () => Promise<unknown>): Promise<void> {
+    const name = containerName ?? sandboxName;
     try {
-      await this.#context.runtime.updateContainer(id, containerResources(container));
-      this.resizeError = undefined;
-      this.waits.stepSucceeded(container.name);
+      await apply();
+      this.#resizeErrors.delete(name);
+      this.waits.stepSucceeded(name);
     } catch (error) {
-      this.resizeError = messageOf(error);
-      this.waits.stepFailed(container.name);
-      eventsOf(this.#context, pod, container.name)("Warning", "ResizeError", this.resizeError);
+      this.#resizeErrors.set(name, messageOf(error));
+      this.waits.stepFailed(name);
+      eventsOf(this.#context, pod, containerName)("Warning", "ResizeError", messageOf(error));
     }
   }
 

@@ -1,13 +1,28 @@
 // A pod's status, computed from its spec and what runs. Pure. Phases, conditions, reasons and messages are those of
 // Kubernetes' kubelet, because clients and controllers depend on them.
-import { timeText, type ContainerStatus, type Pod, type PodCondition, type PodStatus } from "@triarch/apimachinery";
+import {
+  canonicalQuantity,
+  timeText,
+  type ContainerStatus,
+  type Pod,
+  type PodCondition,
+  type PodStatus,
+} from "@triarch/apimachinery";
 import type { Sandbox } from "@triarch/cri";
 import type { Waiting } from "../model/outcomes.ts";
 import { containerStatus, type ContainerStatusInput } from "./container-status.ts";
-import { allContainers, isTerminal, type PodContainer, type PodFailure } from "../model/pod-containers.ts";
+import {
+  allContainers,
+  isTerminal,
+  shutdownFailure,
+  type PodContainer,
+  type PodFailure,
+} from "../model/pod-containers.ts";
 import { newestByName, running, type KnownContainer } from "./pod-history.ts";
 import { hasEnded } from "./pod-plan.ts";
-import { resizeStep } from "../containers/resize.ts";
+import { canRestartAll } from "./restart-rounds.ts";
+import { effectiveRequests, hasPodResources } from "../containers/container-resources.ts";
+import { beforeResize, resizeStep } from "../containers/resize.ts";
 
 export interface StatusInput extends ContainerStatusInput {
   readonly sandbox: Sandbox | undefined;
@@ -20,6 +35,8 @@ export interface StatusInput extends ContainerStatusInput {
   readonly resizePending?: Waiting | undefined;
   /** Why the runtime has not applied the allocated resources. */
   readonly resizeError?: string | undefined;
+  /** The pod's cgroup does not have the pod-level resources yet. */
+  readonly podResizeDue?: boolean;
 }
 
 type Condition = Omit<PodCondition, "lastTransitionTime">;
@@ -52,7 +69,8 @@ export function podStatus(input: StatusInput): PodStatus {
     ...readyConditions(pod, phase, statuses("sidecar", "main")),
     { type: "PodScheduled", status: "True" },
     ...(isTerminal({ phase }) ? [] : resizeState(input, entries, newest)),
-    ...(input.failed?.reason === "Evicted"
+    ...(canRestartAll(pod) ? [restartingCondition(input)] : []),
+    ...(input.failed !== undefined && ["Evicted", shutdownFailure.reason].includes(input.failed.reason)
       ? [{ type: "DisruptionTarget", status: "True", reason: "TerminationByKubelet", message: input.failed.message }]
       : []),
   ];
@@ -61,6 +79,7 @@ export function podStatus(input: StatusInput): PodStatus {
     phase,
     conditions: conditions.map((condition) => withTransition({ ...condition, ...generation }, pod, input.nowMs)),
     ...addresses(input),
+    ...podResources(input),
     ...(init.length === 0 ? {} : { initContainerStatuses: init }),
     containerStatuses: statuses("main"),
     ...(ephemeral.length === 0 ? {} : { ephemeralContainerStatuses: ephemeral }),
@@ -71,6 +90,24 @@ export function podStatus(input: StatusInput): PodStatus {
 export function podIpsOf(pod: Pod, sandbox: Sandbox | undefined, hostIp: string): readonly string[] {
   if (pod.spec?.hostNetwork === true) return [hostIp];
   return sandbox?.ips ?? (sandbox?.ip === undefined ? [] : [sandbox.ip]);
+}
+
+function restartingCondition({ containers }: StatusInput): Condition {
+  const type = "AllContainersRestarting";
+  const isRestarting = running(containers).some(({ superseded }) => superseded === true);
+  return isRestarting ? { type, status: "True", reason: "RestartAllContainersStarted" } : { type, status: "False" };
+}
+
+/** `resources` changes only when the cgroup has. */
+function podResources({ pod, podResizeDue }: StatusInput): PodStatus {
+  if (!hasPodResources(pod)) return {};
+  const requests = effectiveRequests(pod);
+  const cpu = canonicalQuantity(`${requests.get("cpu") ?? 0}m`);
+  const resources = (podResizeDue === true ? pod.status?.resources : undefined) ?? pod.spec?.resources ?? {};
+  return {
+    resources,
+    allocatedResources: { cpu, memory: String(requests.get("memory") ?? 0), ...pod.spec?.resources?.requests },
+  };
 }
 
 function addresses({ pod, sandbox, hostIp }: StatusInput): PodStatus {
@@ -139,19 +176,21 @@ function readyConditions(pod: Pod, phase: string, statuses: readonly ContainerSt
 }
 
 function resizeState(
-  { resizePending, resizeError }: StatusInput,
+  { pod, resizePending, resizeError, podResizeDue }: StatusInput,
   entries: readonly Entry[],
   newest: ReadonlyMap<string, KnownContainer>,
 ): Condition[] {
   const [pending, inProgress] = resizeConditions;
   const isResizing = entries.some(({ container }) => {
     const record = newest.get(container.name);
-    return record?.state.kind === "running" && resizeStep(container, record) !== undefined;
+    return record?.state.kind === "running" && resizeStep(container, record, pod) !== undefined;
   });
   const error = resizeError === undefined ? {} : { reason: "Error", message: resizeError };
   return [
     ...(resizePending === undefined ? [] : [{ type: pending, status: "True", ...resizePending }]),
-    ...(isResizing ? [{ type: inProgress, status: "True", ...error }] : []),
+    ...(isResizing || (podResizeDue === true && beforeResize(pod) !== undefined)
+      ? [{ type: inProgress, status: "True", ...error }]
+      : []),
   ];
 }
 

@@ -242,7 +242,7 @@ export class PodWorker {
 
   async #report(view: PodView, resizePending: Waiting | undefined): Promise<void> {
     const { runtime, clock, node, reporter, admission } = this.#context;
-    const { pod, containers, sandboxes } = view;
+    const { pod, containers, sandboxes, podResizeDue } = view;
     const { waits, resizeError } = this.#runner;
     const state = this.#state;
     const { recursiveReadOnly } = await runtime.features();
@@ -267,6 +267,7 @@ export class PodWorker {
       failed: "failure" in state ? state.failure : undefined,
       resizePending,
       resizeError,
+      podResizeDue,
     });
     this.#status = status;
     // Released first: the scheduler reuses the capacity as soon as it sees the final status.

@@ -2,6 +2,7 @@
 import type { Pod } from "@triarch/apimachinery";
 import type { PodIdentity, SandboxConfig } from "@triarch/cri";
 import { podHostname } from "../volumes/network-files.ts";
+import { allContainers } from "../model/pod-containers.ts";
 import { dotted, hostPorts } from "../model/host-claims.ts";
 
 export function sandboxConfig(
@@ -20,6 +21,7 @@ export function sandboxConfig(
     sharePid: spec?.shareProcessNamespace === true,
     runtimeHandler: node.runtimeHandler,
     annotations: metadata?.annotations,
+    privileged: allContainers(pod).some(({ container }) => container.securityContext?.privileged === true),
     portMappings: hostPorts(pod),
     sysctls: Object.fromEntries((spec?.securityContext?.sysctls ?? []).map(({ name, value }) => [dotted(name), value])),
   };

@@ -4,7 +4,7 @@ import { deepEqual, type JsonObject, type Pod, type PodStatus } from "@triarch/a
 import { ApiError, resourceRefs, type KubeClient } from "@triarch/client";
 import { createWorkQueue, type WorkQueue } from "@triarch/informer";
 import type { Logger } from "@triarch/telemetry";
-import { isStatic, uidOf } from "../model/pod-containers.ts";
+import { isStatic, isTerminal, uidOf } from "../model/pod-containers.ts";
 import { resizeConditions } from "./pod-status.ts";
 
 interface Report {
@@ -44,6 +44,12 @@ export class StatusReporter {
   report(pod: Pod, status: PodStatus, thenDelete = false): void {
     this.#reports.set(uidOf(pod), { pod, status, thenDelete });
     this.#queue.add(uidOf(pod));
+  }
+
+  /** Whether the API is known to hold the pod's final status. */
+  hasFinalStatus(uid: string): boolean {
+    const report = this.#reports.get(uid);
+    return report !== undefined && isTerminal(this.#stored(report.pod)?.status);
   }
 
   forget(uid: string): void {

@@ -14,7 +14,7 @@ export interface ProbeTarget {
   readonly container: Container;
   readonly containerId: string;
   readonly podIp: string;
-  readonly runtime: Pick<ContainerRuntime, "exec" | "scheme">;
+  readonly runtime: Pick<ContainerRuntime, "exec" | "simulated">;
 }
 
 /** `failure` is the text of the event. `inconclusive`: the runtime failed, which says nothing about the container. */
@@ -28,7 +28,7 @@ const timerMaxMs = 2 ** 31 - 1;
 export async function runProbe(probe: Probe, target: ProbeTarget, signal: AbortSignal): Promise<CheckResult> {
   const timeoutMs = (probe.timeoutSeconds || 1) * 1000;
   // Simulated containers have no network. A request would reach whatever has that address on the real one.
-  if (target.runtime.scheme === "hollow") return { ok: true };
+  if (target.runtime.simulated === true) return { ok: true };
   const { exec, httpGet, tcpSocket, grpc } = probe;
   if (exec !== undefined) {
     const literals = new Map((target.container.env ?? []).map(({ name, value }) => [name, value]));
@@ -61,7 +61,7 @@ export async function runHook(
   signal: AbortSignal,
   timeoutMs = timerMaxMs,
 ): Promise<CheckResult> {
-  if (target.runtime.scheme === "hollow" && sleep === undefined) return { ok: true };
+  if (target.runtime.simulated === true && sleep === undefined) return { ok: true };
   if (exec !== undefined) return runCommand(exec.command ?? [], target, timeoutMs, signal);
   return attempt(timeoutMs, signal, async (limited) => {
     if (sleep !== undefined) await delay(Math.min(sleep.seconds * 1000, timerMaxMs), undefined, { signal: limited });

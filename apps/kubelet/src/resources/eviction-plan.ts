@@ -1,6 +1,6 @@
 // When the node is short of memory or disk, which pod goes first, and which pods exceed their own storage limits. Pure.
-import { amounts, isQuantity, podRequests, type Pod } from "@triarch/apimachinery";
-import { podLimit } from "../containers/container-resources.ts";
+import { amounts, isQuantity, type Pod } from "@triarch/apimachinery";
+import { effectiveRequests, podLimit } from "../containers/container-resources.ts";
 import { allContainers, isCritical } from "../model/pod-containers.ts";
 
 export const signals = ["memory.available", "nodefs.available", "nodefs.inodesFree", "imagefs.available"] as const;
@@ -69,7 +69,7 @@ export function chooseVictim(
     .map((pod) => ({
       pod,
       priority: pod.spec?.priority ?? 0,
-      excess: usedBytes(pod) - (podRequests(pod).get(resource) ?? 0),
+      excess: usedBytes(pod) - (effectiveRequests(pod).get(resource) ?? 0),
     }))
     .sort(
       (left, right) =>

@@ -55,7 +55,8 @@ function quantitiesAsStrings(key: unknown, value: unknown): unknown {
 }
 
 function validate(pod: Pod, name: string): void {
-  rejectUnsupported(pod);
+  // What depends on the runtime is checked when the pod starts.
+  rejectUnsupported(pod, undefined, { userNamespaces: true });
   podRequests(pod);
   const containers = allContainers(pod).map(({ container }) => container);
   const { volumes = [], serviceAccountName, imagePullSecrets = [] } = pod.spec ?? {};

@@ -53,7 +53,9 @@ async function volumeMount(input: MountInput, mount: VolumeMount, subPathTarget:
   if (volume === undefined) throw new ConfigError(`volume "${mount.name}" is mounted but not declared`);
   const recursive = mount.recursiveReadOnly ?? "Disabled";
   if (recursive === "Enabled" && !input.recursiveReadOnly) {
-    throw new ConfigError(`volume "${mount.name}": recursiveReadOnly: Enabled needs Docker 25 or later`);
+    throw new ConfigError(
+      `volume "${mount.name}": recursiveReadOnly: Enabled needs a newer runtime, such as Docker 25 or containerd 2`,
+    );
   }
   const subPath = subPathOf(mount, input.env);
   if (subPath !== "") await bindSubPath(volume.path, subPath, subPathTarget);

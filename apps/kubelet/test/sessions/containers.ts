@@ -1,13 +1,13 @@
 // Sidecars, ephemeral containers, hooks, resizes, namespaces and metrics.
 import { readlink } from "node:fs/promises";
+import { hostname } from "node:os";
 import t from "tap";
 import type { Pod } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
-import { dockerClient } from "@triarch/machine";
 import { idle, mainStatus, namespace, podsOn, shell } from "../support/pods.ts";
-import { podGone, startTestNode, until } from "../support/test-node.ts";
+import { podGone, sessionRuntime, startTestNode, until } from "../support/test-node.ts";
 
-const node = await startTestNode("docker", "10.99.7.0/24,fd00:99::/64", ["--housekeeping-interval=500ms"]);
+const node = await startTestNode(sessionRuntime, "10.99.7.0/24,fd00:99::/64", ["--housekeeping-interval=500ms"]);
 const pods = podsOn(node);
 t.teardown(() => node.close());
 t.jobs = 3;
@@ -53,10 +53,7 @@ t.test("a resize applies in place, unless it cannot fit", async (t) => {
   const resized = await pods.where("sized", (pod) => mainStatus(pod)?.resources?.limits?.["cpu"] === "200m");
   t.same([mainStatus(resized)?.restartCount, conditionOf(resized, "PodResizeInProgress")], [0, undefined]);
   const [container] = await pods.containers("sized");
-  const { HostConfig } = await dockerClient()
-    .getContainer(container?.Id ?? "")
-    .inspect();
-  t.has(HostConfig, { CpuQuota: 20_000, Memory: 48 * 1024 * 1024 });
+  t.has(container?.resources, { cpuQuotaMicros: 20_000, memoryLimitBytes: 48 * 1024 * 1024 });
   await resize("4000", "48Mi");
   const pending = await pods.where("sized", (pod) => conditionOf(pod, "PodResizePending"));
   t.equal(conditionOf(pending, "PodResizePending")?.reason, "Infeasible");
@@ -69,7 +66,7 @@ t.test("host namespaces are the node's", async (t) => {
   const script = "hostname; for ns in net ipc pid; do readlink /proc/self/ns/$ns; done";
   const output = await pods.output("host", script, {}, { hostNetwork: true, hostIPC: true, hostPID: true });
   const own = await Promise.all(["net", "ipc", "pid"].map((name) => readlink(`/proc/self/ns/${name}`)));
-  t.same(output.split("\n"), [node.name, ...own]);
+  t.same(output.split("\n"), [sessionRuntime === "cri" ? hostname() : node.name, ...own]);
 });
 
 t.test("deletion cancels a hook that never ends", async (t) => {

@@ -5,17 +5,17 @@ import { join } from "node:path";
 import t from "tap";
 import { resourceRefs } from "@triarch/client";
 import { dockerClient } from "@triarch/machine";
-import { deriveImage, podsOn, shell } from "../support/pods.ts";
+import { imageWithUser, podsOn, shell } from "../support/pods.ts";
 import { removeContainers } from "../support/session.ts";
-import { startTestNode } from "../support/test-node.ts";
+import { sessionRuntime, startTestNode } from "../support/test-node.ts";
 
-const node = await startTestNode("docker", "10.99.7.0/24");
+const node = await startTestNode(sessionRuntime, "10.99.7.0/24");
 const pods = podsOn(node);
-const nonRootImage = await deriveImage(`triarch/${node.clusterId}`, "USER 1234");
+const nonRootImage = await imageWithUser(`triarch/${node.clusterId}`, "1234");
 t.teardown(async () => {
   await node.close();
   await removeContainers(node.clusterId);
-  await dockerClient().getImage(nonRootImage).remove();
+  if (sessionRuntime === "docker") await dockerClient().getImage(nonRootImage).remove();
 });
 t.jobs = 3;
 
@@ -47,9 +47,10 @@ t.test("users", async (t) => {
 });
 
 t.test("an unsupported field is named, and nothing runs", async (t) => {
-  t.match(await pods.blocked("userns", "id", {}, { hostUsers: false }), { reason: "UnsupportedField" });
-  t.match(await pods.event("userns", "UnsupportedField"), "spec.hostUsers: false is not supported");
-  t.same(await pods.containers("userns", true), []);
+  const volumes = [{ name: "code", gitRepo: { repository: "/none" } }];
+  t.match(await pods.blocked("git", "id", {}, { volumes }), { reason: "UnsupportedField" });
+  t.match(await pods.event("git", "UnsupportedField"), "spec.volumes[0].gitRepo is not supported");
+  t.same(await pods.containers("git", true), []);
 });
 
 t.test("Secrets and memory volumes are on tmpfs", async (t) => {

@@ -1,26 +1,27 @@
-// The API, the kubelet and Docker fail in turn.
+// The API, the kubelet and the runtime fail in turn.
 import { once } from "node:events";
 import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { existsSync } from "node:fs";
-import { connect, createServer } from "node:net";
+import { connect, createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import t from "tap";
 import type { Node } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
-import { dockerClient, localImage, unmountBelow } from "@triarch/machine";
+import { localImage, unmountBelow } from "@triarch/machine";
 import { idle, mainStatus, namespace, podsOn } from "../support/pods.ts";
 import { removeContainers } from "../support/session.ts";
-import { isReady, podGone, startTestNode, until } from "../support/test-node.ts";
+import { connectRuntime } from "../support/session-runtime.ts";
+import { criEndpoint, isReady, podGone, sessionRuntime, startTestNode, until } from "../support/test-node.ts";
 
 const manifests = await mkdtemp(join(tmpdir(), "manifests-"));
-const node = await startTestNode("docker", "10.99.7.0/24", [`--pod-manifest-path=${manifests}`]);
+const node = await startTestNode(sessionRuntime, "10.99.7.0/24", [`--pod-manifest-path=${manifests}`]);
 const { client } = node;
 const pods = podsOn(node);
 t.teardown(() => node.close());
 
 const runningId = (name: string, other?: string) =>
-  until(`a container of ${name}`, async () => (await pods.containers(name)).find(({ Id }) => Id !== other)?.Id);
+  until(`a container of ${name}`, async () => (await pods.containers(name)).find(({ id }) => id !== other)?.id);
 
 t.test("without the API, a restarted kubelet restarts containers and runs static pods", async (t) => {
   await pods.object(resourceRefs.secrets, "password", { stringData: { value: "hidden" } });
@@ -36,7 +37,8 @@ t.test("without the API, a restarted kubelet restarts containers and runs static
   const first = await runningId("web");
   await node.stopApiServer();
   await node.stopKubelet("SIGKILL");
-  await dockerClient().getContainer(first).kill();
+  await using runtime = await connectRuntime(node.clusterId);
+  await runtime.stopContainer(first, 0);
   const manifest = `apiVersion: v1
 kind: Pod
 metadata: { name: static }
@@ -81,25 +83,32 @@ t.test("after all containers were removed, counts continue and nothing runs twic
 
 t.test("a hung engine makes the node NotReady until it responds again", async (t) => {
   let hung = false;
+  const callers = new Set<Socket>();
   const socket = join(manifests, "engine.sock");
-  const engine = process.env["DOCKER_HOST"]?.replace("unix://", "") ?? "/var/run/docker.sock";
+  const engine = (criEndpoint ?? process.env["DOCKER_HOST"])?.replace("unix://", "") ?? "/var/run/docker.sock";
   const relay = createServer({ allowHalfOpen: true }, (caller) => {
     const upstream = connect(engine).unref();
     upstream.on("error", () => caller.destroy()).pipe(caller);
     caller.on("error", () => upstream.destroy()).unref();
     // Connections are reused, so requests are dropped on the open ones too.
     caller.on("data", (chunk: Buffer) => hung || upstream.write(chunk)).on("end", () => upstream.end());
+    callers.add(caller);
   });
   await once(relay.listen(socket).unref(), "listening");
   await node.stopKubelet();
-  await node.startKubelet(["--runtime-request-timeout=3s", "--status-period=0.5"], { DOCKER_HOST: `unix://${socket}` });
+  const endpoint = criEndpoint === undefined ? [] : [`--container-runtime-endpoint=unix://${socket}`];
+  await node.startKubelet(["--runtime-request-timeout=3s", "--status-period=0.5", ...endpoint], {
+    DOCKER_HOST: `unix://${socket}`,
+  });
   const ready = (status: string) =>
     until(`Ready is ${status}`, async () => {
       const conditions = (await client.get<Node>(resourceRefs.nodes, { name: node.name })).status?.conditions;
       return conditions?.find((condition) => condition.type === "Ready" && condition.status === status);
     });
   hung = true;
-  t.match((await ready("False")).message, 'Docker did not respond to "version" within 3 s');
+  t.match((await ready("False")).message, /(Docker|engine.sock) did not respond to "version" within 3 s/i);
   hung = false;
+  // An HTTP/2 connection does not survive the loss of bytes, so the runtime comes back as after a restart.
+  if (criEndpoint !== undefined) for (const caller of callers) caller.destroy();
   t.equal((await ready("True")).reason, "KubeletReady");
 });

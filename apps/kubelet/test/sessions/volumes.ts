@@ -7,9 +7,9 @@ import { localPath, type Node } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
 import { localImage, mountsBelow } from "@triarch/machine";
 import { namespace, podsOn, shell } from "../support/pods.ts";
-import { startTestNode, until } from "../support/test-node.ts";
+import { sessionRuntime, startTestNode, until } from "../support/test-node.ts";
 
-const node = await startTestNode("docker", "10.99.7.0/24");
+const node = await startTestNode(sessionRuntime, "10.99.7.0/24");
 const { client } = node;
 const pods = podsOn(node);
 t.teardown(() => node.close());

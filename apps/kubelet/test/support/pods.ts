@@ -3,8 +3,9 @@ import { request } from "node:https";
 import { text } from "node:stream/consumers";
 import type { Container, ContainerStatus, Event, Pod, PodSpec } from "@triarch/apimachinery";
 import { resourceRefs, type KubeObject, type ResourceRef } from "@triarch/client";
-import { dockerClient, localImage } from "@triarch/machine";
-import { isReady, podWhere, until, type TestNode } from "./test-node.ts";
+import { dockerClient, importIntoContainerd, localImage, withBusyboxArchive } from "@triarch/machine";
+import { connectRuntime } from "./session-runtime.ts";
+import { criEndpoint, isReady, podWhere, until, type TestNode } from "./test-node.ts";
 
 export const namespace = "default";
 export const idle = "exec sleep 1000";
@@ -21,6 +22,14 @@ export function mainStatus(pod: Pod): ContainerStatus | undefined {
 export async function deriveImage(repo: string, changes: string): Promise<string> {
   const container = await dockerClient().createContainer({ Image: localImage });
   await container.commit({ repo, tag: "1", changes }).finally(() => container.remove());
+  return `${repo}:1`;
+}
+
+/** The local image with another user. On Docker the caller removes it. */
+export async function imageWithUser(repo: string, user: string): Promise<string> {
+  const endpoint = criEndpoint;
+  if (endpoint === undefined) return deriveImage(repo, `USER ${user}`);
+  await withBusyboxArchive({ [`${repo}:1`]: { User: user } }, (archive) => importIntoContainerd(endpoint, archive));
   return `${repo}:1`;
 }
 
@@ -84,16 +93,14 @@ export function podsOn(node: TestNode) {
         const fieldSelector = `involvedObject.name=${name},reason=${reason}`;
         return (await client.list<Event>(resourceRefs.events, { namespace, fieldSelector })).items[0]?.message;
       }),
-    containers: (name: string, all = false) =>
-      dockerClient().listContainers({
-        all,
-        filters: {
-          label: [
-            `triarch.dev/cluster=${node.clusterId}`,
-            `triarch.dev/pod-name=${name}`,
-            "triarch.dev/kind=container",
-          ],
-        },
-      }),
+    /** The running containers, or all. */
+    async containers(name: string, all = false) {
+      await using runtime = await connectRuntime(node.clusterId);
+      const uids = (await runtime.listPods()).filter(({ pod }) => pod.name === name).map(({ pod }) => pod.uid);
+      const records = await Promise.all(uids.map((uid) => runtime.getPod(uid)));
+      return records
+        .flatMap((record) => record?.containers ?? [])
+        .filter(({ state }) => all || state.kind === "running");
+    },
   };
 }

@@ -1,11 +1,20 @@
 // What the kubelet relies on in every runtime.
+import { PassThrough, Readable, Writable } from "node:stream";
+import { text } from "node:stream/consumers";
 import type { Test } from "tap";
-import type { ContainerConfig, NodeRuntime, SandboxConfig } from "@triarch/cri";
+import {
+  CommandTimeoutError,
+  type ContainerConfig,
+  type ContainerStreams,
+  type LogOptions,
+  type NodeRuntime,
+  type SandboxConfig,
+} from "@triarch/cri";
 import { localImage } from "@triarch/machine";
 import { until } from "./test-node.ts";
 
 const pod = { uid: "uid-1", namespace: "default", name: "one" };
-const sandboxConfig: SandboxConfig = {
+export const sandboxConfig: SandboxConfig = {
   pod,
   attempt: 0,
   hostname: "one",
@@ -78,4 +87,76 @@ export async function checkRuntimeContract(t: Test, runtime: NodeRuntime): Promi
   t.same([host.ready, host.ip], [true, undefined], "host networking needs no address");
   await runtime.removeSandbox(host.id);
   t.same([await runtime.getPod(pod.uid), await runtime.listPods(), await runtime.usage()], [undefined, [], []]);
+}
+
+/** What a runtime that is not simulated must also do: logs, commands, streams, ports, usage and signals. */
+export async function checkProcessContract(t: Test, runtime: NodeRuntime): Promise<void> {
+  runtime.setPodCidr("10.99.8.0/24");
+  const sandbox = await runtime.createSandbox(sandboxConfig);
+  const script = `trap 'exit 7' USR1; echo one; sleep 0.1; echo two >&2; httpd -p 127.0.0.1:8080 -h /etc
+    while :; do read -t 1 line && echo "got $line"; done`;
+  const config = { ...containerConfig, command: ["sh", "-c", script], stdin: true, stopSignal: "SIGUSR1" };
+  const id = await runtime.createContainer(sandbox, config);
+  await runtime.startContainer(id);
+  const logs = async (options: Partial<LogOptions> = {}) =>
+    text(await runtime.logs(id, { follow: false, timestamps: false, ...options }));
+  const followed = logs({ follow: true });
+  await until("both lines are logged", async () => (await logs()) === "one\ntwo\n" || undefined);
+  t.same([await logs({ tailLines: 1 }), await logs({ stream: "stdout" })], ["two\n", "one\n"]);
+  t.match(await logs({ timestamps: true }), /^\d{4}-\S+ one\n/);
+
+  t.same(await runtime.exec(id, ["sh", "-c", "echo out; exit 3"], 30_000), { exitCode: 3, output: "out\n" });
+  await t.rejects(runtime.exec(id, ["sleep", "100"], 500), CommandTimeoutError);
+  const piped = streamsWith(Readable.from([Buffer.alloc(3_000_000, "x")]));
+  const end = await runtime.runCommand(id, { command: ["sh", "-c", "cat; echo err >&2; exit 4"], tty: false }, piped);
+  t.same([end, piped.written.stdout.length, piped.written.stderr], [{ exitCode: 4 }, 3_000_000, "err\n"]);
+  const terminal = streamsWith(new PassThrough());
+  const sized = 'until [ "$(stty size 2>/dev/null)" = "30 100" ]; do sleep 0.1; done; echo sized';
+  await runtime.runCommand(id, { command: ["sh", "-c", sized], tty: true }, terminal);
+  t.equal(terminal.written.stdout, "sized\r\n");
+
+  const [typed, detach] = [new PassThrough(), new AbortController()];
+  const attachment = streamsWith(typed, detach.signal);
+  const attached = runtime.attach(id, attachment);
+  await until("the container echoes", () => {
+    typed.write("ping\n");
+    return attachment.written.stdout.includes("got ping") || undefined;
+  });
+  detach.abort();
+  await attached;
+
+  const get = async (port: number): Promise<string> => {
+    const connection = await runtime.connect(sandbox.id, port, new AbortController().signal);
+    connection.write("GET /group HTTP/1.0\r\n\r\n");
+    return text(connection);
+  };
+  t.match(await get(8080), "root:x:0:");
+  await t.rejects(get(8081), /refused/i);
+  const [usage] = await runtime.usage();
+  t.ok(usage?.id === id && usage.workingSetBytes > 0 && usage.cpuNanos > 0, "usage is measured");
+
+  await runtime.stopContainer(id, 30);
+  t.match(
+    (await runtime.getPod(pod.uid))?.containers[0]?.state,
+    { exitCode: 7, reason: "Error" },
+    "its own stop signal",
+  );
+  t.equal(await followed, await logs(), "a follower ends with the container, and has everything");
+  t.equal(await runtime.removeImage(localImage), false, "an image in use stays");
+  await runtime.removeContainer(id);
+  await runtime.removeSandbox(sandbox.id);
+  t.same(await runtime.listPods(), []);
+}
+
+function streamsWith(stdin: Readable, signal = new AbortController().signal) {
+  const written = { stdout: "", stderr: "" };
+  const sink = (name: keyof typeof written): Writable =>
+    new Writable({
+      write(chunk: Buffer, _encoding, done) {
+        written[name] += chunk.toString();
+        setImmediate(done);
+      },
+    });
+  const onResize: ContainerStreams["onResize"] = (handler) => handler({ width: 100, height: 30 });
+  return { written, stdin, stdout: sink("stdout"), stderr: sink("stderr"), signal, onResize };
 }

@@ -16,6 +16,11 @@ const apiServerProgram = fileURLToPath(new URL("../../../apiserver/src/main.ts",
 const kubeletProgram = fileURLToPath(new URL("../../src/main.ts", import.meta.url));
 const host = "127.0.0.1";
 
+/** Set in a session that has its own containerd. */
+export const criEndpoint = process.env["KUBELET_TEST_CRI"];
+/** The runtime of the current session. */
+export const sessionRuntime = criEndpoint === undefined ? "docker" : "cri";
+
 export interface TestNode {
   readonly client: KubeClient;
   readonly name: string;
@@ -37,7 +42,7 @@ export interface TestNode {
 }
 
 export async function startTestNode(
-  runtime: "docker" | "hollow",
+  runtime: "docker" | "cri" | "hollow",
   podCidr: string,
   kubeletArgs: readonly string[] = [],
 ): Promise<TestNode> {
@@ -46,6 +51,7 @@ export async function startTestNode(
   const [apiPort, kubeletPort, healthPort] = await Promise.all([freePort(), freePort(), freePort()]);
   const name = "node-1";
   const clusterId = process.env["KUBELET_TEST_CLUSTER"] ?? `kubelet-test-${process.pid}`;
+  const endpoint = runtime === "cri" ? [`--container-runtime-endpoint=${criEndpoint ?? ""}`] : [];
   const children = new Set<ChildProcess>();
   const start = (program: string, args: readonly string[], env = {}): ChildProcess => {
     const child = spawn(process.execPath, [program, ...args], {
@@ -125,6 +131,7 @@ export async function startTestNode(
           ...["--data-dir", file("node"), "--runtime", runtime, "--cluster-id", clusterId],
           ...["--health-port", String(healthPort), "--tls-cert", file("tls.crt"), "--tls-key", file("tls.key")],
           ...["--client-ca", file("ca.crt"), "--log-level", process.env["KUBELET_LOG"] ?? "error"],
+          ...endpoint,
           ...kubeletArgs,
           ...args,
         ],

@@ -1,0 +1,152 @@
+// Assigns the devices of plugins to containers. Assignments are on disk, so a container keeps its devices when it, the
+// plugin or the kubelet restarts, and no device is ever given to two pods.
+import { readFile, rename, writeFile } from "node:fs/promises";
+import { amounts, type Pod } from "@triarch/apimachinery";
+import { ConfigError } from "../containers/config-source.ts";
+import { uidOf, type PodContainer } from "../model/pod-containers.ts";
+import { pluginApi, type DeviceGrant } from "./plugin-api.ts";
+import { PluginRegistry, pluginTimeoutMs, type Plugin, type PluginRegistryOptions } from "./plugin-registry.ts";
+
+interface Assignment {
+  readonly podUid: string;
+  readonly container: string;
+  /** An init container's devices pass to the containers that start after it. */
+  readonly isInit: boolean;
+  readonly resource: string;
+  readonly ids: readonly string[];
+  readonly grant: DeviceGrant;
+}
+
+interface State {
+  /** Every resource that a plugin has offered. Without its plugin, it has no devices. */
+  resources: readonly string[];
+  assignments: readonly Assignment[];
+}
+
+/** The number of devices, by resource name. */
+export type DeviceCounts = ReadonlyMap<string, { readonly total: number; readonly healthy: number }>;
+
+export class DeviceManager {
+  readonly #file: string;
+  readonly #registry: PluginRegistry;
+  #state: State = { resources: [], assignments: [] };
+  /** Changes of the state run one after the other. */
+  #queue: Promise<unknown> = Promise.resolve();
+
+  constructor({ file, ...options }: PluginRegistryOptions & { readonly file: string }) {
+    this.#file = file;
+    const changed = (resource: string): void => {
+      if (!this.#state.resources.includes(resource)) {
+        this.#state.resources = [...this.#state.resources, resource];
+        this.#inTurn(() => this.#save()).catch((error: unknown) =>
+          options.logger.warn({ error }, `cannot write ${file}`),
+        );
+      }
+      options.changed(resource);
+    };
+    this.#registry = new PluginRegistry({ ...options, changed });
+  }
+
+  async start(): Promise<void> {
+    const stored = await readFile(this.#file, "utf8").catch(() => undefined);
+    if (stored !== undefined) this.#state = JSON.parse(stored) as State;
+    await this.#registry.start();
+  }
+
+  close(): Promise<void> {
+    return this.#registry.close();
+  }
+
+  counts(): DeviceCounts {
+    return new Map(
+      this.#state.resources.map((resource) => {
+        const health = [...(this.#registry.plugins.get(resource)?.devices.values() ?? [])];
+        return [resource, { total: health.length, healthy: health.filter(Boolean).length }];
+      }),
+    );
+  }
+
+  /** Call it before each start of the container. @throws ConfigError if its devices are not available */
+  async prepare(pod: Pod, entry: PodContainer): Promise<readonly DeviceGrant[]> {
+    const grants: DeviceGrant[] = [];
+    for (const [resource, count] of amounts(entry.container.resources?.limits)) {
+      if (count === 0 || !this.#state.resources.includes(resource)) continue;
+      const plugin = this.#registry.plugins.get(resource);
+      if (plugin === undefined) throw new ConfigError(`the device plugin for ${resource} is not running`);
+      const { ids, grant } = await this.#inTurn(() => this.#assign(uidOf(pod), entry, { resource, count, plugin }));
+      if (plugin.options.preStartRequired)
+        await plugin.client.call(pluginApi.preStart, { ids }, { timeoutMs: pluginTimeoutMs });
+      grants.push(grant);
+    }
+    return grants;
+  }
+
+  /** The pod's containers must have exited. */
+  async release(podUid: string): Promise<void> {
+    if (!this.#state.assignments.some((assignment) => assignment.podUid === podUid)) return;
+    await this.#inTurn(() => {
+      this.#state.assignments = this.#state.assignments.filter((assignment) => assignment.podUid !== podUid);
+      return this.#save();
+    });
+  }
+
+  async #assign(
+    podUid: string,
+    { container: { name: container }, role }: PodContainer,
+    { resource, count, plugin }: { resource: string; count: number; plugin: Plugin },
+  ): Promise<Assignment> {
+    const assigned = this.#state.assignments.filter((assignment) => assignment.resource === resource);
+    const existing = assigned.find((assignment) => assignment.podUid === podUid && assignment.container === container);
+    if (existing !== undefined) return existing;
+    const isReusable = (assignment: Assignment): boolean => assignment.podUid === podUid && assignment.isInit;
+    const taken = new Set(assigned.filter((assignment) => !isReusable(assignment)).flatMap(({ ids }) => ids));
+    const available = [...plugin.devices].filter(([id, isHealthy]) => isHealthy && !taken.has(id)).map(([id]) => id);
+    if (available.length < count) {
+      throw new ConfigError(
+        `the container needs ${count} of ${resource}, and ${available.length} are free and healthy`,
+      );
+    }
+    const reused = assigned.filter(isReusable).flatMap(({ ids }) => ids);
+    const ids = await chooseDevices(plugin, {
+      available,
+      mustInclude: available.filter((id) => reused.includes(id)),
+      count,
+    });
+    const response = await plugin.client.call(
+      pluginApi.allocate,
+      { containers: [{ ids }] },
+      { timeoutMs: pluginTimeoutMs },
+    );
+    const [grant] = response.containers;
+    if (grant === undefined) throw new Error(`the device plugin for ${resource} returned no allocation`);
+    const assignment = { podUid, container, isInit: role === "init", resource, ids, grant };
+    this.#state.assignments = [...this.#state.assignments, assignment];
+    await this.#save();
+    return assignment;
+  }
+
+  #inTurn<T>(work: () => Promise<T>): Promise<T> {
+    const result = this.#queue.then(work);
+    this.#queue = result.catch(() => undefined);
+    return result;
+  }
+
+  async #save(): Promise<void> {
+    await writeFile(`${this.#file}.new`, JSON.stringify(this.#state), { flush: true, mode: 0o600 });
+    await rename(`${this.#file}.new`, this.#file);
+  }
+}
+
+/** The plugin's preference is a hint: ids that are not available are ignored. */
+async function chooseDevices(
+  { client, options }: Plugin,
+  { available, mustInclude, count }: { available: readonly string[]; mustInclude: readonly string[]; count: number },
+): Promise<readonly string[]> {
+  let preferred: readonly string[] = [];
+  if (options.hasPreferredAllocation && mustInclude.length < count) {
+    const request = { containers: [{ available, mustInclude, size: count }] };
+    const response = await client.call(pluginApi.preferredAllocation, request, { timeoutMs: pluginTimeoutMs });
+    preferred = response.containers[0]?.ids.filter((id) => available.includes(id)) ?? [];
+  }
+  return [...new Set([...mustInclude, ...preferred, ...available])].slice(0, count);
+}

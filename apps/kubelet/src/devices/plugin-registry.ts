@@ -1,0 +1,104 @@
+// Accepts the registrations of device plugins, and follows the devices that each one lists.
+import { mkdir, readdir, rm } from "node:fs/promises";
+import { join } from "node:path";
+import { isFileName } from "@triarch/base";
+import {
+  GrpcClient,
+  grpcCodes,
+  handle,
+  LocalGrpcError,
+  serveGrpc,
+  type GrpcServer,
+  type Value,
+} from "@triarch/local-grpc";
+import type { Logger } from "@triarch/telemetry";
+import { pluginApi, pluginApiVersion, registrationSocket } from "./plugin-api.ts";
+
+export interface Plugin {
+  readonly client: GrpcClient;
+  /** Whether each device is healthy, by id. */
+  readonly devices: ReadonlyMap<string, boolean>;
+  readonly options: Value<typeof pluginApi.options.response>;
+}
+
+export interface PluginRegistryOptions {
+  readonly directory: string;
+  readonly logger: Logger;
+  /** The devices of a resource have changed. */
+  readonly changed: (resource: string) => void;
+}
+
+export const pluginTimeoutMs = 30_000;
+const resourcesMax = 256;
+const extendedResourceName =
+  /^(?!requests\.)(?!(.*\.)?kubernetes\.io\/)[a-z\d][a-z\d.-]{0,252}\/[a-z\d]([\w.-]{0,61}[a-z\d])?$/i;
+
+export class PluginRegistry {
+  /** The connected plugins, by resource name. */
+  readonly plugins = new Map<string, Plugin>();
+  readonly #options: PluginRegistryOptions;
+  /** The newest registration of each resource. */
+  readonly #clients = new Map<string, GrpcClient>();
+  #server: GrpcServer | undefined;
+
+  constructor(options: PluginRegistryOptions) {
+    this.#options = options;
+  }
+
+  /** Plugins register again when their sockets vanish or the kubelet's is created. */
+  async start(): Promise<void> {
+    const { directory } = this.#options;
+    await mkdir(directory, { recursive: true, mode: 0o750 });
+    for (const entry of await readdir(directory, { withFileTypes: true })) {
+      if (entry.isSocket()) await rm(join(directory, entry.name), { force: true });
+    }
+    const register = handle(pluginApi.register, (request) => this.#register(request));
+    this.#server = await serveGrpc(join(directory, registrationSocket), [register]);
+  }
+
+  async close(): Promise<void> {
+    const clients = [...this.#clients.values()];
+    this.#clients.clear();
+    for (const client of clients) client.close();
+    await this.#server?.close();
+  }
+
+  #register({ version, endpoint, resourceName }: Value<typeof pluginApi.register.request>): object {
+    const invalid = (message: string): Error => new LocalGrpcError(grpcCodes.invalidArgument, message);
+    if (version !== pluginApiVersion)
+      throw invalid(`API version "${version}" is not supported; use ${pluginApiVersion}`);
+    if (!extendedResourceName.test(resourceName)) throw invalid(`"${resourceName}" is not an extended resource name`);
+    if (!isFileName(endpoint)) throw invalid(`the endpoint "${endpoint}" must be a file name in the plugin directory`);
+    if (!this.#clients.has(resourceName) && this.#clients.size >= resourcesMax) throw invalid("too many plugins");
+    const client = new GrpcClient(join(this.#options.directory, endpoint));
+    this.#clients.get(resourceName)?.close();
+    this.#clients.set(resourceName, client);
+    void this.#follow(resourceName, client);
+    return {};
+  }
+
+  async #follow(resource: string, client: GrpcClient): Promise<void> {
+    const { logger, changed } = this.#options;
+    const isCurrent = (): boolean => this.#clients.get(resource) === client;
+    let failure: unknown = "it ended its list of devices";
+    try {
+      const options = await client.call(pluginApi.options, {}, { timeoutMs: pluginTimeoutMs });
+      for await (const { devices } of client.stream(pluginApi.listAndWatch, {}, {})) {
+        if (!isCurrent()) break;
+        this.plugins.set(resource, {
+          client,
+          options,
+          devices: new Map(devices.map(({ id, health }) => [id, health === "Healthy"])),
+        });
+        changed(resource);
+      }
+    } catch (error) {
+      failure = error;
+    }
+    client.close();
+    if (!isCurrent()) return;
+    logger.warn({ resource, error: String(failure) }, "lost a device plugin");
+    this.#clients.delete(resource);
+    if (this.plugins.delete(resource)) changed(resource);
+  }
+}

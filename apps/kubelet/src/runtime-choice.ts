@@ -1,0 +1,61 @@
+// Creates the runtime that the flags name. Only that runtime's code is loaded.
+import { join } from "node:path";
+import { systemClock } from "@triarch/base";
+import type { NodeRuntime } from "@triarch/cri";
+import { dockerClient, ensureLocalImage, localImage, systemCriEndpoint } from "@triarch/machine";
+
+export interface RuntimeFlags {
+  readonly runtime: string;
+  readonly containerRuntimeEndpoint?: string;
+  readonly nodeName: string;
+  readonly nodeIp: string;
+  readonly clusterId: string;
+  readonly dataDir: string;
+  readonly containerLogDir?: string;
+  readonly pauseImage: string;
+  readonly cniPluginDir: string;
+  readonly cniConfDir?: string;
+  readonly runtimeRequestTimeout?: number;
+}
+
+/** @throws Error if the runtime does not respond, or a flag does not apply to it */
+export async function createRuntime(flags: RuntimeFlags): Promise<NodeRuntime> {
+  const { runtime, nodeName, containerRuntimeEndpoint: endpoint } = flags;
+  if (runtime === "cri") {
+    if (flags.pauseImage !== localImage) {
+      throw new Error("--pause-image applies to Docker; set the sandbox image in the CRI runtime's own configuration");
+    }
+    const { createCriRuntime } = await import("@triarch/runtime-cri");
+    const logDir = flags.containerLogDir ?? join(flags.dataDir, "container-logs");
+    return createCriRuntime({ ...commonOptions(flags), endpoint: endpoint ?? systemCriEndpoint(), logDir });
+  }
+  if (endpoint !== undefined) throw new Error("--container-runtime-endpoint needs --runtime cri");
+  if (runtime === "docker") return dockerRuntime(flags);
+  if (runtime !== "hollow") throw new Error(`--runtime ${runtime}: use docker, cri or hollow`);
+  return (await import("@triarch/runtime-hollow")).createHollowRuntime({ clock: systemClock, nodeName });
+}
+
+async function dockerRuntime(flags: RuntimeFlags): Promise<NodeRuntime> {
+  const { createDockerRuntime } = await import("@triarch/runtime-docker");
+  const { pauseImage: image, cniPluginDir } = flags;
+  const docker = dockerClient();
+  const restorePauseImage = async (): Promise<void> => {
+    if (image === localImage) await ensureLocalImage(docker);
+    else if ((await runtime.imageId(image)) === undefined) await runtime.pullImage(image);
+  };
+  const runtime = createDockerRuntime({
+    ...commonOptions(flags),
+    docker,
+    cniPluginDir,
+    pause: { image },
+    restorePauseImage,
+  });
+  // This call has a timeout, so a hung engine is reported instead of blocking the start.
+  await runtime.version();
+  await restorePauseImage();
+  return runtime;
+}
+
+function commonOptions({ clusterId, nodeName, nodeIp, cniConfDir, dataDir, runtimeRequestTimeout }: RuntimeFlags) {
+  return { clusterId, nodeName, nodeIp, cniConfDir, stateDir: join(dataDir, "cni"), timeoutMs: runtimeRequestTimeout };
+}
