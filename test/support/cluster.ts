@@ -41,7 +41,7 @@ export interface StatusJson {
 }
 
 export interface ClusterShape {
-  readonly runtime: "docker" | "hollow";
+  readonly runtime: "docker" | "cri" | "hollow";
   /** Tests that may run at the same time take ports that are 200 apart, from 17000 on. */
   readonly basePort: number;
   readonly masters?: number;

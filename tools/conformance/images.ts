@@ -1,6 +1,9 @@
 // The container images that the suite runs: the real ones where their registry is reachable, otherwise stand-ins.
+import { rm } from "node:fs/promises";
 import { join } from "node:path";
+import { requireDataDirectory, topologyOf } from "@triarch/data-dir";
 import { runCommand, tryCommand } from "@triarch/machine";
+import { importImage } from "@triarch/provision";
 
 const succeeds = async (...args: string[]): Promise<boolean> =>
   (await tryCommand("docker", args, { timeoutMs: 120_000 })).exitCode === 0;
@@ -14,4 +17,15 @@ export async function prepareImages(e2e: string, offline: boolean): Promise<"rea
   if (agnhost === undefined) throw new Error("stand-in images need AGNHOST, the path of a static agnhost binary");
   await runCommand("bash", [join(import.meta.dirname, "stand-in-images.sh"), e2e, agnhost], { timeoutMs: 900_000 });
   return "stand-in";
+}
+
+/** Copies the stand-ins, which Docker builds, into the containerd of each worker. */
+export async function importStandIns(e2e: string, dataDir: string): Promise<void> {
+  const wanted = new Set((await runCommand(e2e, ["--list-images"])).split(/\s+/));
+  const present = await runCommand("docker", ["images", "--format", "{{.Repository}}:{{.Tag}}"]);
+  const archive = join(dataDir, "stand-ins.tar");
+  const tags = present.split("\n").filter((tag) => tag !== "" && wanted.has(tag));
+  await runCommand("docker", ["save", "--output", archive, ...tags], { timeoutMs: 900_000 });
+  await importImage(topologyOf(await requireDataDirectory(dataDir, ["local"])), archive);
+  await rm(archive);
 }

@@ -1,11 +1,11 @@
-// `npm run conformance`: Kubernetes' own suite against a three-master Docker cluster. See docs/conformance.md.
+// `npm run conformance`: Kubernetes' own suite against a three-master cluster. See docs/conformance.md.
 import { mkdirSync, writeFileSync } from "node:fs";
 import { cp } from "node:fs/promises";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { tryCommand } from "@triarch/machine";
 import { TestCluster, top } from "../../test/support/cluster.ts";
-import { prepareImages } from "./images.ts";
+import { importStandIns, prepareImages } from "./images.ts";
 import { junitOf, listTests, runTests, type Result } from "./suite.ts";
 
 const batchMax = 10;
@@ -15,6 +15,7 @@ const { values } = parseArgs({
   options: {
     focus: { type: "string", default: "" },
     skip: { type: "string", default: "^$" },
+    runtime: { type: "string", default: "docker" },
     jobs: { type: "string", default: "8" },
     cap: { type: "string", default: "900" },
     "kill-masters": { type: "boolean", default: false },
@@ -24,13 +25,15 @@ const { values } = parseArgs({
 });
 const [jobs, capSeconds] = [Number(values.jobs), Number(values.cap)];
 if (!(jobs >= 1 && capSeconds >= 1)) throw new Error("--jobs and --cap must be positive numbers");
+const { runtime } = values;
+if (runtime !== "docker" && runtime !== "cri") throw new Error("--runtime must be docker or cri");
 const [focus, skip] = [new RegExp(values.focus), new RegExp(values.skip)];
 const e2e = process.env["E2E_TEST"] ?? "e2e.test";
 if ((await tryCommand(e2e, ["--version"])).exitCode !== 0)
   throw new Error(`cannot run ${e2e}; set E2E_TEST to the e2e.test of Kubernetes 1.36`);
 
 mkdirSync(values.out, { recursive: true });
-const cluster = await TestCluster.create({ runtime: "docker", basePort: 20_000 });
+const cluster = await TestCluster.create({ runtime, basePort: 20_000 });
 const suite = {
   e2e,
   kubectl: process.env["KUBECTL"] ?? "kubectl",
@@ -52,6 +55,7 @@ async function killNextMaster(): Promise<void> {
 try {
   await cluster.up(["--no-example"]);
   const images = await prepareImages(e2e, values.offline);
+  if (runtime === "cri" && images === "stand-in") await importStandIns(e2e, cluster.dataDir);
   const names = (await listTests(suite)).filter((name) => focus.test(name) && !skip.test(name));
   console.log(`${names.length} tests, ${images} images, results in ${values.out}`);
   const drain = async (queue: string[], workers: number): Promise<void> => {

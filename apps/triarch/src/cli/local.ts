@@ -14,7 +14,11 @@ export function registerLocalCommands(program: Command): void {
     .option("--masters <n>", "masters: 1, 3, 5 or 7 (default 3)", shape("masters"))
     .option("--workers <n>", "workers (default 2)", shape("workers"))
     .addOption(
-      new Option("--runtime <runtime>", "containers (docker) or simulated ones (hollow)").choices(["docker", "hollow"]),
+      new Option("--runtime <runtime>", "docker, containerd (cri) or simulated containers (hollow)").choices([
+        "docker",
+        "cri",
+        "hollow",
+      ]),
     )
     .option("--base-port <port>", "first of the local ports (default 6443)", port)
     .option("--detach", "return when the cluster is up")

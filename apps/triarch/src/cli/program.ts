@@ -6,6 +6,7 @@ import { registerConfigCommands } from "./config.ts";
 import { registerDrillCommands } from "./drill.ts";
 import { registerHostAdminCommands } from "./host-admin.ts";
 import { registerHostCommands } from "./host.ts";
+import { registerImageCommands } from "./image.ts";
 import { registerLocalCommands } from "./local.ts";
 import { registerMemberCommands } from "./member.ts";
 import { registerRelayCommands } from "./relay.ts";
@@ -26,6 +27,7 @@ export function buildProgram(): Command {
   registerConfigCommands(program);
   registerSnapshotCommands(program);
   registerMemberCommands(program);
+  registerImageCommands(program);
   registerWalCommands(program);
   registerDrillCommands(program);
   registerRelayCommands(program);

@@ -66,7 +66,7 @@ function registerRestore(snapshot: Command): void {
       shape("workers"),
     ),
     new Option("--base-port <port>", "local cluster: first port").argParser(port),
-    new Option("--runtime <runtime>", "container runtime").choices(["docker", "hollow"]),
+    new Option("--runtime <runtime>", "container runtime").choices(["docker", "cri", "hollow"]),
     new Option("--advertise-address <ip>", "restore as a server with this address"),
     new Option("--name <name>", "name of that server (default: unchanged, or the host name)"),
     new Option("--cluster-cidr <cidrs>", "pod network of the source cluster"),

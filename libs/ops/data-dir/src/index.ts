@@ -98,4 +98,4 @@ export {
 export { localTopology, namespaceName } from "./topology/local-topology.ts";
 export { isFree, isListening, requireFreePorts } from "./topology/ports.ts";
 export { topologyOf } from "./topology/topology-of.ts";
-export { type Topology } from "./topology/topology.ts";
+export { containerLogDir, criEndpointOf, type Topology, type WorkerPlan } from "./topology/topology.ts";

@@ -5,3 +5,4 @@ export { addLocalMember, removeLocalMember, replaceLocalMember, type LocalCluste
 export { runLocalSupervisor, type LocalPlan } from "./local-supervisor.ts";
 export { startLocalCluster, type LocalClusterOptions, type RunningCluster } from "./start-cluster.ts";
 export { takeDown } from "./take-down.ts";
+export { importImage } from "./import-image.ts";

@@ -1,5 +1,5 @@
-// Makes the machine ready for a cluster: decides between real containers and the hollow runtime, installs what is
-// missing, starts a Docker Engine where none answers, and builds the local image.
+// Makes the machine ready for a cluster: chooses the runtime, installs what is missing, starts Docker or the workers'
+// containerd, and builds the local image.
 import {
   dockerClient,
   dockerVersion,
@@ -8,10 +8,13 @@ import {
   installPackages,
   localImage,
   missingPackages,
+  importLocalImages,
+  startContainerd,
   startDockerEngine,
   workerPackages,
+  type SystemPackage,
 } from "@triarch/machine";
-import type { ClusterPaths, Runtime } from "@triarch/data-dir";
+import type { ClusterPaths, Runtime, Topology } from "@triarch/data-dir";
 import { OperationError, type Progress } from "@triarch/operation";
 
 export interface MachineOptions {
@@ -21,16 +24,27 @@ export interface MachineOptions {
   readonly paths: ClusterPaths;
 }
 
+const containerdPackage: SystemPackage = {
+  name: "containerd",
+  purpose: "container runtime",
+  present: async () => (await hasCommand("containerd")) && (await hasCommand("ctr")),
+};
+
 export async function prepareMachine(options: MachineOptions, progress: Progress): Promise<Runtime> {
   if (options.wanted === "hollow") return "hollow";
-  const obstacle = await obstacleToContainers(options);
+  const hasOnlyContainerd = !(await hasCommand("dockerd")) && (await containerdPackage.present());
+  const runtime = options.wanted ?? (hasOnlyContainerd ? "cri" : "docker");
+  const packages = workerPackages.map((needed) =>
+    runtime === "cri" && needed.name === "docker.io" ? containerdPackage : needed,
+  );
+  const obstacle = await obstacleToContainers(options, packages);
   if (obstacle !== undefined) {
-    if (options.wanted === "docker")
+    if (options.wanted !== undefined)
       throw new OperationError("hostCheckFailed", obstacle.what, { remedy: obstacle.remedy });
     progress.note(`${obstacle.what}: using the hollow runtime (simulated containers). ${obstacle.remedy}.`);
     return "hollow";
   }
-  const missing = await missingPackages(workerPackages);
+  const missing = await missingPackages(packages);
   if (missing.length > 0) {
     const list = missing.map((one) => `${one.name} (${one.purpose})`).join(", ");
     await progress.step(
@@ -42,6 +56,7 @@ export async function prepareMachine(options: MachineOptions, progress: Progress
       () => list,
     );
   }
+  if (runtime === "cri") return runtime;
   await progress.step(
     "Docker Engine",
     async (step) => {
@@ -60,16 +75,39 @@ export async function prepareMachine(options: MachineOptions, progress: Progress
   return "docker";
 }
 
+/** Starts each worker's containerd in its network namespace, which must exist. */
+export async function startWorkerRuntimes({ workers }: Topology, progress: Progress): Promise<void> {
+  const { criVersion } = await import("@triarch/runtime-cri");
+  const starts = async (): Promise<string[]> =>
+    Promise.all(
+      workers
+        .flatMap(({ containerd }) => containerd ?? [])
+        .map(async (instance) => {
+          const version = await startContainerd(instance, criVersion);
+          await importLocalImages(instance);
+          return version;
+        }),
+    );
+  await progress.step(
+    "Container runtimes",
+    starts,
+    ([version = "containerd"]) => `${version} for each worker, with ${localImage}`,
+  );
+}
+
 interface Obstacle {
   readonly what: string;
   readonly remedy: string;
 }
 
-async function obstacleToContainers(options: MachineOptions): Promise<Obstacle | undefined> {
+async function obstacleToContainers(
+  options: MachineOptions,
+  packages: readonly SystemPackage[],
+): Promise<Obstacle | undefined> {
   if (process.platform !== "linux")
     return { what: `no containers on ${process.platform}`, remedy: "run on Linux for real ones" };
   if (process.getuid?.() !== 0) return { what: "not running as root", remedy: "Run as root for real containers" };
-  const missing = (await missingPackages(workerPackages)).map((one) => one.name);
+  const missing = (await missingPackages(packages)).map((one) => one.name);
   if (missing.length === 0) return undefined;
   const what = `${missing.join(", ")} not installed`;
   if (!options.systemPackages)

@@ -22,7 +22,7 @@ import { OperationError, type Progress } from "@triarch/operation";
 import { startSupervisor, SupervisorClient, type SupervisorHandle } from "@triarch/supervisor";
 import { bridgeName, bridgesPresent, setUpNetwork, tearDownNetwork } from "./host-network.ts";
 import type { LocalPlan } from "./local-supervisor.ts";
-import { prepareMachine } from "./machine.ts";
+import { prepareMachine, startWorkerRuntimes } from "./machine.ts";
 import { takeDown } from "./take-down.ts";
 import { waitUntilUp } from "./wait-until-up.ts";
 
@@ -105,12 +105,12 @@ async function provision(options: LocalClusterOptions, progress: Progress): Prom
       : withFirstStart(known, paths);
   const spec = { ...base, settings };
   await requireFreePorts(hostPorts(spec));
-  if (runtime === "docker") await requireNoOtherNetwork(spec);
+  if (runtime !== "hollow") await requireNoOtherNetwork(spec);
   await writeClusterSpec(paths, spec);
 
   const topology = localTopology(spec, paths);
   await progress.step("Certificates and configuration", () => ensureCredentials(topology, systemClock.nowMs()));
-  if (runtime === "docker") {
+  if (runtime !== "hollow") {
     await progress.step(
       "Node networks",
       async () => {
@@ -121,6 +121,7 @@ async function provision(options: LocalClusterOptions, progress: Progress): Prom
       () => `bridge ${bridgeName(spec.clusterId)}, ${spec.workers.length} network namespaces`,
     );
   }
+  if (runtime === "cri") await startWorkerRuntimes(topology, progress);
   return spec;
 }
 

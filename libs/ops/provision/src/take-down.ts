@@ -4,7 +4,7 @@ import { tearDownNetwork } from "./host-network.ts";
 
 /** Removes what a stopped local cluster leaves on the machine: containers, iptables rules, namespaces and the bridge. */
 export async function takeDown(spec: ClusterSpec, paths: ClusterPaths): Promise<void> {
-  if (spec.runtime !== "docker") return;
+  if (spec.runtime === "hollow") return;
   await cleanUpNodes(localTopology(spec, paths));
   await tearDownNetwork(spec);
 }

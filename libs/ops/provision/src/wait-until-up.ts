@@ -81,7 +81,7 @@ async function startExample(cluster: StartingCluster, client: KubeClient): Promi
     },
     (state) => `${state.available} replicas available`,
   );
-  if (spec.runtime !== "docker") {
+  if (spec.runtime === "hollow") {
     progress.note("hollow containers serve nothing: the example's Service is not tested");
     return;
   }

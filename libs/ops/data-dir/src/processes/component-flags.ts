@@ -1,9 +1,16 @@
 // The flags of each component, for `up`, `server` and `agent` alike. Undefined and empty values are left out.
 import { isIP } from "node:net";
+import { totalmem } from "node:os";
 import { join } from "node:path";
 import { setting, settingList } from "@triarch/host-plan";
 import { kubeconfigOf } from "../credentials/identities.ts";
-import { serviceAddress, type Topology, type WorkerPlan } from "../topology/topology.ts";
+import {
+  containerLogDir,
+  criEndpointOf,
+  serviceAddress,
+  type Topology,
+  type WorkerPlan,
+} from "../topology/topology.ts";
 
 export type Flags = Readonly<Record<string, string | number | boolean | readonly string[] | undefined>>;
 
@@ -44,6 +51,8 @@ export function kubeletFlags(topology: Topology, worker: WorkerPlan): Flags {
     port: worker.kubeletPort,
     "data-dir": worker.dataDir,
     runtime,
+    "container-runtime-endpoint": criEndpointOf(topology, worker),
+    ...(runtime === "hollow" ? {} : machineFlags(topology, worker)),
     "cluster-id": clusterId,
     "tls-cert": join(paths.pki, `${worker.name}-kubelet-server.crt`),
     "tls-key": join(paths.pki, `${worker.name}-kubelet-server.key`),
@@ -55,6 +64,19 @@ export function kubeletFlags(topology: Topology, worker: WorkerPlan): Flags {
     "node-labels": [...zone, ...settingList(settings, "node-label")],
     "register-with-taints": settings["node-taint"],
     ...(settings.timing === "fast" ? { "lease-period": 1 } : {}),
+  };
+}
+
+/** For a kubelet that runs real containers. */
+function machineFlags({ masters }: Topology, worker: WorkerPlan): Flags {
+  const ownsMachine = worker.enter.length === 0;
+  // A quarter of the memory on a server and a tenth elsewhere, up to a limit.
+  const [share, limitMiB] = masters.length > 0 ? [0.25, 1024] : [0.1, 256];
+  return {
+    "system-reserved": `memory=${Math.min(limitMiB, Math.floor((totalmem() * share) / 2 ** 20))}Mi`,
+    "container-log-dir": containerLogDir(worker),
+    "device-plugin-dir": ownsMachine ? "/var/lib/kubelet/device-plugins" : undefined,
+    "shutdown-grace-period": ownsMachine ? "30s" : undefined,
   };
 }
 

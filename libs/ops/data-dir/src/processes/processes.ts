@@ -91,7 +91,7 @@ function electedProcesses(topology: Topology, { scheduler, controllerManager }: 
 
 function workerProcesses(topology: Topology, worker: WorkerPlan): ProcessSpec[] {
   const processes = [component(topology, "kubelet", worker.kubelet, kubeletFlags(topology, worker))];
-  if (topology.runtime === "docker")
+  if (topology.runtime !== "hollow")
     processes.push(component(topology, "kube-proxy", worker.proxy, proxyFlags(topology, worker)));
   const [file, ...args] = worker.enter;
   return file === undefined

@@ -9,7 +9,7 @@ import { isCode, messageOf, OperationError } from "@triarch/operation";
 import { supervisorPaths } from "@triarch/supervisor";
 import type { MemberState, SettingsState } from "./stored-state.ts";
 
-export type Runtime = "docker" | "hollow";
+export type Runtime = "docker" | "cri" | "hollow";
 
 export interface MasterSpec extends MemberState {
   readonly name: string;
@@ -18,7 +18,7 @@ export interface MasterSpec extends MemberState {
   readonly peerPort: number;
   readonly schedulerHealthPort: number;
   readonly controllerManagerHealthPort: number;
-  /** Where workers and pods reach this master, port 6443; only with the docker runtime. */
+  /** Where workers and pods reach this master, port 6443; not with the hollow runtime. */
   readonly advertiseIp?: string;
   /** Hexadecimal; see `ClusterSpec.storeId`. Absent beside a `storeId` while the master has no member. */
   readonly memberId?: string | undefined;
@@ -73,7 +73,7 @@ export function newClusterSpec(options: {
   basePort: number;
 }): ClusterSpec {
   const { basePort, runtime } = options;
-  const docker = runtime === "docker";
+  const hasContainers = runtime !== "hollow";
   return {
     formatVersion: 1,
     clusterId: randomBytes(3).toString("hex"),
@@ -87,10 +87,10 @@ export function newClusterSpec(options: {
     })),
     workers: range(options.workers).map((i) => ({
       name: `w${i + 1}`,
-      ip: docker ? `${networks.nodePrefix}.${101 + i}` : "127.0.0.1",
-      kubeletPort: docker ? 10250 : basePort + 50 + i,
-      kubeletHealthPort: docker ? 10248 : basePort + 70 + i,
-      proxyHealthPort: docker ? 10249 : basePort + 90 + i,
+      ip: hasContainers ? `${networks.nodePrefix}.${101 + i}` : "127.0.0.1",
+      kubeletPort: hasContainers ? 10250 : basePort + 50 + i,
+      kubeletHealthPort: hasContainers ? 10248 : basePort + 70 + i,
+      proxyHealthPort: hasContainers ? 10249 : basePort + 90 + i,
     })),
   };
 }
@@ -110,7 +110,7 @@ export function masterInSlot(options: {
     peerPort: basePort + 20 + slot,
     schedulerHealthPort: basePort + 30 + slot,
     controllerManagerHealthPort: basePort + 40 + slot,
-    ...(runtime === "docker" ? { advertiseIp: `${networks.nodePrefix}.${11 + slot}` } : {}),
+    ...(runtime !== "hollow" ? { advertiseIp: `${networks.nodePrefix}.${11 + slot}` } : {}),
   };
 }
 
@@ -132,7 +132,7 @@ export function hostPorts(spec: ClusterSpec): readonly number[] {
   return [
     spec.balancedPort,
     spec.balancerHealthPort,
-    ...(spec.runtime === "docker" ? [spec.hostProxyHealthPort] : workerPorts),
+    ...(spec.runtime !== "hollow" ? [spec.hostProxyHealthPort] : workerPorts),
     ...spec.masters.flatMap(masterPorts),
   ];
 }

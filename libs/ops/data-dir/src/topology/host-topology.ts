@@ -12,7 +12,7 @@ const healthPorts = { scheduler: 10_259, "controller-manager": 10_257, kubelet: 
 /** @param busyHealthPorts components whose usual health port is in this list get a random one */
 export function hostTopology(spec: HostSpec, paths: HostPaths, busyHealthPorts: readonly number[] = []): Topology {
   const { name, address: ip, settings, clusterId } = spec;
-  const runtime = settings.runtime === "hollow" ? "hollow" : "docker";
+  const runtime = settings.runtime === "hollow" || settings.runtime === "cri" ? settings.runtime : "docker";
   const component = (process: keyof typeof healthPorts): ComponentPlan => ({
     process,
     healthPort: busyHealthPorts.includes(healthPorts[process]) ? 0 : healthPorts[process],

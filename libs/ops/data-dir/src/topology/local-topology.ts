@@ -1,3 +1,4 @@
+import { join } from "node:path";
 import {
   advertisedApiPort,
   etcdUrlOf,
@@ -13,7 +14,8 @@ import type { MasterPlan, Topology } from "./topology.ts";
 
 /** The topology of `triarch up`: every master and worker on this machine. */
 export function localTopology(spec: ClusterSpec, paths: ClusterPaths): Topology {
-  const docker = spec.runtime === "docker";
+  const hasContainers = spec.runtime !== "hollow";
+  const enter = (worker: string): string[] => ["nsenter", `--net=/run/netns/${namespaceName(spec.clusterId, worker)}`];
   return {
     clusterId: spec.clusterId,
     runtime: spec.runtime,
@@ -30,11 +32,19 @@ export function localTopology(spec: ClusterSpec, paths: ClusterPaths): Topology 
       kubeletPort,
       dataDir: paths.member(name),
       // `ip netns exec` would also unshare the mount namespace and hide the kubelet's mounts from Docker.
-      enter: docker ? ["nsenter", `--net=/run/netns/${namespaceName(spec.clusterId, name)}`] : [],
+      enter: hasContainers ? enter(name) : [],
+      ...(spec.runtime === "cri" && {
+        containerd: {
+          rootDir: join(paths.member(name), "containerd"),
+          stateDir: `/run/triarch-containerd/${spec.clusterId}-${name}`,
+          logFile: paths.log(`${name}-containerd`),
+          enter: enter(name),
+        },
+      }),
       kubelet: { process: `${name}-kubelet`, healthPort: kubeletHealthPort },
       proxy: { process: `${name}-proxy`, healthPort: proxyHealthPort },
     })),
-    hostProxy: docker
+    hostProxy: hasContainers
       ? { process: "host-proxy", thread: true, healthPort: spec.hostProxyHealthPort, ip: `${networks.nodePrefix}.1` }
       : undefined,
     urls: {

@@ -1,5 +1,6 @@
 // What runs on this machine. A local cluster, a server and an agent are all described this way, and certificates,
 // configuration and processes are derived from the description alone.
+import { join } from "node:path";
 import { formatIp, parseIpRange } from "@triarch/apimachinery";
 import { assertDefined } from "@triarch/base";
 import { setting, type Settings } from "@triarch/host-plan";
@@ -39,6 +40,13 @@ export interface WorkerPlan {
   readonly kubeletPort: number;
   /** The command prefix that enters the worker's network namespace. */
   readonly enter: readonly string[];
+  /** The worker's own containerd, in a local cluster with the CRI runtime. */
+  readonly containerd?: {
+    readonly rootDir: string;
+    readonly stateDir: string;
+    readonly logFile: string;
+    readonly enter: readonly string[];
+  };
   readonly kubelet: ComponentPlan;
   readonly proxy: ComponentPlan;
 }
@@ -67,4 +75,15 @@ export function serviceAddress(settings: Settings, offset: 1 | 10): string {
     "service-cidr is valid",
   );
   return formatIp(range.family, range.first + BigInt(offset));
+}
+
+/** Undefined: the machine's own runtime, at its usual socket. */
+export function criEndpointOf({ settings }: Topology, { containerd }: WorkerPlan): string | undefined {
+  if (containerd !== undefined) return `unix://${join(containerd.stateDir, "containerd.sock")}`;
+  return setting(settings, "container-runtime-endpoint") || undefined;
+}
+
+/** Log collectors read /var/log. The workers of a local cluster leave the machine's directories alone. */
+export function containerLogDir({ enter, dataDir }: WorkerPlan): string {
+  return enter.length === 0 ? "/var/log" : join(dataDir, "container-logs");
 }

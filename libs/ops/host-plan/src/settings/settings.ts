@@ -51,11 +51,12 @@ export const settingTable = {
   name: host("name", "member and node name (default: the host name)", { fixed }),
   "bind-address": host("ip", "address to listen on (default: all addresses)"),
   "advertise-address": host("ip", "address that other hosts use (default: the bind address, or detected)"),
-  runtime: host("string", "container runtime; hollow simulates containers", {
+  runtime: host("string", "container runtime; cri is containerd or CRI-O, and hollow simulates containers", {
     default: "docker",
-    choices: ["docker", "hollow"],
+    choices: ["docker", "cri", "hollow"],
     fixed,
   }),
+  "container-runtime-endpoint": host("string", "socket of the CRI runtime (default: containerd's, or CRI-O's)"),
   zone: host("name", "value of the node's topology.kubernetes.io/zone label"),
   "node-label": host("pairs", "label of the node, KEY=VALUE"),
   "node-taint": host("strings", "taint that the node registers with, KEY=VALUE:EFFECT"),

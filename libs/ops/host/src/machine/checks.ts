@@ -10,6 +10,7 @@ import { setting } from "@triarch/host-plan";
 import { bytesText, isCode, OperationError } from "@triarch/operation";
 import { addressCandidates } from "./address-candidates.ts";
 import { advisory, check, type Check } from "./check.ts";
+import { checkCriRuntime } from "./cri-checks.ts";
 import { checkDockerEngine, checkPackages } from "./worker-checks.ts";
 
 /** The addresses belong to this machine and the ports are free. */
@@ -60,6 +61,7 @@ export async function checkSystem(host: HostOutline, dataDir: string): Promise<r
   if (packages.some(({ result }) => result === "failed")) return checks;
   checks.push(...(await checkModules(host)));
   if (hasWorker(host) && setting(host.settings, "runtime") === "docker") checks.push(await checkDockerEngine());
+  if (hasWorker(host) && setting(host.settings, "runtime") === "cri") checks.push(await checkCriRuntime(host.settings));
   return checks;
 }
 

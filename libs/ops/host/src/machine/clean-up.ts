@@ -1,14 +1,32 @@
+import { existsSync } from "node:fs";
+import { readdir } from "node:fs/promises";
 import { join } from "node:path";
-import { dockerClient, dockerVersion, tryCommand, unmountBelow } from "@triarch/machine";
-import type { Topology } from "@triarch/data-dir";
+import {
+  dockerClient,
+  dockerVersion,
+  PodCgroups,
+  startContainerd,
+  stopContainerd,
+  systemCriEndpoint,
+  tryCommand,
+  unmountBelow,
+} from "@triarch/machine";
+import { containerLogDir, criEndpointOf, type Topology, type WorkerPlan } from "@triarch/data-dir";
 import { programCommand } from "@triarch/supervisor";
 
-/** Removes the containers, mounts, rules and routes of this machine's stopped nodes. */
-export async function cleanUpNodes({ runtime, clusterId, workers, hostProxy }: Topology): Promise<void> {
-  if (runtime !== "docker") return;
+/** The worker's own namespace may be gone, and removing pods needs none. */
+const scratchNamespace = ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"];
+
+/** Removes the containers, cgroups, mounts, rules and routes of this machine's stopped nodes. */
+export async function cleanUpNodes(topology: Topology): Promise<void> {
+  const { runtime, clusterId, workers, hostProxy } = topology;
+  if (runtime === "hollow") return;
   await Promise.all(
-    workers.map(async ({ name, enter, dataDir }) => {
-      await removeContainers([`triarch.dev/cluster=${clusterId}`, `triarch.dev/node=${name}`]);
+    workers.map(async (worker) => {
+      const { name, enter, dataDir } = worker;
+      if (runtime === "cri") await removeCriPods(topology, worker);
+      else await removeContainers([`triarch.dev/cluster=${clusterId}`, `triarch.dev/node=${name}`]);
+      await removePodCgroups(dataDir);
       // Secrets go with the tmpfs. A subPath mount must go before anything deletes the directory.
       for (const part of ["pods", "memory"]) await unmountBelow(join(dataDir, part));
       if (enter.length === 0) await run([...programCommand("kube-proxy"), "--cleanup"]);
@@ -22,6 +40,28 @@ async function removeContainers(label: string[]): Promise<void> {
   if ((await dockerVersion(docker)) === undefined) return;
   const containers = await docker.listContainers({ all: true, filters: { label } });
   await Promise.allSettled(containers.map(({ Id }) => docker.getContainer(Id).remove({ force: true, v: true })));
+}
+
+async function removeCriPods(topology: Topology, worker: WorkerPlan): Promise<void> {
+  const cri = await import("@triarch/runtime-cri");
+  const { containerd, name: nodeName, dataDir } = worker;
+  if (containerd !== undefined) {
+    if (!existsSync(containerd.stateDir)) return;
+    await startContainerd({ ...containerd, enter: scratchNamespace }, cri.criVersion);
+  }
+  const endpoint = criEndpointOf(topology, worker) ?? systemCriEndpoint();
+  if ((await cri.criVersion(endpoint)) === undefined) return;
+  const directories = { stateDir: join(dataDir, "cni"), logDir: containerLogDir(worker) };
+  await cri.removeCriPods({ ...directories, endpoint, nodeName, clusterId: topology.clusterId });
+  if (containerd !== undefined) await stopContainerd(containerd, { removeState: true });
+}
+
+/** The runtime may be down, so both drivers are tried. A cgroup that still has processes stays. */
+async function removePodCgroups(dataDir: string): Promise<void> {
+  const uids = await readdir(join(dataDir, "memory")).catch(() => []);
+  for (const driver of ["cgroupfs", "systemd"] as const) {
+    await Promise.allSettled(uids.map((uid) => new PodCgroups({ driver }).remove(uid)));
+  }
 }
 
 async function run([file = "", ...args]: readonly string[]): Promise<void> {

@@ -29,7 +29,8 @@ export async function checkPackages(
   const isReplaced: Readonly<Record<string, boolean>> = {
     "docker.io": setting(host.settings, "runtime") !== "docker",
     "containernetworking-plugins": pluginDir !== undefined,
-    "busybox-static": kubeletArgument(host, "pause-image") !== undefined,
+    "busybox-static":
+      setting(host.settings, "runtime") !== "docker" || kubeletArgument(host, "pause-image") !== undefined,
   };
   const needed = packages.filter(
     ({ name }) => networkPackages.includes(name) || (hasWorker(host) && !isReplaced[name]),

@@ -28,6 +28,7 @@ import type { JoinRequest, JoinResponse } from "../join/protocol.ts";
 import { requirePassed } from "../machine/check.ts";
 import { checkPorts, checkSystem, detectAddress, isOwnAddress } from "../machine/checks.ts";
 import { checkSurroundings } from "../machine/environment-checks.ts";
+import { withDetectedRuntime } from "../machine/cri-checks.ts";
 import type { HostOptions } from "./host-options.ts";
 import { InstalledHost } from "./installed-host.ts";
 import type { HostContext } from "./run-host.ts";
@@ -41,12 +42,13 @@ export async function enroll(options: HostOptions, context: HostContext): Promis
   const paths = hostPaths(options.dataDir);
   if (directory.kind !== "empty")
     return reopen(new InstalledHost(paths, directory.spec, options.joinUrl), options, context);
-  if (options.joinUrl !== undefined) return joinCluster(paths, options.joinUrl, options, context);
+  const settings = await withDetectedRuntime(options.settings);
+  if (options.joinUrl !== undefined) return joinCluster(paths, options.joinUrl, { ...options, settings }, context);
   if (!options.clusterInit) {
     const first = options.role === "server" ? "--cluster-init on the first server, or " : "";
     throw usageError(`there is no ${options.role} in ${paths.root} yet`, `pass ${first}--join URL --token TOKEN`);
   }
-  const outline = await outlineOf({ ...options, settings: mergeSettings(undefined, options.settings) });
+  const outline = await outlineOf({ ...options, settings: mergeSettings(undefined, settings) });
   await preflight(outline, paths, context);
   const clusterId = randomBytes(3).toString("hex");
   const spec = asFirstServer({ formatVersion: 1, ...outline, clusterId }, clusterId, "new");

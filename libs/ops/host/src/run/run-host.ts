@@ -4,6 +4,7 @@ import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { HostPaths } from "@triarch/data-dir";
 import { isEnabled } from "@triarch/host-plan";
+import { watchShutdown } from "@triarch/machine";
 import { messageOf, printable } from "@triarch/operation";
 import { Unavailable } from "../join/join-client.ts";
 import { ServiceNotifier } from "../machine/systemd-notify.ts";
@@ -33,6 +34,8 @@ export async function runHost(host: InstalledHost, { signal, say }: HostContext)
   const { supervisor, reconciler } = supervised;
   const watch = new StartWatch(host, supervisor, say);
   const stop = (): void => void supervisor.stop("requested");
+  const stopped = new AbortController();
+  if (host.spec.role === "server") void handOverAtShutdown(host, say, stopped.signal);
   let failure: { readonly error: unknown } | undefined;
   try {
     await host.chooseHealthPorts();
@@ -48,6 +51,7 @@ export async function runHost(host: InstalledHost, { signal, say }: HostContext)
   } catch (error) {
     failure = { error };
   }
+  stopped.abort();
   const isInterruptedJoin = host.spec.joining === true && (failure !== undefined || signal.aborted);
   const withdrawn = isInterruptedJoin && (await withdraw(host, say));
   port.close();
@@ -55,6 +59,13 @@ export async function runHost(host: InstalledHost, { signal, say }: HostContext)
   await supervisor.stop("the start failed");
   if (withdrawn) await discardJoin(host, say);
   if (failure !== undefined && !signal.aborted) throw failure.error;
+}
+
+/** Without logind, the master still hands over when it is stopped. */
+function handOverAtShutdown(host: InstalledHost, say: HostContext["say"], signal: AbortSignal): Promise<void> {
+  const prepare = async (): Promise<void> =>
+    (await import("./hand-over.ts")).handOverLeadership(host.paths.root, host.spec.name, say);
+  return watchShutdown({ reason: "Transferring the store's leadership", prepare, warn: () => undefined }, signal);
 }
 
 /** @returns whether the cluster has no member that needs this host's data */

@@ -1,0 +1,18 @@
+// A server that leads the store hands over as soon as the machine begins to shut down, before its pods have stopped.
+import { MemberAccess, openCluster } from "@triarch/data-dir";
+import { messageOf } from "@triarch/operation";
+
+export async function handOverLeadership(dataDir: string, name: string, say: (line: string) => void): Promise<void> {
+  try {
+    const access = MemberAccess.of(await openCluster({ dataDir }));
+    const { members } = await access.view();
+    const own = members.find((member) => member.name === name && member.role === "leader");
+    const followers = members.filter(({ role }) => role === "follower");
+    const [next] = followers.sort((left, right) => (left.lag ?? 0) - (right.lag ?? 0));
+    if (own === undefined || next === undefined) return;
+    await access.requestAt(own.clientUrls[0] ?? "", (client) => client.moveLeader(next.id));
+    say(`the machine is shutting down; ${next.name} now leads the store`);
+  } catch (error) {
+    say(`the machine is shutting down, and the leadership could not be transferred: ${messageOf(error)}`);
+  }
+}
