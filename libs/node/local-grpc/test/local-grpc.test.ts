@@ -21,7 +21,8 @@ t.test("messages have the standard wire form, and unknown fields are skipped", (
 });
 
 t.test("frames are split at any boundary, and bounded", async (t) => {
-  const read = (...chunks: Buffer[]) => Array.fromAsync(messagesOf(Readable.from(chunks)), (bytes) => bytes.toString());
+  const read = async (...chunks: Buffer[]) =>
+    (await Readable.from(messagesOf(Readable.from(chunks))).toArray()).map(String);
   const bytes = Buffer.concat(["one", "", "three"].map((text) => frame(Buffer.from(text))));
   for (let at = 1; at < bytes.length; at += 1)
     t.same(await read(bytes.subarray(0, at), bytes.subarray(at)), ["one", "", "three"]);
