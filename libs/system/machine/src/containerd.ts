@@ -2,7 +2,7 @@
 // A runtime attaches pods to the network namespace that it runs in, so each worker of a local cluster needs its own.
 import { spawn } from "node:child_process";
 import { closeSync, existsSync, openSync } from "node:fs";
-import { mkdir, open, readFile, rm, writeFile } from "node:fs/promises";
+import { chmod, mkdir, open, readFile, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { commandPath, runCommand } from "./command.ts";
@@ -46,7 +46,7 @@ export async function importIntoContainerd(endpoint: string, archive: string): P
 export interface PrivateContainerd {
   /** Holds images and writable layers. */
   readonly rootDir: string;
-  /** Holds the socket and what does not outlast a boot. The socket's path may have 100 bytes. */
+  /** Holds the socket, whose path may have 100 bytes, and what does not outlast a boot. Its parent gets mode 0711. */
   readonly stateDir: string;
   readonly logFile: string;
   /** The command prefix that enters the node's network namespace. */
@@ -98,6 +98,8 @@ export async function stopContainerd(instance: PrivateContainerd, { removeState 
 async function spawnContainerd(instance: PrivateContainerd): Promise<void> {
   const { rootDir, stateDir, logFile, enter } = instance;
   for (const folder of [rootDir, cniConfDir(instance), dirname(logFile)]) await mkdir(folder, { recursive: true });
+  // The root of a user namespace must reach its container's root file system.
+  for (const folder of [dirname(stateDir), stateDir]) await chmod(folder, 0o711);
   await writeFile(configFile(instance), await configText(instance));
   const log = openSync(logFile, "a", 0o600);
   const [file = "", ...args] = [...enter, "containerd", "--log-level", "warn", "--config", configFile(instance)];

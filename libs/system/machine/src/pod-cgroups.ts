@@ -125,8 +125,8 @@ function unifiedFiles({ cpuShares, cpuQuotaMicros, memoryLimitBytes }: CgroupLim
 }
 
 function unitProperties({ cpuShares, cpuQuotaMicros, memoryLimitBytes }: CgroupLimits): string[] {
-  const percent =
-    cpuQuotaMicros === undefined ? undefined : `${((100 * cpuQuotaMicros) / cpuPeriodMicros).toFixed(1)}%`;
+  // systemd stores whole percents and rounds down, which would turn a small quota into none.
+  const percent = cpuQuotaMicros === undefined ? undefined : `${Math.ceil((100 * cpuQuotaMicros) / cpuPeriodMicros)}%`;
   const properties: Settings = { CPUWeight: cpuWeight(cpuShares), CPUQuota: percent, MemoryMax: memoryLimitBytes };
   return Object.entries(properties).flatMap(([name, value]) => (value === undefined ? [] : [`${name}=${value}`]));
 }

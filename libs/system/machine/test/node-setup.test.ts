@@ -46,7 +46,7 @@ t.test("the systemd driver uses a slice", async (t) => {
   await cgroups.remove("a-b");
   await cgroups.remove("a-b");
   t.same(calls, [
-    "set-property --runtime kubepods-poda_b.slice CPUWeight=39 CPUQuota=25.5% MemoryMax=67108864",
+    "set-property --runtime kubepods-poda_b.slice CPUWeight=39 CPUQuota=26% MemoryMax=67108864",
     "start kubepods-poda_b.slice",
     "stop kubepods-poda_b.slice",
   ]);
