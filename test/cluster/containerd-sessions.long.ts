@@ -1,11 +1,12 @@
-// The kubelet's sessions on containerd. `npm test` runs them on Docker.
+// The kubelet's sessions on containerd. `npm test` runs them on Docker, except pod-features, which runs on both here.
 import { join } from "node:path";
 import t from "tap";
 
 const runner = join(import.meta.dirname, "../../apps/kubelet/test/support/run-session.ts");
 const timeout = 180_000;
 
-t.setTimeout(5 * timeout);
+t.setTimeout(6 * timeout);
 for (const name of ["pod-features", "containers", "isolation", "volumes", "outages"]) {
   t.spawn(process.execPath, [runner, name, "cri"], { timeout }, name);
 }
+t.spawn(process.execPath, [runner, "pod-features", "docker"], { timeout }, "pod-features on Docker");

@@ -1,5 +1,6 @@
 // Takes one container from its spec to a running process: image, environment, mounts, create, start, postStart.
-import { readFile } from "node:fs/promises";
+import { mkdir, readFile, writeFile } from "node:fs/promises";
+import { dirname } from "node:path";
 import type { Container, Pod } from "@triarch/apimachinery";
 import { confinedPath, decodeText, PathError } from "@triarch/base";
 import type { ContainerSecurity, ImageInfo, Mount, Sandbox } from "@triarch/cri";
@@ -12,7 +13,7 @@ import { ImageError } from "../images/image-puller.ts";
 import { runHook } from "../probes/probe-check.ts";
 import { containerMounts } from "../volumes/container-mounts.ts";
 import type { Waiting } from "../model/outcomes.ts";
-import { graceSecondsOf, type PodContainer } from "../model/pod-containers.ts";
+import { graceSecondsOf, uidOf, type PodContainer } from "../model/pod-containers.ts";
 import { eventsOf, type PodContext } from "./pod-context.ts";
 import { running, type KnownContainer } from "./pod-history.ts";
 import type { PodResources } from "./pod-resources.ts";
@@ -102,10 +103,14 @@ async function securityOf(
     eventsOf(context, pod, container.name)("Warning", "SELinuxDisabled", message);
   }
   const { type, localhostProfile = "" } = seccompProfileOf(pod, container) ?? {};
-  const seccompFile = type === "Localhost" ? confinedPath(directories.seccomp, localhostProfile) : undefined;
-  const seccompJson = seccompFile === undefined ? undefined : await readProfile(seccompFile);
-  const { strictGroups } = features;
-  return containerSecurity(pod, container, { imageUser: image.user, seccompJson, seccompFile, strictGroups });
+  const input = { imageUser: image.user, strictGroups: features.strictGroups };
+  if (type !== "Localhost") return containerSecurity(pod, container, input);
+  const seccompJson = await readProfile(confinedPath(directories.seccomp, localhostProfile));
+  // A CRI runtime reads a file, and only plain UTF-8, so it gets a copy of what was validated.
+  const seccompFile = directories.disk(uidOf(pod), "etc", container.name, "seccomp.json");
+  await mkdir(dirname(seccompFile), { recursive: true });
+  await writeFile(seccompFile, seccompJson);
+  return containerSecurity(pod, container, { ...input, seccompJson, seccompFile });
 }
 
 async function readProfile(file: string): Promise<string> {

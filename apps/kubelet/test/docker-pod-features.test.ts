@@ -1,3 +1,0 @@
-import { runSession } from "./support/session.ts";
-
-await runSession("pod-features");
