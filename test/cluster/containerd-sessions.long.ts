@@ -7,6 +7,6 @@ const timeout = 180_000;
 
 t.setTimeout(6 * timeout);
 for (const name of ["pod-features", "containers", "isolation", "volumes", "outages"]) {
-  t.spawn(process.execPath, [runner, name, "cri"], { timeout }, name);
+  await t.spawn(process.execPath, [runner, name, "cri"], { timeout }, name);
 }
-t.spawn(process.execPath, [runner, "pod-features", "docker"], { timeout }, "pod-features on Docker");
+await t.spawn(process.execPath, [runner, "pod-features", "docker"], { timeout }, "pod-features on Docker");

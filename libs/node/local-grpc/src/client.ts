@@ -45,9 +45,9 @@ export class GrpcClient {
     const stream = this.#connected().request(headers);
     const status: IncomingHttpHeaders = {};
     for (const event of ["response", "trailers"]) stream.once(event, (part: object) => Object.assign(status, part));
-    let cancellation: unknown;
+    const cancelled = new AbortController();
     const cancel = (reason: unknown): void => {
-      cancellation ??= reason;
+      cancelled.abort(reason);
       stream.close(constants.NGHTTP2_CANCEL);
       stream.destroy();
     };
@@ -59,13 +59,13 @@ export class GrpcClient {
       stream.end(body);
       for await (const bytes of messagesOf(stream)) yield method.response.decode(bytes);
     } catch (error) {
-      if (cancellation === undefined) throw error instanceof LocalGrpcError ? error : this.#unavailable(error);
+      if (!cancelled.signal.aborted) throw error instanceof LocalGrpcError ? error : this.#unavailable(error);
     } finally {
       clearTimeout(timer);
       signal?.removeEventListener("abort", onAbort);
       if (!stream.closed) stream.close(constants.NGHTTP2_CANCEL);
     }
-    if (cancellation !== undefined) throw cancellation;
+    cancelled.signal.throwIfAborted();
     if (status["grpc-status"] === undefined) throw this.#unavailable(new Error("the connection was closed"));
     const code = Number(status["grpc-status"]);
     if (code !== grpcCodes.ok) throw new LocalGrpcError(code, unescape(String(status["grpc-message"] ?? code)));
