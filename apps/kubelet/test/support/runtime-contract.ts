@@ -142,7 +142,8 @@ export async function checkProcessContract(t: Test, runtime: NodeRuntime): Promi
     "its own stop signal",
   );
   t.equal(await followed, await logs(), "a follower ends with the container, and has everything");
-  t.equal(await runtime.removeImage(localImage), false, "an image in use stays");
+  // By id, because Docker drops one of several tags even from an image in use.
+  t.equal(await runtime.removeImage((await runtime.imageId(localImage)) ?? ""), false, "an image in use stays");
   await runtime.removeContainer(id);
   await runtime.removeSandbox(sandbox.id);
   t.same(await runtime.listPods(), []);
