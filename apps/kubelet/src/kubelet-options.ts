@@ -32,6 +32,8 @@ export interface KubeletOptions extends Registration {
   readonly allowedUnsafeSysctls?: readonly string[] | undefined;
   /** TCP ports that no hostPort may take, beside the kubelet's own. */
   readonly reservedPorts?: readonly number[] | undefined;
+  /** The UDP port of the tunnel, if it is not the default. */
+  readonly vxlanPort?: number | undefined;
   readonly systemReserved?: Reserved | undefined;
   readonly evictionThresholds?: readonly Threshold[] | undefined;
   readonly pressureTransitionMs?: number | undefined;

@@ -129,6 +129,7 @@ async function assemble(
     node: { nodeName, hostIp: options.nodeIp, memoryBytes: facts.memoryBytes, allocatable },
     nodeObject: () => agent.view(),
     dns: options.dns,
+    vxlanPort: options.vxlanPort,
     reservedPorts: [options.port, options.healthPort, ...(options.reservedPorts ?? [])],
     admission: new PodAdmission({ node: () => agent.view(), freshNode, allowedUnsafeSysctls }),
     recorder: createEventRecorder({ client, component: "kubelet", host: nodeName, clock, rng }),

@@ -3,6 +3,7 @@ import type { Taint } from "@triarch/apimachinery";
 import {
   componentCommand,
   durationFlag,
+  portFlag,
   portsFlag,
   runComponent,
   type Component,
@@ -26,6 +27,7 @@ interface Options extends ComponentFlags, RuntimeFlags {
   readonly podManifestPath?: string;
   readonly allowedUnsafeSysctls?: string;
   readonly reservedPorts?: readonly number[];
+  readonly vxlanPort?: number;
   readonly systemReserved?: Reserved;
   readonly evictionHard?: readonly Threshold[];
   readonly evictionPressureTransitionPeriod?: number;
@@ -77,6 +79,7 @@ const command = componentCommand({ name: "kubelet", description: "runs the pods 
   .option("--cni-conf-dir <folder>", "directory of a third-party CNI configuration, instead of the built-in network")
   .option("--allowed-unsafe-sysctls <list>", "sysctls that pods may set beyond the safe ones: NAME,PREFIX*,...")
   .option("--reserved-ports <list>", "TCP ports of the control plane, which no hostPort may take", portsFlag)
+  .option("--vxlan-port <port>", "UDP port of the tunnel, which no hostPort may take (default: 8472)", portFlag)
   .option("--system-reserved <list>", "not available to pods: cpu=500m,memory=1Gi,ephemeral-storage=5Gi", reservedFlag)
   .option("--eviction-hard <list>", `evict pods below these levels (default: ${defaultThresholds})`, thresholdsFlag)
   .option(
@@ -113,6 +116,7 @@ async function run(options: Options, { logger, rng, registry, signal, connect }:
       podManifestPath: options.podManifestPath,
       allowedUnsafeSysctls: options.allowedUnsafeSysctls?.split(","),
       reservedPorts: options.reservedPorts,
+      vxlanPort: options.vxlanPort,
       systemReserved: options.systemReserved,
       evictionThresholds: options.evictionHard,
       pressureTransitionMs: options.evictionPressureTransitionPeriod,

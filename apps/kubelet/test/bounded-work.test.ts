@@ -55,5 +55,7 @@ t.test("a hostPort cannot be a port of the control plane", async (t) => {
   };
   t.throws(check(7443, "TCP"), /hostPort 7443\/TCP is reserved/);
   t.throws(check(8472, "UDP"), /hostPort 8472\/UDP is reserved/);
+  const containers = [{ name: "c", ports: [{ hostPort: 4789, containerPort: 80, protocol: "UDP" }] }];
+  t.throws(() => rejectReservedPorts({ spec: { containers } }, [], 4789), /hostPort 4789\/UDP is reserved/);
   for (const allowed of [check(7443, "UDP"), check(6443, "TCP"), check(7443, "TCP", true)]) t.doesNotThrow(allowed);
 });

@@ -36,6 +36,7 @@ export interface PodContext {
   readonly dns: ClusterDns;
   /** TCP ports of the node that no hostPort may take. */
   readonly reservedPorts: readonly number[];
+  readonly vxlanPort?: number | undefined;
   readonly admission: PodAdmission;
   readonly reporter: Pick<StatusReporter, "newest" | "report" | "forget">;
   readonly recorder: Pick<EventRecorder, "event">;

@@ -126,7 +126,7 @@ export class PodRunner {
       await this.#resources.volumes?.setUp(pod, false, signal);
       signal.throwIfAborted();
       reason = "FailedCreatePodSandBox";
-      if (directories !== undefined) rejectReservedPorts(pod, this.#context.reservedPorts);
+      if (directories !== undefined) rejectReservedPorts(pod, this.#context.reservedPorts, this.#context.vxlanPort);
       const runtimeHandler = await this.#runtimeHandler(pod);
       await runtime.createSandbox({
         ...sandboxConfig(pod, { attempt, nodeName: node.nodeName, domain: dns.domain, runtimeHandler }),

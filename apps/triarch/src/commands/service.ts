@@ -68,7 +68,8 @@ export async function serviceInstallCommand(
   if (managed && existsSync(file)) await systemctl("stop", unitName(role));
   const hasChanges = Object.keys(options.settings).length > 0 || options.rejoin || options.joinUrl !== undefined;
   if (kind === "empty" || hasChanges) await enroll(options, { signal, say: console.error });
-  await writePrivateFile(file, unit, 0o644);
+  // The enrolment may have detected the runtime.
+  await writePrivateFile(file, await unitOf(options, flags.config), 0o644);
   console.log(`Wrote ${file}.`);
   if (!managed) return 0;
   await systemctl("daemon-reload");

@@ -5,6 +5,7 @@ export { formatJoinToken, joinGroup, parseJoinToken, type SignResponse } from ".
 export { parseCredentials, parseCsrs, parseJoinRequest } from "./join/requests.ts";
 export { advisory, check, requirePassed, type Check } from "./machine/check.ts";
 export { checkModules, checkPorts, checkSystem } from "./machine/checks.ts";
+export { withDetectedRuntime } from "./machine/cri-checks.ts";
 export { checkDiskLatency, checkSurroundings } from "./machine/environment-checks.ts";
 export { startUnit, systemctl } from "./machine/systemd-start.ts";
 export { checkDockerEngine } from "./machine/worker-checks.ts";

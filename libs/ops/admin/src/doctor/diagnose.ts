@@ -20,6 +20,7 @@ import {
   checkSystem,
   discoverCa,
   outlineOf,
+  withDetectedRuntime,
   type Check,
 } from "@triarch/host";
 import type { HostRole, Settings } from "@triarch/host-plan";
@@ -38,7 +39,7 @@ export async function diagnoseHost(dataDir: string, intended: IntendedHost): Pro
 }
 
 async function checkNewHost(intended: IntendedHost, root: string): Promise<readonly Check[]> {
-  const settings = { worker: String(intended.role === undefined), ...intended.settings };
+  const settings = await withDetectedRuntime({ worker: String(intended.role === undefined), ...intended.settings });
   const outline = await outlineOf({ role: intended.role ?? "server", settings });
   const identity: Check = { name: "name and address", result: "ok", detail: `${outline.name}, ${outline.address}` };
   return [identity, ...(await checkPorts(outline)), ...(await checkMachine(outline, root))];

@@ -61,6 +61,7 @@ export function kubeletFlags(topology: Topology, worker: WorkerPlan): Flags {
     "cluster-domain": setting(settings, "cluster-domain"),
     "resolv-conf": settings["resolv-conf"],
     "reserved-ports": reservedPorts(topology, worker),
+    "vxlan-port": settings["vxlan-port"],
     "node-labels": [...zone, ...settingList(settings, "node-label")],
     "register-with-taints": settings["node-taint"],
     ...(settings.timing === "fast" ? { "lease-period": 1 } : {}),
