@@ -187,3 +187,12 @@ t.test("restart back-off: at once, 10 s, 20 s, ... 300 s; a quiet time starts ov
   t.equal(backoff.delayMs("a"), 0);
   t.end();
 });
+
+t.test("an evicted pod has no final phase before it has the reason", async (t) => {
+  const failed = { reason: "Evicted", message: "over its limit" };
+  for (const exitCode of [0, 137]) {
+    const containers = [record("a", 0, exited(exitCode))];
+    t.equal(status(containers, { failed }, { restartPolicy: "Never" }).phase, "Running");
+    t.has(status(containers, { failed, terminated: true }, { restartPolicy: "Never" }), { phase: "Failed", ...failed });
+  }
+});

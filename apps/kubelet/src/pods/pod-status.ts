@@ -141,6 +141,8 @@ function podPhase(input: StatusInput, entries: readonly Entry[], newest: Readonl
   // The phase is final only when nothing runs, sidecars included.
   const isOver = mains.every((entry) => hasEnded(pod, entry, newest.get(entry.container.name)));
   if (!isOver || running(input.containers).length > 0) return "Running";
+  // A pod that the kubelet is failing gets its final phase together with the reason, when its termination is complete.
+  if (input.failed !== undefined) return "Running";
   return succeeded ? "Succeeded" : "Failed";
 }
 
