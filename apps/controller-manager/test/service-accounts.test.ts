@@ -2,6 +2,7 @@ import t from "tap";
 import type { ConfigMap } from "@triarch/apimachinery";
 import { ApiError, resourceRefs } from "@triarch/client";
 import { controllers } from "../src/all-controllers.ts";
+import type { SharedInformers } from "../src/toolkit/shared-informers.ts";
 import { startCluster } from "./support/cluster.ts";
 
 async function until<T>(look: () => Promise<T | undefined>): Promise<T> {
@@ -50,4 +51,20 @@ t.test("a controller writes as its own account, also after that account is delet
   for (const { account: name } of controllers) {
     if (name !== undefined) await until(() => client.get(resourceRefs.serviceAccounts, { ...account, name }));
   }
+});
+
+t.test("an informer of one name is not shared with those that need every object", async (t) => {
+  const rootCasOf = (informers: SharedInformers) => informers.named(resourceRefs.configMaps, "kube-root-ca.crt").lister;
+  const cluster = await startCluster({ dataDir: t.testdir(), prepare: rootCasOf });
+  t.teardown(() => cluster.close());
+  const { client, informers } = cluster;
+  const configMap: ConfigMap = { metadata: { namespace: "default", name: "large" }, data: { content: "x" } };
+  await client.create(resourceRefs.configMaps, configMap);
+  const stop = new AbortController();
+  t.teardown(() => stop.abort());
+  const { lister } = informers.open(resourceRefs.configMaps, stop.signal);
+  t.same(Object.keys(await until(() => Promise.resolve(lister.get("default/large")))), ["metadata"]);
+  const rootCas = rootCasOf(informers);
+  await until(() => Promise.resolve(rootCas.get("default/kube-root-ca.crt")));
+  t.equal(rootCas.get("default/large"), undefined);
 });

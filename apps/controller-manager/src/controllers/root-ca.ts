@@ -8,7 +8,7 @@ export function rootCaController(context: ControllerContext): Controller {
   const { client, informers } = context;
   const { rootCa } = context.options;
   const namespaces = informers.get<Namespace>(resourceRefs.namespaces);
-  const configMaps = informers.get<ConfigMap>(resourceRefs.configMaps);
+  const configMaps = informers.named<ConfigMap>(resourceRefs.configMaps, rootCaName);
 
   const controller = queueController(context, "root-ca-certificate-publisher", {
     concurrency: 1,
@@ -21,9 +21,6 @@ export function rootCaController(context: ControllerContext): Controller {
     },
   });
   namespaces.onChange((event) => controller.queue.add(event.object.metadata?.name ?? ""));
-  configMaps.onChange((event) => {
-    const { name, namespace = "" } = event.object.metadata ?? {};
-    if (name === rootCaName) controller.queue.add(namespace);
-  });
+  configMaps.onChange((event) => controller.queue.add(event.object.metadata?.namespace ?? ""));
   return controller;
 }

@@ -12,6 +12,7 @@ export const controllerIndex = "controller";
 export const nodeIndex = "node";
 
 type Dependencies = Required<Pick<InformerOptions<KubeObject>, "client" | "clock" | "rng" | "logger">>;
+type Select = NonNullable<InformerOptions<KubeObject>["select"]>;
 
 /** Cached objects have no `managedFields`; an update that omits the field leaves it unchanged. */
 export class SharedInformers {
@@ -26,18 +27,19 @@ export class SharedInformers {
 
   /** Request each resource once before `start`. All have the indexes `namespace` and `controller`; pods also `node`. */
   get<T extends KubeObject>(ref: ResourceRef): SharedInformer<T> {
-    const key = keyOf(ref);
-    const informer = this.#informers.get(key) ?? this.#create(ref, false);
-    this.#informers.set(key, informer);
-    this.#requested.add(key);
-    return informer as unknown as SharedInformer<T>;
+    return this.#request(keyOf(ref), ref, {});
+  }
+
+  /** As `get`, but it caches only the objects of one name, in every namespace. `open` never returns it. */
+  named<T extends KubeObject>(ref: ResourceRef, name: string): SharedInformer<T> {
+    return this.#request(`${keyOf(ref)}/${name}`, ref, { fieldSelector: `metadata.name=${name}` });
   }
 
   /** After `start`: the shared informer if there is one, otherwise a metadata-only informer that stops with `signal`. */
   open(ref: ResourceRef, signal: AbortSignal): SharedInformer<KubeObject> {
     const shared = this.#informers.get(keyOf(ref));
     if (shared !== undefined) return shared;
-    const informer = this.#create(ref, true);
+    const informer = this.#create(ref, { metadataOnly: true });
     informer.start(signal).catch((error: unknown) => {
       if (!signal.aborted) this.#dependencies.logger.error({ resource: ref.resource, err: error }, "informer stopped");
     });
@@ -100,13 +102,20 @@ export class SharedInformers {
     return this.#informers.values().every((informer) => informer.hasSynced);
   }
 
-  #create(ref: ResourceRef, metadataOnly: boolean): SharedInformer<KubeObject> {
+  #request<T extends KubeObject>(key: string, ref: ResourceRef, select: Select): SharedInformer<T> {
+    const informer = this.#informers.get(key) ?? this.#create(ref, select);
+    this.#informers.set(key, informer);
+    this.#requested.add(key);
+    return informer as unknown as SharedInformer<T>;
+  }
+
+  #create(ref: ResourceRef, select: Select): SharedInformer<KubeObject> {
     const indexers: Record<string, IndexFunction<KubeObject>> = {
       [controllerIndex]: (object) => indexValue(controllerOf(object)?.uid),
     };
     if (ref.resource === "pods") indexers[nodeIndex] = (pod: Pod) => indexValue(pod.spec?.nodeName);
-    const transform = metadataOnly ? identityAndOwners : withoutManagedFields;
-    return createInformer({ ...this.#dependencies, ref, indexers, select: { metadataOnly }, transform });
+    const transform = select.metadataOnly === true ? identityAndOwners : withoutManagedFields;
+    return createInformer({ ...this.#dependencies, ref, indexers, select, transform });
   }
 }
 
