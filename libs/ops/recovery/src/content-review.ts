@@ -1,11 +1,12 @@
-// Decides, before a restore writes anything, whether the API server can serve every row.
+// Decides, before a restore replaces anything, whether the API server can serve every row.
 import { isProtobuf } from "@triarch/api";
 import { listAt, objectAt, parseIpRange } from "@triarch/apimachinery";
 import type { RowReview } from "@triarch/etcd-server";
 import { messageOf, OperationError } from "@triarch/operation";
-import { resourceOfKey, type RowDecoder } from "./stored-objects.ts";
+import { resourceOfKey, type KeyResource, type RowDecoder } from "./stored-objects.ts";
 
 const listedRowsMax = 20;
+const bookkeepingKey = /^\/registry\/(?:ranges|masterleases|peerserverleases)\//;
 const serviceCidrKey = "/registry/servicecidrs/kubernetes";
 /** Where Kubernetes recorded the Service ranges before it had ServiceCIDR objects. */
 const legacyRangeKeys = ["/registry/ranges/serviceips", "/registry/ranges/secondaryserviceips"];
@@ -18,6 +19,8 @@ export class ContentReview implements RowReview {
   readonly #unreadable = new Map<string, string>();
   readonly #unserved = new Set<string>();
   readonly #ranges = new Map<string, string>();
+  /** Of the previous row, which the next one often shares. */
+  #recent: { readonly prefix: string; readonly resource: KeyResource } | undefined;
 
   constructor(decoder: RowDecoder, options: { readonly dropUnreadable: boolean; readonly omit: readonly string[] }) {
     this.#decoder = decoder;
@@ -26,11 +29,11 @@ export class ContentReview implements RowReview {
   }
 
   readonly visit = (key: string, value: Uint8Array | undefined): void => {
-    this.#unreadable.delete(key);
-    this.#unserved.delete(key);
+    if (this.#unreadable.size > 0) this.#unreadable.delete(key);
+    if (this.#unserved.size > 0) this.#unserved.delete(key);
     if (value === undefined || !key.startsWith("/registry/")) return;
-    if (/^\/registry\/(ranges|masterleases|peerserverleases)\//.test(key)) return this.#visitBookkeeping(key, value);
-    const resource = resourceOfKey(key);
+    if (bookkeepingKey.test(key)) return this.#visitBookkeeping(key, value);
+    const resource = this.#resourceOf(key);
     if (resource === undefined) return void this.#unserved.add(key);
     try {
       const object = this.#decoder.decode(resource, key, value);
@@ -74,6 +77,13 @@ export class ContentReview implements RowReview {
         ? `kept rows of resources that this API does not serve: ${JSON.stringify([...unserved].slice(0, listedRowsMax))}`
         : [],
     ].flat();
+  }
+
+  #resourceOf(key: string): KeyResource | undefined {
+    if (this.#recent !== undefined && key.startsWith(this.#recent.prefix)) return this.#recent.resource;
+    const resource = resourceOfKey(key);
+    if (resource !== undefined) this.#recent = { prefix: `${resource.storagePrefix}/`, resource };
+    return resource;
   }
 
   /** kube-apiserver's own allocation bitmaps and endpoint leases are omitted; the masters rebuild theirs. */

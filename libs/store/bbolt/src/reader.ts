@@ -27,6 +27,8 @@ const pageSizes = [4096, 8192, 16_384, 32_768, 65_536, 1024, 2048] as const;
 const hashChunkBytes = 1024 * 1024;
 /** A page and what it runs on for, which is read at once: the largest row of a real file is far below. */
 const pageRunBytesMax = 64 * 1024 * 1024;
+/** Sibling pages that follow each other in the file are read together, up to this size. */
+const siblingsBytesMax = 256 * 1024;
 /** etcd has a dozen. */
 const bucketsMax = 256;
 
@@ -61,9 +63,16 @@ export async function verifyTrailer(source: ByteSource, sha256: Sha256): Promise
     );
   }
   const end = source.sizeBytes - trailerBytes;
-  for (let offset = 0; offset < end; offset += hashChunkBytes) {
-    sha256.update(await readExactly(source, offset, Math.min(hashChunkBytes, end - offset)));
+  const read = (offset: number): Promise<Uint8Array> =>
+    readExactly(source, offset, Math.min(hashChunkBytes, end - offset));
+  let reading = read(0);
+  for (let offset = hashChunkBytes; offset < end; offset += hashChunkBytes) {
+    const chunk = await reading;
+    // The next chunk is read while this one is hashed.
+    reading = read(offset);
+    sha256.update(chunk);
   }
+  sha256.update(await reading);
   const stored = await readExactly(source, end, trailerBytes);
   if (compareBytes(stored, sha256.digest()) !== 0) {
     throw new BboltError("checksum", "the SHA-256 at the end does not match: the file was altered or damaged");
@@ -125,6 +134,23 @@ interface LeafElement {
   readonly value: Uint8Array;
 }
 
+/** Children of one branch whose page ids follow each other. */
+interface Siblings {
+  readonly first: number;
+  readonly count: number;
+  readonly depth: number;
+}
+
+function adjacent(pages: readonly number[], depth: number, countMax: number): Siblings[] {
+  const runs: { first: number; count: number; depth: number }[] = [];
+  for (const page of pages) {
+    const last = runs.at(-1);
+    if (last !== undefined && page === last.first + last.count && last.count < countMax) last.count += 1;
+    else runs.push({ first: page, count: 1, depth });
+  }
+  return runs;
+}
+
 /** Walks trees of one file. Remembers which pages were reached: a second time is a cycle or a shared page. */
 class Tree {
   readonly #source: ByteSource;
@@ -146,25 +172,41 @@ class Tree {
   async *leaves(rootPage: number, owner: number): AsyncGenerator<readonly LeafElement[]> {
     const reached = new Uint8Array(Math.ceil(this.#owners.length / 8));
     let lastKey: Uint8Array | undefined;
-    const stack: { readonly page: number; readonly depth: number }[] = [{ page: rootPage, depth: 0 }];
+    const stack: Siblings[] = [{ first: rootPage, count: 1, depth: 0 }];
+    const { pageSize, highWater } = this.#meta;
     for (let next = stack.pop(); next !== undefined; next = stack.pop()) {
-      if (next.depth > depthMax) throw corrupt(`the tree is deeper than ${depthMax} levels`);
-      const { bytes, flags, count } = await this.#page(next.page, owner, reached);
-      if (flags === pageFlags.leaf) {
-        const elements = leafElements(bytes, count, next.page);
-        for (const { key } of elements) {
-          if (lastKey !== undefined && compareBytes(lastKey, key) >= 0)
-            throw corrupt(`page ${next.page}: keys are not in order`);
-          lastKey = key;
-        }
-        if (elements.length > 0) yield elements;
-      } else if (flags === pageFlags.branch) {
-        const children = branchChildren(bytes, count, next.page);
-        if (children.length === 0) throw corrupt(`page ${next.page}: a branch without children`);
-        for (const page of children.reverse()) stack.push({ page, depth: next.depth + 1 });
-      } else {
-        throw corrupt(`page ${next.page} has flags 0x${flags.toString(16)}, wanted a branch or a leaf`);
+      const { first, count: pages, depth } = next;
+      if (depth > depthMax) throw corrupt(`the tree is deeper than ${depthMax} levels`);
+      if (!Number.isSafeInteger(first) || first < 2 || first + pages > highWater) {
+        const outside = first < 2 ? first : Math.max(first, highWater);
+        throw corrupt(`page ${outside} lies outside the file's ${highWater} pages`);
       }
+      const run = await readExactly(this.#source, first * pageSize, pages * pageSize);
+      const elements: LeafElement[] = [];
+      for (let id = first; id < first + pages; id++) {
+        const head = run.subarray((id - first) * pageSize, (id - first + 1) * pageSize);
+        const { flags, count, overflow } = this.#claim(head, id, owner, reached);
+        const bytes = overflow === 0 ? head : await readExactly(this.#source, id * pageSize, (overflow + 1) * pageSize);
+        if (flags === pageFlags.leaf) {
+          for (const element of leafElements(bytes, count, id)) {
+            if (lastKey !== undefined && compareBytes(lastKey, element.key) >= 0)
+              throw corrupt(`page ${id}: keys are not in order`);
+            lastKey = element.key;
+            elements.push(element);
+          }
+          continue;
+        }
+        if (flags !== pageFlags.branch)
+          throw corrupt(`page ${id} has flags 0x${flags.toString(16)}, wanted a branch or a leaf`);
+        const children = branchChildren(bytes, count, id);
+        if (children.length === 0) throw corrupt(`page ${id}: a branch without children`);
+        // The remaining siblings come after these children. They are read one by one, so no page is read more than twice.
+        for (let later = first + pages - 1; later > id; later--) stack.push({ first: later, count: 1, depth });
+        for (const siblings of adjacent(children, depth + 1, siblingsBytesMax / pageSize).reverse())
+          stack.push(siblings);
+        break;
+      }
+      if (elements.length > 0) yield elements;
     }
   }
 
@@ -175,17 +217,16 @@ class Tree {
     return leafElements(bytes, view(bytes).getUint16(10, true), 0);
   }
 
-  async #page(
+  /** Validates a page's header, and marks it and the pages that it runs on for as reached. */
+  #claim(
+    head: Uint8Array,
     id: number,
     owner: number,
     reached: Uint8Array,
-  ): Promise<{ bytes: Uint8Array; flags: number; count: number }> {
+  ): { flags: number; count: number; overflow: number } {
     const { pageSize, highWater } = this.#meta;
-    if (!Number.isSafeInteger(id) || id < 2 || id >= highWater)
-      throw corrupt(`page ${id} lies outside the file's ${highWater} pages`);
-    const first = await readExactly(this.#source, id * pageSize, pageSize);
-    const header = view(first);
-    if (header.getBigUint64(0, true) !== BigInt(id))
+    const header = view(head);
+    if (header.getUint32(0, true) + header.getUint32(4, true) * 2 ** 32 !== id)
       throw corrupt(`page ${id} says that it is page ${header.getBigUint64(0, true)}`);
     const overflow = header.getUint32(12, true);
     if (id + overflow >= highWater) throw corrupt(`page ${id} runs on for ${overflow} pages, past the end`);
@@ -199,8 +240,7 @@ class Tree {
       if (known !== 0 && known !== owner) throw corrupt(`page ${page} belongs to two buckets`);
       this.#owners[page] = owner;
     }
-    const bytes = overflow === 0 ? first : await readExactly(this.#source, id * pageSize, (overflow + 1) * pageSize);
-    return { bytes, flags: header.getUint16(8, true), count: header.getUint16(10, true) };
+    return { flags: header.getUint16(8, true), count: header.getUint16(10, true), overflow };
   }
 }
 
@@ -208,7 +248,8 @@ function leafElements(page: Uint8Array, count: number, id: number): LeafElement[
   const at = view(page);
   requireElements(page, count, id);
   let free = pageHeaderBytes + count * elementBytes;
-  return Array.from({ length: count }, (_, i) => {
+  const elements: LeafElement[] = [];
+  for (let i = 0; i < count; i++) {
     const element = pageHeaderBytes + i * elementBytes;
     const start = element + at.getUint32(element + 4, true);
     if (start < free) throw corrupt(`page ${id}: row ${i} overlaps what is before it`);
@@ -216,12 +257,13 @@ function leafElements(page: Uint8Array, count: number, id: number): LeafElement[
     const valueEnd = keyEnd + at.getUint32(element + 12, true);
     if (valueEnd > page.length) throw corrupt(`page ${id}: row ${i} runs past the page's end`);
     free = valueEnd;
-    return {
+    elements.push({
       flags: at.getUint32(element, true),
       key: page.subarray(start, keyEnd),
       value: page.subarray(keyEnd, valueEnd),
-    };
-  });
+    });
+  }
+  return elements;
 }
 
 function branchChildren(page: Uint8Array, count: number, id: number): number[] {

@@ -113,14 +113,17 @@ async function takeOtherState(
   const { initialMembers, peerUrlOf, peerTls, logger, onWaiting, signal, clock = systemClock } = options;
   const peers = initialMembers
     .filter(({ name }) => name !== options.name)
-    .map((member) => ({ id: idOf(member), url: options.movedPeerUrl?.(idOf(member)) ?? peerUrlOf?.(member.name) ?? member.peerUrls[0] ?? "" }));
+    .map((member) => ({
+      id: idOf(member),
+      url: options.movedPeerUrl?.(idOf(member)) ?? peerUrlOf?.(member.name) ?? member.peerUrls[0] ?? "",
+    }));
   onWaiting?.(mark.reason);
   await reseed({ dir, mark, memberId, clusterId, peers, peerTls, logger, clock, signal });
 }
 
 async function startMember(options: StoreOptions, identity: Identity, dir: MemberDataDir): Promise<RunningStore> {
   const fatal = onceFatal(options);
-  const database = await MemberDatabase.open(dir);
+  const database = await MemberDatabase.open(dir, options.logger);
   try {
     const local = await openLocal(options, identity, database, fatal);
     const node = await startNode(options, identity, dir, local, fatal);

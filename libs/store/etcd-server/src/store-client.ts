@@ -38,6 +38,8 @@ export interface StoreRangeOptions {
   readonly countOnly?: boolean;
   /** False: `count` may be too low, which makes one page of many cheap however much comes after it. Default: true. */
   readonly countsAll?: boolean;
+  /** The page ends with the row whose key and value reach this total, and has `more` if rows are left; 0 is no bound. */
+  readonly bytesMax?: number;
 }
 
 export interface StoreRange {

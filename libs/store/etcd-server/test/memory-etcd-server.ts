@@ -15,7 +15,7 @@ export function memoryEtcdServer(clock: Clock): { readonly server: EtcdServer; r
   const store = memoryStore({ clock });
   const header = (revision: number): ResponseHeader => ResponseHeader.create({ revision });
   const server: Partial<EtcdServer> = {
-    range: async (request) => {
+    range: async (request, { bytesMax = 0 } = {}) => {
       const key = utf8Text(request.key ?? new Uint8Array(0));
       const options = { revision: request.revision ?? 0 };
       if ((request.rangeEnd ?? new Uint8Array(0)).length === 0) {
@@ -31,6 +31,7 @@ export function memoryEtcdServer(clock: Clock): { readonly server: EtcdServer; r
       const prefix = end.length === 1 && end[0] === 0 ? "" : prefixBefore(end);
       const startAfter = key.endsWith("\0") ? key.slice(0, -1) : undefined;
       const found = await store.list(prefix, {
+        bytesMax,
         ...options,
         limit: request.limit ?? 0,
         countOnly: request.countOnly ?? false,

@@ -107,6 +107,12 @@ export function storeClientContract(name: string, open: () => Promise<StoreUnder
     const uncounted = await store.list("/l/", { limit: 3, countsAll: false });
     t.strictSame([uncounted.rows, uncounted.more], [page.rows, true], "the same page, whatever comes after it");
 
+    const pageBytes = page.rows.reduce((sum, { key, value }) => sum + Buffer.byteLength(key) + value.length, 0);
+    const sized = await store.list("/l/", { bytesMax: pageBytes });
+    t.strictSame([sized.rows, sized.more, sized.count], [page.rows, true, keys.length], "a page bounded by bytes");
+    t.equal((await store.list("/l/", { bytesMax: 1 })).rows.length, 1, "a page has at least one row");
+    t.equal((await store.list("/l/", { bytesMax: 1e9 })).more, false);
+
     const counted = await store.list("/l/", { countOnly: true });
     t.strictSame([counted.count, counted.rows.length], [keys.length, 0]);
     t.equal((await store.list("/l/", { serializable: true })).count, keys.length);

@@ -26,6 +26,8 @@ export interface Found extends KeyVersion {
 export interface RangeOptions {
   /** False: nothing behind the last row is looked at, so `count` is too low. Default: true. */
   readonly countsAll?: boolean;
+  /** The response ends with the row that reaches this size, and has `more` if rows are left. Default: no bound. */
+  readonly bytesMax?: number;
 }
 
 /** Which rows a range answers with. */
@@ -50,12 +52,13 @@ export function* rangeSteps(
   const { header, entries, fetched, more, count } = selection;
   if (request.keysOnly) return { header, kvs: yield* slicedMap(entries, keyOnly), more, count };
   const kvs: KeyValue[] = [];
-  yield* pacedRows(view, selection, (entry) => {
+  const read = (entry: Found): number => {
     const row = fetched.get(entry) ?? readVersion(view, entry);
     kvs.push(row);
     return row.key.length + row.value.length;
-  });
-  return { header, kvs, more, count };
+  };
+  yield* pacedRows(view, selection, read, options.bytesMax);
+  return { header, kvs, more: more || kvs.length < entries.length, count };
 }
 
 /** The part of a range that needs the index alone, unless rows are sorted by value. */
@@ -147,14 +150,19 @@ export function runToEnd<R>(steps: Generator<undefined, R, undefined>): R {
   }
 }
 
-/** @param read what is done for each entry; returns its bytes, by which the slices are cut */
+/**
+ * @param read what is done for each entry; returns its bytes, by which the slices are cut
+ * @param bytesMax the entries after the one that reaches this total are not read
+ */
 export function* pacedRows(
   view: ReadView,
   { entries, revision }: Pick<Selection, "entries" | "revision">,
   read: (entry: Found) => number,
+  bytesMax = Infinity,
 ): Generator<undefined, void, undefined> {
   let rows = 0;
   let bytes = 0;
+  let totalBytes = 0;
   for (const entry of entries) {
     if (rows === rowsPerSlice || bytes >= bytesPerSlice) {
       rows = 0;
@@ -163,7 +171,10 @@ export function* pacedRows(
       assertReadable(view, revision);
     }
     rows += 1;
-    bytes += read(entry);
+    const rowBytes = read(entry);
+    bytes += rowBytes;
+    totalBytes += rowBytes;
+    if (totalBytes >= bytesMax) return;
   }
 }
 

@@ -23,11 +23,13 @@ export async function restoreIndex(options: {
   /** -1: never compacted. */
   readonly compactRevision: number;
   readonly pause: Pause;
+  readonly onProgress: ((bytes: number) => void) | undefined;
 }): Promise<number> {
   const leaseOf = new Map<ByteString, bigint>();
   let newest = 1;
   let inSlice = 0;
   for await (const batch of options.backend.rows()) {
+    const bytesBefore = options.index.rowBytes;
     for (const row of batch) {
       const revision = decodeRevisionKey(row.key);
       if (revision === undefined) throw new RestoreError({ code: "badRow", rowKey: row.key });
@@ -43,6 +45,7 @@ export async function restoreIndex(options: {
       if (tombstone || kv.lease === 0n) leaseOf.delete(key);
       else leaseOf.set(key, kv.lease);
     }
+    options.onProgress?.(options.index.rowBytes - bytesBefore);
     inSlice += batch.length;
     if (inSlice >= rowsPerSlice) {
       inSlice = 0;

@@ -52,6 +52,8 @@ export interface MvccOptions {
   readonly scheduledCompactRevision?: number | undefined;
   readonly finishedCompactRevision?: number | undefined;
   readonly watchLimits?: WatchLimits;
+  /** Called with the size of each batch of rows while the index is rebuilt. */
+  readonly onProgress?: ((bytes: number) => void) | undefined;
 }
 
 export interface Applied<Response> {
@@ -280,7 +282,7 @@ export class MvccStore implements ReadView {
    * from their place. The lessor must hold the backend's leases before. No other call may run meanwhile.
    */
   async reload(
-    options: Pick<MvccOptions, "backend" | "scheduledCompactRevision" | "finishedCompactRevision">,
+    options: Pick<MvccOptions, "backend" | "scheduledCompactRevision" | "finishedCompactRevision" | "onProgress">,
   ): Promise<void> {
     this.#watches.settle();
     const finished = options.finishedCompactRevision ?? -1;
@@ -292,6 +294,7 @@ export class MvccStore implements ReadView {
       leases: this.#leases,
       pause: this.#pause,
       compactRevision: scheduled,
+      onProgress: options.onProgress,
     });
     this.#index = index;
     this.#rows = new RowReader(options.backend);

@@ -33,8 +33,10 @@ export interface LevelStoreOptions {
   readonly directory: string;
   /** False: a missing database is an error, not a new one. */
   readonly createIfMissing?: boolean;
-  /** Decoded blocks kept in memory. Default 16 MiB. */
+  /** Decoded blocks kept in memory. Default 8 MiB. */
   readonly cacheBytes?: number;
+  /** True: the database is being filled in key order, in batches of `bulkBatchBytes`. */
+  readonly bulkLoad?: boolean;
 }
 
 /** Rows as they were at one moment. Close it, or LevelDB keeps everything deleted since. */
@@ -50,9 +52,17 @@ type Database = Level<Uint8Array, Uint8Array> & { compactRange(start: Uint8Array
 type Snapshot = ReturnType<Database["snapshot"]>;
 
 /** What is read often is in the caches above; the system's page cache has the files. */
-const defaultCacheBytes = 16 * 1024 * 1024;
+const defaultCacheBytes = 8 * 1024 * 1024;
 /** Up to two of these are in memory. With 16 MiB a row cost as much CPU, a tenth fewer bytes were written. */
 const writeBufferBytes = 4 * 1024 * 1024;
+/**
+ * LevelDB maps every open table, and the pages that it has read count as resident memory of the process. With its
+ * defaults that is the whole database. These are the least that it accepts: 64 open tables of 1 MiB.
+ */
+const openFilesMax = 74;
+const tableBytes = 1024 * 1024;
+/** Rows that arrive in key order are never rewritten, so in a bulk load each write buffer becomes a table for good. */
+export const bulkBatchBytes = tableBytes;
 /**
  * What is compressed as one piece. Objects are much like their neighbours, but in LevelDB's 4 KiB a pod has none. A read
  * that misses the cache unpacks a whole block.
@@ -60,6 +70,7 @@ const writeBufferBytes = 4 * 1024 * 1024;
 const blockBytes = 16 * 1024;
 /** What one step of an iteration or of a large write holds at most. */
 const rowsPerStep = 250;
+const bulkRowsPerStep = 2_000;
 const bytesPerStep = 256 * 1024;
 
 const views = { keyEncoding: "view", valueEncoding: "view" } as const;
@@ -89,11 +100,13 @@ export async function openLevelStore(options: LevelStoreOptions): Promise<LevelS
       createIfMissing: !existing,
       cacheSize: options.cacheBytes ?? defaultCacheBytes,
       blockSize: blockBytes,
-      writeBufferSize: writeBufferBytes,
+      writeBufferSize: options.bulkLoad === true ? tableBytes : writeBufferBytes,
+      maxOpenFiles: openFilesMax,
+      maxFileSize: tableBytes,
     }) as Database;
     await database.open();
     await checkFormat(database, directory);
-    return new LevelStore(database, directory);
+    return new LevelStore(database, directory, options.bulkLoad);
   } catch (error) {
     await database?.close();
     throw levelStoreError(error, directory);
@@ -105,13 +118,16 @@ export class LevelStore {
   /** The bucket `key` for the multi-version store. */
   readonly keyRows: RowBackend;
   readonly #database: Database;
+  readonly #writeRowsPerStep: number;
   #failure: LevelStoreError | undefined;
   #writing = false;
   /** Called once, when reading or writing first finds damage. Whoever asked is told too. */
   onDamaged: ((error: LevelStoreError) => void) | undefined;
 
   /** Use `openLevelStore`. */
-  constructor(database: Database, directory: string) {
+  constructor(database: Database, directory: string, bulkLoad = false) {
+    // A bulk load has one batch to add while the next is produced; pausing would hold it back behind that work.
+    this.#writeRowsPerStep = bulkLoad ? bulkRowsPerStep : rowsPerStep;
     this.#database = database;
     this.directory = directory;
     this.keyRows = { getSync: (key) => this.getSync("key", key), rows: () => this.rows("key") };
@@ -154,7 +170,7 @@ export class LevelStore {
     const batch = this.#database.batch();
     try {
       for (const [i, row] of rows.entries()) {
-        if (i > 0 && i % rowsPerStep === 0) await pause();
+        if (i > 0 && i % this.#writeRowsPerStep === 0) await pause();
         add(batch, toOperation(row));
       }
       for (const operation of ofPosition(applied)) add(batch, operation); // I2

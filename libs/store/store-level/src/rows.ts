@@ -40,7 +40,8 @@ export function storedKey(bucket: Bucket, key: Uint8Array): Uint8Array {
 export function storedValue(storedKey: Uint8Array, value: Uint8Array): Uint8Array {
   const stored = storedBytes.take(value.length + checksumBytes);
   stored.set(value);
-  new DataView(stored.buffer, stored.byteOffset).setUint32(value.length, crc32c(value, crc32c(storedKey)), true);
+  const checksum = crc32c(value, crc32c(storedKey));
+  for (let i = 0; i < checksumBytes; i++) stored[value.length + i] = checksum >>> (8 * i);
   return stored;
 }
 

@@ -29,6 +29,12 @@ export interface HostProcess extends ProcessSpec {
 /** These follow the membership. A restart for them would disturb every host whenever a server comes or goes. */
 const flagsWithoutRestart = ["--server-ip", "--reserved-ports"];
 
+/**
+ * By default, glibc raises these thresholds to the largest block that was freed, up to 32 MiB. It then never returns the
+ * memory of large requests, which lies between the objects of the watch caches.
+ */
+const masterAllocator = { MALLOC_MMAP_THRESHOLD_: String(128 * 1024), MALLOC_TRIM_THRESHOLD_: String(1024 * 1024) };
+
 /** Every process to run. A master that has no member yet has none. */
 export function processesOf(topology: Topology): readonly HostProcess[] {
   const { masters, workers, hostProxy } = topology;
@@ -67,6 +73,7 @@ function masterProcess(topology: Topology, master: MasterPlan): HostProcess {
     host: master.name,
     group: "master",
     command: [...programCommand("apiserver"), ...args],
+    env: masterAllocator,
     // A running member has the other members in its log.
     fingerprint: JSON.stringify([args, { ...config, initialCluster: undefined, clusterId: undefined }]),
     config: { file, content: stringify(config) },

@@ -91,7 +91,8 @@ class StoreConnection implements StoreClient {
       writer
         .text(prefix)
         .number(options?.revision ?? 0)
-        .number(options?.limit ?? 0);
+        .number(options?.limit ?? 0)
+        .number(options?.bytesMax ?? 0);
       const { serializable = false, countOnly = false, countsAll = true } = options ?? {};
       writer.byte((serializable ? 1 : 0) | (countOnly ? 2 : 0) | (countsAll ? 0 : 4));
       const startAfter = options?.startAfter;

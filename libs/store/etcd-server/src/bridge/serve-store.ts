@@ -59,10 +59,11 @@ export function serveStore(port: MessagePort, server: EtcdServer): ServedStore {
         const prefix = reader.bytes();
         const revision = reader.number();
         const limit = reader.number();
+        const bytesMax = reader.number();
         const flags = reader.byte();
         const startAfter = reader.byte() === 1 ? reader.bytes() : undefined;
         const [serializable, countOnly, countsAll] = [(flags & 1) !== 0, (flags & 2) !== 0, (flags & 4) === 0];
-        const options = { revision, limit, serializable, countOnly, countsAll };
+        const options = { revision, limit, bytesMax, serializable, countOnly, countsAll };
         return answer(id, answerList(server, { ...options, prefix, startAfter }, id, outbox, room));
       }
       case frame.readBarrier:

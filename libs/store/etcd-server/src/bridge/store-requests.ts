@@ -15,6 +15,7 @@ import { rowBytes, writeRow } from "./rows.ts";
 
 /** Rows that one page read from the store holds at most. */
 const listPageRows = 5000;
+const listPageBytes = 8 * 1024 * 1024;
 /** Rows of one message, unless a single one is larger: buffers of about one size take each other's place in memory. */
 const messageBytesMax = 256 * 1024;
 
@@ -85,6 +86,7 @@ interface ListRequest {
   readonly startAfter: Uint8Array | undefined;
   readonly revision: number;
   readonly limit: number;
+  readonly bytesMax: number;
   readonly serializable: boolean;
   readonly countOnly: boolean;
   readonly countsAll: boolean;
@@ -102,20 +104,23 @@ export async function answerList(
   const rangeEnd = prefixEnd(request.prefix);
   const pageSize = (sent: number): number => (limit > 0 ? Math.min(limit - sent, listPageRows) : listPageRows);
   const start = listStart(request);
+  let leftBytes = request.bytesMax > 0 ? request.bytesMax : Infinity;
   const first = await server.range(
     { key: start, rangeEnd, revision: request.revision, limit: pageSize(0), serializable, countOnly },
-    { countsAll },
+    { countsAll, bytesMax: Math.min(leftBytes, listPageBytes) },
   );
   writeRows(outbox, id, first.kvs);
   const revision = request.revision > 0 ? request.revision : (first.header?.revision ?? 0);
   let sent = first.kvs.length;
   let page: RangeResponse = first;
   while (page.more && !countOnly && (limit === 0 || sent < limit)) {
+    leftBytes -= page.kvs.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
+    if (leftBytes <= 0) break;
     await new Promise<void>((resolve) => room.whenFree(resolve));
     const last = assertDefined(page.kvs.at(-1), "a page with more behind it has a last row");
     page = await server.range(
       { key: after(last.key), rangeEnd, revision, limit: pageSize(sent), serializable: true },
-      { countsAll: false },
+      { countsAll: false, bytesMax: Math.min(leftBytes, listPageBytes) },
     );
     sent += page.kvs.length;
     writeRows(outbox, id, page.kvs);

@@ -118,7 +118,7 @@ class InMemoryStore implements MemoryStore {
     }
     const limit = options?.limit ?? 0;
     const counted = options?.countOnly === true;
-    const rows = counted ? [] : limit > 0 ? all.slice(0, limit) : all;
+    const rows = counted ? [] : withinBytes(limit > 0 ? all.slice(0, limit) : all, options?.bytesMax ?? 0);
     return { revision: this.#history.revision, rows, count: all.length, more: !counted && rows.length < all.length };
   }
 
@@ -232,4 +232,15 @@ class InMemoryStore implements MemoryStore {
 
 function tombstone(key: string, modRevision: number): StoreKeyValue {
   return { key, value: new Uint8Array(0), createRevision: 0, modRevision, version: 0, leaseId: 0n };
+}
+
+/** The rows up to the one that reaches `bytesMax`; all of them for 0. */
+function withinBytes(rows: readonly StoreKeyValue[], bytesMax: number): readonly StoreKeyValue[] {
+  if (bytesMax === 0) return rows;
+  let sizeBytes = 0;
+  for (const [at, { key, value }] of rows.entries()) {
+    sizeBytes += utf8(key).length + value.length;
+    if (sizeBytes >= bytesMax) return rows.slice(0, at + 1);
+  }
+  return rows;
 }

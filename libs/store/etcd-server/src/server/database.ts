@@ -5,6 +5,7 @@ import { AlarmMember } from "@triarch/etcd-proto";
 import { decodeLeaseRow, Lessor } from "@triarch/lease";
 import { decodeRevisionKey, openMvccStore } from "@triarch/mvcc";
 import { openLevelStore, type Bucket, type LevelStore } from "@triarch/store-level";
+import type { Logger } from "@triarch/telemetry";
 import { systemClock, systemTimers, type Clock } from "@triarch/base";
 import { ReplicatedAuth } from "../auth/replicated-auth.ts";
 import { memberIdText } from "../members/member-ids.ts";
@@ -17,6 +18,7 @@ import type { AppliedPosition } from "./flusher.ts";
 import { BackgroundWork } from "./background-work.ts";
 import { metaKeys } from "./meta-keys.ts";
 import { pause } from "./pause.ts";
+import { progressLog } from "./progress-log.ts";
 
 /**
  * A member's database and the state in memory that is rebuilt from it.
@@ -28,20 +30,22 @@ export class MemberDatabase {
   /** All long reading of the rows beside the member's daily work. */
   readonly background = new BackgroundWork({ clock: systemClock, timers: systemTimers });
   readonly #dir: MemberDataDir;
+  readonly #logger: Logger | undefined;
   #level: LevelStore;
   #onDamaged: ((error: Error) => void) | undefined;
 
-  private constructor(dir: MemberDataDir, level: LevelStore) {
+  private constructor(dir: MemberDataDir, level: LevelStore, logger: Logger | undefined) {
+    this.#logger = logger;
     this.#dir = dir;
     this.#level = level;
   }
 
   /** @throws LevelStoreError */
-  static async open(dir: MemberDataDir): Promise<MemberDatabase> {
+  static async open(dir: MemberDataDir, logger?: Logger): Promise<MemberDatabase> {
     await mkdir(dir.root, { recursive: true, mode: 0o700 });
     await rm(dir.incoming, { recursive: true, force: true });
     await finishReplacement(dir);
-    return new MemberDatabase(dir, await openLevelStore({ directory: dir.database }));
+    return new MemberDatabase(dir, await openLevelStore({ directory: dir.database }), logger);
   }
 
   get level(): LevelStore {
@@ -57,7 +61,7 @@ export class MemberDatabase {
   /** Opens the empty database that a received state is written into. */
   async openIncoming(): Promise<LevelStore> {
     await rm(this.#dir.incoming, { recursive: true, force: true });
-    return openLevelStore({ directory: this.#dir.incoming });
+    return openLevelStore({ directory: this.#dir.incoming, bulkLoad: true });
   }
 
   /** The incoming database, complete and closed, takes the place of this one. */
@@ -83,6 +87,7 @@ export class MemberDatabase {
     const backend = this.#level.keyRows;
     const mvcc = await openMvccStore({
       ...{ backend, leases: lessor, pause, ...this.#compactRevisions() },
+      onProgress: this.#indexProgress(),
       beginBackground: () => this.background.begin(),
     });
     const auth = new ReplicatedAuth({ clock, keysOfLease: (id) => lessor.keysOf(id) });
@@ -103,7 +108,11 @@ export class MemberDatabase {
   /** Rebuilds a state in place after `replaceByIncoming`. Watchers go on from their place. */
   async reload(state: ReplicatedState): Promise<void> {
     await this.#restoreLeases(state.lessor);
-    await state.mvcc.reload({ backend: this.#level.keyRows, ...this.#compactRevisions() });
+    await state.mvcc.reload({
+      backend: this.#level.keyRows,
+      onProgress: this.#indexProgress(),
+      ...this.#compactRevisions(),
+    });
     await this.#restoreSmall(state);
   }
 
@@ -113,6 +122,10 @@ export class MemberDatabase {
 
   async close(): Promise<void> {
     await this.#level.close();
+  }
+
+  #indexProgress(): ((bytes: number) => void) | undefined {
+    return this.#logger && progressLog(this.#logger, "rebuilding the key index");
   }
 
   async #restoreLeases(lessor: Lessor): Promise<void> {

@@ -4,6 +4,7 @@ import type { Logger } from "@triarch/telemetry";
 import type { CompactionRunner } from "./compaction-runner.ts";
 import type { MemberDatabase } from "./database.ts";
 import type { Flusher } from "./flusher.ts";
+import { progressLog } from "./progress-log.ts";
 import type { Gate } from "./reads.ts";
 import type { StateMachine } from "./state-machine.ts";
 import { receiveState, streamState } from "./state-stream.ts";
@@ -61,14 +62,17 @@ export class StoreStateMachine implements RaftStateMachine {
 
   snapshotStream(): OutgoingSnapshot {
     const snapshot = this.#database.level.snapshot();
-    return { ...snapshot.appliedPosition(), chunks: streamState(snapshot) };
+    return {
+      ...snapshot.appliedPosition(),
+      chunks: streamState(snapshot, progressLog(this.#logger, "sending snapshot to a peer")),
+    };
   }
 
   async installSnapshot(meta: SnapshotMeta, chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const { index, term } = meta;
     const incoming = await this.#database.openIncoming();
     try {
-      await receiveState(chunks, incoming);
+      await receiveState(chunks, incoming, progressLog(this.#logger, "installing snapshot from the leader"));
       await incoming.write([], { index, term });
     } finally {
       await incoming.close();

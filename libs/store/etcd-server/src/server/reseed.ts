@@ -13,6 +13,7 @@ import { RaftNodeError, reseedStateMachine, type PeerTls } from "@triarch/raft-n
 import { LevelStoreError, openLevelStore } from "@triarch/store-level";
 import type { Logger } from "@triarch/telemetry";
 import type { MemberDataDir } from "./data-dir.ts";
+import { progressLog } from "./progress-log.ts";
 import { receiveState } from "./state-stream.ts";
 
 export interface ReseedMark {
@@ -92,12 +93,20 @@ export async function reseed(options: ReseedOptions): Promise<void> {
   const { mark, logger, clock, timers = systemTimers } = options;
   logger.warn({ reason: mark.reason }, "database is corrupt or missing; requesting a snapshot from a peer");
   const beganAtMs = clock.monotonicMs();
+  let isReceiving = false;
   const line = timers.every(waitingLineMs, () => {
+    const wasReceiving = isReceiving;
+    isReceiving = false;
+    if (wasReceiving) return;
     const waitedSeconds = Math.round((clock.monotonicMs() - beganAtMs) / 1000);
     logger.error({ reason: mark.reason, waitedSeconds }, waitingText);
   });
   try {
-    await takeState(options);
+    const logProgress = progressLog(logger, "receiving snapshot from a peer", clock);
+    await takeState(options, (bytes) => {
+      isReceiving = true;
+      logProgress(bytes);
+    });
   } finally {
     line.cancel();
   }
@@ -107,7 +116,7 @@ const waitingText =
   "no peer has sent a snapshot yet, and nothing is served until one does. If all members log this, no database of " +
   "the cluster is left: stop them and restore a snapshot (triarch snapshot restore FILE)";
 
-async function takeState(options: ReseedOptions): Promise<void> {
+async function takeState(options: ReseedOptions, onProgress: (bytes: number) => void): Promise<void> {
   const { dir, mark, memberId, clusterId, peers, peerTls, logger, signal } = options;
   const preferred = peers.filter(({ id }) => id.toString() === mark.preferred);
   await reseedStateMachine({
@@ -120,9 +129,9 @@ async function takeState(options: ReseedOptions): Promise<void> {
     minIndex: mark.minIndex,
     receive: async ({ index, term }, chunks) => {
       await rm(dir.incoming, { recursive: true, force: true });
-      const incoming = await openLevelStore({ directory: dir.incoming });
+      const incoming = await openLevelStore({ directory: dir.incoming, bulkLoad: true });
       try {
-        await receiveState(chunks, incoming);
+        await receiveState(chunks, incoming, onProgress);
         await incoming.write([], { index, term });
       } finally {
         await incoming.close();

@@ -1,6 +1,7 @@
 import { assert } from "@triarch/base";
+import { BulkWriter } from "./bulk-writer.ts";
 import { closingAfter } from "./closing-stream.ts";
-import { buckets, type BucketRow, type LevelSnapshot, type LevelStore } from "@triarch/store-level";
+import { buckets, type LevelSnapshot, type LevelStore } from "@triarch/store-level";
 
 /**
  * The whole state as bytes, for a member whose log no longer reaches back. Each row is: bucket (one byte), key length
@@ -10,14 +11,19 @@ import { buckets, type BucketRow, type LevelSnapshot, type LevelStore } from "@t
 const endMark = 255;
 const rowHeaderBytes = 9;
 const chunkBytes = 256 * 1024;
-const writeBatchBytes = 1024 * 1024;
+
+/** Called with the size of each chunk. */
+type OnProgress = (bytes: number) => void;
 
 /** One moment of the database, for one reader; closes `snapshot` at the end or when the reader gives up. */
-export function streamState(snapshot: LevelSnapshot): AsyncIterableIterator<Uint8Array> {
-  return closingAfter(readState(snapshot), () => snapshot.close());
+export function streamState(snapshot: LevelSnapshot, onProgress?: OnProgress): AsyncIterableIterator<Uint8Array> {
+  return closingAfter(readState(snapshot, onProgress), () => snapshot.close());
 }
 
-async function* readState(snapshot: LevelSnapshot): AsyncGenerator<Uint8Array, void, undefined> {
+async function* readState(
+  snapshot: LevelSnapshot,
+  onProgress?: OnProgress,
+): AsyncGenerator<Uint8Array, void, undefined> {
   let rowCount = 0;
   let parts: Uint8Array[] = [];
   let sizeBytes = 0;
@@ -29,6 +35,7 @@ async function* readState(snapshot: LevelSnapshot): AsyncGenerator<Uint8Array, v
         rowCount += 1;
         if (sizeBytes < chunkBytes) continue;
         yield Buffer.concat(parts);
+        onProgress?.(sizeBytes);
         parts = [];
         sizeBytes = 0;
       }
@@ -41,10 +48,13 @@ async function* readState(snapshot: LevelSnapshot): AsyncGenerator<Uint8Array, v
  * Writes a received state into an empty database.
  * @throws Error when the stream ends early or holds what is no state; the database is then to be thrown away
  */
-export async function receiveState(chunks: AsyncIterable<Uint8Array>, level: LevelStore): Promise<void> {
-  let rows: BucketRow[] = [];
+export async function receiveState(
+  chunks: AsyncIterable<Uint8Array>,
+  level: LevelStore,
+  onProgress?: OnProgress,
+): Promise<void> {
+  const writer = new BulkWriter(level);
   let rowCount = 0;
-  let pendingBytes = 0;
   let rest: Buffer = Buffer.alloc(0);
   let ended = false;
   for await (const chunk of chunks) {
@@ -67,19 +77,16 @@ export async function receiveState(chunks: AsyncIterable<Uint8Array>, level: Lev
       const bucket = buckets[bucketNumber];
       if (bucket === undefined) throw new Error(`the received snapshot names unknown bucket ${bucketNumber}`);
       const key = rest.subarray(start, start + keyLength);
-      rows.push({ bucket, key, value: rest.subarray(start + keyLength, start + keyLength + valueLength) });
+      const value = rest.subarray(start + keyLength, start + keyLength + valueLength);
+      if (writer.add({ bucket, key, value })) await writer.submit();
       rowCount += 1;
-      pendingBytes += keyLength + valueLength;
       offset = start + keyLength + valueLength;
     }
     rest = rest.subarray(offset);
-    if (pendingBytes < writeBatchBytes) continue;
-    await level.write(rows);
-    rows = [];
-    pendingBytes = 0;
+    onProgress?.(chunk.length);
   }
   if (!ended) throw new Error("the received snapshot ends early");
-  await level.write(rows);
+  await writer.flush();
 }
 
 function rowHeader(bucketNumber: number, keyLength: number, valueLength: number): Buffer {

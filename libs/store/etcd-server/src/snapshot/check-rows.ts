@@ -1,15 +1,15 @@
 /**
- * Whether the rows of a snapshot file can be served, before anything is written: the file's checksum and its tree say
+ * Whether the rows of a snapshot file can be served: the file's checksum and its tree say
  * only that it is intact.
  */
 import { hex, utf8Text } from "@triarch/base";
-import { BboltError, type BboltReader } from "@triarch/bbolt";
+import { BboltError, type BboltReader, type Row } from "@triarch/bbolt";
 import { KeyValue } from "@triarch/etcd-proto";
 import { decodeLeaseRow } from "@triarch/lease";
 import { decodeRevisionKey } from "@triarch/mvcc";
 import { pause } from "../server/pause.ts";
 
-const pagesPerPause = 64;
+const rowsPerPause = 1_000;
 
 export interface CheckedRows {
   /** Of the last row, or of the compaction if that is later. */
@@ -21,18 +21,21 @@ export interface CheckedRows {
 /** Receives every version of every key, oldest first. The value is a view; a deletion has none. */
 export type RowVisitor = (key: string, value: Uint8Array | undefined) => void;
 
+/** Receives the rows of every bucket in the file's order, after they were validated and visited. */
+export type RowSink = (bucket: string, rows: readonly Row[]) => Promise<void>;
+
 /** Reads every bucket to its end. @param compactRevision -1: never compacted. @throws BboltError "corrupt" */
 export async function checkRows(
   reader: BboltReader,
   compactRevision: number,
   visit?: RowVisitor,
+  sink?: RowSink,
 ): Promise<CheckedRows> {
   let revision = Math.max(1, compactRevision);
   let count = 0;
-  let pages = 0;
+  let sincePause = 0;
   for (const bucket of reader.bucketNames) {
     for await (const rows of reader.rows(bucket)) {
-      if (++pages % pagesPerPause === 0) await pause();
       for (const [key, value] of rows) {
         if (bucket === "lease") checkLease(key, value);
         if (bucket !== "key") continue;
@@ -42,6 +45,11 @@ export async function checkRows(
         revision = Math.max(revision, main);
         count += 1;
       }
+      await sink?.(bucket, rows);
+      sincePause += rows.length;
+      if (sincePause < rowsPerPause) continue;
+      sincePause = 0;
+      await pause();
     }
   }
   return { revision, rows: count };

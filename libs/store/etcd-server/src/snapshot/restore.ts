@@ -1,15 +1,16 @@
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
-import { mkdir, rename, rm } from "node:fs/promises";
+import { mkdir, rename, rm, rmdir } from "node:fs/promises";
+import { dirname, resolve } from "node:path";
 import { equalBytes, utf8Text } from "@triarch/base";
 import { BboltError, openBbolt, verifyTrailer, type BboltReader } from "@triarch/bbolt";
-import { KeyValue } from "@triarch/etcd-proto";
 import { decodeRevisionKey, encodeRevisionKey } from "@triarch/mvcc";
-import { buckets, openLevelStore, type Bucket, type BucketRow, type LevelStore } from "@triarch/store-level";
+import { openLevelStore, type Bucket, type BucketRow, type LevelStore } from "@triarch/store-level";
 import { Membership, memberRow, type InitialMember } from "../members/membership.ts";
 import { memberDataDir } from "../server/data-dir.ts";
 import { metaKeys } from "../server/meta-keys.ts";
-import { checkRows, type CheckedRows, type RowVisitor } from "./check-rows.ts";
+import { checkRows, type CheckedRows, type RowSink, type RowVisitor } from "./check-rows.ts";
+import { RowLoader } from "./row-loader.ts";
 import { openSnapshotSource } from "./snapshot-source.ts";
 
 /** More revisions than a cluster makes between a snapshot and the disaster, so that no client has seen a later one. */
@@ -40,14 +41,12 @@ export interface RestoreOptions {
   readonly onProgress?: (rows: number) => void;
 }
 
-/** Lets the caller inspect the content before anything is written. */
+/** Lets the caller inspect the content before the restored database is put in place. */
 export interface RowReview {
   readonly visit: RowVisitor;
   /** Called after the last row. Throws to reject the file. @returns the keys to omit, which needs a revision bump */
   readonly finish: () => ReadonlySet<string>;
 }
-
-type WriteOptions = RestoreOptions & { readonly omitted: ReadonlySet<string> };
 
 export interface RestoreResult {
   /** Of the restored store. */
@@ -57,14 +56,10 @@ export interface RestoreResult {
   readonly rows: number;
 }
 
-/** What the new cluster does not take over: who the old members were, and their alarms. */
-const bucketsLeft: readonly Bucket[] = ["meta", "members", "members_removed", "cluster", "alarm"];
-const writeBatchBytes = 2 * 1024 * 1024;
-
 /**
  * Writes a fresh member directory from a snapshot file. The log starts empty, with the initial members, when the member
- * first starts. The whole file is checked before anything is written: checksum, tree, rows. On a failure nothing is left
- * of the directory.
+ * first starts. One pass validates the tree and the rows and loads them into a staging directory, which becomes the
+ * database only when the whole file has passed. On a failure nothing is left of the member's directory.
  *
  * @throws BboltError the file is damaged or not a snapshot
  * @throws EncryptionError it is encrypted: the key is missing or another, or the file was altered
@@ -79,20 +74,14 @@ export async function restoreIntoDataDir(options: RestoreOptions): Promise<Resto
   try {
     if (options.skipHashCheck !== true) await verifyTrailer(source, createHash("sha256"));
     const reader = await openBbolt(source);
-    const { revision } = await checkRestorable(reader, options.review?.visit);
-    const omitted = options.review?.finish() ?? new Set<string>();
-    const bump = options.bumpRevision ?? restoreRevisionBumpDefault;
-    if (!Number.isSafeInteger(bump) || bump < 0 || !Number.isSafeInteger(revision + bump)) {
-      throw new RangeError(`revisions cannot go on at ${revision} + ${bump}`);
-    }
-    if (bump === 0 && omitted.size > 0) throw new RangeError("keys can be omitted only with a revision bump");
-    await mkdir(dir.root, { recursive: true, mode: 0o700 });
+    const created = await mkdir(dir.root, { recursive: true, mode: 0o700 });
     try {
-      const result = await writeDatabase(reader, dir.incoming, { ...options, omitted });
+      const result = await writeDatabase(reader, dir.incoming, options);
       await rename(dir.incoming, dir.database);
       return result;
     } catch (error) {
       await rm(dir.root, { recursive: true, force: true });
+      if (created !== undefined) await removeEmptyParents(dir.root, created);
       throw error;
     }
   } finally {
@@ -101,13 +90,13 @@ export async function restoreIntoDataDir(options: RestoreOptions): Promise<Resto
 }
 
 /** Reads the whole file. @throws BboltError saying why it cannot be restored */
-export async function checkRestorable(reader: BboltReader, visit?: RowVisitor): Promise<CheckedRows> {
+export async function checkRestorable(reader: BboltReader, visit?: RowVisitor, sink?: RowSink): Promise<CheckedRows> {
   if (!reader.bucketNames.includes("key")) {
     throw new BboltError("corrupt", 'it has no "key" bucket, so it is no etcd snapshot');
   }
   await requireKnownSchema(reader);
   const { scheduled, finished } = await compactRevisions(reader);
-  return checkRows(reader, Math.max(revisionOf(scheduled), revisionOf(finished)), visit);
+  return checkRows(reader, Math.max(revisionOf(scheduled), revisionOf(finished)), visit, sink);
 }
 
 /** Snapshots of etcd 3.7 are known to restore. */
@@ -126,8 +115,15 @@ async function requireKnownSchema(reader: BboltReader): Promise<void> {
   );
 }
 
-async function writeDatabase(reader: BboltReader, directory: string, options: WriteOptions): Promise<RestoreResult> {
-  const level = await openLevelStore({ directory });
+/** Removes the empty directories above `path`, up to and including `top`. */
+async function removeEmptyParents(path: string, top: string): Promise<void> {
+  for (let parent = dirname(resolve(path)); parent.startsWith(resolve(top)); parent = dirname(parent)) {
+    await rmdir(parent).catch(() => undefined);
+  }
+}
+
+async function writeDatabase(reader: BboltReader, directory: string, options: RestoreOptions): Promise<RestoreResult> {
+  const level = await openLevelStore({ directory, bulkLoad: true });
   try {
     return await fillDatabase(reader, level, options);
   } finally {
@@ -135,21 +131,24 @@ async function writeDatabase(reader: BboltReader, directory: string, options: Wr
   }
 }
 
-async function fillDatabase(reader: BboltReader, level: LevelStore, options: WriteOptions): Promise<RestoreResult> {
+async function fillDatabase(reader: BboltReader, level: LevelStore, options: RestoreOptions): Promise<RestoreResult> {
+  const { review, continueAtRevision = 0, bumpRevision: bump = restoreRevisionBumpDefault } = options;
   const members = Membership.initial(options.members, options.clusterToken).list();
   await level.write(members.map((member) => ({ bucket: "members", ...memberRow(member) })));
-  let snapshotRevision = 1;
-  let rows = 0;
-  for (const bucket of buckets) {
-    if (bucketsLeft.includes(bucket) || !reader.bucketNames.includes(bucket)) continue;
-    rows += await copyBucket(reader, bucket, level, options, (key) => {
-      if (bucket === "key") snapshotRevision = decodeRevisionKey(key)?.main ?? snapshotRevision;
-    });
+  const loader = new RowLoader(level, options.onProgress);
+  const visit: RowVisitor = (key, value) => {
+    loader.nameRow(key);
+    review?.visit(key, value);
+  };
+  const checked = await checkRestorable(reader, review && visit, (bucket, rows) => loader.load(bucket, rows));
+  const omitted = review?.finish() ?? new Set<string>();
+  if (!Number.isSafeInteger(bump) || bump < 0 || !Number.isSafeInteger(checked.revision + bump)) {
+    throw new RangeError(`revisions cannot go on at ${checked.revision} + ${bump}`);
   }
-  const bump = options.bumpRevision ?? restoreRevisionBumpDefault;
+  if (bump === 0 && omitted.size > 0) throw new RangeError("keys can be omitted only with a revision bump");
+  const rows = await loader.finish(omitted);
   const old = await compactRevisions(reader);
-  snapshotRevision = Math.max(snapshotRevision, revisionOf(old.scheduled));
-  const { continueAtRevision = 0 } = options;
+  const snapshotRevision = Math.max(loader.lastRevision, revisionOf(old.scheduled));
   const revision = continueAtRevision > snapshotRevision ? continueAtRevision : snapshotRevision + bump;
   const scheduled = revision > snapshotRevision ? encodeRevisionKey(revision, 0) : old.scheduled;
   const meta: BucketRow[] = [];
@@ -158,39 +157,6 @@ async function fillDatabase(reader: BboltReader, level: LevelStore, options: Wri
     meta.push({ bucket: "meta", key: metaKeys.finishedCompactRevision, value: old.finished });
   await level.write(meta);
   return { revision, snapshotRevision, rows };
-}
-
-async function copyBucket(
-  reader: BboltReader,
-  bucket: Bucket,
-  level: LevelStore,
-  { omitted, onProgress }: WriteOptions,
-  onKey: (key: Uint8Array) => void,
-): Promise<number> {
-  let batch: BucketRow[] = [];
-  let batchBytes = 0;
-  let count = 0;
-  let writing = Promise.resolve();
-  for await (const rows of reader.rows(bucket)) {
-    for (const [key, value] of rows) {
-      onKey(key);
-      if (bucket === "key" && omitted.size > 0 && omitted.has(utf8Text(KeyValue.decode(value).key))) continue;
-      batch.push({ bucket, key, value });
-      batchBytes += key.length + value.length;
-      count += 1;
-    }
-    if (batchBytes < writeBatchBytes) continue;
-    await writing;
-    onProgress?.(count);
-    // The next batch is read while this one is synced.
-    writing = level.write(batch);
-    writing.catch(() => undefined);
-    batch = [];
-    batchBytes = 0;
-  }
-  await writing;
-  await level.write(batch);
-  return count;
 }
 
 interface CompactRevisions {

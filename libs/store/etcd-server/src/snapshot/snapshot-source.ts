@@ -44,21 +44,23 @@ export async function* unsealFile(file: string, keyFile: string | undefined): Ch
 
 const blockBytes = 256 * 1024;
 const cachedBlocksMax = 16;
+/** A read of this size gains nothing from the blocks. */
+const directBytesMin = 32 * 1024;
 
 /** Pages are mostly read in file order, so they are served from a few large blocks. */
 async function fileSource(file: FileHandle): Promise<ByteSource> {
   const { size } = await file.stat();
   const blocks = new Map<number, Uint8Array>();
   const readRange = async (offset: number, length: number): Promise<Uint8Array> => {
-    const buffer = new Uint8Array(Math.max(0, Math.min(length, size - offset)));
+    const buffer = Buffer.allocUnsafeSlow(Math.max(0, Math.min(length, size - offset)));
     const { bytesRead } = await file.read(buffer, 0, buffer.length, offset);
-    return buffer.subarray(0, bytesRead);
+    return new Uint8Array(buffer.buffer, 0, bytesRead);
   };
   return {
     sizeBytes: size,
     read: async (offset, length) => {
       const within = offset % blockBytes;
-      if (within + length > blockBytes) return readRange(offset, length);
+      if (within + length > blockBytes || length >= directBytesMin) return readRange(offset, length);
       const block = blocks.get(offset - within) ?? (await readRange(offset - within, blockBytes));
       blocks.set(offset - within, block);
       if (blocks.size > cachedBlocksMax) blocks.delete(blocks.keys().next().value ?? 0);

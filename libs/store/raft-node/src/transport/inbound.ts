@@ -97,6 +97,10 @@ export class InboundServer {
   /** To be called every `pingIntervalMs`: drops connections whose other end is silent or too slow. */
   sweep(): void {
     const now = this.#options.clock.monotonicMs();
+    // Installing a large snapshot takes longer than its sender waits in silence. Every release ignores this frame there.
+    const installing = this.#spool?.finishing === true ? this.#spool.socket : undefined;
+    if (installing?.writable === true && !installing.writableNeedDrain)
+      installing.write(frame(frameTypes.pong, emptyBytes));
     for (const [socket, peer] of this.#sockets) {
       // While the disk holds up a snapshot, or it is being installed, the sender is waiting for this member.
       const isWaiting = socket.isPaused() || (this.#spool?.socket === socket && this.#spool.finishing);

@@ -1,0 +1,60 @@
+// Loads the rows of a snapshot into a new database while the file is still being validated. Which keys to omit is known
+// only after the last row, so their rows are loaded like all others and deleted at the end.
+import { assertDefined } from "@triarch/base";
+import type { Row } from "@triarch/bbolt";
+import { decodeRevisionKey, encodeRevisionKey } from "@triarch/mvcc";
+import { buckets, type Bucket, type LevelStore } from "@triarch/store-level";
+import { BulkWriter } from "../server/bulk-writer.ts";
+
+/** What the new cluster does not take over: who the old members were, and their alarms. */
+const bucketsLeft: readonly Bucket[] = ["meta", "members", "members_removed", "cluster", "alarm"];
+
+export class RowLoader {
+  readonly #writer: BulkWriter;
+  readonly #onProgress: ((rows: number) => void) | undefined;
+  /** For each row of the bucket `key`, in order: its key, and its revision. */
+  readonly #keys: string[] = [];
+  readonly #revisions: { readonly main: number; readonly sub: number; readonly tombstone: boolean }[] = [];
+  #count = 0;
+
+  constructor(level: LevelStore, onProgress: ((rows: number) => void) | undefined) {
+    this.#writer = new BulkWriter(level);
+    this.#onProgress = onProgress;
+  }
+
+  /** Of the last row; 1 if there is none. */
+  get lastRevision(): number {
+    return this.#revisions.at(-1)?.main ?? 1;
+  }
+
+  /** Records the key of the next row of the bucket `key`. It is needed only if keys are to be omitted. */
+  nameRow(key: string): void {
+    this.#keys.push(key);
+  }
+
+  /** @param rows validated */
+  async load(name: string, rows: readonly Row[]): Promise<void> {
+    const bucket = buckets.find((known) => known === name);
+    if (bucket === undefined || bucketsLeft.includes(bucket)) return;
+    for (const [key, value] of rows) {
+      if (bucket === "key") this.#revisions.push(assertDefined(decodeRevisionKey(key), "the row was validated"));
+      this.#count += 1;
+      if (!this.#writer.add({ bucket, key, value })) continue;
+      await this.#writer.submit();
+      this.#onProgress?.(this.#count);
+    }
+  }
+
+  /** Resolves when everything is on disk. @returns the number of rows in the database */
+  async finish(omitted: ReadonlySet<string>): Promise<number> {
+    for (const [at, key] of this.#keys.entries()) {
+      if (!omitted.has(key)) continue;
+      const { main, sub, tombstone } = assertDefined(this.#revisions[at], "every named row was loaded");
+      this.#count -= 1;
+      const deletion = { bucket: "key", key: encodeRevisionKey(main, sub, tombstone), value: undefined } as const;
+      if (this.#writer.add(deletion)) await this.#writer.submit();
+    }
+    await this.#writer.flush();
+    return this.#count;
+  }
+}
