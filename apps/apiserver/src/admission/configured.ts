@@ -7,12 +7,9 @@ export function configuredObjects(
   store: ResourceStore,
   resource: ResourceInfo,
 ): (namespace?: string) => Promise<readonly EncodedObject[]> {
-  // Before its cache is loaded, a resource has none that are counted.
-  let isLoaded = false;
   return async (namespace = "") => {
-    if (isLoaded && store.count(resource) === 0) return [];
+    if (store.isLoaded(resource) && store.count(resource) === 0) return [];
     const { items } = await store.list(resource, { namespace, resourceVersion: "0" });
-    isLoaded = true;
     return items;
   };
 }

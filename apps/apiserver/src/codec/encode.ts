@@ -12,7 +12,7 @@ import {
   textAt,
 } from "@triarch/api";
 import { concatBytes, utf8, utf8Text } from "@triarch/base";
-import type { EncodedObject, ListResult } from "@triarch/api-storage";
+import { type EncodedObject, type ListResult, parseMetadata } from "@triarch/api-storage";
 import { isConverted, servedObject } from "../resources/stored-version.ts";
 import { type DocumentAnswer, statusAnswer } from "../request/answer.ts";
 import { type Encoding, type Form, negotiateStatus, refuseView } from "./accept.ts";
@@ -78,7 +78,9 @@ export function listAnswer(resource: ResourceInfo, list: ListResult, form: Form,
   for (const item of list.items) item.itemTail();
   const { project } = options;
   const isWhole = project === undefined;
-  const objects = isWhole ? decodedItems(resource, list) : mapped(decodedItems(resource, list), project);
+  const needsMetadataOnly = isWhole && form.view.kind === "metadata" && !isConverted(resource);
+  const decoded = needsMetadataOnly ? itemsMetadata(resource, list) : decodedItems(resource, list);
+  const objects = isWhole ? decoded : mapped(decoded, project);
   const shape = listShape(resource, objects, form, { ...options, listMeta: listMetaOf(list) });
   const isCopied = isWhole && form.view.kind === "plain" && form.encoding === "json" && !isConverted(resource);
   const messageOf = isWhole ? messageOfStored(resource, form) : undefined;
@@ -160,6 +162,10 @@ function* mapped(objects: Iterable<JsonObject>, change: (object: JsonObject) => 
 /** Decoded for this response alone: a long list would push all else out of the cache of decoded objects. */
 function* decodedItems(resource: ResourceInfo, { items }: ListResult): Generator<JsonObject> {
   for (const item of items) yield servedObject(resource, parseExactJson(utf8Text(item.json())) as JsonObject);
+}
+
+function* itemsMetadata({ kind }: ResourceInfo, { items }: ListResult): Generator<JsonObject> {
+  for (const item of items) yield { kind, metadata: parseMetadata(item.json()) };
 }
 
 const open = utf8("{");

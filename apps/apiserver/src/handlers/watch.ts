@@ -19,7 +19,14 @@ import { statusOfStorageError } from "../request/failures.ts";
 import { storedBody } from "../codec/messages.ts";
 import { metadataOf, tableOf } from "../codec/views.ts";
 import { isConverted, servedObject, storedResource } from "../resources/stored-version.ts";
-import type { FieldMatcher, StorageError, WatchEnd, WatchEvent, WatchSubscription } from "@triarch/api-storage";
+import {
+  type FieldMatcher,
+  parseMetadata,
+  type StorageError,
+  type WatchEnd,
+  type WatchEvent,
+  type WatchSubscription,
+} from "@triarch/api-storage";
 import { type ResourceCall, viewOptions } from "./api.ts";
 import { type ParsedListOptions, readListOptions } from "./list-options.ts";
 import { podProjection } from "./pod-projection.ts";
@@ -144,10 +151,16 @@ function eventWriter(
   const project = podProjection(call);
   const isWhole = project === undefined;
   if (isWhole && view.kind === "plain" && encoding === "json" && !isConverted(resource)) return (event) => event.line();
+  const isAsStored = resource.custom === undefined && !isConverted(resource);
+  const needsMetadataOnly = isWhole && isAsStored && view.kind === "metadata" && selector === undefined;
   let first = true;
   return (event, shown) => {
     const frame = isWhole && selector === undefined ? sharedFrame(resource, form, event) : undefined;
     if (frame !== undefined) return frame;
+    if (needsMetadataOnly && event.kind === "object") {
+      const partial = { kind: resource.kind, metadata: parseMetadata(event.object.json()) };
+      return encodeEvent(form, event.type, viewed(call, form, partial, false));
+    }
     const selected =
       event.kind === "bookmark"
         ? { type: "BOOKMARK", object: servedObject(shown, bookmarkOf(event)) }

@@ -32,11 +32,9 @@ export async function readHostRecord(store: ResourceStore, host: string): Promis
 export function rejectingRemovedHosts(authenticator: Authenticator, store: ResourceStore): Authenticator {
   const [secrets, nodes] = [boundResource("Secret"), boundResource("Node")];
   const uidOf = (node: JsonObject | undefined): string | undefined => node && textAt(objectAt(node, "metadata"), "uid");
-  let cachesLoaded = false;
 
   function isValidInCache(host: CertificateHost): boolean {
-    cachesLoaded ||= store.problem() === undefined;
-    if (!cachesLoaded) return false;
+    if (!store.isLoaded(secrets) || !store.isLoaded(nodes)) return false;
     try {
       const record = hostRecordOf(store.peek(secrets, hostRecordKey(host.name))?.object());
       if (record === undefined) return true;

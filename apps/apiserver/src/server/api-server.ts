@@ -100,10 +100,21 @@ export const stopTimeoutMs = 10_000;
  * It ends early when no client is connected.
  */
 const drainLingerMs = 1_500;
+/** Building the OpenAPI index holds the thread, so the clients that have waited for readiness are served first. */
+const openApiDelayMs = 500;
 /** What the start itself reads: their caches are loaded before anything is served. */
 const firstResources = [
   ...["nodes", "pods", "services", "namespaces", "endpointslices", "leases", "ipaddresses"],
   ...["roles", "clusterroles", "rolebindings", "clusterrolebindings"],
+];
+
+/**
+ * Kinds that can be large, and that authorization and admission do not need cached. Readiness does not wait for their
+ * caches, which load once the start is over.
+ */
+const deferredResources = [
+  ...["configmaps", "secrets", "events", "controllerrevisions"],
+  ...["replicasets", "deployments", "statefulsets", "daemonsets", "jobs", "cronjobs"],
 ];
 
 /** @throws Error naming what is wrong: an address in use, a bad service CIDR, a store that does not answer */
@@ -147,6 +158,11 @@ class RunningApiServer implements ApiServer {
       },
       onTrouble: (resource, failure) =>
         options.logger.warn({ resource: resource.resource, failure }, "cannot watch a resource in the store"),
+      onLoading: ({ resource }, { count, elapsedMs, isDone }) =>
+        options.logger.info(
+          { resource, objects: count, elapsedMs: Math.round(elapsedMs) },
+          isDone ? "loaded watch cache" : "loading watch cache",
+        ),
     });
   }
 
@@ -167,7 +183,7 @@ class RunningApiServer implements ApiServer {
     const { logger, listen, tls, serviceCidr, kubeletClient } = this.#options;
     const cidrs = parseServiceCidrs(serviceCidr);
     await this.#store.start(resources.filter((info) => firstResources.includes(info.resource)));
-    this.#loadOthers();
+    const loadDeferred = this.#loadOthers();
     if (kubeletClient !== undefined) this.#kubelets = kubeletAccess(kubeletClient);
     const identity = await this.#identity();
     const registry = this.#registry(cidrs, identity);
@@ -227,8 +243,9 @@ class RunningApiServer implements ApiServer {
     this.#flowControl = followConfiguration({ registry, fairness, timers: systemTimers, logger });
     await retryBootstrap(() => this.#publish(registry), this.#options);
     this.#notReady = undefined;
+    loadDeferred();
     // Made once here rather than while somebody's first kubectl waits.
-    setImmediate(() => void openApiIndex());
+    setTimeout(() => void openApiIndex(), openApiDelayMs).unref();
     logger.info({ addresses: this.addresses.map(addressText) }, "serving the Kubernetes API");
   }
 
@@ -242,10 +259,12 @@ class RunningApiServer implements ApiServer {
     return createIdentity({ store: this.#store, clock: this.#clock, tokens, keys, issuer, oidc, logger });
   }
 
-  /** Every stored kind, so that a master that is ready has all there is: nobody waits for a first load later. */
-  #loadOthers(): void {
+  /** Starts the caches that readiness waits for. @returns a function that starts the others */
+  #loadOthers(): () => void {
     const others = resources.filter(({ verbs }) => verbs.includes("watch")).map(storedResource);
-    this.#store.start(others).catch(() => undefined); // only the end of this server ends it before it is done
+    const required = others.filter(({ resource }) => !deferredResources.includes(resource));
+    this.#store.start(required).catch(() => undefined); // only the end of this server ends it before it is done
+    return this.#store.defer(others.filter(({ resource }) => deferredResources.includes(resource)));
   }
 
   #registry(cidrs: ServiceCidrs, { authorizer, roles }: Identity): Registry {

@@ -1,6 +1,7 @@
 // One master: the store thread and the API server over it, started and stopped in the right order.
 import type { StaticToken } from "@triarch/auth";
-import { createLogger, createRegistry } from "@triarch/telemetry";
+import type { StoreClient } from "@triarch/etcd-server";
+import { createLogger, createRegistry, type Logger } from "@triarch/telemetry";
 import type { FrontProxyCredentials } from "../aggregation/front-proxy.ts";
 import type { AuditOptions } from "../audit/audit.ts";
 import type { ServerTls } from "../transport/app.ts";
@@ -41,6 +42,7 @@ export interface RunningMaster {
 /** Longest a start waits for the cluster to have a leader and answer; other masters may still be on their way. */
 const leaderWaitMs = 60_000;
 const leaderRetryMs = 100;
+const catchUpLogPeriodMs = 5_000;
 
 /** @throws Error | UsageError in one clear line: port, data directory, certificates, no quorum */
 export async function startApiServer(options: MasterOptions, signal?: AbortSignal): Promise<RunningMaster> {
@@ -61,7 +63,7 @@ export async function startApiServer(options: MasterOptions, signal?: AbortSigna
       throw error;
     });
     const stopWaiting = AbortSignal.any(signal === undefined ? [waited.signal] : [signal, waited.signal]);
-    await Promise.race([waitForLeader(() => worker.store.readBarrier(), stopWaiting), failed]);
+    await Promise.race([waitForLeader(worker.store, logger, stopWaiting), failed]);
     if (options.serviceAccountKeyPem === undefined) {
       const missing = { setting: "serviceAccounts.keyFile" };
       logger.warn(missing, "no shared signing key is configured; service account tokens are valid only on this master");
@@ -93,16 +95,29 @@ export async function startApiServer(options: MasterOptions, signal?: AbortSigna
   }
 }
 
-/** @throws Error when no leader was there in time, or the start was called off */
-async function waitForLeader(ask: () => Promise<unknown>, signal: AbortSignal): Promise<void> {
-  const endMs = performance.now() + leaderWaitMs;
+/**
+ * Waits for a linearizable read. Time does not count while there is a leader: receiving its snapshot can take minutes.
+ * @throws Error when there was no leader in time, or the start was cancelled
+ */
+async function waitForLeader(store: StoreClient, logger: Logger, signal: AbortSignal): Promise<void> {
+  let loggedMs = performance.now();
+  let endMs = loggedMs + leaderWaitMs;
   for (;;) {
     if (signal.aborted) throw new Error("start-up was cancelled");
     try {
-      await ask();
+      await store.readBarrier();
       return;
     } catch (error) {
-      if (performance.now() > endMs) {
+      const status = await store.status().catch(() => undefined);
+      const nowMs = performance.now();
+      if (status !== undefined && status.leaderId !== 0n) {
+        endMs = nowMs + leaderWaitMs;
+        if (nowMs - loggedMs >= catchUpLogPeriodMs) {
+          loggedMs = nowMs;
+          logger.info({ appliedIndex: status.appliedIndex }, "waiting for the store to catch up with the leader");
+        }
+      }
+      if (nowMs > endMs) {
         const why = `no leader within ${leaderWaitMs / 1000} s: start a majority of the masters, and check that they reach each other`;
         throw new Error(why, { cause: error });
       }

@@ -17,7 +17,7 @@ import {
 } from "./stored-object.ts";
 import type { DecodeForeign } from "./stored-form.ts";
 import type { Timers } from "./timers.ts";
-import type { ObjectKey, StoredResource } from "./types.ts";
+import type { LoadProgress, ObjectKey, StoredResource } from "./types.ts";
 import { WatchCache } from "./watch-cache.ts";
 
 /** How long a read waits for a cache to get to a revision, as long as Kubernetes does. */
@@ -35,6 +35,7 @@ export interface CachesParts {
   readonly indexedFields: (resource: StoredResource) => readonly string[];
   readonly ringLimits?: EventRingLimits;
   readonly onTrouble: (resource: StoredResource, failure: string) => void;
+  readonly onLoading: (resource: StoredResource, progress: LoadProgress) => void;
 }
 
 export class Caches {
@@ -65,11 +66,28 @@ export class Caches {
 
   /** The cache of a resource, loading or loaded. @throws StorageError "unavailable" after close */
   of(resource: StoredResource): WatchCache {
+    const known = this.#current(resource);
+    if (known !== undefined) return known;
+    const cache = this.#create(resource);
+    cache.start();
+    cache.expectStateSoon();
+    return cache;
+  }
+
+  /** As `of`, but a new cache loads only when it is started or a read waits for it. */
+  deferred(resource: StoredResource): WatchCache {
+    return this.#current(resource) ?? this.#create(resource);
+  }
+
+  #current(resource: StoredResource): WatchCache | undefined {
     if (this.#closing.signal.aborted) {
       throw new StorageError({ code: "unavailable", message: "the server is stopping" });
     }
     const known = this.#byPrefix.get(resource.storagePrefix);
-    if (known !== undefined && !isOutdated(known.form.resource, resource)) return known;
+    return known === undefined || isOutdated(known.form.resource, resource) ? undefined : known;
+  }
+
+  #create(resource: StoredResource): WatchCache {
     // Its watchers come back and find the new one.
     this.forget(resource);
     const form = new ResourceForm(resource, {
@@ -87,9 +105,9 @@ export class Caches {
       ringLimits: this.#parts.ringLimits ?? eventRingLimits,
       indexedFields: this.#parts.indexedFields(resource),
       onTrouble: (_, failure) => this.#parts.onTrouble(resource, failure),
+      onLoading: (progress) => this.#parts.onLoading(resource, progress),
     });
     this.#byPrefix.set(resource.storagePrefix, cache);
-    cache.start();
     return cache;
   }
 
@@ -111,6 +129,7 @@ export class Caches {
   /** The cache of a resource without which the server is not ready. */
   require(resource: StoredResource): WatchCache {
     const cache = this.of(resource);
+    cache.start();
     this.#required.add(cache);
     return cache;
   }
@@ -145,6 +164,13 @@ export class Caches {
     return range.rows[0] === undefined ? undefined : this.read(cache, range.rows[0]);
   }
 
+  /** Whether the store has to serve a read that is "not older than `revision`", because the cache is cold. */
+  async bypassesCache(cache: WatchCache, revision: number): Promise<boolean> {
+    if (!(await cache.isCold())) return false;
+    // Without a quorum, or for a revision of the future, the read waits for the cache and fails there.
+    return (await this.barrier().catch(() => 0)) >= revision;
+  }
+
   /** A row of the store as an object; the cached one when it is the same version. */
   read(cache: WatchCache, row: StoreKeyValue): StoredObject {
     const key = assertDefined(objectKey(cache.form.resource, row.key), "the row was read by this resource's key");
@@ -154,7 +180,7 @@ export class Caches {
 
   /** Waits until the cache is not older than `revision`. @throws StorageError "tooLargeResourceVersion" | "unavailable" */
   async waitFor(cache: WatchCache, revision: number): Promise<void> {
-    if (await cache.waitFor(revision, freshWaitMs)) return;
+    if (await cache.waitThroughLoad(revision, freshWaitMs)) return;
     this.mustHaveState(cache);
     throw tooLarge(revision, cache.revision);
   }

@@ -4,6 +4,7 @@ export type { StorageFailure } from "./errors.ts";
 export { storeKey } from "./keys.ts";
 export { eventTtlSeconds, openResourceStore } from "./resource-store.ts";
 export type { ResourceStoreOptions } from "./resource-store.ts";
+export { parseMetadata } from "./stored-form.ts";
 export type { DecodeForeign } from "./stored-form.ts";
 export type { FieldsOf } from "./stored-object.ts";
 export { systemTimers } from "./timers.ts";

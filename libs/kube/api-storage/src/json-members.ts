@@ -24,7 +24,8 @@ export function memberOf(bytes: Uint8Array, start: number, name: Uint8Array): Ui
 
 /**
  * The JSON of an object in its outline: texts, numbers and truth values of its own and of the objects in it; no lists, and
- * nothing deeper. It is what field selectors look at.
+ * nothing deeper. The payload of a Secret or ConfigMap (`data`, `binaryData`) is left out too.
+ * It is what field selectors look at.
  *
  * @throws Error: it is no JSON, as far as it was looked at
  * Cost: about a nanosecond a byte, a tenth of `JSON.parse`.
@@ -41,11 +42,13 @@ function addOutline(bytes: Uint8Array, start: number, parts: Uint8Array[], goesI
   parts.push(openingPart);
   let isFirst = true;
   while (bytes[at] !== closingBrace) {
-    const valueStart = expect(bytes, skipSpace(bytes, stringEnd(bytes, at)), colon);
+    const nameEnd = stringEnd(bytes, at);
+    const valueStart = expect(bytes, skipSpace(bytes, nameEnd), colon);
     const first = bytes[valueStart];
     const isObject = first === openingBrace;
     let valueEnd: number;
-    if ((isObject && !goesIn) || first === openingBracket) valueEnd = nestedEnd(bytes, valueStart);
+    const isSkipped = isObject && (!goesIn || payloadNames.some((name) => isSame(bytes, at, nameEnd, name)));
+    if (isSkipped || first === openingBracket) valueEnd = nestedEnd(bytes, valueStart);
     else {
       if (!isFirst) parts.push(commaPart);
       isFirst = false;
@@ -74,6 +77,7 @@ const comma = 0x2c;
 const colon = 0x3a;
 const space = 0x20;
 const [openingPart, closingPart, commaPart] = [utf8("{"), utf8("}"), utf8(",")];
+const payloadNames = [utf8('"data"'), utf8('"binaryData"')];
 
 /** @returns where the next thing after the byte starts */
 function expect(bytes: Uint8Array, at: number, byte: number): number {

@@ -2,24 +2,29 @@
 // All pages of one list show one revision. A first page comes from the cache; a later one too while nothing of the
 // resource changed since, otherwise the store is read at the pinned revision. If that is compacted, 410 Expired carries
 // a token with which the client may go on, inconsistently, at the state of now; also when the cache could still answer,
-// so that whether a token is good depends on its age alone.
+// so that whether a token is good depends on its age alone. While the cache is cold, the store serves the lists that read
+// few rows; the others wait for the cache, so that a crowd of clients does not load a copy of the resource each.
 import { decodeContinue, encodeContinue } from "./continue-token.ts";
 import { freshWaitMs, isCompacted, tooLarge, type Caches } from "./caches.ts";
 import { StorageError } from "./errors.ts";
-import { keyPrefix, objectKey } from "./keys.ts";
+import { keyPrefix, objectKey, storeKey } from "./keys.ts";
 import { firstIndex } from "./chunked-map.ts";
 import { readPoint } from "./resource-version.ts";
 import { storageError } from "./store-failures.ts";
 import type { StoredObject } from "./stored-object.ts";
-import type { ListOptions, ListResult, Selection } from "./types.ts";
+import type { ListOptions, ListResult, ObjectKey, Selection } from "./types.ts";
 import type { WatchCache } from "./watch-cache.ts";
 import { selects } from "./watch-events.ts";
 
 /** Rows per request to the store. */
 const storePageRows = 1_000;
+const storePageBytes = 4 * 1024 * 1024;
+/** Most rows that a list may read from the store in place of waiting for a cold cache. */
+const coldRowsMax = 500;
 
 /** Objects decoded for a selector of fields before others get their turn. */
 const decodedPerTurn = 100;
+const decodedBytesPerTurn = 4 * 1024 * 1024;
 
 interface Page {
   readonly selection: Selection;
@@ -45,22 +50,48 @@ export async function listObjects(caches: Caches, cache: WatchCache, options: Li
     case "latest":
       return latestPage(caches, cache, page);
     case "any":
-      await caches.waitFor(cache, 1);
-      return fromCache(caches, cache, { ...page, limit: 0 }); // as Kubernetes: the cache answers whole
+      return pageNotOlderThan(caches, cache, { ...page, limit: 0 }, 1); // as Kubernetes: the cache answers whole
     case "revision": {
       const match = options.resourceVersionMatch ?? (limit > 0 ? "Exact" : "NotOlderThan");
       if (match === "Exact") return exactPage(caches, cache, page, point.revision);
-      await caches.waitFor(cache, point.revision);
-      return fromCache(caches, cache, page);
+      return pageNotOlderThan(caches, cache, page, point.revision);
     }
   }
+}
+
+async function pageNotOlderThan(caches: Caches, cache: WatchCache, page: Page, revision: number): Promise<ListResult> {
+  if (cache.problem !== undefined && (await caches.bypassesCache(cache, revision))) {
+    return latestPage(caches, cache, page);
+  }
+  await caches.waitFor(cache, revision);
+  return fromCache(caches, cache, page);
 }
 
 /** The state of now, linearizable. */
 async function latestPage(caches: Caches, cache: WatchCache, page: Page): Promise<ListResult> {
   const revision = await caches.barrier();
-  if (await cache.waitFor(revision, freshWaitMs)) return fromCache(caches, cache, page);
+  const bypasses = cache.problem !== undefined && (await cache.isCold()) && (await readsFewRows(caches, cache, page));
+  if (!bypasses && (await cache.waitThroughLoad(revision, freshWaitMs))) return fromCache(caches, cache, page);
   return fromStore(caches, cache, page, revision);
+}
+
+async function readsFewRows(caches: Caches, cache: WatchCache, page: Page): Promise<boolean> {
+  if (page.limit > 0 && page.limit <= coldRowsMax && !hasSelectors(page.selection)) return true;
+  if (onlyKey(page.selection) !== undefined) return true;
+  const { count } = await caches.reading(() =>
+    caches.store.list(prefixOf(cache, page), { countOnly: true, serializable: true }),
+  );
+  return count <= coldRowsMax;
+}
+
+/** The one object that a selection can match, if it names one. */
+function onlyKey({ namespace = "", fieldSelector }: Selection): ObjectKey | undefined {
+  const name = namespace === "" ? undefined : fieldSelector?.exactly("metadata.name");
+  return name === undefined ? undefined : { namespace, name };
+}
+
+function prefixOf({ form: { resource } }: WatchCache, { selection }: Page): string {
+  return keyPrefix(resource, resource.namespaced ? selection.namespace : "");
 }
 
 async function exactPage(caches: Caches, cache: WatchCache, page: Page, revision: number): Promise<ListResult> {
@@ -91,8 +122,8 @@ async function fromCache(
 ): Promise<ListResult> {
   const { selection, limit, after } = page;
   const namespace = selection.namespace ?? "";
-  const only = namespace === "" ? undefined : selection.fieldSelector?.exactly("metadata.name");
-  const one = only === undefined ? undefined : cache.get({ namespace, name: only });
+  const only = onlyKey(selection);
+  const one = only === undefined ? undefined : cache.get(only);
   const all = only === undefined ? cache.list(namespace) : one === undefined ? [] : [one];
   const start = after === "" ? 0 : firstIndex(all.length, (at) => relativeKey(all[at] as StoredObject, page) > after);
   if (!hasSelectors(selection)) {
@@ -101,12 +132,19 @@ async function fromCache(
   }
   const items: StoredObject[] = [];
   const looksAtFields = selection.fieldSelector !== undefined;
+  const name = selection.fieldSelector?.exactly("metadata.name");
   let decoded = 0;
+  let decodedBytes = 0;
   for (let at = start; at < all.length; at++) {
     const object = all[at] as StoredObject;
+    if (name !== undefined && object.name !== name) continue;
     if (looksAtFields && !object.knowsFields) {
       decoded += 1;
-      if (decoded % decodedPerTurn === 0) await new Promise<void>((resolve) => void caches.timers.soon(resolve));
+      decodedBytes += object.sizeBytes;
+      if (decoded === decodedPerTurn || decodedBytes >= decodedBytesPerTurn) {
+        [decoded, decodedBytes] = [0, 0];
+        await new Promise<void>((resolve) => void caches.timers.soon(resolve));
+      }
     }
     if (!selects(selection, object)) continue;
     items.push(object);
@@ -118,16 +156,24 @@ async function fromCache(
 async function fromStore(caches: Caches, cache: WatchCache, page: Page, revision: number): Promise<ListResult> {
   const { selection, limit } = page;
   const { resource } = cache.form;
-  const prefix = keyPrefix(resource, resource.namespaced ? selection.namespace : "");
+  const prefix = prefixOf(cache, page);
+  const only = page.after === "" && resource.namespaced ? onlyKey(selection) : undefined;
   const items: StoredObject[] = [];
   let startAfter = page.after === "" ? undefined : prefix + page.after;
   for (;;) {
     const rowsMax =
       limit > 0 && !hasSelectors(selection) ? Math.min(limit - items.length, storePageRows) : storePageRows;
-    const from = startAfter;
+    const options = {
+      revision,
+      limit: rowsMax,
+      bytesMax: storePageBytes,
+      ...(startAfter === undefined ? {} : { startAfter }),
+    };
     const range = await caches
       .reading(() =>
-        caches.store.list(prefix, { revision, limit: rowsMax, ...(from === undefined ? {} : { startAfter: from }) }),
+        only === undefined
+          ? caches.store.list(prefix, options)
+          : caches.store.get(storeKey(resource, only), { revision }),
       )
       .catch((error: unknown) => {
         throw explain(error, page, revision, cache);

@@ -18,6 +18,7 @@ import type {
   GetOptions,
   ListOptions,
   ListResult,
+  LoadProgress,
   ObjectKey,
   ResourceStore,
   StoredResource,
@@ -28,6 +29,7 @@ import type {
   WatchSubscription,
   WriteOptions,
 } from "./types.ts";
+import type { WatchCache } from "./watch-cache.ts";
 import { startWatch } from "./watches.ts";
 import { createObject, updateObject, type WriteParts } from "./writes.ts";
 
@@ -47,6 +49,8 @@ export interface ResourceStoreOptions {
   readonly transformerOf?: TransformerOf | undefined;
   /** Loading or following a resource failed and is tried again. */
   readonly onTrouble?: (resource: StoredResource, failure: string) => void;
+  /** Reports on the load of a cache that takes more than a few seconds. */
+  readonly onLoading?: (resource: StoredResource, progress: LoadProgress) => void;
   readonly clock?: Clock;
   readonly timers?: Timers;
   readonly ringLimits?: EventRingLimits;
@@ -75,6 +79,7 @@ class CachedResourceStore implements ResourceStore {
       decodeForeign: options.decodeForeign,
       indexedFields: (resource) => indexedFields[resource.storagePrefix] ?? [],
       onTrouble: options.onTrouble ?? (() => undefined),
+      onLoading: options.onLoading ?? (() => undefined),
       ...(options.ringLimits === undefined ? {} : { ringLimits: options.ringLimits }),
     });
     this.#writes = {
@@ -97,10 +102,19 @@ class CachedResourceStore implements ResourceStore {
   async get(resource: StoredResource, key: ObjectKey, options: GetOptions = {}): Promise<EncodedObject> {
     const cache = this.#caches.of(resource);
     const point = readPoint(options.resourceVersion);
-    if (point.kind !== "latest") await this.#caches.waitFor(cache, point.kind === "any" ? 1 : point.revision);
-    const object = point.kind === "latest" ? await this.#caches.latest(cache, key) : cache.get(key);
+    const object =
+      point.kind === "latest"
+        ? await this.#caches.latest(cache, key)
+        : await this.#notOlderThan(cache, key, point.kind === "any" ? 1 : point.revision);
     if (object === undefined) throw new StorageError({ code: "notFound" });
     return object;
+  }
+
+  async #notOlderThan(cache: WatchCache, key: ObjectKey, revision: number): Promise<EncodedObject | undefined> {
+    const caches = this.#caches;
+    if (cache.problem !== undefined && (await caches.bypassesCache(cache, revision))) return caches.latest(cache, key);
+    await caches.waitFor(cache, revision);
+    return cache.get(key);
   }
 
   async list(resource: StoredResource, options: ListOptions = {}): Promise<ListResult> {
@@ -136,6 +150,15 @@ class CachedResourceStore implements ResourceStore {
       if (loaded.every((isLoaded) => isLoaded)) return;
     }
     throw new StorageError({ code: "unavailable", message: this.problem() ?? "the server is stopping" });
+  }
+
+  defer(resources: readonly StoredResource[]): () => void {
+    const caches = resources.map((resource) => this.#caches.deferred(resource));
+    return () => caches.forEach((cache) => cache.start());
+  }
+
+  isLoaded(resource: StoredResource): boolean {
+    return (this.#caches.find(resource)?.revision ?? 0) > 0;
   }
 
   peek(resource: StoredResource, key: ObjectKey): EncodedObject | undefined {

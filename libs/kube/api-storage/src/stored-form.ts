@@ -90,6 +90,12 @@ export function labelsText({ bytes, tailOffset }: EncodedBytes): string | undefi
   return value === undefined ? undefined : utf8TextStrict(value);
 }
 
+/** The metadata of an object. Cost: what follows the metadata is not read. */
+export function parseMetadata(json: Uint8Array): JsonObject {
+  const value = memberOf(json, 0, metadataName);
+  return value === undefined ? {} : parseObject(value);
+}
+
 export function parseObject(value: Uint8Array): JsonObject {
   const parsed = parseExactJson(utf8TextStrict(value)) as JsonValue;
   if (parsed === null || typeof parsed !== "object" || Array.isArray(parsed)) throw new Error("not a JSON object");
@@ -97,6 +103,7 @@ export function parseObject(value: Uint8Array): JsonObject {
 }
 
 const metadataBytes = utf8(metadataStart);
+const metadataName = utf8('"metadata"');
 const labelsName = utf8('"labels"');
 const closingBrace = 0x7d;
 const comma = 0x2c;

@@ -30,6 +30,8 @@ export type TransformerOf = (resource: StoredResource) => Transformer;
 
 /** Most decoded objects kept over all resources; past it the oldest is dropped and decodes again when asked for. */
 export const decodedObjectsMax = 4_096;
+/** The same bound for the total size of their JSON. */
+export const decodedBytesMax = 16 * 1024 * 1024;
 
 /** Most texts of labels known for one resource; past it all are forgotten, and who has them keeps them. */
 const sharedLabelsMax = 4_096;
@@ -252,16 +254,28 @@ export class StoredObject implements EncodedObject {
 /** Decoded objects in the order they were decoded; a ring that forgets the oldest. */
 export class DecodedObjects {
   readonly #ring: (StoredObject | undefined)[];
-  #next = 0;
+  #oldest = 0;
+  #count = 0;
+  #sizeBytes = 0;
 
   constructor(objectsMax = decodedObjectsMax) {
     this.#ring = new Array<StoredObject | undefined>(objectsMax).fill(undefined);
   }
 
   add(object: StoredObject): void {
-    this.#ring[this.#next]?.dropDecoded();
-    this.#ring[this.#next] = object;
-    this.#next = (this.#next + 1) % this.#ring.length;
+    this.#sizeBytes += object.sizeBytes;
+    while (this.#count === this.#ring.length || (this.#count > 0 && this.#sizeBytes > decodedBytesMax)) this.#forget();
+    this.#ring[(this.#oldest + this.#count) % this.#ring.length] = object;
+    this.#count += 1;
+  }
+
+  #forget(): void {
+    const oldest = this.#ring[this.#oldest];
+    oldest?.dropDecoded();
+    this.#sizeBytes -= oldest?.sizeBytes ?? 0;
+    this.#ring[this.#oldest] = undefined;
+    this.#oldest = (this.#oldest + 1) % this.#ring.length;
+    this.#count -= 1;
   }
 }
 

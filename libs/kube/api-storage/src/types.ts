@@ -179,6 +179,13 @@ export interface WatchSubscription {
   close(): void;
 }
 
+/** How far the load of a cache has come. */
+export interface LoadProgress {
+  readonly count: number;
+  readonly elapsedMs: number;
+  readonly isDone: boolean;
+}
+
 /** All methods reject with `StorageError`, or with what `Decide` threw. */
 export interface ResourceStore {
   /** @throws StorageError "alreadyExists" */
@@ -197,6 +204,14 @@ export interface ResourceStore {
   watch(resource: StoredResource, options: WatchOptions, sink: WatchSink): WatchSubscription;
   /** Starts the caches of `resources` ahead of their first use; resolves when all have their first state. */
   start(resources: readonly StoredResource[], signal?: AbortSignal): Promise<void>;
+  /**
+   * Puts off the loads of `resources`, which `problem` does not wait for. Until a cache has loaded, small reads go to the
+   * store; a watch or a large list starts the load and waits for it.
+   * @returns a function that starts the loads
+   */
+  defer(resources: readonly StoredResource[]): () => void;
+  /** Whether `peek`, `peekAll` and `count` see the resource. */
+  isLoaded(resource: StoredResource): boolean;
   /** What the cache has at this moment, for questions that can't wait; nothing before its first state. */
   peek(resource: StoredResource, key: ObjectKey): EncodedObject | undefined;
   /** As `peek`, in key order. @param namespace empty: all */

@@ -3,25 +3,30 @@
 // after its start, or is ended with "expired" when the store has compacted changes that the cache has not seen.
 // Life: it loads, then follows; a broken watch is reopened after `revision`; if that is compacted it loads again.
 import { assert, type Clock } from "@triarch/base";
-import type { StoreClient, StoreEvent, StoreFailure, StoreRange } from "@triarch/etcd-server";
+import type { StoreClient, StoreEvent, StoreFailure } from "@triarch/etcd-server";
 import type { ClientWatch } from "./client-watch.ts";
 import { StorageError } from "./errors.ts";
 import { EventRing, type EventRingLimits } from "./event-ring.ts";
 import { readChange, readHistory } from "./history.ts";
 import { keyPrefix, objectKey } from "./keys.ts";
+import { loadState } from "./load-state.ts";
 import { OrderedObjects } from "./ordered-objects.ts";
 import { RevisionWaiters } from "./revision-waiters.ts";
 import { storageError } from "./store-failures.ts";
 import type { ResourceForm, StoredObject } from "./stored-object.ts";
 import { pause, type Timers } from "./timers.ts";
-import type { ObjectKey } from "./types.ts";
+import type { LoadProgress, ObjectKey } from "./types.ts";
 import { bookmarkEvent, EventViews, type CacheEvent } from "./watch-events.ts";
 import { WatcherIndex } from "./watcher-index.ts";
 
 /** Every watcher that wants bookmarks hears of the cache's revision this often. */
 export const bookmarkPeriodMs = 30_000;
-/** Rows per request while loading. */
-const loadPageRows = 1_000;
+/** A load that takes longer reports its progress this often. */
+const loadReportPeriodMs = 3_000;
+/** Most loads end within this time, so a read waits for that instead of going to the store. */
+const coldAfterMs = 250;
+/** How often a wait is renewed because the load has advanced. */
+const waitRenewalsMax = 100;
 /** Tries to fetch older changes while newer ones push them out again; past it the watch gets 410. */
 const extendAttemptsMax = 5;
 const retryDelayMsMin = 50;
@@ -35,6 +40,7 @@ export interface WatchCacheParts {
   readonly indexedFields: readonly string[];
   /** Told when loading or following failed and is tried again. */
   readonly onTrouble: (form: ResourceForm, failure: string) => void;
+  readonly onLoading: (progress: LoadProgress) => void;
 }
 
 export class WatchCache {
@@ -46,6 +52,9 @@ export class WatchCache {
   #objects = new OrderedObjects();
   #ring: EventRing;
   #revision = 0;
+  #loadedPages = 0;
+  /** Until then a read waits for the first state. */
+  #coldAtMs = 0;
   #trouble = "not loaded yet";
   #running: Promise<void> | undefined;
   #cancelBookmarks: (() => void) | undefined;
@@ -89,6 +98,18 @@ export class WatchCache {
     return this.#revision === 0 ? this.#trouble : undefined;
   }
 
+  /** Call it right after `start`, when a load is expected to be short. */
+  expectStateSoon(): void {
+    this.#coldAtMs = this.#parts.clock.monotonicMs() + coldAfterMs;
+  }
+
+  /** Whether a read should not count on the cache: it has no state, and none is expected at once. */
+  async isCold(): Promise<boolean> {
+    const leftMs = this.#coldAtMs - this.#parts.clock.monotonicMs();
+    if (leftMs > 0) await this.#waiters.wait(1, leftMs);
+    return this.#revision === 0;
+  }
+
   /** Loads and follows until `close`. Calling again changes nothing. */
   start(): void {
     if (this.#running !== undefined || this.#closing.signal.aborted) return;
@@ -113,6 +134,17 @@ export class WatchCache {
   /** @returns whether the cache has got to `revision` (1: has any state) within the time */
   waitFor(revision: number, timeoutMs: number): Promise<boolean> {
     return this.#waiters.wait(Math.max(revision, 1), timeoutMs);
+  }
+
+  /** As `waitFor`, but it starts a load that was put off, and the time starts again while the load advances. */
+  async waitThroughLoad(revision: number, timeoutMs: number): Promise<boolean> {
+    this.start();
+    for (let renewals = 0; renewals <= waitRenewalsMax; renewals++) {
+      const pages = this.#loadedPages;
+      if (await this.waitFor(revision, timeoutMs)) return true;
+      if (this.#loadedPages === pages || this.#closing.signal.aborted) break;
+    }
+    return false;
   }
 
   /** The changes after `revision` up to now; undefined when some are not at hand: try `extendHistory`. */
@@ -181,30 +213,21 @@ export class WatchCache {
 
   /** Reads the whole state at one revision. Whoever watched across it may have missed changes: 410. */
   async #load(): Promise<void> {
-    const { store } = this.#parts;
-    const prefix = keyPrefix(this.form.resource);
-    const { revision } = await store.get(prefix, { serializable: true });
-    const objects = new OrderedObjects();
-    const read = (startAfter?: string): ReturnType<StoreClient["list"]> =>
-      store.list(prefix, {
-        ...{ revision, limit: loadPageRows, serializable: true, countsAll: false },
-        ...(startAfter === undefined ? {} : { startAfter }),
-      });
-    for (let reading: ReturnType<typeof read> | undefined = read(); reading !== undefined;) {
-      const page: StoreRange = await reading;
-      const last = page.rows.at(-1)?.key;
-      // The store reads the next page while this one is taken in.
-      reading = page.more && last !== undefined ? read(last) : undefined;
-      reading?.catch(() => undefined);
-      for (const row of page.rows) {
-        const key = objectKey(this.form.resource, row.key);
-        if (key === undefined) continue;
-        const object = this.form.read(key, row.value, row.modRevision);
-        objects.set(object);
-        if (this.#parts.indexedFields.length > 0) object.prepare();
-      }
-    }
-    if (this.#closing.signal.aborted) return;
+    const { store, clock, indexedFields, onLoading } = this.#parts;
+    const { form } = this;
+    const startedMs = clock.monotonicMs();
+    let reportedMs = startedMs;
+    const onPage = (count: number): void => {
+      this.#loadedPages += 1;
+      if (count === 0 || clock.monotonicMs() - reportedMs < loadReportPeriodMs) return;
+      reportedMs = clock.monotonicMs();
+      onLoading({ count, elapsedMs: reportedMs - startedMs, isDone: false });
+    };
+    const { signal } = this.#closing;
+    const { revision, objects } = await loadState({ store, form, prepares: indexedFields.length > 0, signal, onPage });
+    if (signal.aborted) return;
+    const elapsedMs = clock.monotonicMs() - startedMs;
+    if (reportedMs > startedMs) onLoading({ count: objects.count, elapsedMs, isDone: true });
     for (const watch of this.#watchers.all())
       watch.end({ kind: "failed", error: tooOld(watch.lastRevision, revision) });
     this.#objects = objects;

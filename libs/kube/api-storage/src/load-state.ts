@@ -1,0 +1,47 @@
+// Reads the whole state of one resource from this member's store, page by page, at one revision.
+import type { StoreClient, StoreRange } from "@triarch/etcd-server";
+import { keyPrefix, objectKey } from "./keys.ts";
+import { OrderedObjects } from "./ordered-objects.ts";
+import type { ResourceForm } from "./stored-object.ts";
+
+/** A page is taken in within one turn of the event loop, while the server may be serving. */
+const pageRows = 500;
+const pageBytes = 1024 * 1024;
+
+export interface LoadOptions {
+  readonly store: StoreClient;
+  readonly form: ResourceForm;
+  /** Whether labels and fields are extracted now, and not in the first list that has a selector. */
+  readonly prepares: boolean;
+  /** Ends the load early; the state is then incomplete. */
+  readonly signal: AbortSignal;
+  /** Called after each page with the number of objects so far. */
+  readonly onPage: (count: number) => void;
+}
+
+/** @throws StoreError */
+export async function loadState(options: LoadOptions): Promise<{ revision: number; objects: OrderedObjects }> {
+  const { store, form, signal } = options;
+  const prefix = keyPrefix(form.resource);
+  const { revision } = await store.get(prefix, { serializable: true });
+  const objects = new OrderedObjects();
+  const range = { revision, limit: pageRows, bytesMax: pageBytes, serializable: true, countsAll: false };
+  let reading: Promise<StoreRange> | undefined = store.list(prefix, range);
+  while (reading !== undefined) {
+    const page: StoreRange = await reading;
+    if (signal.aborted) break;
+    const startAfter = page.rows.at(-1)?.key;
+    // The store reads the next page while this one is taken in.
+    reading = page.more && startAfter !== undefined ? store.list(prefix, { ...range, startAfter }) : undefined;
+    reading?.catch(() => undefined);
+    for (const row of page.rows) {
+      const key = objectKey(form.resource, row.key);
+      if (key === undefined) continue;
+      const object = form.read(key, row.value, row.modRevision);
+      objects.set(object);
+      if (options.prepares) object.prepare();
+    }
+    options.onPage(objects.count);
+  }
+  return { revision, objects };
+}
