@@ -1,10 +1,11 @@
 // Progress of long work: one line per step, with its outcome and how long it took. On a terminal the running step shows
-// a moving mark and the latest detail.
+// a moving mark and the latest detail; elsewhere a long step writes a line whenever its detail has changed.
 import colours from "picocolors";
 import { messageOf, printable, type Progress } from "@triarch/operation";
 
 const frames = ["⠋", "⠙", "⠹", "⠸", "⠼", "⠴", "⠦", "⠧", "⠇", "⠏"];
 const titleWidth = 34;
+const logPeriodMs = 10_000;
 
 export function terminalProgress(stream: NodeJS.WriteStream = process.stderr): Progress {
   const live = stream.isTTY;
@@ -21,7 +22,12 @@ export function terminalProgress(stream: NodeJS.WriteStream = process.stderr): P
           `\r\u001b[2K${colours.cyan(frames[frame] ?? "")} ${title.padEnd(titleWidth)} ${colours.dim(detail.slice(0, room))}`,
         );
       };
-      const timer = live ? setInterval(paint, 100) : undefined;
+      let logged: string | undefined;
+      const log = (): void => {
+        if (detail !== logged) write(`… ${title.padEnd(titleWidth)} ${[detail, seconds()].filter(Boolean).join("  ")}`);
+        logged = detail;
+      };
+      const timer = live ? setInterval(paint, 100) : setInterval(log, logPeriodMs).unref();
       const seconds = (): string => colours.dim(`${((performance.now() - startedAt) / 1000).toFixed(1)} s`);
       try {
         const result = await work({ detail: (text) => (detail = printable(text)) });

@@ -11,6 +11,7 @@ import {
 } from "@triarch/data-dir";
 import { OperationError, type Progress } from "@triarch/operation";
 import { SupervisorClient } from "@triarch/supervisor";
+import { storeAllowanceMs } from "./store-allowance.ts";
 import { waitForHosts } from "./wait.ts";
 
 const catchUpTimeoutMs = 120_000;
@@ -95,10 +96,10 @@ function requireQuorumWithout(view: ClusterView, id: bigint | undefined, name: s
   );
 }
 
-async function waitUntilReady({ paths, progress, signal }: LocalCluster, name: string, title: string): Promise<void> {
-  await progress.step(title, (step) =>
-    waitForHosts({ step, paths, signal, timeoutMs: catchUpTimeoutMs, processes: [name] }, [name]),
-  );
+async function waitUntilReady(cluster: LocalCluster, name: string, title: string): Promise<void> {
+  const { spec, paths, progress, signal } = cluster;
+  const timeoutMs = catchUpTimeoutMs + (await storeAllowanceMs(spec, paths));
+  await progress.step(title, (step) => waitForHosts({ step, paths, signal, timeoutMs, processes: [name] }, [name]));
 }
 
 async function requireSupervisor(paths: ClusterPaths): Promise<SupervisorClient> {

@@ -5,6 +5,7 @@ import { connectWith, type ClusterPaths, type ClusterSpec } from "@triarch/data-
 import { isInRun } from "@triarch/host";
 import type { Progress, Step } from "@triarch/operation";
 import { applyExample, exampleAddress, exampleState, requestExample } from "./example.ts";
+import { storeAllowanceMs } from "./store-allowance.ts";
 import { waitFor, waitForHosts, type WaitOptions } from "./wait.ts";
 
 const stepTimeoutMs = 90_000;
@@ -20,9 +21,10 @@ export interface StartingCluster {
 export async function waitUntilUp(cluster: StartingCluster, withExample: boolean): Promise<void> {
   const { spec, paths, progress } = cluster;
   const [masters, workers] = [spec.masters.map(({ name }) => name), spec.workers.map(({ name }) => name)];
+  const timeoutMs = stepTimeoutMs + (await storeAllowanceMs(spec, paths));
   await progress.step(
     `${masters.length} masters`,
-    (step) => waitForHosts(waitOptions(cluster, step, masters), masters),
+    (step) => waitForHosts({ ...waitOptions(cluster, step, masters), timeoutMs }, masters),
     (reports) =>
       reports
         .filter(({ memberRole }) => memberRole === "leader")
