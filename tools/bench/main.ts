@@ -11,6 +11,7 @@
 //   footprint  start time and idle memory of the default cluster, beside the checkout named by --baseline DIR
 //   regression  API and store throughput beside the checkout named by --baseline DIR
 //   restore      snapshot file to serving API, beside etcd and kube-apiserver
+//   memory       a master's resident memory per stored byte, after writing and after a restart
 //   controllers  pods created and collected per second, CPU and memory, beside kube-controller-manager if on the PATH
 //   scheduler    pods bound per second, CPU and memory, beside Kubernetes if on the PATH; cost per pod as the cluster fills
 // Each figure is a median of the rounds. Machines are shared and noisy: compare only within one run.
@@ -24,6 +25,7 @@ import { benchNode } from "./node/bench-node.ts";
 import { benchProxy } from "./proxy/bench-proxy.ts";
 import { benchRaft } from "./raft/bench-raft.ts";
 import { benchRegression } from "./regression.ts";
+import { benchMemory } from "./restore/bench-memory.ts";
 import { benchRestore } from "./restore/bench-restore.ts";
 import { benchScheduler } from "./scheduler/bench-scheduler.ts";
 
@@ -58,6 +60,7 @@ const benchmarks: Readonly<Record<string, () => Promise<string>>> = {
   etcd: () => benchEtcd(options),
   footprint: () => benchFootprint({ ...options, baseline: values.baseline }),
   regression: () => benchRegression({ ...options, baseline: values.baseline }),
+  memory: () => benchMemory(options),
   restore: () => benchRestore(options),
   scheduler: () => benchScheduler(options),
   api: () => benchApi(options),

@@ -15,6 +15,13 @@ import { median, progress, short, table } from "../figures.ts";
 
 const basePort = 24_400;
 
+interface Times {
+  /** Until the API is ready and lists the objects. */
+  readonly servingMs: number;
+  /** Until its watch cache has them too. */
+  readonly cachedMs: number;
+}
+
 /** @param options.only one object count instead of 10,000 and 100,000 */
 export async function benchRestore(options: {
   readonly rounds: number;
@@ -28,29 +35,36 @@ export async function benchRestore(options: {
   const results = [];
   for (const objects of options.only === undefined ? [10_000, 100_000] : [Number(options.only)]) {
     await writeSnapshot(snapshot, objects);
-    const [ours, theirs]: [number[], number[]] = [[], []];
+    const [ours, theirs]: [Times[], Times[]] = [[], []];
     for (let round = 1; round <= options.rounds; round++) {
-      const report = (system: string, timeMs: number): number => {
-        progress(`${objects} objects, round ${round}, ${system}: ${short(timeMs)} ms, load average ${loadavg()[0]}`);
-        return timeMs;
+      const report = (system: string, times: Times): Times => {
+        const took = `${short(times.servingMs)} ms, cached after ${short(times.cachedMs)} ms`;
+        progress(`${objects} objects, round ${round}, ${system}: ${took}, load average ${loadavg()[0]}`);
+        return times;
       };
       ours.push(report("triarch", await timeTriarch({ snapshot, pki }, objects)));
       if (programs === undefined) continue;
       await rm(dataDir, { recursive: true, force: true });
       const startMs = performance.now();
       await using kubernetes = await startKubernetes(programs, { dataDir, pki, snapshot });
-      await waitUntilServed(kubernetes, objects);
-      theirs.push(report("etcd and kube-apiserver", performance.now() - startMs));
+      theirs.push(report("etcd and kube-apiserver", await timeUntilServed(kubernetes, objects, startMs)));
     }
-    results.push({ objects, triarchMs: median(ours), kubernetesMs: programs && median(theirs) });
+    results.push({
+      objects,
+      triarchMs: median(ours.map(({ servingMs }) => servingMs)),
+      kubernetesMs: programs && median(theirs.map(({ servingMs }) => servingMs)),
+      triarchCachedMs: median(ours.map(({ cachedMs }) => cachedMs)),
+      kubernetesCachedMs: programs && median(theirs.map(({ cachedMs }) => cachedMs)),
+    });
   }
   const rows = results.map((result) =>
     Object.values(result).map((value) => (value === undefined ? "not installed" : short(value))),
   );
-  return options.json ? JSON.stringify(results) : table(["objects", "triarch, ms", "etcd + kube-apiserver, ms"], rows);
+  const head = ["objects", "triarch, ms", "etcd + kube-apiserver, ms", "triarch cached, ms", "peer cached, ms"];
+  return options.json ? JSON.stringify(results) : table(head, rows);
 }
 
-async function timeTriarch({ snapshot, pki }: { snapshot: string; pki: string }, objects: number): Promise<number> {
+async function timeTriarch({ snapshot, pki }: { snapshot: string; pki: string }, objects: number): Promise<Times> {
   const cluster = await TestCluster.create({ runtime: "hollow", basePort });
   try {
     const startMs = performance.now();
@@ -65,21 +79,24 @@ async function timeTriarch({ snapshot, pki }: { snapshot: string; pki: string },
       "--runtime=hollow",
       `--base-port=${basePort}`,
     ]);
-    const served = waitUntilServed({ url: `https://127.0.0.1:${basePort + 1}`, pki }, objects).then(
-      () => performance.now() - startMs,
-    );
+    const served = timeUntilServed({ url: `https://127.0.0.1:${basePort + 1}`, pki }, objects, startMs);
     return (await Promise.all([served, cluster.up()]))[0];
   } finally {
     await cluster.destroy();
   }
 }
 
-async function waitUntilServed(api: { url: string; pki: string }, objects: number): Promise<void> {
+async function timeUntilServed(api: { url: string; pki: string }, objects: number, startMs: number): Promise<Times> {
   await until("the API", 120_000, () => callApi(api, "GET", "/readyz"));
   const list = await until("the list", 120_000, () =>
     callApi(api, "GET", "/api/v1/namespaces/bench/configmaps?limit=1"),
   );
   if (!list.includes(`"remainingItemCount":${objects - 1}`)) throw new Error(`objects are missing: ${list}`);
+  const servingMs = performance.now() - startMs;
+  // Both servers need their watch cache for a list with a selector at any revision.
+  const selected = "/api/v1/configmaps?resourceVersion=0&fieldSelector=metadata.name=c0";
+  await until("the watch cache", 120_000, () => callApi(api, "GET", selected));
+  return { servingMs, cachedMs: performance.now() - startMs };
 }
 
 /** ConfigMaps of about 1 KiB, in kube-apiserver's protobuf form. */
