@@ -50,6 +50,24 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The last scheduled snapshot failed. Run `triarch snapshot schedule` for the cause."
+      - alert: TriarchBackupBehind
+        expr: triarch_store_backup_lag_seconds > 60 or triarch_store_backup_failing == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot archive its changes. Run `triarch snapshot schedule` for the cause."
+      - alert: TriarchBackupGap
+        expr: time() - max(triarch_store_backup_gap_timestamp_seconds) < 86400
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The backups have a period that cannot be restored. Run `triarch status` for its times."
+      - alert: TriarchRestoreDrillFailed
+        expr: max(triarch_store_backup_drill_failed) == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The stored backup failed its restore drill. Run `triarch drill run point-in-time-restore`."
       - alert: TriarchCertificateExpiring
         expr: triarch_certificate_expiration_timestamp_seconds - time() < 14 * 86400
         for: 10m

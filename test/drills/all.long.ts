@@ -8,6 +8,7 @@ t.test("drill run all", { skip: await needs(needsContainers()) }, async (t) => {
   const cluster = await TestCluster.create({ runtime: "docker", basePort: 19_600 });
   t.teardown(() => cluster.destroy());
   await cluster.up(["--timing", "fast"]);
+  await cluster.mustTriarch(["snapshot", "schedule", "--continuous"]);
   const { stdout, exitCode } = await cluster.triarch(["drill", "run", "all", "-o", "json"], { timeoutMs: 1_800_000 });
   for (const { drill, checks } of JSON.parse(stdout) as DrillReport[]) {
     t.strictSame(

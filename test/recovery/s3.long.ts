@@ -1,55 +1,22 @@
 // Against a real SeaweedFS on loopback, with explicit credentials.
 import { randomBytes } from "node:crypto";
-import { mkdir, readFile, writeFile } from "node:fs/promises";
-import { join } from "node:path";
-import { CreateBucketCommand, CreateMultipartUploadCommand, S3Client } from "@aws-sdk/client-s3";
+import { readFile, writeFile } from "node:fs/promises";
+import { CreateBucketCommand, CreateMultipartUploadCommand } from "@aws-sdk/client-s3";
 import t from "tap";
 import { openS3Folder } from "@triarch/backup";
-import { freePort } from "@triarch/test-ports";
-import { condaPrograms } from "@triarch/test-support";
-import { startProgram } from "../support/command.ts";
 import { until } from "../support/until.ts";
 import { configMaps, kubectl, scratchCluster } from "./runbook.ts";
+import { credentialsText, seaweedClient, startSeaweed, withoutSeaweed } from "./seaweed.ts";
 
-const bin = await condaPrograms("seaweedfs");
-const credentials = { accessKeyId: "test", secretAccessKey: randomBytes(16).toString("hex") };
 t.setTimeout(400_000);
 
-async function startSeaweed(folder: string) {
-  await mkdir(folder);
-  const identity = {
-    name: "test",
-    credentials: [{ accessKey: credentials.accessKeyId, secretKey: credentials.secretAccessKey }],
-    actions: ["Admin"],
-  };
-  await writeFile(join(folder, "s3.json"), JSON.stringify({ identities: [identity] }));
-  const port = await freePort();
-  const args =
-    `server -dir=. -ip=127.0.0.1 -ip.bind=127.0.0.1 -master.telemetry=false -master.volumeSizeLimitMB=64 -volume.max=32 -volume.minFreeSpace=0 -s3 -s3.config=s3.json -s3.port.iceberg=0 -s3.port=${port} -s3.port.grpc=${await freePort()}`.split(
-      " ",
-    );
-  for (const part of ["master", "volume", "filer"])
-    args.push(`-${part}.port=${await freePort()}`, `-${part}.port.grpc=${await freePort()}`);
-  const server = startProgram(join(bin ?? "", "weed"), ["-logdir=.", ...args], { cwd: folder });
-  return { endpoint: `http://127.0.0.1:${port}`, [Symbol.dispose]: () => server.signal("SIGKILL") };
-}
-
-t.test("S3", { skip: bin === undefined && "needs micromamba", timeout: 300_000 }, async (t) => {
+t.test("S3", { skip: withoutSeaweed, timeout: 300_000 }, async (t) => {
   const cluster = await scratchCluster(t, 24_000);
   using server = await startSeaweed(cluster.file("weed"));
   const { endpoint } = server;
   const [credentialsFile, file, keyFile] = [cluster.file("credentials"), cluster.file("content"), cluster.file("key")];
-  await writeFile(
-    credentialsFile,
-    `[default]\r\naws_access_key_id = test\r\naws_secret_access_key = ${credentials.secretAccessKey}\r\n`,
-  );
-  const client = new S3Client({
-    endpoint,
-    credentials,
-    region: "us-east-1",
-    defaultsMode: "standard",
-    forcePathStyle: true,
-  });
+  await writeFile(credentialsFile, credentialsText);
+  const client = seaweedClient(endpoint);
   t.teardown(() => client.destroy());
   await cluster.up();
   await until("the bucket", 120_000, () => client.send(new CreateBucketCommand({ Bucket: "backups" })));
@@ -77,9 +44,11 @@ t.test("S3", { skip: bin === undefined && "needs micromamba", timeout: 300_000 }
   t.ok(large.equals(await readFile(cluster.file("copy"))));
 
   // What a killed leader leaves behind.
-  await client.send(
-    new CreateMultipartUploadCommand({ Bucket: "backups", Key: "prod/triarch-20200105T000000Z-r5.db" }),
-  );
+  const own = (day: number): string => `triarch-2020010${day}T000000Z-r${day}-${clusterId}-00000000-00000000.db`;
+  const { clusterId } = JSON.parse(await cluster.mustTriarch(["status", "-o", "json"])) as { clusterId: string };
+  await client.send(new CreateMultipartUploadCommand({ Bucket: "backups", Key: `prod/${own(5)}` }));
+  await writeFile(file, "small");
+  for (const day of [6, 7]) await folder.upload(own(day), file);
   await kubectl(cluster, "create configmap kept");
   await writeFile(keyFile, randomBytes(32).toString("hex"), { mode: 0o600 });
   const snapshot = (...args: string[]) =>
@@ -102,7 +71,11 @@ t.test("S3", { skip: bin === undefined && "needs micromamba", timeout: 300_000 }
     async () => /result +(.*)/.exec(await cluster.mustTriarch(["snapshot", "schedule"]))?.[1],
   );
   t.equal(result, "saved and verified");
-  t.match(await names(), ["other", old[3], /\.db\.gz\.sealed$/], "retention spares other objects");
+  t.match(
+    await names(),
+    ["other", ...old, own(7), /\.db\.gz\.sealed$/],
+    "retention spares what may be another cluster's",
+  );
   t.same(await folder.abortUploads(() => true), []);
   t.match(await snapshot("save", "s3://backups/manual.db"), "manual.db");
 

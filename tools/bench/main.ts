@@ -11,6 +11,7 @@
 //   footprint  start time and idle memory of the default cluster, beside the checkout named by --baseline DIR
 //   regression  API and store throughput beside the checkout named by --baseline DIR
 //   restore      snapshot file to serving API, beside etcd and kube-apiserver
+//   backup       the cost of continuous backup, and the speed of its replay
 //   memory       a master's resident memory per stored byte, after writing and after a restart
 //   controllers  pods created and collected per second, CPU and memory, beside kube-controller-manager if on the PATH
 //   scheduler    pods bound per second, CPU and memory, beside Kubernetes if on the PATH; cost per pod as the cluster fills
@@ -25,6 +26,7 @@ import { benchNode } from "./node/bench-node.ts";
 import { benchProxy } from "./proxy/bench-proxy.ts";
 import { benchRaft } from "./raft/bench-raft.ts";
 import { benchRegression } from "./regression.ts";
+import { benchBackup } from "./restore/bench-backup.ts";
 import { benchMemory } from "./restore/bench-memory.ts";
 import { benchRestore } from "./restore/bench-restore.ts";
 import { benchScheduler } from "./scheduler/bench-scheduler.ts";
@@ -61,6 +63,7 @@ const benchmarks: Readonly<Record<string, () => Promise<string>>> = {
   footprint: () => benchFootprint({ ...options, baseline: values.baseline }),
   regression: () => benchRegression({ ...options, baseline: values.baseline }),
   memory: () => benchMemory(options),
+  backup: () => benchBackup(options),
   restore: () => benchRestore(options),
   scheduler: () => benchScheduler(options),
   api: () => benchApi(options),

@@ -10,6 +10,7 @@ export const programEntries: Readonly<Record<string, string>> = {
   "store-thread": "apps/apiserver/src/store-thread.ts",
   "yaml-worker": "apps/apiserver/src/codec/yaml-worker.ts",
   "password-worker": "libs/store/etcd-server/src/auth/password-worker.ts",
+  "transfer-worker": "libs/ops/archive/src/storage/transfer-worker.ts",
   "verify-worker": "libs/store/etcd-server/src/snapshot/verify-worker.ts",
   "port-relay": "libs/node/runtime-docker/src/port-relay.ts",
 };

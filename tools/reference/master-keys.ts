@@ -35,5 +35,6 @@ export const masterKeys: Readonly<Record<string, string>> = {
   "store.authToken, store.authTokenTtl":
     "Tokens of etcd users, as etcd's `--auth-token`, and the lifetime of simple ones.",
   "store.snapshots":
-    "Schedule: `every`, `directory`, `keep`, `keepAge` and `keyFile`. See [Backup and restore](backup-and-restore.md).",
+    "Backups: `every`, `directory`, `keep`, `keepAge`, `compress`, `continuous`, and `recipient` or `keyFile`. See [Backup and restore](backup-and-restore.md).",
+  "store.installation": "Written by the supervisor: the cluster's id and the files that its backups carry.",
 };

@@ -88,7 +88,7 @@ t.test("a schedule that makes no sense is refused before anything is asked", asy
   await t.rejects(schedule({ every: "soon" }), /--every "soon" is not a duration/);
   await t.rejects(schedule({ every: "1s" }), /at least 10 s/);
   await t.rejects(schedule({ every: "1h", keep: "0" }), /at least one/);
-  await t.rejects(schedule({ keep: "3" }), /--keep needs --every/);
+  await t.rejects(schedule({ stop: true, keep: "3" }), /--stop and --keep exclude each other/);
   const keyFile = join(dir, "key");
   writeFileSync(keyFile, randomBytes(32).toString("hex"), { mode: 0o644 });
   await t.rejects(schedule({ every: "1h", keyFile }), /chmod 600/);

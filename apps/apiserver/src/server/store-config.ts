@@ -1,13 +1,12 @@
 // The section `store` of a master's configuration: how much space, how much history, how often the members compare
 // their data, how clients that logged in are known, and snapshots by schedule. Everything has a default.
 import { readFileSync } from "node:fs";
+import { checkSchedule, type Installation, type SnapshotSchedule } from "@triarch/archive";
 import {
-  checkSchedule,
   parseAuthToken,
   parseAutoCompaction,
   parseDurationMs,
   type AutoCompactionPolicy,
-  type SnapshotSchedule,
   type TokenOptions,
 } from "@triarch/etcd-server";
 import { UsageError } from "../usage-error.ts";
@@ -17,6 +16,7 @@ export interface StoreTuning {
   readonly autoCompaction?: AutoCompactionPolicy;
   readonly hashCheckIntervalMs?: number;
   readonly snapshotSchedule?: SnapshotSchedule;
+  readonly installation?: Installation;
   readonly authTokens?: TokenOptions;
 }
 
@@ -30,8 +30,19 @@ const knownKeys = [
   "authToken",
   "authTokenTtl",
   "snapshots",
+  "installation",
 ] as const;
-const knownSnapshotKeys = ["every", "directory", "keep", "keepAge", "keyFile", "compress"] as const;
+const knownSnapshotKeys = [
+  "every",
+  "directory",
+  "keep",
+  "keepAge",
+  "keyFile",
+  "recipient",
+  "compress",
+  "continuous",
+] as const;
+const knownInstallationKeys = ["clusterId", "kind", "directory", "bundleFile"] as const;
 const keepDefault = 24;
 
 /** @param file for messages. @param at makes a path of the file absolute. @throws UsageError */
@@ -85,7 +96,18 @@ export function readStoreTuning(value: unknown, file: string, at: (path: string)
     ...(hashCheckIntervalMs === undefined ? {} : { hashCheckIntervalMs }),
     ...(authTokens === undefined ? {} : { authTokens }),
     ...(snapshots === undefined ? {} : { snapshotSchedule: scheduleOf(snapshots) }),
+    ...(store["installation"] === undefined ? {} : { installation: installationOf(store["installation"]) }),
   };
+
+  function installationOf(value: unknown): Installation {
+    const given = section(value, "installation", knownInstallationKeys);
+    const required = (key: string): string =>
+      text(given, `installation.${key}`) ?? fail(`installation.${key}`, "is missing");
+    const clusterId = required("clusterId");
+    if (!/^[\da-f]{6}$/.test(clusterId)) fail("installation.clusterId", "must be six hexadecimal digits");
+    const isServer = required("kind") === "server";
+    return { clusterId, isServer, directory: at(required("directory")), bundleFile: at(required("bundleFile")) };
+  }
 
   function tokensOf(given: string | undefined, ttlMs: number | undefined): TokenOptions | undefined {
     if (given === undefined && ttlMs === undefined) return undefined;
@@ -102,7 +124,10 @@ export function readStoreTuning(value: unknown, file: string, at: (path: string)
   function scheduleOf(given: Section): SnapshotSchedule {
     const keepAgeMs = durationMs(given, "snapshots.keepAge");
     const keyFile = text(given, "snapshots.keyFile");
-    const { compress = false } = given;
+    const recipient = text(given, "snapshots.recipient");
+    const { compress = false, continuous } = given;
+    if (continuous !== undefined && typeof continuous !== "boolean")
+      return fail("snapshots.continuous", "must be true or false");
     if (typeof compress !== "boolean") return fail("snapshots.compress", "must be true or false");
     const schedule = {
       intervalMs: durationMs(given, "snapshots.every") ?? fail("snapshots.every", "is missing"),
@@ -110,7 +135,9 @@ export function readStoreTuning(value: unknown, file: string, at: (path: string)
       keepCount: count(given, "snapshots.keep") ?? keepDefault,
       ...(keepAgeMs === undefined ? {} : { keepAgeMs }),
       ...(keyFile === undefined ? {} : { keyFile: at(keyFile) }),
+      ...(recipient === undefined ? {} : { recipients: [recipient] }),
       ...(compress ? { compress } : {}),
+      ...(continuous === undefined ? {} : { continuous }),
     };
     return attempt(
       () => checkSchedule(schedule),

@@ -17,6 +17,7 @@ export function registerDrillCommands(program: Command): void {
     .option("--junit <file>", "write a JUnit report")
     .option("--thresholds <file>", "fail when a measurement exceeds its limit in this YAML file")
     .option("--yes", "confirm a drill on an installed cluster")
+    .option("--key-file <file>", "the private key of the backups, for point-in-time-restore")
     .option("--hold <duration>", "minimum duration of the fault", "3s")
     .action(lazy(async () => (await import("../commands/drill.ts")).drillRunCommand));
   program

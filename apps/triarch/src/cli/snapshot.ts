@@ -1,19 +1,20 @@
 import { Option, type Command } from "commander";
 import { usageError } from "@triarch/operation";
 import { lazy } from "./action.ts";
-import { count, dataDir, json, keyFile, port, shape } from "./options.ts";
+import { count, dataDir, json, port, shape } from "./options.ts";
+import { pointing, reading, readingObjects, recipients, usingS3 } from "./snapshot-options.ts";
+import { registerSchedule } from "./snapshot-schedule.ts";
 import { targeting } from "./target.ts";
 
 const files = () => import("../commands/snapshot.ts");
 const objects = () => import("../commands/snapshot-objects.ts");
-const schedule = () => import("../commands/snapshot-schedule.ts");
 const recovery = () => import("../commands/recover.ts");
 
 /** Registers `triarch snapshot`, `triarch recover` and `triarch repair`. */
 export function registerSnapshotCommands(program: Command): void {
   const snapshot = program
     .command("snapshot")
-    .description("save, inspect and restore etcd-compatible snapshots; a file may be an s3:// URL");
+    .description("save, inspect and restore backups; a source is a file, a directory or an s3:// URL");
   registerSave(snapshot);
   registerRestore(snapshot);
   registerInspection(snapshot);
@@ -37,12 +38,12 @@ function registerSave(snapshot: Command): void {
     .description("save and verify a snapshot of the running cluster")
     .option("--bundle", "include the CAs, keys and configuration; needs --key-file or --recipient")
     .option("--compress", "compress with gzip")
-    .option("--key-file <file>", "encrypt for the age key in this file")
-    .option("--recipient <key>", "encrypt for this age public key (repeatable)", (key, keys: string[] = []) => [
-      ...keys,
-      key,
-    ])
+    .option("--key-file <file>", "encrypt for the key in this file")
+    .addOption(recipients())
     .action(lazy(async () => (await files()).snapshotSaveCommand));
+  pointing(reading(snapshot.command("export <source> <file>")))
+    .description("write a backup, or a point in a directory or bucket, as a plain etcd snapshot")
+    .action(lazy(async () => (await files()).snapshotExportCommand));
   snapshot
     .command("keygen <file>")
     .description("create an age key file and print its public key")
@@ -50,8 +51,8 @@ function registerSave(snapshot: Command): void {
 }
 
 function registerRestore(snapshot: Command): void {
-  const command = readingObjects(
-    targeting(snapshot.command("restore <file>"), (command) => "namespace" in command.opts()),
+  const command = pointing(
+    readingObjects(targeting(snapshot.command("restore <source>"), (command) => "namespace" in command.opts())),
   )
     .description("restore a stopped cluster, create a new one, or restore one namespace of a running cluster")
     .option("-n, --namespace <name>", "recreate the missing objects of this namespace in the running cluster")
@@ -90,73 +91,38 @@ function registerRestore(snapshot: Command): void {
 }
 
 function registerInspection(snapshot: Command): void {
-  reading(snapshot.command("status <file>"))
+  pointing(reading(snapshot.command("status <source>")))
     .description("verify a snapshot and print its revision and size")
     .addOption(json())
     .action(lazy(async () => (await files()).snapshotStatusCommand));
-  readingObjects(targeting(snapshot.command("check [file]"), ({ args }) => args.length === 0))
+  pointing(readingObjects(targeting(snapshot.command("check [source]"), ({ args }) => args.length === 0)))
     .description("list the rows that cannot be served, in a snapshot or in the running cluster")
     .addOption(json())
     .action(lazy(async () => (await objects()).snapshotCheckCommand));
-  readingObjects(snapshot.command("get <file> <resource> [name]"))
+  pointing(readingObjects(snapshot.command("get <source> <resource> [name]")))
     .description("read objects from a snapshot without a cluster")
     .option("-n, --namespace <name>", "only this namespace (default: all)")
     .addOption(new Option("-o, --output <format>", "output format").choices(["json", "yaml", "name"]))
     .action(lazy(async () => (await objects()).snapshotGetCommand));
-  readingObjects(targeting(snapshot.command("diff <file> [other]"), ({ args }) => args.length === 1))
+  pointing(readingObjects(targeting(snapshot.command("diff <source> [other]"), needsRunningCluster)))
     .description("compare a snapshot with another or with the running cluster; Secret values are hidden")
     .option("-n, --namespace <name>", "only this namespace")
+    .option("--from-time <time>", "compare two points of the source, from this one on")
+    .addOption(new Option("--from-revision <n>", "the same, from this revision").argParser(count).conflicts("fromTime"))
     .option("--all", "include Events and Leases")
     .option("--exit-code", "exit with 1 if there are differences")
     .addOption(json())
     .action(lazy(async () => (await objects()).snapshotDiffCommand));
-}
-
-function registerSchedule(snapshot: Command): void {
-  usingS3(targeting(snapshot.command("schedule")))
-    .description("show, set (--every) or stop (--stop) the snapshots that the leader takes and verifies")
-    .option("--every <duration>", "interval, such as 30m, 6h or 1d")
-    .option("--directory <dir>", "directory on each master (default: snapshots in the data directory)")
-    .option("--keep <n>", "number of snapshots to keep (default 24)")
-    .option("--keep-age <duration>", "delete older snapshots, except the newest")
-    .option("--key-file <file>", "encrypt with this key, present on each master (openssl rand -hex 32)")
-    .option("--compress", "compress with gzip (default on servers)")
-    .option("--no-compress", "do not compress")
-    .option("--s3-url <url>", "also upload to s3://BUCKET/PREFIX")
-    .option("--stop", "stop taking snapshots")
+  readingObjects(snapshot.command("history <source> <resource> <name>"))
+    .description("list the changes of one object in a directory or bucket of backups")
+    .option("-n, --namespace <name>", "only this namespace (default: all)")
+    .option("--since <time>", 'only later changes, such as "2h ago"')
+    .option("--cluster <id>", "the cluster, if the source holds several")
     .addOption(json())
-    .action(lazy(async () => (await schedule()).snapshotScheduleCommand));
-  usingS3(targeting(snapshot.command("list"), (command) => !("directory" in command.opts())))
-    .description("list the scheduled snapshots, newest first")
-    .option("--directory <dir>", "directory to list (default: the schedule's)")
-    .addOption(new Option("--s3-url <url>", "list s3://BUCKET/PREFIX instead").conflicts("directory"))
-    .addOption(json())
-    .action(lazy(async () => (await schedule()).snapshotListCommand));
+    .action(lazy(async () => (await import("../commands/snapshot-history.ts")).snapshotHistoryCommand));
 }
 
-function usingS3(command: Command): Command {
-  return command
-    .optionsGroup("S3 options:")
-    .option("--s3-endpoint <url>", "S3-compatible server (default: AWS_ENDPOINT_URL, or AWS)")
-    .option("--s3-region <region>", "region (default: AWS_REGION, or us-east-1)")
-    .option("--s3-credentials-file <file>", "credentials (default: AWS_ACCESS_KEY_ID, or ~/.aws/credentials)")
-    .optionsGroup("Options:");
-}
-
-function reading(command: Command): Command {
-  return usingS3(command)
-    .addOption(keyFile())
-    .option("--skip-hash-check", "accept a database without a checksum, such as etcd's member/snap/db")
-    .option(
-      "--quota-backend-bytes <n>",
-      "database quota; limits how far an archive may expand (default: 2 GiB)",
-      (text) => String(count(text)),
-    );
-}
-
-function readingObjects(command: Command): Command {
-  return reading(command).option(
-    "--encryption-provider-config <file>",
-    "EncryptionConfiguration for rows that are encrypted at rest",
-  );
+function needsRunningCluster(command: Command): boolean {
+  const { fromTime, fromRevision } = command.opts<{ fromTime?: string; fromRevision?: number }>();
+  return command.args.length === 1 && (fromTime ?? fromRevision) === undefined;
 }

@@ -2,21 +2,25 @@
 import { apiVersionOf, convertToVersion } from "@triarch/api";
 import { exactJson, objectAt, type JsonObject, type JsonValue } from "@triarch/apimachinery";
 import { differenceTitle, snapshotDifferences, type Difference } from "@triarch/admin";
-import { OperationError, printable, printableJson, printableLines, renderTable } from "@triarch/operation";
+import { OperationError, printable, printableJson, printableLines, renderTable, usageError } from "@triarch/operation";
 import {
   metadataField,
+  namesPoint,
   openObjects,
   qualifiedName,
   resolveResource,
   type ObjectSourceOptions,
 } from "@triarch/recovery";
 import { printableYaml } from "../output/printable-yaml.ts";
+import { withNotes } from "../output/progress.ts";
 
 export interface SnapshotObjectOptions extends ObjectSourceOptions {
   readonly namespace?: string;
   readonly output?: "json" | "yaml" | "name";
   readonly all?: boolean;
   readonly exitCode?: boolean;
+  readonly fromTime?: string;
+  readonly fromRevision?: number;
 }
 
 /** Prints the readable objects, and exits with 1 if some were unreadable. */
@@ -27,7 +31,7 @@ export async function snapshotGetCommand(
   options: SnapshotObjectOptions,
   signal?: AbortSignal,
 ): Promise<number> {
-  await using snapshot = await openObjects(file, options, signal);
+  await using snapshot = await openObjects(file, withNotes(options), signal);
   const resource = await resolveResource(snapshot, type);
   const scope = resource.namespaced && options.namespace !== undefined ? `${options.namespace}/` : "";
   const select = (key: string): boolean =>
@@ -72,7 +76,7 @@ export async function snapshotCheckCommand(
   options: SnapshotObjectOptions,
   signal?: AbortSignal,
 ): Promise<number> {
-  await using snapshot = await openObjects(file, options, signal);
+  await using snapshot = await openObjects(file, withNotes(options), signal);
   const unreadable = [];
   let objects = 0;
   for await (const { key, decode } of snapshot.rows()) {
@@ -95,15 +99,21 @@ export async function snapshotCheckCommand(
   return unreadable.length > 0 ? 1 : 0;
 }
 
-/** Prints what changed from `file` to `other`, or to the running cluster. */
+/** Prints what changed from `file` to `other` or the running cluster, or between two points of `file`. */
 export async function snapshotDiffCommand(
   file: string,
   other: string | undefined,
   options: SnapshotObjectOptions,
   signal?: AbortSignal,
 ): Promise<number> {
-  await using before = await openObjects(file, options, signal);
-  await using after = await openObjects(other, options, signal);
+  const { fromTime, fromRevision } = options;
+  const hasTwoPoints = (fromTime ?? fromRevision) !== undefined;
+  if (hasTwoPoints && other !== undefined)
+    throw usageError("--from-time and --from-revision compare within one source");
+  const from = withNotes({ ...options, toTime: fromTime, toRevision: fromRevision, latest: false });
+  await using before = await openObjects(file, hasTwoPoints ? from : withNotes(options), signal);
+  const to = withNotes({ ...options, latest: options.latest === true || !namesPoint(options) });
+  await using after = await (hasTwoPoints ? openObjects(file, to, signal) : openObjects(other, from, signal));
   const differences = await snapshotDifferences({ before, after }, options);
   console.log(
     options.output === "json"

@@ -1,21 +1,54 @@
 // `triarch snapshot schedule` and `triarch snapshot list`.
-import { nextDueMs, type LastSnapshot, type SnapshotSchedule } from "@triarch/etcd-server";
-import { listSnapshots, scheduleSnapshots, type ScheduleOptions, type SnapshotListOptions } from "@triarch/admin";
-import { bytesText, durationText, printable, printableJson, renderTable } from "@triarch/operation";
+import {
+  continuousWindow,
+  listSnapshots,
+  scheduleSnapshots,
+  type ScheduleOptions,
+  type ScheduleReport,
+  type SnapshotListOptions,
+} from "@triarch/admin";
+import { nextDueMs, type SnapshotSchedule } from "@triarch/archive";
+import {
+  bytesText,
+  durationText,
+  printable,
+  printableJson,
+  renderTable,
+  usageError,
+  type Progress,
+} from "@triarch/operation";
 import { terminalProgress } from "../output/progress.ts";
+
+type Row = [label: string, value: string];
+
+const time = (ms: number): string => new Date(ms).toISOString();
+const silentStep: Progress["step"] = (_title, work) => work({ detail: () => undefined });
 
 export async function snapshotScheduleCommand(
   options: ScheduleOptions & { readonly output?: "json" },
+  signal?: AbortSignal,
 ): Promise<number> {
-  const { schedule, last } = await scheduleSnapshots(options, terminalProgress());
-  console.log(options.output === "json" ? printableJson({ schedule, last }) : renderSchedule(schedule, last));
+  // A script that reads JSON may take any line on standard error for a warning.
+  const progress = { ...terminalProgress(), ...(options.output === "json" && { step: silentStep }) };
+  const report = await scheduleSnapshots(options, progress, signal);
+  console.log(options.output === "json" ? printableJson(report) : renderSchedule(report));
   return 0;
+}
+
+/** `snapshot list` with its optional argument. */
+export function snapshotListSourceCommand(
+  source: string | undefined,
+  options: SnapshotListOptions & { readonly output?: "json" },
+): Promise<number> {
+  if (source !== undefined && (options.directory ?? options.s3Url) !== undefined)
+    throw usageError("a source excludes --directory and --s3-url");
+  return snapshotListCommand({ ...options, directory: source ?? options.directory });
 }
 
 export async function snapshotListCommand(
   options: SnapshotListOptions & { readonly output?: "json" },
 ): Promise<number> {
-  const { location, files } = await listSnapshots(options, terminalProgress());
+  const { location, files, windows } = await listSnapshots(options, terminalProgress());
   if (options.output === "json") {
     console.log(printableJson(files));
   } else if (files.length === 0) {
@@ -30,35 +63,61 @@ export async function snapshotListCommand(
       encrypted ? "yes" : "no",
       ...(server === undefined ? [] : [server]),
     ]);
-    console.log(
-      renderTable(
-        ["NAME", "TIME", "AGE", "REVISION", "SIZE", "ENCRYPTED", ...(files[0]?.server === undefined ? [] : ["SERVER"])],
-        rows,
-      ),
-    );
+    const origin = files[0]?.server === undefined ? [] : ["SERVER"];
+    console.log(renderTable(["NAME", "TIME", "AGE", "REVISION", "SIZE", "ENCRYPTED", ...origin], rows));
+    const periods = windows
+      .filter(({ from, to }) => to.revision > from.revision)
+      .map(({ from, to, series = "", server }) => [
+        time(from.atMs),
+        time(to.atMs),
+        `${from.revision}-${to.revision}`,
+        series,
+        ...(server === undefined ? [] : [server]),
+      ]);
+    if (periods.length > 0)
+      console.log(`\n${renderTable(["RESTORABLE FROM", "LAST CHANGE", "REVISIONS", "SERIES", ...origin], periods)}`);
   }
   return 0;
 }
 
-function renderSchedule(schedule: SnapshotSchedule | undefined, last: LastSnapshot | undefined): string {
-  const time = (ms: number): string => new Date(ms).toISOString();
-  const rows: [string, string][] = [];
-  if (schedule === undefined) {
-    rows.push(["schedule", "none; set one with --every"]);
-  } else {
-    rows.push(["every", durationText(schedule.intervalMs)], ["directory", schedule.directory]);
-    rows.push(["keep", String(schedule.keepCount)]);
-    if (schedule.keepAgeMs !== undefined) rows.push(["keep at most", durationText(schedule.keepAgeMs)]);
-    rows.push(["key file", schedule.keyFile ?? "none: not encrypted"]);
-    rows.push(["compression", schedule.compress === true ? "gzip" : "none"], ["upload to", schedule.s3?.url ?? "none"]);
-    const due = nextDueMs(schedule, last);
-    rows.push(["next", due <= Date.now() ? "now" : time(due)]);
-  }
+function renderSchedule(report: ScheduleReport): string {
+  const { schedule, last, destinations = [], gap, drill } = report;
+  const rows: Row[] = schedule
+    ? policyRows(schedule, report)
+    : [["schedule", "none; set one with --every, or --resume"]];
   if (last !== undefined) {
     rows.push(["last", `${time(last.atMs)} by ${last.member}`]);
     rows.push(["result", last.error === undefined ? "saved and verified" : `FAILED: ${last.error}`]);
     if (last.file !== undefined) rows.push(["file", last.file], ["revision", String(last.revision)]);
     rows.push(["last good", last.goodAtMs === undefined ? "never" : time(last.goodAtMs)]);
   }
+  const window = continuousWindow(report);
+  if (window !== undefined) rows.push(["restorable", `any second since ${time(window.fromMs)}`]);
+  for (const { member, location, error } of destinations)
+    if (error !== undefined) rows.push(["FAILING", `${member} to ${location}: ${error}`]);
+  if (gap !== undefined) rows.push(["last gap", `${time(gap.fromMs)} to ${time(gap.untilMs)} in ${gap.location}`]);
+  if (drill !== undefined)
+    rows.push(["last drill", `${time(drill.atMs)} ${drill.passed ? "passed" : "FAILED"}: ${drill.detail}`]);
   return renderTable(["SNAPSHOTS", ""], rows);
+}
+
+function policyRows(schedule: SnapshotSchedule, { continuous, last }: ScheduleReport): Row[] {
+  const { intervalMs, keepCount, keepAgeMs, keepHourly, keepDaily, keepWeekly, recipients = [], s3, drill } = schedule;
+  const thinned = Object.entries({ hourly: keepHourly, daily: keepDaily, weekly: keepWeekly })
+    .filter(([, count = 0]) => count > 0)
+    .map(([period, count]) => `${count} ${period}`);
+  const toDirectory = s3 === undefined ? "yes" : "to the directory only; --continuous also uploads the changes";
+  const dueMs = nextDueMs(schedule, last, Date.now());
+  const rows: Row[] = [
+    ["every", durationText(intervalMs)],
+    ["continuous", continuous?.bucket === true ? "yes" : continuous?.directory === true ? toDirectory : "no"],
+    ["directory", schedule.directory],
+    ["keep", [keepCount, ...thinned].join(", ")],
+  ];
+  if (keepAgeMs !== undefined) rows.push(["keep at most", durationText(keepAgeMs)]);
+  if (recipients.length > 0) rows.push(["encrypted for", recipients.join(", ")]);
+  else rows.push(["key file", schedule.keyFile ?? "none: not encrypted, and without the CAs"]);
+  rows.push(["compression", schedule.compress === true ? "gzip" : "none"], ["upload to", s3?.url ?? "none"]);
+  if (drill !== undefined) rows.push(["drill every", durationText(drill.intervalMs)]);
+  return [...rows, ["next", dueMs <= Date.now() ? "now" : time(dueMs)]];
 }

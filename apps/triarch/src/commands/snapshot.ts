@@ -1,9 +1,9 @@
-// `triarch snapshot save`, `status`, `restore` and `keygen`.
+// `triarch snapshot save`, `export`, `status`, `restore` and `keygen`.
 import { existsSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { dirname } from "node:path";
 import { generateAgeKey, syncPath } from "@triarch/backup";
-import { saveSnapshot, verifySnapshotFile, type SnapshotSaveOptions } from "@triarch/admin";
+import { exportSnapshot, saveSnapshot, verifySnapshotFile, type SnapshotSaveOptions } from "@triarch/admin";
 import { bytesText, OperationError, printable, renderTable, usageError } from "@triarch/operation";
 import {
   restoreCluster,
@@ -13,21 +13,33 @@ import {
   type ObjectOutcome,
   type SourceOptions,
 } from "@triarch/recovery";
-import { terminalProgress } from "../output/progress.ts";
+import { terminalProgress, withNotes } from "../output/progress.ts";
 
 export async function snapshotSaveCommand(
   destination: string,
   options: SnapshotSaveOptions,
   signal?: AbortSignal,
 ): Promise<number> {
-  const { revision, totalKeys, sizeBytes, hash } = await saveSnapshot(destination, options, terminalProgress(), signal);
-  console.log(
-    renderTable(
-      ["FILE", "REVISION", "ROWS", "SIZE", "HASH"],
-      [[destination, String(revision), String(totalKeys), bytesText(sizeBytes), hash]],
-    ),
+  printSaved(destination, await saveSnapshot(destination, options, terminalProgress(), signal));
+  return 0;
+}
+
+export async function snapshotExportCommand(
+  source: string,
+  destination: string,
+  options: SourceOptions,
+  signal?: AbortSignal,
+): Promise<number> {
+  printSaved(
+    destination,
+    await exportSnapshot({ source, destination }, withNotes(options), terminalProgress(), signal),
   );
   return 0;
+}
+
+function printSaved(file: string, { revision, totalKeys, sizeBytes, hash }: Awaited<ReturnType<typeof saveSnapshot>>) {
+  const row = [file, String(revision), String(totalKeys), bytesText(sizeBytes), hash];
+  console.log(renderTable(["FILE", "REVISION", "ROWS", "SIZE", "HASH"], [row]));
 }
 
 /** Verifies a snapshot and prints what `etcdutl snapshot status` prints. */
@@ -36,7 +48,7 @@ export async function snapshotStatusCommand(
   options: SourceOptions & { readonly output?: "json" },
   signal?: AbortSignal,
 ): Promise<number> {
-  const status = await verifySnapshotFile(file, options, signal);
+  const status = await verifySnapshotFile(file, withNotes(options), signal);
   const row = [status.hash, String(status.revision), String(status.totalKeys), bytesText(status.totalSizeBytes)];
   console.log(
     options.output === "json"
@@ -61,12 +73,12 @@ export async function snapshotRestoreCommand(
   try {
     if (namespace !== undefined) {
       const print = ({ label, outcome }: ObjectOutcome): void => console.log(printable(`${label} ${outcome}`));
-      const { failed } = await restoreNamespace(file, { ...options, namespace }, print, signal);
+      const { failed } = await restoreNamespace(file, withNotes({ ...options, namespace }), print, signal);
       return failed > 0 ? 1 : 0;
     }
     if (options.dryRun === true)
       throw usageError("--dry-run needs --namespace", "`triarch snapshot check` validates a whole snapshot");
-    console.log(await restoreCluster(file, options, terminalProgress(), signal));
+    console.log(await restoreCluster(file, withNotes(options), terminalProgress(), signal));
     return 0;
   } catch (error) {
     throw snapshotFailure(file, error);

@@ -47,3 +47,10 @@ export function terminalProgress(stream: NodeJS.WriteStream = process.stderr): P
     note: (text) => write(`${colours.yellow("!")} ${printable(text)}`),
   };
 }
+
+/** Makes a source's notes, such as the point that was found, appear on standard error. */
+export function withNotes<Options extends object>(
+  options: Options,
+): Options & { readonly note: (text: string) => void } {
+  return { ...options, note: (text) => console.error(printable(text)) };
+}

@@ -10,8 +10,9 @@ export { addMember, promoteMember, removeMember, replaceMaster } from "./members
 export { transferLeadership } from "./members/move-leader.ts";
 export { differenceTitle, snapshotDifferences, type Difference } from "./snapshots/compare.ts";
 export { listSnapshots, type SnapshotListOptions } from "./snapshots/list.ts";
-export { saveSnapshot, verifySnapshotFile, type SnapshotSaveOptions } from "./snapshots/save.ts";
-export { scheduleSnapshots, type ScheduleOptions } from "./snapshots/schedule.ts";
+export { exportSnapshot, saveSnapshot, verifySnapshotFile, type SnapshotSaveOptions } from "./snapshots/save.ts";
+export type { ScheduleOptions } from "./snapshots/schedule-flags.ts";
+export { readBackupState, scheduleSnapshots } from "./snapshots/schedule.ts";
 export { statusReader, type ClusterStatus } from "./status/collect.ts";
 export { memberProblems } from "./status/members.ts";
-export { snapshotLine } from "./status/snapshots.ts";
+export { continuousWindow, snapshotLine, type ScheduleReport } from "./status/snapshots.ts";

@@ -38,12 +38,21 @@ export async function ageEncrypter(recipients: readonly string[]): Promise<(chun
 
 /** @throws BackupError for a wrong key; the stream fails if the content was altered or truncated */
 export async function ageDecrypted(chunks: Chunks, keyFile: string): Promise<Chunks> {
+  const { decrypter, failure } = await decrypterOf(keyFile);
+  return explaining(failure, () => decrypter.decrypt(ReadableStream.from(chunks)));
+}
+
+/** Reads the key once. @returns a function that decrypts small files, and throws BackupError */
+export async function ageDecrypter(keyFile: string): Promise<(content: Uint8Array) => Promise<Uint8Array>> {
+  const { decrypter, failure } = await decrypterOf(keyFile);
+  return (content) => explaining(failure, () => decrypter.decrypt(content));
+}
+
+async function decrypterOf(keyFile: string) {
   const recipients = await recipientsOf(keyFile);
   const decrypter = new (await import("age-encryption")).Decrypter();
   for (const identity of await readIdentities(keyFile)) decrypter.addIdentity(identity);
-  return explaining(`the key in ${keyFile} (${recipients.join(", ")}) does not decrypt it`, () =>
-    decrypter.decrypt(ReadableStream.from(chunks)),
-  );
+  return { decrypter, failure: `the key in ${keyFile} (${recipients.join(", ")}) does not decrypt it` };
 }
 
 async function readIdentities(keyFile: string): Promise<string[]> {

@@ -9,6 +9,9 @@ export async function explaining<T>(context: string, work: () => Promise<T>): Pr
     return await work();
   } catch (error) {
     if (error instanceof BackupError || !(error instanceof Error)) throw error;
-    throw new BackupError(`${context}: ${error.message || error.name}`, { cause: error });
+    const isTimeout = error.cause instanceof Error && error.cause.name === "TimeoutError";
+    throw new BackupError(`${context}: ${isTimeout ? "no response in time" : error.message || error.name}`, {
+      cause: error,
+    });
   }
 }

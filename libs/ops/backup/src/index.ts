@@ -1,8 +1,10 @@
-export { ageEncrypter, generateAgeKey, recipientsOf } from "./age.ts";
+export { ageDecrypter, ageEncrypter, generateAgeKey, recipientsOf } from "./age.ts";
 export { bundleArchive, type Attachments } from "./archives.ts";
+export { readBundle, type BundleDescription } from "./bundle-files.ts";
 export { BackupError } from "./errors.ts";
 export { gzipped, syncPath, writeChunks, type Chunks, type WriteLimits } from "./files.ts";
 export { openS3Folder } from "./open-s3.ts";
+export { cipherOf, encrypterOf, protectionId, protectionOf, type Cipher, type Protection } from "./protection.ts";
 export {
   commitReplacement,
   finishReplacement,
@@ -11,5 +13,7 @@ export {
   type Replacement,
 } from "./replacement.ts";
 export type { S3Folder } from "./s3-folder.ts";
-export { isS3Url, parseS3Location, type S3Location } from "./s3-location.ts";
+export { isS3Url, parseS3Location, s3Addressings, type S3Location } from "./s3-location.ts";
+export { largeTemporaryDirectory } from "./scratch.ts";
+export { EncryptionError, isSealed, readSnapshotKey, sealedKeyId, unsealed, type EncryptionFailure } from "./sealed.ts";
 export { chunksOf, unpackSnapshot, type UnpackedSnapshot, type UnpackOptions } from "./unpack.ts";

@@ -1,4 +1,4 @@
-// The objects directly below one prefix of a bucket. Loaded on demand, because the SDK is large.
+// The objects below one prefix of a bucket. Loaded on demand, because the SDK is large.
 import { createHash } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { stat } from "node:fs/promises";
@@ -9,18 +9,24 @@ import {
   DeleteObjectCommand,
   GetObjectCommand,
   ListMultipartUploadsCommand,
-  paginateListObjectsV2,
-  S3Client,
+  ListObjectsV2Command,
+  PutObjectCommand,
   UploadPartCommand,
   type CompletedPart,
+  type S3Client,
 } from "@aws-sdk/client-s3";
 import { explaining } from "./errors.ts";
 import { writeChunks, type Chunks, type WriteLimits } from "./files.ts";
-import { parseS3Location, s3Credentials, type S3Location } from "./s3-location.ts";
+import { createS3Client } from "./s3-client.ts";
+import { parseS3Location, type S3Location } from "./s3-location.ts";
 
 const partBytesMin = 8 * 1024 * 1024;
 const partsMax = 10_000;
 const abortTimeoutMs = 5_000;
+/** A small object is sent again after this time, plus a millisecond for each 50 bytes, if its connection is silent. */
+const putTimeoutMs = 10_000;
+/** For each page. */
+const listTimeoutMs = 20_000;
 
 /** Every method throws BackupError. Each request is attempted at most three times. */
 export class S3Folder implements Disposable {
@@ -38,20 +44,8 @@ export class S3Folder implements Disposable {
   }
 
   static async open(location: S3Location, signal?: AbortSignal): Promise<S3Folder> {
-    const { env } = process;
-    const endpoint = location.endpoint ?? env["AWS_ENDPOINT_URL_S3"] ?? env["AWS_ENDPOINT_URL"];
-    const client = new S3Client({
-      // Explicit credentials, region and defaults mode keep the SDK from querying instance metadata.
-      credentials: await s3Credentials(location, env),
-      region: location.region ?? env["AWS_REGION"] ?? "us-east-1",
-      defaultsMode: "standard",
-      maxAttempts: 3,
-      ...(endpoint === undefined ? { followRegionRedirects: true } : { endpoint, forcePathStyle: true }),
-      // Many compatible servers lack the newer checksums; all of them verify Content-MD5.
-      requestChecksumCalculation: "WHEN_REQUIRED",
-      responseChecksumValidation: "WHEN_REQUIRED",
-      requestHandler: { connectionTimeout: 5_000, socketTimeout: 60_000 },
-    });
+    parseS3Location(location);
+    const client = await explaining("cannot use S3", () => createS3Client(location, process.env));
     return new S3Folder(client, location, signal);
   }
 
@@ -59,16 +53,22 @@ export class S3Folder implements Disposable {
     return `s3://${this.#bucket}/${this.#prefix}${name}`;
   }
 
-  /** Follows all pages. */
+  /** Follows all pages. Objects in folders below `startingWith` are left out. */
   list({ startingWith = "", pageSize = 1_000 } = {}): Promise<{ readonly name: string; readonly sizeBytes: number }[]> {
     return explaining(`cannot list ${this.urlOf("")}`, async () => {
       const objects = [];
       const request = { Bucket: this.#bucket, Prefix: this.#prefix + startingWith, Delimiter: "/" };
-      const paging = { client: this.#client, pageSize, stopOnSameToken: true };
-      for await (const { Contents = [] } of paginateListObjectsV2(paging, request, this.#options)) {
+      let ContinuationToken: string | undefined;
+      do {
+        const command = new ListObjectsV2Command({ ...request, MaxKeys: pageSize, ContinuationToken });
+        const { Contents = [], NextContinuationToken: next } = await this.#client.send(
+          command,
+          this.#within(listTimeoutMs),
+        );
         for (const { Key = "", Size = 0 } of Contents)
           objects.push({ name: Key.slice(this.#prefix.length), sizeBytes: Size });
-      }
+        ContinuationToken = next === ContinuationToken ? undefined : next;
+      } while (ContinuationToken);
       return objects;
     });
   }
@@ -104,6 +104,30 @@ export class S3Folder implements Disposable {
     });
   }
 
+  /** Uploads a small object in one request. */
+  async put(name: string, Body: Uint8Array): Promise<void> {
+    const ContentMD5 = createHash("md5").update(Body).digest("base64");
+    const options = this.#within(putTimeoutMs + Math.ceil(Body.length / 50));
+    await explaining(`cannot upload ${this.urlOf(name)}`, () =>
+      this.#client.send(new PutObjectCommand({ ...this.#object(name), Body, ContentMD5 }), options),
+    );
+  }
+
+  /** Downloads a small object into memory. */
+  read(name: string, sizeBytesMax: number): Promise<Uint8Array> {
+    return explaining(`cannot download ${this.urlOf(name)}`, async () => {
+      const { Body } = await this.#client.send(new GetObjectCommand(this.#object(name)), this.#options);
+      const chunks = [];
+      let sizeBytes = 0;
+      for await (const chunk of Body as Chunks) {
+        sizeBytes += chunk.length;
+        if (sizeBytes > sizeBytesMax) throw new RangeError(`it is larger than ${sizeBytesMax} bytes`);
+        chunks.push(chunk);
+      }
+      return Buffer.concat(chunks);
+    });
+  }
+
   /** Discards the parts of up to one page of unfinished uploads. @returns their names */
   abortUploads(isStale: (name: string) => boolean): Promise<string[]> {
     return explaining(`cannot abort unfinished uploads in ${this.urlOf("")}`, async () => {
@@ -134,6 +158,11 @@ export class S3Folder implements Disposable {
 
   [Symbol.dispose](): void {
     this.#client.destroy();
+  }
+
+  #within(timeoutMs: number): { readonly abortSignal: AbortSignal } {
+    const timeout = AbortSignal.timeout(timeoutMs);
+    return { abortSignal: AbortSignal.any([timeout, this.#options.abortSignal ?? timeout]) };
   }
 
   #object(name: string): { Bucket: string; Key: string } {

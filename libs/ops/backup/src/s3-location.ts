@@ -1,9 +1,7 @@
-// Where objects are in S3-compatible storage, and the credentials for it.
-import { readFile } from "node:fs/promises";
-import { homedir } from "node:os";
-import { join } from "node:path";
-import { decodeText } from "@triarch/base";
-import { BackupError, explaining } from "./errors.ts";
+// Where objects are in S3-compatible storage.
+import { BackupError } from "./errors.ts";
+
+export const s3Addressings = ["path", "virtual"] as const;
 
 /** Contains no secret, so it can be stored with a schedule. */
 export interface S3Location {
@@ -14,12 +12,10 @@ export interface S3Location {
   readonly region?: string | undefined;
   /** In the format of ~/.aws/credentials. */
   readonly credentialsFile?: string | undefined;
-}
-
-interface Credentials {
-  readonly accessKeyId: string;
-  readonly secretAccessKey: string;
-  readonly sessionToken?: string;
+  /** Trusted in addition to the system's CAs. Default: AWS_CA_BUNDLE. */
+  readonly caFile?: string | undefined;
+  /** Default: `path` with an endpoint, `virtual` on AWS. */
+  readonly addressing?: (typeof s3Addressings)[number] | undefined;
 }
 
 /** Whether a command-line argument names S3 rather than a file. */
@@ -35,37 +31,4 @@ export function parseS3Location({ url, endpoint }: S3Location): { readonly bucke
     throw new BackupError(`the S3 endpoint "${endpoint}" must be an http:// or https:// URL`);
   }
   return { bucket, prefix: path ? `${path}/` : "" };
-}
-
-/** From the given file, else the environment, else the default file. Instance metadata is never queried. */
-export async function s3Credentials({ credentialsFile }: S3Location, env: NodeJS.ProcessEnv): Promise<Credentials> {
-  const fromEnvironment = credentialsFile === undefined ? credentialsIn(env) : undefined;
-  if (fromEnvironment !== undefined) return fromEnvironment;
-  const file = credentialsFile ?? env["AWS_SHARED_CREDENTIALS_FILE"] ?? join(homedir(), ".aws", "credentials");
-  const missing = "no S3 credentials (pass --s3-credentials-file, or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY)";
-  const profile = env["AWS_PROFILE"] ?? "default";
-  const found = credentialsIn(profileOf(decodeText(await explaining(missing, () => readFile(file))), profile));
-  if (found !== undefined) return found;
-  throw new BackupError(`${file} lacks aws_access_key_id or aws_secret_access_key in [${profile}]`);
-}
-
-function credentialsIn(values: NodeJS.ProcessEnv): Credentials | undefined {
-  const {
-    AWS_ACCESS_KEY_ID: accessKeyId,
-    AWS_SECRET_ACCESS_KEY: secretAccessKey,
-    AWS_SESSION_TOKEN: sessionToken,
-  } = values;
-  if (!accessKeyId || !secretAccessKey) return undefined;
-  return { accessKeyId, secretAccessKey, ...(sessionToken ? { sessionToken } : {}) };
-}
-
-function profileOf(text: string, profile: string): NodeJS.ProcessEnv {
-  const values: NodeJS.ProcessEnv = {};
-  let section = "default";
-  for (const line of text.split("\n")) {
-    section = /^\s*\[(.*)\]/.exec(line)?.[1]?.trim() ?? section;
-    const [, key, value] = /^\s*(\w+)\s*=\s*(\S+)/.exec(line) ?? [];
-    if (key !== undefined && section === profile) values[key.toUpperCase()] = value;
-  }
-  return values;
 }

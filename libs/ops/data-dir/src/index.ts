@@ -28,7 +28,6 @@ export {
 export { etcdTls, readTls, type ClientTls } from "./credentials/client-tls.ts";
 export {
   apiServerNames,
-  caNames,
   identitiesOf,
   kubeconfigOf,
   serverCommonName,
@@ -99,3 +98,5 @@ export { localTopology, namespaceName } from "./topology/local-topology.ts";
 export { isFree, isListening, requireFreePorts } from "./topology/ports.ts";
 export { topologyOf } from "./topology/topology-of.ts";
 export { containerLogDir, criEndpointOf, type Topology, type WorkerPlan } from "./topology/topology.ts";
+export { caNames, describeBundle, fileSettings, rootCredentials, type BundleManifest } from "./specs/bundle.ts";
+export { readBackupRecords } from "./access/backup-records.ts";

@@ -1,24 +1,14 @@
 // Drills that rehearse a recovery on a scratch copy. The real cluster only serves one snapshot.
-import { mkdtempDisposable, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { assertDefined, utf8 } from "@triarch/base";
 import type { AdminAccess, ClusterConnection } from "@triarch/data-dir";
-import { settingList } from "@triarch/host-plan";
-import { messageOf, type Progress } from "@triarch/operation";
-import {
-  downloadSnapshot,
-  freeBasePort,
-  liveMembers,
-  newestMember,
-  openObjects,
-  recoverCluster,
-  restoreCluster,
-  startMasters,
-  withMember,
-} from "@triarch/recovery";
+import { messageOf } from "@triarch/operation";
+import { downloadSnapshot, liveMembers, newestMember, recoverCluster, withMember } from "@triarch/recovery";
 import { SupervisorClient } from "@triarch/supervisor";
-import { figureLabels, type DrillCheck, type DrillReport, type Figures, type Thresholds } from "./report.ts";
+import { passedIf, recoveryReport, recoveryTimeCheck } from "./recovery-report.ts";
+import type { DrillCheck, DrillReport, Thresholds } from "./report.ts";
+import { keysIn, lostObjectsOf, objectKeys, ScratchCopy, type RunOptions } from "./scratch-copy.ts";
 
 export const recoveryDrills = [
   { name: "snapshot-restore", description: "restore a new snapshot into a scratch cluster", needs: [], masters: 1 },
@@ -34,100 +24,49 @@ type RecoveryDrill = (typeof recoveryDrills)[number];
 const writeCount = 100;
 const written = { key: utf8("/triarch/drill/"), rangeEnd: utf8("/triarch/drill0"), countOnly: true };
 
-interface RunOptions {
-  readonly signal: AbortSignal;
-  readonly progress: Progress;
-}
-
-/** These expire, or are rewritten by masters that start. */
-const transientKinds = ["Event", "Lease", "Endpoints", "EndpointSlice"];
-
-/** The recovery time is reported as `catchUpMs`. */
 export async function runRecoveryDrill(
   drill: RecoveryDrill,
   access: ClusterConnection,
   thresholds: Thresholds,
   options: RunOptions,
 ): Promise<DrillReport> {
-  const started = new Date();
-  const checks: DrillCheck[] = [];
-  const check = (name: string, passed: boolean, detail: string): void =>
-    void checks.push({ name, result: passed ? "passed" : "failed", detail });
-  const outcome = await rehearse(drill, access, options).catch((error: unknown) =>
-    check("recovery", false, messageOf(error)),
-  );
-  if (outcome) {
-    const { catchUpMs, objects, lostObjects, acknowledged, lostWrites } = outcome;
-    const detail = `${catchUpMs} ms until the API was ready`;
-    if (thresholds.catchUpMs !== undefined) check("recovery time", catchUpMs <= thresholds.catchUpMs, detail);
-    else checks.push({ name: "recovery time", result: "skipped", detail: `${detail}; catchUpMs has no threshold` });
-    check("objects", lostObjects === 0, `${lostObjects} of ${objects} lost`);
-    if (acknowledged > 0)
-      check("acknowledged writes", lostWrites <= (thresholds.lostWrites ?? 0), `${lostWrites} of ${acknowledged} lost`);
+  const run = { drill, access, thresholds, started: new Date() };
+  try {
+    const { catchUpMs, objects, lostObjects, acknowledged, lostWrites } = await rehearse(drill, access, options);
+    const checks: DrillCheck[] = [
+      recoveryTimeCheck(catchUpMs, thresholds),
+      { name: "objects", result: passedIf(lostObjects === 0), detail: `${lostObjects} of ${objects} lost` },
+    ];
+    if (acknowledged > 0) {
+      const result = passedIf(lostWrites <= (thresholds.lostWrites ?? 0));
+      checks.push({ name: "acknowledged writes", result, detail: `${lostWrites} of ${acknowledged} lost` });
+    }
+    return recoveryReport(run, checks, { catchUpMs, lostWrites: lostWrites + lostObjects, acknowledged });
+  } catch (error) {
+    return recoveryReport(run, [{ name: "recovery", result: "failed", detail: messageOf(error) }]);
   }
-  const passed = checks.every(({ result }) => result !== "failed");
-  return {
-    ...(Object.fromEntries(Object.keys(figureLabels).map((figure) => [figure, null])) as Figures),
-    ...(outcome ? { catchUpMs: outcome.catchUpMs, lostWrites: outcome.lostWrites + outcome.lostObjects } : {}),
-    drill: drill.name,
-    description: drill.description,
-    cluster: { id: access.clusterId, members: access.servers.map(({ name }) => name) },
-    startedAt: started.toISOString(),
-    durationMs: Date.now() - started.getTime(),
-    result: passed ? "passed" : "failed",
-    passed,
-    leaderBefore: "",
-    leaderAfter: "",
-    writes: { acknowledged: outcome ? outcome.acknowledged : 0, refused: 0, unknown: 0 },
-    linearizability: null,
-    thresholds,
-    checks,
-    roles: [],
-    faults: [],
-    intervals: [],
-    acknowledgedAtMs: [],
-  };
 }
 
-async function rehearse({ name, masters }: RecoveryDrill, access: ClusterConnection, { signal, progress }: RunOptions) {
-  await using folder = await mkdtempDisposable(join(tmpdir(), "triarch-drill-"));
-  await using cleanup = new AsyncDisposableStack();
-  const [file, dataDir] = [join(folder.path, "snapshot.db"), join(folder.path, "data")];
+async function rehearse({ name, masters }: RecoveryDrill, access: ClusterConnection, options: RunOptions) {
+  const { signal, progress } = options;
+  await using copy = await ScratchCopy.create(access, options);
+  const file = join(copy.folder, "snapshot.db");
   await downloadSnapshot(access, await newestMember(access), file, { signal });
-  const encryptionFile = await access.readEncryptionFile();
-  const encryptionProviderConfig = encryptionFile && join(folder.path, "encryption.yaml");
-  if (encryptionProviderConfig) await writeFile(encryptionProviderConfig, encryptionFile, { mode: 0o600 });
-  const [quotaBackendBytes] = settingList(access.settings, "quota-backend-bytes");
-  const options = {
-    dataDir,
-    masters,
-    workers: 0,
-    runtime: "hollow",
-    basePort: await freeBasePort(masters),
-    schedule: false,
-    quotaBackendBytes,
-  } as const;
-  const start = () => progress.step("Starting the scratch cluster", () => startMasters(dataDir, cleanup, signal));
   let sinceMs = performance.now();
-  await restoreCluster(
-    file,
-    { ...options, ...(encryptionProviderConfig ? { encryptionProviderConfig } : {}) },
-    progress,
-    signal,
-  );
-  const scratch = await start();
+  await copy.restore(file, { masters });
+  const scratch = await copy.start();
   const acknowledged = name === "quorum-recovery" ? writeCount : 0;
   if (acknowledged > 0) {
     await progress.step("Destroying two masters", () => writeThenLoseQuorum(scratch));
     sinceMs = performance.now();
-    await recoverCluster(dataDir, { progress, signal, confirm: () => true });
-    await start();
+    await recoverCluster(copy.dataDir, { progress, signal, confirm: () => true });
+    await copy.start();
   }
   const catchUpMs = Math.round(performance.now() - sinceMs);
   const { count } = await withMember(scratch, await newestMember(scratch), (client) => client.range(written));
-  const [before, after] = [await objectKeys(file, dataDir), await objectKeys(undefined, dataDir)];
-  const lostObjects = [...before].filter((key) => !after.has(key)).length;
-  return { catchUpMs, acknowledged, lostWrites: acknowledged - count, objects: before.size, lostObjects };
+  const expected = objectKeys(await keysIn(file, copy));
+  const lostObjects = await lostObjectsOf(expected, copy);
+  return { catchUpMs, acknowledged, lostWrites: acknowledged - count, objects: expected.length, lostObjects };
 }
 
 /** Kills every master but the most recent follower, and deletes their stores. */
@@ -144,11 +83,4 @@ async function writeThenLoseQuorum(scratch: AdminAccess): Promise<void> {
     if (pid !== undefined) process.kill(pid, "SIGKILL");
     await rm(paths.member(name), { recursive: true, force: true, maxRetries: 3 });
   }
-}
-
-async function objectKeys(file: string | undefined, dataDir: string): Promise<ReadonlySet<string>> {
-  await using snapshot = await openObjects(file, { dataDir });
-  const keys = new Set<string>();
-  for await (const { key } of snapshot.rows((_, { kind = "" }) => !transientKinds.includes(kind))) keys.add(key);
-  return keys;
 }

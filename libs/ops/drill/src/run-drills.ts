@@ -5,6 +5,7 @@ import { OperationError, type Progress } from "@triarch/operation";
 import { runDrill } from "./engine.ts";
 import { evaluate } from "./evaluate.ts";
 import { localMachine } from "./machines.ts";
+import { pointInTimeDrill, runPointInTimeDrill } from "./point-in-time-drill.ts";
 import { recoveryDrills, runRecoveryDrill } from "./recovery-drills.ts";
 import { remoteMachines } from "./remote-machines.ts";
 import type { DrillReport } from "./report.ts";
@@ -18,9 +19,11 @@ export interface DrillRequest extends ClusterTarget {
   readonly yes?: true;
   /** The minimum duration of a fault, such as 3s. */
   readonly hold: string;
+  /** Decrypts the backups, for `point-in-time-restore`. */
+  readonly keyFile?: string;
 }
 
-export const allDrills = [...scenarios, ...recoveryDrills];
+export const allDrills = [...scenarios, ...recoveryDrills, pointInTimeDrill];
 
 /**
  * @param name a drill, or `all`
@@ -61,9 +64,9 @@ export async function prepareDrills(
     async *[Symbol.asyncIterator]() {
       for (const scenario of chosen) {
         const thresholds = { ...limits["default"], ...limits[scenario.name] };
-        yield "run" in scenario
-          ? evaluate(scenario, await runDrill(scenario, engine), thresholds)
-          : await runRecoveryDrill(scenario, access, thresholds, engine);
+        if ("run" in scenario) yield evaluate(scenario, await runDrill(scenario, engine), thresholds);
+        else if ("masters" in scenario) yield await runRecoveryDrill(scenario, access, thresholds, engine);
+        else yield await runPointInTimeDrill(access, thresholds, { ...engine, keyFile: options.keyFile });
         if (signal.aborted) return;
       }
     },

@@ -15,7 +15,11 @@ export {
   type ObjectSourceOptions,
   type SnapshotObjects,
 } from "./snapshot-objects.ts";
-export { openSnapshot, s3Location, s3Object, snapshotFailure, type S3Options, type SourceOptions } from "./source.ts";
-export { metadataField, namespaceOfKey, qualifiedName, type KeyResource } from "./stored-objects.ts";
+export { objectHistory, type HistoryEntry, type HistoryOptions } from "./object-history.ts";
+export { namesPoint, type PointOptions } from "./point-options.ts";
+export { s3Location, s3Object, type S3Options } from "./s3-options.ts";
+export { snapshotFailure } from "./snapshot-file.ts";
+export { archiveFailure, openArchive, openSnapshot, type OpenSnapshot, type SourceOptions } from "./source.ts";
+export { metadataField, namespaceOfKey, qualifiedName, resourceOfKey, type KeyResource } from "./stored-objects.ts";
 export { renderSurvey } from "./survivors.ts";
 export { nextSteps } from "./target.ts";

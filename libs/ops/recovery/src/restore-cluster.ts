@@ -4,26 +4,23 @@ import { readdir, readFile } from "node:fs/promises";
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
+import { backupKeys, lastSnapshotKey, snapshotScheduleKey } from "@triarch/archive";
 import type { Attachments } from "@triarch/backup";
-import { lastSnapshotKey, salvageMember, snapshotScheduleKey } from "@triarch/etcd-server";
+import { salvageMember } from "@triarch/etcd-server";
 import {
   newClusterSpec,
   openAdminAccess,
   requireDataDirectory,
+  rootCredentials,
   settingsFromFlags,
+  type BundleManifest,
   type ClusterSpec,
   type DirectoryOf,
   type Runtime,
 } from "@triarch/data-dir";
 import { firstIncarnation, setting, type ServerEndpoint, type Settings } from "@triarch/host-plan";
 import { bytesText, isCode, OperationError, usageError, type Progress } from "@triarch/operation";
-import {
-  bundledSettings,
-  encryptionConfiguration,
-  readManifest,
-  rootCredentials,
-  type BundleManifest,
-} from "./bundle.ts";
+import { bundledSettings, encryptionConfiguration, readManifest } from "./bundle.ts";
 import { ContentReview } from "./content-review.ts";
 import { importPki } from "./import-pki.ts";
 import { installStores, stageStores } from "./install.ts";
@@ -89,7 +86,9 @@ export async function restoreCluster(
   const target = targetOf(directory, readManifest(attachments), { ...settings, ...given }, options);
   const decoder = new RowDecoder(await encryptionConfiguration(options.encryptionProviderConfig, attachments, current));
   const keepsSchedule = options.schedule !== false && options.copy !== true;
-  const omit = [...electionLeases, ...(keepsSchedule ? [] : [snapshotScheduleKey, lastSnapshotKey])];
+  const ofSchedule = [snapshotScheduleKey, lastSnapshotKey, backupKeys.drill, backupKeys.gap];
+  // The restored store begins a history of its own, and no unfinished change of the policy continues.
+  const omit = [...electionLeases, backupKeys.history, backupKeys.proposal, ...(keepsSchedule ? [] : ofSchedule)];
   const review = new ContentReview(decoder, { dropUnreadable: options.dropUnreadable === true, omit });
   await progress.step(
     "Validating and writing rows",

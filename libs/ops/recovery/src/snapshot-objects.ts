@@ -1,9 +1,10 @@
 // The Kubernetes objects of a snapshot, or of the running cluster.
 import { mkdtempDisposable } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { customResources, resources, type ResourceInfo } from "@triarch/api";
 import type { JsonObject } from "@triarch/apimachinery";
+import { largeTemporaryDirectory } from "@triarch/backup";
+import { assertDefined } from "@triarch/base";
 import { parseEncryptionConfiguration } from "@triarch/encryption";
 import { liveRows, type LiveRow } from "@triarch/etcd-server";
 import { inspectDataDirectory, openAdminAccess, openCluster } from "@triarch/data-dir";
@@ -28,6 +29,8 @@ export interface ObjectRow extends LiveRow {
 
 export interface SnapshotObjects extends AsyncDisposable {
   rows(select?: (key: string, resource: KeyResource) => boolean): AsyncIterable<ObjectRow>;
+  /** Decodes another value of a key that the API serves, with this snapshot's keys. */
+  decode(key: string, value: Uint8Array): JsonObject | string;
 }
 
 /** @param location undefined takes a snapshot of the running cluster */
@@ -43,12 +46,16 @@ export async function openObjects(
   if (file === undefined) {
     const access = remote ?? (await openAdminAccess(dataDir));
     file = join(
-      cleanup.use(await mkdtempDisposable(join(access.directory?.paths.root ?? tmpdir(), ".triarch-save-"))).path,
+      cleanup.use(
+        await mkdtempDisposable(join(access.directory?.paths.root ?? largeTemporaryDirectory(), ".triarch-save-")),
+      ).path,
       "live.db",
     );
     await downloadSnapshot(access, await newestMember(access), file, { signal });
   }
-  const { reader, attachments } = cleanup.use(await openSnapshot(file, options, { signal }));
+  const { reader, attachments } = cleanup.use(
+    await openSnapshot(file, location === undefined ? {} : options, { signal }),
+  );
   const directory =
     options.dataDir === undefined || remote !== undefined ? undefined : await inspectDataDirectory(options.dataDir);
   const settings = directory !== undefined && "spec" in directory ? directory.spec.settings : undefined;
@@ -69,6 +76,8 @@ export async function openObjects(
           yield { ...row, resource, decode: () => decodeRow(decoder, resource, row) };
       }
     },
+    decode: (key, value) =>
+      decodeRow(decoder, assertDefined(resourceOfKey(key), "the API serves the key"), { key, value }),
     [Symbol.asyncDispose]: () => held.disposeAsync(),
   };
 }
@@ -95,7 +104,11 @@ export async function resolveResource(snapshot: SnapshotObjects, given: string):
   throw new OperationError("notFound", `the snapshot has no resource type "${given}"`);
 }
 
-function decodeRow(decoder: RowDecoder, resource: KeyResource, { key, value }: LiveRow): JsonObject | string {
+function decodeRow(
+  decoder: RowDecoder,
+  resource: KeyResource,
+  { key, value }: Pick<LiveRow, "key" | "value">,
+): JsonObject | string {
   try {
     return decoder.decode(resource, key, value);
   } catch (error) {

@@ -1,119 +1,155 @@
-// Opens a snapshot wherever it is and however it is packed.
-import { createHash } from "node:crypto";
-import { mkdir, mkdtempDisposable } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+// Opens what a command names as its source: a snapshot file, or a point in a directory or bucket of backups.
+import { mkdir, mkdtempDisposable, stat } from "node:fs/promises";
+import { join } from "node:path";
 import {
-  isS3Url,
-  openS3Folder,
-  unpackSnapshot,
-  type S3Location,
-  type UnpackedSnapshot,
-  type UnpackOptions,
-} from "@triarch/backup";
-import { BboltError, hasTrailer, openBbolt, verifyTrailer, type BboltReader, type ByteSource } from "@triarch/bbolt";
-import { openSnapshotSource, quotaBytesDefault, unsealFile } from "@triarch/etcd-server";
-import { messageOf, OperationError } from "@triarch/operation";
+  ArchiveError,
+  basesFor,
+  bucketArchive,
+  Catalog,
+  catalogOfCluster,
+  directoryArchive,
+  PointWriter,
+  readChanges,
+  type ChangeSource,
+  type ReachedPoint,
+  type RestoreTarget,
+  type Snapshot,
+} from "@triarch/archive";
+import { BackupError, isS3Url, largeTemporaryDirectory } from "@triarch/backup";
+import { hasFailed, messageOf, OperationError, usageError } from "@triarch/operation";
 import { fullDiskFailure } from "./full-disk.ts";
+import { namesPoint, systemNow, targetOf, type PointOptions } from "./point-options.ts";
+import { s3Location } from "./s3-options.ts";
+import {
+  openSnapshotFile,
+  snapshotFailure,
+  type FileOptions,
+  type OpenContext,
+  type OpenFile,
+} from "./snapshot-file.ts";
 
-export interface S3Options {
-  readonly s3Endpoint?: string;
-  readonly s3Region?: string;
-  readonly s3CredentialsFile?: string;
+export interface SourceOptions extends FileOptions, PointOptions {
+  /** Receives how a time was understood, and which point was found. */
+  readonly note?: ((text: string) => void) | undefined;
 }
 
-export interface SourceOptions extends S3Options {
-  readonly keyFile?: string;
-  readonly skipHashCheck?: boolean;
-  readonly quotaBackendBytes?: string | undefined;
+export interface OpenSnapshot extends OpenFile {
+  /** Absent for a snapshot file. */
+  readonly point?: ReachedPoint;
 }
 
-export interface OpenSnapshot extends UnpackedSnapshot, AsyncDisposable {
-  readonly source: ByteSource;
-  readonly reader: BboltReader;
-}
+/** A base that cannot be read is replaced by an older one this many times. */
+const basesMax = 3;
 
-/** Combines a URL with the --s3-* flags. */
-export function s3Location(url: string, { s3Endpoint, s3Region, s3CredentialsFile }: S3Options): S3Location {
-  // The environment is resolved here, because the masters that follow a schedule have a different one.
-  const { AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, AWS_REGION } = process.env;
-  return {
-    url,
-    endpoint: s3Endpoint ?? AWS_ENDPOINT_URL_S3 ?? AWS_ENDPOINT_URL,
-    region: s3Region ?? AWS_REGION,
-    credentialsFile: s3CredentialsFile && resolve(s3CredentialsFile),
-  };
-}
-
-/** Splits the URL of an object into its folder and its name. */
-export function s3Object(url: string, options: S3Options): { readonly location: S3Location; readonly name: string } {
-  const [, folder, name] = /^(s3:\/\/.+)\/([^/]+)$/.exec(url) ?? [];
-  if (folder !== undefined && name !== undefined) return { location: s3Location(folder, options), name };
-  throw new OperationError("notFound", `${url} names no object`, {
-    remedy: "use s3://BUCKET/PATH/NAME; `triarch snapshot list --s3-url` shows the names",
-  });
-}
-
-type Context = Partial<Pick<UnpackOptions, "scratchDir" | "signal" | "onProgress">>;
-
-/** Downloads and unpacks the snapshot, and verifies its checksum. @throws OperationError */
+/** Returns a verified, plain snapshot. @throws OperationError */
 export async function openSnapshot(
   location: string,
   options: SourceOptions,
-  context: Context = {},
+  context: OpenContext = {},
 ): Promise<OpenSnapshot> {
+  const found = isS3Url(location) ? undefined : await stat(location).catch(() => undefined);
+  if (!namesPoint(options) && found?.isDirectory() !== true) return openSnapshotFile(location, options, context);
+  if (found?.isFile() === true)
+    throw usageError(`${location} is one snapshot, which has only one point`, "name its directory instead");
+  const { note = () => undefined } = options;
+  const target = targetOf(options, systemNow(), note);
+  try {
+    using archive = await openArchive(location, options, context.signal);
+    const { base, opened } = await openBase(archive, basesFor(archive.catalog, target), options, context);
+    const snapshot = await applyChanges(archive, { base, opened, target }, context);
+    note(describePoint(snapshot.point, base));
+    const newer = archive.catalog
+      .segments()
+      .find(({ series, firstRevision }) => series !== base.series && firstRevision > snapshot.point.revision);
+    if (target.kind === "latest" && newer !== undefined)
+      note(`the changes from ${newer.name} on cannot be used, because no snapshot precedes them`);
+    return snapshot;
+  } catch (error) {
+    throw archiveFailure(location, error);
+  }
+}
+
+/** Lists the backups of one cluster. @throws ArchiveError | BackupError */
+export async function openArchive(
+  location: string,
+  options: SourceOptions,
+  signal?: AbortSignal,
+): Promise<ChangeSource & Disposable> {
+  using cleanup = new DisposableStack();
+  const folder = cleanup.use(
+    isS3Url(location) ? await bucketArchive(s3Location(location, options), signal) : directoryArchive(location),
+  );
+  const catalog = catalogOfCluster(new Catalog(await folder.list()), options.cluster, location);
+  const held = cleanup.move();
+  return { folder, catalog, keyFile: options.keyFile, signal, [Symbol.dispose]: () => held.dispose() };
+}
+
+/** Adds the remedy, and the nearest point that can be restored. */
+export function archiveFailure(location: string, error: unknown): unknown {
+  const fail = (...[code, message, remedy]: [OperationError["failure"]["code"], string, string]): OperationError =>
+    new OperationError(code, message, { remedy: `${remedy}; nothing was changed`, cause: error });
+  if (error instanceof BackupError) return fail("unreadable", error.message, "check the location and the credentials");
+  if (!(error instanceof ArchiveError)) return snapshotFailure(location, error);
+  const { code, message, restorable } = error;
+  if (code === "severalClusters") return fail("usage", message, "choose one with --cluster");
+  if (code === "needsKey") return fail("usage", message, "pass --key-file");
+  if (restorable === undefined) return fail("notFound", message, "`triarch snapshot list` shows what is there");
+  const { revision, atMs } = restorable;
+  const which =
+    code === "tooEarly" ? "earliest point that can be restored" : "latest point before it that can be restored";
+  const remedy = `the ${which} is ${new Date(atMs).toISOString()}: pass --to-revision ${revision}`;
+  return fail(code === "tooEarly" ? "notFound" : "damaged", message, remedy);
+}
+
+async function openBase(
+  archive: ChangeSource,
+  bases: readonly Snapshot[],
+  options: SourceOptions,
+  context: OpenContext,
+) {
+  const failures: unknown[] = [];
+  for (const base of bases.slice(0, basesMax)) {
+    if (base.encrypted && options.keyFile === undefined)
+      throw new ArchiveError("needsKey", "the backups are encrypted");
+    try {
+      const opened = await openSnapshotFile(archive.folder.locationOf(base.name), options, context);
+      for (const failure of failures) options.note?.(`${messageOf(failure)}; using an older snapshot and more changes`);
+      return { base, opened };
+    } catch (error) {
+      if (!hasFailed(error, "damaged") || context.signal?.aborted === true) throw error;
+      failures.push(error);
+    }
+  }
+  throw failures[0];
+}
+
+/** Takes over `opened`. */
+async function applyChanges(
+  archive: ChangeSource,
+  { base, opened, target }: { readonly base: Snapshot; readonly opened: OpenFile; readonly target: RestoreTarget },
+  context: OpenContext,
+): Promise<Required<OpenSnapshot>> {
+  await using source = opened;
   await using cleanup = new AsyncDisposableStack();
-  const parent = context.scratchDir ?? tmpdir();
+  const parent = context.scratchDir ?? largeTemporaryDirectory();
   try {
     await mkdir(parent, { recursive: true, mode: 0o700 });
-    const scratchDir = cleanup.use(await mkdtempDisposable(join(parent, "triarch-snapshot-"))).path;
-    const sizeBytesMax = Number(options.quotaBackendBytes) || quotaBytesDefault;
-    const unpacking = { ...context, scratchDir, sizeBytesMax, keyFile: options.keyFile, unseal: unsealFile };
-    const unpacked = await unpackSnapshot(
-      isS3Url(location) ? await download(location, options, unpacking) : location,
-      unpacking,
-    );
-    const source = cleanup.adopt(await openSnapshotSource(unpacked.file), (opened) => opened.close());
-    if (options.skipHashCheck !== true) await verifyChecksum(location, source);
-    const reader = await openBbolt(source);
-    const resources = cleanup.move();
-    return { ...unpacked, source, reader, [Symbol.asyncDispose]: () => resources.disposeAsync() };
+    const scratch = cleanup.use(await mkdtempDisposable(join(parent, "triarch-point-"))).path;
+    await using writer = await PointWriter.open(join(scratch, "changes"));
+    const point = await readChanges(archive, { base, target }, (changes) => writer.add(changes));
+    const file = join(scratch, "snapshot.db");
+    await writer.write(source.reader, point.revision, file, context);
+    const written = cleanup.use(await openSnapshotFile(file, { skipHashCheck: true }, context));
+    const held = cleanup.move();
+    const { attachments, encrypted } = source;
+    return { ...written, attachments, encrypted, point, [Symbol.asyncDispose]: () => held.disposeAsync() };
   } catch (error) {
-    if (error instanceof OperationError || error instanceof BboltError) throw snapshotFailure(location, error);
-    const message = `cannot read ${location}: ${messageOf(error)}`;
-    throw (
-      fullDiskFailure(parent, error) ??
-      new OperationError("damaged", message, { remedy: "nothing was changed", cause: error })
-    );
+    throw fullDiskFailure(parent, error) ?? error;
   }
 }
 
-/** Names the file in an error about its content; returns other errors unchanged. */
-export function snapshotFailure(location: string, error: unknown): unknown {
-  if (!(error instanceof BboltError)) return error;
-  return new OperationError("damaged", `${location} is not a good snapshot: ${error.message}`, {
-    remedy: "nothing was changed; try another snapshot",
-    cause: error,
-  });
-}
-
-async function download(url: string, options: S3Options, unpacking: UnpackOptions): Promise<string> {
-  const { location, name } = s3Object(url, options);
-  using folder = await openS3Folder(location, unpacking.signal);
-  const file = join(unpacking.scratchDir, "download");
-  await folder.download(name, file, unpacking);
-  return file;
-}
-
-async function verifyChecksum(location: string, source: ByteSource): Promise<void> {
-  if (!hasTrailer(source.sizeBytes) && (await openBbolt(source).catch(() => undefined)) !== undefined) {
-    throw new OperationError(
-      "damaged",
-      `${location} is an etcd database without a checksum, such as a copy of member/snap/db`,
-      {
-        remedy: "pass --skip-hash-check; its pages and rows are still validated",
-      },
-    );
-  }
-  await verifyTrailer(source, createHash("sha256"));
+function describePoint({ revision, atMs, nextAtMs, changes }: ReachedPoint, base: Snapshot): string {
+  const time = (ms: number): string => new Date(ms).toISOString();
+  const next = nextAtMs === undefined ? "" : `; the next change was at ${time(nextAtMs)}`;
+  return `revision ${revision} of ${time(atMs)}, from ${base.name} and ${changes} changes${next}`;
 }

@@ -1,5 +1,6 @@
 import { randomInt } from "node:crypto";
-import type { Rng } from "@triarch/base";
+import { BackupController, backupLimitsDefault, checkSchedule, registerBackupMetrics } from "@triarch/archive";
+import { systemTimers, type Rng } from "@triarch/base";
 import type { RaftNode, RaftTiming } from "@triarch/raft-node";
 import type { Identity } from "./members/identity.ts";
 import { memberIdText } from "./members/member-ids.ts";
@@ -20,8 +21,7 @@ import { ReplicatedServer } from "./server/replicated-server.ts";
 import { SpaceGuard } from "./server/space-guard.ts";
 import { SpaceKeeper } from "./server/space-keeper.ts";
 import { registerStoreMetrics } from "./server/store-metrics.ts";
-import { checkSchedule } from "./snapshot/schedule.ts";
-import { SnapshotScheduler } from "./snapshot/snapshot-scheduler.ts";
+import { backupStoreOf } from "./snapshot/backup-store.ts";
 import type { RunningStore, StoreOptions } from "./start-store.ts";
 
 /** Everything that answers clients and looks after the member while it runs. */
@@ -52,17 +52,8 @@ export function runServer(options: StoreOptions, identity: Identity, local: Loca
     reads,
     intervalMs: options.hashCheckIntervalMs ?? hashCheckIntervalMs,
   });
-  const snapshots = new SnapshotScheduler({
-    ...shared,
-    proposer,
-    store: {
-      hashKv: () => state.mvcc.hashKv(0),
-      snapshot: () => maintenance.snapshot(state.mvcc.revision),
-    },
-    configured: options.snapshotSchedule === undefined ? undefined : checkSchedule(options.snapshotSchedule),
-  });
-  if (options.registry !== undefined)
-    registerStoreMetrics(options.registry, { guard, disk: local.disk, snapshots, corruption });
+  const configured = options.snapshotSchedule && checkSchedule(options.snapshotSchedule);
+  if (options.registry !== undefined) registerStoreMetrics(options.registry, { guard, disk: local.disk, corruption });
   compactions.start(); // one that a crash cut short
 
   const close = async (): Promise<void> => {
@@ -72,8 +63,8 @@ export function runServer(options: StoreOptions, identity: Identity, local: Loca
     await compactionProgress.close();
     local.removal.close();
     corruption.close();
-    await snapshots.close();
     for (const waiting of [pending, applied, leader]) waiting.failAll({ code: "stopped" });
+    await backups.close();
     watches.close();
     await local.clientAuth.passwords.close();
     await compactions.stop();
@@ -103,6 +94,17 @@ export function runServer(options: StoreOptions, identity: Identity, local: Loca
     hasState: () => options.join !== true || local.machine.position.index > 0,
     close,
   });
+  const scratchDir = memberDataDir(options.dataDir).backupScratch;
+  const backups = new BackupController({
+    store: backupStoreOf({ ...shared, clusterId, scratchDir, maintenance, server }),
+    configured,
+    installation: options.installation,
+    limits: { ...backupLimitsDefault, ...options.backupLimits },
+    clock: local.clock,
+    timers: systemTimers,
+    logger,
+  });
+  if (options.registry !== undefined) registerBackupMetrics(options.registry, backups);
   local.peerCalls.serve("status", () => server.status());
   const { index, term, revision } = local.machine.position;
   const ids = { member: memberIdText(memberId), cluster: memberIdText(clusterId) };

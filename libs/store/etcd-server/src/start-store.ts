@@ -1,4 +1,5 @@
 import { rm } from "node:fs/promises";
+import type { BackupLimits, Installation, SnapshotSchedule } from "@triarch/archive";
 import { systemClock, type Clock } from "@triarch/base";
 import type { PeerTls, RaftNode, RaftTiming, startRaftNode } from "@triarch/raft-node";
 import type { Logger, Registry } from "@triarch/telemetry";
@@ -13,7 +14,6 @@ import { MemberDatabase } from "./server/database.ts";
 import { waitForDiskSpace } from "./server/disk-space.ts";
 import type { EtcdServer } from "./server/etcd-server.ts";
 import { damageFound, reseed, reseedNeeded, writeReseedMark, type ReseedMark } from "./server/reseed.ts";
-import type { SnapshotSchedule } from "./snapshot/schedule.ts";
 import { startNode } from "./start-node.ts";
 
 export interface StoreOptions {
@@ -46,8 +46,11 @@ export interface StoreOptions {
   readonly quotaBytes?: number;
   /** Default: periodic, 5 minutes. */
   readonly autoCompaction?: AutoCompactionPolicy;
-  /** Snapshots to be taken by whoever leads, until another schedule is set in the store; alike on all members. */
+  /** The backup policy until one is stored; the same on all members. */
   readonly snapshotSchedule?: SnapshotSchedule;
+  /** Set by a supervisor, so that backups carry the cluster's id and keys. */
+  readonly installation?: Installation;
+  readonly backupLimits?: Partial<BackupLimits>;
   /** Between two comparisons of all members' data, while this one leads; 0: never. Default a minute. */
   readonly hashCheckIntervalMs?: number;
   readonly requestTimeoutMs?: number;

@@ -71,6 +71,11 @@ export class Lessor {
     return this.#leases.size;
   }
 
+  /** @returns undefined when there is no such lease */
+  grantedSeconds(leaseId: bigint): number | undefined {
+    return this.#leases.get(leaseId)?.ttlSeconds;
+  }
+
   has(leaseId: bigint): boolean {
     return this.#leases.has(leaseId);
   }

@@ -10,6 +10,8 @@ export interface OutboundOptions {
   readonly extraCa?: readonly string[];
   /** Holds the proxy variables; `process.env` by default. */
   readonly env?: NodeJS.ProcessEnv;
+  /** Replaces the hosts that never use the proxy: by default loopback and the names of Services. */
+  readonly alwaysDirect?: readonly string[];
 }
 
 /** Closes an unused connection, and a tunnel to which the proxy does not respond. It never cuts a request. */
@@ -26,7 +28,7 @@ export function outboundAgent(protocol: "http:" | "https:", options: OutboundOpt
   const common = {
     keepAlive: true,
     timeout: idleTimeoutMs,
-    proxyEnv: proxyEnvOf(protocol, options.env ?? process.env),
+    proxyEnv: proxyEnvOf(protocol, options.env ?? process.env, options.alwaysDirect),
   };
   if (protocol === "http:") return new HttpAgent(common);
   return new HttpsAgent({ ...common, secureContext: secureContextOf(options) });

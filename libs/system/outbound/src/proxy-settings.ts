@@ -1,7 +1,7 @@
 // Translates the proxy variables, as curl and Go read them, into the narrower syntax of Node's agents.
 import { isIP, isIPv4 } from "node:net";
 
-const alwaysDirect = ["localhost", "127.0.0.0/8", "::1", "svc", "cluster.local"];
+const alwaysDirectDefault = ["localhost", "127.0.0.0/8", "::1", "svc", "cluster.local"];
 
 /** A proxy variable is unusable. The message omits its value, which may hold a password. */
 export class ProxySettingError extends Error {
@@ -14,7 +14,11 @@ export class ProxySettingError extends Error {
 }
 
 /** @throws ProxySettingError */
-export function proxyEnvOf(protocol: "http:" | "https:", env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+export function proxyEnvOf(
+  protocol: "http:" | "https:",
+  env: NodeJS.ProcessEnv,
+  alwaysDirect: readonly string[] = alwaysDirectDefault,
+): NodeJS.ProcessEnv {
   const variable = protocol === "https:" ? "HTTPS_PROXY" : "HTTP_PROXY";
   const proxy = readVariable(env, variable);
   if (proxy === "") return {};

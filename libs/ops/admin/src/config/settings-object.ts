@@ -37,8 +37,8 @@ export class SettingsObject {
       // This also recognises an earlier attempt whose response was lost.
       if (isDeepStrictEqual(spec, settings)) return generation;
       if (generation !== base.generation) throw changedMeanwhile();
-      return (await this.#client.update<ClusterObject>(clustersRef, { ...object, spec: { settings } })).metadata
-        .generation;
+      return (await this.#client.update<ClusterObject>(clustersRef, { ...object, spec: { ...object.spec, settings } }))
+        .metadata.generation;
     }, requestPatienceMs);
   }
 

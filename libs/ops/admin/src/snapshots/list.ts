@@ -1,97 +1,102 @@
-// Lists the scheduled snapshots: in a folder of this machine, on every server, or in a bucket.
-import { stat } from "node:fs/promises";
+// Lists the scheduled snapshots and the restorable windows: in a folder of this machine, on every server, or in a bucket.
 import { join, resolve } from "node:path";
-import { openS3Folder, type S3Location } from "@triarch/backup";
-import { parseSnapshotName, savedSnapshots, type SavedSnapshot } from "@triarch/etcd-server";
+import {
+  bucketArchive,
+  Catalog,
+  listDirectory,
+  type Point,
+  type RestorableWindow,
+  type Snapshot,
+} from "@triarch/archive";
+import { isS3Url } from "@triarch/backup";
 import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/data-dir";
 import { callPeer, type SnapshotsResponse } from "@triarch/host";
 import { messageOf, usageError, type Progress } from "@triarch/operation";
-import { newestMember, s3Location, withMember, type S3Options } from "@triarch/recovery";
+import { s3Location, type S3Options } from "@triarch/recovery";
 import { HttpFailure } from "@triarch/supervisor";
-import { readSchedule } from "../status/snapshots.ts";
+import { readRecords } from "./schedule.ts";
 
 export interface SnapshotListOptions extends S3Options, ClusterTarget {
-  readonly s3Url?: string;
-  readonly directory?: string;
+  readonly s3Url?: string | undefined;
+  readonly directory?: string | undefined;
 }
 
-export interface ListedSnapshot extends SavedSnapshot {
+export interface ListedSnapshot extends Snapshot {
   readonly file: string;
-  readonly sizeBytes: number;
+  /** The last point that the archived changes lead to from this snapshot. */
+  readonly restorableUntil: Point;
   /** The server that has the file, if the list was made on another machine. */
   readonly server?: string;
 }
 
 export interface SnapshotListing {
   readonly location: string;
-  /** Newest first. */
+  /** Newest first, like `windows`. */
   readonly files: readonly ListedSnapshot[];
+  readonly windows: readonly (RestorableWindow & { readonly server?: string })[];
 }
+
+type Entries = Omit<SnapshotListing, "location">;
 
 export async function listSnapshots(
   options: SnapshotListOptions,
   progress: Pick<Progress, "note">,
 ): Promise<SnapshotListing> {
-  const { s3Url, dataDir } = options;
-  if (s3Url !== undefined) return { location: s3Url, files: await bucketSnapshots(s3Location(s3Url, options)) };
+  const { dataDir, s3Url = isS3Url(options.directory ?? "") ? options.directory : undefined } = options;
+  if (s3Url !== undefined) {
+    using folder = await bucketArchive(s3Location(s3Url, options));
+    return { location: s3Url, ...entriesOf(new Catalog(await folder.list()), (name) => folder.locationOf(name)) };
+  }
   if (options.kubeconfig !== undefined) {
     const cluster = await openCluster(options);
     const directory = options.directory ?? (await scheduledDirectory(cluster).catch(() => undefined));
-    return {
-      location: `${directory ?? cluster.snapshotsDir} on the servers`,
-      files: await serverSnapshots(cluster, directory, progress),
-    };
+    const location = `${directory ?? cluster.snapshotsDir} on the servers`;
+    return { location, ...(await serverEntries(cluster, directory, progress)) };
   }
   // Files can be listed without a cluster.
-  const directory =
-    options.directory ??
-    (await openCluster(options)
-      .then(scheduledDirectory)
-      .catch(() => undefined));
-  const location = resolve(directory ?? join(dataDir, "snapshots"));
-  return { location, files: await localSnapshots(location) };
+  const scheduled = (): Promise<string | undefined> => openCluster(options).then(scheduledDirectory);
+  const location = resolve(
+    options.directory ?? (await scheduled().catch(() => undefined)) ?? join(dataDir, "snapshots"),
+  );
+  return { location, ...entriesOf(new Catalog(await listDirectory(location)), (name) => join(location, name)) };
 }
 
+/** @returns undefined for the default, which each server has in its own data directory */
 async function scheduledDirectory(cluster: ClusterConnection): Promise<string | undefined> {
-  return (await withMember(cluster, await newestMember(cluster), readSchedule)).schedule?.directory;
+  const { policy } = await readRecords(cluster);
+  return policy?.usesDataDirectory === true ? undefined : policy?.directory;
 }
 
-/** Each server has the snapshots that it took while it led. */
-async function serverSnapshots(
+function entriesOf(catalog: Catalog, locationOf: (name: string) => string, origin: { server?: string } = {}): Entries {
+  const files = catalog.snapshots().map((snapshot) => ({
+    ...snapshot,
+    file: locationOf(snapshot.name),
+    restorableUntil: catalog.reach(snapshot),
+    ...origin,
+  }));
+  const windows = catalog.windows().map((window) => ({ ...window, ...origin }));
+  return { files, windows: windows.reverse() };
+}
+
+async function serverEntries(
   { servers, adminTls }: ClusterConnection,
   directory: string | undefined,
   progress: Pick<Progress, "note">,
-): Promise<readonly ListedSnapshot[]> {
+): Promise<Entries> {
   const tls = await adminTls();
-  const lists = servers.map(async ({ name: server, apiUrl }) => {
+  const requests = servers.map(async ({ name: server, apiUrl }): Promise<Entries> => {
     try {
       const listed = await callPeer<SnapshotsResponse>(apiUrl, tls, "snapshots", { directory }, 10_000);
-      return listed.files.flatMap(({ name, sizeBytes }) => {
-        const snapshot = parseSnapshotName(name);
-        return snapshot === undefined ? [] : [{ ...snapshot, file: join(listed.directory, name), sizeBytes, server }];
-      });
+      return entriesOf(new Catalog(listed.files), (name) => join(listed.directory, name), { server });
     } catch (error) {
       if (error instanceof HttpFailure && error.statusCode === 400) throw usageError(error.message);
       progress.note(`the snapshots of ${server} are missing from this list: ${messageOf(error)}`);
-      return [];
+      return { files: [], windows: [] };
     }
   });
-  return (await Promise.all(lists)).flat().sort((left, right) => right.atMs - left.atMs);
-}
-
-async function localSnapshots(directory: string) {
-  const saved = (await savedSnapshots(directory)).map((snapshot) => ({
-    ...snapshot,
-    file: join(directory, snapshot.name),
-  }));
-  return Promise.all(saved.map(async (snapshot) => ({ ...snapshot, sizeBytes: (await stat(snapshot.file)).size })));
-}
-
-export async function bucketSnapshots(location: S3Location): Promise<readonly ListedSnapshot[]> {
-  using folder = await openS3Folder(location);
-  const saved = (await folder.list()).flatMap(({ name, sizeBytes }) => {
-    const snapshot = parseSnapshotName(name);
-    return snapshot === undefined ? [] : [{ ...snapshot, file: folder.urlOf(name), sizeBytes }];
-  });
-  return saved.sort((left, right) => right.atMs - left.atMs);
+  const lists = await Promise.all(requests);
+  return {
+    files: lists.flatMap(({ files }) => files).sort((left, right) => right.revision - left.revision),
+    windows: lists.flatMap(({ windows }) => windows),
+  };
 }

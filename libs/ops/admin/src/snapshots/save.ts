@@ -1,16 +1,17 @@
 // Saves a verified snapshot of the running cluster to a file or a bucket.
 import { existsSync } from "node:fs";
 import { mkdtempDisposable, rename } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import {
-  ageEncrypter,
   bundleArchive,
   chunksOf,
+  cipherOf,
+  encrypterOf,
   gzipped,
   isS3Url,
+  largeTemporaryDirectory,
   openS3Folder,
-  recipientsOf,
+  protectionOf,
   syncPath,
   writeChunks,
   type Chunks,
@@ -53,9 +54,9 @@ export async function saveSnapshot(
   const pack = await packer(access, options);
   const member = await newestMember(access);
   if (member.status.leader === 0n) progress.note(`${member.name} has no leader; its data may be out of date`);
-  await using nearby = await scratchIn(isS3Url(destination) ? tmpdir() : dirname(destination));
+  await using nearby = await scratchIn(isS3Url(destination) ? largeTemporaryDirectory() : dirname(destination));
   // The plaintext of an encrypted backup stays off the backup medium.
-  await using local = pack && (await scratchIn(access.directory?.paths.root ?? tmpdir()));
+  await using local = pack && (await scratchIn(access.directory?.paths.root ?? largeTemporaryDirectory()));
   const part = join(nearby.path, "part");
   const plain = local ? join(local.path, "snapshot.db") : part;
   const limits = (step: Step) => ({ signal, onProgress: (size: number) => step.detail(bytesText(size)) });
@@ -73,6 +74,30 @@ export async function saveSnapshot(
   return { revision, totalKeys, sizeBytes: size, hash };
 }
 
+/** Writes a snapshot file, or a point of an archive, as a plain etcd snapshot. */
+export async function exportSnapshot(
+  { source, destination }: { readonly source: string; readonly destination: string },
+  options: SourceOptions,
+  progress: Progress,
+  signal?: AbortSignal,
+): ReturnType<typeof saveSnapshot> {
+  if (isS3Url(destination))
+    throw usageError("an export is not encrypted, and is written to a file", "name a local path");
+  await using nearby = await scratchIn(dirname(destination));
+  const part = join(nearby.path, "part");
+  const read = async (): Promise<number> => {
+    await using snapshot = await openSnapshot(source, options, { signal });
+    return await writeChunks(part, chunksOf(snapshot.file), { signal });
+  };
+  const sizeBytes = await progress.step("Reading the backup", read, bytesText);
+  const { skipHashCheck = false } = options;
+  const { revision, totalKeys, hash } = await progress.step("Verifying", () =>
+    verifySnapshotFile(part, { skipHashCheck }),
+  );
+  if (await publish(part, destination)) progress.note(`replaced the existing ${destination}`);
+  return { revision, totalKeys, sizeBytes, hash };
+}
+
 /** @returns undefined if the snapshot is saved as it is */
 async function packer(
   { directory }: ClusterConnection,
@@ -83,16 +108,16 @@ async function packer(
       remedy: "run the command on a server, or omit --bundle",
     });
   }
-  const recipients = [...recipient, ...(keyFile === undefined ? [] : await recipientsOf(keyFile))];
+  const protection = await protectionOf(keyFile, recipient);
   const content = (file: string): Chunks => (compress ? gzipped(chunksOf(file)) : chunksOf(file));
-  if (recipients.length === 0) {
+  if (cipherOf(protection) === undefined) {
     if (!bundle) return compress ? content : undefined;
     throw usageError(
       "a bundle contains the cluster's keys and must be encrypted",
       "pass --key-file or --recipient; `triarch snapshot keygen FILE` creates a key",
     );
   }
-  const encrypt = await ageEncrypter(recipients);
+  const encrypt = await encrypterOf(protection);
   const attachments = bundle && directory && (await collectAttachments(directory));
   return (file) => encrypt(attachments ? gzipped(bundleArchive(file, attachments)) : content(file));
 }

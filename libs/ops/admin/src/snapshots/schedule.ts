@@ -1,102 +1,112 @@
-// The schedule of snapshots is a key of the store: any member accepts it, and the leader carries it out.
-import { isAbsolute, join, resolve } from "node:path";
-import { utf8 } from "@triarch/base";
+// Changes the backup policy. The change is a proposal in the store, which takes effect once every server has checked it.
+import { randomUUID } from "node:crypto";
+import { setTimeout as delay } from "node:timers/promises";
 import {
-  checkSchedule,
-  encodeSchedule,
-  parseDurationMs,
-  readSnapshotKey,
-  snapshotScheduleKey,
-  type SnapshotSchedule,
-} from "@triarch/etcd-server";
-import { openCluster, type ClusterTarget } from "@triarch/data-dir";
+  backupKeys,
+  encodeRecord,
+  policyOfSpec,
+  reviewMsMax,
+  specOfPolicy,
+  type BackupPolicy,
+  type BackupRecords,
+  type BackupSpec,
+  type Proposal,
+} from "@triarch/archive";
+import { cipherOf, type Protection } from "@triarch/backup";
+import { utf8 } from "@triarch/base";
+import { openCluster, readBackupRecords, type ClusterConnection } from "@triarch/data-dir";
 import { messageOf, OperationError, usageError, type Progress } from "@triarch/operation";
-import { newestMember, s3Location, withMember, type S3Options } from "@triarch/recovery";
-import { readScheduleInEffect, type ScheduleReport } from "../status/snapshots.ts";
-import { bucketSnapshots } from "./list.ts";
+import { newestMember, withMember } from "@triarch/recovery";
+import { clustersRef, isRollingOut, readClusterObject } from "../cluster/objects.ts";
+import { policyInEffect, scheduleReportOf, type ScheduleReport } from "../status/snapshots.ts";
+import { applyFlags, givenFlags, readScheduleFlags, type ScheduleOptions } from "./schedule-flags.ts";
 
-export interface ScheduleOptions extends S3Options, ClusterTarget {
-  readonly every?: string;
-  readonly directory?: string;
-  readonly keep?: string;
-  readonly keepAge?: string;
-  readonly keyFile?: string;
-  readonly compress?: boolean;
-  readonly s3Url?: string;
-  readonly stop?: boolean;
-}
+const pollMs = 200;
+/** A new leader begins the review again. */
+const patienceMs = 2 * reviewMsMax;
 
-const keepDefault = 24;
-
-/** With `every` sets the schedule, and with `stop` ends it. @returns the schedule in effect */
+/** Without a flag, changes nothing. @returns the policy in effect, and the state of the backups */
 export async function scheduleSnapshots(
   options: ScheduleOptions,
-  progress: Pick<Progress, "note">,
+  progress: Progress,
+  signal?: AbortSignal,
 ): Promise<ScheduleReport> {
-  const isRemote = options.kubeconfig !== undefined;
-  if (options.stop === true && options.every !== undefined)
-    throw new OperationError("usage", "--stop and --every exclude each other");
-  const relative = [options.directory, options.keyFile, options.s3CredentialsFile].find(
-    (path) => path !== undefined && !isAbsolute(path),
-  );
-  if (isRemote && relative !== undefined)
-    throw usageError(`${relative} names a path on the servers`, "give it as an absolute path");
-  const wanted = options.stop === true ? undefined : await wantedSchedule(options);
-  if (isRemote && (wanted?.s3 ?? wanted?.keyFile) !== undefined)
-    progress.note(
-      "keys and buckets cannot be checked from this machine; `triarch status` reports a snapshot that fails",
-    );
-  // Wrong credentials or a missing bucket are reported now, not at the first upload.
-  if (!isRemote && wanted?.s3 !== undefined) await bucketSnapshots(wanted.s3);
+  const protection = await asUsage(() => readScheduleFlags(options));
   const cluster = await openCluster(options);
-  return withMember(cluster, await newestMember(cluster), async (client) => {
-    if (options.stop === true || wanted !== undefined) {
-      const compress = options.compress ?? cluster.directory?.kind !== "local";
-      const directory = resolve(options.directory ?? cluster.snapshotsDir);
-      await client.put({
-        key: utf8(snapshotScheduleKey),
-        value: encodeSchedule(wanted && { ...wanted, directory, compress }),
+  let records = await readRecords(cluster);
+  const policy = await asUsage(async () => wantedPolicy(cluster, records, options, protection));
+  if (policy !== undefined) {
+    const proposal = { id: randomUUID(), policy, basedOn: records.policyRevision };
+    records = await progress.step("Checking on every server", () => propose(cluster, proposal, signal));
+    // The leading server does the same within seconds, so a failure here is of no consequence.
+    await mirrorToObject(cluster, records).catch(() => undefined);
+    if (policy.s3 !== undefined && policy.stopped !== true && cipherOf(policy) === undefined)
+      progress.note("the bucket gets Secrets unencrypted, and no CAs; pass --recipient or --key-file");
+  }
+  return scheduleReportOf(records, cluster);
+}
+
+export async function readBackupState(cluster: ClusterConnection): Promise<ScheduleReport> {
+  return scheduleReportOf(await readRecords(cluster), cluster);
+}
+
+export async function readRecords(cluster: ClusterConnection): Promise<BackupRecords> {
+  return withMember(cluster, await newestMember(cluster), readBackupRecords);
+}
+
+/** @returns undefined if nothing is to change */
+function wantedPolicy(
+  cluster: ClusterConnection,
+  records: BackupRecords,
+  options: ScheduleOptions,
+  protection: Protection | undefined,
+): BackupPolicy | undefined {
+  const [flag] = options.resume === true ? ["--resume"] : givenFlags(options);
+  const current = policyInEffect(records, cluster);
+  if (flag === undefined && (options.stop !== true || current === undefined)) return undefined;
+  if (current === undefined && options.every === undefined && options.continuous !== true)
+    throw usageError(`${flag} needs --every or --continuous, because no backups are scheduled`);
+  const spec: BackupSpec =
+    current === undefined ? { compress: cluster.directory?.kind !== "local" } : specOfPolicy(current);
+  return policyOfSpec(applyFlags(spec, options, protection), cluster.snapshotsDir);
+}
+
+async function propose(cluster: ClusterConnection, proposal: Proposal, signal?: AbortSignal): Promise<BackupRecords> {
+  await withMember(cluster, await newestMember(cluster), (client) =>
+    client.put({ key: utf8(backupKeys.proposal), value: encodeRecord(proposal) }),
+  );
+  const remedy = "it may still take effect; see `triarch snapshot schedule`";
+  for (const endMs = performance.now() + patienceMs; performance.now() < endMs; await delay(pollMs)) {
+    if (signal?.aborted === true) throw new OperationError("interrupted", "interrupted", { remedy });
+    const records = await readRecords(cluster).catch(() => undefined);
+    if (records === undefined) continue;
+    const { id, outcome, reason = "another change replaced it" } = records.proposal ?? {};
+    if (id === proposal.id && outcome === "accepted") return records;
+    if (id !== proposal.id || outcome === "rejected") {
+      throw new OperationError("rejected", `the backup policy was rejected: ${reason}`, {
+        remedy:
+          "nothing was changed; files and credentials must be on every server, whose environment is not this shell's",
       });
     }
-    return readScheduleInEffect(client, cluster);
+  }
+  throw new OperationError("timeout", "the leader did not review the policy; it may still run version 0.2.0", {
+    remedy,
   });
 }
 
-async function wantedSchedule(options: ScheduleOptions): Promise<SnapshotSchedule | undefined> {
-  const { every, directory, keep, keepAge, keyFile, compress, s3Url } = options;
-  if (s3Url === undefined && (options.s3Endpoint ?? options.s3Region ?? options.s3CredentialsFile) !== undefined) {
-    throw new OperationError("usage", "the S3 options need --s3-url");
-  }
-  if (every === undefined) {
-    const alone = Object.entries({
-      directory,
-      keep,
-      "keep-age": keepAge,
-      "key-file": keyFile,
-      compress,
-      "s3-url": s3Url,
-    }).find(([, value]) => value !== undefined);
-    if (alone !== undefined) throw new OperationError("usage", `--${alone[0]} needs --every`);
-    return undefined;
-  }
-  try {
-    if (keyFile !== undefined && options.kubeconfig === undefined) await readSnapshotKey(resolve(keyFile));
-    return checkSchedule({
-      intervalMs: duration(every, "--every"),
-      directory: resolve(directory ?? join(options.dataDir, "snapshots")),
-      keepCount: keep === undefined ? keepDefault : Number(keep),
-      ...(keepAge === undefined ? {} : { keepAgeMs: duration(keepAge, "--keep-age") }),
-      ...(keyFile === undefined ? {} : { keyFile: resolve(keyFile) }),
-      ...(s3Url === undefined ? {} : { s3: s3Location(s3Url, options) }),
-    });
-  } catch (error) {
-    if (error instanceof OperationError) throw error;
-    throw new OperationError("usage", messageOf(error), { remedy: "nothing was changed", cause: error });
-  }
+async function mirrorToObject(cluster: ClusterConnection, { policy, policyRevision }: BackupRecords): Promise<void> {
+  await using cleanup = new AsyncDisposableStack();
+  const client = cleanup.adopt(await cluster.connect("triarch-schedule", 2_000), (opened) => opened.close());
+  const object = await readClusterObject(client);
+  if (object === undefined || isRollingOut(object.status?.rollout)) return;
+  // An outdated spec would count as an edit, and undo the newer policy.
+  if ((await readRecords(cluster)).policyRevision !== policyRevision) return;
+  await client.update(clustersRef, { ...object, spec: { ...object.spec, backup: specOfPolicy(policy) } });
 }
 
-function duration(text: string, option: string): number {
-  const ms = parseDurationMs(text);
-  if (ms !== undefined) return ms;
-  throw new OperationError("usage", `${option} "${text}" is not a duration such as 30m, 6h or 7d`);
+async function asUsage<T>(read: () => Promise<T>): Promise<T> {
+  return read().catch((cause: unknown) => {
+    if (cause instanceof OperationError) throw cause;
+    throw new OperationError("usage", messageOf(cause), { remedy: "nothing was changed", cause });
+  });
 }

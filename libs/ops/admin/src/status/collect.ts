@@ -7,6 +7,7 @@ import {
   connectWith,
   kubeconfigOf,
   openCluster,
+  readBackupRecords,
   requireDataDirectory,
   topologyOf,
   type ClusterConnection,
@@ -23,7 +24,7 @@ import { problemLine, type MachineFacts, type StatusFacts, type StatusProblem } 
 import { hostsOf } from "./host-problems.ts";
 import { queryMembers, responseTimeoutMs, type MemberStatus } from "./members.ts";
 import { clusterProblems, toleratedFailures } from "./problems.ts";
-import { readSchedule, readScheduleInEffect, type ScheduleReport } from "./snapshots.ts";
+import { scheduleReportOf, type ScheduleReport } from "./snapshots.ts";
 
 /** Also the form of `-o json`, so fields are only added. */
 export interface ClusterStatus extends Pick<ApiStatus, "components" | "nodes"> {
@@ -81,10 +82,10 @@ async function clusterStatus(cluster: ClusterConnection): Promise<ClusterStatus>
     hasQuorum ? fromApi(cluster.connect("triarch-status", responseTimeoutMs), readApiStatus, failedReads) : undefined,
     leader && readSchedules(cluster, leader, failedReads),
   ]);
-  const facts = { ...direct, nowMs: Date.now(), machine, members, api, backups: schedules?.inEffect, failedReads };
+  const facts = { ...direct, nowMs: Date.now(), machine, members, api, backups: schedules, failedReads };
   return summarize(cluster, facts, {
     isServing: leader !== undefined || api !== undefined,
-    snapshots: schedules?.stored,
+    snapshots: schedules,
   });
 }
 
@@ -166,8 +167,7 @@ async function fromApi(
 async function readSchedules(cluster: ClusterConnection, leader: MemberStatus, failedReads: string[]) {
   const client = connectEtcd({ url: leader.etcdUrl, tls: cluster.etcdTls, timeoutMs: responseTimeoutMs });
   try {
-    const [stored, inEffect] = await Promise.all([readSchedule(client), readScheduleInEffect(client, cluster)]);
-    return { stored, inEffect };
+    return scheduleReportOf(await readBackupRecords(client), cluster);
   } catch (error) {
     failedReads.push(`the snapshot schedule cannot be read: ${messageOf(error)}`);
     return undefined;

@@ -46,7 +46,9 @@ export interface StatusProblem {
     | "rolloutFailed"
     | "rolloutStuck"
     | "backupFailed"
-    | "backupStale";
+    | "backupStale"
+    | "backupGap"
+    | "drillFailed";
   readonly message: string;
   /** Absent where the message, which then comes from a host or a member, includes it. */
   readonly remedy?: string;

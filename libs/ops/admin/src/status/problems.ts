@@ -1,13 +1,10 @@
 // What is wrong with a cluster, and how much more may go wrong. Pure.
 import { failuresTolerated } from "@triarch/host-plan";
-import { durationText } from "@triarch/operation";
 import { isRollingOut } from "../cluster/objects.ts";
 import type { StatusFacts, StatusProblem } from "./facts.ts";
 import { hostProblems, hostsOf, keyProblems, splitProblems } from "./host-problems.ts";
 import { memberProblems } from "./members.ts";
-
-/** A backup is stale when two in a row are missing. This covers the time that one takes, and clocks that differ. */
-const backupGraceMs = 60_000;
+import { backupProblems } from "./snapshots.ts";
 
 /** This machine first, then the store, the hosts, and what can wait. */
 export function clusterProblems(facts: StatusFacts): readonly StatusProblem[] {
@@ -104,29 +101,4 @@ function rolloutProblems({ api, members, reports, outdated }: StatusFacts): read
       : `bring it back, or run \`triarch member remove ${name}\``;
     return [{ code: "rolloutStuck", message: `a change of settings is waiting for ${name}`, remedy }];
   });
-}
-
-function backupProblems({ backups, nowMs }: StatusFacts): readonly StatusProblem[] {
-  const { schedule, last } = backups ?? {};
-  if (schedule === undefined || last === undefined) return [];
-  const remedy = "take one now with `triarch snapshot save`, and see `triarch snapshot schedule`";
-  const ageMs = nowMs - (last.goodAtMs ?? last.atMs);
-  const problems: StatusProblem[] = [];
-  if (last.error !== undefined)
-    problems.push({
-      code: "backupFailed",
-      message: `the last scheduled snapshot failed on ${last.member}: ${last.error}`,
-      remedy,
-    });
-  if (last.goodAtMs !== undefined && ageMs > 2 * schedule.intervalMs + backupGraceMs) {
-    const message = `the last good snapshot is ${durationText(ageMs)} old, and one is due every ${durationText(schedule.intervalMs)}`;
-    problems.push({ code: "backupStale", message, remedy });
-  }
-  if (ageMs < -backupGraceMs)
-    problems.push({
-      code: "backupStale",
-      message: `the last snapshot is dated ${durationText(-ageMs)} in the future`,
-      remedy: `check the clocks; ${remedy}`,
-    });
-  return problems;
 }

@@ -1,54 +1,122 @@
-// What the store knows of its scheduled snapshots, and the line that `triarch status` shows of it.
-import { utf8 } from "@triarch/base";
-import type { EtcdClient } from "@triarch/etcd-grpc";
+// What the store records about backups, and what `triarch status` shows of it.
 import {
-  decodeLast,
-  decodeSchedule,
-  lastSnapshotKey,
-  parseDurationMs,
-  snapshotScheduleKey,
+  clockSkewMsMax,
+  continuousTargets,
+  type BackupPolicy,
+  type BackupRecords,
+  type DestinationRecord,
+  type DrillRecord,
+  type GapRecord,
   type LastSnapshot,
   type SnapshotSchedule,
-} from "@triarch/etcd-server";
+} from "@triarch/archive";
+import { parseDurationMs } from "@triarch/base";
 import type { ClusterConnection } from "@triarch/data-dir";
 import { setting, settingNumber } from "@triarch/host-plan";
 import { durationText } from "@triarch/operation";
+import type { StatusFacts, StatusProblem } from "./facts.ts";
 
 export interface ScheduleReport {
+  /** Undefined if backups are off. */
   readonly schedule: SnapshotSchedule | undefined;
   readonly last: LastSnapshot | undefined;
+  /** Where changes are archived between snapshots. */
+  readonly continuous?: { readonly directory: boolean; readonly bucket: boolean } | undefined;
+  readonly destinations?: readonly DestinationRecord[];
+  readonly gap?: GapRecord | undefined;
+  readonly drill?: DrillRecord | undefined;
 }
 
-/** What is set in the store; one that is only in the masters' configuration shows in `last`. */
-export async function readSchedule(client: Pick<EtcdClient, "range">): Promise<ScheduleReport> {
-  const read = async (key: string): Promise<Uint8Array | undefined> =>
-    (await client.range({ key: utf8(key) })).kvs[0]?.value;
-  const [set, last] = await Promise.all([read(snapshotScheduleKey), read(lastSnapshotKey)]);
-  return { schedule: set === undefined ? undefined : decodeSchedule(set), last: decodeLast(last) };
+/** A backup is stale when two in a row are missing. This covers the time that one takes. */
+const graceMs = 60_000;
+/** For how long a gap that has ended is listed as a problem. */
+const gapShownMs = 24 * 3_600_000;
+
+/** The stored policy, or else the one that the servers' settings give. */
+export function policyInEffect(records: BackupRecords, cluster: ClusterConnection): BackupPolicy | undefined {
+  if (records.policyRevision > 0) return records.policy;
+  if (cluster.directory?.kind === "local") return undefined;
+  const intervalMs = parseDurationMs(setting(cluster.settings, "snapshot-interval"));
+  const keepCount = settingNumber(cluster.settings, "snapshot-retention");
+  if (!intervalMs) return undefined;
+  return { intervalMs, directory: cluster.snapshotsDir, usesDataDirectory: true, keepCount, compress: true };
 }
 
-/** Like `readSchedule`, with the schedule that servers follow until one is stored. */
-export async function readScheduleInEffect(
-  client: Pick<EtcdClient, "range">,
-  cluster: ClusterConnection,
-): Promise<ScheduleReport> {
-  const [report, stored] = await Promise.all([readSchedule(client), client.range({ key: utf8(snapshotScheduleKey) })]);
-  return stored.kvs.length > 0 ? report : { ...report, schedule: configuredSchedule(cluster) };
+export function scheduleReportOf(records: BackupRecords, cluster: ClusterConnection): ScheduleReport {
+  const { last, gap, drill } = records;
+  const policy = policyInEffect(records, cluster);
+  if (policy === undefined || policy.stopped === true) return { schedule: undefined, last };
+  return {
+    schedule: policy.usesDataDirectory === true ? { ...policy, directory: cluster.snapshotsDir } : policy,
+    last,
+    continuous: continuousTargets(policy, cluster.directory?.kind !== "local"),
+    destinations: records.destinations.filter(
+      ({ member, location }) => location === policy.s3?.url || cluster.servers.some(({ name }) => name === member),
+    ),
+    gap,
+    drill,
+  };
 }
 
-function configuredSchedule({ directory, settings, snapshotsDir }: ClusterConnection): SnapshotSchedule | undefined {
-  if (directory?.kind === "local") return undefined;
-  const intervalMs = parseDurationMs(setting(settings, "snapshot-interval"));
-  const keepCount = settingNumber(settings, "snapshot-retention");
-  return intervalMs ? { intervalMs, directory: snapshotsDir, keepCount, compress: true } : undefined;
-}
-
-/** One line for `triarch status`. @returns undefined when there is nothing to tell */
-export function snapshotLine({ schedule, last }: ScheduleReport, nowMs: number): string | undefined {
+/** One line for `triarch status`. @returns undefined if there have never been backups */
+export function snapshotLine(report: ScheduleReport, nowMs: number): string | undefined {
+  const { schedule, last } = report;
   if (schedule === undefined && last === undefined) return undefined;
-  const every = schedule === undefined ? "as configured on the servers" : `every ${durationText(schedule.intervalMs)}`;
+  const every = schedule === undefined ? "not scheduled" : `every ${durationText(schedule.intervalMs)}`;
   if (last === undefined) return `${every}, none taken yet`;
-  const good = last.goodAtMs === undefined ? "never" : `${durationText(nowMs - last.goodAtMs)} ago`;
+  const good = last.goodAtMs === undefined ? "never" : ageText(nowMs - last.goodAtMs);
   if (last.error !== undefined) return `${every}, the last one FAILED: ${last.error}; last good one: ${good}`;
-  return `${every}, last ${good} by ${last.member}: revision ${last.revision ?? 0}, verified`;
+  const window = continuousWindow(report);
+  const changes =
+    window === undefined ? "" : `; restorable to any second since ${new Date(window.fromMs).toISOString()}`;
+  return `${every}, last ${good} by ${last.member}: revision ${last.revision ?? 0}, verified${changes}`;
+}
+
+/** The newest window of the bucket, or else the longest in a directory, unless archiving there is failing. */
+export function continuousWindow({ schedule, continuous, destinations = [] }: ScheduleReport) {
+  const isBucket = ({ location }: DestinationRecord): boolean => location === schedule?.s3?.url;
+  const starts = destinations
+    .filter((destination) => isBucket(destination) === continuous?.bucket && destination.error === undefined)
+    .flatMap(({ restorableFromMs }) => restorableFromMs ?? []);
+  return continuous?.directory === true && starts.length > 0 ? { fromMs: Math.min(...starts) } : undefined;
+}
+
+export function backupProblems({ backups, nowMs }: Pick<StatusFacts, "backups" | "nowMs">): readonly StatusProblem[] {
+  const { schedule, last, destinations = [], gap, drill } = backups ?? {};
+  if (schedule === undefined || last === undefined) return [];
+  const remedy = "take one now with `triarch snapshot save`, and see `triarch snapshot schedule`";
+  const time = (ms: number): string => new Date(ms).toISOString();
+  const ageMs = nowMs - (last.goodAtMs ?? last.atMs);
+  const problems: StatusProblem[] = [];
+  if (last.error !== undefined) {
+    const message = `the last scheduled snapshot failed on ${last.member}: ${last.error}`;
+    problems.push({ code: "backupFailed", message, remedy });
+  }
+  if (last.goodAtMs !== undefined && ageMs > 2 * schedule.intervalMs + graceMs) {
+    const message = `the last good snapshot is ${durationText(ageMs)} old, and one is due every ${durationText(schedule.intervalMs)}`;
+    problems.push({ code: "backupStale", message, remedy });
+  }
+  if (ageMs < -clockSkewMsMax) {
+    const message = `the last snapshot is dated ${durationText(-ageMs)} in the future`;
+    problems.push({ code: "backupStale", message, remedy: `check the clocks; ${remedy}` });
+  }
+  for (const { member, location, error, failingSinceMs } of destinations) {
+    if (error === undefined || error === last.error) continue;
+    const since = failingSinceMs === undefined ? "" : ` since ${time(failingSinceMs)}`;
+    const message = `backups from ${member} to ${location} are failing${since}: ${error}`;
+    problems.push({ code: "backupFailed", message, remedy: "correct the cause; they continue by themselves" });
+  }
+  if (gap !== undefined && nowMs - gap.untilMs < gapShownMs) {
+    const message = `${gap.location} has a gap: no point between ${time(gap.fromMs)} and ${time(gap.untilMs)} can be restored from it`;
+    problems.push({ code: "backupGap", message, remedy: "`triarch snapshot list` shows the restorable windows" });
+  }
+  if (drill?.passed === false) {
+    const message = `the restore drill of ${time(drill.atMs)} failed: ${drill.detail}`;
+    problems.push({ code: "drillFailed", message, remedy: "repeat it with `triarch drill run point-in-time-restore`" });
+  }
+  return problems;
+}
+
+function ageText(ageMs: number): string {
+  return ageMs < -clockSkewMsMax ? `dated ${durationText(-ageMs)} in the future` : `${durationText(ageMs)} ago`;
 }

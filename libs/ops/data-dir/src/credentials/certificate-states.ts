@@ -1,7 +1,8 @@
 import { readFile } from "node:fs/promises";
 import { certificateInfo, keyPairPaths } from "@triarch/pki";
 import type { Topology } from "../topology/topology.ts";
-import { caNames, identitiesOf } from "./identities.ts";
+import { caNames } from "../specs/bundle.ts";
+import { identitiesOf } from "./identities.ts";
 
 export interface CertificateState {
   readonly name: string;

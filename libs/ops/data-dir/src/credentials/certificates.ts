@@ -17,7 +17,8 @@ import { setting, type Settings } from "@triarch/host-plan";
 import { OperationError } from "@triarch/operation";
 import type { ClusterPaths } from "../specs/cluster-spec.ts";
 import type { Topology } from "../topology/topology.ts";
-import { caNames, identitiesOf, kubeconfigOf } from "./identities.ts";
+import { caNames } from "../specs/bundle.ts";
+import { identitiesOf, kubeconfigOf } from "./identities.ts";
 
 const caDays = 3_650;
 

@@ -4,10 +4,10 @@ import { isIP } from "node:net";
 import { join } from "node:path";
 import type { CertificateNames } from "@triarch/pki";
 import { setting, settingList, type Settings } from "@triarch/host-plan";
+import type { caNames } from "../specs/bundle.ts";
 import type { ClusterPaths } from "../specs/cluster-spec.ts";
 import { serviceAddress, type MasterPlan, type Topology } from "../topology/topology.ts";
 
-export const caNames = ["ca", "etcd-ca", "peer-ca", "front-proxy-ca"] as const;
 /** Only servers have a serving certificate with this common name. */
 export const serverCommonName = "kube-apiserver";
 

@@ -65,10 +65,12 @@ function oidcSection(settings: Settings): object {
   };
 }
 
-function storeSection({ paths, settings }: Topology): object | undefined {
+function storeSection({ paths, settings, clusterId, isLocal }: Topology): object {
   const every = setting(settings, "snapshot-interval");
   const keep = settingNumber(settings, "snapshot-retention");
   const snapshots = parseDurationMs(every) ? { every, keep, directory: paths.snapshots, compress: true } : undefined;
   const quotaBytes = settingNumber(settings, "quota-backend-bytes") || undefined;
-  return (snapshots ?? quotaBytes) === undefined ? undefined : { snapshots, quotaBytes };
+  const kind = isLocal ? "local" : "server";
+  const installation = { clusterId, kind, directory: paths.snapshots, bundleFile: paths.bundleDescription };
+  return { snapshots, quotaBytes, installation };
 }

@@ -24,6 +24,8 @@ export interface HostProcess extends ProcessSpec {
   readonly fingerprint: string;
   /** A master's configuration, to be written before it starts. */
   readonly config?: { readonly file: string; readonly content: string };
+  /** A file that a master reads for each backup, so that it can change without a restart. */
+  readonly bundle?: { readonly file: string; readonly content: string };
 }
 
 /** These follow the membership. A restart for them would disturb every host whenever a server comes or goes. */
@@ -77,6 +79,7 @@ function masterProcess(topology: Topology, master: MasterPlan): HostProcess {
     // A running member has the other members in its log.
     fingerprint: JSON.stringify([args, { ...config, initialCluster: undefined, clusterId: undefined }]),
     config: { file, content: stringify(config) },
+    bundle: { file: topology.paths.bundleDescription, content: JSON.stringify(topology.bundle) },
   };
 }
 

@@ -156,6 +156,7 @@ export function clusterPaths(dataDir: string) {
     pki: join(root, "pki"),
     config: join(root, "config"),
     snapshots: join(root, "snapshots"),
+    bundleDescription: join(root, "config", "bundle.json"),
     member: (name: string) => join(root, name),
   };
 }

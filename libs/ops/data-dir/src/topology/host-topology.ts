@@ -1,5 +1,6 @@
 import { isIPv6 } from "node:net";
 import { hostPort, isEnabled, setting, settingNumber } from "@triarch/host-plan";
+import { describeBundle } from "../specs/bundle.ts";
 import { ownEndpoint, type HostPaths, type HostSpec, type StoreIdentity } from "../specs/host-spec.ts";
 import { isFree } from "./ports.ts";
 import type { ComponentPlan, MasterPlan, Topology } from "./topology.ts";
@@ -43,6 +44,8 @@ export function hostTopology(spec: HostSpec, paths: HostPaths, busyHealthPorts: 
     runtime,
     paths,
     settings,
+    bundle: describeBundle(spec, paths.root),
+    isLocal: false,
     masters: spec.role === "server" ? [{ ...masterPlan(spec, paths), ...elected }] : [],
     workers: hasWorker(spec) ? [worker] : [],
     hostProxy: !hasWorker(spec) && managesNetwork(spec) ? { ...component("kube-proxy"), ip } : undefined,

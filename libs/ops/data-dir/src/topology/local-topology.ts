@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import { describeBundle } from "../specs/bundle.ts";
 import {
   advertisedApiPort,
   etcdUrlOf,
@@ -25,6 +26,8 @@ export function localTopology(spec: ClusterSpec, paths: ClusterPaths): Topology 
       "load-balancer-pool": `${networks.nodePrefix}.200-${networks.nodePrefix}.250`,
       ...spec.settings,
     },
+    bundle: describeBundle(spec, paths.root),
+    isLocal: true,
     masters: spec.masters.map((master) => masterPlan(spec, paths, master)),
     workers: spec.workers.map(({ name, ip, kubeletPort, kubeletHealthPort, proxyHealthPort }) => ({
       name,

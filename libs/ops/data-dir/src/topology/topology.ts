@@ -2,6 +2,7 @@
 // configuration and processes are derived from the description alone.
 import { join } from "node:path";
 import { formatIp, parseIpRange } from "@triarch/apimachinery";
+import type { BundleDescription } from "@triarch/backup";
 import { assertDefined } from "@triarch/base";
 import { setting, type Settings } from "@triarch/host-plan";
 import type { ClusterPaths, Runtime } from "../specs/cluster-spec.ts";
@@ -56,6 +57,9 @@ export interface Topology {
   readonly runtime: Runtime;
   readonly paths: ClusterPaths;
   readonly settings: Settings;
+  /** What an encrypted backup carries beside the snapshot. */
+  readonly bundle: BundleDescription;
+  readonly isLocal: boolean;
   readonly masters: readonly MasterPlan[];
   readonly workers: readonly WorkerPlan[];
   /** Gives masters a route to pods and Services where no worker shares their network namespace. */

@@ -19,6 +19,8 @@ export interface RolloutStatus {
   readonly target: SharedSettings;
   /** The last settings that all servers ran with. Agents apply these. */
   readonly settled: SharedSettings;
+  /** What was rolled back. A change of another part of the object does not try it again. */
+  readonly abandoned?: SharedSettings | undefined;
   /** The one server that may restart. */
   readonly turn?: string | undefined;
   readonly message: string;
@@ -69,7 +71,9 @@ function planReset({ spec, generation, storeId, own }: RolloutView): RolloutPlan
 }
 
 function accept({ spec, generation, problem }: RolloutView, status: RolloutStatus): RolloutStatus {
-  const seen = { ...status, observedGeneration: generation };
+  if (status.abandoned !== undefined && sameSettings(spec, status.abandoned))
+    return { ...status, observedGeneration: generation };
+  const seen = { ...status, observedGeneration: generation, abandoned: undefined };
   if (problem === undefined) return { ...seen, phase: "Progressing", target: spec, message: "" };
   return { ...seen, phase: "Rejected", target: status.settled, message: problem };
 }
@@ -82,7 +86,13 @@ function planTurn(view: RolloutView, status: RolloutStatus): RolloutPlan {
   if (reason === undefined) return {};
   if (status.phase !== "Progressing") return { status: ended };
   return {
-    status: { ...ended, phase: "RollingBack", target: status.settled, message: `${voter.name} failed: ${reason}` },
+    status: {
+      ...ended,
+      phase: "RollingBack",
+      target: status.settled,
+      abandoned: status.target,
+      message: `${voter.name} failed: ${reason}`,
+    },
   };
 }
 

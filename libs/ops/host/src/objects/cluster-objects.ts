@@ -13,6 +13,7 @@ import {
 } from "@triarch/host-plan";
 import { hasFailed } from "@triarch/operation";
 import type { Machine } from "../machine/machine.ts";
+import type { BackupObject } from "./backup-object.ts";
 import { clusterName, clustersPath, objectDefinitions, objectsApiVersion, type ClusterObject } from "./definitions.ts";
 import { applyObject, HostObjects, hostStatusOf, type HostStatus } from "./host-objects.ts";
 
@@ -29,12 +30,16 @@ const writesPerPassMax = 4;
 export class ClusterObjects {
   readonly hosts: HostObjects;
   readonly #machine: Machine;
+  readonly #signal: () => AbortSignal;
+  #backups: BackupObject | undefined;
   #rollout: RolloutStatus | undefined;
   #hasDefinitions = false;
   #readyMaster = "";
   #turn = { key: "", sinceMs: 0 };
 
-  constructor(machine: Machine) {
+  /** @param signal aborts when the supervisor stops */
+  constructor(machine: Machine, signal: () => AbortSignal) {
+    this.#signal = signal;
     this.#machine = machine;
     this.hosts = new HostObjects(() => this.#topology());
   }
@@ -79,7 +84,11 @@ export class ClusterObjects {
       cluster = written;
     }
     this.#take(cluster, quorum);
-    if (cluster !== undefined) await this.hosts.writeAll(hostStatuses(quorum, reports));
+    if (cluster === undefined) return;
+    await this.hosts.writeAll(hostStatuses(quorum, reports));
+    this.#backups ??= new (await import("./backup-object.ts")).BackupObject(this.#signal);
+    const pass = { topology: this.#topology(), cluster, storeId: quorum.storeId, etcdUrl: leader.endpoint.etcdUrl };
+    await this.#backups.sync({ ...pass, mayWriteSpec: !this.isBusy });
   }
 
   /** With a master first that is ready. Of several on one machine, the first may be the one that is down. */
@@ -126,7 +135,7 @@ export class ClusterObjects {
     });
     const path = `${clustersPath}/${clusterName}`;
     if (plan.spec !== undefined)
-      return this.#call(path, { method: "PUT", body: { ...cluster, spec: { settings: plan.spec } } });
+      return this.#call(path, { method: "PUT", body: { ...cluster, spec: { ...cluster.spec, settings: plan.spec } } });
     const readyVoters = voters.filter(({ report }) => report?.isApiReady === true).length;
     const status = {
       voters: voters.length,
@@ -135,6 +144,7 @@ export class ClusterObjects {
       leader: leader.name,
       incarnation: leader.incarnation.number,
       rollout: plan.status ?? rollout,
+      backup: cluster.status?.backup,
     };
     if (isDeepStrictEqual(JSON.parse(JSON.stringify(status)), cluster.status)) return undefined;
     return this.#call(`${path}/status`, { method: "PUT", body: { ...cluster, status } });

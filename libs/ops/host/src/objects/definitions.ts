@@ -1,4 +1,5 @@
 // The Cluster and Host kinds, as ordinary custom resources. They hold no keys: a file appears only as its digest.
+import type { BackupSpec } from "@triarch/archive";
 import {
   isFileSetting,
   isList,
@@ -8,6 +9,8 @@ import {
   type SettingName,
   type SharedSettings,
 } from "@triarch/host-plan";
+import type { BackupStatus } from "./backup-plan.ts";
+import { backupSchema } from "./backup-schema.ts";
 
 export const objectsGroup = "triarch.dev";
 export const objectsApiVersion = `${objectsGroup}/v1alpha1`;
@@ -19,8 +22,11 @@ export interface ClusterObject {
   readonly apiVersion: string;
   readonly kind: "Cluster";
   readonly metadata: { readonly name: string; readonly generation?: number; readonly resourceVersion?: string };
-  readonly spec?: { readonly settings?: SharedSettings };
-  readonly status?: ClusterHealth & { readonly rollout?: RolloutStatus | undefined };
+  readonly spec?: { readonly settings?: SharedSettings; readonly backup?: BackupSpec | undefined };
+  readonly status?: ClusterHealth & {
+    readonly rollout?: RolloutStatus | undefined;
+    readonly backup?: BackupStatus | undefined;
+  };
 }
 
 export interface ClusterHealth {
@@ -42,10 +48,11 @@ export function objectDefinitions(): readonly { readonly metadata: { readonly na
   };
   return [
     definition("Cluster", {
-      description: "The settings that all hosts share, and the health of the store. The one object is named default.",
+      description:
+        "The settings that all hosts share, the backup policy, and the health of the store. The one object is named default.",
       properties: {
         metadata: { type: "object", properties: { name: { type: "string", enum: [clusterName] } } },
-        spec: { type: "object", properties: { settings } },
+        spec: { type: "object", properties: { settings, backup: backupSchema } },
         status: anything,
       },
       columns: {

@@ -23,6 +23,7 @@ export class ProcessGroups {
   readonly #supervisor: Supervisor;
   readonly #wanted: () => readonly HostProcess[];
   readonly #started = new Map<string, StartedProcess>();
+  #writtenBundle: string | undefined;
 
   constructor(supervisor: Supervisor, wanted: () => readonly HostProcess[]) {
     this.#supervisor = supervisor;
@@ -44,6 +45,8 @@ export class ProcessGroups {
 
   async run(host: string, group: SupervisedGroup): Promise<void> {
     const replacing = this.#wantedOf(host, group).filter((process) => !this.#isCurrent(process));
+    // A full disk must not keep a master from starting. Each pass tries again.
+    if (group === "master") await this.updateBundle().catch(() => undefined);
     await Promise.all(
       replacing.map(async (process) => {
         await this.#remove(process.name);
@@ -73,6 +76,14 @@ export class ProcessGroups {
       if (process.config !== undefined && this.#isCurrent(process))
         await writeIfChanged(process.config.file, process.config.content);
     }
+  }
+
+  /** Keeps the description of what backups carry current. */
+  async updateBundle(): Promise<void> {
+    const bundle = this.#wanted().find((process) => process.bundle !== undefined)?.bundle;
+    if (bundle === undefined || bundle.content === this.#writtenBundle) return;
+    await writeIfChanged(bundle.file, bundle.content);
+    this.#writtenBundle = bundle.content;
   }
 
   /** One line for each process that keeps exiting, and for each check that a kube-proxy fails. */

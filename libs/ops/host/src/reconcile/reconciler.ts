@@ -130,6 +130,7 @@ export class Reconciler {
     if (quorum === undefined) return outcomes;
     const reports = { own: [...this.reports.values()], peers: leading?.reports ?? [] };
     await this.#attempt("update the Cluster and Host objects", async () => objects?.sync(quorum, reports));
+    await this.#attempt("describe the backups", () => this.groups.updateBundle());
     await this.#attempt("maintain the host records", async () => machine.network?.maintain(quorum));
     return outcomes;
   }

@@ -1,17 +1,17 @@
 // What an administrator's commands need from a server when they run on another machine. Neither route needs a quorum.
-import { readdir, stat } from "node:fs/promises";
 import type { IncomingMessage } from "node:http";
-import { isAbsolute, join } from "node:path";
+import { isAbsolute } from "node:path";
 import type { TLSSocket } from "node:tls";
+import { listDirectory } from "@triarch/archive";
 import { dayMs, parseCsr, signCsr } from "@triarch/pki";
 import { requireKeyPair, type AccessGrant } from "@triarch/data-dir";
 import { settingList } from "@triarch/host-plan";
-import { isCode, messageOf } from "@triarch/operation";
+import { messageOf } from "@triarch/operation";
 import { HttpFailure, readJson } from "@triarch/supervisor";
 import type { PortRoutesOptions } from "./port-routes.ts";
 import { callerOf, requireAdministrator } from "./supervisor-port.ts";
 
-/** POST /v1/snapshots lists the scheduled snapshots in the request's `directory`, by default in the server's own. */
+/** POST /v1/snapshots lists the snapshots and segments in the request's `directory`, by default in the server's own. */
 export interface SnapshotsResponse {
   readonly directory: string;
   readonly files: readonly { readonly name: string; readonly sizeBytes: number }[];
@@ -64,14 +64,5 @@ async function grantAccess(
 async function listSnapshotFiles(directory: unknown): Promise<SnapshotsResponse> {
   if (typeof directory !== "string" || !isAbsolute(directory))
     throw new HttpFailure(400, "the directory must be an absolute path");
-  const names = await readdir(directory).catch((error: unknown) => {
-    if (isCode(error, "ENOENT")) return [];
-    throw error;
-  });
-  const files = [];
-  for (const name of names.filter((entry) => entry.startsWith("triarch-"))) {
-    const found = await stat(join(directory, name)).catch(() => undefined); // Retention may have deleted it.
-    if (found !== undefined) files.push({ name, sizeBytes: found.size });
-  }
-  return { directory, files };
+  return { directory, files: await listDirectory(directory) };
 }

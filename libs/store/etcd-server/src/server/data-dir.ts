@@ -15,6 +15,8 @@ export interface MemberDataDir {
   readonly reseedMark: string;
   /** How far the period of automatic compaction has come. */
   readonly compactionProgress: string;
+  /** The plaintext of a backup while it is verified and encrypted. */
+  readonly backupScratch: string;
   readonly log: string;
 }
 
@@ -28,6 +30,7 @@ export function memberDataDir(dataDir: string): MemberDataDir {
     damaged: join(root, "db.damaged"),
     reseedMark: join(root, "reseed.json"),
     compactionProgress: join(root, "compaction.json"),
+    backupScratch: join(root, "backup.scratch"),
     log: join(root, "wal"),
   };
 }

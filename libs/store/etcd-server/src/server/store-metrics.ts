@@ -1,6 +1,5 @@
 /** Figures of the store that nobody else measures: read when the registry is asked, at no cost otherwise. */
 import { Gauge, type Registry } from "@triarch/telemetry";
-import type { SnapshotReport } from "../snapshot/snapshot-scheduler.ts";
 import type { DiskHealth } from "./disk-health.ts";
 import type { SpaceGuard } from "./space-guard.ts";
 
@@ -9,11 +8,10 @@ export function registerStoreMetrics(
   sources: {
     readonly guard: SpaceGuard;
     readonly disk: DiskHealth;
-    readonly snapshots: { readonly report: SnapshotReport };
     readonly corruption: { readonly rounds: number };
   },
 ): void {
-  const { guard, disk, snapshots, corruption } = sources;
+  const { guard, disk, corruption } = sources;
   /** @param value undefined: not known, not shown */
   const gauge = (name: string, help: string, value: () => number | undefined): void => {
     const made: Gauge = new Gauge({
@@ -34,24 +32,4 @@ export function registerStoreMetrics(
   gauge("disk_slow", "1 while every WAL sync is slow", () => Number(disk.isSlow));
   gauge("space_warning", "1 while the database is above 80% of its quota", () => (guard.isWarning ? 1 : 0));
   gauge("hash_comparisons", "comparisons of all members' data by this member", () => corruption.rounds);
-  gauge("snapshot_scheduled", "1 when snapshots are taken by schedule", () =>
-    snapshots.report.schedule === undefined ? 0 : 1,
-  );
-  gauge("snapshot_last_success_timestamp_seconds", "when the last good scheduled snapshot started", () =>
-    seconds(snapshots.report.last?.goodAtMs),
-  );
-  gauge("snapshot_last_attempt_timestamp_seconds", "when the last scheduled snapshot started", () =>
-    seconds(snapshots.report.last?.atMs),
-  );
-  gauge("snapshot_last_ok", "1: the last scheduled snapshot was saved and verified, 0: it failed", () => {
-    const { last } = snapshots.report;
-    return last === undefined ? undefined : last.error === undefined ? 1 : 0;
-  });
-  gauge("snapshot_last_size_bytes", "size of the last good scheduled snapshot's file", () => {
-    return snapshots.report.last?.sizeBytes;
-  });
-}
-
-function seconds(ms: number | undefined): number | undefined {
-  return ms === undefined ? undefined : ms / 1000;
 }

@@ -1,8 +1,7 @@
 /** A snapshot file to read from, plain or encrypted. */
 import { open, type FileHandle } from "node:fs/promises";
-import type { Chunks } from "@triarch/backup";
+import { EncryptionError, isSealed, readSnapshotKey, sealedKeyId, unsealed, type Chunks } from "@triarch/backup";
 import type { ByteSource } from "@triarch/bbolt";
-import { EncryptionError, isSealed, readSnapshotKey, sealedKeyId, unsealed } from "./encryption.ts";
 
 export interface SnapshotSource extends ByteSource {
   readonly encrypted: boolean;

@@ -4,7 +4,6 @@
  */
 import { rm } from "node:fs/promises";
 import { Worker } from "node:worker_threads";
-import { unpackSnapshot } from "@triarch/backup";
 import { systemClock } from "@triarch/base";
 import { Lessor } from "@triarch/lease";
 import { decodeRevisionKey, openMvccStore } from "@triarch/mvcc";
@@ -13,12 +12,9 @@ import { memberDataDir } from "../server/data-dir.ts";
 import { metaKeys } from "../server/meta-keys.ts";
 import { pause } from "../server/pause.ts";
 import { restoreIntoDataDir } from "./restore.ts";
-import { unsealFile } from "./snapshot-source.ts";
 
 export interface VerifyRequest {
   readonly file: string;
-  readonly keyFile: string | undefined;
-  readonly compressed?: boolean;
   /** Emptied before and removed after. */
   readonly scratchDir: string;
   /** Hash what was there at this revision, as after a compaction to `compactRevision` (-1: none). */
@@ -35,16 +31,15 @@ export interface VerifyResult {
 
 /** @throws whatever makes the file unfit for a restore */
 export async function verifySnapshot(request: VerifyRequest): Promise<VerifyResult> {
-  const { file, keyFile, scratchDir } = request;
+  const { file, scratchDir } = request;
   await rm(scratchDir, { recursive: true, force: true });
   try {
     const restored = await restoreIntoDataDir({
-      file: request.compressed ? (await unpackSnapshot(file, { scratchDir, keyFile, unseal: unsealFile })).file : file,
+      file,
       dataDir: scratchDir,
       members: [{ name: "scratch", peerUrls: ["http://127.0.0.1:0"] }],
       clusterToken: "scratch",
       bumpRevision: 0,
-      ...(keyFile === undefined ? {} : { keyFile }),
     });
     const hash = await hashRestored(request);
     return { hash, revision: restored.snapshotRevision, rows: restored.rows };

@@ -1,4 +1,4 @@
-// The thread of `verifyInWorker`: one request, one answer.
+// The thread of `verifyInWorker`: one request, one response.
 import { parentPort, workerData } from "node:worker_threads";
 import { assertDefined } from "@triarch/base";
 import { verifySnapshot, type VerifyRequest } from "./verify-snapshot.ts";

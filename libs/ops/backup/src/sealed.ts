@@ -13,7 +13,7 @@
  */
 import { createCipheriv, createDecipheriv, createHash, hkdfSync, randomBytes } from "node:crypto";
 import { readFile, stat } from "node:fs/promises";
-import { concatBytes, equalBytes, hex, utf8 } from "@triarch/base";
+import { concatBytes, decodeText, equalBytes, hex, utf8 } from "@triarch/base";
 import type { ByteSource } from "@triarch/bbolt";
 
 export type EncryptionFailure =
@@ -65,7 +65,7 @@ export async function readSnapshotKey(file: string): Promise<SnapshotKey> {
     if ((mode & 0o077) !== 0) {
       throw new EncryptionError("keyFile", `${file} can be read by others than its owner: chmod 600 it`);
     }
-    text = (await readFile(file, "latin1")).trim();
+    text = decodeText(await readFile(file)).trim();
   } catch (error) {
     if (error instanceof EncryptionError) throw error;
     throw new EncryptionError("keyFile", `the key file cannot be read: ${(error as Error).message}`, { cause: error });
@@ -73,7 +73,7 @@ export async function readSnapshotKey(file: string): Promise<SnapshotKey> {
   if (!/^[0-9a-fA-F]{64}$/.test(text)) {
     throw new EncryptionError(
       "keyFile",
-      `${file} does not hold 64 hexadecimal digits; openssl rand -hex 32 makes them`,
+      `${file} does not hold 64 hexadecimal digits; openssl rand -hex 32 makes them, and \`triarch snapshot keygen\` makes an age key`,
     );
   }
   return snapshotKey(Buffer.from(text, "hex"));
@@ -121,8 +121,8 @@ export async function sealedKeyId(source: ByteSource): Promise<string> {
 }
 
 /**
- * The plain bytes of a sealed file, decrypted as they are asked for. The last chunk is looked at first, so that a file
- * that was cut off is refused before anything else is done with it.
+ * The plain bytes of a sealed file, decrypted on demand. The last chunk is looked at first, so that a file
+ * that was cut off is rejected before anything else is done with it.
  *
  * @throws EncryptionError "wrongKey" | "altered", also from `read`
  */

@@ -12,7 +12,7 @@ import {
   sealedSizeBytes,
   snapshotKey,
   unsealed,
-} from "../src/snapshot/encryption.ts";
+} from "../src/sealed.ts";
 
 const key = snapshotKey(randomBytes(32));
 const chunk = 64 * 1024;

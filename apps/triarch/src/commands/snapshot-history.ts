@@ -1,0 +1,36 @@
+// `triarch snapshot history`.
+import { OperationError, printableJson, renderTable } from "@triarch/operation";
+import { objectHistory, type HistoryEntry, type HistoryOptions } from "@triarch/recovery";
+import { withNotes } from "../output/progress.ts";
+
+const shownFieldsMax = 4;
+
+export async function snapshotHistoryCommand(
+  source: string,
+  type: string,
+  name: string,
+  options: HistoryOptions & { readonly output?: "json" },
+  signal?: AbortSignal,
+): Promise<number> {
+  const entries = await objectHistory(source, { type, name }, withNotes(options), signal);
+  if (entries.length === 0) {
+    throw new OperationError("notFound", `${source} records no change of ${type} "${name}"`, {
+      remedy: "check the name, the namespace and --since",
+    });
+  }
+  console.log(options.output === "json" ? printableJson(entries) : renderHistory(entries));
+  return 0;
+}
+
+function renderHistory(entries: readonly HistoryEntry[]): string {
+  const rows = entries.map(({ time, isExact, revision, change, namespace, manager, fields }) => {
+    const more = fields.length > shownFieldsMax ? [`and ${fields.length - shownFieldsMax} more`] : [];
+    const shown = [...fields.slice(0, shownFieldsMax), ...more].join(", ");
+    return [isExact ? time : `by ${time}`, String(revision), change, namespace || "-", manager || "-", shown];
+  });
+  const table = renderTable(["TIME", "REVISION", "CHANGE", "NAMESPACE", "MANAGER", "FIELDS"], rows);
+  const last = entries.findLast(({ isExact }) => isExact);
+  return last === undefined
+    ? table
+    : `${table}\n\nThe state before the last change is --to-revision ${last.revision - 1}.`;
+}

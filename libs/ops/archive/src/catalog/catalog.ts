@@ -1,0 +1,133 @@
+// The backups in one directory or bucket, and which of them connect. Pure.
+//
+// Segments of one series may overlap, because each server cuts its own and merges small ones. They agree where they do.
+import { parseSegmentName, parseSnapshotName, type SavedSegment, type SavedSnapshot } from "./names.ts";
+
+export interface StoredFile {
+  readonly name: string;
+  readonly sizeBytes: number;
+}
+
+export type Snapshot = SavedSnapshot & StoredFile;
+export type Segment = SavedSegment & StoredFile;
+
+export interface Point {
+  readonly revision: number;
+  readonly atMs: number;
+}
+
+/** A period in which every revision can be restored. A snapshot without changes after it is a window of one point. */
+export interface RestorableWindow {
+  readonly series: string | undefined;
+  readonly from: Point;
+  readonly to: Point;
+}
+
+export class Catalog {
+  readonly #snapshots = new Map<string, Snapshot>();
+  readonly #segments = new Map<string, Segment>();
+
+  /** Files with other names are ignored. */
+  constructor(files: Iterable<StoredFile> = []) {
+    for (const file of files) this.add(file);
+  }
+
+  add({ name, sizeBytes }: StoredFile): void {
+    const segment = parseSegmentName(name);
+    if (segment !== undefined) return void this.#segments.set(name, { ...segment, sizeBytes });
+    const snapshot = parseSnapshotName(name);
+    if (snapshot !== undefined) this.#snapshots.set(name, { ...snapshot, sizeBytes });
+  }
+
+  remove(name: string): void {
+    this.#snapshots.delete(name);
+    this.#segments.delete(name);
+  }
+
+  /** Newest first. Revisions decide, because a clock may have been wrong. @param series default: all */
+  snapshots(series?: string): Snapshot[] {
+    return [...this.#snapshots.values()]
+      .filter((snapshot) => series === undefined || snapshot.series === series)
+      .sort((left, right) => right.revision - left.revision || right.atMs - left.atMs);
+  }
+
+  /** By first revision, the longest first. @param series default: all */
+  segments(series?: string): Segment[] {
+    return [...this.#segments.values()]
+      .filter((segment) => series === undefined || segment.series === series)
+      .sort(
+        (left, right) =>
+          left.firstRevision - right.firstRevision ||
+          right.lastRevision - left.lastRevision ||
+          (left.name < right.name ? -1 : 1),
+      );
+  }
+
+  /** The last point that can be restored from `snapshot`. */
+  reach(snapshot: Snapshot): Point {
+    const last = snapshot.series && chainAfter(this.segments(snapshot.series), snapshot.revision).at(-1);
+    return last ? { revision: last.lastRevision, atMs: Math.max(last.atMs, snapshot.atMs) } : pointOf(snapshot);
+  }
+
+  /** The start of the window that contains the newest snapshot of a series. */
+  restorableFromMs(series: string): number | undefined {
+    return this.windows().findLast((window) => window.series === series)?.from.atMs;
+  }
+
+  /** Oldest first. */
+  windows(): RestorableWindow[] {
+    const windows: RestorableWindow[] = [];
+    for (const snapshot of this.snapshots().reverse()) {
+      const { series } = snapshot;
+      const index = windows.findLastIndex((window) => series !== undefined && window.series === series);
+      const previous = windows[index];
+      if (previous === undefined || snapshot.revision > previous.to.revision)
+        windows.push({ series, from: pointOf(snapshot), to: this.reach(snapshot) });
+      else if (snapshot.atMs > previous.to.atMs)
+        windows[index] = { ...previous, to: { ...previous.to, atMs: snapshot.atMs } };
+    }
+    return windows;
+  }
+}
+
+/** The fewest segments that continue from `revision` without a hole. @param segments of one series, in catalog order */
+export function chainAfter(segments: readonly Segment[], revision: number): Segment[] {
+  const chain: Segment[] = [];
+  let reached = revision;
+  let best: Segment | undefined;
+  for (const segment of segments) {
+    if (segment.firstRevision > reached + 1 && best !== undefined) {
+      chain.push(best);
+      reached = best.lastRevision;
+      best = undefined;
+    }
+    if (segment.firstRevision > reached + 1) break;
+    if (segment.lastRevision > (best?.lastRevision ?? reached)) best = segment;
+  }
+  return best === undefined ? chain : [...chain, best];
+}
+
+/** The segments that lie within another one. @param segments of one series, in catalog order */
+export function containedSegments(segments: readonly Segment[]): Segment[] {
+  let reached = 0;
+  return segments.filter(({ lastRevision }) => {
+    const isContained = lastRevision <= reached;
+    reached = Math.max(reached, lastRevision);
+    return isContained;
+  });
+}
+
+/** The last change in any of the segments. */
+export function tipOf(segments: readonly Segment[]): Point | undefined {
+  let last: Segment | undefined;
+  for (const segment of segments) if (segment.lastRevision > (last?.lastRevision ?? 0)) last = segment;
+  return last && { revision: last.lastRevision, atMs: last.atMs };
+}
+
+export function totalBytes(files: readonly StoredFile[]): number {
+  return files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+}
+
+function pointOf({ revision, atMs }: Snapshot): Point {
+  return { revision, atMs };
+}

@@ -1,0 +1,81 @@
+// File names say everything that scheduling, retention and upload need, because servers cannot decrypt their backups.
+//
+//   triarch-20261121T180509Z-r77-SERIES.db.gz.age              a snapshot; 0.2.0 wrote no series
+//   changes/triarch-SERIES-r78-r90-20261121T180511.250Z.seg.age   the changes of revisions 78 to 90
+//
+// A series is CLUSTER-HISTORY-VARIANT. Files of different series are never combined.
+import type { Cipher } from "@triarch/backup";
+
+export const changesFolder = "changes/";
+
+export interface SavedSnapshot {
+  readonly name: string;
+  /** No change in the snapshot is later than this, unless 0.2.0 took it. */
+  readonly atMs: number;
+  readonly revision: number;
+  readonly encrypted: boolean;
+  readonly series?: string;
+}
+
+export interface SegmentRange {
+  readonly firstRevision: number;
+  readonly lastRevision: number;
+  /** The time of its last change. */
+  readonly atMs: number;
+}
+
+export interface SavedSegment extends SegmentRange {
+  readonly name: string;
+  readonly series: string;
+  readonly cipher: Cipher | undefined;
+}
+
+const seriesPattern = String.raw`[\da-f]{6}-[\da-f]{8}-[\da-f]{8}`;
+const timePattern = String.raw`\d{8}T\d{6}(?:\.\d{3})?Z`;
+const snapshotPattern = new RegExp(
+  String.raw`^triarch-(${timePattern})-r(\d{1,16})(?:-(${seriesPattern}))?\.db(?:\.gz)?(\.sealed|\.age)?$`,
+);
+const segmentPattern = new RegExp(
+  String.raw`^${changesFolder}triarch-(${seriesPattern})-r(\d{1,16})-r(\d{1,16})-(${timePattern})\.seg(?:\.(sealed|age))?$`,
+);
+
+export function clusterOfSeries(series: string): string {
+  return series.slice(0, 6);
+}
+
+export function snapshotName(
+  { atMs, revision, series }: Pick<SavedSnapshot, "atMs" | "revision" | "series">,
+  { compress, cipher }: { readonly compress?: boolean | undefined; readonly cipher?: Cipher | undefined } = {},
+): string {
+  const time = compactTime(atMs).replace(/\.\d+/, "");
+  const extension = ["db", compress === true ? "gz" : [], cipher ?? []].flat().join(".");
+  return `triarch-${time}-r${revision}${series === undefined ? "" : `-${series}`}.${extension}`;
+}
+
+/** @returns undefined for any other file, which is never touched */
+export function parseSnapshotName(name: string): SavedSnapshot | undefined {
+  const [, time = "", revision, series, cipher] = snapshotPattern.exec(name) ?? [];
+  const atMs = parseCompactTime(time);
+  if (Number.isNaN(atMs)) return undefined;
+  return { name, atMs, revision: Number(revision), encrypted: cipher !== undefined, ...(series && { series }) };
+}
+
+export function segmentName({ series, firstRevision, lastRevision, atMs, cipher }: Omit<SavedSegment, "name">): string {
+  const extension = cipher === undefined ? "seg" : `seg.${cipher}`;
+  return `${changesFolder}triarch-${series}-r${firstRevision}-r${lastRevision}-${compactTime(atMs)}.${extension}`;
+}
+
+export function parseSegmentName(name: string): SavedSegment | undefined {
+  const [, series = "", first, last, time = "", cipher] = segmentPattern.exec(name) ?? [];
+  const [atMs, firstRevision, lastRevision] = [parseCompactTime(time), Number(first), Number(last)];
+  if (Number.isNaN(atMs) || firstRevision > lastRevision) return undefined;
+  return { name, series, firstRevision, lastRevision, atMs, cipher: cipher as Cipher | undefined };
+}
+
+function compactTime(atMs: number): string {
+  return new Date(atMs).toISOString().replaceAll(/[-:]/g, "");
+}
+
+function parseCompactTime(text: string): number {
+  return Date.parse(text.replace(/^(\d{4})(\d\d)(\d\dT\d\d)(\d\d)/, "$1-$2-$3:$4:"));
+}

@@ -1,0 +1,93 @@
+// Which backups are deleted. Pure.
+//
+// Invariants:
+//  I1. Only files whose name carries this cluster's id are deleted, and those of 0.2.0 in a server's own folder.
+//  I2. Nothing is deleted before the current series has a snapshot here. That snapshot and the changes after it stay.
+//  I3. Neither a burst of extra snapshots nor one run with a wrong clock shortens the period that is covered.
+import type { SnapshotSchedule } from "../policy/schedule.ts";
+import { totalBytes, type Catalog, type Segment, type Snapshot } from "./catalog.ts";
+import { clusterOfSeries } from "./names.ts";
+
+export interface RetentionScope {
+  readonly series: string;
+  readonly nowMs: number;
+  /** The folder belongs to this cluster alone, so files without a cluster id are its own. */
+  readonly isPrivate?: boolean;
+  /** Beyond this total the oldest segments are deleted, except those after the newest snapshot. */
+  readonly segmentBytesMax?: number;
+  /** The newest segments of the last day stay up to this total, because the bucket may still lack them. */
+  readonly backlogBytesMax?: number;
+}
+
+const hourMs = 3_600_000;
+const dayMs = 24 * hourMs;
+/** Weeks begin on Monday, and 1970 began on a Thursday. */
+const weekOffsetMs = 3 * dayMs;
+
+/** @returns the names to delete, segments last */
+export function expiredFiles(catalog: Catalog, schedule: SnapshotSchedule, scope: RetentionScope): string[] {
+  const [newest] = catalog.snapshots(scope.series);
+  if (newest === undefined) return []; // I2
+  const isOwn = ({ series }: Snapshot | Segment): boolean =>
+    series === undefined ? scope.isPrivate === true : clusterOfSeries(series) === clusterOfSeries(scope.series);
+  const snapshots = [newest, ...catalog.snapshots().filter((snapshot) => snapshot !== newest && isOwn(snapshot))];
+  const recent = recentSnapshots(snapshots, schedule, scope.nowMs);
+  const kept = new Set([
+    newest,
+    ...recent,
+    ...lastOfPeriods(snapshots, schedule.keepHourly, hourMs),
+    ...lastOfPeriods(snapshots, schedule.keepDaily, dayMs),
+    ...lastOfPeriods(snapshots, schedule.keepWeekly, 7 * dayMs, weekOffsetMs),
+  ]);
+  const oldestBases = new Map<string | undefined, number>();
+  for (const { series, revision } of [newest, ...recent])
+    oldestBases.set(series, Math.min(revision, oldestBases.get(series) ?? Infinity));
+  const segments = catalog.segments().filter(isOwn);
+  const backlog = possibleBacklog(catalog, scope);
+  const isNeeded = ({ series, lastRevision }: Segment): boolean => lastRevision > (oldestBases.get(series) ?? Infinity);
+  return [
+    ...snapshots.filter((snapshot) => !kept.has(snapshot)),
+    ...segments.filter((segment) => !isNeeded(segment) && !isCurrent(segment, newest) && !backlog.has(segment)),
+    ...overLimit(segments.filter(isNeeded), newest, scope.segmentBytesMax),
+  ].map(({ name }) => name);
+}
+
+/** The newest snapshots, and the last of as many intervals (I3). */
+function recentSnapshots(snapshots: readonly Snapshot[], schedule: SnapshotSchedule, nowMs: number): Snapshot[] {
+  const { keepCount, intervalMs, keepAgeMs = Infinity } = schedule;
+  // Ages are measured from a time that the previous snapshot confirms (I3).
+  const trustedNowMs = Math.min(nowMs, (snapshots[1]?.atMs ?? nowMs) + 2 * intervalMs);
+  return [...snapshots.slice(0, keepCount), ...lastOfPeriods(snapshots, keepCount, intervalMs)].filter(
+    ({ atMs }) => trustedNowMs - atMs <= keepAgeMs,
+  );
+}
+
+function lastOfPeriods(snapshots: readonly Snapshot[], count: number | undefined, periodMs: number, offsetMs = 0) {
+  const byPeriod = Map.groupBy(snapshots, ({ atMs }) => Math.floor((atMs + offsetMs) / periodMs));
+  return [...byPeriod.values()].slice(0, count ?? 0).flatMap((ofPeriod) => ofPeriod.slice(0, 1));
+}
+
+/** The segment that ends at the snapshot counts too: it tells a restarted server where to continue. */
+function isCurrent({ series, lastRevision }: Segment, newest: Snapshot): boolean {
+  return series === newest.series && lastRevision >= newest.revision;
+}
+
+function possibleBacklog(catalog: Catalog, { series, nowMs, backlogBytesMax = 0 }: RetentionScope): Set<Segment> {
+  const backlog = new Set<Segment>();
+  let sizeBytes = 0;
+  for (const segment of catalog.segments(series).reverse()) {
+    sizeBytes += segment.sizeBytes;
+    if (sizeBytes > backlogBytesMax || nowMs - segment.atMs > dayMs) break;
+    backlog.add(segment);
+  }
+  return backlog;
+}
+
+function overLimit(segments: readonly Segment[], newest: Snapshot, bytesMax = Infinity): Segment[] {
+  let remainingBytes = totalBytes(segments);
+  return segments.filter((segment) => {
+    if (remainingBytes <= bytesMax || isCurrent(segment, newest)) return false;
+    remainingBytes -= segment.sizeBytes;
+    return true;
+  });
+}

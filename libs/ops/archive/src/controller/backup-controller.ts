@@ -1,0 +1,204 @@
+// Runs beside each member of the store, and keeps a session open that matches the policy and the member's role.
+//
+// The leader always has a session. A follower has one if changes are archived and its directory is not the leader's, so
+// that every server's disk can restore the cluster, and a new leader has the changes that the bucket lacks.
+import { randomBytes } from "node:crypto";
+import type { Timer } from "@triarch/base";
+import { clusterOfSeries } from "../catalog/names.ts";
+import { nextDueMs } from "../policy/due.ts";
+import {
+  backupKeys,
+  decodeRecord,
+  encodeRecord,
+  lastSnapshotKey,
+  snapshotScheduleKey,
+  type DestinationRecord,
+  type HistoryRecord,
+  type LastSnapshot,
+} from "../policy/records.ts";
+import { continuousTargets, decodeSchedule, type SnapshotSchedule } from "../policy/schedule.ts";
+import { BackupDirectory } from "../storage/backup-directory.ts";
+import { TransferThread } from "../storage/transfer-thread.ts";
+import { leads, messageOf, type BackupOptions } from "./backup-store.ts";
+import { PolicyReview } from "./policy-review.ts";
+import { RecordWriter } from "./record-writer.ts";
+import { directoryOf, seriesOf } from "./series.ts";
+import { Session } from "./session.ts";
+
+const tickMs = 1_000;
+const reopenMs = 5_000;
+/** A new cluster's first snapshot waits this long after the API has begun to create its objects. */
+const bootstrapMs = 5_000;
+const bootstrapKey = "/registry/namespaces/kube-system";
+
+interface Wanted {
+  /** A session with another key is replaced. */
+  readonly key: string;
+  readonly schedule: SnapshotSchedule;
+  readonly historyId: string;
+}
+
+export class BackupController {
+  readonly records: RecordWriter;
+  readonly #options: BackupOptions;
+  readonly #review: PolicyReview;
+  readonly #timer: Timer;
+  readonly #unsubscribe: () => void;
+  #open: { readonly key: string; readonly session: Session } | undefined;
+  #failed: { readonly key: string; readonly retryAtMs: number; readonly error: string } | undefined;
+  #policy: { readonly revision: number; readonly schedule: SnapshotSchedule | undefined } | undefined;
+  #sharing: { readonly key: string; readonly isShared: boolean } | undefined;
+  #bootstrappedAtMs: number | undefined;
+  #reconciling: Promise<void> | undefined;
+  #isClosed = false;
+
+  constructor(options: BackupOptions) {
+    this.#options = options;
+    this.records = new RecordWriter(options);
+    this.#review = new PolicyReview(options, this.records);
+    this.#timer = options.timers.every(tickMs, () => this.#tick());
+    this.#unsubscribe = options.store.onLeaderChange(() => queueMicrotask(() => this.#tick()));
+  }
+
+  /** The policy in effect; undefined if backups are off. */
+  get schedule(): SnapshotSchedule | undefined {
+    const { store, configured, installation, logger } = this.#options;
+    const stored = store.read(snapshotScheduleKey);
+    if (stored === undefined) return configured && { ...configured, usesDataDirectory: installation !== undefined };
+    if (this.#policy?.revision === stored.modRevision) return this.#policy.schedule;
+    this.#policy = { revision: stored.modRevision, schedule: undefined };
+    try {
+      this.#policy = { revision: stored.modRevision, schedule: decodeSchedule(stored.value) };
+    } catch (error) {
+      logger.error({ error: messageOf(error) }, "the snapshot schedule cannot be read, so no snapshots are taken");
+    }
+    return this.#policy.schedule;
+  }
+
+  get lagMs(): number | undefined {
+    return this.#open?.session.lagMs;
+  }
+
+  /** Whether this member cannot write to its directory, or to the bucket. */
+  get isFailing(): boolean {
+    return this.#failed !== undefined || this.#open?.session.isFailing === true;
+  }
+
+  /** Writes the changes that it has, and cancels a snapshot in flight. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#timer.cancel();
+    this.#unsubscribe();
+    await this.#reconciling;
+    await Promise.all([this.#closeSession(), this.#review.close()]);
+  }
+
+  #tick(): void {
+    if (this.#isClosed || this.#reconciling !== undefined) return;
+    this.#reconciling = this.#reconcile()
+      .catch((error: unknown) => this.#options.logger.debug({ error: messageOf(error) }, "backups wait for the store"))
+      .finally(() => (this.#reconciling = undefined));
+  }
+
+  async #reconcile(): Promise<void> {
+    const { store, clock } = this.#options;
+    const { schedule } = this;
+    const policyKey = `${store.read(snapshotScheduleKey)?.modRevision ?? 0}/`;
+    // Before any wait, so that no later change is written under a key that has been replaced.
+    if (this.#open?.key.startsWith(policyKey) === false) await this.#closeSession();
+    // Without a leader, this member's state may be out of date. An open session continues.
+    if (store.leader() === undefined) return this.#open?.session.tick();
+    this.records.flush();
+    this.#review.tick();
+    const wanted = schedule && (await this.#wanted(schedule, policyKey));
+    if (this.#open?.key !== wanted?.key) await this.#closeSession();
+    if (this.#failed?.key !== wanted?.key) this.#failed = undefined;
+    if (wanted !== undefined && this.#open === undefined && clock.monotonicMs() >= (this.#failed?.retryAtMs ?? 0))
+      await this.#openSession(wanted);
+    if (!this.#isClosed) this.#open?.session.tick();
+  }
+
+  async #wanted(schedule: SnapshotSchedule, policyKey: string): Promise<Wanted | undefined> {
+    const { store, installation } = this.#options;
+    const isContinuous = continuousTargets(schedule, installation?.isServer === true).directory;
+    const directory = new BackupDirectory(directoryOf(schedule, installation), store.member);
+    const historyId = await this.#historyId(isContinuous ? directory : undefined);
+    if (historyId === undefined) return undefined;
+    const wanted = { key: policyKey + historyId, schedule, historyId };
+    if (leads(store)) return wanted;
+    if (!isContinuous) return undefined;
+    const leader = store.leader() ?? "";
+    // The leader's first snapshot proves that its marker is there, if the directory is shared.
+    const key = `${wanted.key}/${leader}/${store.read(lastSnapshotKey)?.modRevision}`;
+    if (this.#sharing?.key !== key)
+      this.#sharing = { key, isShared: await directory.isSharedWith(leader, store.storeId) };
+    return this.#sharing.isShared ? undefined : wanted;
+  }
+
+  /** The leader starts a history if this store has none. */
+  async #historyId(directory: BackupDirectory | undefined): Promise<string | undefined> {
+    const { store } = this.#options;
+    const row = store.read(backupKeys.history);
+    const history = decodeRecord<HistoryRecord>(row?.value);
+    if (history?.storeId === store.storeId) return history.id;
+    if (!leads(store) || !this.#isBootstrapped()) return undefined;
+    await directory?.mark(store.storeId).catch(() => undefined); // The session reports the error.
+    const created: HistoryRecord = { storeId: store.storeId, id: randomBytes(4).toString("hex") };
+    const unchanged = new Map([[backupKeys.history, row?.modRevision ?? 0]]);
+    return (await store.write(new Map([[backupKeys.history, encodeRecord(created)]]), unchanged))
+      ? created.id
+      : undefined;
+  }
+
+  /** The default schedule of a new cluster would otherwise save an empty store. */
+  #isBootstrapped(): boolean {
+    const { store, installation, clock } = this.#options;
+    if (installation === undefined || store.read(snapshotScheduleKey) !== undefined) return true;
+    if (store.read(bootstrapKey) !== undefined) this.#bootstrappedAtMs ??= clock.monotonicMs();
+    return clock.monotonicMs() - (this.#bootstrappedAtMs ?? Infinity) >= bootstrapMs;
+  }
+
+  async #openSession({ key, schedule, historyId }: Wanted): Promise<void> {
+    const { store, installation, clock } = this.#options;
+    const directory = new BackupDirectory(directoryOf(schedule, installation), store.member);
+    const continuous = continuousTargets(schedule, installation?.isServer === true);
+    try {
+      const series = await seriesOf(schedule, historyId, installation);
+      if (continuous.directory) await directory.mark(store.storeId);
+      await directory.adoptCheckpoints((other) => clusterOfSeries(other) === clusterOfSeries(series));
+      await directory.reload();
+      const parts = { schedule, series, continuous, directory, transfers: new TransferThread(), records: this.records };
+      this.#open = { key, session: new Session({ ...this.#options, ...parts }, () => this.#tick()) };
+      this.#failed = undefined;
+    } catch (error) {
+      const isNew = this.#failed?.error !== messageOf(error);
+      this.#failed = { key, retryAtMs: clock.monotonicMs() + reopenMs, error: messageOf(error) };
+      this.#reportFailure(schedule, directory.path, isNew);
+    }
+  }
+
+  #reportFailure(schedule: SnapshotSchedule, location: string, isNew: boolean): void {
+    const { store, clock, logger } = this.#options;
+    const [error, nowMs, last] = [this.#failed?.error, clock.nowMs(), this.records.get<LastSnapshot>(lastSnapshotKey)];
+    if (isNew) logger.error({ error, directory: location }, "backups cannot start");
+    if (!leads(store)) {
+      const record: DestinationRecord = { series: last?.series ?? "", member: store.member, location, error };
+      this.records.set(backupKeys.directory(store.member), record);
+    } else if (isNew || nowMs >= nextDueMs(schedule, last, nowMs)) {
+      const failed: LastSnapshot = {
+        atMs: nowMs,
+        member: store.member,
+        durationMs: 0,
+        error,
+        goodAtMs: last?.goodAtMs,
+      };
+      this.records.set(lastSnapshotKey, failed);
+    }
+  }
+
+  async #closeSession(): Promise<void> {
+    const session = this.#open?.session;
+    this.#open = undefined;
+    await session?.close();
+  }
+}

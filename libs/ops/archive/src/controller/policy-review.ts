@@ -1,0 +1,144 @@
+// A proposed policy takes effect only after every voter has tried it, with its own files, environment and network.
+// Each member stores the result of its check, and the leader decides.
+import { mkdir, rm, writeFile } from "node:fs/promises";
+import { BackupError, encrypterOf, protectionId, recipientsOf } from "@triarch/backup";
+import {
+  backupKeys,
+  decodeRecord,
+  encodeRecord,
+  reviewMsMax,
+  snapshotScheduleKey,
+  type PolicyCheck,
+  type Proposal,
+} from "../policy/records.ts";
+import { checkSchedule, encodeSchedule, type BackupPolicy } from "../policy/schedule.ts";
+import { BackupDirectory } from "../storage/backup-directory.ts";
+import { TransferThread } from "../storage/transfer-thread.ts";
+import { leads, messageOf, type BackupOptions } from "./backup-store.ts";
+import type { RecordWriter } from "./record-writer.ts";
+import { directoryOf, seriesOf } from "./series.ts";
+
+const checkMsMax = 25_000;
+
+export interface ReviewView {
+  readonly proposal: Proposal;
+  readonly policyRevision: number;
+  /** Each voter's result for this proposal. */
+  readonly checks: ReadonlyMap<string, PolicyCheck | undefined>;
+  readonly waitedMs: number;
+}
+
+/** Pure. @returns undefined while results are outstanding */
+export function decideProposal(view: ReviewView): Pick<Proposal, "outcome" | "reason"> | undefined {
+  const { proposal, checks } = view;
+  const rejected = (reason: string) => ({ outcome: "rejected", reason }) as const;
+  if (proposal.basedOn !== view.policyRevision) return rejected("the policy was changed at the same time; try again");
+  if (proposal.policy.stopped === true) return { outcome: "accepted" };
+  const failed = [...checks].find(([, check]) => check?.error !== undefined);
+  if (failed !== undefined) return rejected(`on ${failed[0]}: ${failed[1]?.error}`);
+  const silent = [...checks.keys()].filter((member) => checks.get(member) === undefined);
+  if (silent.length > 0 && view.waitedMs < reviewMsMax) return undefined;
+  if (silent.length > 0) return rejected(`${silent.join(", ")} did not check it; start, upgrade or remove that server`);
+  if (new Set([...checks.values()].map((check) => check?.keyId)).size === 1) return { outcome: "accepted" };
+  return rejected(`${proposal.policy.keyFile} holds different keys on the servers; copy one file to all of them`);
+}
+
+export class PolicyReview {
+  readonly #options: BackupOptions;
+  readonly #records: RecordWriter;
+  #seen = { id: "", sinceMs: 0 };
+  #checking: { readonly transfers: TransferThread; readonly ended: Promise<void> } | undefined;
+  #isDeciding = false;
+
+  constructor(options: BackupOptions, records: RecordWriter) {
+    this.#options = options;
+    this.#records = records;
+  }
+
+  tick(): void {
+    const { store, clock } = this.#options;
+    const row = store.read(backupKeys.proposal);
+    const proposal = decodeRecord<Proposal>(row?.value);
+    if (row === undefined || proposal?.policy === undefined || proposal.outcome !== undefined) return;
+    if (this.#seen.id !== proposal.id) this.#seen = { id: proposal.id, sinceMs: clock.monotonicMs() };
+    if (this.#checking === undefined && this.#checkOf(store.member, proposal) === undefined) this.#startCheck(proposal);
+    if (!leads(store) || this.#isDeciding) return;
+    this.#isDeciding = true;
+    // A decision that is not stored is made again at the next tick.
+    this.#decide(proposal, row.modRevision)
+      .catch(() => undefined)
+      .finally(() => (this.#isDeciding = false));
+  }
+
+  async close(): Promise<void> {
+    const checking = this.#checking;
+    this.#checking = undefined;
+    await checking?.transfers.close();
+    await checking?.ended;
+  }
+
+  #checkOf(member: string, { id }: Proposal): PolicyCheck | undefined {
+    const check = this.#records.get<PolicyCheck>(backupKeys.check(member));
+    return check?.proposalId === id ? check : undefined;
+  }
+
+  async #decide(proposal: Proposal, modRevision: number): Promise<void> {
+    const { store, clock, logger } = this.#options;
+    const policyRevision = store.read(snapshotScheduleKey)?.modRevision ?? 0;
+    const checks = new Map(store.voters().map((member) => [member, this.#checkOf(member, proposal)]));
+    const waitedMs = clock.monotonicMs() - this.#seen.sinceMs;
+    const decision = decideProposal({ proposal, policyRevision, checks, waitedMs });
+    if (decision === undefined) return;
+    const values = new Map<string, Uint8Array>([[backupKeys.proposal, encodeRecord({ ...proposal, ...decision })]]);
+    if (decision.outcome === "accepted") values.set(snapshotScheduleKey, encodeSchedule(proposal.policy));
+    const unchanged = new Map<string, number>([
+      [backupKeys.proposal, modRevision],
+      [snapshotScheduleKey, policyRevision],
+    ]);
+    if (await store.write(values, unchanged)) logger.info(decision, "reviewed a backup policy");
+  }
+
+  #startCheck({ id: proposalId, policy }: Proposal): void {
+    const { store, timers } = this.#options;
+    if (policy.stopped === true) return;
+    const transfers = new TransferThread();
+    let isLate = false;
+    const deadline = timers.after(checkMsMax, () => {
+      isLate = true;
+      void transfers.close();
+    });
+    const late = `${policy.s3?.url} did not respond within ${checkMsMax / 1000} s`;
+    const ended = this.#check(policy, transfers)
+      .then(
+        (keyId): PolicyCheck => ({ proposalId, keyId }),
+        (error: unknown): PolicyCheck => ({ proposalId, error: isLate ? late : messageOf(error) }),
+      )
+      .then(async (check) => {
+        deadline.cancel();
+        if (this.#checking !== undefined) this.#records.set(backupKeys.check(store.member), check);
+        await transfers.close();
+        this.#checking = undefined;
+      });
+    this.#checking = { transfers, ended };
+  }
+
+  /** @returns the id of the key */
+  async #check(policy: BackupPolicy, transfers: TransferThread): Promise<string> {
+    const { store, installation } = this.#options;
+    const { s3, drill, recipients = [] } = checkSchedule(policy);
+    await encrypterOf(policy);
+    await seriesOf(policy, "", installation);
+    const directory = new BackupDirectory(directoryOf(policy, installation), store.member);
+    await mkdir(directory.path, { recursive: true, mode: 0o700 });
+    await writeFile(directory.temporaryPath("check"), "check", { mode: 0o600, flush: true });
+    await rm(directory.temporaryPath("check"));
+    if (policy.continuous ?? installation?.isServer) await directory.mark(store.storeId);
+    if (drill?.keyFile !== undefined && recipients.length > 0) {
+      const own = await recipientsOf(drill.keyFile);
+      if (!own.some((recipient) => recipients.includes(recipient)))
+        throw new BackupError(`the key in ${drill.keyFile} cannot decrypt these backups`);
+    }
+    if (s3 !== undefined) await transfers.call("probe", s3, `triarch-check-${store.storeId}-${store.member}`);
+    return protectionId(policy);
+  }
+}

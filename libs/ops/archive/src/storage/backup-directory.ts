@@ -1,0 +1,121 @@
+// One member's view of the directory that it writes backups to. Several members may share a directory.
+import { mkdir, readFile, rename, rm, stat, statfs, writeFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { BackupError, syncPath } from "@triarch/backup";
+import { Catalog, type StoredFile } from "../catalog/catalog.ts";
+import { changesFolder, parseSegmentName } from "../catalog/names.ts";
+import { ignoreMissing, listDirectory, namesIn } from "./archive-folder.ts";
+
+/** The directory is often on the store's disk, which backups must never fill. */
+const freeBytesMin = 256 * 1024 * 1024;
+const checkpointPrefix = ".quiet-";
+
+export class BackupDirectory {
+  readonly path: string;
+  /** As last listed, with this member's changes since. */
+  catalog = new Catalog();
+  readonly #member: string;
+  #checkpoint: string | undefined;
+  #publishedMeanwhile: StoredFile[] | undefined;
+
+  constructor(path: string, member: string) {
+    this.path = path;
+    this.#member = member;
+  }
+
+  /** A hidden name that no other member uses. */
+  temporaryPath(purpose: string): string {
+    return join(this.path, `.triarch-${this.#member}.${purpose}`);
+  }
+
+  async reload(): Promise<void> {
+    const published: StoredFile[] = (this.#publishedMeanwhile = []);
+    const listed = await listDirectory(this.path).finally(() => (this.#publishedMeanwhile = undefined));
+    this.catalog = new Catalog([...listed, ...published]);
+  }
+
+  /** Leaves a marker by which the other members recognise that they share this directory. */
+  async mark(storeId: string): Promise<void> {
+    await mkdir(join(this.path, changesFolder), { recursive: true, mode: 0o700 });
+    await writeFile(this.#markerOf(this.#member), storeId, { mode: 0o600 });
+  }
+
+  async isSharedWith(member: string, storeId: string): Promise<boolean> {
+    return (await readFile(this.#markerOf(member), "utf8").catch(() => "")) === storeId;
+  }
+
+  /** Gives a synced temporary file its name. */
+  async publishSnapshot(temporary: string, name: string, sizeBytes: number): Promise<void> {
+    await this.#publish(temporary, { name, sizeBytes });
+    await syncPath(this.path);
+  }
+
+  async forgetIfMissing(name: string): Promise<void> {
+    if ((await stat(join(this.path, name)).catch(ignoreMissing)) === undefined) this.catalog.remove(name);
+  }
+
+  /** The name is not synced: if it is lost in a power cut, the changes are still in the store's history. */
+  async writeSegment(name: string, content: Uint8Array): Promise<void> {
+    await this.#publish(await this.#writeTemporary(content), { name, sizeBytes: content.length });
+    await this.#replaceCheckpoint(undefined);
+  }
+
+  /**
+   * Saves quiet changes under a hidden name, which is not uploaded. After a restart they connect the last segment to a
+   * revision that has not been compacted.
+   */
+  async writeCheckpoint(name: string, content: Uint8Array): Promise<void> {
+    const path = join(this.path, changesFolder, checkpointPrefix + name.slice(changesFolder.length));
+    await rename(await this.#writeTemporary(content), path);
+    await this.#replaceCheckpoint(path);
+  }
+
+  /** Turns the checkpoints of this cluster's earlier runs into segments. */
+  async adoptCheckpoints(isOwn: (series: string) => boolean): Promise<void> {
+    const folder = join(this.path, changesFolder);
+    for (const entry of await namesIn(folder)) {
+      const segment = parseSegmentName(changesFolder + entry.slice(checkpointPrefix.length));
+      if (entry.startsWith(checkpointPrefix) && segment !== undefined && isOwn(segment.series))
+        await rename(join(folder, entry), join(this.path, segment.name));
+    }
+  }
+
+  /** What replaces them is made durable first. */
+  async remove(names: readonly string[]): Promise<void> {
+    const paths = names.map((name) => join(this.path, name));
+    for (const folder of new Set(paths.map(dirname))) await syncPath(folder);
+    for (const name of names) this.catalog.remove(name);
+    for (const path of paths) await rm(path, { force: true });
+  }
+
+  async #publish(temporary: string, file: StoredFile): Promise<void> {
+    await rename(temporary, join(this.path, file.name));
+    this.catalog.add(file);
+    this.#publishedMeanwhile?.push(file);
+  }
+
+  async #writeTemporary(content: Uint8Array): Promise<string> {
+    await mkdir(join(this.path, changesFolder), { recursive: true, mode: 0o700 });
+    await requireFreeSpace(this.path, content.length + freeBytesMin);
+    const temporary = this.temporaryPath("segment");
+    await writeFile(temporary, content, { mode: 0o600, flush: true });
+    return temporary;
+  }
+
+  async #replaceCheckpoint(path: string | undefined): Promise<void> {
+    if (this.#checkpoint !== undefined && this.#checkpoint !== path) await rm(this.#checkpoint, { force: true });
+    this.#checkpoint = path;
+  }
+
+  #markerOf(member: string): string {
+    return join(this.path, changesFolder, `.member-${encodeURIComponent(member)}`);
+  }
+}
+
+/** @throws BackupError */
+export async function requireFreeSpace(directory: string, neededBytes: number): Promise<void> {
+  const { bavail, bsize } = await statfs(directory);
+  if (bavail * bsize >= neededBytes) return;
+  const needed = Math.ceil(neededBytes / 2 ** 20);
+  throw new BackupError(`${directory} has less than ${needed} MiB free; free some space or choose another directory`);
+}

@@ -1,0 +1,90 @@
+// Encryption, packing and S3 requests. They run on the transfer thread, so that they never delay the store's thread.
+import { readFile } from "node:fs/promises";
+import { buffer } from "node:stream/consumers";
+import { Readable } from "node:stream";
+import {
+  bundleArchive,
+  chunksOf,
+  encrypterOf,
+  gzipped,
+  openS3Folder,
+  readBundle,
+  syncPath,
+  writeChunks,
+  type BundleDescription,
+  type Protection,
+  type S3Folder,
+  type S3Location,
+} from "@triarch/backup";
+import type { StoredFile } from "../catalog/catalog.ts";
+import { clusterOfSeries, parseSnapshotName } from "../catalog/names.ts";
+import { ignoreMissing, listBucket } from "./archive-folder.ts";
+
+export interface PackRequest {
+  readonly snapshotFile: string;
+  readonly output: string;
+  readonly compress: boolean;
+  readonly protection: Protection;
+  readonly bundle: BundleDescription | undefined;
+}
+
+/** Arguments and results are cloned between threads. Methods throw BackupError or EncryptionError. */
+export class Transfers {
+  #bucket: { readonly key: string; readonly folder: Promise<S3Folder> } | undefined;
+
+  async encrypt(content: Uint8Array, protection: Protection): Promise<Uint8Array> {
+    return buffer((await encrypterOf(protection))(Readable.from([content])));
+  }
+
+  /** @returns the size of the synced output */
+  async pack({ snapshotFile, output, compress, protection, bundle }: PackRequest): Promise<number> {
+    const encrypt = await encrypterOf(protection);
+    const content = bundle ? bundleArchive(snapshotFile, await readBundle(bundle)) : chunksOf(snapshotFile);
+    const sizeBytes = await writeChunks(output, encrypt(compress ? gzipped(content) : content));
+    await syncPath(output);
+    return sizeBytes;
+  }
+
+  /** Reads credentials and CAs again, so that a corrected file takes effect after a failure. */
+  async list(location: S3Location): Promise<StoredFile[]> {
+    this.#bucket = undefined;
+    return listBucket(await this.#open(location));
+  }
+
+  /** @returns false if the file has been merged or deleted meanwhile */
+  async uploadSegment(location: S3Location, name: string, file: string): Promise<boolean> {
+    const content = await readFile(file).catch(ignoreMissing);
+    if (content !== undefined) await (await this.#open(location)).put(name, content);
+    return content !== undefined;
+  }
+
+  async uploadSnapshot(location: S3Location, name: string, file: string): Promise<void> {
+    const folder = await this.#open(location);
+    await folder.upload(name, file);
+    const { series = "", revision = 0 } = parseSnapshotName(name) ?? {};
+    const isAbandoned = (other: string): boolean => {
+      const parsed = parseSnapshotName(other);
+      return clusterOfSeries(parsed?.series ?? "") === clusterOfSeries(series) && (parsed?.revision ?? 0) <= revision;
+    };
+    // Listing unfinished uploads is a permission of its own, which backups do not depend on.
+    await folder.abortUploads(isAbandoned).catch(() => undefined);
+  }
+
+  async remove(location: S3Location, name: string): Promise<void> {
+    await (await this.#open(location)).remove(name);
+  }
+
+  /** Uses each permission that backups need. */
+  async probe(location: S3Location, name: string): Promise<void> {
+    const folder = await this.#open(location);
+    await folder.list({ startingWith: name });
+    await folder.put(name, new Uint8Array(1));
+    await folder.remove(name);
+  }
+
+  #open(location: S3Location): Promise<S3Folder> {
+    const key = JSON.stringify(location);
+    if (this.#bucket?.key !== key) this.#bucket = { key, folder: openS3Folder(location) };
+    return this.#bucket.folder;
+  }
+}

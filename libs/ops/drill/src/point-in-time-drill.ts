@@ -1,0 +1,151 @@
+// Proves the stored backup: restores it into a scratch cluster, and compares it with what the real cluster held.
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+import { readBackupState } from "@triarch/admin";
+import { backupKeys, encodeRecord, isQuietKey, type DrillRecord, type SnapshotSchedule } from "@triarch/archive";
+import { utf8 } from "@triarch/base";
+import { snapshotStatus } from "@triarch/bbolt";
+import type { ClusterConnection } from "@triarch/data-dir";
+import { liveRows } from "@triarch/etcd-server";
+import { durationText, messageOf } from "@triarch/operation";
+import {
+  downloadSnapshot,
+  newestMember,
+  openArchive,
+  openSnapshot,
+  archiveFailure,
+  withMember,
+  type OpenSnapshot,
+  type SourceOptions,
+} from "@triarch/recovery";
+import type { DrillCheck, DrillReport, Thresholds } from "./report.ts";
+import { passedIf, recoveryReport, recoveryTimeCheck } from "./recovery-report.ts";
+import { lostObjectsOf, objectKeys, ScratchCopy, type RunOptions } from "./scratch-copy.ts";
+
+export const pointInTimeDrill = {
+  name: "point-in-time-restore",
+  description: "restore the stored backup into a scratch cluster, and measure the data lost",
+  needs: ["a backup schedule"],
+} as const;
+
+export interface PointInTimeOptions extends RunOptions {
+  /** The private key of encrypted backups. */
+  readonly keyFile?: string | undefined;
+}
+
+/** Archived changes are at most this far behind. */
+const lagMsMax = 2_000;
+
+/** The result is also stored in the cluster, for `triarch status` and the alerts. */
+export async function runPointInTimeDrill(
+  access: ClusterConnection,
+  thresholds: Thresholds,
+  options: PointInTimeOptions,
+): Promise<DrillReport> {
+  const run = { drill: pointInTimeDrill, access, thresholds, started: new Date() };
+  const skipped = (detail: string): DrillReport => {
+    options.progress.note(`${pointInTimeDrill.name} skipped: ${detail}`);
+    return recoveryReport(run, [{ name: "backup", result: "skipped", detail }]);
+  };
+  const { schedule, last, continuous } = await readBackupState(access);
+  if (schedule === undefined || last?.goodAtMs === undefined) return skipped("needs a backup schedule with a snapshot");
+  if (schedule.s3 === undefined && access.directory === undefined)
+    return skipped("needs a bucket, or to run on a server");
+  const keyFile =
+    options.keyFile ?? [schedule.drill?.keyFile, schedule.keyFile].find((file) => file && existsSync(file));
+  if (keyFile === undefined && (schedule.keyFile !== undefined || Boolean(schedule.recipients?.length)))
+    return skipped("needs --key-file, because the backups are encrypted");
+  const source = sourceOf(schedule, { keyFile, cluster: access.clusterId });
+  const isContinuous = (schedule.s3 === undefined ? continuous?.directory : continuous?.bucket) === true;
+  let report: DrillReport;
+  try {
+    const { catchUpMs, lostChanges, ageMs, objects, lostObjects } = await rehearse(access, source, options);
+    const lost = `${lostChanges} keys differ from the cluster's; the last stored change was ${durationText(ageMs)} old`;
+    const lostMax = thresholds.lostWrites ?? (isContinuous ? 0 : undefined);
+    const checks: DrillCheck[] = [
+      recoveryTimeCheck(catchUpMs, thresholds),
+      { name: "data lost", result: lostMax === undefined ? "skipped" : passedIf(lostChanges <= lostMax), detail: lost },
+      { name: "objects", result: passedIf(lostObjects === 0), detail: `${lostObjects} of ${objects} lost` },
+    ];
+    report = recoveryReport(run, checks, { catchUpMs, lostWrites: lostChanges + lostObjects });
+  } catch (error) {
+    const detail = messageOf(archiveFailure(source.location, error));
+    report = recoveryReport(run, [{ name: "recovery", result: "failed", detail }]);
+  }
+  if (!options.signal.aborted) await storeResult(access, report);
+  return report;
+}
+
+interface Source extends SourceOptions {
+  readonly location: string;
+}
+
+/** The servers' credentials and CA files are used where they exist; another machine has its own. */
+function sourceOf({ s3, directory }: SnapshotSchedule, options: SourceOptions): Source {
+  const ifPresent = (file: string | undefined): string | undefined => (file && existsSync(file) ? file : undefined);
+  return {
+    ...options,
+    location: s3?.url ?? directory,
+    s3Endpoint: s3?.endpoint,
+    s3Region: s3?.region,
+    s3Addressing: s3?.addressing,
+    s3CredentialsFile: ifPresent(s3?.credentialsFile),
+    s3CaFile: ifPresent(s3?.caFile),
+  };
+}
+
+async function rehearse(access: ClusterConnection, given: Source, options: RunOptions) {
+  const { signal, progress } = options;
+  await using copy = await ScratchCopy.create(access, options);
+  const source = { ...given, quotaBackendBytes: copy.quotaBackendBytes };
+  const file = join(copy.folder, "live.db");
+  const takenAtMs = Date.now();
+  await downloadSnapshot(access, await newestMember(access), file, { signal });
+  const live = await revisionsIn(openSnapshot(file, {}, { signal }));
+  await delay(lagMsMax, undefined, { signal });
+  const point = await pointNear(source, live.newest, signal);
+  const stored = await progress.step("Reading the backup", () =>
+    revisionsIn(openSnapshot(source.location, { ...source, ...point }, { signal })),
+  );
+  const keys = new Set([...live.byKey.keys(), ...stored.byKey.keys()]);
+  const lostChanges = [...keys].filter((key) => live.byKey.get(key) !== stored.byKey.get(key)).length;
+  const pinned = { ...source, toRevision: stored.point?.revision };
+  const sinceMs = performance.now();
+  await copy.restore(source.location, { ...pinned, masters: 1 });
+  await copy.start();
+  const catchUpMs = Math.round(performance.now() - sinceMs);
+  const lostObjects = await lostObjectsOf(objectKeys(stored.byKey.keys()), copy);
+  const ageMs = takenAtMs - (stored.point?.atMs ?? takenAtMs);
+  return { catchUpMs, lostChanges, ageMs, objects: objectKeys(stored.byKey.keys()).length, lostObjects };
+}
+
+/** The cluster's revision if the backup has it, so that later writes do not count as differences. */
+async function pointNear(source: Source, revision: number, signal: AbortSignal): Promise<SourceOptions> {
+  using archive = await openArchive(source.location, source, signal);
+  const isStored = archive.catalog
+    .windows()
+    .some(({ from, to }) => from.revision <= revision && revision <= to.revision);
+  return isStored ? { toRevision: revision } : { latest: true };
+}
+
+/** The modification revision of each key, Leases and Events aside. */
+async function revisionsIn(opening: Promise<OpenSnapshot>) {
+  await using snapshot = await opening;
+  const byKey = new Map<string, number>();
+  for await (const { key, modRevision } of liveRows(snapshot.reader, (key) => !isQuietKey(key)))
+    byKey.set(key, modRevision);
+  return { byKey, point: snapshot.point, newest: (await snapshotStatus(snapshot.source, undefined)).revision };
+}
+
+async function storeResult(access: ClusterConnection, { startedAt, passed, checks }: DrillReport): Promise<void> {
+  const shown = checks.filter(({ result }) => passed || result === "failed");
+  const record: DrillRecord = {
+    atMs: Date.parse(startedAt),
+    passed,
+    detail: shown.map(({ detail }) => detail).join("; "),
+  };
+  await withMember(access, await newestMember(access), (client) =>
+    client.put({ key: utf8(backupKeys.drill), value: encodeRecord(record) }),
+  );
+}

@@ -1,0 +1,87 @@
+// A disposable cluster on loopback that a recovery drill restores into.
+import { mkdtempDisposable, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { largeTemporaryDirectory } from "@triarch/backup";
+import type { AdminAccess, ClusterConnection } from "@triarch/data-dir";
+import { settingList } from "@triarch/host-plan";
+import type { Progress } from "@triarch/operation";
+import {
+  freeBasePort,
+  openObjects,
+  resourceOfKey,
+  restoreCluster,
+  startMasters,
+  type SourceOptions,
+} from "@triarch/recovery";
+
+export interface RunOptions {
+  readonly signal: AbortSignal;
+  readonly progress: Progress;
+}
+
+/** These expire, or are rewritten by masters that start. */
+const transientKinds = ["Event", "Lease", "Endpoints", "EndpointSlice"];
+
+export class ScratchCopy implements AsyncDisposable {
+  readonly folder: string;
+  readonly dataDir: string;
+  readonly quotaBackendBytes: string | undefined;
+  readonly #access: ClusterConnection;
+  readonly #options: RunOptions;
+  readonly #cleanup: AsyncDisposableStack;
+
+  private constructor(folder: string, access: ClusterConnection, options: RunOptions, cleanup: AsyncDisposableStack) {
+    this.folder = folder;
+    this.dataDir = join(folder, "data");
+    [this.quotaBackendBytes] = settingList(access.settings, "quota-backend-bytes");
+    this.#access = access;
+    this.#options = options;
+    this.#cleanup = cleanup;
+  }
+
+  static async create(access: ClusterConnection, options: RunOptions): Promise<ScratchCopy> {
+    const cleanup = new AsyncDisposableStack();
+    const { path } = cleanup.use(await mkdtempDisposable(join(largeTemporaryDirectory(), "triarch-drill-")));
+    return new ScratchCopy(path, access, options, cleanup);
+  }
+
+  async restore(location: string, source: SourceOptions & { readonly masters: number }): Promise<void> {
+    const { dataDir, quotaBackendBytes } = this;
+    const encryptionFile = await this.#access.readEncryptionFile();
+    const encryption = encryptionFile && { encryptionProviderConfig: join(this.folder, "encryption.yaml") };
+    if (encryption) await writeFile(encryption.encryptionProviderConfig, encryptionFile, { mode: 0o600 });
+    const shape = { workers: 0, runtime: "hollow", basePort: await freeBasePort(source.masters) } as const;
+    const options = { ...source, ...shape, ...encryption, dataDir, copy: true, quotaBackendBytes };
+    await restoreCluster(location, options, this.#options.progress, this.#options.signal);
+  }
+
+  start(): Promise<AdminAccess> {
+    const { progress, signal } = this.#options;
+    return progress.step("Starting the scratch cluster", () => startMasters(this.dataDir, this.#cleanup, signal));
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#cleanup.disposeAsync();
+  }
+}
+
+/** The keys of the objects that a restored cluster must have. */
+export function objectKeys(keys: Iterable<string>): readonly string[] {
+  return [...keys].filter((key) => {
+    const resource = resourceOfKey(key);
+    return resource !== undefined && !transientKinds.includes(resource.kind ?? "");
+  });
+}
+
+/** @param file undefined reads the running copy */
+export async function keysIn(file: string | undefined, { dataDir }: ScratchCopy): Promise<ReadonlySet<string>> {
+  await using snapshot = await openObjects(file, { dataDir });
+  const keys = new Set<string>();
+  for await (const { key } of snapshot.rows()) keys.add(key);
+  return keys;
+}
+
+export async function lostObjectsOf(expected: readonly string[], copy: ScratchCopy): Promise<number> {
+  const present = await keysIn(undefined, copy);
+  return expected.filter((key) => !present.has(key)).length;
+}

@@ -1,0 +1,36 @@
+import t from "tap";
+import { policyOfSpec, specOfPolicy, type BackupRecords } from "@triarch/archive";
+import { planBackup, type BackupStatus, type BackupView } from "../src/objects/backup-plan.ts";
+
+const policy = policyOfSpec({ every: "1h", recipients: ["age1x"] }, "/d");
+const spec = specOfPolicy(policy);
+const none = { proposal: undefined, last: undefined, destinations: [], gap: undefined, drill: undefined };
+const records: BackupRecords = { ...none, policyRevision: 7, policy };
+const status: BackupStatus = { phase: "Accepted", message: "", storeId: "s", observedSpec: spec, policyRevision: 7 };
+const plan = (view: Partial<BackupView>) =>
+  planBackup({ spec, status, records, storeId: "s", defaultDirectory: "/d", newId: "p", ...view });
+
+t.test("an edit becomes a proposal, and its outcome the status", async (t) => {
+  t.match(plan({}), { status: { phase: "Accepted" } });
+  const edited = { ...spec, keep: 5 };
+  t.match(plan({ spec: edited }), {
+    status: { phase: "Checking" },
+    proposal: { basedOn: 7, policy: { keepCount: 5 } },
+  });
+  const checking = { ...status, phase: "Checking", observedSpec: edited, proposalId: "p" } as const;
+  const proposal = { id: "p", policy, basedOn: 7, outcome: "rejected", reason: "on s2: no" } as const;
+  t.match(plan({ spec: edited, status: checking, records: { ...records, proposal } }), {
+    status: { phase: "Rejected", message: "on s2: no" },
+  });
+  t.match(plan({ spec: { ...spec, every: "1s" } }), { status: { phase: "Rejected", message: /at least 10 s/ } });
+  t.match(plan({ spec: { every: "1h" } }), { status: { phase: "Rejected", message: /turn encryption off/ } });
+  t.match(plan({ spec: { every: "1h", recipients: [] } }), { status: { phase: "Checking" } });
+});
+
+t.test("every other difference changes the spec, never the policy", async (t) => {
+  t.same(plan({ spec: undefined }), { kind: "mirror", spec });
+  const changed = { ...records, policyRevision: 9, policy: { ...policy, keepCount: 9 } };
+  t.same(plan({ records: changed }), { kind: "mirror", spec: { ...spec, keep: 9 } });
+  const copy = { ...none, policyRevision: 0, policy: undefined };
+  t.same(plan({ spec: { ...spec, keep: 5 }, records: copy, storeId: "copy" }), { kind: "mirror", spec: undefined });
+});

@@ -1,0 +1,91 @@
+// The flags that name a point in an archive: --to-time, --to-revision and --latest.
+/// <reference lib="esnext.temporal" />
+import type { RestoreTarget } from "@triarch/archive";
+import { parseDurationMs } from "@triarch/base";
+import { usageError } from "@triarch/operation";
+
+export interface PointOptions {
+  readonly toTime?: string | undefined;
+  readonly toRevision?: number | undefined;
+  readonly latest?: boolean | undefined;
+  /** Selects among several clusters that share a directory or a prefix. */
+  readonly cluster?: string | undefined;
+}
+
+export interface Now {
+  readonly nowMs: number;
+  /** An IANA name, for times without a zone. */
+  readonly zone: string;
+}
+
+export interface ParsedTime {
+  readonly atMs: number;
+  /** How the input was understood, unless it had a zone of its own. */
+  readonly assumption?: string;
+}
+
+/** Clocks of different machines may differ by this much. */
+const futureMsMax = 60_000;
+const unitWords = /\s*(?:(s)ec(?:ond)?|(m)in(?:ute)?|(h)(?:ou)?r|(d)ay)s?\b/g;
+
+export function systemNow(): Now {
+  return { nowMs: Date.now(), zone: Temporal.Now.timeZoneId() };
+}
+
+export function namesPoint({ toTime, toRevision, latest }: PointOptions): boolean {
+  return toTime !== undefined || toRevision !== undefined || latest === true;
+}
+
+/** @throws OperationError "usage" */
+export function targetOf(options: PointOptions, now: Now, note: (text: string) => void): RestoreTarget {
+  const { toTime, toRevision, latest } = options;
+  if ([toTime, toRevision, latest || undefined].filter((value) => value !== undefined).length !== 1)
+    throw usageError("a directory or a bucket prefix needs one point", "pass --latest, --to-time or --to-revision");
+  if (toRevision !== undefined) return { kind: "revision", revision: toRevision };
+  if (toTime === undefined) return { kind: "latest" };
+  const { atMs, assumption } = parseTime(toTime, now);
+  if (assumption !== undefined) note(assumption);
+  return { kind: "time", atMs };
+}
+
+/** Accepts RFC 3339, the same without a zone, a time of today, and "10m ago". @throws OperationError "usage" */
+export function parseTime(input: string, now: Now): ParsedTime {
+  const parsed = interpret(input.trim(), now);
+  if (parsed.atMs <= now.nowMs + futureMsMax) return parsed;
+  throw usageError(`${new Date(parsed.atMs).toISOString()} is in the future`, "check the time zone, or use --latest");
+}
+
+function interpret(text: string, { nowMs, zone }: Now): ParsedTime {
+  const invalid = usageError(
+    `${JSON.stringify(text)} is not a valid time`,
+    'write it like 2026-12-26T14:03:00Z, "2026-12-26 14:03", 14:03 or "10m ago"',
+  );
+  if (/ ago$/i.test(text)) {
+    const duration = text.slice(0, -4).toLowerCase().replaceAll(unitWords, "$1$2$3$4").replaceAll(" ", "");
+    const atMs = Math.floor(nowMs - (parseDurationMs(duration) ?? NaN));
+    if (!(atMs >= 0)) throw invalid;
+    return { atMs, assumption: `"${text}" is ${new Date(atMs).toISOString()}` };
+  }
+  const today = Temporal.Instant.fromEpochMilliseconds(nowMs).toZonedDateTimeISO(zone).toPlainDate().toString();
+  const full = /^\d\d:\d\d/.test(text) ? `${today}T${text}` : text;
+  const [, local, offset] =
+    /^(\d{4}-\d\d-\d\d(?:[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?)?) ?(Z|UTC|[+-]\d\d:?\d\d)?$/i.exec(full) ?? [];
+  let plain: Temporal.PlainDateTime;
+  try {
+    plain = Temporal.PlainDateTime.from(local ?? "");
+    if (offset !== undefined)
+      return { atMs: plain.toZonedDateTime(/^[+-]/.test(offset) ? offset : "UTC").epochMilliseconds };
+  } catch {
+    throw invalid;
+  }
+  try {
+    const zoned = plain.toZonedDateTime(zone, { disambiguation: "reject" });
+    const atMs = zoned.epochMilliseconds;
+    return {
+      atMs,
+      assumption: `"${text}" has no zone; assuming ${zone} (${zoned.offset}): ${new Date(atMs).toISOString()}`,
+    };
+  } catch {
+    throw usageError(`the clocks of ${zone} change around "${text}"`, "add the offset, such as +01:00");
+  }
+}

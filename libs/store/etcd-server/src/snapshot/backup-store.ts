@@ -1,0 +1,78 @@
+// This member as the backup controller of `@triarch/archive` sees it.
+import type { BackupStore, StoreSnapshot } from "@triarch/archive";
+import { emptyBytes, utf8 } from "@triarch/base";
+import { CompareResult, CompareTarget } from "@triarch/etcd-proto";
+import type { ReplicatedState } from "../server/applier.ts";
+import type { Consensus } from "../server/consensus.ts";
+import type { EtcdServer } from "../server/etcd-server.ts";
+import type { Maintenance } from "../server/maintenance.ts";
+import { verifyInWorker } from "./verify-snapshot.ts";
+
+export interface BackupStoreParts {
+  readonly name: string;
+  readonly clusterId: bigint;
+  readonly scratchDir: string;
+  readonly state: ReplicatedState;
+  readonly consensus: Consensus;
+  readonly maintenance: Maintenance;
+  readonly server: EtcdServer;
+}
+
+const everyKey = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
+
+export function backupStoreOf(parts: BackupStoreParts): BackupStore {
+  const { name, clusterId, scratchDir, state, consensus, maintenance, server } = parts;
+  return {
+    member: name,
+    storeId: clusterId.toString(16),
+    scratchDir,
+    revision: () => state.mvcc.revision,
+    liveBytes: () => maintenance.liveBytes(),
+    leader: () => (consensus.isLeader ? name : state.membership.get(consensus.leader)?.name),
+    voters: () => state.membership.list().flatMap((member) => (member.isLearner ? [] : [member.name])),
+    onLeaderChange: (handler) => consensus.onLeaderChange(handler),
+    read: (key) => state.mvcc.range({ key: utf8(key), rangeEnd: emptyBytes }).kvs[0],
+    write: async (values, unchanged) => {
+      const compare = [...unchanged].map(([key, modRevision]) => ({
+        key: utf8(key),
+        target: CompareTarget.mod,
+        result: CompareResult.equal,
+        modRevision,
+      }));
+      const success = [...values].map(([key, value]) => ({ requestPut: { key: utf8(key), value } }));
+      return (await server.txn({ compare, success })).succeeded;
+    },
+    watch: (startRevision, sink) =>
+      server.watch(
+        { ...everyKey, startRevision, prevKv: false },
+        {
+          onEvents: (events) => sink.onEvents(events),
+          onCompacted: () => sink.onCompacted(),
+          onProgress: () => undefined,
+          onStopped: () => undefined,
+        },
+      ),
+    leaseTtlSeconds: (id) => state.lessor.grantedSeconds(id),
+    snapshot: () => verifiableSnapshot(parts),
+  };
+}
+
+async function verifiableSnapshot({ state, maintenance }: BackupStoreParts): Promise<StoreSnapshot> {
+  const hashing = state.mvcc.hashKv(0);
+  hashing.catch(() => undefined); // `verify` reports it.
+  const { sizeBytes, chunks } = await maintenance.snapshot(state.mvcc.revision);
+  return {
+    sizeBytes,
+    chunks,
+    verify: async (file, scratchDir, signal) => {
+      const { hash, hashRevision: revision, compactRevision } = await hashing;
+      const verified = await verifyInWorker({ file, scratchDir, revision, compactRevision }, signal);
+      if (verified.hash === hash) return verified;
+      throw new Error(
+        `the snapshot differs from the store at revision ${revision} (hash ${verified.hash}, not ${hash}) and was ` +
+          "discarded; compare the members with etcdctl endpoint hashkv --cluster",
+      );
+    },
+    [Symbol.asyncDispose]: async () => void (await chunks.return?.()),
+  };
+}

@@ -1,0 +1,89 @@
+// What continuous backup costs in write throughput, and how fast its changes are replayed.
+import { randomBytes } from "node:crypto";
+import { setTimeout as delay } from "node:timers/promises";
+import { utf8 } from "@triarch/base";
+import { openAdminAccess, type AdminAccess } from "@triarch/data-dir";
+import { newestMember, openSnapshot, withMember } from "@triarch/recovery";
+import { TestCluster } from "../../../test/support/cluster.ts";
+import { until } from "../../../test/support/until.ts";
+import { table } from "../figures.ts";
+
+const basePort = 24_700;
+const writers = 32;
+const replayedChanges = 60_000;
+
+/** Three masters, an encrypted archive in a directory, and rounds with and without it in turn. */
+export async function benchBackup(options: {
+  readonly rounds: number;
+  readonly seconds: number;
+  readonly json: boolean;
+}): Promise<string> {
+  const cluster = await TestCluster.create({ runtime: "hollow", basePort, masters: 3, workers: 0 });
+  try {
+    await cluster.up();
+    const [access, keyFile] = [await openAdminAccess(cluster.dataDir), cluster.file("key")];
+    await cluster.mustTriarch(["snapshot", "keygen", keyFile]);
+    const archive = async (): Promise<void> => {
+      await cluster.mustTriarch(["snapshot", "schedule", "--continuous", "--key-file", keyFile]);
+      await until(
+        "a snapshot",
+        60_000,
+        async () => /restorable/.exec(await cluster.mustTriarch(["snapshot", "schedule"])) ?? undefined,
+      );
+      await delay(2_000);
+    };
+    await archive();
+    await writeKeys(access);
+    await delay(2_000);
+    const startMs = performance.now();
+    await using replayed = await openSnapshot(access.snapshotsDir, { latest: true, keyFile });
+    const replayPerSecond = Math.round((1000 * (replayed.point?.changes ?? 0)) / (performance.now() - startMs));
+    await updateRate(access, options.seconds);
+    const rounds = [];
+    for (let round = 0; round < options.rounds; round++) {
+      const archived = await updateRate(access, options.seconds);
+      await cluster.mustTriarch(["snapshot", "schedule", "--stop"]);
+      const plain = await updateRate(access, options.seconds);
+      rounds.push({ archived, plain, ratio: (archived / plain).toFixed(3) });
+      if (round + 1 < options.rounds) await archive();
+    }
+    if (options.json) return JSON.stringify({ replayPerSecond, rounds });
+    const rows = rounds.map((round) => Object.values(round).map(String));
+    return `${table(["writes/s, archived", "writes/s, not archived", "ratio"], rows)}\nreplay: ${replayPerSecond} changes/s`;
+  } finally {
+    await cluster.destroy();
+  }
+}
+
+/** 1 KiB each, of which half compresses. */
+function payload(): string {
+  return randomBytes(256).toString("hex").padEnd(1024, "x");
+}
+
+async function writeKeys(access: AdminAccess): Promise<void> {
+  let count = 0;
+  await withMember(access, await newestMember(access), async (client) => {
+    const write = async (): Promise<void> => {
+      while (count++ < replayedChanges)
+        await client.put({ key: utf8(`/bench/${count % 20_000}`), value: utf8(payload()) });
+    };
+    await Promise.all(Array.from({ length: 4 * writers }, write));
+  });
+}
+
+/** Updates of ConfigMaps a second, through the API. */
+async function updateRate(access: AdminAccess, seconds: number): Promise<number> {
+  const client = await access.connect("bench");
+  const [path, endMs] = ["/api/v1/namespaces/default/configmaps", performance.now() + 1000 * seconds];
+  let count = 0;
+  const write = async (_: unknown, writer: number): Promise<void> => {
+    const object = () => ({ metadata: { name: `bench-${writer}` }, data: { value: payload() } });
+    await client.raw({ method: "POST", path, body: object() });
+    while (performance.now() < endMs) {
+      const { statusCode } = await client.raw({ method: "PUT", path: `${path}/bench-${writer}`, body: object() });
+      if (statusCode === 200) count += 1;
+    }
+  };
+  await Promise.all(Array.from({ length: writers }, write)).finally(() => client.close());
+  return Math.round(count / seconds);
+}
