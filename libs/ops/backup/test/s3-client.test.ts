@@ -2,9 +2,11 @@
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { createServer, type IncomingMessage } from "node:http";
+import { createServer as createTlsServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import t from "tap";
+import { createCa, issueCertificate } from "@triarch/pki";
 import { openS3Folder, type S3Location } from "../src/index.ts";
 
 const folder = t.testdir({});
@@ -56,4 +58,29 @@ t.test("regions, proxies, addressing styles and CAs", async (t) => {
   t.match((await listed({ endpoint }, proxied)).url, /^http:\/\/s3\.invalid\/vault/);
   t.match((await listed({ endpoint, addressing: "virtual" }, proxied)).url, /^http:\/\/vault\.s3\.invalid\//);
   await t.rejects(listed({ caFile: file("ca.der", "not PEM") }, keys), /no PEM certificate/);
+});
+
+t.test("a private CA", async (t) => {
+  const validity = { nowMs: Date.now(), validityDays: 1 };
+  const ca = await createCa({ commonName: "company", ...validity });
+  const leaf = await issueCertificate(ca, {
+    commonName: "s3",
+    ipAddresses: ["127.0.0.1"],
+    usages: ["server"],
+    ...validity,
+  });
+  const secure = createTlsServer(
+    { cert: leaf.certificatePem, key: leaf.keyPem },
+    (...exchange) => void server.emit("request", ...exchange),
+  );
+  await once(secure.listen(0, "127.0.0.1"), "listening");
+  t.teardown(() => void secure.close());
+  const endpoint = `https://127.0.0.1:${(secure.address() as AddressInfo).port}`;
+  const [caFile, keys] = [
+    file("ca.crt", ca.certificatePem),
+    { AWS_ACCESS_KEY_ID: "id", AWS_SECRET_ACCESS_KEY: "secret" },
+  ];
+  await t.rejects(listed({ endpoint }, keys), /certificate/);
+  await t.resolves(listed({ endpoint, caFile }, keys));
+  await t.resolves(listed({ endpoint }, { ...keys, AWS_CA_BUNDLE: caFile }));
 });
