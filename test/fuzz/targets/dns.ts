@@ -1,4 +1,5 @@
 // A message through the DNS server's request path: decoding, the cluster zone and encoding.
+import { isDeepStrictEqual } from "node:util";
 import packet, { type Question } from "dns-packet";
 import type { EndpointSlice, ServiceSpec } from "@triarch/apimachinery";
 import { assert, seededRng } from "@triarch/base";
@@ -76,7 +77,9 @@ async function run(input: Uint8Array): Promise<void> {
     if (response === undefined) throw new NotAQuery();
     assert(response.length <= (transport === "udp" ? 1232 : 65_535), "the response fits its transport");
     const decoded = packet.decode(response);
-    assert(packet.encode(decoded).equals(response), "the response is well formed");
+    assert(packet.decode.bytes === response.length, "the response has no trailing bytes");
+    // Our names are compressed and the library's are not, so the content is compared instead of the bytes.
+    assert(isDeepStrictEqual(packet.decode(packet.encode(decoded)), decoded), "the response is well formed");
   }
 }
 
