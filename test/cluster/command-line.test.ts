@@ -26,7 +26,7 @@ t.test("wrong usage ends with code 2 and names what is wrong", async (t) => {
     [["up", "--masters", "2"], "--masters 2"],
     [["up", "--masters", "many"], "--masters takes a whole number"],
     [["up", "--base-port", "99999"], "a port from 1 to 65000"],
-    [["up", "--runtime", "podman"], "Allowed choices are docker, hollow"],
+    [["up", "--runtime", "podman"], "Allowed choices are docker, cri, hollow"],
     [["status", "-o", "xml"], "Allowed choices are json"],
     [["drill", "run", "frobnicate"], 'there is no drill "frobnicate"'],
     [["snapshot", "save"], "missing required argument 'file'"],
