@@ -1,6 +1,8 @@
 // What continuous backup costs in write throughput, and how fast its changes are replayed.
 import { randomBytes } from "node:crypto";
+import { writeFile } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
+import { generateAgeKey } from "@triarch/backup";
 import { utf8 } from "@triarch/base";
 import { openAdminAccess, type AdminAccess } from "@triarch/data-dir";
 import { newestMember, openSnapshot, withMember } from "@triarch/recovery";
@@ -22,7 +24,7 @@ export async function benchBackup(options: {
   try {
     await cluster.up();
     const [access, keyFile] = [await openAdminAccess(cluster.dataDir), cluster.file("key")];
-    await cluster.mustTriarch(["snapshot", "keygen", keyFile]);
+    await writeFile(keyFile, (await generateAgeKey()).content, { mode: 0o600 });
     const archive = async (): Promise<void> => {
       await cluster.mustTriarch(["snapshot", "schedule", "--continuous", "--key-file", keyFile]);
       await until(
