@@ -12,6 +12,7 @@ import { table } from "../figures.ts";
 
 const basePort = 24_700;
 const writers = 32;
+const warmUpSeconds = 25;
 const replayedChanges = 60_000;
 
 /** Three masters, an encrypted archive in a directory, and rounds with and without it in turn. */
@@ -40,7 +41,7 @@ export async function benchBackup(options: {
     const startMs = performance.now();
     await using replayed = await openSnapshot(access.snapshotsDir, { latest: true, keyFile });
     const replayPerSecond = Math.round((1000 * (replayed.point?.changes ?? 0)) / (performance.now() - startMs));
-    await updateRate(access, options.seconds);
+    await updateRate(access, warmUpSeconds);
     const rounds = [];
     for (let round = 0; round < options.rounds; round++) {
       const archived = await updateRate(access, options.seconds);
