@@ -6,7 +6,7 @@ import { readBatchHeader, readSeal, readSegmentHeader, segmentBodyBytes, writeSe
 import type { SegmentHeader } from "./bodies.ts";
 import { WalError } from "./errors.ts";
 import { readRecord, recordHeaderBytes, recordTypes, RecordWriter, type ReadRecord } from "./record.ts";
-import { isTornBatchHeader, isTornRecord, lastUsedByte } from "./tear.ts";
+import { isPartOf, isTornBatchHeader, isTornRecord, lastUsedByte } from "./tear.ts";
 import type { WalRepair } from "./types.ts";
 
 /** Bytes that no crash explains: what was acknowledged may be gone. */
@@ -108,7 +108,7 @@ export class SegmentReader {
         records.push({ type: record.type, body: record.body, offset, end: record.end });
         continue;
       }
-      if (this.#mayTear(batchesBefore) && isTornRecord(this.#content, offset, batchEnd)) {
+      if (this.#mayTear(batchesBefore) && isTornRecord(this.#content, offset, { start, end: batchEnd })) {
         return this.#tear(start, startChain);
       }
       throw this.corrupt(offset, record.kind === "bad" ? record.why : "the batch ends too early");
@@ -147,11 +147,7 @@ export class SegmentReader {
   #isTornSeal(offset: number, sequence: number): boolean {
     const out = new RecordWriter(this.#chain);
     writeSeal(out, sequence);
-    const whole = out.bytes();
-    const usedEnd = lastUsedByte(this.#content, offset);
-    return (
-      usedEnd - offset < whole.length && this.#content.subarray(offset, usedEnd).every((byte, i) => byte === whole[i])
-    );
+    return isPartOf(out.bytes(), this.#content, offset);
   }
 
   #requireZeros(): void {

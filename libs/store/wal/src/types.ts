@@ -14,7 +14,7 @@ export interface WalSnapshot {
   readonly confState: ConfState;
 }
 
-/** One group commit. An empty batch writes nothing. */
+/** One group commit. */
 export interface WalBatch {
   /** Contiguous; from the first one's index on they replace what the log held. */
   readonly entries?: readonly Entry[];

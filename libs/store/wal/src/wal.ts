@@ -47,6 +47,7 @@ export class Wal {
   #syncedSnapshotIndex: number;
   #lastIndex: number;
   #busy = false;
+  #hasWritten = false;
   #failure: WalError | undefined;
 
   constructor(disk: WalDisk, metadata: WalMetadata, segmentSizeBytes: number, position: WalPosition) {
@@ -116,12 +117,16 @@ export class Wal {
     return count;
   }
 
-  /** Writes what unsynced batches left, unless the log has failed. Idempotent. */
+  /**
+   * Writes what unsynced batches left and then an empty batch, unless the log has failed. The empty batch proves that all
+   * before it was synced, so later damage to that is never taken for an interrupted write. Idempotent.
+   */
   async close(): Promise<void> {
     if (this.#failure?.failure === "closed") return;
     try {
-      const left = Object.keys(this.#unwritten).length > 0;
-      if (this.#failure === undefined && left) await this.append({ sync: true });
+      if (this.#failure !== undefined) return;
+      if (Object.keys(this.#unwritten).length > 0) await this.append({ sync: true });
+      if (this.#hasWritten) await this.append({ sync: true });
     } finally {
       await this.#space.idle();
       this.#failure = this.#error("closed", "it is closed.");
@@ -160,6 +165,7 @@ export class Wal {
     await this.#file.write(bytes, this.#offset);
     await this.#file.fdatasync();
     this.#offset += bytes.length;
+    this.#hasWritten = true;
     this.#out.reset();
     this.#space.keepAhead(this.#offset, this.#segmentSizeBytes);
   }

@@ -1,21 +1,24 @@
 import t from "tap";
 import { cpSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { nodeWalDisk, openWal, WalError } from "../src/index.ts";
+import { createWal, nodeWalDisk, openWal, WalError } from "../src/index.ts";
 import type { WalDisk, WalFile } from "../src/index.ts";
+import { FuzzDisk } from "./fuzz-disk.ts";
 import { create, editFile, entries, metadata, replayOf, segmentFiles, start, tempDir, usedEnd } from "./support.ts";
 
 const manyIds = Array.from({ length: 300 }, (_, i) => BigInt(i + 1));
 
-/** A log of two batches in one segment; says where the second begins. */
+/** A log of two batches in one segment, as a crash leaves it. `middle` is where the second begins. */
 async function twoBatches(dir: string, dataBytes: number): Promise<{ file: string; middle: number; end: number }> {
   const wal = await create(dir, 16 * 1024);
   await wal.append({ entries: entries(4, 9, 2, 100), sync: true });
   const file = segmentFiles(dir)[0] as string;
   const middle = usedEnd(file);
   await wal.append({ entries: entries(10, 12, 2, dataBytes), hardState: { term: 2, vote: 1n, commit: 9 }, sync: true });
+  const end = usedEnd(file);
   await wal.close();
-  return { file, middle, end: usedEnd(file) };
+  editFile(file, (bytes) => void bytes.fill(0, end));
+  return { file, middle, end };
 }
 
 /** A copy of `dir`, with its only segment edited. */
@@ -46,26 +49,42 @@ t.test("a last batch cut at any byte is dropped and reported", async (t) => {
   }
 });
 
-t.test("zeros inside the last batch with something behind them are refused: no repair guesses", async (t) => {
-  const dir = tempDir(t);
-  const { middle, end } = await twoBatches(dir, 4000);
-  const firstSector = Math.floor(middle / 512);
-  const sectors = Math.ceil(end / 512) - firstSector;
-  t.ok(sectors > 4);
-  for (let sector = 0; sector < sectors; sector++) {
-    const from = Math.max(middle, (firstSector + sector) * 512);
-    const to = (firstSector + sector + 1) * 512;
-    const copy = edited(t, dir, (bytes) => void bytes.fill(0, from, to));
-    if (to >= end) {
-      t.equal((await replayOf(copy)).repair?.offset, middle, "zeros up to the end are a tear");
-      continue;
+t.test("a last batch that misses any of its sectors is dropped, wherever it begins in a sector", async (t) => {
+  for (const padding of [0, 150, ...Array.from({ length: 27 }, (_, i) => 200 + i)]) {
+    const disk = new FuzzDisk();
+    const wal = await createWal({ disk, metadata, snapshot: start });
+    const used = (): number => ([...disk.files.values()][0]?.findLastIndex((byte) => byte !== 0) ?? 0) + 1;
+    const room = 512 - ((used() + 25 + 26) % 512);
+    await wal.append({ entries: entries(4, 4, 2, room + 512 - (padding < 200 ? padding : padding - 199)), sync: true });
+    const middle = used();
+    await wal.append({ entries: entries(5, 7, 2, 500), sync: true });
+    const [[name, written]] = [...disk.files] as [[string, Uint8Array]];
+    const first = Math.floor(middle / 512);
+    const sectors = Math.ceil(used() / 512) - first;
+    const outcomes = new Set<string>();
+    for (let lost = 1; lost < 2 ** sectors - 1; lost++) {
+      const content = written.slice(0, used() + 1024);
+      for (let i = 0; i < sectors; i++) {
+        if ((lost >> i) & 1) content.fill(0, Math.max(middle, (first + i) * 512), (first + i + 1) * 512);
+      }
+      const { replay } = await openWal({ disk: new FuzzDisk(new Map([[name, content]])), metadata });
+      outcomes.add(`${replay.entries.length} entry, cut at ${replay.repair?.offset}`);
     }
+    t.strictSame([...outcomes], [`1 entry, cut at ${middle}`], `offset ${middle % 512} of a sector`);
+  }
+});
+
+t.test("after a clean stop, a zeroed sector in the last entries is rejected", async (t) => {
+  const dir = tempDir(t);
+  const wal = await create(dir);
+  const middle = usedEnd(segmentFiles(dir)[0] as string);
+  await wal.append({ entries: entries(4, 6, 2, 1500), sync: true });
+  const end = usedEnd(segmentFiles(dir)[0] as string);
+  await wal.close();
+  for (let to = 512; to < end; to += 512) {
+    const copy = edited(t, dir, (bytes) => void bytes.fill(0, Math.max(middle, to - 512), to));
     const error = await replayOf(copy).catch((caught: unknown) => caught);
-    t.match(
-      error,
-      { name: "WalError", failure: "corrupt", message: /at byte \d+: .*Do not edit it/ },
-      `sector ${sector}`,
-    );
+    t.match(error, { name: "WalError", failure: "corrupt", message: /at byte \d+: .*Do not edit it/ }, `up to ${to}`);
     t.ok(error instanceof WalError && error.offset >= middle && error.offset < to);
   }
 });
@@ -83,10 +102,10 @@ t.test("a flipped bit anywhere is refused, in the last batch too", async (t) => 
   }
 });
 
-t.test("bytes after the end of the log, where only zeros may be, are refused and left alone", async (t) => {
+t.test("bytes after the end of the log that no missing sector explains are rejected and left alone", async (t) => {
   const dir = tempDir(t);
   const { end } = await twoBatches(dir, 700);
-  for (const distance of [0, 3, 600, 5000]) {
+  for (const distance of [0, 3, 511 - (end % 512)]) {
     const copy = edited(t, dir, (bytes) => void (bytes[end + distance] = 1));
     const before = readFileSync(segmentFiles(copy)[0] as string);
     await t.rejects(replayOf(copy), { name: "WalError", failure: "corrupt", offset: end, message: /Do not edit it/ });
@@ -94,11 +113,11 @@ t.test("bytes after the end of the log, where only zeros may be, are refused and
   }
 });
 
-t.test("bytes behind a tear are refused", async (t) => {
+t.test("bytes beyond the end of a torn batch are rejected", async (t) => {
   const dir = tempDir(t);
   const { middle, end } = await twoBatches(dir, 700);
   for (const cut of [middle + 3, middle + 20, middle + 60, end - 9]) {
-    for (const stray of [end - 1, end, end + 3000]) {
+    for (const stray of [end, end + 3000]) {
       const copy = edited(t, dir, (bytes) => void (bytes.fill(0, cut), (bytes[stray] = 0x55)));
       await t.rejects(replayOf(copy), { name: "WalError", failure: "corrupt" }, `cut at ${cut}, a byte at ${stray}`);
     }

@@ -29,6 +29,7 @@ interface Batch {
 
 /** Length, checksum, eight bytes, type. */
 const sealBytes = 17;
+const batchHeaderBytes = 25;
 
 /** A log as the product writes it: entries, replaced ones, hard states, snapshot markers, over a few segments. */
 export async function randomLog(rng: Rng): Promise<FuzzLog> {
@@ -51,7 +52,11 @@ export async function randomLog(rng: Rng): Promise<FuzzLog> {
     state = after(state, batch);
     note();
   }
-  await wal.close();
+  // Every other log is left as a crash leaves it.
+  if (rng.int(2) === 0) {
+    await wal.close();
+    note();
+  }
   return { files: disk.files, names: [...disk.files.keys()].sort(), ends };
 }
 
@@ -93,7 +98,7 @@ export interface Verdict {
 
 /**
  * The rule, by comparison with what was written: older segments are whole, but for the seal; the newest is what was
- * written up to the end of a batch, perhaps the beginning of the next, and zeros from there on.
+ * written up to the end of a batch, and then at most the remains of one more: its beginning, or some of its sectors.
  * @param files under the names that they had
  */
 export function verdictOn(log: FuzzLog, files: Files): Verdict {
@@ -108,13 +113,30 @@ export function verdictOn(log: FuzzLog, files: Files): Verdict {
   const dropped = used - offset;
   const result = { state, offset, dropped };
   const nextEnd = log.ends[whole + 1]?.offset ?? offset;
-  if (!olderAreWhole || whole === -1 || (dropped > 0 && used >= nextEnd)) return { kind: "refuse", ...result };
-  return { kind: used <= same ? "open" : "either", ...result };
+  if (!olderAreWhole || whole === -1) return { kind: "refuse", ...result };
+  if (dropped <= 0 || (used < nextEnd && used <= same)) return { kind: "open", ...result };
+  const empty = (from: number): boolean => found.subarray(from, sectorEnd(from)).every((byte) => byte === 0);
+  // Without the header, the batch's length is unknown, and only the header of a later batch shows that it was not the last.
+  if (empty(offset) || empty(Math.max(offset, sectorEnd(offset + batchHeaderBytes - 1) - 512))) {
+    const isIntact = (at: number): boolean =>
+      sameBytes(written.subarray(at, at + batchHeaderBytes), found.subarray(at)) === batchHeaderBytes;
+    const isFollowed = log.ends.slice(whole + 1, -1).some((end) => isIntact(end.offset));
+    return { kind: isFollowed ? "refuse" : "either", ...result };
+  }
+  let missesSector = false;
+  for (let from = offset; from < nextEnd; from = sectorEnd(from)) missesSector ||= empty(from);
+  return { kind: used < nextEnd || (used === nextEnd && missesSector) ? "either" : "refuse", ...result };
+}
+
+function sectorEnd(offset: number): number {
+  return offset - (offset % 512) + 512;
 }
 
 function isWholeButForSeal(written: Uint8Array, found: Uint8Array): boolean {
-  const used = usedBytes(found);
-  return used <= sameBytes(written, found) && used >= usedBytes(written) - sealBytes;
+  const [used, sealEnd] = [usedBytes(found), usedBytes(written)];
+  const sealStart = sealEnd - sealBytes;
+  const lostFirstSector = written.slice().fill(0, sealStart, sectorEnd(sealStart));
+  return used >= sealStart && [written, lostFirstSector].some((content) => used <= sameBytes(content, found));
 }
 
 /** How many bytes from the beginning on are the same. */
