@@ -13,6 +13,7 @@ import { terminationMessage } from "../volumes/termination-message.ts";
 import { startContainer } from "./container-starter.ts";
 import { ContainerWaits } from "./container-waits.ts";
 import { allContainers, containerNamed, graceSecondsOf, uidOf } from "../model/pod-containers.ts";
+import { OomKills } from "./oom-kills.ts";
 import { PodCgroup } from "./pod-cgroup.ts";
 import { eventsOf, type PodContext } from "./pod-context.ts";
 import { withHistory, type KnownContainer } from "./pod-history.ts";
@@ -39,6 +40,7 @@ type Action<Kind extends PodAction["kind"]> = Extract<PodAction, { kind: Kind }>
 export class PodRunner {
   readonly waits: ContainerWaits;
   readonly #cgroup: PodCgroup;
+  readonly #oomKills: OomKills;
   /** Why the last resize failed, by the name of the container or `sandboxName`. */
   readonly #resizeErrors = new Map<string, string>();
   readonly #context: PodContext;
@@ -55,6 +57,7 @@ export class PodRunner {
     this.#resources = resources;
     this.waits = new ContainerWaits(context.clock);
     this.#cgroup = new PodCgroup(context);
+    this.#oomKills = new OomKills(context.cgroups);
   }
 
   get resizeError(): string | undefined {
@@ -63,7 +66,10 @@ export class PodRunner {
 
   /** Combines the runtime's record with what only the kubelet knows. */
   async view(pod: Pod, record: PodRecord | undefined): Promise<PodView> {
-    const records = await Promise.all((record?.containers ?? []).map((container) => this.#annotate(pod, container)));
+    const records: KnownContainer[] = [];
+    for (const container of record?.containers ?? []) {
+      records.push(await this.#annotate(pod, await this.#oomKills.correct(pod, container)));
+    }
     const containers = withRounds(pod, withHistory(pod, records, this.#context.clock.nowMs()));
     return { pod, sandboxes: record?.sandboxes ?? [], containers, podResizeDue: this.#cgroup.isOutdated(pod) };
   }
@@ -87,6 +93,7 @@ export class PodRunner {
   /** Stops everything and removes the sandbox and the volumes. Exited containers stay, for their logs. */
   async terminate(view: PodView, deadlineMs: number, signal: AbortSignal): Promise<void> {
     const uid = uidOf(view.pod);
+    this.#oomKills.stopping(view.containers);
     await killPod(this.#context, uid, this.#stopRequest(view, deadlineMs, signal));
     await this.#resources.release(uid);
     await this.#cgroup.remove(uid);
@@ -115,6 +122,7 @@ export class PodRunner {
   async #remove(id: string): Promise<void> {
     await this.#context.runtime.removeContainer(id);
     for (const known of [this.#replacing, this.#hooked, this.#messages]) known.delete(id);
+    this.#oomKills.forget(id);
   }
 
   async #createSandbox(pod: Pod, { attempt }: Action<"createSandbox">, signal: AbortSignal): Promise<void> {
@@ -205,6 +213,7 @@ export class PodRunner {
   async #stop(view: PodView, action: Action<"stopContainer">, signal: AbortSignal): Promise<void> {
     const { record, reason, replace, graceSeconds = graceSecondsOf(view.pod) } = action;
     if (replace === true) this.#replacing.add(record.id);
+    this.#oomKills.stopping([record]);
     const request = this.#stopRequest(view, this.#context.clock.monotonicMs() + graceSeconds * 1000, signal);
     await stopContainer(this.#context, request, record, { reason });
   }

@@ -72,6 +72,12 @@ export class PodCgroups {
     return Number(await readFile(join(directory, file), "utf8")) - Number(inactive?.[1] ?? 0);
   }
 
+  /** The processes that the kernel has killed for memory in the pod's containers. 0 on cgroup v1, and without a cgroup. */
+  async oomKills(podUid: string): Promise<number> {
+    const events = await readFile(join(this.#directory(podUid, "memory"), "memory.events"), "utf8").catch(() => "");
+    return Number(/^oom_kill (\d+)$/m.exec(events)?.[1] ?? 0);
+  }
+
   /** The pod's containers must have exited. Idempotent. */
   async remove(podUid: string): Promise<void> {
     if (this.#isSystemd) {

@@ -24,6 +24,9 @@ t.test("cgroup v2", async (t) => {
   await writeFile(join(pod, "memory.current"), "900\n");
   await writeFile(join(pod, "memory.stat"), "anon 500\ninactive_file 300\n");
   t.equal(await cgroups.workingSetBytes("a-b"), 600);
+  t.equal(await cgroups.oomKills("a-b"), 0);
+  await writeFile(join(pod, "memory.events"), "oom 1\noom_kill 2\noom_group_kill 1\n");
+  t.equal(await cgroups.oomKills("a-b"), 2);
   t.equal(cgroups.parentOf("../x"), "/kubepods/pod___x");
 });
 
