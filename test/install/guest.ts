@@ -9,7 +9,6 @@ import { cacheFolder, debianRoot } from "./debian-root.ts";
 import { attempt, run, type Result } from "./run.ts";
 
 export const guestAddress = "10.0.2.15";
-export const apiUrl = "https://127.0.0.1:19643";
 /** For any one step. */
 export const patienceMs = 1_800_000;
 
@@ -19,7 +18,6 @@ const accelerated = "-accel kvm -cpu host -smp 2";
  * advances by 1 ns per instruction, so it sees one slow but real processor. Emulating AVX costs more than it gains.
  */
 const emulated = "-accel tcg,tb-size=1024 -cpu Westmere -smp 1 -icount shift=0,sleep=on";
-const sshPort = 19_622;
 const packages = [
   ..."systemd systemd-sysv systemd-resolved udev dbus kmod procps openssh-server curl jq apparmor e2fsprogs".split(" "),
   ..."linux-image-amd64 docker.io docker-cli containerd".split(" "),
@@ -29,26 +27,30 @@ const packages = [
 
 export class Guest {
   readonly folder: string;
+  readonly apiUrl: string;
+  readonly #sshPort: number;
   readonly #root: string;
   #qemu: ChildProcess | undefined;
 
-  private constructor(root: string, folder: string) {
+  private constructor(root: string, folder: string, firstPort: number) {
+    this.apiUrl = `https://127.0.0.1:${firstPort}`;
+    this.#sshPort = firstPort + 1;
     this.#root = root;
     this.folder = folder;
   }
 
-  /** Makes a fresh disk; starts nothing. */
-  static async create(): Promise<Guest> {
+  /** Makes a fresh disk; starts nothing. The guest will use `firstPort` and the next port. */
+  static async create(firstPort: number): Promise<Guest> {
     const root = await debianRoot({ suite: "trixie", packages });
     if (!existsSync(`${root}.img`)) await buildDisk(root);
-    const guest = new Guest(root, mkdtempSync(join(cacheFolder, "run-")));
+    const guest = new Guest(root, mkdtempSync(join(cacheFolder, "run-")), firstPort);
     await run("cp", ["--sparse=always", `${root}.img`, join(guest.folder, "disk.img")]);
     return guest;
   }
 
   /** Resolves when ssh works. */
   async boot(): Promise<void> {
-    const forwards = `hostfwd=tcp:127.0.0.1:${sshPort}-:22,hostfwd=tcp:${new URL(apiUrl).host}-:6443`;
+    const forwards = `hostfwd=tcp:127.0.0.1:${this.#sshPort}-:22,hostfwd=tcp:${new URL(this.apiUrl).host}-:6443`;
     const kernelOptions = "root=LABEL=guest rw console=ttyS0 systemd.default_timeout_start_sec=600";
     const args = [
       ...`${existsSync("/dev/kvm") ? accelerated : emulated} -m 3072 -nodefaults -display none`.split(" "),
@@ -103,7 +105,7 @@ export class Guest {
 
   #sshOptions(): string[] {
     const options = {
-      Port: sshPort,
+      Port: this.#sshPort,
       IdentityFile: `${this.#root}.key`,
       StrictHostKeyChecking: "no",
       UserKnownHostsFile: "/dev/null",

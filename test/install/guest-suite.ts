@@ -1,5 +1,4 @@
-// Follows the install guide in a virtual machine, then disrupts it. Run it on an idle machine.
-// TRIARCH_GUEST_RUNTIMES selects `docker` or `cri`. A failure prints the end of the guest's logs.
+// Follows the install guide in a virtual machine, then disrupts it. A failure prints the end of the guest's logs.
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
@@ -10,7 +9,7 @@ import { findKubectl } from "../../tools/test/client-programs.ts";
 import { top } from "../support/cluster.ts";
 import { until } from "../support/until.ts";
 import { buildDeb } from "./build-packages.ts";
-import { apiUrl, Guest, guestAddress, patienceMs } from "./guest.ts";
+import { Guest, guestAddress, patienceMs } from "./guest.ts";
 import { attempt } from "./run.ts";
 
 const tools = ["qemu-system-x86_64", "mmdebstrap", "mke2fs", "ssh"];
@@ -20,12 +19,9 @@ const canRun = hasTools && process.getuid?.() === 0 && process.arch === "x64";
 const timeout = 5_300_000;
 const image = "triarch/busybox:local";
 const runtimes = {
-  docker: { unit: "docker", name: /^docker:/ },
-  cri: { unit: "containerd", name: /^containerd:/ },
+  docker: { unit: "docker", name: /^docker:/, firstPort: 19_643 },
+  cri: { unit: "containerd", name: /^containerd:/, firstPort: 19_645 },
 };
-const selected = Object.entries(runtimes).filter(([name]) =>
-  (process.env["TRIARCH_GUEST_RUNTIMES"] ?? name).includes(name),
-);
 
 let guest: Guest;
 let upgrades = 0;
@@ -54,11 +50,18 @@ function eventually<T>(what: string, look: () => Promise<T | undefined>): Promis
   });
 }
 
-async function createPod(name: string, script: string, container: object = {}, spec: object = {}): Promise<void> {
-  const containers = [{ name, image, command: ["sh", "-c", script], ...container }];
-  const pod = { apiVersion: "v1", kind: "Pod", metadata: { name }, spec: { containers, ...spec } };
-  await writeFile(join(guest.folder, "pod.json"), JSON.stringify(pod));
-  await kubectl("create", "--validate=false", "-f", join(guest.folder, "pod.json"));
+async function create(...items: object[]): Promise<void> {
+  const file = join(guest.folder, "objects.json");
+  await writeFile(file, JSON.stringify({ apiVersion: "v1", kind: "List", items }));
+  await kubectl("create", "--validate=false", "-f", file);
+}
+
+function podSpec(name: string, script: string, container: object, spec: object): object {
+  return { containers: [{ name, image, command: ["sh", "-c", script], ...container }], ...spec };
+}
+
+function createPod(name: string, script: string, container: object, spec: object): Promise<void> {
+  return create({ apiVersion: "v1", kind: "Pod", metadata: { name }, spec: podSpec(name, script, container, spec) });
 }
 
 function podWhen(name: string, holds: (status: NonNullable<Pod["status"]>) => boolean): Promise<Pod> {
@@ -74,12 +77,16 @@ function served(): Promise<string> {
   return eventually("the Service", () => guest.run("curl -fsS -m 10 http://10.96.0.80/starts"));
 }
 
-/** Waits until the host works again, and checks that nothing was lost. @returns the starts of the container */
+/** Waits until the host works again, and checks that `marker` still exists. @returns the starts of the container */
 async function recovered(t: Test, marker: string): Promise<string> {
   await eventually("the unit", () => guest.run("systemctl is-active triarch-server"));
   t.equal(await eventually("the API", () => kubectl("get", "configmap", marker, "-o", "name")), `configmap/${marker}`);
-  const viaDns = ["exec", "web", "--", "wget", "-qO-", "http://web.default.svc.cluster.local/kept"];
-  t.equal(await eventually("DNS and the Service from a pod", () => kubectl(...viaDns)), "data", "the volume is intact");
+  const viaDns = ["exec", "deployment/web", "--", "wget", "-qO-", "http://web.default.svc.cluster.local/kept"];
+  t.equal(
+    await eventually("DNS and the Service from a pod", () => kubectl(...viaDns)),
+    "data",
+    "a pod reaches the Service",
+  );
   return served();
 }
 
@@ -87,13 +94,15 @@ async function disrupt(t: Test, marker: string, action: () => Promise<unknown>):
   const before = await served();
   await kubectl("create", "configmap", marker);
   await action();
-  return (await recovered(t, marker)) === before;
+  const after = await recovered(t, marker);
+  t.equal(after.slice(0, before.length), before, "the volume has all earlier data");
+  return after === before;
 }
 
 async function install(t: Test, runtime: string, name: RegExp): Promise<void> {
   const output = await guest.run(`triarch service install server --cluster-init --worker --runtime ${runtime}`);
   t.match(output, "The server guest is ready");
-  await writeFile(join(guest.folder, "kubeconfig"), await guest.run(`triarch kubeconfig --server ${apiUrl}`));
+  await writeFile(join(guest.folder, "kubeconfig"), await guest.run(`triarch kubeconfig --server ${guest.apiUrl}`));
   t.match(await kubectl("get", "node", "guest", "-o", "jsonpath={.status.nodeInfo.containerRuntimeVersion}"), name);
   const scores = "for pid in $(pgrep -f '^/usr/lib/triarch/'); do cat /proc/$pid/oom_score_adj; done | sort -u";
   t.equal(await guest.run(scores), "-999", "the control plane is protected from the OOM killer");
@@ -106,12 +115,26 @@ async function workload(t: Test): Promise<void> {
     volumeMounts: [{ name: "data", mountPath: "/data" }],
     resources: { limits: { memory: "64Mi", cpu: "500m" } },
   };
-  await createPod("web", script, container, { volumes: [{ name: "data", emptyDir: {} }] });
-  await kubectl("label", "pod", "web", "app=web");
-  await kubectl("expose", "pod", "web", "--port=80", "--target-port=8080", "--cluster-ip=10.96.0.80");
+  const volumes = [{ name: "data", persistentVolumeClaim: { claimName: "web" } }];
+  const [metadata, labels] = [{ name: "web" }, { app: "web" }];
+  const template = { metadata: { labels }, spec: podSpec("web", script, container, { volumes }) };
+  const claim = { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Mi" } } };
+  const service = { selector: labels, clusterIP: "10.96.0.80", ports: [{ port: 80, targetPort: 8080 }] };
+  await create(
+    { apiVersion: "v1", kind: "PersistentVolumeClaim", metadata, spec: claim },
+    { apiVersion: "apps/v1", kind: "Deployment", metadata, spec: { selector: { matchLabels: labels }, template } },
+    { apiVersion: "v1", kind: "Service", metadata, spec: service },
+  );
   await kubectl("create", "configmap", "first");
   await recovered(t, "first");
-  const limits = await kubectl("exec", "web", "--", "cat", "/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/cpu.max");
+  const limits = await kubectl(
+    "exec",
+    "deployment/web",
+    "--",
+    "cat",
+    "/sys/fs/cgroup/memory.max",
+    "/sys/fs/cgroup/cpu.max",
+  );
   t.equal(limits, `${64 * 2 ** 20}\n50000 100000`, "cgroup v2 has the limits");
 }
 
@@ -165,53 +188,48 @@ async function removal(t: Test): Promise<void> {
   t.equal(await guest.run(leftOvers), "");
 }
 
-t.setTimeout(timeout);
-await t.test(
-  "Debian 13",
-  { timeout, skip: !canRun && `needs root, x86-64, kubectl and ${tools.join(", ")}` },
-  async (t) => {
-    guest = await Guest.create();
-    t.teardown(() => guest.destroy());
-    const step = async (name: string, body: (t: Test) => Promise<unknown>): Promise<void> => {
-      const result = await t.test(name, { timeout }, body);
-      const logs = "journalctl -n 60 --no-pager -u 'triarch-*'; tail -n 25 /var/lib/triarch/logs/*.log";
-      if (result?.ok !== true) t.comment((await guest.try(logs)).stdout);
-    };
-    await step("the package installs, and doctor finds no failure", async (t) => {
-      const [deb] = await Promise.all([buildDeb(guest.folder, "1.0.0"), guest.boot()]);
-      await guest.copyIn(deb, "/root/triarch.deb");
-      await guest.run("apt-get install -y /root/triarch.deb; systemctl start docker");
-      t.match(await guest.run("stat -fc %T /sys/fs/cgroup; iptables --version"), /cgroup2fs\n.*nf_tables/);
-      t.match(await guest.run("triarch doctor"), /Docker Engine +ok/);
-      t.comment(await guest.run("uname -r; systemctl --version | head -1; dockerd --version; containerd --version"));
-    });
-    for (const [runtime, { unit, name }] of selected) {
-      await step(`${runtime}: service install`, (t) => install(t, runtime, name));
-      if (!t.passing()) return;
-      await step(`${runtime}: a Service, DNS and limits`, workload);
-      if (!t.passing()) return;
-      await step(`${runtime}: an OOM kill and an eviction`, limitsAndEviction);
-      await step(`${runtime}: doctor --cluster`, async (t) =>
-        t.match(await guest.run("triarch doctor --cluster"), /DNS +ok/),
-      );
-      await step(`${runtime}: a restart of the unit`, async (t) => {
-        t.ok(
-          await disrupt(t, "restart", () => guest.run("systemctl restart triarch-server")),
-          "the container kept running",
-        );
-      });
-      await step(`${runtime}: a restart of the engine`, (t) =>
-        disrupt(t, "engine", () => guest.run(`systemctl restart ${unit}`)),
-      );
-      await step(`${runtime}: a package upgrade`, async (t) => {
-        t.ok(await disrupt(t, "upgrade", () => upgrade(t)), "the container kept running");
-      });
-      await step(`${runtime}: a reboot`, (t) => disrupt(t, "reboot", () => guest.reboot()));
-      await step(`${runtime}: a power cut`, (t) =>
-        disrupt(t, "power", () => guest.cutPower().then(() => guest.boot())),
-      );
-      if (runtime === selected[0]?.[0]) await step("service install reports the result of a join", agentJoins);
-      await step(`${runtime}: removal`, removal);
-    }
-  },
-);
+async function installPackage(t: Test): Promise<void> {
+  const [deb] = await Promise.all([buildDeb(guest.folder, "1.0.0"), guest.boot()]);
+  await guest.copyIn(deb, "/root/triarch.deb");
+  await guest.run("apt-get install -y /root/triarch.deb; systemctl start docker");
+  t.match(await guest.run("stat -fc %T /sys/fs/cgroup; iptables --version"), /cgroup2fs\n.*nf_tables/);
+  t.match(await guest.run("triarch doctor"), /Docker Engine +ok/);
+  t.comment(await guest.run("uname -r; systemctl --version | head -1; dockerd --version; containerd --version"));
+}
+
+async function steps(t: Test, runtime: keyof typeof runtimes): Promise<void> {
+  const { unit, name, firstPort } = runtimes[runtime];
+  guest = await Guest.create(firstPort);
+  t.teardown(() => guest.destroy());
+  const step = async (name: string, body: (t: Test) => Promise<unknown>): Promise<void> => {
+    const result = await t.test(name, { timeout }, body);
+    const logs = "journalctl -n 60 --no-pager -u 'triarch-*'; tail -n 25 /var/lib/triarch/logs/*.log";
+    if (result?.ok !== true) t.comment((await guest.try(logs)).stdout);
+  };
+  await step("the package installs, and doctor finds no failure", installPackage);
+  await step("service install", (t) => install(t, runtime, name));
+  if (!t.passing()) return;
+  await step("a Service, DNS and limits", workload);
+  if (!t.passing()) return;
+  await step("a power cut", (t) => disrupt(t, "power", () => guest.cutPower().then(() => guest.boot())));
+  await step("a reboot", (t) => disrupt(t, "reboot", () => guest.reboot()));
+  await step("a package upgrade", async (t) => {
+    t.ok(await disrupt(t, "upgrade", () => upgrade(t)), "the container kept running");
+  });
+  await step("an OOM kill and an eviction", limitsAndEviction);
+  if (runtime === "docker") await step("service install reports the result of a join", agentJoins);
+  await step("doctor --cluster", async (t) => t.match(await guest.run("triarch doctor --cluster"), /DNS +ok/));
+  await step("a restart of the unit", async (t) => {
+    const restart = (): Promise<string> => guest.run("systemctl restart triarch-server");
+    t.ok(await disrupt(t, "restart", restart), "the container kept running");
+  });
+  await step("a restart of the engine", (t) => disrupt(t, "engine", () => guest.run(`systemctl restart ${unit}`)));
+  await step("removal", removal);
+}
+
+/** One guest per process. Without KVM it takes one core for most of an hour. */
+export async function testGuest(runtime: keyof typeof runtimes): Promise<void> {
+  const skip = !canRun && `needs root, x86-64, kubectl and ${tools.join(", ")}`;
+  t.setTimeout(timeout);
+  await t.test(`Debian 13 with --runtime ${runtime}`, { timeout, skip }, (t) => steps(t, runtime));
+}

@@ -1,0 +1,3 @@
+import { testGuest } from "./guest-suite.ts";
+
+await testGuest("cri");
