@@ -11,9 +11,9 @@
 import { assert, equalBytes, utf8 } from "@triarch/base";
 import type { Row, RowBackend } from "@triarch/mvcc";
 import { Level } from "level";
-import { mkdir, readdir, stat } from "node:fs/promises";
-import { join } from "node:path";
+import { mkdir } from "node:fs/promises";
 import { checkDirectory } from "./directory-check.ts";
+import { DirectorySize } from "./directory-size.ts";
 import { LevelStoreError, levelStoreError } from "./errors.ts";
 import { bucketPrefix, checkedValue, storedKey, storedValue, type Bucket } from "./rows.ts";
 
@@ -118,6 +118,7 @@ export class LevelStore {
   /** The bucket `key` for the multi-version store. */
   readonly keyRows: RowBackend;
   readonly #database: Database;
+  readonly #size: DirectorySize;
   readonly #writeRowsPerStep: number;
   #failure: LevelStoreError | undefined;
   #writing = false;
@@ -130,6 +131,7 @@ export class LevelStore {
     this.#writeRowsPerStep = bulkLoad ? bulkRowsPerStep : rowsPerStep;
     this.#database = database;
     this.directory = directory;
+    this.#size = new DirectorySize(directory);
     this.keyRows = { getSync: (key) => this.getSync("key", key), rows: () => this.rows("key") };
   }
 
@@ -199,10 +201,8 @@ export class LevelStore {
   }
 
   /** Bytes of the database's files. */
-  async sizeBytes(): Promise<number> {
-    const names = await readdir(this.directory);
-    const sizes = await Promise.all(names.map((name) => fileSize(join(this.directory, name))));
-    return sizes.reduce((sum, size) => sum + size, 0);
+  sizeBytes(): Promise<number> {
+    return this.#size.measure();
   }
 
   /** Rewrites the files without what was deleted, beside reads and writes. */
@@ -331,12 +331,4 @@ async function checkFormat(database: Database, directory: string): Promise<void>
   if (rows.length > 0)
     throw new LevelStoreError({ code: "foreign" }, directory, "it is the LevelDB of another program");
   await database.batch<Uint8Array, Uint8Array>([{ type: "put", key: formatKey, value: format }], { sync: true });
-}
-
-async function fileSize(path: string): Promise<number> {
-  try {
-    return (await stat(path)).size;
-  } catch {
-    return 0; // removed by LevelDB since it was listed
-  }
 }
