@@ -155,6 +155,19 @@ async function limitsAndEviction(t: Test): Promise<void> {
   await kubectl("delete", "pod", "hungry", "full", "--wait=false");
 }
 
+async function importedImage(t: Test): Promise<void> {
+  const imported = "example.test/imported:1";
+  await guest.run(`tar -C /usr/bin -c busybox | docker import - ${imported}; docker save -o image.tar ${imported}
+    docker rmi ${imported}; triarch image import image.tar`);
+  const command = ["/busybox", "sh", "-c", "ulimit -n; /busybox cat /proc/self/cgroup"];
+  const container = { image: imported, command, securityContext: { privileged: true } };
+  await createPod("privileged", "", container, { restartPolicy: "Never" });
+  await podWhen("privileged", ({ phase }) => phase === "Succeeded");
+  const [openFilesMax, cgroup] = (await kubectl("logs", "privileged")).split("\n");
+  t.ok(Number(openFilesMax) > 1024, `${openFilesMax} files may be open`);
+  t.match(cgroup, /^0::\/kubepods\.slice\//, "it sees the host's cgroups");
+}
+
 /** A second unit on the same machine, with simulated containers. */
 async function agentJoins(t: Test): Promise<void> {
   await guest.run("ip address replace 10.0.2.16/32 dev lo");
@@ -217,6 +230,7 @@ async function steps(t: Test, runtime: keyof typeof runtimes): Promise<void> {
     t.ok(await disrupt(t, "upgrade", () => upgrade(t)), "the container kept running");
   });
   await step("an OOM kill and an eviction", limitsAndEviction);
+  await step("a privileged pod from an imported image", importedImage);
   if (runtime === "docker") await step("service install reports the result of a join", agentJoins);
   await step("doctor --cluster", async (t) => t.match(await guest.run("triarch doctor --cluster"), /DNS +ok/));
   await step("a restart of the unit", async (t) => {
