@@ -36,7 +36,25 @@ export class LiveEvents {
   }
 }
 
-export function historicEvent(view: ReadView, entry: BacklogEntry, prevKv: boolean): Event {
+/** Reads the events of the first `entries`, up to the end of the revision at which they reach `bytesMax`. */
+export function historicEvents(
+  view: ReadView,
+  entries: readonly BacklogEntry[],
+  prevKv: boolean,
+  bytesMax: number,
+): { readonly events: readonly Event[]; readonly sizeBytes: number } {
+  const events: Event[] = [];
+  let sizeBytes = 0;
+  for (const entry of entries) {
+    if (sizeBytes >= bytesMax && entry.main !== entries[events.length - 1]?.main) break;
+    const event = historicEvent(view, entry, prevKv);
+    events.push(event);
+    sizeBytes += (event.kv?.value.length ?? 0) + (event.prevKv?.value.length ?? 0);
+  }
+  return { events, sizeBytes };
+}
+
+function historicEvent(view: ReadView, entry: BacklogEntry, prevKv: boolean): Event {
   const { index, rows, compactRevision } = view;
   const kv = entry.tombstone ? tombstoneKv(entry.key, entry.main) : rows.read(entry.main, entry.sub);
   assert(kv.modRevision === entry.main, `the row of revision ${entry.main} says it is of ${kv.modRevision}`);

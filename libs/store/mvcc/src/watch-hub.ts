@@ -9,7 +9,7 @@
  *  I4. a watcher whose `next` fell behind the compact revision is ended, never skipped ahead.
  */
 import type { Event } from "@triarch/etcd-proto";
-import { historicEvent, LiveEvents } from "./change-events.ts";
+import { historicEvents, LiveEvents } from "./change-events.ts";
 import { MvccError } from "./errors.ts";
 import { runToEnd } from "./range.ts";
 import type { ReadView } from "./read-view.ts";
@@ -48,6 +48,8 @@ const matchesPerEvent = 5;
 /** Work of one `catchUp()`: an event counts 1, looking at a key a thirtieth, turning to a watcher 1. */
 const workPerSlice = 600;
 const keysPerWork = 30;
+/** Reading this many bytes of rows also fills a slice. Raft runs on the same thread, between the slices. */
+const bytesPerSlice = 1024 * 1024;
 
 export class WatchHub {
   readonly #view: ReadView;
@@ -250,12 +252,14 @@ export class WatchHub {
     const keysMax = workPerSlice * keysPerWork;
     let work = backlog.isCollected ? 0 : backlog.collect(this.#view, range, wants, keysMax) / keysPerWork;
     if (!backlog.isCollected) return work;
-    const slice = backlog.nextSlice(this.#limits.eventsPerCall);
+    const candidates = backlog.nextSlice(this.#limits.eventsPerCall);
+    const { events, sizeBytes } = historicEvents(this.#view, candidates, watcher.request.prevKv, bytesPerSlice);
+    const slice = candidates.slice(0, events.length);
     const [first, last] = [slice.at(0), slice.at(-1)];
     if (first !== undefined && last !== undefined) {
       watcher.next = first.main;
-      work += slice.length;
-      if (!watcher.sink.onEvents(slice.map((entry) => historicEvent(this.#view, entry, watcher.request.prevKv)))) {
+      work += slice.length + (workPerSlice * sizeBytes) / bytesPerSlice;
+      if (!watcher.sink.onEvents(events)) {
         watcher.refused = true;
         return work;
       }

@@ -250,3 +250,23 @@ t.test("a key that its own transaction deleted and created anew: no previous val
   }
   t.equal(seen.length, 2);
 });
+
+t.test("a slice of catching up reads about 1 MiB, and never splits a revision", async (t) => {
+  const { store } = await fixture();
+  const value = "x".repeat(400_000);
+  for (let i = 0; i < 7; i++) put(store, `p/${i}`, value);
+  store.txn({
+    success: ["a", "b", "c", "d"].map((key) => ({ requestPut: { key: utf8(`p/${key}`), value: utf8(value) } })),
+  });
+  put(store, "p/last", "");
+  const [first, second] = [new Recorder(), new Recorder()];
+  for (const sink of [first, second]) store.watch(prefix("p/", { startRevision: 1 }), sink);
+  store.catchUp();
+  t.same([first.batches.length, second.batches.length], [1, 0]);
+  catchUp(store);
+  for (const { batches } of [first, second])
+    t.same(
+      batches.map(({ length }) => length),
+      [3, 3, 5, 1],
+    );
+});
