@@ -1,5 +1,5 @@
 // The changes of one object, from a directory or a bucket of backups.
-import { listAt, isObject, objectAt, textAt, type JsonObject } from "@triarch/apimachinery";
+import type { JsonObject } from "@triarch/apimachinery";
 import { ArchiveError, basesFor, readChanges, type ChangeSource, type Snapshot } from "@triarch/archive";
 import { fromByteString, toByteString, utf8, utf8Text } from "@triarch/base";
 import { KeyValue } from "@triarch/etcd-proto";
@@ -9,6 +9,7 @@ import { parseTime, systemNow } from "./point-options.ts";
 import { openObjects, resolveResource, type ObjectSourceOptions, type SnapshotObjects } from "./snapshot-objects.ts";
 import { archiveFailure, openArchive } from "./source.ts";
 import { namespaceOfKey, qualifiedName, resourceOfKey } from "./stored-objects.ts";
+import { managerOfWrite } from "./write-manager.ts";
 
 export interface HistoryOptions extends ObjectSourceOptions {
   readonly namespace?: string | undefined;
@@ -159,7 +160,7 @@ class Tracker {
       revision,
       change: object === undefined ? "deleted" : before === undefined ? appeared : "changed",
       namespace: resource === undefined ? "" : namespaceOfKey(key, resource),
-      manager: typeof object === "object" ? newestManager(object, typeof before === "object" ? before : {}) : "",
+      manager: typeof object === "object" ? managerOfWrite(typeof before === "object" ? before : {}, object) : "",
       fields:
         typeof before === "object" && typeof object === "object"
           ? diffObjects(before, object).map(({ path }) => path)
@@ -167,14 +168,4 @@ class Tracker {
     });
     if (this.entries.length > entriesMax) this.entries.shift();
   }
-}
-
-/** The manager whose entry is new. A write that only removes fields may leave none. */
-function newestManager(object: JsonObject, before: JsonObject): string {
-  const entriesOf = (of: JsonObject): readonly JsonObject[] =>
-    listAt(objectAt(of, "metadata") ?? {}, "managedFields").filter(isObject);
-  const known = new Set(entriesOf(before).map((entry) => JSON.stringify(entry)));
-  const changed = entriesOf(object).filter((entry) => !known.has(JSON.stringify(entry)));
-  const newest = changed.toSorted((left, right) => textAt(left, "time").localeCompare(textAt(right, "time"))).at(-1);
-  return newest === undefined ? "" : textAt(newest, "manager");
 }
