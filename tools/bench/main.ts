@@ -11,7 +11,7 @@
 //   footprint  start time and idle memory of the default cluster, beside the checkout named by --baseline DIR
 //   regression  API and store throughput beside the checkout named by --baseline DIR
 //   restore      snapshot file to serving API, beside etcd and kube-apiserver
-//   backup       the cost of continuous backup, and the speed of its replay
+//   backup       the cost and the lag of continuous backup, and the speed of its replay
 //   memory       a master's resident memory per stored byte, after writing and after a restart
 //   controllers  pods created and collected per second, CPU and memory, beside kube-controller-manager if on the PATH
 //   scheduler    pods bound per second, CPU and memory, beside Kubernetes if on the PATH; cost per pod as the cluster fills

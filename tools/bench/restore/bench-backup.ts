@@ -1,4 +1,4 @@
-// What continuous backup costs in write throughput, and how fast its changes are replayed.
+// What continuous backup costs in write throughput, how far it is behind, and how fast its changes are replayed.
 import { randomBytes } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
@@ -9,10 +9,12 @@ import { newestMember, openSnapshot, withMember } from "@triarch/recovery";
 import { TestCluster } from "../../../test/support/cluster.ts";
 import { until } from "../../../test/support/until.ts";
 import { table } from "../figures.ts";
+import { measureLag, type Lag } from "./backup-lag.ts";
 
 const basePort = 24_700;
 const writers = 32;
 const warmUpSeconds = 25;
+const idleLagSeconds = 10;
 const replayedChanges = 60_000;
 
 /** Three masters, an encrypted archive in a directory, and rounds with and without it in turn. */
@@ -41,7 +43,8 @@ export async function benchBackup(options: {
     const startMs = performance.now();
     await using replayed = await openSnapshot(access.snapshotsDir, { latest: true, keyFile });
     const replayPerSecond = Math.round((1000 * (replayed.point?.changes ?? 0)) / (performance.now() - startMs));
-    await updateRate(access, warmUpSeconds);
+    const idleLag = await measureLag(access, idleLagSeconds);
+    const [loadedLag] = await Promise.all([measureLag(access, warmUpSeconds), updateRate(access, warmUpSeconds)]);
     const rounds = [];
     for (let round = 0; round < options.rounds; round++) {
       const archived = await updateRate(access, options.seconds);
@@ -50,12 +53,21 @@ export async function benchBackup(options: {
       rounds.push({ archived, plain, ratio: (archived / plain).toFixed(3) });
       if (round + 1 < options.rounds) await archive();
     }
-    if (options.json) return JSON.stringify({ replayPerSecond, rounds });
+    if (options.json) return JSON.stringify({ replayPerSecond, idleLag, loadedLag, rounds });
     const rows = rounds.map((round) => Object.values(round).map(String));
-    return `${table(["writes/s, archived", "writes/s, not archived", "ratio"], rows)}\nreplay: ${replayPerSecond} changes/s`;
+    return [
+      table(["writes/s, archived", "writes/s, not archived", "ratio"], rows),
+      `replay: ${replayPerSecond} changes/s`,
+      `lag, idle: ${lagText(idleLag)}`,
+      `lag, beside ${writers} writers: ${lagText(loadedLag)}`,
+    ].join("\n");
   } finally {
     await cluster.destroy();
   }
+}
+
+function lagText({ writes, medianMs, maxMs }: Lag): string {
+  return `median ${medianMs} ms, maximum ${maxMs} ms, of ${writes} writes`;
 }
 
 /** 1 KiB each, of which half compresses. */
