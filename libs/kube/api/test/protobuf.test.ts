@@ -264,3 +264,14 @@ t.test("a list made item by item is the list", async (t) => {
   t.same(listOf([]), encodeProtobuf("v1", "ConfigMapList", { ...head, items: [] }));
   t.throws(() => protobufList({ kind: "NothingList", apiVersion: "v1" }), { name: "ProtobufError" });
 });
+
+t.test("strings of every length keep their characters, and must be whole", async (t) => {
+  const configMap = (entry: Uint8Array): Uint8Array => envelope("v1", "ConfigMap", field(2, entry));
+  for (const repeats of [0, 18, 19, 20, 200]) {
+    const value = `\ufeffé€😀${"x".repeat(repeats)}`;
+    const { object } = decodeProtobuf(configMap(join(field(1, "key"), field(2, value))));
+    t.same(object["data"], { key: value });
+    const cut = join(field(1, "key"), field(2, value).subarray(0, -1));
+    t.throws(() => decodeProtobuf(configMap(cut)), ProtobufError);
+  }
+});

@@ -3,7 +3,7 @@
 // JSON inlines (`Volume.volumeSource`) is a nested table over the same slots.
 import type { Reader } from "protobufjs/minimal.js";
 import { assertDefined } from "@triarch/base";
-import { base64Text, type MutableObject, type MutableValue } from "@triarch/apimachinery";
+import { base64Text, type MutableObject, type MutableValue, setOwn } from "@triarch/apimachinery";
 import type { FieldSchema, ScalarKind, ValueSchema } from "../schema/type-schema.ts";
 import { fieldSchema } from "../schema/type-table.ts";
 import { isOmittedScalar, zeroOfField, zeroOfValue } from "../schema/zero-values.ts";
@@ -145,7 +145,7 @@ function mapReader(values: ValueSchema, slot: number): ReadField {
     chargeValues(1);
     value ??= zeroOfValue(values);
     // `__proto__` is a name like any other here.
-    Object.defineProperty(map, key, { value, enumerable: true, configurable: true, writable: true });
+    setOwn(map, key, value);
   };
 }
 
@@ -175,7 +175,7 @@ function scalarReader(scalar: ScalarKind): ReadValue {
   switch (scalar) {
     case "string":
     case "duration":
-      return (reader) => reader.string();
+      return readString;
     case "boolean":
       return (reader) => reader.bool();
     case "int32":
@@ -195,6 +195,16 @@ function scalarReader(scalar: ScalarKind): ReadValue {
     case "intOrString":
       return (reader) => readIntOrString(reader, endOfMessage(reader));
   }
+}
+
+/** protobufjs decodes a plain `Uint8Array` one character at a time, which is faster only for a short string. */
+const nativeStringBytesMin = 32;
+const stringDecoder = new TextDecoder("utf-8", { ignoreBOM: true });
+
+function readString(reader: Reader): string {
+  // The first byte of a longer length is 128 or more.
+  const isShort = (reader.buf[reader.pos] ?? 0) < nativeStringBytesMin;
+  return isShort ? reader.string() : stringDecoder.decode(reader.bytes());
 }
 
 function wireTypeOf(value: ValueSchema): number {
