@@ -18,6 +18,7 @@ export const programEntries: Readonly<Record<string, string>> = {
 /** These import programs as libraries, so they are bundled separately, with `import.meta.main` false. */
 export const commandEntries: Readonly<Record<string, string>> = {
   cli: "apps/triarch/src/main.ts",
+  "validation-worker": "libs/ops/recovery/src/validation-worker.ts",
   "test-server": "apps/triarch/src/testing/test-server.ts",
 };
 

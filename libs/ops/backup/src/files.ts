@@ -60,8 +60,12 @@ export async function syncPath(path: string): Promise<void> {
   await handle.sync();
 }
 
+const syncsAtOnce = 16;
+
 /** Syncs a directory and everything below it. */
 export async function syncTree(directory: string): Promise<void> {
-  for (const name of await readdir(directory, { recursive: true })) await syncPath(join(directory, name));
+  const names = await readdir(directory, { recursive: true });
+  for (let i = 0; i < names.length; i += syncsAtOnce)
+    await Promise.all(names.slice(i, i + syncsAtOnce).map((name) => syncPath(join(directory, name))));
   await syncPath(directory);
 }

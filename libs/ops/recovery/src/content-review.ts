@@ -1,9 +1,11 @@
 // Decides, before a restore replaces anything, whether the API server can serve every row.
 import { isProtobuf } from "@triarch/api";
 import { listAt, objectAt, parseIpRange } from "@triarch/apimachinery";
+import type { EncryptionConfiguration } from "@triarch/encryption";
 import type { RowReview } from "@triarch/etcd-server";
-import { messageOf, OperationError } from "@triarch/operation";
-import { resourceOfKey, type KeyResource, type RowDecoder } from "./stored-objects.ts";
+import { OperationError } from "@triarch/operation";
+import { RowValidator } from "./row-validator.ts";
+import { ResourceFinder, RowDecoder, type KeyResource } from "./stored-objects.ts";
 
 const listedRowsMax = 20;
 const bookkeepingKey = /^\/registry\/(?:ranges|masterleases|peerserverleases)\//;
@@ -11,45 +13,45 @@ const serviceCidrKey = "/registry/servicecidrs/kubernetes";
 /** Where Kubernetes recorded the Service ranges before it had ServiceCIDR objects. */
 const legacyRangeKeys = ["/registry/ranges/serviceips", "/registry/ranges/secondaryserviceips"];
 
+export interface ReviewOptions {
+  readonly encryption: EncryptionConfiguration | undefined;
+  /** Threads that decode rows beside the calling one. */
+  readonly workers: number;
+  readonly dropUnreadable: boolean;
+  readonly omit: readonly string[];
+}
+
 /** Only the newest version of each key counts, because a restore compacts the history. */
-export class ContentReview implements RowReview {
+export class ContentReview implements RowReview, AsyncDisposable {
   readonly #decoder: RowDecoder;
+  readonly #validator: RowValidator;
+  readonly #resources = new ResourceFinder();
   readonly #dropUnreadable: boolean;
   readonly #omitted: Set<string>;
-  readonly #unreadable = new Map<string, string>();
   readonly #unserved = new Set<string>();
   readonly #ranges = new Map<string, string>();
-  /** Of the previous row, which the next one often shares. */
-  #recent: { readonly prefix: string; readonly resource: KeyResource } | undefined;
+  #unreadable: ReadonlyMap<string, string> = new Map();
 
-  constructor(decoder: RowDecoder, options: { readonly dropUnreadable: boolean; readonly omit: readonly string[] }) {
-    this.#decoder = decoder;
-    this.#dropUnreadable = options.dropUnreadable;
-    this.#omitted = new Set(options.omit);
+  constructor({ encryption, workers, dropUnreadable, omit }: ReviewOptions) {
+    this.#decoder = new RowDecoder(encryption);
+    this.#validator = new RowValidator(encryption, workers);
+    this.#dropUnreadable = dropUnreadable;
+    this.#omitted = new Set(omit);
   }
 
   readonly visit = (key: string, value: Uint8Array | undefined): void => {
-    if (this.#unreadable.size > 0) this.#unreadable.delete(key);
     if (this.#unserved.size > 0) this.#unserved.delete(key);
-    if (value === undefined || !key.startsWith("/registry/")) return;
+    if (!key.startsWith("/registry/")) return;
     if (bookkeepingKey.test(key)) return this.#visitBookkeeping(key, value);
-    const resource = this.#resourceOf(key);
-    if (resource === undefined) return void this.#unserved.add(key);
-    try {
-      const object = this.#decoder.decode(resource, key, value);
-      if (key !== serviceCidrKey) return;
-      this.#ranges.set(
-        key,
-        listAt(objectAt(object, "spec") ?? {}, "cidrs")
-          .filter((cidr) => typeof cidr === "string")
-          .join(),
-      );
-    } catch (error) {
-      this.#unreadable.set(key, messageOf(error));
-    }
+    const resource = this.#resources.of(key);
+    if (resource !== undefined) this.#validator.add(key, value);
+    if (value === undefined) return;
+    if (resource === undefined) this.#unserved.add(key);
+    else if (key === serviceCidrKey) this.#visitServiceCidr(resource, value);
   };
 
-  finish(): ReadonlySet<string> {
+  async finish(): Promise<ReadonlySet<string>> {
+    this.#unreadable = await this.#validator.finish();
     if (this.#unreadable.size === 0 || this.#dropUnreadable)
       return new Set([...this.#omitted, ...this.#unreadable.keys()]);
     throw new OperationError(
@@ -79,16 +81,20 @@ export class ContentReview implements RowReview {
     ].flat();
   }
 
-  #resourceOf(key: string): KeyResource | undefined {
-    if (this.#recent !== undefined && key.startsWith(this.#recent.prefix)) return this.#recent.resource;
-    const resource = resourceOfKey(key);
-    if (resource !== undefined) this.#recent = { prefix: `${resource.storagePrefix}/`, resource };
-    return resource;
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#validator[Symbol.asyncDispose]();
+  }
+
+  #visitServiceCidr(resource: KeyResource, value: Uint8Array): void {
+    const object = this.#decoder.tryDecode(resource, serviceCidrKey, value);
+    if (typeof object === "string") return; // The validator reports it.
+    const cidrs = listAt(objectAt(object, "spec") ?? {}, "cidrs").filter((cidr) => typeof cidr === "string");
+    this.#ranges.set(serviceCidrKey, cidrs.join());
   }
 
   /** kube-apiserver's own allocation bitmaps and endpoint leases are omitted; the masters rebuild theirs. */
-  #visitBookkeeping(key: string, value: Uint8Array): void {
-    if (!isProtobuf(value)) return;
+  #visitBookkeeping(key: string, value: Uint8Array | undefined): void {
+    if (value === undefined || !isProtobuf(value)) return;
     this.#omitted.add(key);
     if (!legacyRangeKeys.includes(key)) return;
     const text = Buffer.from(value.subarray(0, 256)).toString("latin1");

@@ -25,9 +25,9 @@ import { ContentReview } from "./content-review.ts";
 import { importPki } from "./import-pki.ts";
 import { installStores, stageStores } from "./install.ts";
 import { memberWithQuorum } from "./live-members.ts";
+import { workersFor } from "./row-validator.ts";
 import { openSnapshot, type SourceOptions } from "./source.ts";
 import { withStoreMembers } from "./store-servers.ts";
-import { RowDecoder } from "./stored-objects.ts";
 import { localTarget, nextSteps, serverTarget, type Target } from "./target.ts";
 import { openWorkspace } from "./workspace.ts";
 
@@ -84,12 +84,18 @@ export async function restoreCluster(
   const { attachments, file } = snapshot;
   const { settings, files, remove } = await configuration(directory, attachments, options);
   const target = targetOf(directory, readManifest(attachments), { ...settings, ...given }, options);
-  const decoder = new RowDecoder(await encryptionConfiguration(options.encryptionProviderConfig, attachments, current));
+  const encryption = await encryptionConfiguration(options.encryptionProviderConfig, attachments, current);
   const keepsSchedule = options.schedule !== false && options.copy !== true;
   const ofSchedule = [snapshotScheduleKey, lastSnapshotKey, backupKeys.drill, backupKeys.gap];
   // The restored store begins a history of its own, and no unfinished change of the policy continues.
   const omit = [...electionLeases, backupKeys.history, backupKeys.proposal, ...(keepsSchedule ? [] : ofSchedule)];
-  const review = new ContentReview(decoder, { dropUnreadable: options.dropUnreadable === true, omit });
+  const workers = workersFor(snapshot.source.sizeBytes);
+  await using review = new ContentReview({
+    encryption,
+    workers,
+    dropUnreadable: options.dropUnreadable === true,
+    omit,
+  });
   await progress.step(
     "Validating and writing rows",
     (step) => {

@@ -8,7 +8,7 @@ import { assertDefined } from "@triarch/base";
 import { parseEncryptionConfiguration } from "@triarch/encryption";
 import { liveRows, type LiveRow } from "@triarch/etcd-server";
 import { inspectDataDirectory, openAdminAccess, openCluster } from "@triarch/data-dir";
-import { messageOf, OperationError } from "@triarch/operation";
+import { OperationError } from "@triarch/operation";
 import { encryptionConfiguration } from "./bundle.ts";
 import { downloadSnapshot, newestMember } from "./live-members.ts";
 import { openSnapshot, type SourceOptions } from "./source.ts";
@@ -73,11 +73,10 @@ export async function openObjects(
         signal?.throwIfAborted();
         const resource = resourceOfKey(row.key);
         if (resource !== undefined && select(row.key, resource))
-          yield { ...row, resource, decode: () => decodeRow(decoder, resource, row) };
+          yield { ...row, resource, decode: () => decoder.tryDecode(resource, row.key, row.value) };
       }
     },
-    decode: (key, value) =>
-      decodeRow(decoder, assertDefined(resourceOfKey(key), "the API serves the key"), { key, value }),
+    decode: (key, value) => decoder.tryDecode(assertDefined(resourceOfKey(key), "the API serves the key"), key, value),
     [Symbol.asyncDispose]: () => held.disposeAsync(),
   };
 }
@@ -102,16 +101,4 @@ export async function resolveResource(snapshot: SnapshotObjects, given: string):
     if (custom !== undefined) return custom;
   }
   throw new OperationError("notFound", `the snapshot has no resource type "${given}"`);
-}
-
-function decodeRow(
-  decoder: RowDecoder,
-  resource: KeyResource,
-  { key, value }: Pick<LiveRow, "key" | "value">,
-): JsonObject | string {
-  try {
-    return decoder.decode(resource, key, value);
-  } catch (error) {
-    return messageOf(error);
-  }
 }

@@ -24,6 +24,18 @@ export function resourceOfKey(key: string): KeyResource | undefined {
   );
 }
 
+/** `resourceOfKey` for a sequence of keys, in which the next one often has the resource of the previous one. */
+export class ResourceFinder {
+  #recent: { readonly prefix: string; readonly resource: KeyResource } | undefined;
+
+  of(key: string): KeyResource | undefined {
+    if (this.#recent !== undefined && key.startsWith(this.#recent.prefix)) return this.#recent.resource;
+    const resource = resourceOfKey(key);
+    if (resource !== undefined) this.#recent = { prefix: `${resource.storagePrefix}/`, resource };
+    return resource;
+  }
+}
+
 /** `deployments.apps`, `pods` */
 export function qualifiedName({ group, resource }: Pick<KeyResource, "group" | "resource">): string {
   return group === "" ? resource : `${resource}.${group}`;
@@ -58,6 +70,15 @@ export class RowDecoder {
     if (isServed(resource, object)) return object;
     const type = JSON.stringify(`${textAt(object, "apiVersion")} ${textAt(object, "kind")}`);
     throw new Error(`${type} cannot be converted to a served version of ${qualifiedName(resource)}`);
+  }
+
+  /** @returns the object, or the reason why the API server could not serve the row */
+  tryDecode(resource: KeyResource, key: string, stored: Uint8Array): JsonObject | string {
+    try {
+      return this.decode(resource, key, stored);
+    } catch (error) {
+      return error instanceof Error ? error.message : String(error);
+    }
   }
 
   #decrypt(resource: KeyResource, key: string, stored: Uint8Array): Uint8Array {

@@ -45,7 +45,7 @@ export interface RestoreOptions {
 export interface RowReview {
   readonly visit: RowVisitor;
   /** Called after the last row. Throws to reject the file. @returns the keys to omit, which needs a revision bump */
-  readonly finish: () => ReadonlySet<string>;
+  readonly finish: () => ReadonlySet<string> | Promise<ReadonlySet<string>>;
 }
 
 export interface RestoreResult {
@@ -141,7 +141,7 @@ async function fillDatabase(reader: BboltReader, level: LevelStore, options: Res
     review?.visit(key, value);
   };
   const checked = await checkRestorable(reader, review && visit, (bucket, rows) => loader.load(bucket, rows));
-  const omitted = review?.finish() ?? new Set<string>();
+  const omitted = (await review?.finish()) ?? new Set<string>();
   if (!Number.isSafeInteger(bump) || bump < 0 || !Number.isSafeInteger(checked.revision + bump)) {
     throw new RangeError(`revisions cannot go on at ${checked.revision} + ${bump}`);
   }
