@@ -3,7 +3,7 @@
 // Start: storage, caches, bootstrap, sockets, endpoints. Stop: readiness first, then new answers send clients away while
 // running requests end, then watches, leadership, sockets; all within a bound.
 import { randomBytes, randomUUID } from "node:crypto";
-import { decodeStored, findKind, openApiIndex, protobufMessage, resources, strategyFor } from "@triarch/api";
+import { decodeStored, findKind, protobufMessage, resources, strategyFor } from "@triarch/api";
 import { formatIp } from "@triarch/apimachinery";
 import type { StaticToken } from "@triarch/auth";
 import { type Clock, flatText, type Rng, seededRng, systemClock, systemTimers } from "@triarch/base";
@@ -24,6 +24,7 @@ import { type EndpointsReconciler, endpointsReconciler, writeEndpoints } from ".
 import { masterLeases } from "../bootstrap/master-leases.ts";
 import { publishedAddress } from "../bootstrap/published-address.ts";
 import { reconcileRoles } from "../bootstrap/reconcile-roles.ts";
+import { prepareOpenApi } from "./prepare-openapi.ts";
 import { quorumCheck } from "./quorum-check.ts";
 import { recordServiceAddresses } from "../bootstrap/service-addresses.ts";
 import { retryBootstrap } from "../bootstrap/retry.ts";
@@ -140,6 +141,7 @@ class RunningApiServer implements ApiServer {
   readonly #proxyDispatcher = proxyAgent();
   #webhooks: WebhookClient | undefined;
   #remoteApis: RemoteApis | undefined;
+  readonly #released = new AbortController();
   #notReady: string | undefined = "starting";
 
   constructor(options: ServeApiOptions) {
@@ -244,8 +246,7 @@ class RunningApiServer implements ApiServer {
     await retryBootstrap(() => this.#publish(registry), this.#options);
     this.#notReady = undefined;
     loadDeferred();
-    // Made once here rather than while somebody's first kubectl waits.
-    setTimeout(() => void openApiIndex(), openApiDelayMs).unref();
+    setTimeout(() => void prepareOpenApi(this.#released.signal), openApiDelayMs).unref();
     logger.info({ addresses: this.addresses.map(addressText) }, "serving the Kubernetes API");
   }
 
@@ -339,6 +340,7 @@ class RunningApiServer implements ApiServer {
 
   async #release(withinMs: number): Promise<void> {
     const deadlineMs = this.#clock.monotonicMs() + withinMs;
+    this.#released.abort();
     this.#quorum.close();
     await this.#http?.drain();
     if (withinMs > 0) await Promise.all([this.#handOver(), this.#http?.requestsEnded(withinMs)]);

@@ -51,8 +51,12 @@ export async function startApiServer(options: MasterOptions, signal?: AbortSigna
   const starting = startStoreWorker(options);
   // Loading the API's code takes a second, in which the store thread can read its disk.
   const loading = import("./api-server.ts");
-  loading.catch(() => undefined); // thrown below, where the store is closed again
-  const worker = await starting;
+  const storeStarted = new AbortController();
+  // A large store takes longer than that, and this thread would be idle.
+  loading
+    .then(async () => (await import("./prepare-openapi.ts")).prepareOpenApi(storeStarted.signal))
+    .catch(() => undefined); // thrown below, where the store is closed again
+  const worker = await starting.finally(() => storeStarted.abort());
   const metrics = createRegistry("apiserver");
   const reloader = new CredentialReloader(options.credentialFiles, logger, metrics);
   try {

@@ -42,6 +42,8 @@ export async function listObjects(caches: Caches, cache: WatchCache, options: Li
     const { revision, after } = decodeContinue(token);
     const page: Page = { selection: options, limit, after };
     if (revision < 0) return latestPage(caches, cache, page);
+    // A client that pages through a whole resource would repeat the work of the load, and slow it down.
+    if (cache.isLoading && (options.namespace ?? "") === "") await cache.waitFor(revision, freshWaitMs);
     return exactPage(caches, cache, page, revision);
   }
   const page: Page = { selection: options, limit, after: "" };

@@ -3,13 +3,16 @@ import type { StoreClient, StoreRange } from "@triarch/etcd-server";
 import { keyPrefix, objectKey } from "./keys.ts";
 import { OrderedObjects } from "./ordered-objects.ts";
 import type { ResourceForm } from "./stored-object.ts";
+import type { Timers } from "./timers.ts";
 
-/** A page is taken in within one turn of the event loop, while the server may be serving. */
 const pageRows = 500;
 const pageBytes = 1024 * 1024;
+/** The server may be serving, and a request needs several turns of the event loop. */
+const rowsPerTurn = 100;
 
 export interface LoadOptions {
   readonly store: StoreClient;
+  readonly timers: Timers;
   readonly form: ResourceForm;
   /** Whether labels and fields are extracted now, and not in the first list that has a selector. */
   readonly prepares: boolean;
@@ -21,7 +24,7 @@ export interface LoadOptions {
 
 /** @throws StoreError */
 export async function loadState(options: LoadOptions): Promise<{ revision: number; objects: OrderedObjects }> {
-  const { store, form, signal } = options;
+  const { store, timers, form, signal } = options;
   const prefix = keyPrefix(form.resource);
   const { revision } = await store.get(prefix, { serializable: true });
   const objects = new OrderedObjects();
@@ -34,7 +37,8 @@ export async function loadState(options: LoadOptions): Promise<{ revision: numbe
     // The store reads the next page while this one is taken in.
     reading = page.more && startAfter !== undefined ? store.list(prefix, { ...range, startAfter }) : undefined;
     reading?.catch(() => undefined);
-    for (const row of page.rows) {
+    for (const [at, row] of page.rows.entries()) {
+      if (at > 0 && at % rowsPerTurn === 0) await new Promise<void>((resolve) => void timers.soon(resolve));
       const key = objectKey(form.resource, row.key);
       if (key === undefined) continue;
       const object = form.read(key, row.value, row.modRevision);

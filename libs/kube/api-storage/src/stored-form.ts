@@ -42,8 +42,9 @@ export function encodeStored(resource: StoredResource, object: JsonObject): Uint
 /** Writes `object` with `revision` as its resource version; 0: without one. */
 export function encodeVersion(resource: StoredResource, object: JsonObject, revision: number): EncodedBytes {
   const { text, headLength } = storedText(resource, object);
-  const tailOffset = utf8(text.slice(0, headLength)).length;
-  return { bytes: splice(utf8(text), tailOffset, revision), tailOffset };
+  const tailOffset = Buffer.byteLength(text.slice(0, headLength));
+  // The first buffer comes from Node's pool; only the one that is kept is allocated.
+  return { bytes: splice(Buffer.from(text), tailOffset, revision), tailOffset };
 }
 
 /**

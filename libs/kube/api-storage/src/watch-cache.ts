@@ -98,6 +98,11 @@ export class WatchCache {
     return this.#revision === 0 ? this.#trouble : undefined;
   }
 
+  /** Whether the first load has been started and has not finished. */
+  get isLoading(): boolean {
+    return this.#running !== undefined && this.#revision === 0;
+  }
+
   /** Call it right after `start`, when a load is expected to be short. */
   expectStateSoon(): void {
     this.#coldAtMs = this.#parts.clock.monotonicMs() + coldAfterMs;
@@ -213,7 +218,7 @@ export class WatchCache {
 
   /** Reads the whole state at one revision. Whoever watched across it may have missed changes: 410. */
   async #load(): Promise<void> {
-    const { store, clock, indexedFields, onLoading } = this.#parts;
+    const { store, clock, timers, indexedFields, onLoading } = this.#parts;
     const { form } = this;
     const startedMs = clock.monotonicMs();
     let reportedMs = startedMs;
@@ -224,7 +229,8 @@ export class WatchCache {
       onLoading({ count, elapsedMs: reportedMs - startedMs, isDone: false });
     };
     const { signal } = this.#closing;
-    const { revision, objects } = await loadState({ store, form, prepares: indexedFields.length > 0, signal, onPage });
+    const prepares = indexedFields.length > 0;
+    const { revision, objects } = await loadState({ store, timers, form, prepares, signal, onPage });
     if (signal.aborted) return;
     const elapsedMs = clock.monotonicMs() - startedMs;
     if (reportedMs > startedMs) onLoading({ count: objects.count, elapsedMs, isDone: true });

@@ -97,6 +97,27 @@ t.test("watches and large lists wait as long as the load advances, and miss noth
   ]);
 });
 
+t.test("later pages of a whole resource wait for a load in progress, for a bounded time", async (t) => {
+  const { cold, startLoads, allowPage, timers } = await coldServer(t);
+  startLoads();
+  const first = await cold.list(configMaps, { limit: 1 });
+  const inNamespace = await cold.list(configMaps, { namespace: "many", limit: 1 });
+  const next = await cold.list(configMaps, { namespace: "many", limit: 1, continue: inNamespace.continue });
+  t.same(names(next), ["many/m1"], "one namespace does not wait");
+
+  const fromStore = cold.list(configMaps, { limit: 1, continue: first.continue });
+  t.equal(await Promise.race([fromStore, settle().then(() => "waiting")]), "waiting");
+  await timers.advance(3_000);
+  const second = await fromStore;
+  t.same([names(second), cold.isLoaded(configMaps)], [["few/ab"], false]);
+
+  const fromCache = cold.list(configMaps, { limit: 1, continue: second.continue });
+  for (let i = 0; i < 3; i++) await allowPage();
+  const third = await fromCache;
+  t.equal(third.items[0], cold.peek(configMaps, { namespace: "many", name: "m0" }), "the cached object itself");
+  t.equal(third.resourceVersion, first.resourceVersion);
+});
+
 t.test("a load that stalls fails a watch, and a list falls back to the store", async (t) => {
   const { cold, timers, allowPage } = await coldServer(t);
   const watch = Recorder.on(cold, configMaps);

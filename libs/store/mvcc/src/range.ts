@@ -13,8 +13,9 @@ import type { KeyVersion } from "./key-history.ts";
 import { readVersion, type ReadView } from "./read-view.ts";
 import { slicedMap, slicedSort } from "./sliced.ts";
 
-/** Keys visited in the index, and rows and bytes fetched, between two yields. */
+/** Keys visited in the index, and rows and bytes fetched, between two yields. A key that is only counted costs less. */
 const keysPerSlice = 3_000;
+const countedKeysPerSlice = 10_000;
 const rowsPerSlice = 250;
 const bytesPerSlice = 256 * 1024;
 
@@ -100,7 +101,7 @@ export function* selectSteps(
       if (!countsAll && found.length >= wanted) break;
       cursor = successor((page[page.length - 1] as { key: string }).key);
       visited += page.length;
-      if (visited >= keysPerSlice) {
+      if (visited >= (request.countOnly || found.length >= wanted ? countedKeysPerSlice : keysPerSlice)) {
         visited = 0;
         yield;
         assertReadable(view, revision);
