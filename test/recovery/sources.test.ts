@@ -20,11 +20,16 @@ t.setTimeout(230_000);
 const cluster = await scratchCluster(t, 24_600);
 const shape = ["--masters=1", "--workers=0", "--runtime=hollow", "--base-port=24600"];
 
+type Entry = Pick<KeyValue, "key" | "value">;
+
 /** 200 incompressible rows of 20 kB. */
-async function snapshotBytes(storageVersion = "3.6.0"): Promise<Buffer> {
-  const rows = Array.from({ length: 200 }, (_, i) => {
-    const revisions = { createRevision: i + 2, modRevision: i + 2, version: 1 };
-    const row = KeyValue.encode({ key: utf8(`/k/${i}`), value: randomBytes(20_000), ...revisions });
+function randomEntries(): Entry[] {
+  return Array.from({ length: 200 }, (_, i) => ({ key: utf8(`/k/${i}`), value: randomBytes(20_000) }));
+}
+
+async function snapshotBytes(storageVersion = "3.6.0", entries = randomEntries()): Promise<Buffer> {
+  const rows = entries.map((entry, i) => {
+    const row = KeyValue.encode({ ...entry, createRevision: i + 2, modRevision: i + 2, version: 1 });
     return [encodeRevisionKey(i + 2, 0), row] as const;
   });
   const plan = await planSnapshot([
@@ -114,6 +119,26 @@ t.test("a rejected snapshot changes nothing", async (t) => {
   await writeChunks(cluster.file("s.age"), encrypt(chunksOf(goodFile)));
   const wrongKey = await saved("key", (await generateAgeKey()).content);
   await rejected(t, /does not decrypt it/, cluster.file("s.age"), "--key-file", wrongKey);
+});
+
+t.test("a snapshot that is large enough for worker threads is validated whole", async (t) => {
+  const entries = Array.from({ length: 500 }, (_, i) => {
+    const object = {
+      kind: "ConfigMap",
+      apiVersion: "v1",
+      metadata: { name: `c${i}` },
+      data: { a: "x".repeat(20_000) },
+    };
+    const text = JSON.stringify(object);
+    return { key: utf8(`/registry/configmaps/a/c${i}`), value: utf8(i % 499 === 0 ? text.slice(0, -1) : text) };
+  });
+  const bytes = await snapshotBytes("3.6.0", entries);
+  const file = await saved("large.db", bytes);
+  await rejected(t, /2 of the snapshot's rows cannot be served:\n.*a\/c0": .*\n.*a\/c499": the value is neither/, file);
+  const damaged = await saved("damaged.db", Buffer.from(bytes).fill(0xff, 6_000_000, 6_100_000));
+  await rejected(t, /not a good snapshot|page \d+/, damaged, "--skip-hash-check");
+  const { stdout, stderr } = await cluster.triarch(["snapshot", "restore", file, "--drop-unreadable"]);
+  t.match(stdout + stderr, /498 rows, revision 501/);
 });
 
 const canMount = (await runProgram("unshare", ["--mount", "true"])).exitCode === 0;
