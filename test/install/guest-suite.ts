@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import t, { type Test } from "tap";
 import type { Pod } from "@triarch/apimachinery";
-import { hasCommand } from "@triarch/machine";
+import { hasCommand, withBusyboxArchive } from "@triarch/machine";
 import { findKubectl } from "../../tools/test/client-programs.ts";
 import { top } from "../support/cluster.ts";
 import { until } from "../support/until.ts";
@@ -106,6 +106,14 @@ async function install(t: Test, runtime: string, name: RegExp): Promise<void> {
   t.match(await kubectl("get", "node", "guest", "-o", "jsonpath={.status.nodeInfo.containerRuntimeVersion}"), name);
   const scores = "for pid in $(pgrep -f '^/usr/lib/triarch/'); do cat /proc/$pid/oom_score_adj; done | sort -u";
   t.equal(await guest.run(scores), "-999", "the control plane is protected from the OOM killer");
+}
+
+/** The guest has no registry, so containerd gets a stand-in for its sandbox image, and the workload's image. */
+async function importImages(): Promise<void> {
+  const sandboxImage = /sandbox_image = "(.+)"/.exec(await guest.run("containerd config dump"))?.[1] ?? "";
+  const images = { [image]: {}, [sandboxImage]: { Cmd: ["sleep", "2147483647"] } };
+  await withBusyboxArchive(images, (archive) => guest.copyIn(archive, "/root/images.tar"));
+  await guest.run("triarch image import /root/images.tar");
 }
 
 async function workload(t: Test): Promise<void> {
@@ -222,6 +230,7 @@ async function steps(t: Test, runtime: keyof typeof runtimes): Promise<void> {
   await step("the package installs, and doctor finds no failure", installPackage);
   await step("service install", (t) => install(t, runtime, name));
   if (!t.passing()) return;
+  if (runtime === "cri") await importImages();
   await step("a Service, DNS and limits", workload);
   if (!t.passing()) return;
   await step("a power cut", (t) => disrupt(t, "power", () => guest.cutPower().then(() => guest.boot())));
