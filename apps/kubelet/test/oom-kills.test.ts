@@ -44,8 +44,11 @@ t.test("the kubelet's own SIGKILL is no OOM kill", async (t) => {
 });
 
 t.test("a restarted kubelet keeps the reported reasons", async (t) => {
-  const exit = (id: string, reason: string) => ({ terminated: { containerID: `docker://${id}`, reason } });
-  const status = { name: "main", state: exit("b", "Error"), lastState: exit("a", "OOMKilled") };
+  const exit = (id: string, reason: string) => ({
+    terminated: { exitCode: 137, containerID: `docker://${id}`, reason },
+  });
+  const required = { ready: false, restartCount: 1, image: "", imageID: "" };
+  const status = { ...required, name: "main", state: exit("b", "Error"), lastState: exit("a", "OOMKilled") };
   const { cgroup, reasonOf } = setUp({ status: { containerStatuses: [status] } } as Pod);
   cgroup.kills = 1;
   t.equal(await reasonOf(exited("b", 137)), "Error");
