@@ -49,7 +49,7 @@ t.test("a restarted kubelet keeps the reported reasons", async (t) => {
   });
   const required = { ready: false, restartCount: 1, image: "", imageID: "" };
   const status = { ...required, name: "main", state: exit("b", "Error"), lastState: exit("a", "OOMKilled") };
-  const { cgroup, reasonOf } = setUp({ status: { containerStatuses: [status] } } as Pod);
+  const { cgroup, reasonOf } = setUp({ status: { containerStatuses: [status] } });
   cgroup.kills = 1;
   t.equal(await reasonOf(exited("b", 137)), "Error");
   t.equal(await reasonOf(exited("a", 137)), "OOMKilled");

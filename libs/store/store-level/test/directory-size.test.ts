@@ -4,7 +4,7 @@ import t from "tap";
 import { DirectorySize } from "../src/directory-size.ts";
 
 t.test("a finished table is measured once, and every other file each time", async (t) => {
-  const tables = Array.from({ length: 100 }, (_, i) => [`${999_950 + i}.ldb`, "ten bytes."]);
+  const tables = Array.from({ length: 100 }, (_, i) => [`${999_950 + i}.ldb`, "ten bytes."] as const);
   const directory = t.testdir({ ...Object.fromEntries(tables), "000007.log": "log" });
   const measured: string[] = [];
   const size = new DirectorySize(directory, async (path) => (measured.push(basename(path)), statSync(path).size));
