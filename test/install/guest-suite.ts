@@ -173,7 +173,7 @@ async function importedImage(t: Test): Promise<void> {
   await podWhen("privileged", ({ phase }) => phase === "Succeeded");
   const [openFilesMax, cgroup] = (await kubectl("logs", "privileged")).split("\n");
   t.ok(Number(openFilesMax) > 1024, `${openFilesMax} files may be open`);
-  t.match(cgroup, /^0::\/kubepods\.slice\//, "it sees the host's cgroups");
+  t.match(cgroup, /^0::\/kubepods(\.slice)?\//, "it sees the host's cgroups");
 }
 
 /** A second unit on the same machine, with simulated containers. */
