@@ -54,7 +54,9 @@ const driver: readonly Mutant[] = [
   {
     name: "forget-the-vote",
     breaks: "a vote survives a restart",
-    edits: [{ file: "libs/store/wal/src/bodies.ts", search: "out.u64Big(hardState.vote);", replacement: "out.u64Big(0n);" }],
+    edits: [
+      { file: "libs/store/wal/src/bodies.ts", search: "out.u64Big(hardState.vote);", replacement: "out.u64Big(0n);" },
+    ],
     catcher: { kind: "simulation", seeds: 5 },
     expected: ["durablePromises"],
   },
@@ -91,12 +93,12 @@ const driver: readonly Mutant[] = [
 const log: readonly Mutant[] = [
   {
     name: "repair-a-tear-with-bytes-behind-it",
-    breaks: "a tear has nothing but zeros behind it",
+    breaks: "a tear lacks its end or whole sectors, and no batch follows it",
     edits: [
       {
         file: "libs/store/wal/src/tear.ts",
-        search: "return end <= batchEnd && usedEnd < end;",
-        replacement: "return end <= batchEnd;",
+        search: "if (end > batch.end || usedEnd > batch.end) return false;",
+        replacement: "if (end <= batch.end) return true;",
       },
     ],
     catcher: walFuzz,
