@@ -41,8 +41,10 @@ export async function prepareClaim(context: ClaimContext, pod: Pod, podVolume: V
   if (isLocalPathVolume(volume)) {
     // Found by name, so that the data directory can move.
     const path = confinedNames(context.localPathRoot, name);
-    if ((await mkdir(path, { recursive: true })) !== undefined) await chmod(path, 0o777);
-    return { path, takesFsGroup: true };
+    const isNew = (await mkdir(path, { recursive: true })) !== undefined;
+    if (isNew) await chmod(path, 0o777);
+    // Once for each pod: a restart of the node must not change the modes that a database has set.
+    return { path, takesFsGroup: isNew || !hasRun(pod) };
   }
   const source = hostPath ?? (local && { path: local.path, type: "Directory" });
   if (source === undefined) {
@@ -50,6 +52,11 @@ export async function prepareClaim(context: ClaimContext, pod: Pod, podVolume: V
   }
   await prepareHostPath(source);
   return { path: source.path, takesFsGroup: hostPath === undefined };
+}
+
+function hasRun({ status }: Pod): boolean {
+  const statuses = [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])];
+  return statuses.some(({ containerID, lastState }) => (containerID ?? lastState?.terminated) !== undefined);
 }
 
 async function boundVolume(client: ClaimContext["client"], pod: Pod, volume: Volume): Promise<PersistentVolume> {

@@ -113,18 +113,25 @@ export class PodVolumes {
     return { path: onDisk, readOnly: false };
   }
 
+  /** fsGroup applies once, to the new and empty volume. An existing one keeps the modes that its pod has set. */
   async #emptyDir(pod: Pod, { emptyDir = {} }: Volume, path: string): Promise<void> {
-    await mkdir(path, { recursive: true });
-    await chmod(path, 0o777);
     if (emptyDir.medium === "Memory") {
       const { sizeLimit = "0" } = emptyDir;
       const limits = [amounts({ sizeLimit }).get("sizeLimit"), podLimit(pod, "memory")].map(
         (bytes) => bytes || Infinity,
       );
       const sizeBytes = Math.min(...limits, this.#options.node.allocatable.memoryBytes);
-      await mountTmpfs(path, [`size=${sizeBytes}`, "mode=0777"]);
+      const fsGroup = pod.spec?.securityContext?.fsGroup;
+      const ownership = fsGroup === undefined ? ["mode=1777"] : ["mode=3777", `gid=${fsGroup}`];
+      await mkdir(path, { recursive: true });
+      await mountTmpfs(path, [`size=${sizeBytes}`, ...ownership]);
+    } else if (!existsSync(path)) {
+      const partial = `${path}.partial`;
+      await mkdir(partial, { recursive: true });
+      await chmod(partial, 0o777);
+      await own(pod, partial);
+      await rename(partial, path);
     }
-    await own(pod, path);
   }
 
   async #project(pod: Pod, volume: Volume, path: string, signal: AbortSignal): Promise<void> {
