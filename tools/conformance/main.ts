@@ -1,18 +1,23 @@
 // `npm run conformance`: Kubernetes' own suite against a three-master cluster. See docs/conformance.md.
-import { mkdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { cp } from "node:fs/promises";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { tryCommand } from "@triarch/machine";
 import { TestCluster, top } from "../../test/support/cluster.ts";
 import { importStandIns, prepareImages } from "./images.ts";
-import { junitOf, listTests, runTests, type Result } from "./suite.ts";
+import { belongsTo, reasonNotToRun, suiteNames } from "./selection.ts";
+import { junitOf, listTests, runTests, passedIn, tableOf, type Result } from "./suite.ts";
 
 const batchMax = 10;
+const slowTestsMax = 20;
 const killIntervalMs = 60_000;
 
 const { values } = parseArgs({
   options: {
+    suite: { type: "string", default: "conformance" },
+    resume: { type: "string" },
+    "disposable-machine": { type: "boolean", default: false },
     focus: { type: "string", default: "" },
     skip: { type: "string", default: "^$" },
     runtime: { type: "string", default: "docker" },
@@ -27,6 +32,8 @@ const [jobs, capSeconds] = [Number(values.jobs), Number(values.cap)];
 if (!(jobs >= 1 && capSeconds >= 1)) throw new Error("--jobs and --cap must be positive numbers");
 const { runtime } = values;
 if (runtime !== "docker" && runtime !== "cri") throw new Error("--runtime must be docker or cri");
+const suiteName = suiteNames.find((name) => name === values.suite);
+if (suiteName === undefined) throw new Error(`--suite must be one of ${suiteNames.join(", ")}`);
 const [focus, skip] = [new RegExp(values.focus), new RegExp(values.skip)];
 const e2e = process.env["E2E_TEST"] ?? "e2e.test";
 if ((await tryCommand(e2e, ["--version"])).exitCode !== 0)
@@ -41,7 +48,7 @@ const suite = {
   folder: values.out,
   capSeconds,
 };
-const results: Result[] = [];
+const results = values.resume === undefined ? [] : passedIn(readFileSync(values.resume, "utf8"));
 let interrupted = false;
 for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => (interrupted = true));
 
@@ -56,7 +63,17 @@ try {
   await cluster.up(["--no-example"]);
   const images = await prepareImages(e2e, values.offline);
   if (runtime === "cri" && images === "stand-in") await importStandIns(e2e, cluster.dataDir);
-  const names = (await listTests(suite)).filter((name) => focus.test(name) && !skip.test(name));
+  const done = new Set(results.map(({ name }) => name));
+  const selected = (await listTests(suite)).filter(
+    (name) => belongsTo(suiteName, name) && focus.test(name) && !skip.test(name) && !done.has(name),
+  );
+  const total = done.size + selected.length;
+  const names: string[] = [];
+  for (const name of selected) {
+    const reason = reasonNotToRun(name, values["disposable-machine"]);
+    if (reason === undefined) names.push(name);
+    else results.push({ name, outcome: "not run", reason, seconds: 0, logFile: "" });
+  }
   console.log(`${names.length} tests, ${images} images, results in ${values.out}`);
   const drain = async (queue: string[], workers: number): Promise<void> => {
     while (queue.length > 0 && !interrupted) {
@@ -64,10 +81,11 @@ try {
       const batch = queue.splice(0, Math.min(batchMax, Math.ceil(queue.length / workers / 2)));
       for (const result of await runTests(suite, batch)) {
         results.push(result);
-        const outcome = result.passed ? "ok" : `FAIL ${result.logFile}`;
-        console.log(`[${results.length}/${names.length}] ${outcome} ${result.seconds} s ${result.name}`);
+        const outcome = result.outcome === "failed" ? `FAILED ${result.logFile}` : result.outcome;
+        console.log(`[${results.length}/${total}] ${outcome} ${result.seconds} s ${result.name}`);
       }
       writeFileSync(join(values.out, "junit.xml"), junitOf(results, images));
+      writeFileSync(join(values.out, "results.tsv"), tableOf(results));
     }
   };
   const {
@@ -78,14 +96,18 @@ try {
     name.includes("[Serial]") ? "serial" : name.includes("[Slow]") ? "slow" : "parallel",
   );
   const killer = values["kill-masters"] ? setInterval(() => void killNextMaster(), killIntervalMs) : undefined;
-  // Slow tests mostly wait, so each gets its own process from the start.
-  const waiting = slow.map((name) => drain([name], 1));
+  // Slow tests mostly wait, so they run beside the batches, one in each process.
+  const waiting = Array.from({ length: slowTestsMax }, () => drain(slow, slow.length));
   const working = Array.from({ length: jobs }, () => drain(parallel, jobs));
   await Promise.all([...waiting, ...working]).finally(() => clearInterval(killer));
   await drain(serial, 1);
-  const passed = results.filter((result) => result.passed).length;
-  console.log(`${passed} passed, ${results.length - passed} failed, ${names.length - results.length} skipped`);
-  process.exitCode = passed === names.length && passed > 0 ? 0 : 1;
+  const count = (outcome: Result["outcome"]): number => results.filter((result) => result.outcome === outcome).length;
+  const [passed, failed, skipped] = [count("passed"), count("failed"), count("skipped")];
+  const counts = `${passed} passed, ${failed} failed, ${skipped} skipped themselves, ${count("not run")} cannot run here`;
+  console.log(`${counts}, ${total - results.length} interrupted`);
+  // A conformance test that skips itself has not passed.
+  const complete = results.length === total && (suiteName !== "conformance" || skipped === 0);
+  process.exitCode = complete && failed === 0 && passed > 0 ? 0 : 1;
 } finally {
   await cp(join(cluster.dataDir, "logs"), join(values.out, "cluster"), { recursive: true }).catch(console.error);
   await cluster.destroy();

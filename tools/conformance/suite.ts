@@ -15,7 +15,9 @@ export interface Suite {
 
 export interface Result {
   readonly name: string;
-  readonly passed: boolean;
+  readonly outcome: "passed" | "failed" | "skipped" | "not run";
+  /** Why the test failed, skipped itself or was not run. */
+  readonly reason: string;
   readonly seconds: number;
   readonly logFile: string;
 }
@@ -26,7 +28,10 @@ interface SpecReport {
   readonly LeafNodeType: string;
   readonly State: string;
   readonly RunTime: number;
+  readonly Failure?: { readonly Message: string };
 }
+
+const reasonLengthMax = 300;
 
 function commonFlags({ kubeconfig, kubectl }: Suite): string[] {
   // No wait for kube-system's pods: a test that timed out may have left one pending.
@@ -44,12 +49,7 @@ function commonFlags({ kubeconfig, kubectl }: Suite): string[] {
 /** In a fixed but mixed order, so that heavy tests of one area do not run together. */
 export async function listTests(suite: Suite): Promise<string[]> {
   const file = join(suite.folder, "specs.json");
-  await runCommand(suite.e2e, [
-    ...commonFlags(suite),
-    "--ginkgo.dry-run",
-    "--ginkgo.focus=\\[Conformance\\]",
-    `--ginkgo.json-report=${file}`,
-  ]);
+  await runCommand(suite.e2e, [...commonFlags(suite), "--ginkgo.dry-run", `--ginkgo.json-report=${file}`]);
   const specs = await takeReport(file);
   return [...specs.keys()]
     .filter((name) => specs.get(name)?.State === "passed")
@@ -74,10 +74,16 @@ export async function runTests(suite: Suite, names: readonly string[]): Promise<
   await writeFile(logFile, stdout + stderr);
   const specs = await takeReport(`${stem}.json`).catch(() => undefined);
   return names.map((name) => {
-    // A test that skips itself, or that a crash kept from reporting, has not passed.
-    const { State, RunTime = 0 } = specs?.get(name) ?? {};
-    return { name, logFile, passed: State === "passed", seconds: Math.round(RunTime / 1e9) };
+    const spec = specs?.get(name);
+    const reason = (spec?.Failure?.Message ?? "").replace(/\s+/g, " ").slice(0, reasonLengthMax);
+    return { name, logFile, outcome: outcomeOf(spec), reason, seconds: Math.round((spec?.RunTime ?? 0) / 1e9) };
   });
+}
+
+/** A test that a crash or the batch's time limit kept from running has failed. One that skips itself says why. */
+function outcomeOf(spec: SpecReport | undefined): Result["outcome"] {
+  if (spec?.State === "passed") return "passed";
+  return spec?.State === "skipped" && spec.Failure !== undefined ? "skipped" : "failed";
 }
 
 /** Reads a report by test name, and deletes it: it lists all of the program's thousands of tests. */
@@ -88,11 +94,30 @@ async function takeReport(file: string): Promise<ReadonlyMap<string, SpecReport>
   return new Map(tests.map((spec) => [[...spec.ContainerHierarchyTexts, spec.LeafNodeText].join(" "), spec]));
 }
 
+/** One line for each test: outcome, seconds, name, reason and log file, separated by tabs. */
+export function tableOf(results: readonly Result[]): string {
+  const rows = results.map(({ outcome, seconds, name, reason, logFile }) => [outcome, seconds, name, reason, logFile]);
+  return rows.map((row) => `${row.join("\t")}\n`).join("");
+}
+
+/** The tests that passed in an earlier run's table. */
+export function passedIn(table: string): Result[] {
+  return table.split("\n").flatMap((line) => {
+    const [outcome, seconds, name = "", , logFile = ""] = line.split("\t");
+    return outcome === "passed" ? [{ name, outcome, reason: "", seconds: Number(seconds), logFile }] : [];
+  });
+}
+
 export function junitOf(results: readonly Result[], images: string): string {
+  const detail = ({ outcome, reason, logFile }: Result): string => {
+    if (outcome === "passed") return "";
+    if (outcome === "failed") return `<failure message="see ${escapeMarkup(logFile)}"/>`;
+    return `<skipped message="${escapeMarkup(reason)}"/>`;
+  };
   const cases = results.map(
-    ({ name, passed, seconds, logFile }) =>
-      `  <testcase name="${escapeMarkup(name)}" time="${seconds}">${passed ? "" : `<failure message="see ${escapeMarkup(logFile)}"/>`}</testcase>\n`,
+    (result) =>
+      `  <testcase name="${escapeMarkup(result.name)}" time="${result.seconds}">${detail(result)}</testcase>\n`,
   );
-  const failures = results.filter(({ passed }) => !passed).length;
+  const failures = results.filter(({ outcome }) => outcome === "failed").length;
   return `<testsuite name="conformance, ${images} images" tests="${results.length}" failures="${failures}">\n${cases.join("")}</testsuite>\n`;
 }

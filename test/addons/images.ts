@@ -1,0 +1,66 @@
+// Local Docker images of add-ons, made from their programs, so that the tests need no registry.
+import { existsSync } from "node:fs";
+import { chmod, cp, mkdir, mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { dockerClient, ensureLocalImage, localImage, runCommand, tryCommand } from "@triarch/machine";
+
+const dockerTimeoutMs = 300_000;
+
+/** The path of a program in the folder that TRIARCH_ADDONS names. */
+export function addOnProgram(name: string): string {
+  return join(process.env["TRIARCH_ADDONS"] ?? "TRIARCH_ADDONS", name);
+}
+
+/** False, or the reason why a test that needs these files is skipped. */
+export function needsAddOns(...names: readonly string[]): string | false {
+  const missing = names.filter((name) => !existsSync(addOnProgram(name)));
+  return missing.length === 0 ? false : `the folder that TRIARCH_ADDONS names lacks ${missing.join(", ")}`;
+}
+
+export interface ImageContent {
+  /** From a path in the image to a program on this machine. Its shared libraries are copied too. */
+  readonly programs: Readonly<Record<string, string>>;
+  /** From a path in the image to a file or directory on this machine. */
+  readonly files?: Readonly<Record<string, string>>;
+  /** Dockerfile instructions, such as `ENTRYPOINT ["/manager"]` or `USER 65532`. */
+  readonly instructions?: readonly string[];
+}
+
+/** Builds an image from the local busybox image and the given content. */
+export async function imageFromBinaries(tag: string, content: ImageContent): Promise<void> {
+  const { programs, files = {}, instructions = [] } = content;
+  await ensureLocalImage(dockerClient());
+  const root = await mkdtemp(join(tmpdir(), "triarch-addon-"));
+  const container = (await docker("create", localImage)).trim();
+  try {
+    await chmod(root, 0o755);
+    const libraries = (await Promise.all(Object.values(programs).map(librariesOf))).flat();
+    const copies = [...Object.entries({ ...files, ...programs }), ...new Map(libraries.map((path) => [path, path]))];
+    for (const [target, source] of copies) {
+      await mkdir(dirname(join(root, target)), { recursive: true });
+      await cp(source, join(root, target), { recursive: true, dereference: true });
+    }
+    await runCommand("chmod", ["-R", "a+rX", root]);
+    await docker("cp", `${root}/.`, `${container}:/`);
+    const changes = ["ENV PATH=/usr/local/bin:/usr/bin:/bin", "CMD []", ...instructions];
+    await docker("commit", ...changes.flatMap((change) => ["--change", change]), container, tag);
+  } finally {
+    await docker("rm", container);
+    await rm(root, { recursive: true, force: true });
+  }
+}
+
+export async function removeImages(tags: readonly string[]): Promise<void> {
+  await tryCommand("docker", ["rmi", ...tags], { timeoutMs: dockerTimeoutMs });
+}
+
+/** None for a static program. */
+async function librariesOf(program: string): Promise<readonly string[]> {
+  const { stdout } = await tryCommand("ldd", [program]);
+  return [...stdout.matchAll(/(\/\S+) \(0x/g)].flatMap((match) => match[1] ?? []);
+}
+
+function docker(...args: readonly string[]): Promise<string> {
+  return runCommand("docker", args, { timeoutMs: dockerTimeoutMs });
+}

@@ -1,0 +1,43 @@
+// Which of upstream's tests belong to a suite, and which of those cannot run on a local cluster. Pure.
+
+export const suiteNames = ["conformance", "extended"] as const;
+export type SuiteName = (typeof suiteNames)[number];
+
+/** Tests of alpha features, of clouds and Windows, of disruption and upgrades, and of one storage driver each. */
+const outsideExtended = [
+  /\[(Alpha|Feature:OffByDefault|Disruptive|Flaky)\]/,
+  /^\[sig-(windows|cloud-provider[^\]]*)\]|\[Provider:|\[Feature:StorageProvider\]|gce-localssd/,
+  /\[Feature:(StatefulUpgrade|BoundServiceAccountTokenVolume|StorageVersionAPI|CBOR)\]/,
+  /\[Driver: /,
+];
+
+/** What a test needs of its surroundings, never of triarch: a feature that triarch lacks is a failure. */
+const requirements: readonly (readonly [RegExp, string])[] = [
+  [/\[Feature:(ClusterSizeAutoscaling\w+|ClusterScaleUp\w+|KubeDNSAutoscaler)\]/, "needs an autoscaler add-on"],
+  [/\[Feature:(GPUDevicePlugin|NodeProblemDetector|KubeletCredentialProviders)\]/, "needs a GPU or a cloud's add-on"],
+  [/\[Feature:Networking-(IPv4|IPv6|DNS)\]/, "needs the Internet"],
+  [/\[Feature:(StatefulSet|Example)\]|blackbox test when running a container with a new image/, "needs a registry"],
+  [/\[Feature:IPv6DualStack\]/, "needs a dual-stack cluster"],
+  [/\[Feature:SCTPConnectivity\]/, "needs SCTP in the kernel"],
+  [/\[Feature:SELinux\]|^\[sig-node\] AppArmor/, "needs a security module in the kernel"],
+  [/PersistentVolumes NFS|DynamicProvisioner External|\[sig-storage\] Volumes NFS/, "needs NFS in the kernel"],
+  [/\[Feature:(RuntimeHandler|DynamicResourceAllocation)\]/, "needs a runtime with a second handler, or with CDI"],
+  [/\[Feature:VolumeSnapshotDataSource\]/, "needs the snapshot controller add-on"],
+  [/\[Feature:(\w+ResourceUsageTracking|PerformanceDNS|Networking-Performance)\]/, "measures speed"],
+];
+
+/** These enter the mount namespace of the machine's first process from a privileged pod, and change its files. */
+const entersMachine = /HostPathType|PersistentVolumes-(local|expansion)|Flexvolumes|Mounted volume expand/;
+
+export function belongsTo(suite: SuiteName, test: string): boolean {
+  const conformance = test.includes("[Conformance]");
+  if (suite === "conformance") return conformance;
+  return !conformance && !outsideExtended.some((pattern) => pattern.test(test));
+}
+
+/** @param disposable the machine may be changed, as a virtual machine made for this run */
+export function reasonNotToRun(test: string, disposable: boolean): string | undefined {
+  if (test.includes("[Conformance]")) return undefined;
+  if (!disposable && entersMachine.test(test)) return "changes the machine; pass --disposable-machine";
+  return requirements.find(([pattern]) => pattern.test(test))?.[1];
+}
