@@ -100,3 +100,26 @@ t.test("a server alone is published under an address that is no loopback", async
   }
   t.equal(publishedAddress("192.0.2.9", [lo, eth]), "192.0.2.9", "the address it listens on, where it is one");
 });
+
+t.test("the Endpoints and the slice have different UIDs, also after an upgrade", async (t) => {
+  const memory = memoryStore({ clock: systemClock });
+  const uidsOn = async ({ call }: TestServer): Promise<string[]> => {
+    const responses = await Promise.all([endpointsPath, slicePath].map((path) => call("GET", path)));
+    return responses.map(({ body }) => textOf(objectAt(body, "metadata")?.["uid"]));
+  };
+  const first = await startTestServer({ memory, advertise: { host: "192.0.2.1", port: 6443 } });
+  const [endpointsUid = "", sliceUid = ""] = await uidsOn(first);
+  t.not(endpointsUid, sliceUid);
+  await first.close();
+
+  const key = "/registry/services/endpoints/default/kubernetes";
+  const metadata = { namespace: "default", name: "kubernetes", uid: sliceUid };
+  const value = Buffer.from(JSON.stringify({ apiVersion: "v1", kind: "Endpoints", metadata }));
+  const expectedModRevision = (await memory.get(key)).kvs[0]?.modRevision ?? 0;
+  await memory.put({ key, value, expectedModRevision });
+  const second = await startTestServer({ memory, advertise: { host: "192.0.2.1", port: 6443 } });
+  t.teardown(() => second.close());
+  const after = await uidsOn(second);
+  t.notOk([endpointsUid, sliceUid].includes(after[0] ?? sliceUid), "the Endpoints have a new UID");
+  t.equal(after[1], sliceUid, "the slice keeps its own");
+});

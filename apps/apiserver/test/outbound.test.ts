@@ -51,7 +51,7 @@ t.test("a webhook with a URL", async (t) => {
   const caBundle = btoa((await createCa({ commonName: "other", ...validity })).certificatePem);
   await t.rejects(
     client.post({ url: issuer, caBundle }, {}, 20_000),
-    /unable to verify/,
+    /x509: certificate signed by unknown authority$/,
     "a caBundle replaces the system's CAs",
   );
 });

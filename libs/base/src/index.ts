@@ -30,3 +30,4 @@ export { serialQueue } from "./serial-queue.ts";
 export { systemTimers } from "./timers.ts";
 export type { Timer, Timers } from "./timers.ts";
 export { isNestedTooDeeply, jsonDepthMax, parseUntrustedJson } from "./untrusted-json.ts";
+export { connectionFailureText } from "./tls-failure.ts";

@@ -1,10 +1,11 @@
 // A request that another API server answers: as it came, with who asks. Watches and upgrades go through as they are.
 import { serviceUnavailable, StatusError } from "@triarch/api";
+import { connectionFailureText } from "@triarch/base";
 import { request as send } from "undici";
 import { type Answer, type ApiRequest, textAnswer } from "../request/answer.ts";
 import { requestHeaders, responseHeaders, upgradeHeaders } from "../tunnel/forwarded-headers.ts";
 import { passBody } from "../tunnel/pass-body.ts";
-import { dialProblem, upgradeAnswer } from "../tunnel/upgrade-answer.ts";
+import { upgradeAnswer } from "../tunnel/upgrade-answer.ts";
 import { identityHeaders, withoutIdentity } from "./front-proxy.ts";
 import type { RemoteApi, RemoteApis } from "./remote-apis.ts";
 
@@ -31,7 +32,9 @@ export async function forward(apis: RemoteApis, api: RemoteApi, request: ApiRequ
     body: body.byteLength === 0 ? null : body,
     signal: request.signal(),
   }).catch((error: unknown) => {
-    throw new StatusError(serviceUnavailable(`error trying to reach service: ${dialProblem(error)}`), { cause: error });
+    throw new StatusError(serviceUnavailable(`error trying to reach service: ${connectionFailureText(error)}`), {
+      cause: error,
+    });
   });
   const { "content-type": contentType = "", ...headers } = responseHeaders(answer.headers);
   return {

@@ -16,7 +16,7 @@ import { isReadable, type ResourceStore } from "@triarch/api-storage";
 import { Agents } from "../tunnel/agents.ts";
 import { hostOf } from "../tunnel/proxy-target.ts";
 import type { Upstream } from "../tunnel/service-resolver.ts";
-import { resolveService } from "../tunnel/service-resolver.ts";
+import { resolveBackend } from "../tunnel/service-resolver.ts";
 import type { FrontProxyCredentials } from "./front-proxy.ts";
 import { RemoteDiscovery } from "./remote-discovery.ts";
 
@@ -72,7 +72,7 @@ export function remoteApis({ store, rng, frontProxy, timers }: RemoteApisOptions
   const services = assertDefined(findResource("", "v1", "services"), "not served");
   const tlsOf = ({ caPem, isVerified }: RemoteApi): Upstream["tls"] => ({
     ...(frontProxy === undefined ? {} : { cert: frontProxy.certificatePem, key: frontProxy.keyPem }),
-    ...(isVerified ? (caPem === "" ? {} : { ca: caPem }) : { rejectUnauthorized: false }),
+    ...(isVerified ? (caPem === "" ? {} : { ca: caPem, allowPartialTrustChain: true }) : { rejectUnauthorized: false }),
   });
   const agents = new Agents(
     (tls) =>
@@ -99,8 +99,7 @@ export function remoteApis({ store, rng, frontProxy, timers }: RemoteApisOptions
   const upstream: RemoteApis["upstream"] = async (api) => {
     const { namespace, name, port } = api.service;
     const service = store.peek(services, { namespace, name })?.object() ?? {};
-    const target = { scheme: "https", name, port: String(port) } as const;
-    const place = await resolveService({ store, rng, namespace }, service, target);
+    const place = await resolveBackend({ store, rng, namespace }, service, { name, port, isVerified: api.isVerified });
     const tls = tlsOf(api);
     return {
       origin: `https://${hostOf(place.address, place.port ?? port)}`,

@@ -1,9 +1,8 @@
 // What aggregated API servers serve, asked of each again and again: whether it answers decides whether requests are sent.
 import { type JsonObject, type JsonValue, readResourceList, parseUntrustedJson } from "@triarch/api";
-import type { Timer, Timers } from "@triarch/base";
+import { connectionFailureText, type Timer, type Timers } from "@triarch/base";
 import type { UserInfo } from "@triarch/auth";
 import { request } from "undici";
-import { dialProblem } from "../tunnel/upgrade-answer.ts";
 import { identityHeaders } from "./front-proxy.ts";
 import type { RemoteApi, RemoteApis } from "./remote-apis.ts";
 
@@ -119,7 +118,7 @@ export class RemoteDiscovery {
       headers: { ...identityHeaders(aggregator), host, accept: "application/json" },
       signal: AbortSignal.timeout(answerTimeoutMs),
     }).catch((error: unknown) => {
-      throw new Error(`${failing}: ${dialProblem(error)}`, { cause: error });
+      throw new Error(`${failing}: ${connectionFailureText(error)}`, { cause: error });
     });
     const text = await textOf(answer.body);
     if (answer.statusCode !== 200) throw new Error(`${failing}: bad status from ${url}: ${answer.statusCode}`);

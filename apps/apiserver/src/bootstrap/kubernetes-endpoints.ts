@@ -1,11 +1,11 @@
 // Keeps the endpoints of the `kubernetes` service equal to the masters that serve: Endpoints and EndpointSlice
 // `default/kubernetes`. Every master reconciles; they all write the same content, so races are harmless.
 import { isIPv6 } from "node:net";
-import { type JsonObject, timeText } from "@triarch/api";
+import { type JsonObject, objectAt, textAt, timeText } from "@triarch/api";
 import type { Clock } from "@triarch/base";
 import type { Logger } from "@triarch/telemetry";
-import type { ResourceStore } from "@triarch/api-storage";
-import { putOwn, resourceOf } from "./bootstrap.ts";
+import { isReadable, type ResourceStore } from "@triarch/api-storage";
+import { putOwn, readOrUndefined, resourceOf } from "./bootstrap.ts";
 import { type MasterLeases, masterLeaseTtlSeconds } from "./master-leases.ts";
 
 export interface EndpointsOptions {
@@ -23,6 +23,10 @@ export interface EndpointsReconciler {
   /** Takes this master out. */
   stop(): Promise<void>;
 }
+
+const key = { namespace: "default", name: "kubernetes" };
+const endpoints = resourceOf("", "v1", "endpoints");
+const slices = resourceOf("discovery.k8s.io", "v1", "endpointslices");
 
 /** Three renewals fit into the time to live: two may fail. */
 const periodMs = (masterLeaseTtlSeconds * 1000) / 3;
@@ -49,6 +53,7 @@ export function endpointsReconciler(options: EndpointsOptions): EndpointsReconci
   return {
     start: async () => {
       await reconcile();
+      await separateUids(options);
       timer = setTimeout(tick, periodMs);
     },
     stop: async () => {
@@ -73,10 +78,30 @@ export async function writeEndpoints(
   { store, port, clock, newUid }: Pick<EndpointsOptions, "store" | "port" | "clock" | "newUid">,
   addresses: readonly string[],
 ): Promise<void> {
-  const uid = newUid();
-  const meta = { namespace: "default", name: "kubernetes", uid, creationTimestamp: timeText(clock.nowMs()) };
-  await putOwn(store, resourceOf("", "v1", "endpoints"), endpointsObject(meta, addresses, port));
-  await putOwn(store, resourceOf("discovery.k8s.io", "v1", "endpointslices"), sliceObject(meta, addresses, port));
+  const newMeta = (): JsonObject => ({ ...key, uid: newUid(), creationTimestamp: timeText(clock.nowMs()) });
+  await putOwn(store, endpoints, endpointsObject(newMeta(), addresses, port));
+  await putOwn(store, slices, sliceObject(newMeta(), addresses, port));
+}
+
+/**
+ * Releases up to 0.2.0 gave both objects one UID. The Endpoints get the new one, because kube-proxy reads the slice.
+ * The change is one update, which a watcher treats like a deletion and creation between two lists.
+ */
+async function separateUids({ store, newUid }: EndpointsOptions): Promise<void> {
+  const slice = await readOrUndefined(store, slices, key.namespace, key.name);
+  if (slice === undefined) return;
+  const sliceUid = textAt(objectAt(slice, "metadata"), "uid");
+  await store.update(
+    endpoints,
+    key,
+    (current) => {
+      const object = current !== undefined && isReadable(current) ? current.object() : {};
+      const metadata = objectAt(object, "metadata");
+      if (metadata?.["uid"] !== sliceUid) return { kind: "none" };
+      return { kind: "put", object: { ...object, metadata: { ...metadata, uid: newUid() } } };
+    },
+    { createIfAbsent: true },
+  );
 }
 
 /** The mirroring controller must leave it alone: the slice is written here too. */

@@ -51,7 +51,8 @@ export function apiServiceKeeper(registry: Registry, logger: Logger, discovery: 
     const api = readRemoteApi(apiService);
     if (unreachable !== undefined || api === undefined) return { condition: unreachable ?? localAvailable };
     const endpoints = found.map((slice) => [slice["endpoints"], slice["ports"]]);
-    const answer = discovery.look(api, exactJson([apiService["spec"], endpoints]));
+    const externalName = textAt(objectAt(service ?? {}, "spec"), "externalName");
+    const answer = discovery.look(api, exactJson([apiService["spec"], endpoints, externalName]));
     if (answer === undefined || said.has(answer)) return undefined;
     const { problem } = answer;
     return { condition: problem === undefined ? remoteAvailable : silentCondition(problem), answer };

@@ -1,5 +1,6 @@
 // The proxy of pods, services and nodes: any method and path, bodies of any length in both directions, upgrades too.
 import { failure, pathNotFound, serviceUnavailable, StatusError } from "@triarch/api";
+import { connectionFailureText } from "@triarch/base";
 import type { Readable } from "node:stream";
 import { request as send } from "undici";
 import type { Answer, ApiRequest } from "../request/answer.ts";
@@ -8,7 +9,7 @@ import { passBody } from "../tunnel/pass-body.ts";
 import { findUpstream } from "./proxy-upstream.ts";
 import type { Upstream } from "../tunnel/service-resolver.ts";
 import { htmlBytesMax, type ProxyPlace, rewriteLink, rewrittenPage } from "../tunnel/rewrite.ts";
-import { dialProblem, upgradeAnswer } from "../tunnel/upgrade-answer.ts";
+import { upgradeAnswer } from "../tunnel/upgrade-answer.ts";
 import type { ResourceCall } from "./api.ts";
 import { admitConnection } from "./connect.ts";
 
@@ -70,7 +71,7 @@ async function pass(request: ApiRequest, upstream: Upstream, { place, path, uri 
     signal: request.signal(),
   }).catch((error: unknown) => {
     if (request.signal().aborted) throw new StatusError(failure(499, "ClientClosedRequest", "the client is gone"));
-    const why = `error trying to reach service: ${dialProblem(error)}`;
+    const why = `error trying to reach service: ${connectionFailureText(error)}`;
     throw new StatusError(serviceUnavailable(why), { cause: error });
   });
   const { "content-type": type, ...headers } = responseHeaders(answer.headers);

@@ -1,5 +1,5 @@
 // Connects the OIDC verifier to its provider over HTTPS.
-import { parseUntrustedJson } from "@triarch/base";
+import { connectionFailureText, parseUntrustedJson } from "@triarch/base";
 import { type OidcEnvironment, type OidcSettings, oidcVerifier, type TokenVerifier } from "@triarch/auth";
 import { outboundAgent, outboundRequest } from "@triarch/outbound";
 import type { Logger } from "@triarch/telemetry";
@@ -16,7 +16,10 @@ export function oidcLogin(
     ...environment,
     getJson: (url) => getJson(url, settings.caPem),
     onProviderError: (error) =>
-      logger.warn({ issuer: settings.issuerUrl, error: String(error) }, "cannot fetch the OIDC provider's keys"),
+      logger.warn(
+        { issuer: settings.issuerUrl, error: connectionFailureText(error) },
+        "cannot fetch the OIDC provider's keys",
+      ),
   });
 }
 

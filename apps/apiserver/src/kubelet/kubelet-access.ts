@@ -40,7 +40,9 @@ export function kubeletAccess(credentials: KubeletCredentials): KubeletAccess {
   const currentTls = (): UpstreamTls => ({
     cert: credentials.certificatePem,
     key: credentials.keyPem,
-    ...(credentials.caPem === undefined ? { rejectUnauthorized: false } : { ca: credentials.caPem }),
+    ...(credentials.caPem === undefined
+      ? { rejectUnauthorized: false }
+      : { ca: credentials.caPem, allowPartialTrustChain: true }),
   });
   const dispatcher = new Agent({
     connections: connectionsPerNodeMax,

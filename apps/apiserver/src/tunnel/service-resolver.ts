@@ -1,4 +1,5 @@
 // Resolves a Service port to a ready endpoint, for proxies, webhooks and aggregated APIs.
+import { lookup } from "node:dns/promises";
 import {
   findResource,
   isObject,
@@ -10,10 +11,10 @@ import {
   StatusError,
   textAt,
 } from "@triarch/api";
-import { assertDefined, type Rng } from "@triarch/base";
+import { assertDefined, connectionFailureText, type Rng } from "@triarch/base";
 import { withStatusErrors } from "../request/failures.ts";
 import type { ResourceStore } from "@triarch/api-storage";
-import { isPort, type NamedTarget } from "./proxy-target.ts";
+import { isPort, isProxyableAddress, type NamedTarget } from "./proxy-target.ts";
 import type { Dispatcher } from "undici";
 import type { UpstreamTls } from "./upstream-upgrade.ts";
 
@@ -27,6 +28,43 @@ export interface ServiceParts {
   readonly store: ResourceStore;
   readonly rng: Rng;
   readonly namespace: string;
+}
+
+/** The Service of a webhook or an APIService. */
+export interface BackendReference {
+  readonly name: string;
+  readonly port: number;
+  /** Whether the backend must present a trusted certificate for the Service's name. */
+  readonly isVerified: boolean;
+}
+
+/**
+ * Like `resolveService`, but follows an ExternalName. The Service proxy must not, because tenants choose its target.
+ *
+ * A user who can edit the Service chooses the host. Certificate verification keeps requests from reaching an unrelated
+ * server; without it, the name must not lead to the master's loopback or link-local addresses.
+ *
+ * @throws StatusError 503
+ */
+export async function resolveBackend(
+  parts: ServiceParts,
+  service: JsonObject,
+  { name, port, isVerified }: BackendReference,
+): Promise<Endpoint> {
+  const spec = objectAt(service, "spec");
+  if (textAt(spec, "type") !== "ExternalName") {
+    return resolveService(parts, service, { scheme: "https", name, port: String(port) });
+  }
+  const host = textAt(spec, "externalName");
+  if (isVerified) return { address: host, port };
+  const subject = `external name "${host}" of service "${name}"`;
+  const addresses = await lookup(host, { all: true, order: "ipv4first" }).catch((error: unknown) => {
+    throw new StatusError(serviceUnavailable(`cannot resolve ${subject}: ${connectionFailureText(error)}`));
+  });
+  const allowed = addresses.find(({ address }) => isProxyableAddress(address));
+  if (allowed !== undefined) return { address: allowed.address, port };
+  const remedy = "set caBundle instead of insecureSkipTLSVerify";
+  throw new StatusError(serviceUnavailable(`${subject} is a loopback or link-local address; ${remedy}`));
 }
 
 /** One of the ready endpoints, by chance. @throws StatusError 503 */

@@ -1,6 +1,7 @@
 // The answer to a request that becomes a tunnel: upstream agreed, or said why not.
 import type { IncomingMessage } from "node:http";
 import { failure, StatusError } from "@triarch/api";
+import { connectionFailureText } from "@triarch/base";
 import type { Answer, ApiRequest } from "../request/answer.ts";
 import { type Headers, responseHeaders } from "./forwarded-headers.ts";
 import { joinSockets } from "../request/tunnel.ts";
@@ -12,7 +13,7 @@ const refusalBytesMax = 64 * 1024;
 /** @throws StatusError 500 as Kubernetes has it, when upstream can't be reached */
 export async function upgradeAnswer(request: ApiRequest, upgrade: Omit<UpgradeRequest, "signal">): Promise<Answer> {
   const result = await requestUpgrade({ ...upgrade, signal: request.signal() }).catch((error: unknown) => {
-    const status = failure(500, undefined, `error dialing backend: ${dialProblem(error)}`);
+    const status = failure(500, undefined, `error dialing backend: ${connectionFailureText(error)}`);
     throw new StatusError(status, { cause: error });
   });
   if (result.kind === "refused") return refusal(result.answer);
@@ -43,11 +44,4 @@ async function refusal(answer: IncomingMessage): Promise<Answer> {
     body: Buffer.concat(chunks).subarray(0, refusalBytesMax),
     headers,
   };
-}
-
-export function dialProblem(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
-  // Several addresses were tried: the first says enough.
-  const first: unknown = error instanceof AggregateError ? error.errors[0] : error.cause;
-  return error.message === "" && first instanceof Error ? first.message : error.message;
 }

@@ -16,6 +16,8 @@ export interface UpstreamTls {
   readonly cert?: string;
   readonly key?: string;
   readonly ca?: string;
+  /** Makes every certificate in `ca` a trust anchor. */
+  readonly allowPartialTrustChain?: boolean;
   readonly rejectUnauthorized?: boolean;
 }
 

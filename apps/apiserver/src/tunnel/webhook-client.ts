@@ -10,13 +10,13 @@ import {
   StatusError,
   typed,
 } from "@triarch/api";
-import { assertDefined, type Rng } from "@triarch/base";
+import { assertDefined, connectionFailureText, type Rng } from "@triarch/base";
 import { Agent, request } from "undici";
 import { type ResourceStore, StorageError } from "@triarch/api-storage";
 import { outboundAgent, outboundRequest, trustedCertificates, type OutboundRequest } from "@triarch/outbound";
 import { Agents } from "./agents.ts";
 import { hostOf } from "./proxy-target.ts";
-import { resolveService } from "./service-resolver.ts";
+import { resolveBackend } from "./service-resolver.ts";
 
 export type WebhookClientConfig = MutatingWebhook["clientConfig"];
 
@@ -69,7 +69,7 @@ export function webhookClient(parts: { readonly store: ResourceStore; readonly r
       } catch (error) {
         if (error instanceof WebhookCallError) throw error;
         const isLate = error instanceof Error && error.name === "TimeoutError";
-        const why = isLate ? "context deadline exceeded" : error instanceof Error ? error.message : String(error);
+        const why = isLate ? "context deadline exceeded" : connectionFailureText(error);
         throw new WebhookCallError(`${shown}: ${why}`, { cause: error });
       }
     },
@@ -83,7 +83,7 @@ function decodeBundle(caBundle: string): string[] {
 
 function makeAgent(caBundle: string): Agent {
   const ca = caBundle === "" ? trustedCertificates() : decodeBundle(caBundle);
-  return new Agent({ connections: connectionsPerAddressMax, connect: { ca } });
+  return new Agent({ connections: connectionsPerAddressMax, connect: { ca, allowPartialTrustChain: true } });
 }
 
 function makeUrlAgent(caBundle: string) {
@@ -123,10 +123,10 @@ async function findTarget(
   const services = assertDefined(findResource("", "v1", "services"), "services are not served");
   try {
     const found = await parts.store.get(services, { namespace, name }, { resourceVersion: "0" });
-    const place = await resolveService({ ...parts, namespace }, typed(found.object()), {
-      scheme: "https",
+    const place = await resolveBackend({ ...parts, namespace }, typed(found.object()), {
       name,
-      port: String(port),
+      port,
+      isVerified: true,
     });
     const host = `${name}.${namespace}.svc${port === 443 ? "" : `:${port}`}`;
     return { origin: `https://${hostOf(place.address, place.port ?? port)}`, host, path: path === "" ? "/" : path };

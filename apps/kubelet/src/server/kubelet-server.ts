@@ -7,7 +7,7 @@ import { kubeletAttributes, type Credentials, type DelegatedAuth } from "@triarc
 import type { ContainerRuntime } from "@triarch/cri";
 import { limitConnections } from "@triarch/listener";
 import { createStreamingServer } from "@triarch/streaming";
-import { watchKeyPair, type KeyPairPaths } from "@triarch/pki";
+import { trustEveryCa, watchKeyPair, type KeyPairPaths } from "@triarch/pki";
 import type { Logger, Registry } from "@triarch/telemetry";
 import type { PodManager } from "../pods/pod-manager.ts";
 import type { Sample } from "../resources/usage-monitor.ts";
@@ -66,6 +66,7 @@ export async function startKubeletServer(options: KubeletServerOptions): Promise
       });
     },
   );
+  trustEveryCa(server);
   limitConnections(server, connectionsMax);
   const streaming = createStreamingServer({ target: new PodStreams(options), logger: options.logger });
   server.on("upgrade", (request, socket, head) => {
@@ -85,8 +86,10 @@ export async function startKubeletServer(options: KubeletServerOptions): Promise
   const renewals =
     options.tlsFiles &&
     watchKeyPair(options.tlsFiles, {
-      onChange: ({ certificatePem, keyPem }) =>
-        server.setSecureContext({ cert: certificatePem, key: keyPem, ca: options.clientCa }),
+      onChange: ({ certificatePem, keyPem }) => {
+        server.setSecureContext({ cert: certificatePem, key: keyPem, ca: options.clientCa });
+        trustEveryCa(server);
+      },
       onError: (error) => options.logger.warn({ error }, "cannot reload the serving certificate"),
     });
   const address = server.address();

@@ -2,7 +2,7 @@
 // when it provably was not processed.
 import { setMaxListeners } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
-import { parseUntrustedJson } from "@triarch/base";
+import { connectionFailureText, parseUntrustedJson } from "@triarch/base";
 import type { Status } from "@triarch/apimachinery";
 import type { Clock, Rng } from "@triarch/base";
 import type { Logger } from "@triarch/telemetry";
@@ -221,7 +221,7 @@ export class HttpClient {
     } catch (error) {
       release();
       if (!exchange.aborted) monitor.suspect(master);
-      return new TransportError(`${master.url}: ${(error as Error).message}`, !exchange.sent, { cause: error });
+      return new TransportError(`${master.url}: ${connectionFailureText(error)}`, !exchange.sent, { cause: error });
     } finally {
       clearTimeout(deadline);
       clearTimeout(slow);

@@ -176,7 +176,7 @@ export class Transport {
       rejectUnauthorized: !insecureSkipTlsVerify,
       // Shared, because parsing the keys for each of hundreds of watches costs time and memory.
       ...(origin.startsWith("https:") && {
-        secureContext: (this.#secureContext ??= createSecureContext({ ca, cert, key })),
+        secureContext: (this.#secureContext ??= createSecureContext({ ca, cert, key, allowPartialTrustChain: true })),
       }),
       ...(tlsServerName !== undefined && { servername: tlsServerName }),
     };

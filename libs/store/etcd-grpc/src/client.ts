@@ -53,7 +53,12 @@ export function connectEtcd(options: EtcdClientOptions): EtcdClient {
         ...abortable,
         ...(options.tls === undefined
           ? {}
-          : { ca: options.tls.caPem, cert: options.tls.certificatePem, key: options.tls.keyPem }),
+          : {
+              ca: options.tls.caPem,
+              cert: options.tls.certificatePem,
+              key: options.tls.keyPem,
+              allowPartialTrustChain: true,
+            }),
       });
       session.on("error", () => undefined); // each stream tells it to its caller
     }

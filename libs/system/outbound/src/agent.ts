@@ -8,6 +8,8 @@ export interface OutboundOptions {
   readonly ca?: readonly string[];
   /** PEM certificates that are trusted beside Node's and the system's. Ignored with `ca`. */
   readonly extraCa?: readonly string[];
+  /** PEM. Presented to servers that request a certificate. */
+  readonly clientCertificate?: { readonly cert: string; readonly key: string };
   /** Holds the proxy variables; `process.env` by default. */
   readonly env?: NodeJS.ProcessEnv;
   /** Replaces the hosts that never use the proxy: by default loopback and the names of Services. */
@@ -39,9 +41,12 @@ export function trustedCertificates(): string[] {
   return [...new Set([...getCACertificates("default"), ...getCACertificates("system")])];
 }
 
-function secureContextOf({ ca, extraCa = [] }: OutboundOptions): SecureContext {
-  if (ca !== undefined) return createSecureContext({ ca: [...ca] });
-  if (extraCa.length > 0) return createSecureContext({ ca: [...trustedCertificates(), ...extraCa] });
-  sharedContext ??= createSecureContext({ ca: trustedCertificates() });
+function secureContextOf({ ca, extraCa = [], clientCertificate }: OutboundOptions): SecureContext {
+  // As in Go, every certificate in `ca` is a trust anchor, whether or not it is a self-signed root.
+  const trusting = (anchors: readonly string[]): SecureContext =>
+    createSecureContext({ ...clientCertificate, ca: [...anchors], allowPartialTrustChain: true });
+  if (ca !== undefined) return trusting(ca);
+  if (extraCa.length > 0 || clientCertificate !== undefined) return trusting([...trustedCertificates(), ...extraCa]);
+  sharedContext ??= trusting(trustedCertificates());
   return sharedContext;
 }

@@ -32,4 +32,4 @@ export type { CaRequest, CertificateNames, CertificateRequest, CsrInfo, KeyPair,
 export { ensurePrivateDirectory, readOptionalFile, writePrivateFile } from "./private-files.ts";
 export { watchFiles, watchKeyPair } from "./watch-files.ts";
 export type { FileWatcher, WatchOptions } from "./watch-files.ts";
-export { followSecureContext } from "./secure-context.ts";
+export { followSecureContext, trustEveryCa } from "./secure-context.ts";

@@ -35,7 +35,7 @@ export async function requestJson<T>(
     const content = body === undefined ? "" : JSON.stringify(body);
     // Without a length, Node sends the body of a DELETE unframed.
     const headers = { "content-type": contentType, "content-length": Buffer.byteLength(content) };
-    send(url, { method, agent: false, headers, ...options, signal }, resolve)
+    send(url, { method, agent: false, headers, allowPartialTrustChain: true, ...options, signal }, resolve)
       .on("error", (error) => reject(timeout.aborted ? new Error(`no response in ${timeoutMs / 1000} s`) : error))
       .end(content);
   });

@@ -46,5 +46,5 @@ export function createPeerServer(
 }
 
 function certificates({ ca, cert, key }: PeerTls): object {
-  return { ca, cert, key, minVersion: "TLSv1.2" };
+  return { ca, cert, key, minVersion: "TLSv1.2", allowPartialTrustChain: true };
 }
