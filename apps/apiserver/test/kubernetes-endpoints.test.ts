@@ -115,7 +115,7 @@ t.test("the Endpoints and the slice have different UIDs, also after an upgrade",
   const key = "/registry/services/endpoints/default/kubernetes";
   const metadata = { namespace: "default", name: "kubernetes", uid: sliceUid };
   const value = Buffer.from(JSON.stringify({ apiVersion: "v1", kind: "Endpoints", metadata }));
-  const expectedModRevision = (await memory.get(key)).kvs[0]?.modRevision ?? 0;
+  const expectedModRevision = (await memory.get(key)).rows[0]?.modRevision ?? 0;
   await memory.put({ key, value, expectedModRevision });
   const second = await startTestServer({ memory, advertise: { host: "192.0.2.1", port: 6443 } });
   t.teardown(() => second.close());
