@@ -3,7 +3,8 @@ import { kubernetesVersion, methodNotAllowed, StatusError } from "@triarch/api";
 import type { ServiceAccountTokens } from "@triarch/auth";
 import { healthReport, type HealthCheck, type Registry as MetricsRegistry } from "@triarch/telemetry";
 import { type Answer, type ApiRequest, jsonAnswer, textAnswer } from "../request/answer.ts";
-import { discoveryAnswer, type DiscoveryParts, openApiAnswer } from "./discovery.ts";
+import { discoveryAnswer, type DiscoveryParts } from "./discovery.ts";
+import { openApiAnswer } from "./openapi.ts";
 
 export interface PathsOptions extends DiscoveryParts {
   readonly serviceAccountTokens: Pick<ServiceAccountTokens, "openIdConfiguration" | "jwks">;

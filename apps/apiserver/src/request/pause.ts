@@ -15,10 +15,10 @@ export function pauseAfterParsing(body: Uint8Array): Promise<void> | undefined {
   return body.length > unpausedBodyBytesMax ? yieldToOthers() : undefined;
 }
 
-const sliceMsMax = 20;
+const sliceMsDefault = 20;
 
 /** For steps of unknown cost: the result pauses only once a slice of time has passed since its last pause. */
-export function pauseWhenDue(): () => Promise<void> | undefined {
+export function pauseWhenDue(sliceMsMax = sliceMsDefault): () => Promise<void> | undefined {
   let sliceStartMs = performance.now();
   const pause = async (): Promise<void> => {
     await yieldToOthers();

@@ -44,6 +44,7 @@ export { readResourceList } from "./discovery/remote-versions.ts";
 export type { RemoteVersion } from "./discovery/remote-versions.ts";
 export {
   openApiDocument,
+  openApiDocumentInStages,
   openApiIndex,
   openApiIndexInStages,
   openApiV2Document,

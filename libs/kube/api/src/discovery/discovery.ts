@@ -20,6 +20,9 @@ type Added = readonly ResourceInfo[];
 /** What other API servers answer for. Where a definition has the same group version, it is theirs. */
 type Remote = readonly RemoteVersion[];
 
+/** With SHA-256, custom resources have the same storage version hashes as in Kubernetes. */
+type Digest = (text: string) => Uint8Array;
+
 /** `GET /apis` */
 export function groupList(added: Added = [], remote: Remote = []): JsonObject {
   const groups = servedGroups(added, remote).map((group) => groupEntry(group, added, remote));
@@ -33,13 +36,18 @@ export function groupDocument(group: string, added: Added = [], remote: Remote =
 }
 
 /** `GET /api/v1` and `GET /apis/GROUP/VERSION`; `undefined` for a version that is not served */
-export function resourceList(group: string, version: string, added: Added = []): JsonObject | undefined {
+export function resourceList(
+  group: string,
+  version: string,
+  added: Added = [],
+  digest: Digest = contentHash,
+): JsonObject | undefined {
   const served = [...resources, ...added].filter((info) => info.group === group && info.version === version);
   const [first] = served;
   if (first === undefined) return undefined;
   const groupVersion = apiVersionOf(first);
   const rows = served.flatMap((info) => [
-    resourceRow(info),
+    resourceRow(info, digest),
     ...info.subresources.map((sub) => subresourceRow(info, sub)),
   ]);
   // The core group's document is older than `apiVersion` and goes without it.
@@ -85,7 +93,7 @@ function groupEntry(group: string, added: Added, remote: Remote): JsonObject {
   return { name: group, versions, preferredVersion: versions[0] };
 }
 
-function resourceRow(info: ResourceInfo): JsonObject {
+function resourceRow(info: ResourceInfo, digest: Digest): JsonObject {
   return {
     name: info.resource,
     singularName: info.singular,
@@ -93,8 +101,14 @@ function resourceRow(info: ResourceInfo): JsonObject {
     kind: info.kind,
     verbs: info.verbs,
     ...namesOf(info),
-    ...(isStored(info) ? { storageVersionHash: base64Text(contentHash(info.storagePrefix)) } : {}),
+    ...(isStored(info) ? { storageVersionHash: storageVersionHash(info, digest) } : {}),
   };
+}
+
+/** That of a custom resource changes with its storage version, which tells a migrator to rewrite the objects. */
+function storageVersionHash({ group, kind, storagePrefix, custom }: ResourceInfo, digest: Digest): string {
+  if (custom === undefined) return base64Text(contentHash(storagePrefix));
+  return base64Text(digest(`${group}/${custom.storageVersion}/${kind}`).subarray(0, 8));
 }
 
 /** What can't be watched is made when it is asked for: reviews, bindings, the state of components. */

@@ -30,20 +30,15 @@ export function schemaRef(typeName: string): JsonObject {
   return { $ref: `#/components/schemas/${typeName}` };
 }
 
-/** The schemas of `roots` and of all they refer to, by type name in sorted order. */
-export function componentSchemas(roots: Iterable<string>): JsonObject {
-  const schemas = new Map<string, JsonObject>();
-  const pending = [...roots];
-  const refer = (typeName: string): JsonObject => {
-    if (!schemas.has(typeName)) pending.push(typeName);
-    return schemaRef(typeName);
+/** The schema of a built-in type, and the types that it refers to directly. */
+export function componentOf(typeName: string): { readonly schema: JsonObject; readonly references: readonly string[] } {
+  const references = new Set<string>();
+  const refer = (name: string): JsonObject => {
+    references.add(name);
+    return schemaRef(name);
   };
-  for (let typeName = pending.pop(); typeName !== undefined; typeName = pending.pop()) {
-    if (schemas.has(typeName)) continue;
-    schemas.set(typeName, {});
-    schemas.set(typeName, { ...described(typeName), ...componentSchema(typeName, refer) });
-  }
-  return Object.fromEntries([...schemas].sort(([left], [right]) => (left < right ? -1 : 1)));
+  const schema = { ...described(typeName), ...componentSchema(typeName, refer) };
+  return { schema, references: [...references] };
 }
 
 /** @returns the sentence on a type or one of its fields, where there is one */

@@ -1,5 +1,5 @@
 // Custom resources in OpenAPI documents: their own schema, with what every object has.
-import { isList, isObject, type JsonObject, type JsonValue } from "@triarch/apimachinery";
+import { isList, isObject, type JsonObject, type JsonValue, listAt, objectAt } from "@triarch/apimachinery";
 import type { ResourceInfo } from "../schema/resource-info.ts";
 import { schemaRef } from "./components.ts";
 
@@ -17,13 +17,14 @@ export function customTypeName({ group, version }: ResourceInfo, kind: string): 
   return [...group.split(".").reverse(), version, kind].join(".");
 }
 
-/** @param isPlain for OpenAPI v2, whose readers take no combinations, no nulls and nothing beside unknown fields */
+/**
+ * The root schemas of the kind and its list. Nested nodes are still as the definition has them; see `publishedNode`.
+ * @param isPlain for OpenAPI v2, whose readers accept no combinations, no nulls and nothing beside unknown fields
+ */
 export function customSchemas(info: ResourceInfo, isPlain: boolean): Readonly<Record<string, JsonObject>> {
   const { group, version, kind, listKind, custom } = info;
   if (custom === undefined) return {};
-  const whole = withEmbedded(custom.schema, isPlain);
-  const own = isPlain ? plainSchema(whole) : whole;
-  const properties = isObject(own["properties"]) ? own["properties"] : {};
+  const { schema } = custom;
   const ofKind = (name: string): JsonObject => ({
     "x-kubernetes-group-version-kind": [{ group, version, kind: name }],
   });
@@ -34,7 +35,9 @@ export function customSchemas(info: ResourceInfo, isPlain: boolean): Readonly<Re
   };
   // Readers of OpenAPI v2 take any list of properties for a complete one.
   const content =
-    isPlain && own[preserves] === true ? {} : { ...own, properties: { ...properties, ...head, metadata } };
+    isPlain && schema[preserves] === true
+      ? {}
+      : { ...schema, properties: { ...objectAt(schema, "properties"), ...head, metadata } };
   return {
     [typeName]: { ...content, type: "object", ...ofKind(kind) },
     [customTypeName(info, listKind)]: {
@@ -50,45 +53,52 @@ export function customSchemas(info: ResourceInfo, isPlain: boolean): Readonly<Re
   };
 }
 
-/** Whole objects inside of others say what they are, too. */
-function withEmbedded(node: JsonObject, isPlain: boolean): JsonObject {
-  const inner = (value: JsonValue | undefined): JsonValue | undefined =>
-    isObject(value) ? withEmbedded(value, isPlain) : value;
-  const { properties, items, additionalProperties } = node;
-  const fields = isObject(properties)
-    ? Object.fromEntries(Object.entries(properties).map(([name, child]) => [name, inner(child)]))
-    : undefined;
-  const own: JsonObject = {
-    ...node,
-    ...(fields === undefined ? {} : { properties: fields }),
-    ...(items === undefined ? {} : { items: inner(items) }),
-    ...(additionalProperties === undefined ? {} : { additionalProperties: inner(additionalProperties) }),
-  };
-  const isOpen = isPlain && node[preserves] === true;
-  if (node["x-kubernetes-embedded-resource"] !== true || isOpen) return own;
-  const required = isList(node["required"]) ? node["required"] : [];
-  return {
-    ...own,
-    required: [...required, ...["kind", "apiVersion"].filter((name) => !required.includes(name))],
-    properties: { ...fields, ...head, metadata: { allOf: [schemaRef(`${meta}.ObjectMeta`)] } },
-  };
-}
-
-const leftOut: ReadonlySet<string> = new Set(["allOf", "anyOf", "oneOf", "not", "nullable"]);
-
-function plainSchema(node: JsonObject): JsonObject {
-  const isOpen = node["nullable"] === true || node[preserves] === true;
-  const plain: Record<string, JsonValue | undefined> = {};
-  for (const [name, value] of Object.entries(node)) {
-    const isInner = name === "properties" || name === "items";
-    if (leftOut.has(name) || (isOpen && isInner) || (name === "type" && node["nullable"] === true)) continue;
-    if (name === "properties" && isObject(value)) {
-      plain[name] = Object.fromEntries(Object.entries(value).map(([key, child]) => [key, innerSchema(child)]));
-    } else plain[name] = isInner || name === "additionalProperties" ? innerSchema(value) : value;
+/** One schema node as it is published. Its children are unchanged, so that the caller can pause between them. */
+export function publishedNode(node: JsonObject, isPlain: boolean): JsonObject {
+  const isOpen = isPlain && (node["nullable"] === true || node[preserves] === true);
+  const whole = node["x-kubernetes-embedded-resource"] === true && !isOpen ? withObjectFields(node) : node;
+  const published: Record<string, JsonValue | undefined> = {};
+  for (const [name, value] of Object.entries(whole)) {
+    if (isEmptyCollection(name, value) || (isPlain && isLeftOutOfV2(name, whole, isOpen))) continue;
+    published[name] = value;
   }
-  return plain;
+  return published;
 }
 
-function innerSchema(value: JsonValue | undefined): JsonValue | undefined {
-  return isObject(value) && !isList(value) ? plainSchema(value) : value;
+/** An embedded resource has the fields of every object. */
+function withObjectFields(node: JsonObject): JsonObject {
+  const required = isList(node["required"]) ? node["required"] : [];
+  const metadata = { allOf: [schemaRef(`${meta}.ObjectMeta`)] };
+  return {
+    ...node,
+    required: [...required, ...["kind", "apiVersion"].filter((name) => !required.includes(name))],
+    properties: { ...objectAt(node, "properties"), ...head, metadata },
+  };
+}
+
+/** Go omits these when it writes the document again. An empty default or example is a value, and stays. */
+function isEmptyCollection(name: string, value: JsonValue | undefined): boolean {
+  if (name === "properties") return isObject(value) && Object.keys(value).length === 0;
+  return isList(value) && value.length === 0 && name !== "default" && name !== "example";
+}
+
+function isLeftOutOfV2(name: string, node: JsonObject, isOpen: boolean): boolean {
+  switch (name) {
+    case "allOf":
+      // A definition cannot contain references, so one that is found here was added above.
+      return !listAt(node, name).some((part) => isObject(part) && "$ref" in part);
+    case "anyOf":
+    case "oneOf":
+    case "not":
+    case "nullable":
+      return true;
+    case "properties":
+    case "items":
+      return isOpen;
+    case "type":
+      // kubectl rejects the whole document for an array without items.
+      return node["nullable"] === true || (isOpen && node[name] === "array");
+    default:
+      return false;
+  }
 }

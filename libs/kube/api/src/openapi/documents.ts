@@ -1,57 +1,64 @@
-// OpenAPI v3: an index of one document per group version, each made on first use and kept as text; the bound on what is
-// kept is the number of served group versions. The index carries hashes, so all documents are made for its first answer.
-// OpenAPI v2: one document for all of them, in two forms.
-import { hex } from "@triarch/base";
+// OpenAPI v3 is an index and one document for each group version; OpenAPI v2 is one document, as JSON and as protobuf.
+// A document is a list of cached entries (entry-cache.ts). The index carries hashes, so it needs every v3 document.
+import { concatBytes, hex, utf8, utf8Text } from "@triarch/base";
 import { exactJson, type JsonObject, kubernetesVersion } from "@triarch/apimachinery";
 import { finish, type Stages } from "../apply/stages.ts";
 import { contentHash } from "../schema/content-hash.ts";
 import type { ResourceInfo } from "../schema/resource-info.ts";
 import type { RemoteVersion } from "../discovery/remote-versions.ts";
-import { apiVersionOf, resources } from "../schema/resources.ts";
-import { componentSchemas } from "./components.ts";
-import { customSchemas } from "./custom-schemas.ts";
-import { referencedTypes, resourcePaths } from "./operations.ts";
-import { openApiV2 } from "./v2-document.ts";
-import { openApiV2Message } from "./v2-protobuf.ts";
+import { resources } from "../schema/resources.ts";
+import { documentPath, type Entry } from "./entries.ts";
+import { type Entries, EntryCache, type FragmentKey, fragmentKey } from "./entry-cache.ts";
+import { documentMessageParts } from "./v2-protobuf.ts";
 
 export interface OpenApiDocument {
-  /** JSON */
+  /** The JSON in pieces, which other documents share. */
+  readonly jsonParts: readonly Uint8Array[];
+  /** Joins `jsonParts` on each access. */
   readonly text: string;
   /** Changes when the text does; goes into the index's URLs and may serve as an entity tag. */
   readonly hash: string;
 }
 
 export interface OpenApiV2Document extends OpenApiDocument {
-  /** gnostic's `openapi.v2.Document` */
+  /** gnostic's `openapi.v2.Document`, in pieces. */
+  readonly messageParts: readonly Uint8Array[];
+  /** Joins `messageParts` on each access. */
   readonly message: Uint8Array;
 }
 
-/** Resources of definitions, beside those that are always there. */
+/** Resources of definitions, beside the built-in ones. */
 type Added = readonly ResourceInfo[];
 
-const documents = new Map<string, OpenApiDocument>();
-/** As long as the definitions behind it stay as they are. Bound: one for each group version that is or was there. */
-const customDocuments = new Map<string, OpenApiDocument & { readonly of: Added }>();
-let v2: (OpenApiV2Document & { readonly of: Added }) | undefined;
+interface Cached<Document> {
+  readonly document: Document;
+  readonly keys: readonly FragmentKey[];
+}
+
+const info = { title: "Kubernetes", version: kubernetesVersion.gitVersion };
+const builtInByPath = Map.groupBy(resources, documentPath);
+const v3Entries = new EntryCache("v3");
+const v2Entries = new EntryCache("v2");
+/** Bound: the group versions that were served at the last build. */
+const v3Documents = new Map<string, Cached<OpenApiDocument>>();
+let v2Document: Cached<OpenApiV2Document> | undefined;
 
 /** `GET /openapi/v3`. @param remote documents of other API servers: only they know the hashes */
 export function openApiIndex(added: Added = [], remote: readonly RemoteVersion[] = []): JsonObject {
   return finish(openApiIndexInStages(added, remote));
 }
 
-/** `openApiIndex` with a stage for each group version. */
+/** `openApiIndex` in short stages. */
 export function* openApiIndexInStages(added: Added, remote: readonly RemoteVersion[]): Stages<JsonObject> {
-  const paths: (readonly [string, JsonObject])[] = [];
-  for (const path of [...servedPaths(resources), ...servedPaths(added)]) {
-    const hash = openApiDocument(path, added)?.hash ?? "";
-    paths.push([path, { serverRelativeURL: `/openapi/v3/${path}?hash=${hash}` }]);
+  const paths: Record<string, JsonObject> = {};
+  evictV3(added);
+  for (const [path, served] of [...builtInByPath, ...Map.groupBy(added, documentPath)]) {
+    const { hash } = yield* v3Document(path, builtInByPath.get(path) ?? served);
+    paths[path] = { serverRelativeURL: `/openapi/v3/${path}?hash=${hash}` };
     yield;
   }
-  const elsewhere = remote.map(({ group, version }) => {
-    const path = `apis/${group}/${version}`;
-    return [path, { serverRelativeURL: `/openapi/v3/${path}` }] as const;
-  });
-  return { paths: Object.fromEntries([...paths, ...elsewhere]) };
+  for (const path of remote.map(documentPath)) paths[path] = { serverRelativeURL: `/openapi/v3/${path}` };
+  return { paths };
 }
 
 /**
@@ -61,77 +68,94 @@ export function* openApiIndexInStages(added: Added, remote: readonly RemoteVersi
  * @returns `undefined` for a group version that is not served
  */
 export function openApiDocument(path: string, added: Added = []): OpenApiDocument | undefined {
-  const known = documents.get(path);
-  if (known !== undefined) return known;
-  const of = added.filter((info) => documentPath(info) === path);
-  if (of.length > 0) return customDocument(path, of);
-  if (!servedPaths(resources).includes(path)) return undefined;
-  const document = documentOf(buildDocument(path, resources));
-  documents.set(path, document);
+  return finish(openApiDocumentInStages(path, added));
+}
+
+/** `openApiDocument` in short stages. */
+export function* openApiDocumentInStages(path: string, added: Added): Stages<OpenApiDocument | undefined> {
+  const served = builtInByPath.get(path) ?? added.filter((resource) => documentPath(resource) === path);
+  if (!builtInByPath.has(path)) evictV3(added);
+  return served.length === 0 ? undefined : yield* v3Document(path, served);
+}
+
+function* v3Document(path: string, served: readonly ResourceInfo[]): Stages<OpenApiDocument> {
+  const keys = served.map(fragmentKey);
+  const cached = v3Documents.get(path);
+  if (cached !== undefined && isSame(cached.keys, keys)) return cached.document;
+  const entries = yield* v3Entries.entriesOf(served);
+  const jsonParts = [
+    utf8(`{"openapi":"3.0.0","info":${exactJson(info)},"paths":{`),
+    ...members(entries.paths),
+    utf8('},"components":{"schemas":{'),
+    ...members(entries.schemas),
+    utf8("}}}"),
+  ];
+  const document = documentOf(jsonParts, entries);
+  v3Documents.set(path, { document, keys });
   return document;
 }
 
-function customDocument(path: string, of: Added): OpenApiDocument {
-  const known = customDocuments.get(path);
-  if (known !== undefined && isSame(known.of, of)) return known;
-  const document = { ...documentOf(buildDocument(path, of)), of };
-  customDocuments.set(path, document);
-  return document;
+function evictV3(added: Added): void {
+  v3Entries.retain(added);
+  const paths = new Set(added.map(documentPath));
+  for (const path of v3Documents.keys()) if (!paths.has(path) && !builtInByPath.has(path)) v3Documents.delete(path);
 }
 
-function isSame(left: Added, right: Added): boolean {
-  return left.length === right.length && left.every((info, i) => info === right[i]);
-}
-
-function documentOf(document: JsonObject): OpenApiDocument {
-  const text = exactJson(document);
-  return { text, hash: hex(contentHash(text)).toUpperCase() };
-}
-
-/** `GET /openapi/v2`, made on first use and after each change of the definitions. */
+/** `GET /openapi/v2`. */
 export function openApiV2Document(added: Added = []): OpenApiV2Document {
   return finish(openApiV2InStages(added));
 }
 
-/** `openApiV2Document` with a stage for each group version and for each of the two encodings. */
+/** `openApiV2Document` in short stages. */
 export function* openApiV2InStages(added: Added): Stages<OpenApiV2Document> {
-  if (v2 !== undefined && isSame(v2.of, added)) return v2;
-  const document = yield* openApiV2(plainDocuments(added));
+  const keys = added.map(fragmentKey);
+  if (v2Document !== undefined && isSame(v2Document.keys, keys)) return v2Document.document;
+  v2Entries.retain(added);
+  const entries = yield* v2Entries.entriesOf([...resources, ...added]);
   yield;
-  const json = documentOf(document);
-  yield;
-  v2 = { ...json, message: openApiV2Message(document), of: added };
-  return v2;
-}
-
-function* plainDocuments(added: Added): Generator<JsonObject> {
-  for (const infos of [resources, added]) for (const path of servedPaths(infos)) yield buildDocument(path, infos, true);
-}
-
-function servedPaths(infos: readonly ResourceInfo[]): readonly string[] {
-  return [...new Set(infos.map(documentPath))];
-}
-
-function documentPath(info: { readonly group: string; readonly version: string }): string {
-  return info.group === "" ? `api/${info.version}` : `apis/${apiVersionOf(info)}`;
-}
-
-/** @param isPlain for OpenAPI v2 */
-function buildDocument(path: string, infos: readonly ResourceInfo[], isPlain = false): JsonObject {
-  const served = infos.filter((info) => documentPath(info) === path);
-  const paths = Object.assign({}, ...served.map((info) => resourcePaths(`/${path}`, info))) as Record<
-    string,
-    JsonObject
-  >;
-  return {
-    openapi: "3.0.0",
-    info: { title: "Kubernetes", version: kubernetesVersion.gitVersion },
-    paths,
-    components: {
-      schemas: {
-        ...componentSchemas(served.flatMap(referencedTypes)),
-        ...(Object.assign({}, ...served.map((info) => customSchemas(info, isPlain))) as JsonObject),
-      },
+  const jsonParts = [
+    utf8(`{"swagger":"2.0","info":${exactJson(info)},"paths":{`),
+    ...members(entries.paths),
+    utf8('},"definitions":{'),
+    ...members(entries.schemas),
+    utf8("}}"),
+  ];
+  const messageParts = documentMessageParts(
+    { swagger: "2.0", info },
+    { paths: entries.paths.map(({ message }) => message), definitions: entries.schemas.map(({ message }) => message) },
+  );
+  const json = documentOf(jsonParts, entries);
+  const document = {
+    jsonParts,
+    messageParts,
+    hash: json.hash,
+    get text() {
+      return json.text;
+    },
+    get message() {
+      return concatBytes(messageParts);
     },
   };
+  v2Document = { document, keys };
+  return document;
+}
+
+function documentOf(jsonParts: readonly Uint8Array[], { paths, schemas }: Entries): OpenApiDocument {
+  const hashes = [...paths, ...schemas].map(({ hash }) => hash).join("");
+  return {
+    jsonParts,
+    hash: hex(contentHash(info.version + hashes)).toUpperCase(),
+    get text() {
+      return utf8Text(concatBytes(jsonParts));
+    },
+  };
+}
+
+/** The first member of a JSON object has no comma before it. */
+function members(entries: readonly Entry[]): readonly Uint8Array[] {
+  return entries.map(({ json }, index) => (index === 0 ? json.subarray(1) : json));
+}
+
+function isSame(left: readonly FragmentKey[], right: readonly FragmentKey[]): boolean {
+  return left.length === right.length && left.every((key, index) => key === right[index]);
 }

@@ -187,7 +187,8 @@ function operation(target: Target, action: Action): JsonObject {
   return {
     operationId: `${operationPrefix[action]}${target.id}`,
     tags: [target.id.slice(0, target.id.length - kind.length) || metaVersion],
-    parameters: queryOf[action].map(([name, type]) => query(name, type)),
+    // Go omits an empty list when it writes the document again.
+    ...(queryOf[action].length > 0 && { parameters: queryOf[action].map(([name, type]) => query(name, type)) }),
     ...requestBody(target, action),
     responses: { "200": { description: "OK", content }, "401": { description: "Unauthorized" } },
     "x-kubernetes-action": action,

@@ -1,7 +1,6 @@
 // OpenAPI v2: one document for everything, for clients that do not know v3. It is the v3 documents said again: schemas
 // become definitions, request bodies become body parameters, content types become `consumes` and `produces`.
-import { type JsonObject, type JsonValue, kubernetesVersion } from "@triarch/apimachinery";
-import type { Stages } from "../apply/stages.ts";
+import { type JsonObject, type JsonValue } from "@triarch/apimachinery";
 
 type Writable = Record<string, JsonValue | undefined>;
 
@@ -14,36 +13,17 @@ const unionTypes: Readonly<Record<string, JsonObject>> = {
   "io.k8s.apimachinery.pkg.util.intstr.IntOrString": { type: "string", format: "int-or-string" },
 };
 
-/** @param documents v3, as `openApiDocument` makes them */
-export function* openApiV2(documents: Iterable<JsonObject>): Stages<JsonObject> {
-  const paths = new Map<string, JsonObject>();
-  const definitions = new Map<string, JsonObject>();
-  for (const document of documents) {
-    yield;
-    for (const [path, item] of Object.entries(objectAt(document, "paths")))
-      paths.set(path, pathItem(item as JsonObject));
-    const { schemas } = objectAt(document, "components") as { readonly schemas?: JsonObject };
-    for (const [name, schema] of Object.entries(schemas ?? {})) {
-      if (!definitions.has(name)) definitions.set(name, { ...definition(schema as JsonObject), ...unionTypes[name] });
-    }
-  }
-  return {
-    swagger: "2.0",
-    info: { title: "Kubernetes", version: kubernetesVersion.gitVersion },
-    paths: sorted(paths),
-    definitions: sorted(definitions),
-  };
-}
-
-function sorted(values: ReadonlyMap<string, JsonObject>): JsonObject {
-  return Object.fromEntries([...values].sort(([left], [right]) => (left < right ? -1 : 1)));
+/** A built-in type. */
+export function v2Definition(typeName: string, schema: JsonObject): JsonObject {
+  return { ...definition(schema), ...unionTypes[typeName] };
 }
 
 function objectAt(object: JsonObject, name: string): JsonObject {
   return (object[name] ?? {}) as JsonObject;
 }
 
-function definition(schema: JsonObject): JsonObject {
+/** Converts a v3 schema. */
+export function definition(schema: JsonObject): JsonObject {
   const out: Writable = {};
   for (const [name, value] of Object.entries(schema)) {
     switch (name) {
@@ -77,7 +57,8 @@ function reference(ref: string): string {
   return `#/definitions/${ref.slice(refPrefix.length)}`;
 }
 
-function pathItem(item: JsonObject): JsonObject {
+/** Converts a v3 path item. */
+export function pathItem(item: JsonObject): JsonObject {
   const out: Writable = {};
   for (const method of methods) {
     const operation = item[method] as JsonObject | undefined;

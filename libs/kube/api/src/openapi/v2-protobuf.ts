@@ -138,16 +138,72 @@ const pathItemFields: Fields = {
   parameters: [9, each(parameter)],
 };
 const infoFields: Fields = { title: [1, text], version: [2, text], description: [3, text] };
-const documentFields: Fields = {
-  swagger: [1, text],
-  info: [2, message(() => infoFields, 7)],
-  paths: [8, wrapped(named(message(() => pathItemFields, 10)), 2)],
-  definitions: [9, wrapped(named(schema))],
-};
+const documentFields: Fields = { swagger: [1, text], info: [2, message(() => infoFields, 7)] };
 
-/** @param document as `openApiV2` makes it. Cost: O(document); some milliseconds for all of Kubernetes. */
-export function openApiV2Message(document: JsonObject): Uint8Array {
+function encoded(body: (writer: Writer) => void): Uint8Array {
   const writer = new protobuf.Writer();
-  write(writer, document, documentFields, 16);
+  body(writer);
   return writer.finish();
+}
+
+function bytes(writer: Writer, number: number, value: Uint8Array): void {
+  writer.uint32((number << 3) | delimited).bytes(value);
+}
+
+function namedBytes(writer: Writer, number: number, name: string, value: Uint8Array): void {
+  nested(writer, number, () => {
+    text(writer, 1, name);
+    bytes(writer, 2, value);
+  });
+}
+
+/** The nested schemas of a node, each from `schemaMessage`. */
+export interface EncodedChildren<Encoded> {
+  readonly properties: readonly (readonly [name: string, schema: Encoded])[];
+  readonly items: Encoded | undefined;
+  readonly additionalProperties: Encoded | undefined;
+}
+
+/** A `Schema` message. @param children stand in for the fields that were taken out of `node` */
+export function schemaMessage(
+  node: JsonObject,
+  children?: EncodedChildren<{ readonly message: Uint8Array }>,
+): Uint8Array {
+  return encoded((writer) => {
+    write(writer, node, schemaFields, 31);
+    if (children === undefined) return;
+    const { properties, items, additionalProperties } = children;
+    if (additionalProperties !== undefined) nested(writer, 21, () => bytes(writer, 1, additionalProperties.message));
+    if (items !== undefined) nested(writer, 23, () => bytes(writer, 1, items.message));
+    if (properties.length === 0) return;
+    nested(writer, 25, () => {
+      for (const [name, property] of properties) namedBytes(writer, 1, name, property.message);
+    });
+  });
+}
+
+/** One entry of `Definitions`. */
+export function definitionEntryMessage(name: string, schemaBytes: Uint8Array): Uint8Array {
+  return encoded((writer) => namedBytes(writer, 1, name, schemaBytes));
+}
+
+/** One entry of `Paths`. */
+export function pathEntryMessage(path: string, item: JsonObject): Uint8Array {
+  return encoded((writer) => named(message(() => pathItemFields, 10))(writer, 2, { [path]: item }));
+}
+
+/** The pieces of a `Document`, to be concatenated. It copies no entry. */
+export function documentMessageParts(
+  head: JsonObject,
+  entries: { readonly paths: readonly Uint8Array[]; readonly definitions: readonly Uint8Array[] },
+): readonly Uint8Array[] {
+  const field = (number: number, parts: readonly Uint8Array[]): readonly Uint8Array[] => {
+    const sizeBytes = parts.reduce((sum, part) => sum + part.length, 0);
+    return [encoded((writer) => writer.uint32((number << 3) | delimited).uint32(sizeBytes)), ...parts];
+  };
+  return [
+    encoded((writer) => write(writer, head, documentFields, 16)),
+    ...field(8, entries.paths),
+    ...field(9, entries.definitions),
+  ];
 }

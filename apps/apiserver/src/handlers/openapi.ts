@@ -1,0 +1,100 @@
+// The OpenAPI documents over HTTP. They are built in short slices and sent in parts, so other requests keep running.
+import {
+  openApiDocumentInStages,
+  openApiIndexInStages,
+  openApiV2InStages,
+  type ResourceInfo,
+  type Stages,
+} from "@triarch/api";
+import { serialQueue } from "@triarch/base";
+import { forward } from "../aggregation/forward.ts";
+import { parseAccept } from "../codec/accept.ts";
+import { joined, listPartBytes } from "../codec/part-buffers.ts";
+import { type Answer, type ApiRequest, jsonAnswer, jsonType, type PartedBody } from "../request/answer.ts";
+import { pauseWhenDue, runStages } from "../request/pause.ts";
+import { type DiscoveryParts, unlessKnown } from "./discovery.ts";
+
+const openApiPrefix = "/openapi/v3/";
+/** Clients may ask with an `@`; the answer has none, because Go cannot parse it there. */
+const openApiV2Protobuf = "application/com.github.proto-openapi.spec.v2.v1.0+protobuf";
+const openApiV2Types: Readonly<Record<string, string>> = {
+  "application/json": jsonType,
+  "application/com.github.proto-openapi.spec.v2@v1.0+protobuf": openApiV2Protobuf,
+  [openApiV2Protobuf]: openApiV2Protobuf,
+};
+/** A document that is asked for by its hash never changes: it may be kept for a year. */
+const keptSeconds = 365 * 24 * 3_600;
+const buildSliceMs = 2;
+
+/** @returns undefined for what is not there */
+export async function openApiAnswer(
+  path: string,
+  request: ApiRequest,
+  { customResources, remoteApis }: Pick<DiscoveryParts, "customResources" | "remoteApis">,
+): Promise<Answer | undefined> {
+  const [, , , , group = "", version = ""] = path.split("/");
+  const elsewhere = path.startsWith(`${openApiPrefix}apis/`) ? await remoteApis.find(group, version) : undefined;
+  if (elsewhere !== undefined) return forward(remoteApis, elsewhere, request);
+  const added = await customResources.all();
+  if (path === "/openapi/v2") return openApiV2Answer(request, added);
+  if (path === "/openapi/v3") {
+    const remote = await remoteApis.versions();
+    return jsonAnswer(await oneV3BuildAtATime(() => build(openApiIndexInStages(added, remote))));
+  }
+  if (!path.startsWith(openApiPrefix)) return undefined;
+  const document = await oneV3BuildAtATime(() =>
+    build(openApiDocumentInStages(path.slice(openApiPrefix.length), added)),
+  );
+  if (document === undefined) return undefined;
+  const { hash, jsonParts } = document;
+  const wanted = request.query.get("hash");
+  if (wanted !== null && wanted !== hash) {
+    const headers = { location: `${path}?hash=${hash}` };
+    return { kind: "document", statusCode: 301, contentType: jsonType, body: "", headers };
+  }
+  const body = partedBody(jsonParts);
+  const kept = wanted === null ? {} : { "cache-control": `public, immutable, max-age=${keptSeconds}` };
+  return unlessKnown(request, { kind: "document", statusCode: 200, contentType: jsonType, body, headers: kept }, hash);
+}
+
+/** Concurrent requests wait for one build and then find its result cached. Their seats bound the queue. */
+const oneV2BuildAtATime = serialQueue();
+const oneV3BuildAtATime = serialQueue();
+
+/** Protobuf only for those who name it: it is what client-go takes, and nothing a person reads. */
+async function openApiV2Answer(request: ApiRequest, added: readonly ResourceInfo[]): Promise<Answer> {
+  const { jsonParts, messageParts, hash } = await oneV2BuildAtATime(() => build(openApiV2InStages(added)));
+  const asked = parseAccept(request.headers.accept ?? "").find(
+    ({ mediaType }) => mediaType in openApiV2Types,
+  )?.mediaType;
+  const contentType = openApiV2Types[asked ?? jsonType] ?? jsonType;
+  const body = partedBody(contentType === openApiV2Protobuf ? messageParts : jsonParts);
+  return unlessKnown(request, { kind: "document", statusCode: 200, contentType, body }, hash);
+}
+
+function build<T>(stages: Stages<T>): Promise<T> {
+  return runStages(stages, pauseWhenDue(buildSliceMs));
+}
+
+/** Regroups the pieces of a document into parts of one size, with a pause after each. */
+function partedBody(pieces: readonly Uint8Array[]): PartedBody {
+  return {
+    *parts() {
+      let pending: Uint8Array[] = [];
+      let sizeBytes = 0;
+      for (const piece of pieces) {
+        for (let offset = 0; offset < piece.length;) {
+          const slice = piece.subarray(offset, offset + listPartBytes - sizeBytes);
+          pending.push(slice);
+          offset += slice.length;
+          sizeBytes += slice.length;
+          if (sizeBytes < listPartBytes) continue;
+          yield joined(pending, sizeBytes);
+          yield new Uint8Array(0);
+          [pending, sizeBytes] = [[], 0];
+        }
+      }
+      if (sizeBytes > 0) yield joined(pending, sizeBytes);
+    },
+  };
+}
