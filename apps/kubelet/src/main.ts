@@ -57,7 +57,7 @@ const command = componentCommand({ name: "kubelet", description: "runs the pods 
   .option("--port <port>", "port of the kubelet API", "10250")
   .option("--runtime <name>", "docker, cri or hollow", "docker")
   .option("--container-runtime-endpoint <socket>", "of the CRI runtime (default: containerd's, or CRI-O's)")
-  .option("--container-log-dir <folder>", "gets the logs of CRI containers (default: container-logs in --data-dir)")
+  .option("--container-log-dir <folder>", "gets the containers' logs (default: container-logs in --data-dir)")
   .option("--device-plugin-dir <folder>", "where device plugins register (default: none can)")
   .option(
     "--shutdown-grace-period <duration>",
@@ -96,7 +96,7 @@ async function run(options: Options, { logger, rng, registry, signal, connect }:
   );
   if (cert === undefined || key === undefined || clientCa === undefined)
     throw new Error("certificate files are missing");
-  const runtime = await createRuntime(options);
+  const runtime = await createRuntime(options, (message) => logger.warn({}, message));
   const client = await connect(options.kubeconfig);
   await runKubelet(
     {

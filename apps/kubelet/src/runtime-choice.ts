@@ -19,23 +19,29 @@ export interface RuntimeFlags {
 }
 
 /** @throws Error if the runtime does not respond, or a flag does not apply to it */
-export async function createRuntime(flags: RuntimeFlags): Promise<NodeRuntime> {
+export async function createRuntime(
+  flags: RuntimeFlags,
+  warn: (message: string) => void = () => undefined,
+): Promise<NodeRuntime> {
   const { runtime, nodeName, containerRuntimeEndpoint: endpoint } = flags;
   if (runtime === "cri") {
     if (flags.pauseImage !== localImage) {
       throw new Error("--pause-image applies to Docker; set the sandbox image in the CRI runtime's own configuration");
     }
     const { createCriRuntime } = await import("@triarch/runtime-cri");
-    const logDir = flags.containerLogDir ?? join(flags.dataDir, "container-logs");
-    return createCriRuntime({ ...commonOptions(flags), endpoint: endpoint ?? systemCriEndpoint(), logDir });
+    return createCriRuntime({
+      ...commonOptions(flags),
+      endpoint: endpoint ?? systemCriEndpoint(),
+      logDir: logDirOf(flags),
+    });
   }
   if (endpoint !== undefined) throw new Error("--container-runtime-endpoint needs --runtime cri");
-  if (runtime === "docker") return dockerRuntime(flags);
+  if (runtime === "docker") return dockerRuntime(flags, warn);
   if (runtime !== "hollow") throw new Error(`--runtime ${runtime}: use docker, cri or hollow`);
   return (await import("@triarch/runtime-hollow")).createHollowRuntime({ clock: systemClock, nodeName });
 }
 
-async function dockerRuntime(flags: RuntimeFlags): Promise<NodeRuntime> {
+async function dockerRuntime(flags: RuntimeFlags, warn: (message: string) => void): Promise<NodeRuntime> {
   const { createDockerRuntime } = await import("@triarch/runtime-docker");
   const { pauseImage: image, cniPluginDir } = flags;
   const docker = dockerClient();
@@ -48,12 +54,17 @@ async function dockerRuntime(flags: RuntimeFlags): Promise<NodeRuntime> {
     docker,
     cniPluginDir,
     pause: { image },
+    logs: { logDir: logDirOf(flags), stateDir: join(flags.dataDir, "log-links"), warn },
     restorePauseImage,
   });
   // This call has a timeout, so a hung engine is reported instead of blocking the start.
   await runtime.version();
   await restorePauseImage();
   return runtime;
+}
+
+export function logDirOf({ containerLogDir, dataDir }: RuntimeFlags): string {
+  return containerLogDir ?? join(dataDir, "container-logs");
 }
 
 function commonOptions({ clusterId, nodeName, nodeIp, cniConfDir, dataDir, runtimeRequestTimeout }: RuntimeFlags) {

@@ -33,6 +33,7 @@ import { labelNames, nodeFilter, podLabels, podOf, type NodeLabels } from "./lab
 import { LogFrames } from "./log-stream.ts";
 import { nodeNamespacePath, untilInNodeNamespace } from "./node-network.ts";
 import { connectInPod } from "./pod-connections.ts";
+import { PublishedLogs, type PublishedLogsOptions } from "./published-logs.ts";
 import { readHostLimits, withinHostLimits, type HostLimits } from "./restricted-host.ts";
 import { UsageReader } from "./usage.ts";
 
@@ -42,6 +43,8 @@ export interface DockerRuntimeOptions extends NodeLabels {
   readonly pause: PauseImage;
   /** Provides the pause image again after it was removed, as `docker image prune --all` does. */
   readonly restorePauseImage?: () => Promise<unknown>;
+  /** Where log shippers find the containers' logs. Absent: only in Docker's directory. */
+  readonly logs?: PublishedLogsOptions;
   readonly docker?: Docker;
   readonly cniPluginDir?: string;
   /** A third-party CNI configuration, which replaces the built-in network. */
@@ -70,6 +73,7 @@ class DockerRuntime implements NodeRuntime {
   readonly #network: PodNetwork;
   readonly #usage: UsageReader;
   readonly #digests: ImageDigests;
+  readonly #logs: PublishedLogs | undefined;
   #podCidrs: readonly string[] | undefined;
   #features: RuntimeFeatures | undefined;
   #limits: HostLimits | undefined;
@@ -79,6 +83,7 @@ class DockerRuntime implements NodeRuntime {
     this.#options = options;
     this.#engine = new Engine(options.docker ?? dockerClient(), options.timeoutMs);
     this.#network = new PodNetwork({ stateDir, pluginDir, confDir, nodeIp });
+    this.#logs = options.logs === undefined ? undefined : new PublishedLogs(this.#engine, options.logs);
     this.#digests = new ImageDigests(this.#engine);
     this.#usage = new UsageReader(this.#engine, options);
   }
@@ -150,8 +155,9 @@ class DockerRuntime implements NodeRuntime {
 
   async startContainer(id: string): Promise<void> {
     await this.#start(id);
-    if (!hasUnifiedCgroups()) return;
-    await killAsGroup((await membershipOf(id, (await this.#engine.inspect(id))?.State.Pid)) ?? "");
+    const info = await this.#engine.inspect(id);
+    if (hasUnifiedCgroups()) await killAsGroup((await membershipOf(id, info?.State.Pid)) ?? "");
+    await this.#logs?.publish(info);
   }
 
   async stopContainer(id: string, graceSeconds: number): Promise<void> {
@@ -165,8 +171,9 @@ class DockerRuntime implements NodeRuntime {
     );
   }
 
-  removeContainer(id: string): Promise<void> {
-    return this.#engine.remove(id);
+  async removeContainer(id: string): Promise<void> {
+    await this.#engine.remove(id);
+    await this.#logs?.remove(id);
   }
 
   async getPod(uid: string): Promise<PodRecord | undefined> {
@@ -278,6 +285,7 @@ class DockerRuntime implements NodeRuntime {
   async collectGarbage(): Promise<void> {
     // Listed first: a sandbox exists before its attachment does, so a new one cannot look orphaned.
     const attached = await this.#network.list();
+    const logged = (await this.#logs?.recorded()) ?? [];
     const containers = await this.#engine.list(nodeFilter(this.#options), true);
     const present = new Set(containers.map(({ Id }) => Id));
     for (const id of attached) if (!present.has(id)) await this.#network.remove(id);
@@ -285,6 +293,7 @@ class DockerRuntime implements NodeRuntime {
       const isStale = Labels[labelNames.kind] === "export" && Date.now() - Created * 1000 > exportAgeMaxMs;
       if (isStale) await this.#engine.remove(Id);
     }
+    await this.#logs?.sync(logged, containers);
   }
 
   async close(): Promise<void> {

@@ -1,33 +1,23 @@
-// The log files of a node's containers, in the layout that log collectors expect of Kubernetes.
-//   pods/NAMESPACE_POD_UID/CONTAINER/ATTEMPT.log   written by the runtime; after a rotation also ATTEMPT.log.1
-//   containers/POD_NAMESPACE_CONTAINER-ID.log      a link to it
-import { mkdir, rename, rm, stat, symlink } from "node:fs/promises";
-import { join, resolve } from "node:path";
+// The log files that the runtime writes for a node's containers, and their rotation.
+import { mkdir, rename, rm, stat } from "node:fs/promises";
+import { join } from "node:path";
 import { confinedNames } from "@triarch/base";
 import type { PodIdentity } from "@triarch/cri";
+import { LogLayout, rotatedFile } from "@triarch/pod-logs";
 import { labelNames, podOf } from "../labels.ts";
 import type { ContainerStatus } from "../records.ts";
 
 export const logBytesMax = 10 * 1024 * 1024;
-/** Keeps each file name below the limit of 255 bytes. */
-const podNameLengthMax = 140;
-const linkPrefixLengthMax = 180;
-
-export function rotatedFile(logPath: string): string {
-  return `${logPath}.1`;
-}
 
 export class LogFiles {
-  readonly #pods: string;
-  readonly #links: string;
+  readonly #layout: LogLayout;
 
   constructor(logDir: string) {
-    this.#pods = resolve(logDir, "pods");
-    this.#links = resolve(logDir, "containers");
+    this.#layout = new LogLayout(logDir);
   }
 
-  podDirectory({ namespace, name, uid }: PodIdentity): string {
-    return confinedNames(this.#pods, `${namespace}_${name.slice(0, podNameLengthMax)}_${uid}`);
+  podDirectory(pod: PodIdentity): string {
+    return this.#layout.podDirectory(pod);
   }
 
   /** The runtime does not create the directory of a log. */
@@ -36,23 +26,17 @@ export class LogFiles {
   }
 
   async link(pod: PodIdentity, container: { name: string; id: string; logPath: string }): Promise<void> {
-    await mkdir(this.#links, { recursive: true });
-    await symlink(join(this.podDirectory(pod), container.logPath), this.#linkOf(pod, container));
+    await this.#layout.link(this.#layout.linkOf(pod, container), join(this.podDirectory(pod), container.logPath));
   }
 
   async removeContainer({ id, labels, logPath }: ContainerStatus): Promise<void> {
-    const link = this.#linkOf(podOf(labels), { id, name: labels[labelNames.container] ?? "" });
-    const files = logPath.startsWith(`${this.#pods}/`) ? [logPath, rotatedFile(logPath)] : [];
+    const link = this.#layout.linkOf(podOf(labels), { id, name: labels[labelNames.container] ?? "" });
+    const files = logPath.startsWith(`${this.#layout.pods}/`) ? [logPath, rotatedFile(logPath)] : [];
     for (const file of [link, ...files]) await rm(file, { force: true });
   }
 
   removePod(pod: PodIdentity): Promise<void> {
     return rm(this.podDirectory(pod), { recursive: true, force: true });
-  }
-
-  #linkOf(pod: PodIdentity, { name, id }: { name: string; id: string }): string {
-    const prefix = `${pod.name}_${pod.namespace}_${name}`.slice(0, linkPrefixLengthMax);
-    return confinedNames(this.#links, `${prefix}-${id}.log`);
   }
 }
 

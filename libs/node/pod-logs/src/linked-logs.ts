@@ -1,0 +1,116 @@
+// Publishes log files that a runtime writes in a directory of its own. A hard link can be read by a pod that mounts only
+// /var/log, and costs nothing for each line. It keeps its data on disk, so each one is recorded before it is made:
+//   STATE/ID -> containers/LINK -> pods/.../ATTEMPT.log
+import { link, lstat, mkdir, readdir, readlink, rename, rm, rmdir, symlink } from "node:fs/promises";
+import { dirname, resolve } from "node:path";
+import { confinedNames } from "@triarch/base";
+import type { PodIdentity } from "@triarch/cri";
+import { ignoring, LogLayout, rotatedFile } from "./log-layout.ts";
+
+export interface RuntimeLog {
+  readonly id: string;
+  readonly pod: PodIdentity;
+  readonly container: string;
+  readonly attempt: number;
+  /** The runtime's file. It rotates by renaming it and creating a new one. */
+  readonly source: string;
+}
+
+export interface LinkedLogsOptions {
+  readonly logDir: string;
+  readonly stateDir: string;
+  /** Called once, if the logs are on another file system, so that shippers must mount `directory` too. */
+  readonly onSymbolicLinks?: (directory: string) => void;
+}
+
+export class LinkedLogs {
+  readonly #options: LinkedLogsOptions;
+  readonly #layout: LogLayout;
+  /** Bound: one entry for each container of the runtime. */
+  readonly #published = new Map<string, { readonly source: string; readonly file: string }>();
+  /** Changes run one at a time, because they share directories. Bound: one for each caller in flight. */
+  #changes: Promise<unknown> = Promise.resolve();
+  #reportedSymbolic = false;
+
+  constructor(options: LinkedLogsOptions) {
+    this.#options = options;
+    this.#layout = new LogLayout(options.logDir);
+  }
+
+  has(id: string): boolean {
+    return this.#published.has(id);
+  }
+
+  /** The containers that have files, including those of earlier processes. */
+  async recorded(): Promise<readonly string[]> {
+    return (await readdir(this.#options.stateDir).catch(ignoring("ENOENT"))) ?? [];
+  }
+
+  /** Can be repeated, also after an interruption. */
+  publish({ id, pod, container, attempt, source }: RuntimeLog): Promise<void> {
+    return this.#serially(async () => {
+      const file = confinedNames(this.#layout.podDirectory(pod), container, `${attempt}.log`);
+      const containerLink = this.#layout.linkOf(pod, { id, name: container });
+      await mkdir(this.#options.stateDir, { recursive: true });
+      await symlink(containerLink, this.#recordOf(id)).catch(ignoring("EEXIST"));
+      await this.#layout.link(containerLink, file);
+      await mkdir(dirname(file), { recursive: true });
+      await this.#follow(source, file);
+      this.#published.set(id, { source, file });
+    });
+  }
+
+  /** Links the runtime's new file after a rotation. The previous one stays as ATTEMPT.log.1. */
+  followRotation(id: string): Promise<void> {
+    return this.#serially(async () => {
+      const log = this.#published.get(id);
+      if (log !== undefined) await this.#follow(log.source, log.file);
+    });
+  }
+
+  remove(id: string): Promise<void> {
+    return this.#serially(async () => {
+      this.#published.delete(id);
+      const containerLink = await readlink(this.#recordOf(id)).catch(ignoring("ENOENT"));
+      if (containerLink === undefined) return;
+      const target = await readlink(containerLink).catch(ignoring("ENOENT", "EINVAL"));
+      const file = resolve(dirname(containerLink), target ?? "");
+      if (file.startsWith(`${this.#layout.pods}/`)) {
+        for (const path of [file, rotatedFile(file)]) await rm(path, { force: true });
+        for (const path of [dirname(file), dirname(dirname(file))]) {
+          if (path !== this.#layout.pods) await rmdir(path).catch(ignoring("ENOENT", "ENOTEMPTY"));
+        }
+      }
+      await rm(containerLink, { force: true });
+      await rm(this.#recordOf(id), { force: true });
+    });
+  }
+
+  async #follow(source: string, file: string): Promise<void> {
+    const [current, linked] = await Promise.all(
+      [source, file].map((path) => lstat(path, { bigint: true }).catch(ignoring("ENOENT"))),
+    );
+    if (current === undefined || linked?.isSymbolicLink() === true || linked?.ino === current.ino) return;
+    if (linked !== undefined) await rename(file, rotatedFile(file));
+    try {
+      await link(source, file);
+    } catch (error) {
+      const { code } = error as NodeJS.ErrnoException;
+      if (code === "ENOENT") return;
+      if (code !== "EXDEV") throw error;
+      await symlink(source, file);
+      if (!this.#reportedSymbolic) this.#options.onSymbolicLinks?.(dirname(dirname(source)));
+      this.#reportedSymbolic = true;
+    }
+  }
+
+  #recordOf(id: string): string {
+    return confinedNames(this.#options.stateDir, id);
+  }
+
+  #serially(change: () => Promise<void>): Promise<void> {
+    const done = this.#changes.then(change);
+    this.#changes = done.catch(() => undefined);
+    return done;
+  }
+}
