@@ -148,7 +148,7 @@ function withUid(object: MutableObject): JsonObject {
   return object["kind"] === "Job" ? { spec: object["spec"] } : {};
 }
 
-t.test("a StatefulSet does without maxUnavailable, a node without a kubelet's configuration", (t) => {
+t.test("a StatefulSet keeps maxUnavailable, and a node drops the kubelet's configuration", (t) => {
   const set = made("apps/v1", "StatefulSet", {
     metadata: { name: "x" },
     spec: {
@@ -158,7 +158,10 @@ t.test("a StatefulSet does without maxUnavailable, a node without a kubelet's co
       updateStrategy: { rollingUpdate: { maxUnavailable: 2 } },
     },
   });
-  t.strictSame(at(set, "spec.updateStrategy"), { type: "RollingUpdate", rollingUpdate: { partition: 0 } });
+  t.strictSame(at(set, "spec.updateStrategy"), {
+    type: "RollingUpdate",
+    rollingUpdate: { maxUnavailable: 2, partition: 0 },
+  });
   const configMap = { name: "k", namespace: "kube-system", kubeletConfigKey: "k" };
   const node = made("v1", "Node", { metadata: { name: "n" }, spec: { configSource: { configMap } } });
   t.strictSame(node["spec"], {});

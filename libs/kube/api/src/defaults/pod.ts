@@ -11,6 +11,8 @@ export function defaultPod(pod: MutableObject): void {
   const spec = ensureObject(pod, "spec");
   defaultPodSpec(spec);
   setDefaults(spec, { enableServiceLinks: true });
+  // Kubernetes corrects this for a pod, and not for a template.
+  if (Number(spec["terminationGracePeriodSeconds"]) < 0) spec["terminationGracePeriodSeconds"] = 1;
   for (const container of [...objectsIn(spec, "containers"), ...objectsIn(spec, "initContainers")]) {
     const resources = objectIn(container, "resources");
     const limits = resources === undefined ? undefined : objectIn(resources, "limits");

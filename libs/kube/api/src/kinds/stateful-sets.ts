@@ -8,9 +8,7 @@ import {
   isObject,
   type JsonObject,
   listAt,
-  type MutableObject,
   objectAt,
-  ownField,
   required,
   semanticEqual,
   type StatefulSetSpec,
@@ -64,8 +62,8 @@ export const statefulSets: KindStrategy = defineStrategy({
   warnings: statefulSetWarnings,
   initialStatus: { replicas: 0, availableReplicas: 0 },
   scale: replicaScale,
-  prepareCreate: (object) => dropUnserved(object),
-  prepareUpdate: (next, old) => dropUnserved(next, old),
+  prepareCreate: (object) => dropUnservedTemplateFields(objectAt(object, "spec"), undefined),
+  prepareUpdate: (next, old) => dropUnservedTemplateFields(objectAt(next, "spec"), objectAt(old, "spec")),
   validate: (object, old) => {
     const spec = objectAt(object, "spec") ?? {};
     const typedSpec = typed<Partial<StatefulSetSpec>>(spec);
@@ -120,17 +118,6 @@ export const statefulSets: KindStrategy = defineStrategy({
     ...collisionChange(next, old),
   ],
 });
-
-/** How many pods may be unavailable at once is a feature of later versions. */
-function dropUnserved(object: JsonObject, old?: JsonObject): void {
-  const [spec, before] = [objectAt(object, "spec"), objectAt(old ?? {}, "spec")];
-  dropUnservedTemplateFields(spec, before);
-  const updateOf = (one: JsonObject | undefined): JsonObject | undefined =>
-    objectAt(objectAt(one ?? {}, "updateStrategy") ?? {}, "rollingUpdate");
-  const update = updateOf(spec);
-  if (update === undefined || ownField(updateOf(before) ?? {}, "maxUnavailable") !== undefined) return;
-  delete (update as MutableObject)["maxUnavailable"];
-}
 
 function checkUpdateStrategy(errors: Errors, strategy: JsonObject): void {
   const path = "spec.updateStrategy";
