@@ -78,14 +78,19 @@ t.test("HTTP probes follow redirects on the same host only", async (t) => {
   const locations: Record<string, string> = { "/local": "/broken", "/away": "http://localhost/", "/loop": "/loop" };
   const server = createServer(({ url = "", headers }, response) => {
     const location = locations[url];
-    if (location !== undefined) response.writeHead(302, { location }).end();
+    if (location !== undefined) response.writeHead(302, { location }).end("Found");
     else if (url !== "/hang") response.writeHead(headers["x-token"] === "a, b" ? 200 : 500).end();
   });
   const port = await listen(t, server);
   const run = (path: string, more: Probe = { timeoutSeconds: 60 }) =>
     runProbe({ httpGet: { port, path }, ...more }, target(), signal);
   t.same(await run("/local"), { ok: false, failure: "HTTP probe failed with statuscode: 500" });
-  t.same(await run("/away"), { ok: true });
+  t.same(await run("/away"), { ok: true, warning: "Probe terminated redirects, Response body: Found" });
+  t.same(
+    await runProbe({ httpGet: { port, path: "/away", host: "127.0.0.1" }, timeoutSeconds: 60 }, target(), signal),
+    { ok: true, warning: "Probe terminated redirects, Response body: " },
+    "the body of a host that the pod names is not shown",
+  );
   t.same(await run("/loop"), { ok: false, failure: "stopped after 10 redirects" });
   t.same(await run("/hang", {}), { ok: false, failure: "timed out after 1 s" });
   const httpHeaders = ["a", "b"].map((value) => ({ name: "X-Token", value }));

@@ -7,7 +7,7 @@ import { failure, type FailureStatus, StatusError } from "@triarch/api";
 import { followSecureContext } from "@triarch/pki";
 import { fastify, type FastifyInstance } from "fastify";
 import { closeIfUnfinished, http2StreamOf } from "./deadlines.ts";
-import { bodyBytesMax, type TransportLimits } from "./limits.ts";
+import { bodyBytesMax, headerBytesMax, type TransportLimits } from "./limits.ts";
 import { readBody, type ReadBodyOptions } from "./read-body.ts";
 import { UploadBudget } from "./upload-budget.ts";
 
@@ -57,7 +57,7 @@ function newApp(tls: ServerTls | undefined, limits: TransportLimits): FastifyIns
     exposeHeadRoutes: false,
     routerOptions: { maxParamLength: 65_536 },
   };
-  if (tls === undefined) return fastify(common);
+  if (tls === undefined) return fastify({ ...common, http: { maxHeaderSize: headerBytesMax } });
   const secure = fastify({
     ...common,
     http2: true,
@@ -75,6 +75,8 @@ function newApp(tls: ServerTls | undefined, limits: TransportLimits): FastifyIns
       settings: { maxConcurrentStreams: concurrentStreamsMax, initialWindowSize: 1024 * 1024 },
     },
   });
+  // The HTTP/1 parser reads its limit from the server, which does not take it as an option.
+  Object.assign(secure.server, { maxHeaderSize: headerBytesMax });
   followSecureContext(secure.server, () => ({
     cert: tls.certificatePem,
     key: tls.keyPem,

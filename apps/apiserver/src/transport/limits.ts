@@ -21,6 +21,9 @@ export interface TransportLimits {
 /** Largest body read; past it 413. A single object has a lower limit, see the registry. */
 export const bodyBytesMax = 3 * 1024 * 1024;
 
+/** Largest request line and headers, as HTTP/2 has by default; past it 431. An exec request's URL holds its command. */
+export const headerBytesMax = 64 * 1024;
+
 /** Enough for the most streams, requests and tunnels that a master serves, each on a connection of its own. */
 const connectionsMax = 32_768;
 /** The share of the process's file descriptors that clients may take. The store and the peers need the rest. */

@@ -78,6 +78,7 @@ export class PodWorker {
       timers,
       changed: () => this.#syncs.request(),
       failed: ({ name }, message) => eventsOf(context, this.#pod, name)("Warning", "Unhealthy", message),
+      warned: ({ name }, message) => eventsOf(context, this.#pod, name)("Warning", "ProbeWarning", message),
     });
     // A pod that an earlier kubelet admitted keeps its place ahead of new ones.
     if (this.pod.status?.containerStatuses !== undefined && !isTerminal(this.pod.status)) {

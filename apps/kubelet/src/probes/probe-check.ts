@@ -19,7 +19,8 @@ export interface ProbeTarget {
 
 /** `failure` is the text of the event. `inconclusive`: the runtime failed, which says nothing about the container. */
 export type CheckResult =
-  { readonly ok: true } | { readonly ok: false; readonly failure: string; readonly inconclusive?: boolean };
+  | { readonly ok: true; readonly warning?: string }
+  | { readonly ok: false; readonly failure: string; readonly inconclusive?: boolean };
 
 const outputLengthMax = 1024;
 const redirectsMax = 10;
@@ -42,8 +43,9 @@ export async function runProbe(probe: Probe, target: ProbeTarget, signal: AbortS
   }
   return attempt(timeoutMs, signal, async (limited) => {
     if (httpGet !== undefined) {
-      const code = await get(httpGet, target, limited);
-      if (code < 200 || code >= 400) throw new Error(`HTTP probe failed with statuscode: ${code}`);
+      const { statusCode, redirectBody } = await get(httpGet, target, limited);
+      if (statusCode < 200 || statusCode >= 400) throw new Error(`HTTP probe failed with statuscode: ${statusCode}`);
+      if (statusCode >= 300) return `Probe terminated redirects, Response body: ${redirectBody}`;
     } else if (tcpSocket !== undefined) {
       const host = tcpSocket.host || target.podIp;
       const socket = connect({ host, port: portNumber(tcpSocket.port, target.container), signal: limited });
@@ -51,6 +53,7 @@ export async function runProbe(probe: Probe, target: ProbeTarget, signal: AbortS
     } else if (grpc !== undefined) {
       await grpcCheck(authorityOf(target.podIp, grpc.port), grpc.service ?? "", limited);
     } else throw new Error("the probe has no handler");
+    return undefined;
   });
 }
 
@@ -67,6 +70,7 @@ export async function runHook(
     if (sleep !== undefined) await delay(Math.min(sleep.seconds * 1000, timerMaxMs), undefined, { signal: limited });
     else if (httpGet !== undefined) await get(httpGet, target, limited);
     else throw new Error("a hook needs exec, httpGet or sleep");
+    return undefined;
   });
 }
 
@@ -85,10 +89,11 @@ async function runCommand(
   }
 }
 
+/** @param check resolves with a warning or nothing, and rejects for a failure */
 async function attempt(
   timeoutMs: number,
   signal: AbortSignal,
-  check: (signal: AbortSignal) => Promise<void>,
+  check: (signal: AbortSignal) => Promise<string | undefined>,
 ): Promise<CheckResult> {
   const limit = new AbortController();
   const abort = (): void => limit.abort();
@@ -96,8 +101,8 @@ async function attempt(
   signal.addEventListener("abort", abort);
   try {
     signal.throwIfAborted();
-    await check(limit.signal);
-    return { ok: true };
+    const warning = await check(limit.signal);
+    return warning === undefined ? { ok: true } : { ok: true, warning };
   } catch (error) {
     return { ok: false, failure: limit.signal.aborted ? `timed out after ${timeoutMs / 1000} s` : messageOf(error) };
   } finally {
@@ -106,8 +111,12 @@ async function attempt(
   }
 }
 
-/** Follows redirects to the same host. @returns the last status code */
-async function get(action: HTTPGetAction, target: ProbeTarget, signal: AbortSignal): Promise<number> {
+/** Follows redirects to the same host. @returns the last response */
+async function get(
+  action: HTTPGetAction,
+  target: ProbeTarget,
+  signal: AbortSignal,
+): Promise<{ readonly statusCode: number; readonly redirectBody: string }> {
   const authority = authorityOf(action.host || target.podIp, portNumber(action.port, target.container));
   const scheme = action.scheme === "HTTPS" ? "https" : "http";
   let url = new URL(`${scheme}://${authority}/${(action.path ?? "").replace(/^\//, "")}`);
@@ -124,19 +133,30 @@ async function get(action: HTTPGetAction, target: ProbeTarget, signal: AbortSign
       throw new Error(`Get "${url.href}": ${messageOf(cause)}`, { cause });
     })) as [IncomingMessage];
     const { statusCode = 0, headers: { location } = {} } = response;
-    discard(response);
-    const next = statusCode >= 300 && statusCode < 400 && location !== undefined ? new URL(location, url) : undefined;
-    if (next?.hostname !== url.hostname) return statusCode;
+    const body = startOfBody(response);
+    const isRedirect = statusCode >= 300 && statusCode < 400;
+    const next = isRedirect && location !== undefined ? new URL(location, url) : undefined;
+    if (next?.hostname !== url.hostname) {
+      // The body goes into an event, where a tenant must not read what another host sends to the node.
+      return { statusCode, redirectBody: isRedirect && !action.host ? await body : "" };
+    }
     url = next;
   }
   throw new Error(`stopped after ${redirectsMax} redirects`);
 }
 
 /** Reads a short body, so that the server sees an orderly close, and cuts off a long or slow one. */
-function discard(response: IncomingMessage): void {
+function startOfBody(response: IncomingMessage): Promise<string> {
   const timer = setTimeout(() => response.destroy(), 1000).unref();
-  response.on("error", () => undefined).on("close", () => clearTimeout(timer));
-  response.resume();
+  let text = "";
+  response.setEncoding("utf8").on("data", (part: string) => (text = (text + part).slice(0, outputLengthMax)));
+  return new Promise((resolve) => {
+    response.on("error", () => undefined);
+    response.on("close", () => {
+      clearTimeout(timer);
+      resolve(text);
+    });
+  });
 }
 
 function authorityOf(host: string, port: number): string {

@@ -21,9 +21,11 @@ export interface ProbeManagerOptions {
   readonly changed: () => void;
   /** For the Unhealthy event. */
   readonly failed: (container: Container, message: string) => void;
+  /** For the ProbeWarning event. */
+  readonly warned?: (container: Container, message: string) => void;
 }
 
-/** Of consecutive failures, the first and every tenth are reported: a probe each second would flood the API. */
+/** Of consecutive failures or warnings, the first and every tenth are reported: a probe each second would flood the API. */
 const failuresPerEvent = 10;
 
 interface ProbeRun {
@@ -128,6 +130,9 @@ export class ProbeManager {
       count(run, result);
       const isReported = run.failures === 1 || run.failures % failuresPerEvent === 0;
       if (!result.ok && isReported) failed(target.container, `${run.kind} probe failed: ${result.failure}`);
+    }
+    if (result.ok && result.warning !== undefined && run.successes % failuresPerEvent === 1) {
+      this.#options.warned?.(target.container, `${run.kind} probe warning: ${result.warning}`);
     }
     if (run.passed !== before) changed();
     if (run.kind === "Startup" && run.passed === true) this.#begin(probes, ["Liveness", "Readiness"]);

@@ -40,6 +40,8 @@ export interface KubeletServer {
 
 /** The API server has authorized its own caller already, so its requests need no review. */
 const apiServerName = "kube-apiserver-kubelet-client";
+/** Above the API server's limit, because the URL of an exec request holds its command. */
+const headerBytesMax = 128 * 1024;
 const connectionsMax = 2048;
 const receiveTimeoutDefaultMs = 10_000;
 
@@ -53,6 +55,7 @@ export async function startKubeletServer(options: KubeletServerOptions): Promise
       ca: options.clientCa,
       requestCert: true,
       rejectUnauthorized: false,
+      maxHeaderSize: headerBytesMax,
       handshakeTimeout: receiveTimeoutMs,
       headersTimeout: receiveTimeoutMs,
       requestTimeout: receiveTimeoutMs,
