@@ -28,6 +28,8 @@ import { autoscalerController } from "./controllers/autoscaler.ts";
 import { volumeBinder } from "./controllers/volume-binder.ts";
 import { localPathProvisioner } from "./controllers/local-path.ts";
 import { ephemeralVolumeController } from "./controllers/ephemeral-volume.ts";
+import { dnsServiceController } from "./controllers/dns-service.ts";
+import { serviceCidrController } from "./controllers/service-cidr.ts";
 import { taintEvictionController } from "./controllers/taint-eviction.ts";
 import { csrApprovingController, csrCleanerController, csrSigningController } from "./credentials/csr-controllers.ts";
 import { serviceAccountTokenController, tokenCleanerController } from "./credentials/token-controllers.ts";
@@ -56,6 +58,8 @@ export const controllers: readonly ControllerEntry[] = [
   { account: "endpointslicemirroring-controller", build: endpointSliceMirroringController },
   { account: "node-controller", build: nodeIpamController },
   { account: "service-controller", build: loadBalancerController },
+  { account: "service-cidrs-controller", build: serviceCidrController },
+  { account: "dns-service-publisher", build: dnsServiceController },
   { account: "endpoint-controller", build: endpointsController },
   { account: "namespace-controller", build: namespaceController },
   { account: "service-account-controller", build: serviceAccountController },

@@ -1,12 +1,13 @@
-// The flags of the node IPAM and load balancer controllers.
+// The flags of the node IPAM, load balancer and DNS Service controllers.
 import { InvalidArgumentError, type Command } from "commander";
-import { parseAddressPool, parseIpRange, type AddressSpan, type IpRange } from "@triarch/apimachinery";
+import { ipFamily, parseAddressPool, parseIpRange, type AddressSpan, type IpRange } from "@triarch/apimachinery";
 
 export interface NetworkFlags {
   readonly nodeCidrMaskSize?: number;
   readonly nodeCidrMaskSizeIpv4?: number;
   readonly nodeCidrMaskSizeIpv6?: number;
   readonly loadBalancerPool?: readonly AddressSpan[];
+  readonly dnsServiceIp?: string;
 }
 
 /** Declares the flags of `NetworkFlags`. */
@@ -15,6 +16,7 @@ export function addNetworkFlags(command: Command): void {
     .option("--node-cidr-mask-size <bits>", "prefix length of a node's pod range in the first IP family", bitsFlag)
     .option("--node-cidr-mask-size-ipv4 <bits>", "prefix length of a node's IPv4 pod range (default: 24)", bitsFlag)
     .option("--node-cidr-mask-size-ipv6 <bits>", "prefix length of a node's IPv6 pod range (default: 64)", bitsFlag)
+    .option("--dns-service-ip <ip>", "publish the Service kube-system/kube-dns with this address, or none", addressFlag)
     .option(
       "--load-balancer-pool <ranges>",
       "addresses for LoadBalancer Services: CIDRs, FIRST-LAST ranges, or none",
@@ -44,6 +46,11 @@ export function podRanges(clusterCidr: string, flags: NetworkFlags = {}): { rang
 function bitsFlag(value: string): number {
   if (!/^\d{1,3}$/.test(value)) throw new InvalidArgumentError("Use a prefix length, such as 24.");
   return Number(value);
+}
+
+function addressFlag(value: string): string {
+  if (value !== "none" && ipFamily(value) === undefined) throw new InvalidArgumentError("Use an IP address, or none.");
+  return value;
 }
 
 function poolFlag(value: string): AddressSpan[] {

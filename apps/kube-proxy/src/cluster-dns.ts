@@ -1,6 +1,7 @@
 // Serves cluster DNS on this node. The DNS address is local on every node, so a query never leaves the pod's own node.
 // A Service with that cluster IP and port 53, such as that of an installed CoreDNS, takes over through its NAT rules.
 import { readFile } from "node:fs/promises";
+import { isDeepStrictEqual } from "node:util";
 import { containsAddress } from "@triarch/apimachinery";
 import { decodeText } from "@triarch/base";
 import { linkWithAddress, listLinks } from "@triarch/cni";
@@ -8,6 +9,7 @@ import {
   Forwarder,
   parseNameServers,
   resolveQuestion,
+  serversFor,
   startDnsServer,
   type DnsServer,
   type NameServer,
@@ -20,17 +22,20 @@ import { familyOf, hostCidr } from "@triarch/service-rules";
 import { holdAddresses } from "./addresses.ts";
 import { serviceKeyOf, type ClusterView } from "./cluster-state.ts";
 import type { ProxyContext } from "./context.ts";
+import { DnsForwarding } from "./dns-forwarding.ts";
 import type { ProxyFlags } from "./flags.ts";
 import { SyncLoop } from "./sync-loop.ts";
 
 /** Used, behind a NAT rule, on a host whose own name server listens on port 53 of all addresses. */
 const fallbackPort = 10053;
 
-/** The loop starts the servers, and then follows changes of the upstream servers. It does not need the API. */
+/** The loop starts the servers, and then follows changes of the stub domains and upstream servers. It does not need the API. */
 export function clusterDnsLoop(context: ProxyContext): SyncLoop {
   const { flags, component, resources } = context;
   let upstreams: readonly NameServer[] = [];
-  const forwarder = new Forwarder({ servers: () => upstreams, clock: component.clock });
+  const forwarding = new DnsForwarding(context, () => loop.request());
+  const servers = (name: string): readonly NameServer[] => serversFor(forwarding.config, name, upstreams);
+  const forwarder = new Forwarder({ servers, clock: component.clock });
   const zone: ResolverOptions = {
     domain: flags.clusterDomain,
     serverIps: flags.clusterDns,
@@ -41,7 +46,8 @@ export function clusterDnsLoop(context: ProxyContext): SyncLoop {
     rng: component.rng,
   };
   const unserved = new Set(flags.clusterDns);
-  return new SyncLoop("cluster DNS", flags.syncPeriod, async () => {
+  const loop = new SyncLoop("cluster DNS", flags.syncPeriod, async () => {
+    if (await forwarding.update()) forwarder.flush();
     const links = await listLinks();
     const missing = flags.clusterDns.filter((ip) => linkWithAddress(links, ip) === undefined);
     await holdAddresses(
@@ -54,8 +60,10 @@ export function clusterDnsLoop(context: ProxyContext): SyncLoop {
       unserved.delete(ip);
       context.setSection(familyOf(ip), `dns ${ip}`, dnsRules(ip, server.port));
     }
-    upstreams = await upstreamServers(flags);
+    const hostServers = await upstreamServers(flags);
+    if (!isDeepStrictEqual(hostServers, upstreams)) upstreams = hostServers;
   });
+  return loop;
 }
 
 async function listen(host: string, zone: ResolverOptions, { component, metrics }: ProxyContext): Promise<DnsServer> {

@@ -1,5 +1,5 @@
-// The Services, EndpointSlices and Nodes that every part of kube-proxy reads.
-import type { EndpointSlice, Node, Service } from "@triarch/apimachinery";
+// The Services, their ranges, EndpointSlices and Nodes that every part of kube-proxy reads.
+import type { EndpointSlice, Node, Service, ServiceCIDR } from "@triarch/apimachinery";
 import { resourceRefs, type KubeClient } from "@triarch/client";
 import type { Component } from "@triarch/component";
 import { createInformer, type Informer, type Lister } from "@triarch/informer";
@@ -11,6 +11,7 @@ export interface ClusterInformers {
   readonly services: Informer<Service>;
   readonly slices: Informer<EndpointSlice>;
   readonly nodes: Informer<Node>;
+  readonly ranges: Informer<ServiceCIDR>;
 }
 
 export interface ClusterView {
@@ -39,6 +40,7 @@ export function clusterInformers(client: KubeClient, { clock, rng, logger }: Com
     services: createInformer<Service>({ ...common, ref: resourceRefs.services, indexers: serviceIndexes }),
     slices: createInformer<EndpointSlice>({ ...common, ref: resourceRefs.endpointSlices, indexers: sliceIndexes }),
     nodes: createInformer<Node>({ ...common, ref: resourceRefs.nodes }),
+    ranges: createInformer<ServiceCIDR>({ ...common, ref: resourceRefs.serviceCidrs }),
   };
 }
 

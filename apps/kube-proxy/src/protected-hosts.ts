@@ -1,5 +1,7 @@
 // The addresses and ports of the cluster's own hosts, which no Service may capture.
 import { networkInterfaces } from "node:os";
+import type { ServiceCIDR } from "@triarch/apimachinery";
+import type { Lister } from "@triarch/informer";
 import type { ProtectedHosts } from "@triarch/service-rules";
 import { apiPorts as apiPortsOf, masterIps, nodeIps, type ClusterView } from "./cluster-state.ts";
 import type { ProxyFlags } from "./flags.ts";
@@ -8,7 +10,9 @@ import type { ProxyFlags } from "./flags.ts";
 const formerServersMax = 64;
 const kubeletPortDefault = 10_250;
 
-type HostInformers = { readonly [Kind in "nodes" | "slices"]: { readonly lister: ClusterView[Kind] } };
+type HostInformers = { readonly [Kind in "nodes" | "slices"]: { readonly lister: ClusterView[Kind] } } & {
+  readonly ranges?: { readonly lister: Lister<ServiceCIDR> };
+};
 
 /** The TCP ports of this host that no node port may take. */
 export function reservedTcpPorts({ reservedPorts, healthPort, healthzPort }: ProxyFlags): number[] {
@@ -16,7 +20,10 @@ export function reservedTcpPorts({ reservedPorts, healthPort, healthzPort }: Pro
 }
 
 /** @returns a function that reads the current hosts. The informers must have synced before it is called. */
-export function protectedHostsReader(flags: ProxyFlags, { nodes, slices }: HostInformers): () => ProtectedHosts {
+export function protectedHostsReader(
+  flags: ProxyFlags,
+  { nodes, slices, ranges }: HostInformers,
+): () => ProtectedHosts {
   // A server that is down leaves the API's EndpointSlice, and needs its peer port in order to return.
   const seen = new Set<string>();
   return () => {
@@ -29,6 +36,7 @@ export function protectedHostsReader(flags: ProxyFlags, { nodes, slices }: HostI
     const serverIps = new Set([...flags.serverIp, ...published, ...seen]);
     const apiPorts = apiPortsOf(slices.lister);
     const supervisorPorts = apiPorts.map((port) => port + 1);
+    const addedRanges = (ranges?.lister.list() ?? []).flatMap(({ spec }) => spec?.cidrs ?? []);
     const own = nodes.lister.get(flags.nodeName);
     const ownKubeletPort = own?.status?.daemonEndpoints?.kubeletEndpoint?.Port ?? [];
     return {
@@ -46,7 +54,7 @@ export function protectedHostsReader(flags: ProxyFlags, { nodes, slices }: HostI
       }),
       tcpPorts: reservedTcpPorts(flags).concat(ownKubeletPort),
       udpPorts: [flags.vxlanPort],
-      serviceCidrs: flags.serviceCidr,
+      serviceCidrs: [...new Set([...flags.serviceCidr, ...addedRanges])],
     };
   };
 }

@@ -84,10 +84,12 @@ export class Proxier {
       changed(serviceKeyOf(event.object));
       if (event.type === "updated") changed(serviceKeyOf(event.previous));
     });
-    onNodeChange(informers.nodes, () => {
+    const hostsChanged = (): void => {
       this.#guard = undefined;
       this.loop.request();
-    });
+    };
+    onNodeChange(informers.nodes, hostsChanged);
+    informers.ranges.onChange(hostsChanged);
   }
 
   /** Adds or replaces rules that are not those of a Service. */

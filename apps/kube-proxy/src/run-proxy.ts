@@ -25,7 +25,7 @@ export async function runProxy(given: ProxyFlags, component: Component): Promise
   const flags = given.host ? { ...given, nodeName: "", networkPolicy: false } : given;
   const client = await component.connect(given.kubeconfig);
   const informers = clusterInformers(client, component);
-  const { services, slices, nodes } = informers;
+  const { services, slices, nodes, ranges } = informers;
   const metrics = proxyMetrics(component.registry);
   const { clock, rng, logger } = component;
   const recorder = createEventRecorder({ client, component: "kube-proxy", host: flags.nodeName, clock, rng });
@@ -67,7 +67,7 @@ export async function runProxy(given: ProxyFlags, component: Component): Promise
   if (!flags.host) earlyLoops.push(new Announcer(context).loop);
   const running = earlyLoops.map((loop) => loop.run(component));
   try {
-    await Promise.all([services, slices, nodes].map((informer) => informer.start(component.signal)));
+    await Promise.all([services, slices, nodes, ranges].map((informer) => informer.start(component.signal)));
     view = { services: services.lister, slices: slices.lister, nodes: nodes.lister };
     for (const loop of earlyLoops) loop.request();
     synced = true;

@@ -1,5 +1,5 @@
 import t from "tap";
-import type { EndpointSlice, Node, Service } from "@triarch/apimachinery";
+import type { EndpointSlice, Node, Service, ServiceCIDR } from "@triarch/apimachinery";
 import { Indexer } from "@triarch/informer";
 import { candidacies } from "../src/announcer-election.ts";
 import { serviceIndexes, sliceIndexes } from "../src/cluster-state.ts";
@@ -52,4 +52,14 @@ t.test("the address of a host is never announced", async (t) => {
   });
   const announced = candidacies(view, "own", () => true, [configured]).map(({ ip }) => ip);
   t.same(announced, [free]);
+});
+
+t.test("the range of an added ServiceCIDR is protected from external IPs too", async (t) => {
+  const { nodes, slices } = cluster();
+  const ranges = new Indexer<ServiceCIDR>();
+  ranges.set("more", { spec: { cidrs: ["10.97.0.0/24"] } });
+  const args = "--node-name own --service-cidr 10.96.0.0/16".split(" ");
+  const flags = proxyCommand().parse(args, { from: "user" }).opts<ProxyFlags>();
+  const informers = { nodes: { lister: nodes }, slices: { lister: slices }, ranges: { lister: ranges } };
+  t.same(protectedHostsReader(flags, informers)().serviceCidrs, ["10.96.0.0/16", "10.97.0.0/24"]);
 });

@@ -22,8 +22,10 @@ const account = (name: string): Subject => ({ kind: "ServiceAccount", name, name
 const controllerAccount = (roleName: string): Subject => account(roleName.replace("system:controller:", ""));
 const aggregateTo = (name: string): Record<string, string> => ({ [`${rbacGroup}/aggregate-to-${name}`]: "true" });
 
-/** Kubernetes has no such controller, and so no role for it. */
+/** Kubernetes has no such components, and so no roles for them. */
 const localPathRole = "system:triarch:local-path-provisioner";
+const dnsServiceRole = "system:triarch:dns-service-publisher";
+const dnsConfigRole = "system:triarch:dns-config-reader";
 
 const scheduler = user("system:kube-scheduler");
 const controllerManager = user("system:kube-controller-manager");
@@ -52,6 +54,8 @@ const namespacedSubjects: Readonly<Record<string, readonly Subject[]>> = {
     account("kube-controller-manager"),
     account("leader-election-controller"),
   ],
+  [dnsServiceRole]: [account("dns-service-publisher")],
+  [dnsConfigRole]: [user("system:kube-proxy")],
   "system::leader-locking-kube-scheduler": [scheduler, account("kube-scheduler")],
 };
 
@@ -79,6 +83,10 @@ export function defaultRbacObjects(): readonly RbacObject[] {
       events,
     ],
   };
+  const dnsRoles = {
+    [dnsServiceRole]: [rule("create", "core", "services")],
+    [dnsConfigRole]: [{ ...rule(read, "core", "configmaps"), resourceNames: ["kube-dns"] }],
+  };
   return [
     ...Object.entries(clusterRoles).map(([name, rules]) => ({ ...header("ClusterRole", name), rules })),
     ...["view", "edit", "admin"].map((name) => ({
@@ -88,7 +96,7 @@ export function defaultRbacObjects(): readonly RbacObject[] {
     })),
     ...Object.entries(clusterSubjects).map(([name, subjects]) => binding(name, subjects)),
     ...Object.keys(controllerRoles).map((name) => binding(name, [controllerAccount(name)])),
-    ...Object.entries({ "kube-system": kubeSystemRoles, "kube-public": kubePublicRoles }).flatMap(
+    ...Object.entries({ "kube-system": { ...kubeSystemRoles, ...dnsRoles }, "kube-public": kubePublicRoles }).flatMap(
       ([namespace, roles]) =>
         Object.entries(roles).flatMap(([name, rules]) => [
           { ...header("Role", name, namespace), rules },

@@ -38,6 +38,7 @@ export const resourceRefs = {
   runtimeClasses: ref("node.k8s.io", "v1", "runtimeclasses", "RuntimeClass", false),
   secrets: ref("", "v1", "secrets", "Secret"),
   serviceAccounts: ref("", "v1", "serviceaccounts", "ServiceAccount"),
+  serviceCidrs: ref("networking.k8s.io", "v1", "servicecidrs", "ServiceCIDR", false),
   services: ref("", "v1", "services", "Service"),
   statefulSets: ref("apps", "v1", "statefulsets", "StatefulSet"),
   storageClasses: ref("storage.k8s.io", "v1", "storageclasses", "StorageClass", false),

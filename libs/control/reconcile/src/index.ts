@@ -74,3 +74,4 @@ export * from "./local-path.ts";
 export * from "./autoscaler-replicas.ts";
 export * from "./autoscaler-behavior.ts";
 export { choosePodCidr, isDisrupted, type PodCidrChoice } from "./compat/nodes.ts";
+export { planServiceCidr, serviceCidrFinalizer, serviceCidrGraceMs, type ServiceCidrPlan } from "./service-cidr.ts";

@@ -1,6 +1,7 @@
 // Resolves names outside the cluster through upstream servers, with a cache.
 import packet, { type Answer, type Question } from "dns-packet";
 import type { Clock } from "@triarch/base";
+import { serversTriedMax } from "./forwarding-config.ts";
 import { rcodes, type Resolution } from "./message.ts";
 import { exchange, type NameServer } from "./upstream.ts";
 
@@ -10,10 +11,10 @@ const cacheEntryBytesMax = 4096;
 const ttlSecondsMax = 30;
 /** Further distinct queries get SERVFAIL. */
 const inFlightMax = 512;
-const serversTriedMax = 3;
 
 export interface ForwarderOptions {
-  readonly servers: () => readonly NameServer[];
+  /** Returns the same array for the same servers. */
+  readonly servers: (name: string) => readonly NameServer[];
   readonly clock: Pick<Clock, "nowMs">;
   /** Per server; default 2 s. */
   readonly timeoutMs?: number;
@@ -24,8 +25,8 @@ export class Forwarder {
   readonly #options: ForwarderOptions;
   readonly #cache = new Map<string, { readonly resolution: Resolution; readonly expiresAtMs: number }>();
   readonly #inFlight = new Map<string, Promise<Resolution>>();
-  /** Index of the server that responded last, which is tried first. */
-  #preferred = 0;
+  /** For each list of servers, the index of the one that responded last, which is tried first. */
+  readonly #preferred = new WeakMap<readonly NameServer[], number>();
 
   constructor(options: ForwarderOptions) {
     this.#options = options;
@@ -46,13 +47,20 @@ export class Forwarder {
     return pending;
   }
 
+  /** Empties the cache, after a change of the servers. */
+  flush(): void {
+    this.#cache.clear();
+  }
+
   async #query(key: string, question: Question): Promise<Resolution> {
-    const servers = [...this.#options.servers().slice(0, serversTriedMax).entries()];
-    for (const [index, server] of [...servers.slice(this.#preferred), ...servers.slice(0, this.#preferred)]) {
+    const list = this.#options.servers(question.name);
+    const servers = [...list.slice(0, serversTriedMax).entries()];
+    const preferred = this.#preferred.get(list) ?? 0;
+    for (const [index, server] of [...servers.slice(preferred), ...servers.slice(0, preferred)]) {
       const timeout = AbortSignal.timeout(this.#options.timeoutMs ?? 2000);
       const resolution = await exchange(server, question, timeout).catch(() => undefined);
       if (resolution?.rcode !== rcodes.noError && resolution?.rcode !== rcodes.nxDomain) continue;
-      this.#preferred = index;
+      this.#preferred.set(list, index);
       return this.#store(key, resolution);
     }
     return { rcode: rcodes.servFail };

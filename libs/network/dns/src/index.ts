@@ -8,3 +8,9 @@ export { respond as respondToMessage, startDnsServer } from "./server.ts";
 export type { DnsServer } from "./server.ts";
 export { parseNameServers } from "./upstream.ts";
 export type { NameServer } from "./upstream.ts";
+export {
+  ForwardingConfigError,
+  parseForwardingConfig,
+  serversFor,
+  type ForwardingConfig,
+} from "./forwarding-config.ts";

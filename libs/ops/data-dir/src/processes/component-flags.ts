@@ -36,6 +36,7 @@ export function controllerManagerFlags({ paths, settings }: Topology): Flags {
     "service-account-private-key-file": join(paths.pki, "sa.key"),
     "cluster-cidr": setting(settings, "cluster-cidr"),
     "node-cidr-mask-size-ipv4": settings["node-cidr-mask-size"],
+    "dns-service-ip": serviceAddress(settings, 10),
     "load-balancer-pool": settings["load-balancer-pool"],
     ...(settings.timing === "fast" ? { "node-monitor-grace-period": 5, "node-eviction-rate": 10 } : {}),
   };
