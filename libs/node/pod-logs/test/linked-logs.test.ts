@@ -65,7 +65,8 @@ t.test("a later process removes the recorded files and no others", async (t) => 
 t.test("a log on another file system gets a symbolic link, which is reported once", async (t) => {
   const folder = t.testdir();
   if (!existsSync("/dev/shm") || statSync("/dev/shm").dev === statSync(folder).dev) {
-    return t.pass("no second file system", { skip: true });
+    t.pass("no second file system", { skip: true });
+    return;
   }
   const other = mkdtempSync("/dev/shm/triarch-");
   t.teardown(() => rmSync(other, { recursive: true }));
