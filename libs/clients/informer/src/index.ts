@@ -6,5 +6,5 @@ export { namespaceIndex } from "./types.ts";
 export type * from "./types.ts";
 export { createWorkQueue, runWorkers } from "./workqueue.ts";
 export type { WorkQueueOptions } from "./workqueue.ts";
-export { workQueueMetrics } from "./workqueue-metrics.ts";
-export type { WorkQueueMetrics } from "./workqueue-metrics.ts";
+export { workQueueMetrics } from "@triarch/telemetry";
+export type { WorkQueueMetrics } from "@triarch/telemetry";

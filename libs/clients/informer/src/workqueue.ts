@@ -1,5 +1,5 @@
 import { systemClock, systemTimers, type Clock, type Timer, type Timers } from "@triarch/base";
-import type { WorkQueueMetrics } from "./workqueue-metrics.ts";
+import type { WorkQueueMetrics } from "@triarch/telemetry";
 import type { WorkQueue } from "./types.ts";
 
 /** Back-off of `addRateLimited`: doubling per failure of the key. */

@@ -21,6 +21,8 @@ export interface HealthServerOptions {
   readonly registry: Registry;
   readonly livez?: readonly HealthCheck[];
   readonly readyz?: readonly HealthCheck[];
+  /** Further paths, each with its plain text. */
+  readonly pages?: ReadonlyMap<string, () => string>;
   /** How long a client has to send a whole request. Default: 10 s. */
   readonly requestTimeoutMs?: number;
 }
@@ -54,6 +56,7 @@ export async function startHealthServer(options: HealthServerOptions): Promise<H
   };
   const server: Server = createServer(timeouts, (request, response) => {
     const path = (request.url ?? "/").split("?")[0];
+    const page = options.pages?.get(path ?? "");
     if (request.method !== "GET") {
       response.writeHead(405).end("only GET is served here\n");
     } else if (path === "/metrics") {
@@ -61,6 +64,8 @@ export async function startHealthServer(options: HealthServerOptions): Promise<H
         (text) => response.writeHead(200, { "content-type": options.registry.contentType }).end(text),
         (error: unknown) => response.writeHead(500).end(String(error)),
       );
+    } else if (page !== undefined) {
+      response.writeHead(200, { "content-type": options.registry.contentType }).end(page());
     } else if (path === "/livez" || path === "/healthz" || path === "/readyz") {
       const checks = path === "/readyz" ? (options.readyz ?? []) : (options.livez ?? []);
       const report = healthReport(path.slice(1), checks);

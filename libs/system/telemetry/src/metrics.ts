@@ -1,6 +1,49 @@
-import { collectDefaultMetrics, Registry } from "prom-client";
+import { collectDefaultMetrics, Gauge, Registry as ClientRegistry } from "prom-client";
+import { labelText, type Labels } from "./exposition.ts";
 
-export { Counter, Gauge, Histogram, Registry } from "prom-client";
+export { Counter, Gauge, Histogram } from "prom-client";
+
+/** Returns whole metrics in the text format. @param commonLabels the registry's default labels, from `labelText` */
+export type TextCollector = (commonLabels: string) => string;
+
+/** prom-client's registry, which also takes metrics that format themselves. */
+export class Registry extends ClientRegistry {
+  readonly #collectors: TextCollector[] = [];
+  #commonLabels = "";
+
+  addCollector(collector: TextCollector): void {
+    this.#collectors.push(collector);
+  }
+
+  override setDefaultLabels(labels: Labels): void {
+    super.setDefaultLabels(labels);
+    this.#commonLabels = labelText(labels);
+  }
+
+  override async metrics(): Promise<string> {
+    const registered = await super.metrics();
+    return registered + this.#collectors.map((collect) => collect(this.#commonLabels)).join("");
+  }
+}
+
+/** Registers `kubernetes_build_info` for the Kubernetes version that the component implements. */
+export function registerBuildInfo(
+  registry: Registry,
+  { major, minor, gitVersion }: { readonly major: string; readonly minor: string; readonly gitVersion: string },
+): void {
+  const labels = {
+    major,
+    minor,
+    git_version: gitVersion,
+    compiler: `node ${process.version}`,
+    platform: `${process.platform}/${process.arch === "x64" ? "amd64" : process.arch}`,
+  };
+  const help = "1 for the Kubernetes version in the labels";
+  new Gauge({ name: "kubernetes_build_info", help, labelNames: Object.keys(labels), registers: [registry] }).set(
+    labels,
+    1,
+  );
+}
 
 /**
  * The one registry of a process, with Node's own figures (event loop delay, heap, CPU) in it.

@@ -1,5 +1,5 @@
 // Workqueue metrics under client-go's names, so that existing dashboards work.
-import { Counter, Gauge, Histogram, type Registry } from "@triarch/telemetry";
+import { Counter, Gauge, Histogram, type Registry } from "./metrics.ts";
 
 /** What a workqueue reports about its keys. */
 export interface WorkQueueMetrics {
@@ -9,7 +9,7 @@ export interface WorkQueueMetrics {
   retried(): void;
 }
 
-const buckets = [0.001, 0.01, 0.1, 1, 10, 100];
+const buckets = [1e-8, 1e-7, 1e-6, 1e-5, 1e-4, 0.001, 0.01, 0.1, 1, 10, 100];
 const families = new WeakMap<Registry, ReturnType<typeof register>>();
 
 /** The metrics of the queue called `name`. Any number of queues may share a registry. */
