@@ -3,6 +3,7 @@
 import type { Socket } from "node:net";
 import type { EtcdServer } from "@triarch/etcd-server";
 import { Counter, Gauge, Histogram, type Registry } from "@triarch/telemetry";
+import type { Method } from "./grpc-server.ts";
 import { grpcCodes } from "./status.ts";
 
 /** As gRPC's own interceptors write codes. */
@@ -13,23 +14,45 @@ const codeNames = new Map<number, string>(
   ]),
 );
 
+const typeNames = { unary: "unary", serverStream: "server_stream", bidi: "bidi_stream" } as const;
+/** Calls of all methods that are not served share these labels. */
+const unknownMethod = { grpc_service: "unknown", grpc_method: "unknown", grpc_type: "unknown" };
+
 export interface EtcdMetrics {
-  /** @param path "" for a method that is not served */
+  callStarted(path: string): void;
   callFinished(path: string, code: number, seconds: number): void;
   healthLooked(healthy: boolean): void;
   socketOpened(socket: Socket): void;
   close(): void;
 }
 
-export function etcdMetrics(server: EtcdServer, registry: Registry, version: string): EtcdMetrics {
+export function etcdMetrics(
+  server: EtcdServer,
+  registry: Registry,
+  version: string,
+  methods: ReadonlyMap<string, Method>,
+): EtcdMetrics {
   const registers = [registry];
+  const labelsByPath = new Map(
+    [...methods].map(([path, { kind }]) => {
+      const [, service = "", method = ""] = path.split("/");
+      return [path, { grpc_service: service, grpc_method: method, grpc_type: typeNames[kind] }];
+    }),
+  );
+  const labelNames = Object.keys(unknownMethod);
+  const started = new Counter({
+    name: "grpc_server_started_total",
+    help: "started calls, by method",
+    labelNames,
+    registers,
+  });
   const handled = new Counter({
     ...{ name: "grpc_server_handled_total", help: "completed calls, by method and status", registers },
-    labelNames: ["grpc_service", "grpc_method", "grpc_code"],
+    labelNames: [...labelNames, "grpc_code"],
   });
   const duration = new Histogram({
     ...{ name: "grpc_server_handling_seconds", help: "time from a call's headers to its status", registers },
-    labelNames: ["grpc_service", "grpc_method"],
+    labelNames,
     buckets: [0.0005, 0.001, 0.002, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 7],
   });
   const counter = (name: string, help: string): Counter => new Counter({ name, help, registers });
@@ -50,9 +73,9 @@ export function etcdMetrics(server: EtcdServer, registry: Registry, version: str
     leaderChangedAt.setToCurrentTime();
   });
   return {
+    callStarted: (path) => started.inc(labelsByPath.get(path) ?? unknownMethod),
     callFinished(path, code, seconds) {
-      const [, service = "unknown", method = "unknown"] = path.split("/");
-      const names = { grpc_service: service, grpc_method: method };
+      const names = labelsByPath.get(path) ?? unknownMethod;
       handled.inc({ ...names, grpc_code: codeNames.get(code) ?? String(code) });
       duration.observe(names, seconds);
     },

@@ -99,6 +99,7 @@ export interface Dispatcher {
   readonly streamOpened: (headers: IncomingHttpHeaders, fail: (error: GrpcError) => void) => () => void;
   /** Answers a request that is not gRPC. */
   readonly serveOther: (stream: ServerHttp2Stream, headers: IncomingHttpHeaders) => void;
+  readonly onStarted?: (path: string) => void;
   readonly onFinished: (path: string, code: number, seconds: number) => void;
   readonly partial: PartialMessages;
   readonly logger: Logger;
@@ -112,6 +113,7 @@ export function serveStream(dispatcher: Dispatcher, stream: ServerHttp2Stream, h
     return dispatcher.serveOther(stream, headers);
   }
   const startedAt = performance.now();
+  dispatcher.onStarted?.(path);
   const call = new Call(stream, path, (code) =>
     dispatcher.onFinished(path, code, (performance.now() - startedAt) / 1_000),
   );

@@ -43,11 +43,12 @@ export interface EtcdGrpc {
 /** @throws Error with `code` EADDRINUSE when the port is taken */
 export async function startEtcdGrpc(options: EtcdGrpcOptions): Promise<EtcdGrpc> {
   const { server, registry, logger, tls } = options;
-  const metrics = etcdMetrics(server, registry, etcdVersion);
   const leader = new LeaderMonitor(options);
   const nowMs = (): number => performance.now();
   const progressNotifyIntervalMs = options.progressNotifyIntervalMs ?? progressNotifyDefaultMs;
   const servicesOf = (as: EtcdServer): Methods => etcdServices({ server: as, progressNotifyIntervalMs, nowMs });
+  const methods = servicesOf(server);
+  const metrics = etcdMetrics(server, registry, etcdVersion, methods);
   const callers = new Callers(server, servicesOf);
   const limits = { ...defaultPortLimits, ...options.limits };
   const partial = new PartialMessages(limits, nowMs);
@@ -59,7 +60,7 @@ export async function startEtcdGrpc(options: EtcdGrpcOptions): Promise<EtcdGrpc>
     logger,
     onHealth: (well) => metrics.healthLooked(well),
   });
-  const paths = new Set(servicesOf(server).keys());
+  const paths = new Set(methods.keys());
   const dispatcher: Dispatcher = {
     paths,
     methodsFor: (stream, headers) => {
@@ -69,7 +70,8 @@ export async function startEtcdGrpc(options: EtcdGrpcOptions): Promise<EtcdGrpc>
     admit: checkApiVersion,
     streamOpened: (headers, fail) => leader.watch(headers, fail),
     serveOther: (stream, headers) => plain.serveStream(stream, headers),
-    onFinished: (path, code, seconds) => metrics.callFinished(paths.has(path) ? path : "", code, seconds),
+    onStarted: (path) => metrics.callStarted(path),
+    onFinished: (path, code, seconds) => metrics.callFinished(path, code, seconds),
     partial,
     logger,
   };

@@ -14,6 +14,7 @@ import { PeerCalls } from "./server/peer-calls.ts";
 import { PendingProposals } from "./server/pending-proposals.ts";
 import { Gate } from "./server/reads.ts";
 import { StateMachine } from "./server/state-machine.ts";
+import { measureCommits } from "./server/store-metrics.ts";
 import { Watches } from "./server/watches.ts";
 import type { Identity } from "./members/identity.ts";
 import type { StoreOptions } from "./start-store.ts";
@@ -35,7 +36,7 @@ export async function openLocal(
   const state = await database.load(clock, initial, memberId, joins);
   const position = database.position(state.mvcc.revision);
   const flusher = new Flusher({
-    target: { write: (rows, to) => database.level.write(rows, to) },
+    target: measureCommits({ write: (rows, to) => database.level.write(rows, to) }, options.registry),
     durable: position,
     onFlushed: ({ revision }) => state.mvcc.persisted(revision),
     onFailed: fatal,

@@ -53,7 +53,8 @@ export function runServer(options: StoreOptions, identity: Identity, local: Loca
     intervalMs: options.hashCheckIntervalMs ?? hashCheckIntervalMs,
   });
   const configured = options.snapshotSchedule && checkSchedule(options.snapshotSchedule);
-  if (options.registry !== undefined) registerStoreMetrics(options.registry, { guard, disk: local.disk, corruption });
+  if (options.registry !== undefined)
+    registerStoreMetrics(options.registry, { guard, disk: local.disk, corruption, pending, proposer });
   compactions.start(); // one that a crash cut short
 
   const close = async (): Promise<void> => {

@@ -11,6 +11,8 @@ import { pendingProposalsMax, refusedRetryMs, requestBytesMax, unflushedBytesMax
 import { ProposalRefused, type PendingProposals } from "./pending-proposals.ts";
 import { RequestIds } from "./request-ids.ts";
 
+const consensusFailures: readonly string[] = ["timeout", "noLeader", "leaderChanged"];
+
 /**
  * Turns a request into a log entry and waits until it is applied here.
  *
@@ -27,6 +29,8 @@ export class Proposer {
   readonly #cluster: Caller;
   readonly #ids: RequestIds;
   readonly #entryBytes = new BytePool();
+  /** Proposals that failed for lack of a leader or a quorum. */
+  failures = 0;
 
   constructor(options: {
     readonly memberId: bigint;
@@ -67,6 +71,7 @@ export class Proposer {
       try {
         return await this.#proposeFor(request, who, deadlineMs);
       } catch (error) {
+        if (error instanceof EtcdServerError && consensusFailures.includes(error.failure.code)) this.failures += 1;
         const passing = error instanceof AuthError && isPassing(error) && this.#clock.monotonicMs() < deadlineMs;
         if (!passing || caller.identity().authRevision <= who.authRevision) throw error;
       }
