@@ -26,6 +26,7 @@ const folderOrders = {
     "images",
     "volumes",
     "containers",
+    "metrics",
     "model",
   ],
 };
@@ -39,6 +40,7 @@ const apiServerFolders = [
   "flow-control",
   "controllers",
   "handlers",
+  "monitoring",
   "bootstrap",
   "resource-metrics",
   "aggregation",

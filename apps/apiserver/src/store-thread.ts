@@ -14,12 +14,21 @@ const { options, port } = workerData as { readonly options: StoreThreadOptions; 
 
 const report = (message: StoreThreadReport): void => parent.postMessage(message);
 
+const logger = createLogger({ component: "store", levels: options.logLevels }).child({ master: options.name });
+const registry = createRegistry();
+
+async function reportMetrics(): Promise<void> {
+  const text = await registry.metrics().catch((error: unknown) => {
+    logger.warn({ error }, "failed to collect metrics");
+    return undefined;
+  });
+  report({ kind: "metrics", text });
+}
+
 /** @returns what stops it */
 async function run(): Promise<() => Promise<void>> {
-  const logger = createLogger({ component: "store", levels: options.logLevels }).child({ master: options.name });
   const { name, dataDir, clusterToken, initialCluster, clusterId, join, peer } = options;
   const ownClientUrl = initialCluster.find((member) => member.name === name)?.clientUrl;
-  const registry = createRegistry();
   // The API thread follows the same files and does the logging.
   const reloader = new CredentialReloader(options.credentialFiles, silentLogger);
   const peerTls = reloader.tls("peer", peer.tls, ["cert", "key", "ca"]);
@@ -75,6 +84,7 @@ try {
   const stop = await run();
   parent.on("message", (order: StoreThreadOrder) => {
     if (order === "ping") return report({ kind: "pong" });
+    if (order === "metrics") return void reportMetrics();
     stop().then(
       () => process.exit(0),
       (error: unknown) => {

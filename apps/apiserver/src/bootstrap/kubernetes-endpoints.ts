@@ -15,6 +15,8 @@ export interface EndpointsOptions {
   readonly clock: Clock;
   readonly newUid: () => string;
   readonly logger: Logger;
+  /** Called after each periodic reconciliation, with the addresses of the masters that serve. It must not block. */
+  readonly onServing?: (addresses: readonly string[]) => void;
 }
 
 export interface EndpointsReconciler {
@@ -39,7 +41,9 @@ export function endpointsReconciler(options: EndpointsOptions): EndpointsReconci
 
   const reconcile = async (): Promise<void> => {
     await leases.renew();
-    await writeEndpoints(options, await leases.list());
+    const addresses = await leases.list();
+    await writeEndpoints(options, addresses);
+    options.onServing?.(addresses);
   };
   const tick = (): void => {
     running = reconcile()

@@ -26,6 +26,8 @@ const aggregateTo = (name: string): Record<string, string> => ({ [`${rbacGroup}/
 const localPathRole = "system:triarch:local-path-provisioner";
 const dnsServiceRole = "system:triarch:dns-service-publisher";
 const dnsConfigRole = "system:triarch:dns-config-reader";
+/** kube-proxy authorizes the requests to its metrics port, which Kubernetes' does not. */
+const proxyReviewsRole = "system:triarch:kube-proxy-reviews";
 
 const scheduler = user("system:kube-scheduler");
 const controllerManager = user("system:kube-controller-manager");
@@ -42,6 +44,7 @@ const clusterSubjects: Readonly<Record<string, readonly Subject[]>> = {
   "system:node-proxier": [user("system:kube-proxy")],
   "system:public-info-viewer": [group("system:authenticated"), group("system:unauthenticated")],
   "system:service-account-issuer-discovery": [group("system:serviceaccounts")],
+  [proxyReviewsRole]: [user("system:kube-proxy")],
   [localPathRole]: [account("local-path-provisioner")],
   "system:volume-scheduler": [scheduler],
 };
@@ -75,6 +78,10 @@ export function defaultRbacObjects(): readonly RbacObject[] {
     ...systemRoles,
     ...controllerRoles,
     "system:triarch:metrics-reader": [rule(read, "metrics.k8s.io", "nodes pods")],
+    [proxyReviewsRole]: [
+      rule("create", "authentication.k8s.io", "tokenreviews"),
+      rule("create", "authorization.k8s.io", "subjectaccessreviews"),
+    ],
     [localPathRole]: [
       rule("create", "storage.k8s.io", "storageclasses"),
       rule("create delete", "core", "persistentvolumes"),

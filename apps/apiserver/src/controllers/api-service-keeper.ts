@@ -61,6 +61,7 @@ export function apiServiceKeeper(registry: Registry, logger: Logger, discovery: 
     store,
     resource,
     logger,
+    metrics: registry.metrics,
     causes: [
       { resource: services, concerns: (object, { name, namespace }) => isBehind(object, namespace, name) },
       { resource: slices, concerns: (object, slice) => isBehind(object, slice.namespace, serviceOf(slice)) },

@@ -1,7 +1,7 @@
 // Looks at each object of a resource whenever it changed, one at a time: what the API server itself keeps up to date in
 // objects that configure it. All masters do the same; what one has written the others find done.
 import type { JsonObject, ResourceInfo } from "@triarch/api";
-import type { Logger } from "@triarch/telemetry";
+import { type Logger, type Registry, workQueueMetrics, type WorkQueueMetrics } from "@triarch/telemetry";
 import {
   type EncodedObject,
   followResource,
@@ -14,6 +14,8 @@ export interface ObjectKeeperOptions {
   readonly store: ResourceStore;
   readonly resource: ResourceInfo;
   readonly logger: Logger;
+  /** Gets the `workqueue_*` series, named after the resource. */
+  readonly metrics?: Registry | undefined;
   /**
    * Brings one object up to date; called again after each change of it, and after `retryMs` when it throws.
    * @returns milliseconds after which to look again, or nothing
@@ -46,7 +48,9 @@ export function startObjectKeeper(options: ObjectKeeperOptions): ObjectKeeper {
 class Keeper implements ObjectKeeper {
   readonly #options: ObjectKeeperOptions;
   readonly #objects = new Map<string, EncodedObject>();
-  readonly #queue = new Set<string>();
+  /** Each name with the time at which it was added. */
+  readonly #queue = new Map<string, number>();
+  readonly #metrics: WorkQueueMetrics | undefined;
   readonly #timers = new Set<NodeJS.Timeout>();
   readonly #followers: ResourceFollower[] = [];
   #running: Promise<void> | undefined;
@@ -54,6 +58,7 @@ class Keeper implements ObjectKeeper {
 
   constructor(options: ObjectKeeperOptions) {
     this.#options = options;
+    this.#metrics = options.metrics && workQueueMetrics(options.metrics, options.resource.resource);
   }
 
   start(): void {
@@ -82,21 +87,27 @@ class Keeper implements ObjectKeeper {
 
   #add(name: string): void {
     if (this.#closed) return;
-    this.#queue.add(name);
+    if (!this.#queue.has(name)) {
+      this.#queue.set(name, performance.now());
+      this.#metrics?.added();
+    }
     this.#running ??= this.#run().finally(() => {
       this.#running = undefined;
       // What came after the last look at the queue.
-      const [late] = this.#queue;
+      const [late] = this.#queue.keys();
       if (late !== undefined) this.#add(late);
     });
   }
 
   async #run(): Promise<void> {
-    for (const name of this.#queue) {
+    for (const [name, addedMs] of this.#queue) {
       this.#queue.delete(name);
+      const startedMs = performance.now();
+      this.#metrics?.started((startedMs - addedMs) / 1000);
       const object = this.#objects.get(name);
       if (object === undefined || this.#closed) continue;
       const again = await this.#keep(name, object);
+      this.#metrics?.finished((performance.now() - startedMs) / 1000);
       if (again !== undefined) this.#after(again, () => this.#add(name));
     }
   }
@@ -108,6 +119,7 @@ class Keeper implements ObjectKeeper {
     } catch (error) {
       if (this.#closed) return undefined;
       logger.warn({ resource: resource.resource, name, error }, "failed to update an object's status");
+      this.#metrics?.retried();
       return retryMs;
     }
   }

@@ -74,6 +74,7 @@ function definitionKeeper(registry: Registry, logger: Logger): ObjectKeeper {
     store,
     resource,
     logger,
+    metrics: registry.metrics,
     // A definition that goes, or gives up names, may let another one have them.
     causes: [{ resource, concerns: (object, other) => groupOf(object) === groupOf(other.object()) }],
     keep: async (definition) => {
@@ -138,6 +139,7 @@ function flowSchemaKeeper(registry: Registry, logger: Logger): ObjectKeeper {
     store,
     resource,
     logger,
+    metrics: registry.metrics,
     causes: [{ resource: levels, concerns: (object, other) => levelOf(object) === other.name }],
     keep: async (schema) => {
       const level = await readOrUndefined(store, levels, "", levelOf(schema));

@@ -19,6 +19,7 @@ import { failureAnswer } from "../codec/encode.ts";
 import { expectedStatus, statusOfStorageError, withoutUnsafeRetry } from "../request/failures.ts";
 import type { Handle, Handled, Identify, RawRequest } from "../request/raw-request.ts";
 import { indentAnswer, isForPeople } from "../codec/indent-json.ts";
+import { requestKindOf } from "./inflight-requests.ts";
 import type { RequestMetrics } from "./request-metrics.ts";
 import { attributesOf, parseRequestInfo, type RequestInfo } from "../request/request-info.ts";
 
@@ -43,6 +44,8 @@ export function requestHandler(options: RequestHandlerOptions): Handle {
     let user: UserInfo | undefined;
     let audited: AuditedRequest | undefined;
     const auditAnnotations = new Map<string, string>();
+    let queuedMs = 0;
+    let isExecuted = false;
     const work = async (): Promise<Answer> => {
       info = parseRequestInfo(raw.method, pathname, searchParams);
       const attributes = attributesOf(info, searchParams);
@@ -58,7 +61,23 @@ export function requestHandler(options: RequestHandlerOptions): Handle {
         audited?.actsAs(user);
       }
       const fair = fairRequest(raw, info, { user, attributes, query: searchParams });
-      return options.fairness.run(fair, () => serve(fair, info).catch(failed));
+      const arrivedMs = options.clock.monotonicMs();
+      return options.fairness.run(fair, () => {
+        queuedMs = options.clock.monotonicMs() - arrivedMs;
+        isExecuted = true;
+        return execute(fair);
+      });
+    };
+    const execute = async (fair: FairRequest): Promise<Answer> => {
+      const kind = requestKindOf(info.verb);
+      if (kind !== undefined) options.metrics.inflight.begin(kind);
+      try {
+        return await serve(fair, info);
+      } catch (error) {
+        return failed(error);
+      } finally {
+        if (kind !== undefined) options.metrics.inflight.end(kind);
+      }
     };
     const serve = async ({ user, attributes }: FairRequest, info: RequestInfo): Promise<Answer> => {
       await authorize(options, user, attributes);
@@ -91,7 +110,11 @@ export function requestHandler(options: RequestHandlerOptions): Handle {
     audited?.answered(answer, auditAnnotations);
     const elapsedMs = options.clock.monotonicMs() - startedMs;
     const code = codeOf(answer);
-    options.metrics.observe(info, code, elapsedMs / 1000);
+    const isTerminated = code === 504 || (code === 429 && !isExecuted);
+    options.metrics.observe({ info, code, seconds: elapsedMs / 1000, queuedSeconds: queuedMs / 1000, isTerminated });
+    if (typeof raw.certificate === "object" && raw.certificate.notAfterMs !== undefined) {
+      options.metrics.observeCertificate((raw.certificate.notAfterMs - options.clock.nowMs()) / 1000);
+    }
     options.logger.debug(
       {
         id: raw.id,

@@ -9,6 +9,8 @@ import { openApiAnswer } from "./openapi.ts";
 export interface PathsOptions extends DiscoveryParts {
   readonly serviceAccountTokens: Pick<ServiceAccountTokens, "openIdConfiguration" | "jwks">;
   readonly metrics: MetricsRegistry;
+  /** The pages below `/metrics/`, by name. */
+  readonly metricsPages: ReadonlyMap<string, () => string | Promise<string>>;
   /** Under `/debug/`. */
   readonly debug: (path: string, query: URLSearchParams) => Answer | undefined;
   readonly livez: readonly HealthCheck[];
@@ -26,6 +28,7 @@ const rootPaths = [
   "/healthz",
   "/livez",
   "/metrics",
+  "/metrics/slis",
   "/openapi/v2",
   "/openapi/v3",
   "/openid/v1/jwks",
@@ -63,12 +66,15 @@ async function answerFor(
     case "readyz":
     case "healthz": {
       const checks = first === "readyz" ? options.readyz : options.livez;
-      return healthAnswer(first, second, checks, request.query);
+      return healthAnswer(first, path.slice(first.length + 2), checks, request.query);
     }
     case "debug":
       return options.debug(path, request.query);
-    case "metrics":
-      return { ...textAnswer(await options.metrics.metrics()), contentType: options.metrics.contentType };
+    case "metrics": {
+      const text =
+        second === "" ? options.metrics.metrics() : options.metricsPages.get(path.slice("/metrics/".length))?.();
+      return text === undefined ? undefined : { ...textAnswer(await text), contentType: options.metrics.contentType };
+    }
     case ".well-known":
     case "openid":
       return issuerAnswer(path, options);

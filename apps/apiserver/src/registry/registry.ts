@@ -1,4 +1,5 @@
 // What every write needs: storage, admission, a clock and a random source.
+import type { Registry as MetricsRegistry } from "@triarch/telemetry";
 import type { JsonObject, MutableObject, ResourceInfo } from "@triarch/api";
 import type { UserInfo } from "@triarch/auth";
 import type { Clock, Rng } from "@triarch/base";
@@ -9,6 +10,8 @@ import type { Conversions } from "../resources/conversions.ts";
 import type { CustomResources } from "../resources/custom-resources.ts";
 
 export interface Registry {
+  /** Where the server's own controllers report their workqueues. */
+  readonly metrics?: MetricsRegistry;
   readonly store: ResourceStore;
   readonly clock: Clock;
   /** For generated names; never for secrets. */

@@ -3,14 +3,20 @@
 // Start: storage, caches, bootstrap, sockets, endpoints. Stop: readiness first, then new answers send clients away while
 // running requests end, then watches, leadership, sockets; all within a bound.
 import { randomBytes, randomUUID } from "node:crypto";
-import { decodeStored, findKind, protobufMessage, resources, strategyFor } from "@triarch/api";
+import { decodeStored, findKind, kubernetesVersion, protobufMessage, resources, strategyFor } from "@triarch/api";
 import { formatIp } from "@triarch/apimachinery";
 import type { StaticToken } from "@triarch/auth";
 import { type Clock, flatText, type Rng, seededRng, systemClock, systemTimers } from "@triarch/base";
 import { transformerFor } from "@triarch/encryption";
 import type { StoreClient } from "@triarch/etcd-server";
 import { createSigningKey } from "@triarch/pki";
-import type { HealthCheck, Logger, Registry as MetricsRegistry } from "@triarch/telemetry";
+import {
+  type HealthCheck,
+  HealthSlis,
+  type Logger,
+  registerBuildInfo,
+  type Registry as MetricsRegistry,
+} from "@triarch/telemetry";
 import { admissionChain } from "../admission/admission.ts";
 import { admissionPlugins } from "../admission/plugins.ts";
 import { type WebhookClient, webhookClient } from "../tunnel/webhook-client.ts";
@@ -31,13 +37,16 @@ import { retryBootstrap } from "../bootstrap/retry.ts";
 import { dumpAnswer } from "../flow-control/dump-paths.ts";
 import { Fairness } from "../flow-control/fairness.ts";
 import { type ConfigurationFollower, followConfiguration } from "../flow-control/follow-configuration.ts";
-import { pathHandler } from "../handlers/paths.ts";
+import { pathHandler, type PathsOptions } from "../handlers/paths.ts";
 import type { ServerTls } from "../transport/app.ts";
 import { type HttpServer, startHttpServer } from "../transport/http-server.ts";
 import type { ListenAddress } from "../transport/listeners.ts";
 import type { TransportLimits } from "../transport/limits.ts";
 import { identifyUser, requestHandler } from "../filters/request-handler.ts";
-import { requestMetrics } from "../filters/request-metrics.ts";
+import { RequestMetrics } from "../filters/request-metrics.ts";
+import { followApiServices, registerObjectCounts } from "../monitoring/object-metrics.ts";
+import { scrapeTargetPublisher } from "../monitoring/scrape-targets.ts";
+import { StartupChecks } from "./startup-checks.ts";
 import { createIdentity, type Identity, type ServiceAccountKeys } from "../identity/identity.ts";
 import { kubeletAccess, type KubeletCredentials } from "../kubelet/kubelet-access.ts";
 import { openResourceStore, type ResourceFollower, type ResourceStore } from "@triarch/api-storage";
@@ -84,6 +93,8 @@ export interface ServeApiOptions extends SecurityOptions {
   readonly audit?: AuditOptions | undefined;
   readonly logger: Logger;
   readonly metrics: MetricsRegistry;
+  /** Served at /metrics/etcd. */
+  readonly storeMetrics?: (() => Promise<string>) | undefined;
   readonly clock?: Clock;
 }
 
@@ -134,6 +145,8 @@ class RunningApiServer implements ApiServer {
   #endpoints: EndpointsReconciler | undefined;
   #ownStatus: OwnStatus | undefined;
   #definitions: ResourceFollower | undefined;
+  #apiServices: ResourceFollower | undefined;
+  readonly #startup = new StartupChecks();
   #fairness: Fairness | undefined;
   #audit: Audit | undefined;
   #flowControl: ConfigurationFollower | undefined;
@@ -204,6 +217,8 @@ class RunningApiServer implements ApiServer {
     this.#fairness = fairness;
     const { audit, metrics } = this.#options;
     if (audit !== undefined) this.#audit = new Audit(audit, { clock: this.#clock, logger, metrics });
+    registerBuildInfo(metrics, kubernetesVersion);
+    registerObjectCounts(metrics, this.#store);
     this.#http = await startHttpServer({
       addresses: listen,
       tls,
@@ -216,8 +231,7 @@ class RunningApiServer implements ApiServer {
           serviceAccountTokens: identity.serviceAccountTokens,
           metrics,
           debug: (path, query) => dumpAnswer(fairness.controller, this.#clock, path, query),
-          livez: [{ name: "ping", check: () => undefined }],
-          readyz: this.#readyChecks(),
+          ...this.#monitoringPaths(),
           serverAddress: () => addressText(this.#options.advertise ?? this.addresses[0]),
           buildDate: new Date(0).toISOString().replace(".000", ""),
           customResources: registry.customResources,
@@ -226,7 +240,7 @@ class RunningApiServer implements ApiServer {
         }),
         fairness,
         audit: this.#audit,
-        metrics: requestMetrics(metrics),
+        metrics: new RequestMetrics(metrics, () => this.#clock.monotonicMs()),
         clock: this.#clock,
         logger,
       }),
@@ -234,13 +248,20 @@ class RunningApiServer implements ApiServer {
     const targetPort = this.#options.advertise?.port ?? this.addresses[0]?.port ?? 6443;
     await retryBootstrap(async () => {
       await Promise.all([
-        bootstrap(registry, { serviceCidr, serviceAddress: formatIp(cidrs[0].family, cidrs[0].first), targetPort }),
-        reconcileRoles(registry),
+        this.#startup.track(
+          "objects",
+          bootstrap(registry, { serviceCidr, serviceAddress: formatIp(cidrs[0].family, cidrs[0].first), targetPort }),
+        ),
+        this.#startup.track("roles", reconcileRoles(registry)),
       ]);
-      await publishTrust(registry, { clientCaPem: tls?.clientCaPem, frontProxy: this.#options.frontProxy });
+      await this.#startup.track(
+        "trust",
+        publishTrust(registry, { clientCaPem: tls?.clientCaPem, frontProxy: this.#options.frontProxy }),
+      );
     }, this.#options);
     await retryBootstrap(() => recordServiceAddresses(registry), this.#options);
     this.#ownStatus = keepOwnStatus({ registry, logger, serviceCidr, discovery: remote.discovery });
+    this.#apiServices = followApiServices(metrics, this.#store);
     this.#definitions = registry.customResources.follow();
     this.#flowControl = followConfiguration({ registry, fairness, timers: systemTimers, logger });
     await retryBootstrap(() => this.#publish(registry), this.#options);
@@ -295,6 +316,7 @@ class RunningApiServer implements ApiServer {
       services,
       customResources,
       conversions: converting,
+      metrics: this.#options.metrics,
     };
     return registry;
   }
@@ -310,6 +332,13 @@ class RunningApiServer implements ApiServer {
       clock: this.#clock,
       newUid: registry.newUid,
       logger,
+      onServing: scrapeTargetPublisher({
+        registry,
+        apiPort: advertise.port,
+        memberCount: async () => (await store.status()).members.length,
+        logger,
+        signal: this.#released.signal,
+      }),
     });
     await this.#endpoints.start();
   }
@@ -322,12 +351,21 @@ class RunningApiServer implements ApiServer {
     await writeEndpoints({ store: this.#store, port: own.port, clock, newUid }, address === undefined ? [] : [address]);
   }
 
+  #monitoringPaths(): Pick<PathsOptions, "livez" | "readyz" | "metricsPages"> {
+    const { storeMetrics } = this.#options;
+    const slis = new HealthSlis({ livez: [{ name: "ping", check: () => undefined }], readyz: this.#readyChecks() });
+    const metricsPages = new Map<string, () => string | Promise<string>>([["slis", () => slis.text()]]);
+    if (storeMetrics !== undefined) metricsPages.set("etcd", storeMetrics);
+    return { livez: slis.checks("livez"), readyz: slis.checks("readyz"), metricsPages };
+  }
+
   #readyChecks(): readonly HealthCheck[] {
     return [
       { name: "ping", check: () => undefined },
       this.#quorum,
       { name: "serving", check: () => this.#notReady },
       { name: "watch-caches", check: () => this.#store.problem() },
+      ...this.#startup.checks(),
     ];
   }
 
@@ -345,6 +383,7 @@ class RunningApiServer implements ApiServer {
     await this.#http?.drain();
     if (withinMs > 0) await Promise.all([this.#handOver(), this.#http?.requestsEnded(withinMs)]);
     this.#definitions?.close();
+    this.#apiServices?.close();
     await Promise.all([this.#ownStatus?.close(), this.#flowControl?.close()]);
     // Watches end only now: their clients resume elsewhere from where they are.
     await this.#store.close();

@@ -78,6 +78,7 @@ export async function startApiServer(options: MasterOptions, signal?: AbortSigna
       logger,
       signal: stopWaiting,
       store: worker.store,
+      storeMetrics: () => worker.metrics(),
       metrics,
     });
     const server = await Promise.race([serving, failed]);

@@ -46,12 +46,14 @@ export interface ClusterMember {
 export type StoreThreadReport =
   | { readonly kind: "started"; readonly etcdUrl: string | undefined }
   | { readonly kind: "pong" }
+  /** Undefined: the collection failed, which the thread has logged. */
+  | { readonly kind: "metrics"; readonly text: string | undefined }
   /** It could not start. */
   | { readonly kind: "refused"; readonly message: string }
   /** It ran and can't go on. */
   | { readonly kind: "fatal"; readonly message: string };
 
-export type StoreThreadOrder = "ping" | "stop";
+export type StoreThreadOrder = "ping" | "metrics" | "stop";
 
 export interface StoreWorker {
   readonly store: StoreClient;
@@ -60,6 +62,8 @@ export interface StoreWorker {
   readonly failed: Promise<Error>;
   /** Resolves when the thread's event loop has turned. */
   ping(): Promise<void>;
+  /** The store's metrics in Prometheus' text format. Concurrent calls share one collection. */
+  metrics(): Promise<string>;
   /** Hands over, makes everything durable, ends the thread. */
   close(): Promise<void>;
 }
@@ -114,11 +118,17 @@ export async function startStoreWorker(given: StoreThreadOptions): Promise<Store
   const exited = new Promise<void>((resolve) => worker.once("exit", () => resolve()));
   let stopping = false;
   let pong: PromiseWithResolvers<void> | undefined;
+  let scrape: PromiseWithResolvers<string | undefined> | undefined;
+  void exited.then(() => scrape?.resolve(undefined));
   const failed = new Promise<Error>((resolve) => {
     worker.on("error", (error) => resolve(new Error(`the store thread failed: ${String(error)}`, { cause: error })));
     worker.on("message", (report: StoreThreadReport) => {
       // A busy thread hears of a refusal and of the exit behind it at once: the refusal says why.
       if (report.kind === "refused" || report.kind === "fatal") resolve(new Error(report.message));
+      if (report.kind === "metrics") {
+        scrape?.resolve(report.text);
+        scrape = undefined;
+      }
       if (report.kind !== "pong") return;
       pong?.resolve();
       pong = undefined;
@@ -144,6 +154,13 @@ export async function startStoreWorker(given: StoreThreadOptions): Promise<Store
       pong ??= Promise.withResolvers();
       return stopping ? Promise.resolve() : pong.promise;
     },
+    metrics: async () => {
+      if (scrape === undefined) worker.postMessage("metrics" satisfies StoreThreadOrder);
+      scrape ??= Promise.withResolvers();
+      const text = stopping ? undefined : await scrape.promise;
+      if (text === undefined) throw new Error("the store did not report its metrics");
+      return text;
+    },
     close: async () => {
       if (stopping) return exited;
       stopping = true;
@@ -157,6 +174,6 @@ export async function startStoreWorker(given: StoreThreadOptions): Promise<Store
   };
 }
 
-async function firstReport(worker: Worker): Promise<Exclude<StoreThreadReport, { readonly kind: "pong" }>> {
+async function firstReport(worker: Worker): Promise<Exclude<StoreThreadReport, { readonly kind: "pong" | "metrics" }>> {
   return new Promise((resolve) => worker.once("message", resolve));
 }

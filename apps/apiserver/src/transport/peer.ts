@@ -27,14 +27,18 @@ interface Http2Request {
 function subjectOf(socket: Partial<TLSSocket>): PeerCertificate {
   if (socket.getPeerCertificate === undefined) return undefined;
   // Without a certificate this is null or an empty object, whatever its type says.
-  const shown = socket.getPeerCertificate() as { readonly subject?: Partial<Record<string, string | string[]>> } | null;
+  const shown = socket.getPeerCertificate() as {
+    readonly subject?: Partial<Record<string, string | string[]>>;
+    readonly valid_to: string;
+  } | null;
   const subject = shown?.subject;
-  if (subject === undefined) return undefined;
+  if (shown === null || subject === undefined) return undefined;
   if (socket.authorized !== true) return "untrusted";
   return {
     commonName: listOf(subject["CN"])[0] ?? "",
     organizations: listOf(subject["O"]),
     organizationalUnits: listOf(subject["OU"]),
+    notAfterMs: Date.parse(shown.valid_to),
   };
 }
 

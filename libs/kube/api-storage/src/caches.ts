@@ -116,6 +116,10 @@ export class Caches {
     return this.#byPrefix.get(resource.storagePrefix);
   }
 
+  all(): readonly WatchCache[] {
+    return [...this.#byPrefix.values()];
+  }
+
   /** Closes the cache of a resource, if there is one; who asks for it again gets another. */
   forget({ storagePrefix }: StoredResource): void {
     const known = this.#byPrefix.get(storagePrefix);

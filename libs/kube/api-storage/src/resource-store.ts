@@ -178,6 +178,13 @@ class CachedResourceStore implements ResourceStore {
     return this.#caches.find(resource)?.count ?? 0;
   }
 
+  counts(): ReturnType<ResourceStore["counts"]> {
+    return this.#caches
+      .all()
+      .filter(({ form }) => this.isLoaded(form.resource))
+      .map(({ form: { resource }, count }) => ({ group: resource.group, resource: resource.resource, count }));
+  }
+
   forget(resource: StoredResource): void {
     this.#caches.forget(resource);
   }

@@ -220,6 +220,8 @@ export interface ResourceStore {
   peekedState(resource: StoredResource): number;
   /** Objects in the cache, 0 when there is none yet; not linearizable. For first guesses of what a list costs. */
   count(resource: StoredResource): number;
+  /** As `count`, for every cache that has loaded. */
+  counts(): readonly { readonly group: string; readonly resource: string; readonly count: number }[];
   /** The resource is served no more: its cache is dropped and its watches end with "closed". */
   forget(resource: StoredResource): void;
   /** Undefined when every cache named to `start` has a state; else which has not, and why. For `/readyz`. */
