@@ -38,6 +38,8 @@ export interface KubeletOptions extends Registration {
   readonly evictionThresholds?: readonly Threshold[] | undefined;
   readonly pressureTransitionMs?: number | undefined;
   readonly housekeepingMs?: number | undefined;
+  /** Served at /logs/. Absent: nothing is. */
+  readonly logDir?: string | undefined;
   readonly devicePluginDir?: string | undefined;
   /** How long the machine's shutdown waits for the pods. Absent or 0: it does not. */
   readonly shutdownGraceMs?: number | undefined;

@@ -8,11 +8,13 @@ import { systemTimers as timers } from "@triarch/base";
 import { createEventRecorder, resourceRefs } from "@triarch/client";
 import { createInformer, type Informer } from "@triarch/informer";
 import { PodCgroups, watchShutdown } from "@triarch/machine";
+import { createRegistry } from "@triarch/telemetry";
 import { PodAdmission } from "./admission/pod-admission.ts";
 import { apiConfigSource } from "./containers/config-source.ts";
 import type { DeviceManager } from "./devices/device-manager.ts";
 import { PulledImages } from "./images/pulled-images.ts";
 import type { KubeletOptions } from "./kubelet-options.ts";
+import { KubeletMetrics } from "./metrics/kubelet-metrics.ts";
 import { stopPodsInOrder } from "./node/graceful-shutdown.ts";
 import { NodeAgent } from "./node/node-agent.ts";
 import { machineFacts, type MachineFacts, type NodeStatusInput } from "./node/node-status.ts";
@@ -36,7 +38,10 @@ const defaultHousekeepingMs = 10_000;
 const defaultPressureTransitionMs = 300_000;
 
 /** Runs until the signal aborts. Containers keep running, and the next kubelet of this node takes them over. */
-export async function runKubelet(options: KubeletOptions, signal: AbortSignal): Promise<void> {
+export async function runKubelet(given: KubeletOptions, signal: AbortSignal): Promise<void> {
+  const registry = given.registry ?? createRegistry("kubelet");
+  const metrics = new KubeletMetrics(registry, given.clock);
+  const options = { ...given, registry, runtime: metrics.measureRuntime(given.runtime) };
   const { client, runtime, clock, rng, logger, nodeName } = options;
   await using resources = new AsyncDisposableStack();
   resources.defer(() => runtime.close());
@@ -51,11 +56,17 @@ export async function runKubelet(options: KubeletOptions, signal: AbortSignal): 
   const isSynced = (): boolean => synced;
 
   const reporter = new StatusReporter({ client, logger, mirrorOf: (pod) => mirrorOf(pods.lister, pod) });
-  const { context, agent, thresholds, root } = await assemble(options, { nodes, services, reporter, isSynced });
+  const { context, agent, thresholds, root } = await assemble(options, {
+    nodes,
+    services,
+    reporter,
+    isSynced,
+    metrics,
+  });
   resources.defer(() => context.devices?.close());
   const manager = new PodManager(context);
   const usage = startHousekeeping(options, { context, manager, agent, thresholds }, resources);
-  await serveEndpoints(options, { manager, agent, isSynced, usage }, resources);
+  await serveEndpoints(options, { manager, agent, isSynced, usage, metrics }, resources);
   resources.defer(() => manager.close());
   await manager.start(signal);
   const node = (): Node | undefined => (synced ? nodes.lister.get(nodeName) : undefined);
@@ -82,7 +93,13 @@ export async function runKubelet(options: KubeletOptions, signal: AbortSignal): 
 
 async function assemble(
   options: KubeletOptions,
-  api: { nodes: Informer<Node>; services: Informer<Service>; reporter: StatusReporter; isSynced: () => boolean },
+  api: {
+    nodes: Informer<Node>;
+    services: Informer<Service>;
+    reporter: StatusReporter;
+    isSynced: () => boolean;
+    metrics: KubeletMetrics;
+  },
 ): Promise<{ context: PodContext; agent: NodeAgent; thresholds: readonly Threshold[]; root: string }> {
   const { client, runtime, clock, rng, logger, nodeName, dataDir, allowedUnsafeSysctls = [] } = options;
   const isReal = runtime.simulated !== true;
@@ -122,7 +139,7 @@ async function assemble(
     directories: isReal ? directories : undefined,
     pulledImages: isReal ? pulledImages : undefined,
     devices,
-    cgroups: driver === undefined ? undefined : new PodCgroups({ driver }),
+    cgroups: driver === undefined ? undefined : api.metrics.measureCgroups(new PodCgroups({ driver })),
     source: apiConfigSource(client, clock),
     watches: new ObjectWatches({ client, clock, rng, logger }),
     services: api.services.lister,
@@ -204,6 +221,7 @@ function startHousekeeping(
     logger,
     transitionPeriodMs: pressureTransitionMs,
     pressureChanged: (pressure) => parts.agent.setPressure(pressure),
+    evicted: (signal) => parts.context.metrics?.evicted(signal),
   });
   const rounds = new SerialTask(timers, async () => {
     await evictions.round().catch((error: unknown) => logger.warn({ error }, "housekeeping failed"));

@@ -10,6 +10,7 @@ import {
   type ComponentFlags,
 } from "@triarch/component";
 import { readFile } from "node:fs/promises";
+import { join } from "node:path";
 import { systemClock } from "@triarch/base";
 import { findCniPluginDir, localImage } from "@triarch/machine";
 import { runKubelet } from "./kubelet.ts";
@@ -113,6 +114,7 @@ async function run(options: Options, { logger, rng, registry, signal, connect }:
       maxPods: Number(options.maxPods),
       tls: { cert, key, clientCa },
       registry,
+      logDir: options.containerLogDir ?? join(options.dataDir, "container-logs"),
       podManifestPath: options.podManifestPath,
       allowedUnsafeSysctls: options.allowedUnsafeSysctls?.split(","),
       reservedPorts: options.reservedPorts,

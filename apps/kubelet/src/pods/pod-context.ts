@@ -14,6 +14,7 @@ import type { PulledImages } from "../images/pulled-images.ts";
 import type { ClusterDns } from "../volumes/network-files.ts";
 import type { NodeDirectories } from "../volumes/node-directories.ts";
 import type { ObjectWatches } from "../volumes/object-watches.ts";
+import type { KubeletMetrics } from "../metrics/kubelet-metrics.ts";
 import type { EventSink } from "../model/outcomes.ts";
 import { podReference } from "../model/pod-containers.ts";
 import type { StatusReporter } from "./status-reporter.ts";
@@ -40,6 +41,7 @@ export interface PodContext {
   readonly admission: PodAdmission;
   readonly reporter: Pick<StatusReporter, "newest" | "report" | "forget">;
   readonly recorder: Pick<EventRecorder, "event">;
+  readonly metrics?: KubeletMetrics | undefined;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly logger: Logger;

@@ -101,7 +101,8 @@ export class PodManager {
   async #relist(): Promise<void> {
     const { runtime, directories, isSynced, logger } = this.#context;
     const before = new Set(this.#workers.keys());
-    const found = await runtime.listPods();
+    const listed = this.#context.metrics?.relistStarted();
+    const found = await runtime.listPods().finally(listed);
     const previous = this.#fingerprints;
     this.#fingerprints = new Map(found.map(({ pod, fingerprint }) => [pod.uid, fingerprint]));
     for (const [uid, worker] of this.#workers) {

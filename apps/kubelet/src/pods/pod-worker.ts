@@ -8,6 +8,7 @@
 import { parseTime, type Pod, type PodStatus } from "@triarch/apimachinery";
 import type { PodRecord } from "@triarch/cri";
 import { ProbeManager, type ProbedContainer } from "../probes/probe-manager.ts";
+import type { PodMetrics } from "../metrics/pod-metrics.ts";
 import type { Waiting } from "../model/outcomes.ts";
 import { checkpointWriter, type Checkpoint } from "./checkpoint.ts";
 import {
@@ -49,6 +50,7 @@ export class PodWorker {
   readonly #syncs: SerialTask;
   readonly #saveCheckpoint: ((checkpoint: Checkpoint) => Promise<void>) | undefined;
   readonly #onRemoved: () => void;
+  readonly #metrics: PodMetrics | undefined;
   #state: State = { kind: "admitting" };
   #pod: Pod;
   /** The status that was computed last. It is ahead of the API's. */
@@ -68,6 +70,7 @@ export class PodWorker {
     this.#pod = pod;
     this.#status = options.checkpoint?.pod.status;
     this.#onRemoved = options.onRemoved;
+    this.#metrics = context.metrics?.forPod();
     this.#resources = new PodResources(context, options.checkpoint);
     this.#runner = new PodRunner(context, this.#resources);
     this.#saveCheckpoint = directories && checkpointWriter(directories);
@@ -79,6 +82,7 @@ export class PodWorker {
       changed: () => this.#syncs.request(),
       failed: ({ name }, message) => eventsOf(context, this.#pod, name)("Warning", "Unhealthy", message),
       warned: ({ name }, message) => eventsOf(context, this.#pod, name)("Warning", "ProbeWarning", message),
+      probed: (observation) => this.#metrics?.probed(this.#pod, observation),
     });
     // A pod that an earlier kubelet admitted keeps its place ahead of new ones.
     if (this.pod.status?.containerStatuses !== undefined && !isTerminal(this.pod.status)) {
@@ -148,6 +152,7 @@ export class PodWorker {
     this.#operation?.abort.abort();
     await Promise.all([this.#syncs.close(), this.#refresher.close(), this.#operation?.done]);
     this.#probes.close();
+    this.#metrics?.close();
   }
 
   /** @returns the delay until the next sync */
@@ -226,11 +231,13 @@ export class PodWorker {
     const heldMs = this.#heldUntilMs - clock.monotonicMs();
     if (heldMs > 0) return heldMs;
     const abort = new AbortController();
+    const finished = this.#metrics?.operationStarted(this.#state.kind !== "running");
     const done = work(abort.signal)
       .catch((error: unknown) => {
         if (!abort.signal.aborted) this.#heldUntilMs = clock.monotonicMs() + this.#failed(error);
       })
       .finally(() => {
+        finished?.();
         this.#operation = undefined;
         if (this.#state.kind !== "removed") return this.runtimeChanged();
         this.#context.reporter.forget(uidOf(this.#pod));
@@ -270,6 +277,7 @@ export class PodWorker {
       resizeError,
       podResizeDue,
     });
+    this.#metrics?.observe(pod, status, containers);
     this.#status = status;
     // Released first: the scheduler reuses the capacity as soon as it sees the final status.
     if (isTerminal(status)) admission.release(uidOf(pod));

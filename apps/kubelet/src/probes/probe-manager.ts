@@ -2,6 +2,7 @@
 // outcome wakes the pod's worker. Liveness and readiness begin when the startup probe has passed.
 import type { Container, Probe } from "@triarch/apimachinery";
 import type { Clock, Timer, Timers } from "@triarch/base";
+import type { ProbeObservation } from "../metrics/pod-metrics.ts";
 import type { ProbeOutcome } from "../model/outcomes.ts";
 import { runProbe, type CheckResult, type ProbeTarget } from "./probe-check.ts";
 
@@ -23,6 +24,8 @@ export interface ProbeManagerOptions {
   readonly failed: (container: Container, message: string) => void;
   /** For the ProbeWarning event. */
   readonly warned?: (container: Container, message: string) => void;
+  /** For /metrics/probes. */
+  readonly probed?: (observation: ProbeObservation) => void;
 }
 
 /** Of consecutive failures or warnings, the first and every tenth are reported: a probe each second would flood the API. */
@@ -118,11 +121,14 @@ export class ProbeManager {
 
   async #probe(probes: ContainerProbes, run: ProbeRun): Promise<void> {
     if (this.#readinessOnly && run.kind !== "Readiness") return;
-    const { clock, check = runProbe, changed, failed } = this.#options;
+    const { clock, check = runProbe, changed, failed, probed } = this.#options;
     const { target, stop } = probes;
-    const nextAtMs = clock.monotonicMs() + (run.probe.periodSeconds || 10) * 1000;
+    const startedMs = clock.monotonicMs();
+    const nextAtMs = startedMs + (run.probe.periodSeconds || 10) * 1000;
     const result = await check(run.probe, target, stop.signal);
     if (stop.signal.aborted) return;
+    const seconds = (clock.monotonicMs() - startedMs) / 1000;
+    probed?.({ container: target.container.name, kind: run.kind, result: resultLabel(result), seconds });
     const before = run.passed;
     if (!result.ok && result.inconclusive === true) {
       failed(target.container, `${run.kind} probe errored: ${result.failure}`);
@@ -140,6 +146,11 @@ export class ProbeManager {
       this.#schedule(probes, run, nextAtMs - clock.monotonicMs());
     }
   }
+}
+
+function resultLabel(result: CheckResult): ProbeObservation["result"] {
+  if (result.ok) return "successful";
+  return result.inconclusive === true ? "unknown" : "failed";
 }
 
 function count(run: ProbeRun, result: CheckResult): void {

@@ -31,6 +31,7 @@ export interface EvictionManagerOptions {
   /** A pressure condition stays this long after its threshold was last crossed, so that it does not flap. */
   readonly transitionPeriodMs: number;
   readonly pressureChanged: (pressure: Pressure) => void;
+  readonly evicted?: (signal: Signal) => void;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -103,6 +104,7 @@ export class EvictionManager {
     const message = `The node was low on resource: ${resource}. Threshold quantity: ${threshold}, available: ${available}.`;
     logger.warn({ pod: `${victim.metadata?.namespace}/${victim.metadata?.name}`, signal }, "evicting pod");
     manager.evict(victim, { reason: "Evicted", message });
+    this.#options.evicted?.(signal);
   }
 }
 

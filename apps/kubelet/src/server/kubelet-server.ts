@@ -13,6 +13,7 @@ import type { PodManager } from "../pods/pod-manager.ts";
 import type { Sample } from "../resources/usage-monitor.ts";
 import { resourceMetrics, statsSummary } from "../resources/usage-reports.ts";
 import { LogRequestError, openLogs } from "./container-logs.ts";
+import { sendNodeLogs } from "./node-logs.ts";
 import { PodStreams } from "./streaming-target.ts";
 
 export interface KubeletServerOptions {
@@ -27,6 +28,10 @@ export interface KubeletServerOptions {
   readonly pods: Pick<PodManager, "find" | "pods">;
   readonly usage: () => Sample | undefined;
   readonly registry: Registry;
+  /** Further metrics, by path. */
+  readonly metricsPages?: ReadonlyMap<string, () => string | Promise<string>>;
+  /** Served at /logs/. */
+  readonly logDir?: string | undefined;
   readonly runtime: ContainerRuntime;
   readonly logger: Logger;
   /** The time that a client has for its TLS handshake, and again for each whole request. Default: 10 s. */
@@ -42,6 +47,11 @@ export interface KubeletServer {
 const apiServerName = "kube-apiserver-kubelet-client";
 /** Above the API server's limit, because the URL of an exec request holds its command. */
 const headerBytesMax = 128 * 1024;
+/** The subresources of the Node that grant one path each. `nodes/proxy` grants these paths too. */
+const narrowSubresources = new Map([
+  ["/healthz", "healthz"],
+  ["/pods", "pods"],
+]);
 const connectionsMax = 2048;
 const receiveTimeoutDefaultMs = 10_000;
 
@@ -120,7 +130,10 @@ async function handle(
   if (request.method !== "GET") return respond(response, 405, "only GET is allowed");
   const json = (body: object): void => respond(response, 200, JSON.stringify(body), "application/json");
   const metrics = (text: string): void => respond(response, 200, text, options.registry.contentType);
-  switch (url.pathname.replace(/\/$/, "")) {
+  const path = url.pathname.replace(/\/$/, "");
+  const page = options.metricsPages?.get(path);
+  if (page !== undefined) return metrics(await page());
+  switch (path) {
     case "/healthz":
       return respond(response, 200, "ok");
     case "/pods":
@@ -133,6 +146,7 @@ async function handle(
       return metrics(resourceMetrics(options.usage()));
   }
   const [first, ...rest] = url.pathname.split("/").slice(1);
+  if (first === "logs" && options.logDir !== undefined) return sendNodeLogs(options.logDir, url, response);
   if (first === "containerLogs" && rest.length === 3) {
     const [namespace = "", name = "", container = ""] = rest.map(decodeURIComponent);
     return sendLogs(options, response, { namespace, name, container, query: url.searchParams });
@@ -173,7 +187,14 @@ async function rejectionOf(
   const certificate = certificateOf(request.socket as TLSSocket);
   if (typeof certificate === "object" && certificate.commonName === apiServerName) return undefined;
   const attributes = kubeletAttributes({ nodeName, method: request.method ?? "", path });
-  const decision = await auth({ certificate, authorization: request.headers.authorization }, attributes);
+  const credentials = { certificate, authorization: request.headers.authorization };
+  const subresource = narrowSubresources.get(path.replace(/\/$/, ""));
+  if (subresource !== undefined && attributes.kind === "resource") {
+    const narrow = await auth(credentials, { ...attributes, subresource });
+    if (narrow.allowed) return undefined;
+    if (narrow.code !== 403) return narrow;
+  }
+  const decision = await auth(credentials, attributes);
   return decision.allowed ? undefined : decision;
 }
 

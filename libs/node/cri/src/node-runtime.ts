@@ -34,12 +34,19 @@ export interface ContainerUsage {
   readonly workingSetBytes: number;
 }
 
+/** A running container with its first process, through which its cgroup and network can be read. */
+export interface ContainerProcess extends Omit<ContainerUsage, "cpuNanos" | "workingSetBytes"> {
+  readonly pid: number;
+}
+
 export interface NodeRuntime extends ContainerRuntime {
   features(): Promise<RuntimeFeatures>;
   /** Changes the resources of a running container. */
   updateContainer(id: string, resources: ContainerResources): Promise<void>;
   /** One entry for each running container. */
   usage(): Promise<readonly ContainerUsage[]>;
+  /** One entry for each running container that has a process on this machine. Absent: none has. */
+  processes?(): Promise<readonly ContainerProcess[]>;
   /** The container's writable layer and logs. This walks a file tree. */
   diskUsageBytes(id: string): Promise<number>;
 

@@ -7,6 +7,7 @@ import type {
   ContainerConfig,
   ContainerResources,
   ContainerStreams,
+  ContainerProcess,
   ContainerUsage,
   ExecResult,
   ImageInfo,
@@ -203,6 +204,10 @@ class CriRuntime implements NodeRuntime {
 
   usage(): Promise<readonly ContainerUsage[]> {
     return this.#running.usage();
+  }
+
+  processes(): Promise<readonly ContainerProcess[]> {
+    return this.#running.processes();
   }
 
   /** The runtime measures writable layers periodically, so this can be some seconds old. */

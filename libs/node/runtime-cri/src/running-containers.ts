@@ -1,5 +1,5 @@
 // The periodic work on running containers: their usage, and the rotation of their logs.
-import type { ContainerUsage } from "@triarch/cri";
+import type { ContainerProcess, ContainerUsage } from "@triarch/cri";
 import { unlessMissing, type Connection } from "./api/connection.ts";
 import { containerStates } from "./api/messages.ts";
 import { cri } from "./api/methods.ts";
@@ -14,6 +14,8 @@ export class RunningContainers {
   readonly #labels: Readonly<Record<string, string>>;
   /** By id; only containers that ran at the last list. */
   #known = new Map<string, Running>();
+  /** By id, as of the last `processes`. 0: the runtime reports none. */
+  #pids = new Map<string, number>();
 
   constructor(connection: Connection, node: NodeLabels) {
     this.#connection = connection;
@@ -33,6 +35,18 @@ export class RunningContainers {
     });
   }
 
+  async processes(): Promise<readonly ContainerProcess[]> {
+    const pids = new Map<string, number>();
+    const processes: ContainerProcess[] = [];
+    for (const { id, pod, name, startedAtMs } of (await this.#list()).values()) {
+      const pid = this.#pids.get(id) ?? (await this.#pidOf(id));
+      pids.set(id, pid);
+      if (pid > 0) processes.push({ id, pod, name, startedAtMs, pid });
+    }
+    this.#pids = pids;
+    return processes;
+  }
+
   /** One log that cannot be rotated does not hold up the others. @throws the first error */
   async rotateLogs(): Promise<void> {
     const rotations = [...(await this.#list()).values()].map(({ id, logPath }) =>
@@ -50,6 +64,12 @@ export class RunningContainers {
       if (container !== undefined) running.set(id, container);
     }
     return (this.#known = running);
+  }
+
+  /** CRI has no field for it. containerd and CRI-O put it into the verbose status. */
+  async #pidOf(id: string): Promise<number> {
+    const response = await unlessMissing(this.#connection.call(cri.containerStatus, { id, verbose: true }));
+    return (JSON.parse(response?.info["info"] ?? "{}") as { readonly pid?: number }).pid ?? 0;
   }
 
   async #read(id: string): Promise<Running | undefined> {

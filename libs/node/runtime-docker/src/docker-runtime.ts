@@ -10,6 +10,7 @@ import type {
   ContainerConfig,
   ContainerResources,
   ContainerStreams,
+  ContainerProcess,
   ContainerUsage,
   ExecResult,
   ImageInfo,
@@ -256,6 +257,10 @@ class DockerRuntime implements NodeRuntime {
 
   usage(): Promise<readonly ContainerUsage[]> {
     return this.#usage.usage();
+  }
+
+  processes(): Promise<readonly ContainerProcess[]> {
+    return this.#usage.processes();
   }
 
   diskUsageBytes(id: string): Promise<number> {

@@ -1,17 +1,22 @@
 // Resource usage of a node's containers.
 import { stat } from "node:fs/promises";
 import { json } from "node:stream/consumers";
-import type { ContainerUsage } from "@triarch/cri";
+import type { ContainerProcess, ContainerUsage } from "@triarch/cri";
 import { cgroupReader } from "./cgroup-usage.ts";
 import { killAsGroup, membershipOf } from "./container-process.ts";
 import type { Engine } from "./engine.ts";
 import { labelNames, nodeFilter, podOf, type NodeLabels } from "./labels.ts";
 
+interface Running {
+  readonly process: ContainerProcess;
+  readonly read: () => ContainerUsage;
+}
+
 export class UsageReader {
   readonly #engine: Engine;
   readonly #node: NodeLabels;
   /** By container id; only running containers. */
-  #readers = new Map<string, () => ContainerUsage>();
+  #running = new Map<string, Running>();
 
   constructor(engine: Engine, node: NodeLabels) {
     this.#engine = engine;
@@ -19,20 +24,17 @@ export class UsageReader {
   }
 
   async usage(): Promise<readonly ContainerUsage[]> {
-    const running = await this.#engine.list([...nodeFilter(this.#node), `${labelNames.kind}=container`], false);
-    const readers = new Map<string, () => ContainerUsage>();
-    for (const { Id: id } of running) {
-      const reader = this.#readers.get(id) ?? (await this.#reader(id));
-      if (reader !== undefined) readers.set(id, reader);
-    }
-    this.#readers = readers;
-    return [...readers.values()].flatMap((read) => {
+    return (await this.#list()).flatMap(({ read }) => {
       try {
         return [read()];
       } catch {
         return []; // The container exited after the list.
       }
     });
+  }
+
+  async processes(): Promise<readonly ContainerProcess[]> {
+    return (await this.#list()).map((running) => running.process);
   }
 
   async diskUsageBytes(id: string): Promise<number> {
@@ -42,18 +44,30 @@ export class UsageReader {
     return logs.reduce((sum, file) => sum + (file?.size ?? 0), layerBytes);
   }
 
-  async #reader(id: string): Promise<(() => ContainerUsage) | undefined> {
+  async #list(): Promise<readonly Running[]> {
+    const listed = await this.#engine.list([...nodeFilter(this.#node), `${labelNames.kind}=container`], false);
+    const running = new Map<string, Running>();
+    for (const { Id: id } of listed) {
+      const container = this.#running.get(id) ?? (await this.#inspect(id));
+      if (container !== undefined) running.set(id, container);
+    }
+    this.#running = running;
+    return [...running.values()];
+  }
+
+  async #inspect(id: string): Promise<Running | undefined> {
     const info = await this.#engine.inspect(id);
     const membership = await membershipOf(id, info?.State.Pid);
     if (info === undefined || membership === undefined) return undefined;
-    const read = cgroupReader(membership);
+    const readCgroup = cgroupReader(membership);
     const { Labels: labels } = info.Config;
     const identity = { id, pod: podOf(labels), name: labels[labelNames.container] ?? "" };
     const startedAtMs = Date.parse(info.State.StartedAt);
-    return () => {
+    const read = (): ContainerUsage => {
       // systemd resets this when it reloads, and a container of an earlier release never had it.
       void killAsGroup(membership);
-      return { ...identity, startedAtMs, ...read() };
+      return { ...identity, startedAtMs, ...readCgroup() };
     };
+    return { process: { ...identity, startedAtMs, pid: info.State.Pid }, read };
   }
 }

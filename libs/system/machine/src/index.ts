@@ -18,3 +18,4 @@ export type { SystemPackage } from "./system-packages.ts";
 export { bindMount, mountsBelow, mountTmpfs, removeMountedTree, unmountBelow } from "./mounts.ts";
 export { PodCgroups } from "./pod-cgroups.ts";
 export { watchShutdown, type ShutdownWatch } from "./shutdown-watch.ts";
+export * from "./cgroup-stats.ts";

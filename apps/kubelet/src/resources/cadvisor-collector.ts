@@ -1,0 +1,91 @@
+// Reads the cgroups of the node's containers and pods when /metrics/cadvisor is requested, and never otherwise.
+import { cpus, totalmem } from "node:os";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import type { Pod } from "@triarch/apimachinery";
+import type { Clock } from "@triarch/base";
+import type { ContainerProcess, NodeRuntime } from "@triarch/cri";
+import { cgroupName, KernelStats, parentCgroup } from "@triarch/machine";
+import { containerNamed, statusNamed, uidOf } from "../model/pod-containers.ts";
+import { cadvisorMetrics, type MeasuredCgroup } from "./cadvisor-report.ts";
+
+/** Requests within this time of a collection get its result. */
+export const collectionCacheMs = 2_000;
+/** The host's ends of the pods' interfaces. Their names change with every pod, and their traffic is the pods' own. */
+const podSideInterface = /^(veth|cali|lxc)/;
+const unlabelled = { container: "", image: "", name: "", namespace: "", pod: "" } as const;
+
+export interface CadvisorOptions {
+  readonly runtime: Pick<NodeRuntime, "processes" | "simulated">;
+  readonly pods: () => readonly Pod[];
+  readonly clock: Clock;
+  readonly kernel?: KernelStats;
+}
+
+export class CadvisorCollector {
+  readonly #options: CadvisorOptions;
+  readonly #kernel: KernelStats;
+  #collection: Promise<string> | undefined;
+  /** Infinity while the collection is in flight. */
+  #expiresAtMs = 0;
+
+  constructor(options: CadvisorOptions) {
+    this.#options = options;
+    this.#kernel = options.kernel ?? new KernelStats();
+  }
+
+  /** Concurrent requests share one collection. @throws Error if the runtime does not respond */
+  text(): Promise<string> {
+    const { clock } = this.#options;
+    if (this.#collection !== undefined && clock.monotonicMs() < this.#expiresAtMs) return this.#collection;
+    this.#expiresAtMs = Infinity;
+    this.#collection = this.#collect().finally(() => (this.#expiresAtMs = clock.monotonicMs() + collectionCacheMs));
+    return this.#collection;
+  }
+
+  async #collect(): Promise<string> {
+    const { runtime, clock } = this.#options;
+    const processes = (await runtime.processes?.()) ?? [];
+    const pods = new Map(this.#options.pods().map((pod) => [uidOf(pod), pod]));
+    const cgroups = runtime.simulated === true ? [] : [this.#machine()];
+    for (const [uid, containers] of Map.groupBy(processes, ({ pod }) => pod.uid)) {
+      const pod = pods.get(uid);
+      if (pod !== undefined) cgroups.push(...this.#pod(pod, containers));
+      // Probes and status updates need not wait for a whole node's reads.
+      await nextTurn();
+    }
+    return cadvisorMetrics({ atMs: clock.nowMs(), cpuCores: cpus().length, memoryBytes: totalmem(), cgroups });
+  }
+
+  #machine(): MeasuredCgroup {
+    return {
+      labels: { ...unlabelled, id: "/" },
+      stats: this.#kernel.cgroup(this.#kernel.rootCgroup()),
+      interfaces: this.#kernel.interfaces(process.pid).filter(({ name }) => !podSideInterface.test(name)),
+    };
+  }
+
+  #pod(pod: Pod, processes: readonly ContainerProcess[]): MeasuredCgroup[] {
+    const kernel = this.#kernel;
+    const { namespace = "", name: podName = "" } = pod.metadata ?? {};
+    const running = processes.flatMap((container) => {
+      const paths = kernel.containerCgroup(container.pid, container.id);
+      return paths === undefined ? [] : [{ ...container, paths }];
+    });
+    const [first] = running;
+    if (first === undefined) return [];
+    const containers = running.map(({ id, name, paths, startedAtMs }): MeasuredCgroup => {
+      const image = statusNamed(pod, name)?.image ?? containerNamed(pod, name)?.container.image ?? "";
+      const labels = { container: name, id: cgroupName(paths), image, name: id, namespace, pod: podName };
+      return { labels, stats: kernel.cgroup(paths), interfaces: [], startedAtMs };
+    });
+    // Without a cgroup of the pod, the parent is that of all the runtime's containers. systemd has `_` for `-`.
+    const parent = parentCgroup(first.paths);
+    const isOwn = cgroupName(parent).replaceAll("_", "-").includes(first.pod.uid);
+    const own: MeasuredCgroup = {
+      labels: { ...unlabelled, id: isOwn ? cgroupName(parent) : "", namespace, pod: podName },
+      stats: kernel.cgroup(isOwn ? parent : new Map()),
+      interfaces: pod.spec?.hostNetwork === true ? [] : kernel.interfaces(first.pid),
+    };
+    return [own, ...containers];
+  }
+}
