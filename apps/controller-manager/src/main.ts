@@ -4,6 +4,7 @@ import { InvalidArgumentError, Option } from "commander";
 import type { TokenSource } from "@triarch/client";
 import {
   addLeaderElectionFlags,
+  addSecureMetricsFlags,
   booleanFlag,
   componentCommand,
   durationFlag,
@@ -64,6 +65,7 @@ const command = componentCommand({
   );
 addCredentialFlags(command);
 addNetworkFlags(command);
+addSecureMetricsFlags(command, 10_257);
 
 async function controllerOptions(flags: Flags): Promise<ControllerOptions> {
   await validateCredentialFlags(flags);

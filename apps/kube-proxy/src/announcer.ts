@@ -110,7 +110,7 @@ export class Announcer {
 
 function probe(host: string, port: number): Promise<boolean> {
   return new Promise((resolve) => {
-    get({ host, port, path: "/healthz", agent: false, signal: AbortSignal.timeout(probePeriodMs) })
+    get({ host, port, path: "/livez", agent: false, signal: AbortSignal.timeout(probePeriodMs) })
       .on("response", (response) => resolve(response.resume().statusCode === 200))
       .on("error", () => resolve(false));
   });

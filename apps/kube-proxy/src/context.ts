@@ -22,6 +22,8 @@ export interface ProxyContext {
   readonly view: () => ClusterView | undefined;
   /** Adds or replaces a named group of iptables rules. */
   readonly setSection: (family: IpFamily, name: string, section: Section, fallback?: Fallback) => void;
+  /** When every IP family was last synced; 0 before that. */
+  readonly lastSyncMs: () => number;
   /** Whether the last sync of the rules succeeded. */
   readonly isHealthy: () => boolean;
 }

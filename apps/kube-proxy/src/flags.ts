@@ -3,6 +3,7 @@ import { isIP } from "node:net";
 import { InvalidArgumentError, Option, type Command } from "commander";
 import { tunnelPort, type RoutingMode } from "@triarch/cni";
 import {
+  addSecureMetricsFlags,
   booleanFlag,
   componentCommand,
   durationFlag,
@@ -40,7 +41,7 @@ export interface ProxyFlags extends ComponentFlags {
 /** Declares the flags of `ProxyFlags`. */
 export function proxyCommand(): Command {
   const description = "Implements Services, pod routing, cluster DNS and NetworkPolicy in this network namespace";
-  return componentCommand({ name: "kube-proxy", description, healthPort: 10249 })
+  return addSecureMetricsFlags(componentCommand({ name: "kube-proxy", description, healthPort: 10249 }), 10249)
     .option("--kubeconfig <file>", "kubeconfig for the API servers")
     .option("--node-name <name>", "name of this node", "")
     .option("--node-ip <ips>", "addresses of this host; by default the Node's InternalIPs", ipsFlag, [])

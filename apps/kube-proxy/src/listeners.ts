@@ -8,6 +8,7 @@ import { objectKey } from "@triarch/informer";
 import { limitConnections } from "@triarch/listener";
 import type { ProxyContext } from "./context.ts";
 import { isPlainIp } from "./flags.ts";
+import { proxyHealthReport } from "./health-report.ts";
 import { probeHeader } from "./path-prober.ts";
 import { probesPaths } from "./pod-routing.ts";
 import { reservedTcpPorts } from "./protected-hosts.ts";
@@ -78,12 +79,17 @@ export function createHealthServer(listener: RequestListener, timeoutMs = reques
   });
 }
 
-function healthz({ flags, isHealthy, prober }: ProxyContext): Listener {
+function healthz({ flags, isHealthy, lastSyncMs, view, prober, component }: ProxyContext): Listener {
   const create = (): Server =>
-    createHealthServer((_request, response) => {
+    createHealthServer((request, response) => {
       if (probesPaths(flags)) response.setHeader(probeHeader, "1");
-      response.writeHead(isHealthy() ? 200 : 503, { "content-type": "application/json" });
-      response.end(JSON.stringify({ healthy: isHealthy() }));
+      const { statusCode, body } = proxyHealthReport(request.url ?? "", {
+        isHealthy: isHealthy(),
+        lastSyncMs: lastSyncMs(),
+        nowMs: component.clock.nowMs(),
+        node: view()?.nodes.get(flags.nodeName),
+      });
+      response.writeHead(statusCode, { "content-type": "application/json" }).end(JSON.stringify(body));
     }).on("connection", (socket) => prober.noteConnection(socket.remoteAddress));
   return { port: flags.healthzPort, identity: "healthz", create };
 }

@@ -1,7 +1,9 @@
-import { Counter, Gauge, Histogram, type Registry } from "@triarch/telemetry";
+import { Counter, exponentialBuckets, Gauge, Histogram, type Registry } from "@triarch/telemetry";
 
 export interface ProxyMetrics {
   readonly syncDuration: Histogram;
+  readonly programmingDuration: Histogram;
+  readonly lastSync: Gauge;
   readonly failures: Counter;
   readonly commands: Counter;
   readonly rules: Gauge;
@@ -15,7 +17,21 @@ export function proxyMetrics(registry: Registry): ProxyMetrics {
     syncDuration: new Histogram({
       name: "kubeproxy_sync_proxy_rules_duration_seconds",
       help: "duration of syncs that wrote rules",
-      buckets: [0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 5],
+      // Kubernetes' bounds, and those of earlier releases.
+      buckets: [...exponentialBuckets(0.001, 2, 15), 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 5].sort((a, b) => a - b),
+      registers,
+    }),
+    programmingDuration: new Histogram({
+      name: "kubeproxy_network_programming_duration_seconds",
+      help: "time from the change of a pod or Service until its rules are in the kernel",
+      labelNames: ["ip_family"],
+      buckets: [0.25, 0.5, 1, 2, 3, 4, 5, 10, 15, 20, 30, 45, 60, 90, 120, 180, 240, 300],
+      registers,
+    }),
+    lastSync: new Gauge({
+      name: "kubeproxy_sync_proxy_rules_last_timestamp_seconds",
+      help: "when the rules were last synced",
+      labelNames: ["ip_family"],
       registers,
     }),
     failures: new Counter({ name: "kubeproxy_sync_proxy_rules_failures_total", help: "failed syncs", registers }),

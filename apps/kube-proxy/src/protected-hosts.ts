@@ -15,8 +15,13 @@ type HostInformers = { readonly [Kind in "nodes" | "slices"]: { readonly lister:
 };
 
 /** The TCP ports of this host that no node port may take. */
-export function reservedTcpPorts({ reservedPorts, healthPort, healthzPort }: ProxyFlags): number[] {
-  return [...reservedPorts, healthPort, healthzPort];
+export function reservedTcpPorts(flags: ProxyFlags): number[] {
+  return [...new Set([...flags.reservedPorts, flags.healthPort, flags.healthzPort, ...metricsPorts(flags)])];
+}
+
+/** The port at which this kube-proxy serves metrics to the network, if it does. */
+export function metricsPorts({ metricsAddress, securePort = 0 }: ProxyFlags): number[] {
+  return metricsAddress === undefined || securePort === 0 ? [] : [securePort];
 }
 
 /** @returns a function that reads the current hosts. The informers must have synced before it is called. */
@@ -49,7 +54,7 @@ export function protectedHostsReader(
         const ips = nodeIps(node);
         const kubeletPort = node.status?.daemonEndpoints?.kubeletEndpoint?.Port ?? kubeletPortDefault;
         const serverPorts = ips.some((ip) => serverIps.has(ip)) ? [...apiPorts, ...flags.reservedPorts] : [];
-        const tcpPorts = [kubeletPort, flags.healthzPort, ...supervisorPorts, ...serverPorts];
+        const tcpPorts = [kubeletPort, flags.healthzPort, ...metricsPorts(flags), ...supervisorPorts, ...serverPorts];
         return ips.map((ip) => ({ ip, tcpPorts }));
       }),
       tcpPorts: reservedTcpPorts(flags).concat(ownKubeletPort),

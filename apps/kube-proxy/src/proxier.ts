@@ -32,12 +32,15 @@ import type { ProxyMetrics } from "./metrics.ts";
 import { allJumps, nodeRules } from "./node-rules.ts";
 import { markerChain, type Ownership } from "./ownership.ts";
 import type { ProblemReporter } from "./problem-reporter.ts";
-import { protectedHostsReader } from "./protected-hosts.ts";
+import { ProgrammingLatency } from "./programming-latency.ts";
+import { metricsPorts, protectedHostsReader } from "./protected-hosts.ts";
 import { SyncLoop } from "./sync-loop.ts";
 import { planSysctls, writeSysctls, type Sysctls } from "./sysctls.ts";
 
 /** With more Services, per-endpoint rules are written without comments, which makes them faster to load. */
 const commentedServicesMax = 500;
+/** The authenticated ports of a server's controller manager and scheduler. */
+const serverMetricsPorts = [10_257, 10_259];
 
 export interface ProxierOptions {
   readonly family: IpFamily;
@@ -54,6 +57,9 @@ export class Proxier {
   readonly loop: SyncLoop;
   /** Whether the kernel has working rules: those of an earlier process, or of a successful last sync. */
   isHealthy: boolean;
+  /** 0 before the first successful sync. */
+  lastSyncMs = 0;
+  readonly #latency: ProgrammingLatency;
   readonly #options: ProxierOptions;
   readonly #rules: RuleSet;
   readonly #changed = new Set<string>();
@@ -71,6 +77,7 @@ export class Proxier {
   constructor(options: ProxierOptions) {
     const { family, flags, informers, ownership } = (this.#options = options);
     this.family = family;
+    this.#latency = new ProgrammingLatency(options.component.clock.nowMs());
     this.isHealthy = ownership.filterChains.has("TRIARCH-INPUT");
     this.#rules = new RuleSet({ family, jumps: allJumps(ownership.prefix), owns: ownership.owns });
     this.#readHosts = protectedHostsReader(flags, informers);
@@ -83,6 +90,8 @@ export class Proxier {
     informers.slices.onChange((event) => {
       changed(serviceKeyOf(event.object));
       if (event.type === "updated") changed(serviceKeyOf(event.previous));
+      if (event.type === "deleted" || event.object.addressType !== family) return;
+      this.#latency.sliceChanged(event.object, event.type === "updated" ? event.previous : undefined);
     });
     const hostsChanged = (): void => {
       this.#guard = undefined;
@@ -111,6 +120,7 @@ export class Proxier {
       const guard = this.#currentGuard(periodic);
       for (const key of this.#changed) this.#planService(key, config, guard);
       this.#changed.clear();
+      const latencies = this.#latency.planned();
       const commands = await (periodic ? this.#rules.repair() : this.#rules.commit());
       // A network manager or `sysctl --system` may reset them. On another host they are only restored, once.
       if (!this.#hasWrittenSysctls || (periodic && !flags.host)) {
@@ -122,6 +132,10 @@ export class Proxier {
       if (commands > 0) observe();
       metrics.commands.inc(commands);
       this.isHealthy = true;
+      this.lastSyncMs = component.clock.nowMs();
+      metrics.lastSync.set({ ip_family: family }, this.lastSyncMs / 1000);
+      for (const seconds of latencies(this.lastSyncMs))
+        metrics.programmingDuration.observe({ ip_family: family }, seconds);
     } catch (error) {
       metrics.failures.inc();
       this.isHealthy = false;
@@ -158,7 +172,11 @@ export class Proxier {
     this.#rules.set("~base", this.#renamed({ nat, filter: flags.host ? { ...filter, rules: [] } : filter }));
     const kubeletPort = node?.status?.daemonEndpoints?.kubeletEndpoint?.Port ?? 0;
     const ownApiPorts = apiPorts(informers.slices.lister).filter((port) => flags.reservedPorts.includes(port));
-    const podFacingPorts = [...new Set([kubeletPort, ...ownApiPorts])].filter(isPort);
+    const ownMetricsPorts = [
+      ...metricsPorts(flags),
+      ...serverMetricsPorts.filter((port) => flags.reservedPorts.includes(port)),
+    ];
+    const podFacingPorts = [...new Set([kubeletPort, ...ownApiPorts, ...ownMetricsPorts])].filter(isPort);
     this.#rules.set("~node", nodeRules(flags, family, podCidrsOf(node), podFacingPorts));
     const marker = { chains: ownership.prefix === "KUBE-" ? [markerChain] : [], rules: [] };
     this.#rules.set("marker", { nat: marker, filter: marker });

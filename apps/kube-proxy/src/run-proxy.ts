@@ -54,13 +54,15 @@ export async function runProxy(given: ProxyFlags, component: Component): Promise
     setSection: (family, name, section, fallback) =>
       proxiers.find((proxier) => proxier.family === family)?.setSection(name, section, fallback),
     isHealthy: () => proxiers.every((proxier) => proxier.isHealthy),
+    lastSyncMs: () => Math.min(...proxiers.map((proxier) => proxier.lastSyncMs)),
   };
   const dns = flags.clusterDns.length === 0 ? undefined : clusterDnsLoop(context);
-  await component.serveHealth([
+  const readyz = [
     { name: "informer-sync", check: () => (synced ? undefined : "informers are not synced") },
     { name: "rules", check: rulesProblem },
     { name: "dns", check: () => dns?.problem },
-  ]);
+  ];
+  await component.serveHealth(readyz, [], new Map([["/proxyMode", () => "iptables"]]));
 
   // These work from the cache while the API servers are unreachable.
   const earlyLoops = [listenersLoop(context), ...(dns === undefined ? [] : [dns])];

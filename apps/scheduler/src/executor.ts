@@ -16,6 +16,8 @@ const rebindDelaysMs = [100, 400, 1_000, 2_000, 4_000, 8_000, 8_000, 8_000];
 /** A binding that the watch has not confirmed after the API server's request timeout is checked with a read. */
 const confirmTimeoutMs = 60_000;
 const volumePollMs = 200;
+/** Pods with this many attempts or more share one series. */
+const attemptsLabelMax = 15;
 
 /** A pod that was taken from the queue. */
 export interface Task {
@@ -66,6 +68,9 @@ export class Executor {
     if (this.#isLive(task)) this.#unconfirmed.set(task, clock.monotonicMs() + confirmTimeoutMs);
     metrics.attempts.inc({ result: isBound ? "scheduled" : "error" });
     if (!isBound) return;
+    const { attempts, firstAttemptMs } = task.attempt;
+    const labels = { attempts: attempts < attemptsLabelMax ? attempts : `${attemptsLabelMax}+` };
+    metrics.podDuration.observe(labels, (clock.monotonicMs() - firstAttemptMs) / 1_000);
     events.record(task.profile.schedulerName, task.pod, "Scheduled", `Successfully assigned ${key} to ${nodeName}`);
     logger.debug({ pod: key, node: nodeName }, "bound pod");
   }

@@ -2,6 +2,7 @@
 import { systemTimers } from "@triarch/base";
 import {
   addLeaderElectionFlags,
+  addSecureMetricsFlags,
   componentCommand,
   type ComponentFlags,
   type LeaderElectionFlags,
@@ -23,6 +24,7 @@ const command = addLeaderElectionFlags(
     .option("--kubeconfig <file>", "kubeconfig with the API server's address and credentials")
     .option("--config <file>", "KubeSchedulerConfiguration file; flags take precedence over it"),
 );
+addSecureMetricsFlags(command, 10_259);
 
 /** Reads the file, and uses its values for the flags that were not given. */
 async function applyConfig(file: string): Promise<SchedulerConfig> {

@@ -18,6 +18,10 @@ export const defaultBackoff: Backoff = { initialMs: 1_000, maxMs: 10_000 };
 /** One attempt's handle. It has no effect once its pod is deleted, even if another pod takes the name. */
 export interface Attempt {
   readonly key: string;
+  /** The pod's attempts so far, including this one. */
+  readonly attempts: number;
+  /** When the first of them began, on the monotonic clock. */
+  readonly firstAttemptMs: number;
 }
 
 type Phase = "active" | "backoff" | "unschedulable" | "inFlight";
@@ -28,6 +32,7 @@ interface Entry extends Attempt {
   /** The queue's sequence number when the entry entered its phase. */
   sequence: number;
   attempts: number;
+  firstAttemptMs: number;
   backoffEndMs: number;
   dueMs: number;
   changedInFlight: boolean;
@@ -64,6 +69,7 @@ export class SchedulingQueue {
       phase: "active",
       sequence: 0,
       attempts: 0,
+      firstAttemptMs: 0,
       backoffEndMs: 0,
       dueMs: 0,
       changedInFlight: false,
@@ -98,6 +104,7 @@ export class SchedulingQueue {
       this.#move(due, "active");
     const entry = this.#active.peek();
     if (entry === undefined) return undefined;
+    if (entry.attempts === 0) entry.firstAttemptMs = nowMs;
     entry.attempts += 1;
     entry.changedInFlight = false;
     this.#move(entry, "inFlight");

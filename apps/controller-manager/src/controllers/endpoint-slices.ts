@@ -7,6 +7,7 @@ import {
   managedSlices,
   planEndpointSlices,
   serviceNameLabel,
+  withTriggerTime,
 } from "@triarch/reconcile";
 import { nodeIndex, queueController, type Controller, type ControllerContext } from "../controller.ts";
 import { ForeignChanges } from "../foreign-changes.ts";
@@ -36,8 +37,10 @@ export function endpointSliceController(context: ControllerContext): Controller 
       written.remember(key, slice);
       foreign.wrote(slice);
     };
-    for (const slice of plan.create) wrote(await client.create(resourceRefs.endpointSlices, slice));
-    for (const slice of plan.update) wrote(await client.update(resourceRefs.endpointSlices, slice));
+    const podNamed = (name: string): Pod | undefined => pods.lister.get(`${service.metadata?.namespace}/${name}`);
+    const timed = (slice: EndpointSlice): EndpointSlice => withTriggerTime(slice, service, present, podNamed);
+    for (const slice of plan.create) wrote(await client.create(resourceRefs.endpointSlices, timed(slice)));
+    for (const slice of plan.update) wrote(await client.update(resourceRefs.endpointSlices, timed(slice)));
     for (const slice of plan.remove) {
       foreign.removes(slice);
       await client.delete(resourceRefs.endpointSlices, splitKey(objectKey(slice)));

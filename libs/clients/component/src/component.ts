@@ -2,12 +2,15 @@
 import { randomInt } from "node:crypto";
 import { writeSync } from "node:fs";
 import { Command, CommanderError } from "commander";
+import { kubernetesVersion } from "@triarch/apimachinery";
 import { seededRng, systemClock, type Clock, type Rng } from "@triarch/base";
 import { type BalancedKubeClient, kubeClientFromFile, type KubeClientOptions } from "@triarch/client";
 import {
   createLogger,
   createRegistry,
+  HealthSlis,
   logFd,
+  registerBuildInfo,
   serveLiveness,
   startHealthServer,
   type HealthCheck,
@@ -16,9 +19,10 @@ import {
 } from "@triarch/telemetry";
 import { clientMetrics } from "./client-metrics.ts";
 import { logLevelFlag, portFlag } from "./flags.ts";
+import { listenForMetrics, secureListening, type SecureMetricsFlags } from "./secure-metrics.ts";
 
 /** The flags that `componentCommand` declares. */
-export interface ComponentFlags {
+export interface ComponentFlags extends SecureMetricsFlags {
   readonly healthPort: number;
   readonly logLevel: string;
 }
@@ -36,8 +40,16 @@ export interface Component {
     kubeconfigFile: string,
     options?: Pick<KubeClientOptions, "exactIntegers">,
   ) => Promise<BalancedKubeClient>;
-  /** Serves /metrics, /livez and /readyz on 127.0.0.1 at `--health-port`. */
-  readonly serveHealth: (readyz: readonly HealthCheck[], livez?: readonly HealthCheck[]) => Promise<void>;
+  /**
+   * Serves /metrics, /livez and /readyz on 127.0.0.1 at `--health-port`. With `--metrics-address`, it also serves the
+   * metrics there, and the first client from `connect` reviews each request.
+   * @param pages further paths on 127.0.0.1
+   */
+  readonly serveHealth: (
+    readyz: readonly HealthCheck[],
+    livez?: readonly HealthCheck[],
+    pages?: ReadonlyMap<string, () => string>,
+  ) => Promise<void>;
 }
 
 /** A command with `--health-port` and `--log-level`, to which the program adds its own flags. */
@@ -94,6 +106,8 @@ function createComponent(
 ): Component {
   const logger = createLogger({ component: name, levels: flags.logLevel });
   const registry = createRegistry(name);
+  registerBuildInfo(registry, kubernetesVersion);
+  const listening = secureListening(flags);
   const clock = systemClock;
   const rng = seededRng(randomInt(2 ** 31));
   const clients: BalancedKubeClient[] = [];
@@ -120,10 +134,27 @@ function createComponent(
       resources.defer(() => client.close());
       return client;
     },
-    serveHealth: async (readyz, livez = []) => {
+    serveHealth: async (readyz, livez = [], pages = new Map()) => {
       readiness = readyz;
-      const server = await startHealthServer({ host: "127.0.0.1", port: flags.healthPort, registry, readyz, livez });
+      const slis = new HealthSlis({ readyz, livez });
+      const sliPage = ["/metrics/slis", () => slis.text()] as const;
+      const server = await startHealthServer({
+        host: "127.0.0.1",
+        port: flags.healthPort,
+        registry,
+        readyz: slis.checks("readyz"),
+        livez: slis.checks("livez"),
+        pages: new Map([...pages, sliPage]),
+      });
       resources.defer(() => server.close());
+      const [client] = clients;
+      if (listening === undefined || client === undefined) return;
+      const securePages = new Map<string, () => string | Promise<string>>([
+        ["/metrics", () => registry.metrics()],
+        sliPage,
+      ]);
+      const secure = listenForMetrics({ ...listening, client, pages: securePages, clock, logger }, signal);
+      resources.defer(async () => (await secure)?.close());
     },
   };
 }

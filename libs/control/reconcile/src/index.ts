@@ -1,3 +1,4 @@
+export { withTriggerTime } from "./endpoint-trigger-time.ts";
 export { planDeployment } from "./deployment.ts";
 export type { DeploymentAction, DeploymentPlan, Now } from "./deployment.ts";
 export {

@@ -73,3 +73,4 @@ export { parseAddressPool, type AddressSpan } from "./net/address-pool.ts";
 export * from "./volumes/matching.ts";
 export * from "./volumes/local-path.ts";
 export { subdomainName } from "./compat/names.ts";
+export { lastChangeTriggerTime } from "./endpoint-annotations.ts";

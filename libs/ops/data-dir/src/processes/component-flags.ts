@@ -4,10 +4,12 @@ import { totalmem } from "node:os";
 import { join } from "node:path";
 import { setting, settingList } from "@triarch/host-plan";
 import { kubeconfigOf } from "../credentials/identities.ts";
+import { isLoopback } from "../topology/host-topology.ts";
 import {
   containerLogDir,
   criEndpointOf,
   serviceAddress,
+  type MasterPlan,
   type Topology,
   type WorkerPlan,
 } from "../topology/topology.ts";
@@ -40,6 +42,18 @@ export function controllerManagerFlags({ paths, settings }: Topology): Flags {
     "load-balancer-pool": settings["load-balancer-pool"],
     ...(settings.timing === "fast" ? { "node-monitor-grace-period": 5, "node-eviction-rate": 10 } : {}),
   };
+}
+
+/** A master's scheduler and controller manager serve metrics at its advertised address, with its certificate. */
+export function serverMetricsFlags({ paths }: Topology, { name, advertise }: MasterPlan): Flags {
+  const address = advertise?.slice(0, advertise.lastIndexOf(":")).replace(/^\[|\]$/g, "");
+  return metricsFlags(address, join(paths.pki, `${name}-apiserver`));
+}
+
+/** No pod can reach a loopback address, and the plain port is there already. */
+function metricsFlags(address: string | undefined, keyPair: string): Flags {
+  if (address === undefined || isIP(address) === 0 || isLoopback(address)) return {};
+  return { "metrics-address": address, "tls-cert-file": `${keyPair}.crt`, "tls-private-key-file": `${keyPair}.key` };
 }
 
 export function kubeletFlags(topology: Topology, worker: WorkerPlan): Flags {
@@ -90,6 +104,7 @@ export function proxyFlags(topology: Topology, worker: WorkerPlan): Flags {
     "node-ip": worker.ip,
     "reserved-ports": reservedPorts(topology, worker),
     "state-dir": join(worker.dataDir, "proxy"),
+    ...metricsFlags(worker.ip, join(topology.paths.pki, `${worker.name}-kubelet-server`)),
     "cluster-dns": serviceAddress(topology.settings, 10),
     // A worker in its own network namespace cannot reach a resolver on the host's loopback interface.
     "dns-upstream": topology.hostProxy?.ip,

@@ -12,6 +12,7 @@ import {
   kubeletFlags,
   proxyFlags,
   schedulerFlags,
+  serverMetricsFlags,
   type Flags,
 } from "./component-flags.ts";
 import { masterConfig } from "./master-config.ts";
@@ -83,13 +84,14 @@ function masterProcess(topology: Topology, master: MasterPlan): HostProcess {
   };
 }
 
-function electedProcesses(topology: Topology, { scheduler, controllerManager }: MasterPlan): ProcessSpec[] {
+function electedProcesses(topology: Topology, master: MasterPlan): ProcessSpec[] {
+  const { scheduler, controllerManager } = master;
   const elected = (
     program: "scheduler" | "controller-manager",
     plan: MasterPlan["scheduler"],
     flags: Flags,
   ): ProcessSpec => ({
-    ...component(topology, program, plan, flags),
+    ...component(topology, program, plan, { ...flags, ...serverMetricsFlags(topology, master) }),
     group: "control",
     lease: { name: `kube-${program}`, identity: plan.identity },
   });

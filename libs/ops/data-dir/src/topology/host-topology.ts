@@ -81,7 +81,7 @@ export function supervisorPort({ role, settings }: HostOutline): number | undefi
   return role === "server" || isEnabled(settings, "allow-faults") ? settingNumber(settings, "port") + 1 : undefined;
 }
 
-function isLoopback(address: string): boolean {
+export function isLoopback(address: string): boolean {
   return address.startsWith("127.") || address === "::1";
 }
 
