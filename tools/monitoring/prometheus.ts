@@ -1,0 +1,52 @@
+// The Prometheus of deploy/monitoring, reached through the API server's Service proxy.
+import { stringify } from "yaml";
+import { seededRng, systemClock, utf8Text } from "@triarch/base";
+import { kubeClientFromFile, type KubeClient } from "@triarch/client";
+import { recordingRules } from "./kube-prometheus.ts";
+import type { Sample } from "./panel-coverage.ts";
+
+const requestTimeoutMs = 30_000;
+const namespacePath = "/api/v1/namespaces/monitoring";
+
+export class Prometheus {
+  readonly #client: KubeClient;
+
+  private constructor(client: KubeClient) {
+    this.#client = client;
+  }
+
+  static async connect(kubeconfig: string): Promise<Prometheus> {
+    const options = { clock: systemClock, rng: seededRng(1), userAgent: "triarch-monitoring" };
+    return new Prometheus(await kubeClientFromFile(kubeconfig, options));
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#client.close();
+  }
+
+  /** The `data` of a path below /api/v1. @throws Error with Prometheus' message */
+  async get<T>(path: string): Promise<T> {
+    const response = await this.#request("GET", `${namespacePath}/services/prometheus:web/proxy/api/v1/${path}`);
+    return (JSON.parse(response) as { data: T }).data;
+  }
+
+  readonly query = async (expression: string): Promise<readonly Sample[]> =>
+    (await this.get<{ result: Sample[] }>(`query?query=${encodeURIComponent(expression)}`)).result;
+
+  /** Adds kube-prometheus' recording rules to the ConfigMap, and restarts Prometheus, which loses its samples. */
+  async loadRules(checkout: string): Promise<void> {
+    const path = `${namespacePath}/configmaps/prometheus`;
+    const configMap = JSON.parse(await this.#request("GET", path)) as { data: Record<string, string> };
+    configMap.data["kube-prometheus.rules.yaml"] = stringify(recordingRules(checkout));
+    await this.#request("PUT", path, configMap);
+    await this.#request("DELETE", `${namespacePath}/pods?labelSelector=app.kubernetes.io/name=prometheus`);
+  }
+
+  async #request(method: "GET" | "PUT" | "DELETE", path: string, body?: object): Promise<string> {
+    const signal = AbortSignal.timeout(requestTimeoutMs);
+    const response = await this.#client.raw({ method, path, signal, ...(body === undefined ? {} : { body }) });
+    const text = utf8Text(response.body);
+    if (response.statusCode >= 300) throw new Error(`${method} ${path}: HTTP ${response.statusCode}: ${text}`);
+    return text;
+  }
+}
