@@ -1,6 +1,7 @@
 // Every controller of the manager, with the service account that Kubernetes gives it. The order means nothing.
 import { resourceRefs } from "@triarch/client";
 import type { ControllerFactory } from "./controller.ts";
+import { attachDetachController } from "./controllers/attach-detach.ts";
 import { deploymentController } from "./controllers/deployment.ts";
 import { disruptionController } from "./controllers/disruption.ts";
 import { endpointSliceMirroringController } from "./controllers/endpoint-slice-mirroring.ts";
@@ -47,6 +48,7 @@ export const controllers: readonly ControllerEntry[] = [
   { account: "ephemeral-volume-controller", build: ephemeralVolumeController },
   { account: "local-path-provisioner", build: localPathProvisioner },
   { account: "persistent-volume-binder", build: volumeBinder },
+  { account: "attachdetach-controller", build: attachDetachController },
   { account: "horizontal-pod-autoscaler", build: autoscalerController },
   { account: "job-controller", build: jobController },
   { account: "job-controller", build: jobOrphanController },

@@ -16,7 +16,7 @@ interface State {
 /** Registers the handlers. `afterEvent` runs after each event has been applied. */
 export function addEventHandlers(sources: Sources, state: State, afterEvent: () => void): void {
   const { pods, nodes, namespaces, claims, volumes, storageClasses, csiNodes, csiDrivers, capacities } = sources;
-  const storage = [claims, volumes, storageClasses, csiNodes, csiDrivers, capacities];
+  const storage = [claims, volumes, storageClasses, csiNodes, csiDrivers, capacities, sources.attachments];
   pods.onChange((event) => onPod(state, event));
   nodes.onChange((event) => onNode(state, event));
   namespaces.onChange((event) => onNamespace(state, event));

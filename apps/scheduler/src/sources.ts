@@ -17,6 +17,7 @@ import {
   type Service,
   type StorageClass,
   storageClassOf,
+  type VolumeAttachment,
 } from "@triarch/apimachinery";
 import { type KubeObject, type ResourceRef, resourceRefs } from "@triarch/client";
 import { createInformer, type InformerOptions, namespaceIndex, objectKey } from "@triarch/informer";
@@ -46,10 +47,13 @@ export function createSources(common: Pick<InformerOptions<KubeObject>, "client"
       indexers: { class: (volume) => [storageClassOf(volume)] },
     }),
     storageClasses: informer<StorageClass>(resourceRefs.storageClasses),
-    csiNodes: informer<CSINode>(storageRef("csinodes", "CSINode")),
-    csiDrivers: informer<CSIDriver>(storageRef("csidrivers", "CSIDriver")),
+    csiNodes: informer<CSINode>(resourceRefs.csiNodes),
+    csiDrivers: informer<CSIDriver>(resourceRefs.csiDrivers),
+    attachments: informer<VolumeAttachment>(resourceRefs.volumeAttachments, {
+      indexers: { node: ({ spec }) => [spec.nodeName] },
+    }),
     capacities: informer<CSIStorageCapacity>(
-      { ...storageRef("csistoragecapacities", "CSIStorageCapacity"), namespaced: true },
+      { ...resourceRefs.csiNodes, resource: "csistoragecapacities", kind: "CSIStorageCapacity", namespaced: true },
       { indexers: { class: (capacity) => [capacity.storageClassName] } },
     ),
   };
@@ -69,6 +73,7 @@ export function listersOf(sources: Sources, assumed: <T extends KubeObject>(cach
     storageClass: (name) => sources.storageClasses.lister.get(name),
     csiNode: (name) => sources.csiNodes.lister.get(name),
     csiDriver: (name) => sources.csiDrivers.lister.get(name),
+    attachments: (nodeName) => sources.attachments.lister.byIndex("node", nodeName),
     capacitiesOfClass: (name) => sources.capacities.lister.byIndex("class", name),
   };
 }
@@ -85,10 +90,6 @@ function ownerSelector(sources: Sources, namespace: string, owner: OwnerReferenc
     default:
       return undefined;
   }
-}
-
-function storageRef(resource: string, kind: string): ResourceRef {
-  return { ...resourceRefs.storageClasses, resource, kind };
 }
 
 const identityFields = ["name", "namespace", "uid", "resourceVersion"] as const;

@@ -13,6 +13,7 @@ import { referencesOf } from "./pod-references.ts";
 type Refuse = (why: string) => never;
 
 const itself = "with spec.nodeName set to itself";
+const expansionFields = ["capacity", "conditions", "allocatedResources", "allocatedResourceStatuses"];
 const mirrorAnnotation = "kubernetes.io/config.mirror";
 
 export function nodeRestriction(store: ResourceStore): AdmissionPlugin {
@@ -43,6 +44,7 @@ export function nodeRestriction(store: ResourceStore): AdmissionPlugin {
       const { group, resource } = request.resource;
       if (group === "" && resource === "pods") checkPodUpdate(request, nodeName, { next, old }, refuse);
       else if (group === "" && resource === "nodes") checkNodeUpdate(nodeName, next, old, refuse);
+      else if (group === "" && resource === "persistentvolumeclaims") checkClaimUpdate(nodeName, { next, old }, refuse);
       else checkOwnName(request, nodeName, request.name ?? "", refuse);
     },
     admitDelete: (request, old) => {
@@ -149,6 +151,21 @@ function checkPodUpdate(request: AdmissionRequest, nodeName: string, { next, old
   }
   const claimsOf = (pod: JsonObject): JsonObject[string] => objectAt(pod, "status")?.["resourceClaimStatuses"];
   if (!semanticEqual(claimsOf(next), claimsOf(old))) refuse(`node "${nodeName}" cannot update resource claim statuses`);
+}
+
+/** A kubelet reports the expansion of a volume, and changes nothing else of its claim. */
+function checkClaimUpdate(nodeName: string, { next, old }: Change, refuse: Refuse): void {
+  const without = (object: JsonObject | undefined, fields: readonly string[]): JsonObject =>
+    Object.fromEntries(Object.entries(object ?? {}).filter(([field]) => !fields.includes(field)));
+  const fixedPart = (claim: JsonObject): JsonObject => ({
+    metadata: without(objectAt(claim, "metadata"), ["resourceVersion", "managedFields"]),
+    spec: objectAt(claim, "spec") ?? {},
+    status: without(objectAt(claim, "status"), expansionFields),
+  });
+  if (!semanticEqual(fixedPart(next), fixedPart(old))) {
+    const allowed = expansionFields.map((field) => `status.${field}`).join(", ");
+    refuse(`node "${nodeName}" is not allowed to update fields other than ${allowed}`);
+  }
 }
 
 /** Leases and CSINodes bear the name of their node. */

@@ -30,6 +30,7 @@ import { objectAnswer } from "../codec/encode.ts";
 import { withStatusErrors } from "../request/failures.ts";
 import { fieldManagerOf, readWriteOptions } from "../codec/write-options.ts";
 import { boundResource, readFresh } from "../identity/bound-objects.ts";
+import { driverAudiences } from "../identity/driver-audiences.ts";
 import { checkNamespace } from "../registry/create.ts";
 import { type ResourceCall, viewOptions } from "./api.ts";
 import { kindFirst } from "./reviews/review.ts";
@@ -171,7 +172,7 @@ async function nodeOfPod({ api, info }: ResourceCall, pod: JsonObject): Promise<
   return { name, uid: textAt(objectAt(node ?? {}, "metadata"), "uid") };
 }
 
-/** A kubelet gets only the API's audience, those that the pod's volumes name, and those that RBAC grants it. */
+/** A kubelet gets only the API's audience, those that the pod's volumes or their drivers name, and those that RBAC grants it. */
 async function checkNodeAudiences(
   { api, request, resource, info }: ResourceCall,
   bound: Bound,
@@ -182,6 +183,7 @@ async function checkNodeAudiences(
   const { namespace, name } = info;
   const pod = typed<Pod>((await readFresh(api.registry.store, boundResource("Pod"), namespace, bound.pod.name)) ?? {});
   const sources = (pod.spec?.volumes ?? []).flatMap((volume) => volume.projected?.sources ?? []);
+  const ofDrivers = await driverAudiences(api.registry.store, pod);
   const grant = {
     kind: "resource",
     verb: "request-serviceaccounts-token-audience",
@@ -192,6 +194,7 @@ async function checkNodeAudiences(
   } as const;
   for (const audience of foreign) {
     if (sources.some((source) => source.serviceAccountToken?.audience === audience)) continue;
+    if (ofDrivers.has(audience)) continue;
     if (api.identity.authorizer.allows(request.user, { ...grant, resource: audience })) continue;
     const why = `audience ${JSON.stringify(audience)} not found in pod spec volume, ${request.user.name} is not authorized to request tokens for this audience`;
     throw new StatusError(forbiddenRequest(resource, name, why));

@@ -5,8 +5,8 @@ import {
   disruptionConditions,
   hasEnded,
   isBeingDeleted,
+  isOutOfService,
   nameOf,
-  nodeReadiness,
   planPodGarbage,
 } from "@triarch/reconcile";
 import { nodeIndex, nowOf, queueController, type Controller, type ControllerContext } from "../controller.ts";
@@ -81,15 +81,14 @@ export function podGarbageCollector(context: ControllerContext): Controller {
 
   const controller = queueController(context, "pod-garbage-collector", { concurrency: 1, reconcile: round });
   controller.queue.add(everything);
+  // The volumes of these pods stay attached until the pods are gone.
+  pods.onChange(({ type, object }) => {
+    const node =
+      type === "updated" && isBeingDeleted(object) ? nodes.lister.get(object.spec?.nodeName ?? "") : undefined;
+    if (node !== undefined && isOutOfService(node)) controller.queue.add(everything);
+  });
+  nodes.onChange(({ object }) => isOutOfService(object) && controller.queue.add(everything));
   return controller;
-}
-
-/** An operator sets this taint to confirm that the machine is off, which lets StatefulSet pods move. */
-function isOutOfService(node: Node): boolean {
-  return (
-    nodeReadiness(node) !== "True" &&
-    (node.spec?.taints ?? []).some(({ key }) => key === "node.kubernetes.io/out-of-service")
-  );
 }
 
 /** It is gone, or another has its name. */

@@ -10,6 +10,8 @@ export const resourceRefs = {
   configMaps: ref("", "v1", "configmaps", "ConfigMap"),
   controllerRevisions: ref("apps", "v1", "controllerrevisions", "ControllerRevision"),
   cronJobs: ref("batch", "v1", "cronjobs", "CronJob"),
+  csiDrivers: ref("storage.k8s.io", "v1", "csidrivers", "CSIDriver", false),
+  csiNodes: ref("storage.k8s.io", "v1", "csinodes", "CSINode", false),
   customResourceDefinitions: ref(
     "apiextensions.k8s.io",
     "v1",
@@ -49,6 +51,7 @@ export const resourceRefs = {
     "ValidatingAdmissionPolicy",
     false,
   ),
+  volumeAttachments: ref("storage.k8s.io", "v1", "volumeattachments", "VolumeAttachment", false),
   volumeAttributesClasses: ref("storage.k8s.io", "v1", "volumeattributesclasses", "VolumeAttributesClass", false),
 } as const satisfies Readonly<Record<string, ResourceRef>>;
 

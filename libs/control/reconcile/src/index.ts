@@ -25,7 +25,14 @@ export { planGarbage } from "./garbage.ts";
 export type { GarbagePlan, OwnerState } from "./garbage.ts";
 export { deletionPhase, OwnerGraph } from "./owner-graph.ts";
 export type { DeletionPhase, GraphNode } from "./owner-graph.ts";
-export { nodeReadiness, notReadyConditions, planNodeHealth, planNodeTaints, taintKeys } from "./node-health.ts";
+export {
+  isOutOfService,
+  nodeReadiness,
+  notReadyConditions,
+  planNodeHealth,
+  planNodeTaints,
+  taintKeys,
+} from "./node-health.ts";
 export type { NodeHealthPlan } from "./node-health.ts";
 export { hasEnded, planPodGarbage, terminatedPodsMax } from "./pod-garbage.ts";
 export type { PodGarbagePlan } from "./pod-garbage.ts";
@@ -70,6 +77,7 @@ export {
   volumeAnnotations,
   volumeMismatch,
 } from "@triarch/apimachinery";
+export * from "./attach-detach.ts";
 export * from "./volume-binding.ts";
 export * from "./local-path.ts";
 export * from "./autoscaler-replicas.ts";

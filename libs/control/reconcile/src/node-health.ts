@@ -128,3 +128,11 @@ export function notReadyConditions(pod: Pod, now: Now): readonly PodCondition[] 
     one.type === "Ready" ? { ...one, status: "False", lastTransitionTime: now.text } : one,
   );
 }
+
+/** An operator sets this taint to confirm that the machine is off, which lets StatefulSet pods and volumes move. */
+export function isOutOfService(node: Node): boolean {
+  return (
+    nodeReadiness(node) !== "True" &&
+    (node.spec?.taints ?? []).some(({ key }) => key === "node.kubernetes.io/out-of-service")
+  );
+}

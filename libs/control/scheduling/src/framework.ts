@@ -13,6 +13,7 @@ import type {
   Service,
   StorageClass,
   TopologySpreadConstraint,
+  VolumeAttachment,
 } from "@triarch/apimachinery";
 import type { ClusterCache } from "./state/cluster-cache.ts";
 import type { NodeState } from "./state/node-state.ts";
@@ -32,6 +33,8 @@ export interface Listers {
   storageClass(name: string): StorageClass | undefined;
   csiNode(name: string): CSINode | undefined;
   csiDriver(name: string): CSIDriver | undefined;
+  /** The VolumeAttachments of a node, which can outlast their pods. */
+  attachments?(nodeName: string): readonly VolumeAttachment[];
   capacitiesOfClass(name: string): readonly CSIStorageCapacity[];
 }
 

@@ -109,6 +109,12 @@ t.test("volumes restrict the nodes", async (t) => {
         { storageClassName: "", capacity: "1Gi", nodeTopology: { matchLabels: { [zone]: "z1" } } },
       ],
     },
+    "a volume that is still attached": {
+      ...delayed,
+      csiNode: (nodeID) => ({ spec: { drivers: [{ name: "csi", nodeID, allocatable: { count: 1 } }] } }),
+      attachments: (nodeName) =>
+        nodeName === "n0" ? [{ spec: { attacher: "csi", nodeName, source: { persistentVolumeName: "old" } } }] : [],
+    },
     "volume count": {
       ...delayed,
       csiNode: (nodeID) => ({

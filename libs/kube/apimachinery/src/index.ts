@@ -70,6 +70,7 @@ export * from "./net/ip.ts";
 export * from "./pods/requests.ts";
 export * from "./pods/tolerations.ts";
 export { parseAddressPool, type AddressSpan } from "./net/address-pool.ts";
+export * from "./volumes/attachment.ts";
 export * from "./volumes/matching.ts";
 export * from "./volumes/local-path.ts";
 export { subdomainName } from "./compat/names.ts";

@@ -21,6 +21,7 @@ const relatedVerbs = new Map([
   ["/configmaps/", read],
   ["/pods/", read],
   ["/persistentvolumeclaims/", ["get"]],
+  ["/persistentvolumeclaims/status", ["get", ...update]],
   ["/serviceaccounts/", ["get"]],
   ["/serviceaccounts/token", ["create"]],
   ["resource.k8s.io/resourceclaims/", ["get"]],

@@ -1,6 +1,7 @@
 // VolumeBinding: bound claims must be reachable from the node, and each WaitForFirstConsumer claim needs a free volume
 // there or a provisioner that can create one.
 import {
+  claimNameOf,
   compareQuantities,
   isReservedFor,
   labelSelectorMatcher,
@@ -68,7 +69,7 @@ export function claimBindings(cycle: Cycle, node: NodeState): readonly ClaimBind
 
 /** The distinct `namespace/name` keys of the pod's claims, including those of ephemeral volumes. */
 export function claimKeys(pod: Pod): string[] {
-  const names = (pod.spec?.volumes ?? []).flatMap((volume) => claimName(pod, volume) ?? []);
+  const names = (pod.spec?.volumes ?? []).flatMap((volume) => claimNameOf(pod, volume) ?? []);
   return [...new Set(names)].map((name) => `${pod.metadata?.namespace}/${name}`);
 }
 
@@ -87,14 +88,8 @@ export function isReachable(volume: PersistentVolume, node: NodeState): boolean 
   return matchesNodeSelector(volume.spec?.nodeAffinity?.required, node);
 }
 
-function claimName(pod: Pod, volume: Volume): string | undefined {
-  return volume.ephemeral === undefined
-    ? volume.persistentVolumeClaim?.claimName
-    : `${pod.metadata?.name}-${volume.name}`;
-}
-
 function claimProblem({ pod, key, shape, listers }: Cycle, volume: Volume): string | undefined {
-  const name = claimName(pod, volume);
+  const name = claimNameOf(pod, volume);
   if (name === undefined) return undefined;
   const claim = listers.claim(`${shape.namespace}/${name}`);
   const subject = `persistentvolumeclaim "${name}"`;

@@ -31,6 +31,9 @@ export const volumeCountFilter: FilterPlugin = ({ pod, listers }) => {
       const wanted = volumesOfDriver(pod, name, listers);
       if (allocatable?.count === undefined || wanted.length === 0) continue;
       const attached = new Set([...node.pods].flatMap((placed) => volumesOfDriver(placed.pod, name, listers)));
+      for (const { spec } of listers.attachments?.(node.name) ?? []) {
+        if (spec.attacher === name) attached.add(spec.source.persistentVolumeName ?? "");
+      }
       const added = wanted.filter((key) => !attached.has(key)).length;
       if (added > 0 && attached.size + added > allocatable.count) return tooMany;
     }
@@ -38,11 +41,13 @@ export const volumeCountFilter: FilterPlugin = ({ pod, listers }) => {
   };
 };
 
+/** The names of the volumes. A claim that has none yet is represented by its key. */
 function volumesOfDriver(pod: Pod, driver: string, listers: Listers): string[] {
-  return claimKeys(pod).filter((key) => {
+  return claimKeys(pod).flatMap((key) => {
     const claim = listers.claim(key) ?? {};
     const volume = listers.volume(claim.spec?.volumeName ?? "");
-    return driver === (volume ? volume.spec?.csi?.driver : listers.storageClass(storageClassOf(claim))?.provisioner);
+    const actual = volume ? volume.spec?.csi?.driver : listers.storageClass(storageClassOf(claim))?.provisioner;
+    return actual === driver ? [claim.spec?.volumeName || key] : [];
   });
 }
 
