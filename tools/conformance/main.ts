@@ -7,6 +7,7 @@ import { tryCommand } from "@triarch/machine";
 import { TestCluster, top } from "../../test/support/cluster.ts";
 import { importStandIns, prepareImages } from "./images.ts";
 import { belongsTo, reasonNotToRun, suiteNames } from "./selection.ts";
+import { prepareStorage } from "./storage.ts";
 import { junitOf, listTests, runTests, passedIn, tableOf, type Result } from "./suite.ts";
 
 const batchMax = 10;
@@ -40,13 +41,14 @@ if ((await tryCommand(e2e, ["--version"])).exitCode !== 0)
   throw new Error(`cannot run ${e2e}; set E2E_TEST to the e2e.test of Kubernetes 1.36`);
 
 mkdirSync(values.out, { recursive: true });
-const cluster = await TestCluster.create({ runtime, basePort: 20_000 });
+const cluster = await TestCluster.create({ runtime, basePort: 20_000, ...(suiteName === "storage" && { masters: 1 }) });
 const suite = {
   e2e,
   kubectl: process.env["KUBECTL"] ?? "kubectl",
   kubeconfig: cluster.kubeconfig,
   folder: values.out,
   capSeconds,
+  flags: [] as string[],
 };
 const results = values.resume === undefined ? [] : passedIn(readFileSync(values.resume, "utf8"));
 let interrupted = false;
@@ -63,6 +65,7 @@ try {
   await cluster.up(["--no-example"]);
   const images = await prepareImages(e2e, values.offline);
   if (runtime === "cri" && images === "stand-in") await importStandIns(e2e, cluster.dataDir);
+  if (suiteName === "storage") suite.flags = await prepareStorage(cluster, e2e, values["disposable-machine"]);
   const done = new Set(results.map(({ name }) => name));
   const selected = (await listTests(suite)).filter(
     (name) => belongsTo(suiteName, name) && focus.test(name) && !skip.test(name) && !done.has(name),
@@ -88,13 +91,12 @@ try {
       writeFileSync(join(values.out, "results.tsv"), tableOf(results));
     }
   };
+  const mostlyWaits = (name: string): boolean => name.includes("[Slow]") && suiteName !== "storage";
   const {
     serial = [],
     slow = [],
     parallel = [],
-  } = Object.groupBy(names, (name) =>
-    name.includes("[Serial]") ? "serial" : name.includes("[Slow]") ? "slow" : "parallel",
-  );
+  } = Object.groupBy(names, (name) => (name.includes("[Serial]") ? "serial" : mostlyWaits(name) ? "slow" : "parallel"));
   const killer = values["kill-masters"] ? setInterval(() => void killNextMaster(), killIntervalMs) : undefined;
   // Slow tests mostly wait, so they run beside the batches, one in each process.
   const waiting = Array.from({ length: slowTestsMax }, () => drain(slow, slow.length));

@@ -1,6 +1,6 @@
 // Which of upstream's tests belong to a suite, and which of those cannot run on a local cluster. Pure.
 
-export const suiteNames = ["conformance", "extended"] as const;
+export const suiteNames = ["conformance", "extended", "storage"] as const;
 export type SuiteName = (typeof suiteNames)[number];
 
 /** Tests of alpha features, of clouds and Windows, of disruption and upgrades, and of one storage driver each. */
@@ -10,6 +10,12 @@ const outsideExtended = [
   /\[Feature:(StatefulUpgrade|BoundServiceAccountTokenVolume|StorageVersionAPI|CBOR)\]/,
   /\[Driver: /,
 ];
+
+/** Tests of the driver that storage.ts installs, and tests that deploy a mock of a driver. */
+const usesCsiDriver = /^External Storage |^\[sig-storage\] CSI Mock /;
+/** The driver has no pre-provisioned or in-tree volumes, and one kind of file system. */
+const outsideStorage =
+  /\[(Alpha|Feature:OffByDefault|Disruptive|Flaky)\]|Pre-provisioned PV|Inline-volume|\((ntfs|xfs|ext[34])\)/;
 
 /** What a test needs of its surroundings, never of triarch: a feature that triarch lacks is a failure. */
 const requirements: readonly (readonly [RegExp, string])[] = [
@@ -22,16 +28,23 @@ const requirements: readonly (readonly [RegExp, string])[] = [
   [/\[Feature:SELinux\]|^\[sig-node\] AppArmor/, "needs a security module in the kernel"],
   [/PersistentVolumes NFS|DynamicProvisioner External|\[sig-storage\] Volumes NFS/, "needs NFS in the kernel"],
   [/\[Feature:(RuntimeHandler|DynamicResourceAllocation)\]/, "needs a runtime with a second handler, or with CDI"],
-  [/\[Feature:VolumeSnapshotDataSource\]/, "needs the snapshot controller add-on"],
+  [
+    /\[Feature:(VolumeSnapshotDataSource|volumegroupsnapshot|snapshotmetadata)\]/,
+    "needs the snapshot controller add-on",
+  ],
+  [/provision storage with any volume data source/, "needs a volume populator add-on"],
   [/\[Feature:(\w+ResourceUsageTracking|PerformanceDNS|Networking-Performance)\]/, "measures speed"],
 ];
 
 /** These enter the mount namespace of the machine's first process from a privileged pod, and change its files. */
-const entersMachine = /HostPathType|PersistentVolumes-(local|expansion)|Flexvolumes|Mounted volume expand/;
+const entersMachine =
+  /HostPathType|PersistentVolumes-(local|expansion)|Flexvolumes|Mounted volume expand|unused volumes in a pod/;
 
 export function belongsTo(suite: SuiteName, test: string): boolean {
   const conformance = test.includes("[Conformance]");
   if (suite === "conformance") return conformance;
+  if (usesCsiDriver.test(test)) return suite === "storage" && !outsideStorage.test(test);
+  if (suite === "storage") return false;
   return !conformance && !outsideExtended.some((pattern) => pattern.test(test));
 }
 

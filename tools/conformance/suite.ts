@@ -11,6 +11,8 @@ export interface Suite {
   readonly kubeconfig: string;
   readonly folder: string;
   readonly capSeconds: number;
+  /** Further flags of e2e.test. */
+  readonly flags: readonly string[];
 }
 
 export interface Result {
@@ -33,7 +35,7 @@ interface SpecReport {
 
 const reasonLengthMax = 300;
 
-function commonFlags({ kubeconfig, kubectl }: Suite): string[] {
+function commonFlags({ kubeconfig, kubectl, flags }: Suite): string[] {
   // No wait for kube-system's pods: a test that timed out may have left one pending.
   return [
     `--kubeconfig=${kubeconfig}`,
@@ -43,6 +45,7 @@ function commonFlags({ kubeconfig, kubectl }: Suite): string[] {
     "--disable-log-dump",
     "--ginkgo.no-color",
     "--ginkgo.silence-skips",
+    ...flags,
   ];
 }
 

@@ -40,6 +40,8 @@ export interface KubeletOptions extends Registration {
   readonly housekeepingMs?: number | undefined;
   /** Served at /logs/. Absent: nothing is. */
   readonly logDir?: string | undefined;
+  /** What CSI drivers see as /var/lib/kubelet. Default: `kubelet` in the data directory. */
+  readonly csiRootDir?: string | undefined;
   readonly devicePluginDir?: string | undefined;
   /** How long the machine's shutdown waits for the pods. Absent or 0: it does not. */
   readonly shutdownGraceMs?: number | undefined;

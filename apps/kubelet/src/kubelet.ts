@@ -3,7 +3,15 @@ import { once } from "node:events";
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { deepEqual, localPath, type Node, type PersistentVolume, type Pod, type Service } from "@triarch/apimachinery";
+import {
+  deepEqual,
+  localPath,
+  managedAttachAnnotation,
+  type Node,
+  type PersistentVolume,
+  type Pod,
+  type Service,
+} from "@triarch/apimachinery";
 import { systemTimers as timers } from "@triarch/base";
 import { createEventRecorder, resourceRefs } from "@triarch/client";
 import { createInformer, type Informer } from "@triarch/informer";
@@ -31,6 +39,7 @@ import { mirrorOf, StaticPods } from "./static/static-pods.ts";
 import { runLocalPathReclaimer } from "./volumes/local-path-reclaimer.ts";
 import { NodeDirectories } from "./volumes/node-directories.ts";
 import { ObjectWatches } from "./volumes/object-watches.ts";
+import { claimIndex, VolumeManager } from "./volumes/volume-manager.ts";
 
 export type { KubeletOptions } from "./kubelet-options.ts";
 
@@ -51,19 +60,25 @@ export async function runKubelet(given: KubeletOptions, signal: AbortSignal): Pr
   const pods = createInformer<Pod>({ ...common, ref: resourceRefs.pods, select: ownPods });
   const nodes = createInformer<Node>({ ...common, ref: resourceRefs.nodes, select: ownNode });
   const services = createInformer<Service>({ ...common, ref: resourceRefs.services });
-  const volumes = createInformer<PersistentVolume>({ ...common, ref: resourceRefs.persistentVolumes });
+  const volumes = createInformer<PersistentVolume>({
+    ...common,
+    ref: resourceRefs.persistentVolumes,
+    indexers: { claim: claimIndex },
+  });
   let synced = false;
   const isSynced = (): boolean => synced;
 
   const reporter = new StatusReporter({ client, logger, mirrorOf: (pod) => mirrorOf(pods.lister, pod) });
   const { context, agent, thresholds, root } = await assemble(options, {
     nodes,
+    persistentVolumes: volumes,
     services,
     reporter,
     isSynced,
     metrics,
   });
   resources.defer(() => context.devices?.close());
+  resources.defer(() => context.volumes?.close());
   const manager = new PodManager(context);
   const usage = startHousekeeping(options, { context, manager, agent, thresholds }, resources);
   await serveEndpoints(options, { manager, agent, isSynced, usage, metrics }, resources);
@@ -95,6 +110,7 @@ async function assemble(
   options: KubeletOptions,
   api: {
     nodes: Informer<Node>;
+    persistentVolumes: Informer<PersistentVolume>;
     services: Informer<Service>;
     reporter: StatusReporter;
     isSynced: () => boolean;
@@ -113,7 +129,7 @@ async function assemble(
   const facts = await machineFacts(dataDir);
   const thresholds = isReal ? (options.evictionThresholds ?? parseThresholds(defaultThresholds)) : [];
   const allocatable = allocatableOf(facts, options, thresholds);
-  const annotations = { [localPath.rootAnnotation]: directories.localPath };
+  const annotations = { [localPath.rootAnnotation]: directories.localPath, [managedAttachAnnotation]: "true" };
   const devices = isReal ? await deviceManager(options, () => agent.changed()) : undefined;
   const deviceCounts = () => devices?.counts();
   const agent: NodeAgent = new NodeAgent({
@@ -124,13 +140,25 @@ async function assemble(
     allocatable,
     annotations,
     deviceCounts,
+    listVolumesInUse: () => volumes?.volumesInUse(),
   });
+  const shared = {
+    source: apiConfigSource(client, clock),
+    node: { nodeName, hostIp: options.nodeIp, memoryBytes: facts.memoryBytes, allocatable },
+    nodeObject: () => agent.view(),
+    recorder: createEventRecorder({ client, component: "kubelet", host: nodeName, clock, rng }),
+  };
+  const volumes: VolumeManager | undefined = isReal
+    ? new VolumeManager({ ...options, ...api, ...shared, timers, directories, nodeReporter: agent })
+    : undefined;
+  await volumes?.start();
   await devices?.start().catch((error: unknown) => logger.warn({ error }, "device plugins cannot register"));
   const { cgroupDriver: driver } = await runtime.features();
   const freshNode = async (): Promise<Node> =>
     agent.view(await client.get<Node>(resourceRefs.nodes, { name: nodeName }));
   const context: PodContext = {
     ...api,
+    ...shared,
     runtime,
     client,
     clock,
@@ -139,17 +167,14 @@ async function assemble(
     directories: isReal ? directories : undefined,
     pulledImages: isReal ? pulledImages : undefined,
     devices,
+    volumes,
     cgroups: driver === undefined ? undefined : api.metrics.measureCgroups(new PodCgroups({ driver })),
-    source: apiConfigSource(client, clock),
     watches: new ObjectWatches({ client, clock, rng, logger }),
     services: api.services.lister,
-    node: { nodeName, hostIp: options.nodeIp, memoryBytes: facts.memoryBytes, allocatable },
-    nodeObject: () => agent.view(),
     dns: options.dns,
     vxlanPort: options.vxlanPort,
     reservedPorts: [options.port, options.healthPort, ...(options.reservedPorts ?? [])],
     admission: new PodAdmission({ node: () => agent.view(), freshNode, allowedUnsafeSysctls }),
-    recorder: createEventRecorder({ client, component: "kubelet", host: nodeName, clock, rng }),
   };
   return { context, agent, thresholds, root: directories.localPath };
 }
@@ -212,7 +237,7 @@ function startHousekeeping(
 ): () => UsageMonitor["latest"] {
   const { runtime, directories, pulledImages: images, clock, logger } = parts.context;
   if (directories === undefined || images === undefined) return () => undefined;
-  const monitor = new UsageMonitor({ runtime, directories, clock });
+  const monitor = new UsageMonitor({ runtime, directories, clock, volumes: parts.context.volumes?.statistics });
   const evictions = new EvictionManager({
     ...parts,
     monitor,

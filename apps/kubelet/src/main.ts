@@ -21,6 +21,7 @@ import { createRuntime, type RuntimeFlags } from "./runtime-choice.ts";
 
 interface Options extends ComponentFlags, RuntimeFlags {
   readonly devicePluginDir?: string;
+  readonly csiRootDir?: string;
   readonly shutdownGracePeriod?: number;
   readonly nodeLabels?: Record<string, string>;
   readonly registerWithTaints?: Taint[];
@@ -60,6 +61,7 @@ const command = componentCommand({ name: "kubelet", description: "runs the pods 
   .option("--container-runtime-endpoint <socket>", "of the CRI runtime (default: containerd's, or CRI-O's)")
   .option("--container-log-dir <folder>", "gets the containers' logs (default: container-logs in --data-dir)")
   .option("--device-plugin-dir <folder>", "where device plugins register (default: none can)")
+  .option("--csi-root-dir <folder>", "what CSI drivers see as /var/lib/kubelet (default: kubelet in --data-dir)")
   .option(
     "--shutdown-grace-period <duration>",
     "time to stop pods when the machine shuts down (default: 0)",
@@ -123,6 +125,7 @@ async function run(options: Options, { logger, rng, registry, signal, connect }:
       evictionThresholds: options.evictionHard,
       pressureTransitionMs: options.evictionPressureTransitionPeriod,
       housekeepingMs: options.housekeepingInterval,
+      csiRootDir: options.csiRootDir,
       devicePluginDir: options.devicePluginDir,
       shutdownGraceMs: options.shutdownGracePeriod,
       labels: options.nodeLabels,

@@ -10,12 +10,11 @@ import type { KubeClient } from "@triarch/client";
 import { ConfigError, type ConfigSource } from "../src/containers/config-source.ts";
 import { checkpointWriter } from "../src/pods/checkpoint.ts";
 import { containerMounts } from "../src/volumes/container-mounts.ts";
-import { prepareClaim } from "../src/volumes/host-volumes.ts";
 import { NodeDirectories } from "../src/volumes/node-directories.ts";
 import { pinInside } from "../src/volumes/pinned-path.ts";
-import { PodVolumes } from "../src/volumes/pod-volumes.ts";
 import { writeVolumeFiles } from "../src/volumes/volume-writer.ts";
 import { guardFiles } from "./support/guarded-files.ts";
+import { volumeManager } from "./support/volume-node.ts";
 
 const skip = process.platform === "linux" ? false : "needs Linux";
 const scratch = realpathSync(mkdtempSync(join(tmpdir(), "confinement-")));
@@ -53,6 +52,7 @@ const fields: Record<string, (path: string) => Case> = {
   "PersistentVolume name": (name) => ({
     persistentVolume: name,
     volume: { persistentVolumeClaim: { claimName: "c" } },
+    container: { volumeMounts: [{ name: "v", mountPath: "/v" }] },
   }),
   "container name": (name) => ({ container: { name } }),
   terminationMessagePath: (path) => ({
@@ -78,21 +78,22 @@ async function runPod({ uid = "uid", key = "key", persistentVolume, ...parts }: 
     status: { phase: "Bound" },
   };
   const client = { get: async () => bound } as unknown as KubeClient;
-  const allocatable = { cpuMillis: 1, memoryBytes: 1, storageBytes: 1 };
-  const volumes = new PodVolumes({
-    directories,
-    source,
-    node: { nodeName: "n", hostIp: "192.0.2.1", allocatable },
-    prepareClaim: (_, volume) => prepareClaim({ client, node: {}, localPathRoot: directories.localPath }, pod, volume),
-    extractImage: async () => undefined,
-  });
+  const manager = volumeManager({ directories, client, source });
+  const volumes = manager.forPod(async () => undefined);
   try {
     await checkpointWriter(directories)({ pod, volumes: {}, environments: {} });
     await volumes.setUp(pod, false, new AbortController().signal);
     const fixed = { dns: { domain: "test" }, attempt: 0, podIps: [], env: new Map(), recursiveReadOnly: false };
-    await containerMounts({ ...fixed, directories, pod, container, volumes: volumes.paths });
+    await containerMounts({
+      ...fixed,
+      remoteFiles: manager.remoteFiles,
+      directories,
+      pod,
+      container,
+      volumes: volumes.paths,
+    });
   } finally {
-    await directories.removeVolumes(uid);
+    await volumes.tearDown(uid);
     await directories.removePod(uid);
   }
 }

@@ -5,6 +5,7 @@ import {
   attachmentName,
   claimNameOf,
   managedAttachAnnotation,
+  parseTime,
   uniqueVolumeName,
   type CSIDriver,
   type CsiVolumeId,
@@ -49,6 +50,8 @@ const { volumeAttachments: attachmentRef, nodes: nodeRef } = resourceRefs;
 const volumeAnnotation = "triarch.dev/volume";
 const everything = "all";
 const barrierPollMs = 20;
+/** After this, a pod gets an event about an attacher that has not responded. */
+const attachPatienceMs = 120_000;
 const writesInFlightMax = 32;
 
 export function attachDetachController(context: ControllerContext): Controller {
@@ -93,6 +96,7 @@ export function attachDetachController(context: ControllerContext): Controller {
       if (started.length % writesInFlightMax === 0) await Promise.allSettled(started.slice(-writesInFlightMax));
     }
     await settleAll(started);
+    return existing.some(({ isAttached }) => !isAttached) ? attachPatienceMs / 4 : undefined;
   }
 
   function demandOf(pod: Pod, podVolume: Volume): Demand | undefined {
@@ -151,7 +155,12 @@ export function attachDetachController(context: ControllerContext): Controller {
     const previous = announced;
     announced = new Map();
     for (const demand of demands.filter(({ pod }) => pod.status?.phase === "Pending")) {
-      const event = eventOf(demand, blocked.has(demand), attachments.lister.get(nameFor(demand)));
+      const event = eventOf(
+        demand,
+        blocked.has(demand),
+        attachments.lister.get(nameFor(demand)),
+        context.clock.nowMs(),
+      );
       if (event === undefined) continue;
       const key = `${uidOf(demand.pod)}/${demand.volume}`;
       announced.set(key, event[2]);
@@ -199,6 +208,7 @@ function eventOf(
   { persistentVolume }: Demand,
   isBlocked: boolean,
   attachment: VolumeAttachment | undefined,
+  nowMs: number,
 ): readonly [type: "Normal" | "Warning", reason: string, message: string] | undefined {
   const subject = `for volume "${persistentVolume}"`;
   if (isBlocked) {
@@ -208,6 +218,9 @@ function eventOf(
   if (attachment === undefined || isBeingDeleted(attachment)) return undefined;
   const { attached, attachError } = attachment.status ?? {};
   if (attached === true) return ["Normal", "SuccessfulAttachVolume", `AttachVolume.Attach succeeded ${subject}`];
-  if (attachError === undefined) return undefined;
-  return ["Warning", "FailedAttachVolume", `AttachVolume.Attach failed ${subject} : ${attachError.message}`];
+  const waitedMs = nowMs - (parseTime(attachment.metadata?.creationTimestamp ?? "") ?? nowMs);
+  if (attachError === undefined && waitedMs < attachPatienceMs) return undefined;
+  const { message = `timed out waiting for the attacher of ${attachment.spec.attacher}; check that it runs` } =
+    attachError ?? {};
+  return ["Warning", "FailedAttachVolume", `AttachVolume.Attach failed ${subject} : ${message}`];
 }

@@ -23,9 +23,8 @@ const probes = "livenessProbe:Probe readinessProbe:Probe startupProbe:Probe";
 const container: TypeSupport = {
   implemented: `name image command args workingDir ports:ContainerPort envFrom:EnvFromSource env:EnvVar
     resources:ResourceRequirements resizePolicy:ContainerResizePolicy restartPolicy restartPolicyRules:ContainerRestartRule
-    volumeMounts:VolumeMount ${probes} lifecycle:Lifecycle terminationMessagePath terminationMessagePolicy imagePullPolicy
-    securityContext:SecurityContext stdin stdinOnce tty`,
-  rejected: [{ fields: "volumeDevices", remedy: "use a volume of volumeMode Filesystem" }],
+    volumeMounts:VolumeMount volumeDevices:VolumeDevice ${probes} lifecycle:Lifecycle terminationMessagePath
+    terminationMessagePolicy imagePullPolicy securityContext:SecurityContext stdin stdinOnce tty`,
 };
 const identity = `runAsUser runAsGroup runAsNonRoot seLinuxOptions:SELinuxOptions seccompProfile:SeccompProfile
   appArmorProfile:AppArmorProfile`;
@@ -84,12 +83,13 @@ const types: Readonly<Record<string, TypeSupport | string>> = {
   Volume: {
     implemented: `name hostPath:HostPathVolumeSource emptyDir:EmptyDirVolumeSource secret:SecretVolumeSource
       configMap:ConfigMapVolumeSource downwardAPI:DownwardAPIVolumeSource projected:ProjectedVolumeSource
-      persistentVolumeClaim:PersistentVolumeClaimVolumeSource ephemeral:EphemeralVolumeSource image:ImageVolumeSource`,
+      persistentVolumeClaim:PersistentVolumeClaimVolumeSource ephemeral:EphemeralVolumeSource image:ImageVolumeSource
+      csi:CSIVolumeSource nfs:NFSVolumeSource`,
     rejected: [
       {
-        fields: `awsElasticBlockStore azureDisk azureFile cephfs cinder csi fc flexVolume flocker gcePersistentDisk glusterfs
-          iscsi nfs photonPersistentDisk portworxVolume quobyte rbd scaleIO storageos vsphereVolume`,
-        remedy: "mount the storage on the node and use a local PersistentVolume",
+        fields: `awsElasticBlockStore azureDisk azureFile cephfs cinder fc flexVolume flocker gcePersistentDisk glusterfs
+          iscsi photonPersistentDisk portworxVolume quobyte rbd scaleIO storageos vsphereVolume`,
+        remedy: "use the storage's CSI driver",
       },
       { fields: "gitRepo", remedy: "clone into an emptyDir in an init container" },
     ],
@@ -113,6 +113,7 @@ const types: Readonly<Record<string, TypeSupport | string>> = {
   ContainerPort: "name hostPort containerPort protocol hostIP",
   ContainerResizePolicy: "resourceName restartPolicy",
   ContainerRestartRuleOnExitCodes: "operator values",
+  CSIVolumeSource: "driver fsType readOnly volumeAttributes nodePublishSecretRef:LocalObjectReference",
   DownwardAPIProjection: "items:DownwardAPIVolumeFile",
   DownwardAPIVolumeFile: "path fieldRef:ObjectFieldSelector resourceFieldRef:ResourceFieldSelector mode",
   DownwardAPIVolumeSource: "items:DownwardAPIVolumeFile defaultMode",
@@ -131,6 +132,7 @@ const types: Readonly<Record<string, TypeSupport | string>> = {
   KeyToPath: "key path mode",
   Lifecycle: "postStart:LifecycleHandler preStop:LifecycleHandler stopSignal",
   LocalObjectReference: "name",
+  NFSVolumeSource: "server path readOnly",
   ObjectFieldSelector: { implemented: "fieldPath", irrelevant: "apiVersion" },
   PersistentVolumeClaimVolumeSource: "claimName readOnly",
   PodDNSConfig: "nameservers searches options:PodDNSConfigOption",
@@ -149,6 +151,7 @@ const types: Readonly<Record<string, TypeSupport | string>> = {
   SleepAction: "seconds",
   Sysctl: "name value",
   TCPSocketAction: "port host",
+  VolumeDevice: "name devicePath",
   VolumeMount: "name readOnly recursiveReadOnly mountPath subPath mountPropagation subPathExpr",
 };
 

@@ -3,7 +3,7 @@ import type { ContainerConfig, RuntimeFeatures } from "@triarch/cri";
 import { ConfigError } from "../containers/config-source.ts";
 import type { DeviceGrant } from "./plugin-api.ts";
 
-/** The pod's own variables and mounts win. @throws ConfigError if the runtime would drop a device */
+/** The pod's own variables, mounts and block volumes win. @throws ConfigError if the runtime would drop a device */
 export function withDevices(
   config: ContainerConfig,
   grants: readonly DeviceGrant[],
@@ -26,7 +26,7 @@ export function withDevices(
     env: lastOfEach([...env, ...config.env], ({ name }) => name),
     mounts: lastOfEach([...mounts, ...config.mounts], ({ containerPath }) => containerPath),
     devices: lastOfEach(
-      grants.flatMap((grant) => grant.devices),
+      [...grants.flatMap((grant) => grant.devices), ...(config.devices ?? [])],
       ({ containerPath }) => containerPath,
     ),
     cdiDevices,

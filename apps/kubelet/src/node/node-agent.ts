@@ -37,6 +37,7 @@ export interface NodeAgentOptions extends Registration {
   /** Kept on the Node. */
   readonly annotations: Readonly<Record<string, string>>;
   readonly deviceCounts?: () => NodeStatusInput["devices"];
+  readonly listVolumesInUse?: () => NodeStatusInput["volumesInUse"];
   readonly statusPeriodMs: number;
   readonly leasePeriodMs: number;
   readonly leaseDurationSeconds: number;
@@ -52,14 +53,21 @@ export class NodeAgent {
   };
   #lastHeartbeatMs: number | undefined;
   #isShuttingDown = false;
+  /** The callers of `report` that wait for the next update to begin. */
+  #nextReport: PromiseWithResolvers<Node> | undefined;
 
   constructor(options: NodeAgentOptions) {
     this.#options = options;
     this.#statusUpdates = new SerialTask(options.timers, () => this.#heartbeat());
   }
 
+  /** The Node as the watch last showed it. */
+  cached(): Node | undefined {
+    return this.#options.nodes.get(this.#options.nodeName);
+  }
+
   get podCidr(): string | undefined {
-    return this.#options.nodes.get(this.#options.nodeName)?.spec?.podCIDR;
+    return this.cached()?.spec?.podCIDR;
   }
 
   /** Monotonic milliseconds of the last status that the API accepted. */
@@ -68,7 +76,7 @@ export class NodeAgent {
   }
 
   /** The Node with this kubelet's current status. It is available before the Node is registered. */
-  view(stored = this.#options.nodes.get(this.#options.nodeName)): Node {
+  view(stored = this.cached()): Node {
     const fresh = newNode(this.#statusInput(stored), this.#options);
     return { ...fresh, ...stored, ...(fresh.status && { status: fresh.status }) };
   }
@@ -76,6 +84,13 @@ export class NodeAgent {
   /** Something that the status shows has changed. */
   changed(): void {
     this.#statusUpdates.request();
+  }
+
+  /** Updates the status. @returns the response to an update that began after this call */
+  report(): Promise<Node> {
+    this.#nextReport ??= Promise.withResolvers();
+    this.changed();
+    return this.#nextReport.promise;
   }
 
   setPressure(pressure: Pressure): void {
@@ -101,11 +116,15 @@ export class NodeAgent {
       (version) => ({ runtimeVersion: `${runtime.scheme}://${version}`, runtimeError: undefined }),
       (error: unknown) => ({ runtimeVersion: undefined, runtimeError: messageOf(error) }),
     );
+    const report = this.#nextReport;
+    this.#nextReport = undefined;
     try {
-      await this.#putStatus();
+      const written = await this.#putStatus();
+      report?.resolve(written);
       this.#lastHeartbeatMs = clock.monotonicMs();
       return this.#runtime.runtimeError === undefined ? statusPeriodMs : retryMs;
     } catch (error) {
+      report?.reject(error);
       logger.warn({ error: String(error) }, "failed to update node status, retrying");
       return retryMs;
     }
@@ -117,6 +136,7 @@ export class NodeAgent {
       ...this.#runtime,
       pressure: this.#pressure,
       devices: this.#options.deviceCounts?.(),
+      volumesInUse: this.#options.listVolumesInUse?.(),
       isShuttingDown: this.#isShuttingDown,
       podCidr: stored?.spec?.podCIDR,
       nowMs: this.#options.clock.nowMs(),
@@ -124,7 +144,7 @@ export class NodeAgent {
     };
   }
 
-  async #putStatus(): Promise<void> {
+  async #putStatus(): Promise<Node> {
     const { client, nodeName: name, facts, annotations } = this.#options;
     let stored = await this.#find();
     if (stored === undefined) {
@@ -139,8 +159,8 @@ export class NodeAgent {
     }
     const status = nodeStatus(this.#statusInput(stored));
     const withdrawn = Object.fromEntries(Object.keys(stored.status?.allocatable ?? {}).map((key) => [key, null]));
-    const patch = { status: { ...status, allocatable: { ...withdrawn, ...status.allocatable } } };
-    await client.patch(resourceRefs.nodes, { name }, patch, { type: "strategic", subresource: "status" });
+    const patch = { status: { volumesInUse: null, ...status, allocatable: { ...withdrawn, ...status.allocatable } } };
+    return client.patch<Node>(resourceRefs.nodes, { name }, patch, { type: "strategic", subresource: "status" });
   }
 
   async #find(): Promise<Node | undefined> {

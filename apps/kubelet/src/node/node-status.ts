@@ -55,6 +55,7 @@ export interface NodeStatusInput {
   readonly allocatable: Pick<MachineFacts, "cpuMillis" | "memoryBytes" | "storageBytes">;
   readonly pressure: Pressure;
   readonly devices?: DeviceCounts | undefined;
+  readonly volumesInUse?: readonly string[] | undefined;
   readonly isShuttingDown?: boolean;
   /** `docker://20.10.24` */
   readonly runtimeVersion: string | undefined;
@@ -76,7 +77,7 @@ export function nodeLabels(nodeName: string, facts: MachineFacts): Readonly<Reco
 }
 
 export function nodeStatus(input: NodeStatusInput): NodeStatus {
-  const { facts } = input;
+  const { facts, volumesInUse = [] } = input;
   const resources = ({ cpuMillis, memoryBytes, storageBytes }: NodeStatusInput["allocatable"]) => ({
     cpu: canonicalQuantity(`${cpuMillis}m`),
     memory: `${Math.floor(memoryBytes / 1024)}Ki`,
@@ -108,6 +109,7 @@ export function nodeStatus(input: NodeStatusInput): NodeStatus {
       osImage: facts.osImage,
       systemUUID: facts.machineId,
     },
+    ...(volumesInUse.length === 0 ? {} : { volumesInUse }),
   };
 }
 

@@ -4,7 +4,7 @@ import { mkdir, readFile, rename, writeFile } from "node:fs/promises";
 import type { Pod } from "@triarch/apimachinery";
 import { isFileName } from "@triarch/base";
 import type { NodeDirectories } from "../volumes/node-directories.ts";
-import type { VolumePath } from "../volumes/pod-volumes.ts";
+import type { VolumePath } from "../volumes/volume-plugin.ts";
 import { uidOf } from "../model/pod-containers.ts";
 
 export interface Checkpoint {

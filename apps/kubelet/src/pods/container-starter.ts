@@ -11,7 +11,7 @@ import { containerSecurity, seccompProfileOf } from "../containers/container-sec
 import { withDevices } from "../devices/device-config.ts";
 import { ImageError } from "../images/image-puller.ts";
 import { runHook } from "../probes/probe-check.ts";
-import { containerMounts } from "../volumes/container-mounts.ts";
+import { containerDevices, containerMounts } from "../volumes/container-mounts.ts";
 import type { Waiting } from "../model/outcomes.ts";
 import { graceSecondsOf, uidOf, type PodContainer } from "../model/pod-containers.ts";
 import { eventsOf, type PodContext } from "./pod-context.ts";
@@ -69,19 +69,35 @@ async function create(context: PodContext, request: StartRequest, image: ImageIn
   const round = currentRound(pod, request.containers);
   const config = containerConfig({ pod, container, attempt, env, mounts, security, nodeMemoryBytes, pidOf, round });
   const grants = (await context.devices?.prepare(pod, request)) ?? [];
-  return context.runtime.createContainer(sandbox, withDevices(config, grants, await context.runtime.features()));
+  const devices = resources.volumes === undefined ? [] : containerDevices(container, resources.volumes.paths);
+  return context.runtime.createContainer(
+    sandbox,
+    withDevices({ ...config, devices }, grants, await context.runtime.features()),
+  );
 }
 
 async function mountsOf(
-  { directories, dns, runtime }: PodContext,
+  { directories, dns, runtime, volumes: manager }: PodContext,
   { pod, container, attempt, resources }: StartRequest,
   env: ReadonlyMap<string, string>,
   podIps: readonly string[],
 ): Promise<readonly Mount[]> {
   const volumes = resources.volumes?.paths;
-  if (directories === undefined || volumes === undefined) return [];
+  if (directories === undefined || manager === undefined || volumes === undefined) return [];
+  const { remoteFiles } = manager;
   const { recursiveReadOnly } = await runtime.features();
-  return containerMounts({ directories, dns, pod, container, attempt, podIps, env, volumes, recursiveReadOnly });
+  return containerMounts({
+    directories,
+    dns,
+    pod,
+    container,
+    attempt,
+    podIps,
+    env,
+    volumes,
+    remoteFiles,
+    recursiveReadOnly,
+  });
 }
 
 /** @throws ConfigError if the node cannot provide the confinement that the pod requires */

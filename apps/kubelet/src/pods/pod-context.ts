@@ -15,6 +15,7 @@ import type { ClusterDns } from "../volumes/network-files.ts";
 import type { NodeDirectories } from "../volumes/node-directories.ts";
 import type { ObjectWatches } from "../volumes/object-watches.ts";
 import type { KubeletMetrics } from "../metrics/kubelet-metrics.ts";
+import type { VolumeManager } from "../volumes/volume-manager.ts";
 import type { EventSink } from "../model/outcomes.ts";
 import { podReference } from "../model/pod-containers.ts";
 import type { StatusReporter } from "./status-reporter.ts";
@@ -23,6 +24,7 @@ export interface PodContext {
   readonly runtime: NodeRuntime;
   /** Absent with the hollow runtime, which needs no files. */
   readonly directories: NodeDirectories | undefined;
+  readonly volumes: VolumeManager | undefined;
   readonly pulledImages: PulledImages | undefined;
   readonly cgroups?: PodCgroups | undefined;
   readonly devices?: DeviceManager | undefined;

@@ -1,18 +1,19 @@
 // What one pod's containers are made from: its images, its volumes and their environments.
 import { setTimeout as delay } from "node:timers/promises";
 import type { Container, Pod } from "@triarch/apimachinery";
-import { ConfigError } from "../containers/config-source.ts";
+import { ConfigError, messageOf } from "../containers/config-source.ts";
 import { readEnvFile } from "../volumes/env-file.ts";
 import { environment } from "../containers/environment.ts";
 import { ImagePuller } from "../images/image-puller.ts";
-import { prepareClaim } from "../volumes/host-volumes.ts";
-import { PodVolumes } from "../volumes/pod-volumes.ts";
+import { uidOf } from "../model/pod-containers.ts";
+import type { PodVolumes } from "../volumes/pod-volumes.ts";
 import type { Checkpoint } from "./checkpoint.ts";
 import { eventsOf, type PodContext } from "./pod-context.ts";
 import { podIdentity } from "./sandbox-config.ts";
 
 /** A container that has run before waits this long for the API, and then starts with its previous environment. */
 const apiPatienceMs = 5_000;
+const releaseDelayMaxMs = 15_000;
 
 export class PodResources {
   readonly images: ImagePuller;
@@ -20,29 +21,17 @@ export class PodResources {
   readonly volumes: PodVolumes | undefined;
   readonly #context: PodContext;
   readonly #environments: Map<string, readonly (readonly [string, string])[]>;
+  #releaseDelayMs = 0;
 
   constructor(context: PodContext, checkpoint: Checkpoint | undefined) {
-    const { directories, client, source, node, runtime } = context;
     this.#context = context;
     this.#environments = new Map(Object.entries(checkpoint?.environments ?? {}));
     this.images = new ImagePuller(context);
-    this.volumes =
-      directories &&
-      new PodVolumes(
-        {
-          directories,
-          source,
-          node,
-          prepareClaim: (pod, volume) =>
-            prepareClaim({ client, node: context.nodeObject(), localPathRoot: directories.localPath }, pod, volume),
-          extractImage: async (pod, volume, directory, signal) => {
-            const { reference: image = "", pullPolicy: policy } = volume.image ?? {};
-            await this.images.ensure({ pod, image, policy, event: eventsOf(context, pod), signal });
-            await runtime.extractImage({ pod: podIdentity(pod), image, directory }, signal);
-          },
-        },
-        checkpoint?.volumes,
-      );
+    this.volumes = context.volumes?.forPod(async (pod, volume, directory, signal) => {
+      const { reference: image = "", pullPolicy: policy } = volume.image ?? {};
+      await this.images.ensure({ pod, image, policy, event: eventsOf(context, pod), signal });
+      await context.runtime.extractImage({ pod: podIdentity(pod), image, directory }, signal);
+    }, checkpoint);
   }
 
   checkpoint(pod: Pod): Checkpoint {
@@ -68,12 +57,22 @@ export class PodResources {
     return values;
   }
 
-  /** Drops the Secret values and the devices of a pod that will not run again. */
-  async release(uid: string): Promise<void> {
+  /**
+   * Drops the Secret values, devices and volumes of a pod that will not run again.
+   * @throws Error if a volume cannot be released yet, after a delay that grows with each failure
+   */
+  async release(pod: Pod, signal: AbortSignal): Promise<void> {
     this.#environments.clear();
-    this.volumes?.paths.clear();
-    await this.#context.devices?.release(uid);
-    await this.#context.directories?.removeVolumes(uid);
+    await this.#context.devices?.release(uidOf(pod));
+    try {
+      await this.volumes?.tearDown(uidOf(pod));
+    } catch (error) {
+      // An orphan may have no name.
+      if (pod.metadata?.name !== undefined) eventsOf(this.#context, pod)("Warning", "FailedUnmount", messageOf(error));
+      await delay(this.#releaseDelayMs, undefined, { signal });
+      this.#releaseDelayMs = Math.min(releaseDelayMaxMs, 2 * this.#releaseDelayMs + 100);
+      throw error;
+    }
   }
 }
 

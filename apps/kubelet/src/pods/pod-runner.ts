@@ -95,7 +95,7 @@ export class PodRunner {
     const uid = uidOf(view.pod);
     this.#oomKills.stopping(view.containers);
     await killPod(this.#context, uid, this.#stopRequest(view, deadlineMs, signal));
-    await this.#resources.release(uid);
+    await this.#resources.release(view.pod, signal);
     await this.#cgroup.remove(uid);
   }
 

@@ -8,6 +8,7 @@ import { tryCommand } from "@triarch/machine";
 import { uidOf } from "../model/pod-containers.ts";
 import { newestByName } from "../pods/pod-history.ts";
 import type { NodeDirectories } from "../volumes/node-directories.ts";
+import type { VolumeStatistics, VolumeSummary } from "../volumes/volume-statistics.ts";
 import type { Level, Levels, PodDiskUsage } from "./eviction-plan.ts";
 
 export interface Usage {
@@ -22,7 +23,11 @@ export interface Sample {
   readonly node: Usage;
   readonly levels: Levels;
   readonly containers: readonly (ContainerUsage & Usage)[];
+  /** By pod uid. */
+  readonly volumes?: ReadonlyMap<string, readonly VolumeSummary[]> | undefined;
 }
+
+type VolumeSource = Pick<VolumeStatistics, "summaries"> | undefined;
 
 export class UsageMonitor {
   /** Undefined before the first sample. */
@@ -30,8 +35,10 @@ export class UsageMonitor {
   readonly #runtime: NodeRuntime;
   readonly #directories: NodeDirectories;
   readonly #clock: Clock;
+  readonly #volumes: VolumeSource;
 
-  constructor(parts: { runtime: NodeRuntime; directories: NodeDirectories; clock: Clock }) {
+  constructor(parts: { runtime: NodeRuntime; directories: NodeDirectories; clock: Clock; volumes?: VolumeSource }) {
+    this.#volumes = parts.volumes;
     this.#runtime = parts.runtime;
     this.#directories = parts.directories;
     this.#clock = parts.clock;
@@ -56,6 +63,7 @@ export class UsageMonitor {
       levels,
       node: withRate(node, previous?.node),
       containers: containers.map((usage) => withRate(usage, before.get(usage.id))),
+      volumes: this.#volumes?.summaries(),
     });
   }
 

@@ -34,6 +34,7 @@ export function statsSummary(nodeName: string, sample: Sample | undefined): obje
       podRef: containers[0]?.pod,
       ...stats(total(containers)),
       containers: containers.map((container) => ({ name: container.name, ...stats(container) })),
+      volume: sample.volumes?.get(containers[0]?.pod.uid ?? ""),
     })),
   };
 }

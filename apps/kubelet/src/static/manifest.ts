@@ -77,7 +77,7 @@ function validate(pod: Pod, name: string): void {
   const references = [
     serviceAccountName,
     ...imagePullSecrets,
-    ...volumes.map((volume) => volume.persistentVolumeClaim ?? volume.ephemeral),
+    ...volumes.map((volume) => volume.persistentVolumeClaim ?? volume.ephemeral ?? volume.csi),
     ...volumes.flatMap(projectionsOf).map((source) => source.configMap ?? source.secret ?? source.serviceAccountToken),
     ...containers.flatMap(({ envFrom = [] }) => envFrom),
     ...containers.flatMap(({ env = [] }) =>
@@ -85,6 +85,8 @@ function validate(pod: Pod, name: string): void {
     ),
   ];
   if (references.some((reference) => reference !== undefined)) {
-    throw new Error("a static pod cannot use a service account, Secret, ConfigMap or claim; use hostPath or env");
+    throw new Error(
+      "a static pod cannot use a service account, Secret, ConfigMap, claim or CSI volume; use hostPath or env",
+    );
   }
 }

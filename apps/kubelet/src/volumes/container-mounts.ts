@@ -3,8 +3,8 @@ import { chmod, mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { dirname, join, relative } from "node:path";
 import type { Container, Pod, VolumeMount } from "@triarch/apimachinery";
 import { confinedPath, decodeText } from "@triarch/base";
-import type { Mount } from "@triarch/cri";
-import { bindMount, removeMountedTree } from "@triarch/machine";
+import type { Device, Mount } from "@triarch/cri";
+import { bindMount, mountOf, removeMountedTree } from "@triarch/machine";
 import { ConfigError } from "../containers/config-source.ts";
 import { expand } from "../containers/expansion.ts";
 import { messageFile } from "./termination-message.ts";
@@ -12,8 +12,9 @@ import { uidOf } from "../model/pod-containers.ts";
 import { hostsFile, resolvConf, type ClusterDns } from "./network-files.ts";
 import type { NodeDirectories } from "./node-directories.ts";
 import { pinInside } from "./pinned-path.ts";
-import type { VolumePath } from "./pod-volumes.ts";
 import { isProjected } from "./projected-files.ts";
+import type { FileCallRunner, RemoteFiles } from "./remote-files.ts";
+import type { VolumePath } from "./volume-plugin.ts";
 
 export interface MountInput {
   readonly directories: NodeDirectories;
@@ -24,10 +25,18 @@ export interface MountInput {
   readonly podIps: readonly string[];
   readonly env: ReadonlyMap<string, string>;
   readonly volumes: ReadonlyMap<string, VolumePath>;
+  readonly remoteFiles: Pick<RemoteFiles, "open">;
   /** Whether the runtime can make submounts read-only. */
   readonly recursiveReadOnly: boolean;
 }
 
+/** A mount, and how the kubelet may touch its source. */
+interface PreparedMount {
+  readonly mount: Mount;
+  readonly run: FileCallRunner;
+}
+
+const direct: FileCallRunner = (call) => call();
 const propagations: Readonly<Record<string, Mount["propagation"]>> = {
   Bidirectional: "rshared",
   HostToContainer: "rslave",
@@ -38,19 +47,29 @@ export async function containerMounts(input: MountInput): Promise<readonly Mount
   const { directories, pod, container } = input;
   const subPaths = directories.disk(uidOf(pod), "subpaths", container.name);
   await removeMountedTree(subPaths);
-  const mounts: Mount[] = [];
+  const mounts: PreparedMount[] = [];
   for (const [index, mount] of (container.volumeMounts ?? []).entries()) {
     mounts.push(await volumeMount(input, mount, join(subPaths, String(index))));
   }
-  const taken = new Set(mounts.map(({ containerPath }) => containerPath));
-  mounts.push(...(await ownFiles(input)).filter(({ containerPath }) => !taken.has(containerPath)));
+  const taken = new Set(mounts.map(({ mount }) => mount.containerPath));
+  for (const mount of await ownFiles(input)) if (!taken.has(mount.containerPath)) mounts.push({ mount, run: direct });
   await createNestedMountPoints(input, mounts);
-  return mounts;
+  return mounts.map(({ mount }) => mount);
 }
 
-async function volumeMount(input: MountInput, mount: VolumeMount, subPathTarget: string): Promise<Mount> {
+/** The container's block volumes. @throws ConfigError */
+export function containerDevices(container: Container, volumes: ReadonlyMap<string, VolumePath>): readonly Device[] {
+  return (container.volumeDevices ?? []).map(({ name, devicePath }) => {
+    const volume = volumes.get(name);
+    if (volume?.isDevice !== true) throw new ConfigError(`volume "${name}" must be a claim with volumeMode Block`);
+    return { hostPath: volume.path, containerPath: join("/", devicePath), permissions: volume.readOnly ? "r" : "rwm" };
+  });
+}
+
+async function volumeMount(input: MountInput, mount: VolumeMount, subPathTarget: string): Promise<PreparedMount> {
   const volume = input.volumes.get(mount.name);
   if (volume === undefined) throw new ConfigError(`volume "${mount.name}" is mounted but not declared`);
+  if (volume.isDevice === true) throw new ConfigError(`volume "${mount.name}" is a block device; use volumeDevices`);
   const recursive = mount.recursiveReadOnly ?? "Disabled";
   if (recursive === "Enabled" && !input.recursiveReadOnly) {
     throw new ConfigError(
@@ -58,15 +77,28 @@ async function volumeMount(input: MountInput, mount: VolumeMount, subPathTarget:
     );
   }
   const subPath = subPathOf(mount, input.env);
-  if (subPath !== "") await bindSubPath(volume.path, subPath, subPathTarget);
+  const run = volume.remote === undefined ? direct : await input.remoteFiles.open(volume.path, volume.remote);
+  if (subPath !== "") await run(() => bindSubPath(volume.path, subPath, subPathTarget));
+  const hostPath = subPath === "" ? volume.path : subPathTarget;
   const propagation = propagations[mount.mountPropagation ?? ""];
-  return {
-    hostPath: subPath === "" ? volume.path : subPathTarget,
+  if (propagation !== undefined) await run(() => requirePropagation(mount, hostPath));
+  const prepared = {
+    hostPath,
     containerPath: join("/", mount.mountPath, "."),
     readOnly: mount.readOnly === true || volume.readOnly,
     recursiveReadOnly: recursive !== "Disabled" && input.recursiveReadOnly,
     ...(propagation === undefined ? {} : { propagation }),
   };
+  return { mount: prepared, run };
+}
+
+async function requirePropagation({ name, mountPropagation }: VolumeMount, hostPath: string): Promise<void> {
+  const { path, propagation = "shared" } = (await mountOf(hostPath)) ?? {};
+  if (propagation === "shared" || (propagation === "slave" && mountPropagation === "HostToContainer")) return;
+  throw new ConfigError(
+    `volume "${name}" has mountPropagation ${mountPropagation}, but ${path} is not a shared mount on this node; ` +
+      `run "mount --make-rshared ${path}" there, or use mountPropagation None`,
+  );
 }
 
 function subPathOf({ subPath = "", subPathExpr = "" }: VolumeMount, env: ReadonlyMap<string, string>): string {
@@ -110,11 +142,12 @@ async function ownFiles({ directories, dns, pod, container, attempt, podIps }: M
 }
 
 /** The runtime cannot create a mount point inside a read-only volume. */
-async function createNestedMountPoints({ pod, volumes }: MountInput, mounts: readonly Mount[]): Promise<void> {
+async function createNestedMountPoints({ pod, volumes }: MountInput, mounts: readonly PreparedMount[]): Promise<void> {
   const projected = new Set((pod.spec?.volumes ?? []).filter(isProjected).map(({ name }) => volumes.get(name)?.path));
-  for (const outer of mounts.filter(({ hostPath }) => projected.has(hostPath))) {
-    for (const inner of mounts.filter(({ containerPath }) => containerPath.startsWith(`${outer.containerPath}/`))) {
-      await using source = await pinInside(inner.hostPath, "", false);
+  for (const { mount: outer } of mounts.filter(({ mount }) => projected.has(mount.hostPath))) {
+    for (const { mount: inner, run } of mounts) {
+      if (!inner.containerPath.startsWith(`${outer.containerPath}/`)) continue;
+      await using source = await run(() => pinInside(inner.hostPath, "", false));
       const point = confinedPath(outer.hostPath, relative(outer.containerPath, inner.containerPath));
       await mkdir(source.stats.isDirectory() ? point : dirname(point), { recursive: true });
       if (!source.stats.isDirectory()) await writeFile(point, "", { flag: "a" });

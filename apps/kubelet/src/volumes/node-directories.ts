@@ -1,8 +1,12 @@
 // The kubelet's data directory.
-//   pods/UID/           on disk: volumes/NAME, subpaths/CONTAINER/INDEX, messages/CONTAINER.ATTEMPT, etc/
+//   pods/UID/           on disk: volumes/NAME, subpaths/CONTAINER/INDEX, messages/CONTAINER.ATTEMPT, etc/, csi/
 //   memory/UID/         on a tmpfs: volumes/NAME of Secrets, ConfigMaps and tokens, and the pod's checkpoint
 //   local-path/VOLUME/  persistent volumes
+//   nfs/UID/NAME        mounted NFS volumes
+//   kubelet/            sockets and mounts of CSI drivers, unless the node has /var/lib/kubelet; see plugin-directory.ts
 //   seccomp/            profiles that the operator provides
+// NFS and CSI volumes are mounted outside pods/, so that removing a pod's directory cannot reach their data.
+import { existsSync } from "node:fs";
 import { chmod, mkdir, readdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { confinedNames, isFileName } from "@triarch/base";
@@ -14,6 +18,7 @@ export class NodeDirectories {
   readonly seccomp: string;
   readonly #disk: string;
   readonly #memory: string;
+  readonly #nfs: string;
 
   constructor(dataDir: string) {
     this.root = resolve(dataDir);
@@ -21,11 +26,12 @@ export class NodeDirectories {
     this.seccomp = join(this.root, "seccomp");
     this.#disk = join(this.root, "pods");
     this.#memory = join(this.root, "memory");
+    this.#nfs = join(this.root, "nfs");
   }
 
   /** Needs root. Idempotent. */
   async create(): Promise<void> {
-    for (const directory of [this.#disk, this.#memory, this.localPath]) {
+    for (const directory of [this.#disk, this.#memory, this.#nfs, this.localPath]) {
       await mkdir(directory, { recursive: true });
       await chmod(directory, 0o700);
     }
@@ -42,9 +48,15 @@ export class NodeDirectories {
     return confinedNames(this.#memory, podUid, ...parts);
   }
 
+  /** @throws PathError as `disk` does */
+  nfs(podUid: string, ...parts: readonly string[]): string {
+    return confinedNames(this.#nfs, podUid, ...parts);
+  }
+
   /** The uids of all pods that have files. */
   async pods(): Promise<ReadonlySet<string>> {
-    return new Set([...(await readdir(this.#disk)), ...(await readdir(this.#memory))]);
+    const withNfs = existsSync(this.#nfs) ? await readdir(this.#nfs) : [];
+    return new Set([...(await readdir(this.#disk)), ...(await readdir(this.#memory)), ...withNfs]);
   }
 
   /** Removes the volumes of a pod that will not run again. */

@@ -1,44 +1,57 @@
-// The volumes of one pod: sets each up once, and keeps those that are made of API objects current.
-import { existsSync } from "node:fs";
-import { chmod, mkdir, rename } from "node:fs/promises";
-import { amounts, type Pod, type Volume } from "@triarch/apimachinery";
-import { mountTmpfs, removeMountedTree } from "@triarch/machine";
-import { ConfigError, messageOf, type ConfigSource } from "../containers/config-source.ts";
-import type { NodeFacts } from "../containers/downward-api.ts";
-import { podLimit } from "../containers/container-resources.ts";
+// The volumes of one pod: sets each up once through its plugin, keeps it current, and tears it down.
+import { claimNameOf, type Node, type Pod, type Volume } from "@triarch/apimachinery";
+import { serialQueue } from "@triarch/base";
+import type { KubeClient } from "@triarch/client";
+import { ConfigError, messageOf } from "../containers/config-source.ts";
 import { uidOf } from "../model/pod-containers.ts";
-import { applyFsGroup } from "./fs-group.ts";
-import { prepareHostPath, type ClaimedPath } from "./host-volumes.ts";
+import { readBoundClaim, usesOf, type BoundClaim } from "./claims.ts";
 import type { NodeDirectories } from "./node-directories.ts";
-import { isProjected, projectedFiles } from "./projected-files.ts";
-import { writeVolumeFiles } from "./volume-writer.ts";
+import { isProjected } from "./projected-files.ts";
+import type { OperationObserver } from "./volume-metrics.ts";
+import type { VolumePath, VolumePlugin, VolumeRequest, VolumeSpec } from "./volume-plugin.ts";
 
-export interface VolumePath {
-  readonly path: string;
-  readonly readOnly: boolean;
-  /** Release 0.1.0 put this volume on disk. It moves to memory with the pod's next sandbox. */
-  readonly legacy?: boolean;
+/** What the pods of a node share. */
+export interface VolumeHost {
+  readonly client: Pick<KubeClient, "get">;
+  readonly directories: NodeDirectories;
+  /** The first that supports a volume serves it. */
+  readonly plugins: readonly VolumePlugin[];
+  readonly nodeObject: () => Node;
+  /** The pods that hold volumes, by uid. Each adds and removes itself. */
+  readonly pods: Map<string, PodVolumes>;
+  readonly timeOperation: OperationObserver;
 }
 
-export interface PodVolumesOptions {
-  readonly directories: NodeDirectories;
-  readonly source: ConfigSource;
-  readonly node: NodeFacts;
-  readonly prepareClaim: (pod: Pod, volume: Volume) => Promise<ClaimedPath>;
-  /** Pulls the volume's image and copies its files into the directory. */
-  readonly extractImage: (pod: Pod, volume: Volume, directory: string, signal: AbortSignal) => Promise<void>;
+/** Pulls the volume's image and copies its files into the directory. */
+export type ImageExtractor = (pod: Pod, volume: Volume, directory: string, signal: AbortSignal) => Promise<void>;
+
+export interface SavedVolumes {
+  readonly pod: Pod;
+  readonly volumes: Readonly<Record<string, VolumePath>>;
 }
 
 export class PodVolumes {
   /** By volume name; only volumes that are ready. */
   readonly paths: Map<string, VolumePath>;
-  readonly #options: PodVolumesOptions;
-  #writes: Promise<unknown> = Promise.resolve();
+  readonly #host: VolumeHost;
+  readonly #extractImage: ImageExtractor;
+  readonly #write = serialQueue();
+  /** The names of the volumes whose claim this pod holds, also while they are not ready. */
+  readonly #claimed: Set<string>;
+  #pod: Pod;
   #setUps: Promise<unknown> = Promise.resolve();
 
-  constructor(options: PodVolumesOptions, saved: Readonly<Record<string, VolumePath>> = {}) {
-    this.#options = options;
-    this.paths = new Map(Object.entries(saved));
+  constructor(host: VolumeHost, extractImage: ImageExtractor, saved?: SavedVolumes) {
+    this.#host = host;
+    this.#extractImage = extractImage;
+    this.#pod = saved?.pod ?? {};
+    this.paths = new Map(Object.entries(saved?.volumes ?? {}));
+    this.#claimed = new Set(this.paths.keys());
+    if (saved !== undefined) host.pods.set(uidOf(saved.pod), this);
+  }
+
+  get pod(): Pod {
+    return this.#pod;
   }
 
   /**
@@ -47,18 +60,56 @@ export class PodVolumes {
    * @throws ConfigError naming the first volume that failed
    */
   setUp(pod: Pod, inUse: boolean, signal: AbortSignal): Promise<void> {
+    this.#pod = pod;
+    this.#host.pods.set(uidOf(pod), this);
     const done = this.#setUpAll(pod, inUse, signal);
     this.#setUps = done.catch(() => undefined);
     return done;
   }
 
   /** Resolves when no file is being written. */
-  async settled(): Promise<void> {
-    await this.#writes;
+  settled(): Promise<void> {
+    return this.#write(() => Promise.resolve());
+  }
+
+  /** Updates each volume whose content can change. One that fails keeps its files. @returns the failures */
+  async refresh(pod: Pod, signal: AbortSignal): Promise<readonly ConfigError[]> {
+    // A set-up in flight may have read the object before the change that caused this refresh.
+    await this.#setUps;
+    const failures: ConfigError[] = [];
+    const refresh = async (volume: Volume, path: VolumePath): Promise<void> => {
+      const request = this.#request({ pod, volume, ...(await this.#readClaim(pod, volume)) }, true, signal);
+      await this.#pluginOf(request).refresh?.(request, path);
+    };
+    const refreshes = (pod.spec?.volumes ?? []).map(async (volume) => {
+      const path = this.paths.get(volume.name);
+      if (path === undefined || signal.aborted || !(isProjected(volume) || path.needsRefresh === true)) return;
+      await refresh(volume, path).catch((error: unknown) => failures.push(failure(volume, error)));
+    });
+    await Promise.all(refreshes);
+    return signal.aborted ? [] : failures;
+  }
+
+  /** For a pod that will not run again. @throws ConfigError if a volume is still held; the call must then be repeated */
+  async tearDown(podUid: string): Promise<void> {
+    const { directories, plugins, pods, timeOperation } = this.#host;
+    this.paths.clear();
+    // The bind mounts of subPaths go first, because they keep their volumes busy.
+    await directories.removeVolumes(podUid);
+    for (const plugin of plugins) {
+      const finish = timeOperation("volume_unmount", plugin.name);
+      try {
+        if ((await plugin.tearDown?.(podUid)) === true) finish("success");
+      } catch (cause) {
+        finish("fail-unknown");
+        throw new ConfigError(`UnmountVolume.TearDown failed: ${messageOf(cause)}`, { cause });
+      }
+    }
+    pods.delete(podUid);
   }
 
   async #setUpAll(pod: Pod, inUse: boolean, signal: AbortSignal): Promise<void> {
-    for (const volume of pod.spec?.volumes ?? []) {
+    for (const volume of neededVolumes(pod)) {
       const known = this.paths.get(volume.name);
       if (known !== undefined && (inUse || known.legacy !== true)) continue;
       signal.throwIfAborted();
@@ -71,92 +122,69 @@ export class PodVolumes {
     }
   }
 
-  /** Rewrites each projected volume whose content changed. One that fails keeps its files. @returns the failures */
-  async refresh(pod: Pod, signal: AbortSignal): Promise<readonly ConfigError[]> {
-    // A set-up in flight may have read the object before the change that caused this refresh.
-    await this.#setUps;
-    const failures: ConfigError[] = [];
-    for (const volume of (pod.spec?.volumes ?? []).filter(isProjected)) {
-      const path = this.paths.get(volume.name)?.path;
-      if (path === undefined || signal.aborted) continue;
-      await this.#project(pod, volume, path, signal).catch((error: unknown) => failures.push(failure(volume, error)));
-    }
-    return signal.aborted ? [] : failures;
-  }
-
   async #setUp(pod: Pod, volume: Volume, inUse: boolean, signal: AbortSignal): Promise<VolumePath> {
-    const { directories } = this.#options;
-    const onDisk = directories.disk(uidOf(pod), "volumes", volume.name);
-    if (volume.hostPath !== undefined) {
-      await prepareHostPath(volume.hostPath);
-      return { path: volume.hostPath.path, readOnly: false };
+    const bound = await this.#readClaim(pod, volume);
+    const isExclusive = bound?.persistentVolume.spec?.accessModes?.includes("ReadWriteOncePod") === true;
+    if (isExclusive && this.#otherUsers(pod, volume).length > 0) {
+      throw new ConfigError("volume uses the ReadWriteOncePod access mode and is already in use by another pod");
     }
-    if (isProjected(volume)) {
-      if (inUse && existsSync(onDisk)) return { path: onDisk, readOnly: true, legacy: true };
-      await removeMountedTree(onDisk);
-      const path = directories.memory(uidOf(pod), "volumes", volume.name);
-      await this.#project(pod, volume, path, signal);
-      return { path, readOnly: true };
+    this.#claimed.add(volume.name);
+    const request = this.#request({ pod, volume, ...bound }, inUse, signal);
+    const plugin = this.#pluginOf(request);
+    const finish = this.#host.timeOperation("volume_mount", plugin.name);
+    try {
+      const path = await plugin.setUp(request);
+      finish("success");
+      return path;
+    } catch (error) {
+      finish("fail-unknown");
+      throw error;
     }
-    if (volume.image !== undefined) {
-      if (!existsSync(onDisk)) await this.#extract(pod, volume, onDisk, signal);
-      return { path: onDisk, readOnly: true };
-    }
-    if (volume.persistentVolumeClaim !== undefined || volume.ephemeral !== undefined) {
-      const { path, takesFsGroup } = await this.#options.prepareClaim(pod, volume);
-      const readOnly = volume.persistentVolumeClaim?.readOnly === true;
-      if (takesFsGroup && !readOnly) await own(pod, path);
-      return { path, readOnly };
-    }
-    if (inUse && existsSync(onDisk)) return { path: onDisk, readOnly: false, legacy: true };
-    await this.#emptyDir(pod, volume, onDisk);
-    return { path: onDisk, readOnly: false };
   }
 
-  /** fsGroup applies once, to the new and empty volume. An existing one keeps the modes that its pod has set. */
-  async #emptyDir(pod: Pod, { emptyDir = {} }: Volume, path: string): Promise<void> {
-    if (emptyDir.medium === "Memory") {
-      const { sizeLimit = "0" } = emptyDir;
-      const limits = [amounts({ sizeLimit }).get("sizeLimit"), podLimit(pod, "memory")].map(
-        (bytes) => bytes || Infinity,
+  async #readClaim(pod: Pod, volume: Volume): Promise<BoundClaim | undefined> {
+    const { client, nodeObject } = this.#host;
+    const claimName = claimNameOf(pod, volume);
+    if (claimName === undefined) return undefined;
+    return readBoundClaim({ client, node: nodeObject() }, { pod, volume, claimName });
+  }
+
+  /** The other pods of this node that hold the claim behind the volume. */
+  #otherUsers(pod: Pod, volume: Volume): readonly { readonly isReady: boolean }[] {
+    const claimName = claimNameOf(pod, volume);
+    if (claimName === undefined) return [];
+    return [...this.#host.pods.values()]
+      .filter((other) => uidOf(other.pod) !== uidOf(pod) && other.pod.metadata?.namespace === pod.metadata?.namespace)
+      .flatMap((other) =>
+        (other.pod.spec?.volumes ?? [])
+          .filter((held) => other.#claimed.has(held.name) && claimNameOf(other.pod, held) === claimName)
+          .map((held) => ({ isReady: other.paths.has(held.name) })),
       );
-      const sizeBytes = Math.min(...limits, this.#options.node.allocatable.memoryBytes);
-      const fsGroup = pod.spec?.securityContext?.fsGroup;
-      const ownership = fsGroup === undefined ? ["mode=1777"] : ["mode=3777", `gid=${fsGroup}`];
-      await mkdir(path, { recursive: true });
-      await mountTmpfs(path, [`size=${sizeBytes}`, ...ownership]);
-    } else if (!existsSync(path)) {
-      const partial = `${path}.partial`;
-      await mkdir(partial, { recursive: true });
-      await chmod(partial, 0o777);
-      await own(pod, partial);
-      await rename(partial, path);
-    }
   }
 
-  async #project(pod: Pod, volume: Volume, path: string, signal: AbortSignal): Promise<void> {
-    const { source, node } = this.#options;
-    const files = await projectedFiles({ pod, volume, source, node });
-    signal.throwIfAborted();
-    const written = this.#writes.then(() => writeVolumeFiles(path, files, pod.spec?.securityContext?.fsGroup));
-    this.#writes = written.catch(() => undefined);
-    await written;
+  #request(spec: VolumeSpec & Partial<BoundClaim>, inUse: boolean, signal: AbortSignal): VolumeRequest {
+    return {
+      ...spec,
+      inUse,
+      signal,
+      isShared: this.#otherUsers(spec.pod, spec.volume).some(({ isReady }) => isReady),
+      write: this.#write,
+      extractImage: (directory) => this.#extractImage(spec.pod, spec.volume, directory, signal),
+    };
   }
 
-  /** The directory gets its name only when it is complete. */
-  async #extract(pod: Pod, volume: Volume, path: string, signal: AbortSignal): Promise<void> {
-    const partial = `${path}.partial`;
-    await removeMountedTree(partial);
-    await mkdir(partial, { recursive: true });
-    await chmod(partial, 0o755);
-    await this.#options.extractImage(pod, volume, partial, signal);
-    await rename(partial, path);
+  #pluginOf(spec: VolumeSpec): VolumePlugin {
+    const plugin = this.#host.plugins.find((candidate) => candidate.supports(spec));
+    if (plugin !== undefined) return plugin;
+    const name = spec.persistentVolume?.metadata?.name;
+    throw new ConfigError(`PersistentVolume "${name}" is of an unsupported kind; use csi, nfs, local or hostPath`);
   }
 }
 
-async function own({ spec }: Pod, path: string): Promise<void> {
-  const { fsGroup, fsGroupChangePolicy } = spec?.securityContext ?? {};
-  if (fsGroup !== undefined) await applyFsGroup(path, fsGroup, fsGroupChangePolicy);
+/** Storage that no container names is not mounted. */
+export function neededVolumes(pod: Pod): readonly Volume[] {
+  const isStorage = (volume: Volume): boolean => (volume.csi ?? volume.nfs ?? claimNameOf(pod, volume)) !== undefined;
+  return (pod.spec?.volumes ?? []).filter((volume) => !isStorage(volume) || usesOf(pod, volume).length > 0);
 }
 
 function failure({ name }: Volume, cause: unknown): ConfigError {

@@ -1,8 +1,10 @@
 // A gRPC client for one Unix socket. It connects on demand, so the first call after the server's restart succeeds.
+import { closeSync, existsSync, openSync } from "node:fs";
 import { connect, constants, type ClientHttp2Session, type IncomingHttpHeaders } from "node:http2";
-import { createConnection } from "node:net";
+import { createConnection, type Socket } from "node:net";
+import { basename, dirname } from "node:path";
 import { unescape } from "node:querystring";
-import { frame, grpcCodes, LocalGrpcError, messagesOf, type Method } from "./protocol.ts";
+import { frame, grpcCodes, LocalGrpcError, messagesOf, socketPathBytesMax, type Method } from "./protocol.ts";
 
 export interface CallOptions {
   /** Absent: no limit. */
@@ -78,7 +80,7 @@ export class GrpcClient {
 
   #connected(): ClientHttp2Session {
     if (this.#session !== undefined && !this.#session.closed && !this.#session.destroyed) return this.#session;
-    const session = connect("http://localhost", { createConnection: () => createConnection(this.socketPath) });
+    const session = connect("http://localhost", { createConnection: () => connectSocket(this.socketPath) });
     // Each stream reports the error too.
     session.on("error", () => undefined);
     return (this.#session = session);
@@ -94,4 +96,11 @@ export class GrpcClient {
     const reason = cause instanceof Error ? cause.message : message;
     return new LocalGrpcError(grpcCodes.unavailable, `cannot reach ${this.socketPath}: ${reason}`, { cause: error });
   }
+}
+
+/** A path that is too long for a socket address is reached through its open directory. */
+function connectSocket(path: string): Socket {
+  if (Buffer.byteLength(path) <= socketPathBytesMax || !existsSync(path)) return createConnection(path);
+  const directory = openSync(dirname(path), "r");
+  return createConnection(`/proc/self/fd/${directory}/${basename(path)}`).once("close", () => closeSync(directory));
 }

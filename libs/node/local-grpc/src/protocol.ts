@@ -4,15 +4,32 @@ import type { MessageType } from "./message.ts";
 
 export const grpcCodes = {
   ok: 0,
+  canceled: 1,
   unknown: 2,
   invalidArgument: 3,
   deadlineExceeded: 4,
   notFound: 5,
+  alreadyExists: 6,
+  permissionDenied: 7,
   resourceExhausted: 8,
+  failedPrecondition: 9,
+  aborted: 10,
+  outOfRange: 11,
   unimplemented: 12,
   internal: 13,
   unavailable: 14,
+  dataLoss: 15,
+  unauthenticated: 16,
 } as const;
+
+/** The name that Go's gRPC gives a code in messages and metrics, such as `NotFound`. */
+export function grpcCodeName(code: number): string {
+  const [name = "unknown"] = Object.entries(grpcCodes).find(([, value]) => value === code) ?? [];
+  return code === grpcCodes.ok ? "OK" : `${name.charAt(0).toUpperCase()}${name.slice(1)}`;
+}
+
+/** A longer path is truncated silently. */
+export const socketPathBytesMax = 107;
 
 export class LocalGrpcError extends Error {
   override readonly name = "LocalGrpcError";

@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import { chmod, rm } from "node:fs/promises";
 import { createServer, type Http2Session, type ServerHttp2Stream } from "node:http2";
-import { frame, grpcCodes, LocalGrpcError, messagesOf, type Method } from "./protocol.ts";
+import { frame, grpcCodes, LocalGrpcError, messagesOf, socketPathBytesMax, type Method } from "./protocol.ts";
 
 export interface Handler {
   readonly path: string;
@@ -15,8 +15,6 @@ export interface GrpcServer {
 
 const connectionsMax = 128;
 const streamsMax = 64;
-/** A longer path is truncated silently. */
-const socketPathBytesMax = 107;
 
 /** @param respond returns one response, or a stream of them. The signal aborts when the client is gone. */
 export function handle<Request, RequestInit, Response, ResponseInit extends object>(

@@ -15,7 +15,16 @@ export type { PrivateContainerd } from "./containerd.ts";
 export { installCommand, installPackages, missingPackages, testPackages, workerPackages } from "./system-packages.ts";
 export { findCniPluginDir, findStaticBusybox } from "./system-files.ts";
 export type { SystemPackage } from "./system-packages.ts";
-export { bindMount, mountsBelow, mountTmpfs, removeMountedTree, unmountBelow } from "./mounts.ts";
+export {
+  bindMount,
+  isMountPoint,
+  makeSharedMount,
+  mountOf,
+  mountsBelow,
+  mountTmpfs,
+  removeMountedTree,
+  unmountBelow,
+} from "./mounts.ts";
 export { PodCgroups } from "./pod-cgroups.ts";
 export { watchShutdown, type ShutdownWatch } from "./shutdown-watch.ts";
 export * from "./cgroup-stats.ts";

@@ -1,17 +1,42 @@
 // Mounts in the current mount namespace.
 import { readFile, realpath, rm } from "node:fs/promises";
+import { basename, dirname, join } from "node:path";
 import { runCommand } from "./command.ts";
+
+export interface MountEntry {
+  readonly path: string;
+  readonly propagation: "shared" | "slave" | "private";
+}
 
 /** The mount points at or below `directory`, in the order in which they can be unmounted. */
 export async function mountsBelow(directory: string): Promise<string[]> {
   const root = await realpath(directory).catch(ignoreMissing);
   if (root === undefined) return [];
-  const table = (await readFile("/proc/self/mounts", "utf8").catch(ignoreMissing)) ?? "";
-  return table
-    .split("\n")
-    .map((line) => unescapePath(line.split(" ")[1] ?? ""))
-    .filter((path) => path === root || path.startsWith(`${root}/`))
+  return (await mountTable())
+    .map(({ path }) => path)
+    .filter((path) => isWithin(path, root))
     .reverse();
+}
+
+/** It does not touch the path itself, so it also returns for a file system that hangs. */
+export async function isMountPoint(path: string): Promise<boolean> {
+  const parent = await realpath(dirname(path)).catch(ignoreMissing);
+  return parent !== undefined && (await mountTable()).some((mount) => mount.path === join(parent, basename(path)));
+}
+
+/** The mount that holds an existing path. Undefined in a chroot whose root is not a mount point. */
+export async function mountOf(path: string): Promise<MountEntry | undefined> {
+  const resolved = await realpath(path);
+  const holders = (await mountTable()).filter((mount) => isWithin(resolved, mount.path));
+  // The sort is stable, so of two mounts on one path the upper one is last.
+  return holders.toSorted((left, right) => left.path.length - right.path.length).at(-1);
+}
+
+/** Lets mounts below a directory propagate to and from containers. Idempotent. */
+export async function makeSharedMount(directory: string): Promise<void> {
+  if ((await mountOf(directory))?.propagation === "shared") return;
+  if (!(await isMountPoint(directory))) await runCommand("mount", ["--rbind", directory, directory]);
+  await runCommand("mount", ["--make-rshared", directory]);
 }
 
 /** Mounts a tmpfs on an existing directory. @returns false if something is mounted there already */
@@ -39,13 +64,36 @@ export async function unmountBelow(directory: string): Promise<void> {
   const hasMountsBelow = (path: string): boolean => paths.some((other) => other.startsWith(`${path}/`));
   for (const path of paths.filter(hasMountsBelow))
     await runCommand("mount", ["--no-canonicalize", "--make-rslave", path]);
-  for (const path of paths) await runCommand("umount", ["--lazy", "--no-canonicalize", path]);
+  // A file system's own helper, such as umount.nfs, would wait for the server.
+  for (const path of paths) await runCommand("umount", ["--lazy", "--internal-only", "--no-canonicalize", path]);
 }
 
 /** Removes a tree. It unmounts first and fails if that fails, so it never deletes files through a bind mount. */
 export async function removeMountedTree(directory: string): Promise<void> {
-  await unmountBelow(directory);
+  if ((await mountsBelow(directory)).length > 0) {
+    await unmountBelow(directory);
+    const [left] = await mountsBelow(directory);
+    if (left !== undefined) throw new Error(`cannot remove ${directory}, because ${left} is still mounted`);
+  }
   await rm(directory, { recursive: true, force: true });
+}
+
+async function mountTable(): Promise<MountEntry[]> {
+  const table = (await readFile("/proc/self/mountinfo", "utf8").catch(ignoreMissing)) ?? "";
+  return table
+    .split("\n")
+    .filter((line) => line !== "")
+    .map((line) => {
+      const fields = line.split(" ");
+      const has = (tag: string): boolean =>
+        fields.slice(6, fields.indexOf("-", 6)).some((field) => field.startsWith(tag));
+      const propagation = has("shared:") ? "shared" : has("master:") ? "slave" : "private";
+      return { path: unescapePath(fields[4] ?? ""), propagation };
+    });
+}
+
+function isWithin(path: string, directory: string): boolean {
+  return directory === "/" || path === directory || path.startsWith(`${directory}/`);
 }
 
 /** The kernel writes space, tab, newline and backslash as octal escapes. */

@@ -92,6 +92,7 @@ function machineFlags({ masters }: Topology, worker: WorkerPlan): Flags {
     "system-reserved": `memory=${Math.min(limitMiB, Math.floor((totalmem() * share) / 2 ** 20))}Mi`,
     "container-log-dir": containerLogDir(worker),
     "device-plugin-dir": ownsMachine ? "/var/lib/kubelet/device-plugins" : undefined,
+    "csi-root-dir": ownsMachine ? "/var/lib/kubelet" : undefined,
     "shutdown-grace-period": ownsMachine ? "30s" : undefined,
   };
 }

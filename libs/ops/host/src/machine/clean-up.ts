@@ -27,12 +27,21 @@ export async function cleanUpNodes(topology: Topology): Promise<void> {
       if (runtime === "cri") await removeCriPods(topology, worker);
       else await removeContainers([`triarch.dev/cluster=${clusterId}`, `triarch.dev/node=${name}`]);
       await removePodCgroups(dataDir);
-      // Secrets go with the tmpfs. A subPath mount must go before anything deletes the directory.
-      for (const part of ["pods", "memory"]) await unmountBelow(join(dataDir, part));
+      // Secrets go with the tmpfs. Volumes and subPath mounts must go before anything deletes the directory.
+      for (const part of ["pods", "memory", "nfs", "kubelet"]) await unmountBelow(join(dataDir, part));
+      if (enter.length === 0) await unmountCsiVolumes(dataDir);
       if (enter.length === 0) await run([...programCommand("kube-proxy"), "--cleanup"]);
     }),
   );
   if (hostProxy !== undefined) await run([...programCommand("kube-proxy"), "--cleanup", "--host"]);
+}
+
+/** On a host, CSI volumes are mounted outside the data directory. The next kubelet has their drivers mount them again. */
+async function unmountCsiVolumes(dataDir: string): Promise<void> {
+  const pods = join(dataDir, "pods");
+  const uids = (await readdir(pods).catch(() => [])).filter((uid) => existsSync(join(pods, uid, "csi")));
+  for (const uid of uids) await unmountBelow(join("/var/lib/kubelet/pods", uid));
+  if (uids.length > 0) await unmountBelow("/var/lib/kubelet/plugins/kubernetes.io/csi");
 }
 
 async function removeContainers(label: string[]): Promise<void> {

@@ -1,0 +1,44 @@
+// Creates and removes the directories around a driver's mount points. No call here can delete a file of a volume.
+import { lstat, mkdir, rmdir, unlink } from "node:fs/promises";
+import { basename, dirname } from "node:path";
+import { isMountPoint } from "@triarch/machine";
+
+/** Directories that all volumes share. */
+const keptNames = ["pods", "csi", "publish", "staging"];
+/** From `mount` up to the pod's directory. */
+const levelsMax = 5;
+
+/** An existing mount is not touched, because it may hang. */
+export async function createMountPoint(path: string): Promise<void> {
+  if (!(await isMountPoint(path))) await mkdir(path, { recursive: true, mode: 0o750 });
+}
+
+/**
+ * Removes a released mount point and its empty parents.
+ * @returns false if the driver has left files there, which stay
+ * @throws Error if something is still mounted
+ */
+export async function removeMountPoint(path: string): Promise<boolean> {
+  if (await isMountPoint(path)) throw new Error(`the driver reported success, but ${path} is still mounted`);
+  const stats = await lstat(path).catch(() => undefined);
+  // The mount point of a block volume.
+  if (stats !== undefined && !stats.isDirectory()) await unlink(path);
+  else if (!(await removeIfEmpty(path))) return false;
+  let parent = dirname(path);
+  for (let level = 1; level < levelsMax && !keptNames.includes(basename(parent)); level++) {
+    if (!(await removeIfEmpty(parent))) break;
+    parent = dirname(parent);
+  }
+  return true;
+}
+
+async function removeIfEmpty(path: string): Promise<boolean> {
+  try {
+    await rmdir(path);
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (code === "ENOTEMPTY") return false;
+    if (code !== "ENOENT") throw error;
+  }
+  return true;
+}

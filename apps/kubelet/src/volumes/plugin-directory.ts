@@ -1,0 +1,48 @@
+// The directory that CSI drivers know as /var/lib/kubelet. On a worker that shares its machine it is somewhere else, and
+// paths are translated: hostPath volumes and registered sockets lead into it, and drivers get paths as they see them.
+//   plugins_registry/                                       the sockets of registrars
+//   plugins/                                                the sockets of drivers, and staged and block volumes
+//   pods/UID/volumes/kubernetes.io~csi/NAME/mount           published volumes
+// Users' data is mounted here, so nothing in it is ever removed recursively.
+import { mkdir } from "node:fs/promises";
+import { join, normalize, resolve } from "node:path";
+import { serialQueue } from "@triarch/base";
+import { makeSharedMount } from "@triarch/machine";
+
+export const standardRoot = "/var/lib/kubelet";
+/** It has a flag of its own. */
+const devicePlugins = `${standardRoot}/device-plugins`;
+
+export class PluginDirectory {
+  readonly registry: string;
+  readonly #root: string;
+  readonly #serially = serialQueue();
+
+  constructor(root: string) {
+    this.#root = resolve(root);
+    this.registry = join(this.#root, "plugins_registry");
+  }
+
+  /** Idempotent. */
+  async create(): Promise<void> {
+    for (const name of ["plugins", "plugins_registry", "pods"]) {
+      await mkdir(join(this.#root, name), { recursive: true, mode: 0o750 });
+    }
+  }
+
+  /** Where a path that a driver names is on this node. */
+  onNode(path: string): string {
+    return isTranslated(path) ? join(this.#root, normalize(path).slice(standardRoot.length)) : path;
+  }
+
+  /** As `onNode`, for a container's mount. A driver's mounts must reach the node, so the directory becomes shared. */
+  async hostPath(path: string): Promise<string> {
+    if (isTranslated(path)) await this.#serially(() => makeSharedMount(this.#root));
+    return this.onNode(path);
+  }
+}
+
+function isTranslated(path: string): boolean {
+  const isWithin = (directory: string): boolean => `${normalize(path)}/`.startsWith(`${directory}/`);
+  return isWithin(standardRoot) && !isWithin(devicePlugins);
+}

@@ -1,0 +1,97 @@
+// Volumes that are a path of the node: hostPath, local and local-path.
+import { chmod, mkdir, stat, writeFile } from "node:fs/promises";
+import { isLocalPathVolume, type HostPathVolumeSource, type Pod } from "@triarch/apimachinery";
+import { confinedNames } from "@triarch/base";
+import { ConfigError } from "../../containers/config-source.ts";
+import { directoryUsage, fileSystemUsage } from "../disk-usage.ts";
+import { applyFsGroup } from "../fs-group.ts";
+import type { NodeDirectories } from "../node-directories.ts";
+import type { PluginDirectory } from "../plugin-directory.ts";
+import { isBlock, isReadOnlyClaim, type VolumePlugin, type VolumeSpec } from "../volume-plugin.ts";
+
+/** It must come before `hostPathPlugin`, because its PersistentVolumes have a hostPath. */
+export function localPathPlugin(directories: NodeDirectories): VolumePlugin {
+  return {
+    name: "triarch.dev/local-path",
+    supports: ({ persistentVolume }) => persistentVolume !== undefined && isLocalPathVolume(persistentVolume),
+    async setUp(request) {
+      const { pod, persistentVolume, isShared } = request;
+      requirePlainDirectory(request);
+      // Found by name, so that the data directory can move.
+      const path = confinedNames(directories.localPath, persistentVolume?.metadata?.name ?? "");
+      const isNew = (await mkdir(path, { recursive: true })) !== undefined;
+      if (isNew) await chmod(path, 0o777);
+      const readOnly = isReadOnlyClaim(request);
+      // Neither a restart of the node nor a second pod with the same group changes the modes that a database has set.
+      const policy = isShared ? { fsGroupChangePolicy: "OnRootMismatch" } : {};
+      if (!readOnly && (isNew || !hasRun(pod))) await applyFsGroup(path, { ...pod.spec?.securityContext, ...policy });
+      return { path, readOnly };
+    },
+    measure: (_spec, { path }) => directoryUsage(path),
+  };
+}
+
+/** As in Kubernetes, fsGroup applies whenever the volume is set up while no other pod has it. */
+export const localPlugin: VolumePlugin = {
+  name: "kubernetes.io/local-volume",
+  supports: ({ persistentVolume }) => persistentVolume?.spec?.local !== undefined,
+  async setUp(request) {
+    const { path = "" } = request.persistentVolume?.spec?.local ?? {};
+    const readOnly = isReadOnlyClaim(request);
+    if (isBlock(request)) {
+      await prepareHostPath({ path, type: "BlockDevice" });
+      return { path, readOnly, isDevice: true };
+    }
+    requirePlainDirectory(request);
+    await prepareHostPath({ path, type: "Directory" });
+    if (!readOnly && !request.isShared) await applyFsGroup(path, request.pod.spec?.securityContext);
+    return { path, readOnly };
+  },
+  measure: async (_spec, { path, isDevice }) => (isDevice === true ? undefined : fileSystemUsage(path)),
+};
+
+/** As in Kubernetes, fsGroup does not apply, and there are no statistics. */
+export function hostPathPlugin(pluginDirectory: PluginDirectory): VolumePlugin {
+  const sourceOf = ({ volume, persistentVolume }: VolumeSpec) => volume.hostPath ?? persistentVolume?.spec?.hostPath;
+  return {
+    name: "kubernetes.io/host-path",
+    supports: (spec) => sourceOf(spec) !== undefined,
+    async setUp(request) {
+      requirePlainDirectory(request);
+      const { path: given = "", type = "" } = sourceOf(request) ?? {};
+      const path = await pluginDirectory.hostPath(given);
+      await prepareHostPath({ path, type });
+      return { path, readOnly: isReadOnlyClaim(request) };
+    },
+  };
+}
+
+function requirePlainDirectory(spec: VolumeSpec): void {
+  const { metadata, spec: { mountOptions = [] } = {} } = spec.persistentVolume ?? {};
+  if (isBlock(spec) || mountOptions.length > 0) {
+    throw new ConfigError(`PersistentVolume "${metadata?.name}": a directory has no volumeMode Block or mountOptions`);
+  }
+}
+
+function hasRun({ status }: Pod): boolean {
+  const statuses = [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])];
+  return statuses.some(({ containerID, lastState }) => (containerID ?? lastState?.terminated) !== undefined);
+}
+
+/** @throws ConfigError if the path is not of the required type */
+async function prepareHostPath({ path, type = "" }: HostPathVolumeSource): Promise<void> {
+  const existing = await stat(path).catch(() => undefined);
+  if (existing === undefined && (type === "" || type === "DirectoryOrCreate")) {
+    await mkdir(path, { recursive: true, mode: 0o755 });
+    return;
+  }
+  if (existing === undefined && type === "FileOrCreate") return writeFile(path, "", { flag: "a", mode: 0o644 });
+  const fits =
+    type === "" ||
+    (type.startsWith("Directory") && existing?.isDirectory()) ||
+    (type.startsWith("File") && existing?.isFile()) ||
+    (type === "Socket" && existing?.isSocket()) ||
+    (type === "CharDevice" && existing?.isCharacterDevice()) ||
+    (type === "BlockDevice" && existing?.isBlockDevice());
+  if (fits !== true) throw new ConfigError(`hostPath type check failed: ${path} is not a ${type}`);
+}

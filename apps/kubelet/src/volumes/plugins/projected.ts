@@ -1,0 +1,40 @@
+// Volumes that are made of API objects: configMap, secret, downwardAPI and projected.
+import { existsSync } from "node:fs";
+import type { Volume } from "@triarch/apimachinery";
+import { removeMountedTree } from "@triarch/machine";
+import type { ConfigSource } from "../../containers/config-source.ts";
+import type { NodeFacts } from "../../containers/downward-api.ts";
+import { uidOf } from "../../model/pod-containers.ts";
+import type { NodeDirectories } from "../node-directories.ts";
+import { projectedFiles } from "../projected-files.ts";
+import type { VolumePlugin, VolumeRequest } from "../volume-plugin.ts";
+import { writeVolumeFiles } from "../volume-writer.ts";
+
+const kinds: readonly (readonly [name: string, field: keyof Volume])[] = [
+  ["kubernetes.io/configmap", "configMap"],
+  ["kubernetes.io/secret", "secret"],
+  ["kubernetes.io/downward-api", "downwardAPI"],
+  ["kubernetes.io/projected", "projected"],
+];
+
+export function projectedPlugins(directories: NodeDirectories, source: ConfigSource, node: NodeFacts): VolumePlugin[] {
+  const project = async ({ pod, volume, signal, write }: VolumeRequest, path: string): Promise<void> => {
+    const files = await projectedFiles({ pod, volume, source, node });
+    signal.throwIfAborted();
+    await write(() => writeVolumeFiles(path, files, pod.spec?.securityContext?.fsGroup));
+  };
+  return kinds.map(([name, field]) => ({
+    name,
+    supports: ({ volume }) => volume[field] !== undefined,
+    async setUp(request) {
+      const { pod, volume, inUse } = request;
+      const onDisk = directories.disk(uidOf(pod), "volumes", volume.name);
+      if (inUse && existsSync(onDisk)) return { path: onDisk, readOnly: true, legacy: true };
+      await removeMountedTree(onDisk);
+      const path = directories.memory(uidOf(pod), "volumes", volume.name);
+      await project(request, path);
+      return { path, readOnly: true };
+    },
+    refresh: (request, { path }) => project(request, path),
+  }));
+}

@@ -1,0 +1,114 @@
+// The volumes of a node: its plugins, their background work, and their metrics.
+import { join } from "node:path";
+import type { Node, PersistentVolume } from "@triarch/apimachinery";
+import type { Clock, Timers } from "@triarch/base";
+import type { EventRecorder, KubeClient } from "@triarch/client";
+import type { Informer } from "@triarch/informer";
+import { Registry, type Logger } from "@triarch/telemetry";
+import type { ConfigSource } from "../containers/config-source.ts";
+import type { NodeFacts } from "../containers/downward-api.ts";
+import { SerialTask } from "../model/serial-task.ts";
+import type { NodeReporter } from "./csi/attachments.ts";
+import { CsiPlugin } from "./csi/csi-plugin.ts";
+import type { NodeDirectories } from "./node-directories.ts";
+import { PluginDirectory } from "./plugin-directory.ts";
+import { emptyDirPlugin } from "./plugins/empty-dir.ts";
+import { imagePlugin } from "./plugins/image.ts";
+import { nfsPlugin } from "./plugins/nfs.ts";
+import { hostPathPlugin, localPathPlugin, localPlugin } from "./plugins/node-paths.ts";
+import { projectedPlugins } from "./plugins/projected.ts";
+import { PodVolumes, type ImageExtractor, type SavedVolumes, type VolumeHost } from "./pod-volumes.ts";
+import { RemoteFiles } from "./remote-files.ts";
+import { callObserver, operationObserver, registerVolumeGauges } from "./volume-metrics.ts";
+import { VolumeStatistics } from "./volume-statistics.ts";
+
+export interface VolumeManagerOptions {
+  readonly client: KubeClient;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly logger: Logger;
+  readonly registry?: Registry;
+  readonly recorder: Pick<EventRecorder, "event">;
+  readonly directories: NodeDirectories;
+  /** What drivers see as /var/lib/kubelet. Default: `kubelet` in the data directory. */
+  readonly csiRootDir?: string | undefined;
+  /** Default: mount.nfs. */
+  readonly nfsHelper?: string | undefined;
+  readonly source: ConfigSource;
+  readonly node: NodeFacts;
+  readonly nodeObject: () => Node;
+  readonly nodeReporter: NodeReporter;
+  /** This node only. */
+  readonly nodes: Pick<Informer<Node>, "onChange">;
+  /** With the index `claim` of `claimIndex`. */
+  readonly persistentVolumes: Pick<Informer<PersistentVolume>, "lister" | "onChange">;
+}
+
+const statisticsRoundMs = 5_000;
+
+/** Indexes a PersistentVolume by the `namespace/name` of the claim that uses it. */
+export function claimIndex({ spec, status }: PersistentVolume): readonly string[] {
+  const isReleased = status?.phase === "Released" || status?.phase === "Failed";
+  return spec?.claimRef === undefined || isReleased ? [] : [`${spec.claimRef.namespace}/${spec.claimRef.name}`];
+}
+
+export class VolumeManager {
+  readonly remoteFiles: RemoteFiles;
+  readonly statistics: VolumeStatistics;
+  readonly #csi: CsiPlugin;
+  readonly #host: VolumeHost;
+  readonly #rounds: SerialTask;
+
+  constructor(options: VolumeManagerOptions) {
+    const { directories, source, node, registry = new Registry(), timers, persistentVolumes } = options;
+    const pluginDirectory = new PluginDirectory(options.csiRootDir ?? join(directories.root, "kubelet"));
+    this.remoteFiles = new RemoteFiles(timers);
+    this.#csi = new CsiPlugin({
+      ...options,
+      nodeName: node.nodeName,
+      pluginDirectory,
+      remoteFiles: this.remoteFiles,
+      timeCall: callObserver(registry),
+    });
+    options.nodes.onChange(({ type }) => type === "added" && this.#csi.nodeAdded());
+    const plugins = [
+      ...projectedPlugins(directories, source, node),
+      imagePlugin(directories),
+      localPathPlugin(directories),
+      localPlugin,
+      hostPathPlugin(pluginDirectory),
+      nfsPlugin(directories, options.nfsHelper),
+      this.#csi,
+      emptyDirPlugin(directories, node),
+    ];
+    this.#host = { ...options, plugins, pods: new Map(), timeOperation: operationObserver(registry) };
+    const volumeOfClaim = (key: string) => persistentVolumes.lister.byIndex("claim", key)[0];
+    this.statistics = new VolumeStatistics({ ...options, ...this.#host, volumeOfClaim });
+    registerVolumeGauges(registry, this.statistics);
+    this.#rounds = new SerialTask(timers, () => {
+      this.statistics.round();
+      return Promise.resolve(statisticsRoundMs);
+    });
+  }
+
+  /** Finds the volumes of the previous kubelet. It must finish before the node's first status and the first pod. */
+  async start(): Promise<void> {
+    await this.#csi.start();
+    this.#rounds.request();
+  }
+
+  /** Volumes stay mounted. */
+  close(): void {
+    void this.#rounds.close();
+    this.#csi.close();
+  }
+
+  forPod(extractImage: ImageExtractor, saved?: SavedVolumes): PodVolumes {
+    return new PodVolumes(this.#host, extractImage, saved);
+  }
+
+  /** For the Node's status. */
+  volumesInUse(): readonly string[] {
+    return this.#csi.volumesInUse();
+  }
+}
