@@ -1,0 +1,123 @@
+// Builds what the workers of all pods share, and the agent that reports the Node.
+import { mkdir } from "node:fs/promises";
+import { join } from "node:path";
+import {
+  localPath,
+  managedAttachAnnotation,
+  type Node,
+  type PersistentVolume,
+  type Service,
+} from "@triarch/apimachinery";
+import { systemTimers as timers } from "@triarch/base";
+import { createEventRecorder, resourceRefs } from "@triarch/client";
+import type { Informer } from "@triarch/informer";
+import { PodCgroups } from "@triarch/machine";
+import { PodAdmission } from "./admission/pod-admission.ts";
+import { apiConfigSource } from "./containers/config-source.ts";
+import type { DeviceManager } from "./devices/device-manager.ts";
+import { PulledImages } from "./images/pulled-images.ts";
+import type { KubeletOptions } from "./kubelet-options.ts";
+import type { KubeletMetrics } from "./metrics/kubelet-metrics.ts";
+import { NodeAgent } from "./node/node-agent.ts";
+import { machineFacts, type MachineFacts, type NodeStatusInput } from "./node/node-status.ts";
+import type { PodContext } from "./pods/pod-context.ts";
+import type { StatusReporter } from "./pods/status-reporter.ts";
+import { defaultThresholds, parseThresholds, reservedBy, type Threshold } from "./resources/eviction-plan.ts";
+import { NodeDirectories } from "./volumes/node-directories.ts";
+import { ObjectWatches } from "./volumes/object-watches.ts";
+import { VolumeManager } from "./volumes/volume-manager.ts";
+
+export async function assemble(
+  options: KubeletOptions,
+  api: {
+    nodes: Informer<Node>;
+    persistentVolumes: Informer<PersistentVolume>;
+    services: Informer<Service>;
+    reporter: StatusReporter;
+    isSynced: () => boolean;
+    metrics: KubeletMetrics;
+  },
+): Promise<{ context: PodContext; agent: NodeAgent; thresholds: readonly Threshold[]; root: string }> {
+  const { client, runtime, clock, rng, logger, nodeName, dataDir, allowedUnsafeSysctls = [] } = options;
+  const isReal = runtime.simulated !== true;
+  const directories = new NodeDirectories(dataDir);
+  const pulledImages = new PulledImages(runtime, join(dataDir, "pulled-images.json"));
+  await mkdir(dataDir, { recursive: true });
+  if (isReal) await directories.create();
+  await pulledImages.load().catch((error: unknown) => {
+    logger.warn({ error }, "pulled-images.json is damaged; the images that it lists will not be collected");
+  });
+  const facts = await machineFacts(dataDir);
+  const thresholds = isReal ? (options.evictionThresholds ?? parseThresholds(defaultThresholds)) : [];
+  const allocatable = allocatableOf(facts, options, thresholds);
+  const annotations = { [localPath.rootAnnotation]: directories.localPath, [managedAttachAnnotation]: "true" };
+  const devices = isReal ? await deviceManager(options, () => agent.changed()) : undefined;
+  const deviceCounts = () => devices?.counts();
+  const agent: NodeAgent = new NodeAgent({
+    ...options,
+    timers,
+    nodes: api.nodes.lister,
+    facts,
+    allocatable,
+    annotations,
+    deviceCounts,
+    listVolumesInUse: () => volumes?.volumesInUse(),
+  });
+  const shared = {
+    source: apiConfigSource(client, clock),
+    node: { nodeName, hostIp: options.nodeIp, memoryBytes: facts.memoryBytes, allocatable },
+    nodeObject: () => agent.view(),
+    recorder: createEventRecorder({ client, component: "kubelet", host: nodeName, clock, rng }),
+  };
+  const volumes: VolumeManager | undefined = isReal
+    ? new VolumeManager({ ...options, ...api, ...shared, timers, directories, nodeReporter: agent })
+    : undefined;
+  await volumes?.start();
+  await devices?.start().catch((error: unknown) => logger.warn({ error }, "device plugins cannot register"));
+  const { cgroupDriver: driver } = await runtime.features();
+  const freshNode = async (): Promise<Node> =>
+    agent.view(await client.get<Node>(resourceRefs.nodes, { name: nodeName }));
+  const context: PodContext = {
+    ...api,
+    ...shared,
+    runtime,
+    client,
+    clock,
+    timers,
+    logger,
+    directories: isReal ? directories : undefined,
+    pulledImages: isReal ? pulledImages : undefined,
+    devices,
+    volumes,
+    cgroups: driver === undefined ? undefined : api.metrics.measureCgroups(new PodCgroups({ driver })),
+    watches: new ObjectWatches({ client, clock, rng, logger }),
+    services: api.services.lister,
+    dns: options.dns,
+    vxlanPort: options.vxlanPort,
+    reservedPorts: [options.port, options.healthPort, ...(options.reservedPorts ?? [])],
+    admission: new PodAdmission({ node: () => agent.view(), freshNode, allowedUnsafeSysctls }),
+  };
+  return { context, agent, thresholds, root: directories.localPath };
+}
+
+async function deviceManager(
+  { devicePluginDir: directory, dataDir, logger }: KubeletOptions,
+  changed: () => void,
+): Promise<DeviceManager | undefined> {
+  if (directory === undefined) return undefined;
+  const { DeviceManager } = await import("./devices/device-manager.ts");
+  return new DeviceManager({ directory, file: join(dataDir, "devices.json"), logger, changed });
+}
+
+function allocatableOf(
+  { cpuMillis, memoryBytes, storageBytes }: MachineFacts,
+  { systemReserved }: KubeletOptions,
+  thresholds: readonly Threshold[],
+): NodeStatusInput["allocatable"] {
+  const left = (amount: number, name: string): number => Math.max(0, amount - (systemReserved?.get(name) ?? 0));
+  return {
+    cpuMillis: left(cpuMillis, "cpu"),
+    memoryBytes: left(memoryBytes - reservedBy(thresholds, "memory.available", memoryBytes), "memory"),
+    storageBytes: left(storageBytes - reservedBy(thresholds, "nodefs.available", storageBytes), "ephemeral-storage"),
+  };
+}
