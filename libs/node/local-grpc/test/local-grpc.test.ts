@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { mkdtempDisposableSync } from "node:fs";
+import { mkdtempDisposableSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Readable } from "node:stream";
@@ -55,4 +55,15 @@ t.test("calls, statuses, timeouts and a server that comes back", async (t) => {
   t.equal((await client.call(echo, { text: "again" }, {})).text, "again");
   client.close();
   await next.close();
+});
+
+t.test("a client reaches a socket whose path is too long for an address", async (t) => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), "grpc-"));
+  const alias = join(folder.path, "d".repeat(120));
+  symlinkSync(".", alias);
+  const server = await serveGrpc(join(folder.path, "test.sock"), [handle(echo, (request) => request)]);
+  const client = new GrpcClient(join(alias, "test.sock"));
+  t.match(await client.call(echo, { text: "far" }, {}), { text: "far" });
+  client.close();
+  await server.close();
 });
