@@ -34,6 +34,8 @@ const folderOrders = {
 /** A request flows from transport through filters and handlers to the registry, and from there to storage. */
 const apiServerFolders = [
   "server",
+  "configuration",
+  "manifests",
   "transport",
   "filters",
   "audit",

@@ -23,12 +23,21 @@ export const masterKeys: Readonly<Record<string, string>> = {
   "oidc.usernameClaim, oidc.usernamePrefix, oidc.groupsClaim, oidc.groupsPrefix":
     "How claims become a user and groups.",
   "oidc.requiredClaims": "Map of claims that ID tokens must have.",
+  "authentication.configFile": "An `AuthenticationConfiguration`.",
+  "authentication.webhookConfigFile, authentication.webhookVersion, authentication.webhookCacheTtl":
+    "The token webhook, as the `--authentication-token-webhook-*` flags.",
+  "authorization.configFile": "An `AuthorizationConfiguration`.",
+  "authorization.webhookConfigFile, authorization.webhookVersion, authorization.webhookAuthorizedTtl, authorization.webhookUnauthorizedTtl":
+    "One webhook after RBAC, as the `--authorization-webhook-*` flags.",
+  "admission.enable, admission.disable": "Lists of admission plugins.",
+  "admission.configFile": "An `AdmissionConfiguration`.",
   "encryption.configFile": "An `EncryptionConfiguration`.",
   serviceCidr: "Service network. Default: 10.96.0.0/16.",
   defaultTolerationSeconds: "How long pods stay on a failed node. Default: 300.",
   "flowControl.seatsTotal": "Concurrency of priority and fairness. Default: 600.",
   "audit.policyFile, audit.logFile": "Audit policy and log.",
   "audit.maxSizeMegabytes, audit.maxBackups": "Rotation of the audit log. Defaults: 100 and 10.",
+  manifestsDir: "Directory of [manifests that are kept applied](administration.md#manifests-directory).",
   "store.quotaBytes": "Database quota. Default: 2 GiB.",
   "store.autoCompactionMode, store.autoCompactionRetention": "`periodic` with a duration, or `revision` with a count.",
   "store.hashCheckInterval": "How often members compare their data.",

@@ -1,10 +1,11 @@
 // Requests for certificates: rights to signers, and groups that nobody gets by way of one.
 import t from "tap";
 import { findResource, type JsonObject, requestedOrganizations, StatusError } from "@triarch/api";
-import { createAuthorizer, type PolicyRule, type UserInfo } from "@triarch/auth";
+import { type PolicyRule, type UserInfo } from "@triarch/auth";
 import { assertDefined } from "@triarch/base";
 import { certificateApproval, certificateSigning } from "../src/admission/certificates.ts";
 import { startTestServer } from "./support/test-server.ts";
+import { rbacChain } from "./support/rbac-chain.ts";
 
 const base64 = (text: string): string => Buffer.from(text).toString("base64");
 /** Made for this test: subject `O=dev, O=system:masters, CN=jane`. */
@@ -65,7 +66,7 @@ t.test("approving and signing need a right to the signer or to its domain", asyn
   const old: JsonObject = { metadata: { name: "r" }, spec: { signerName: "example.com/own" }, status: {} };
   const signed: JsonObject = { ...old, status: { certificate: "eA==" } };
   const attempt = async (subresource: string, rules: readonly PolicyRule[], next: JsonObject): Promise<string> => {
-    const authorizer = createAuthorizer({ rulesFor: () => rules });
+    const authorizer = rbacChain(rules);
     const request = { resource, subresource, namespace: "", name: "r", user, warnings: [] };
     try {
       for (const plugin of [certificateApproval(authorizer), certificateSigning(authorizer)]) {

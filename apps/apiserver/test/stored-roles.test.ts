@@ -1,11 +1,12 @@
 // Roles and bindings that are stored decide what their subjects may do, and nobody gives away more than they have.
 import t from "tap";
 import { findResource, type JsonObject, type MutableObject } from "@triarch/api";
-import { createAuthorizer, type PolicyRule } from "@triarch/auth";
+import { type PolicyRule } from "@triarch/auth";
 import { assertDefined } from "@triarch/base";
 import { roleEscalation } from "../src/admission/role-escalation.ts";
 import type { ListResult } from "@triarch/api-storage";
 import { configMap, startTestServer, type TestClient } from "./support/test-server.ts";
+import { rbacChain } from "./support/rbac-chain.ts";
 
 const rbac = "/apis/rbac.authorization.k8s.io/v1";
 const maps = "/api/v1/namespaces/default/configmaps";
@@ -160,7 +161,7 @@ t.test("a role that was made a moment ago at another master can be bound", async
     isKnown = true;
     return { items: [], resourceVersion: "1" };
   };
-  const plugin = roleEscalation({ list }, createAuthorizer({ rulesFor: () => [view] }), {
+  const plugin = roleEscalation({ list }, rbacChain([view]), {
     rulesFor: () => [view],
     rulesOf: () => (isKnown ? [view] : undefined),
   });

@@ -1,29 +1,31 @@
 // Certificates by request: who may let a signer sign, who may sign in its name, and that nobody asks for the rights of
 // `system:masters` this way.
 import { deepEqual, type JsonObject, objectAt, requestedOrganizations, semanticEqual, textAt } from "@triarch/api";
-import type { Authorizer, UserInfo } from "@triarch/auth";
+import type { UserInfo } from "@triarch/auth";
+import type { AuthorizerChain } from "../identity/authorizer-chain.ts";
 import { type AdmissionPlugin, type AdmissionRequest, refused } from "./admission.ts";
 
 const clientSigner = "kubernetes.io/kube-apiserver-client";
 const masters = "system:masters";
 
-export function certificateApproval(authorizer: Authorizer): AdmissionPlugin {
+export function certificateApproval(authorizer: AuthorizerChain): AdmissionPlugin {
   return {
     name: "CertificateApproval",
-    validateUpdate: (request, next, old) => {
-      if (!isRequest(request, "approval") || mayActFor(authorizer, request.user, "approve", signerOf(old))) return;
+    validateUpdate: async (request, next, old) => {
+      if (!isRequest(request, "approval") || (await mayActFor(authorizer, request.user, "approve", signerOf(old))))
+        return;
       const why = `user not permitted to approve requests with signerName ${JSON.stringify(signerOf(old))}`;
       throw refused(request, next, why);
     },
   };
 }
 
-export function certificateSigning(authorizer: Authorizer): AdmissionPlugin {
+export function certificateSigning(authorizer: AuthorizerChain): AdmissionPlugin {
   return {
     name: "CertificateSigning",
-    validateUpdate: (request, next, old) => {
+    validateUpdate: async (request, next, old) => {
       if (!isRequest(request, "status") || !isSigned(next, old)) return;
-      if (mayActFor(authorizer, request.user, "sign", signerOf(old))) return;
+      if (await mayActFor(authorizer, request.user, "sign", signerOf(old))) return;
       const why = `user not permitted to sign requests with signerName ${JSON.stringify(signerOf(old))}`;
       throw refused(request, next, why);
     },
@@ -46,19 +48,24 @@ function isRequest({ resource, subresource = "" }: AdmissionRequest, part: strin
 }
 
 /** The right is to the signer itself, or to all signers of its domain: `example.com/*`. */
-function mayActFor(authorizer: Authorizer, user: UserInfo, verb: "approve" | "sign", signer: string): boolean {
+async function mayActFor(
+  authorizer: AuthorizerChain,
+  user: UserInfo,
+  verb: "approve" | "sign",
+  signer: string,
+): Promise<boolean> {
   const domain = signer.split("/", 1)[0] ?? "";
-  return [signer, `${domain}/*`].some((name) =>
-    authorizer.allows(user, {
-      kind: "resource",
-      verb,
-      apiGroup: "certificates.k8s.io",
-      resource: "signers",
-      subresource: "",
-      namespace: "",
-      name,
-    }),
-  );
+  const signers = {
+    kind: "resource",
+    apiGroup: "certificates.k8s.io",
+    resource: "signers",
+    subresource: "",
+    namespace: "",
+  } as const;
+  for (const name of [signer, `${domain}/*`]) {
+    if ((await authorizer.decide(user, { ...signers, verb, name })).allowed) return true;
+  }
+  return false;
 }
 
 function isSigned(next: JsonObject, old: JsonObject): boolean {

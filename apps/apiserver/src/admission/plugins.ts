@@ -1,7 +1,7 @@
-// The plug-ins that Kubernetes has switched on unless told otherwise, and NodeRestriction, which belongs to the node
-// authorizer; in Kubernetes' order.
-import type { Authorizer } from "@triarch/auth";
-import type { Clock, Rng } from "@triarch/base";
+// Every admission plugin, in Kubernetes' order. Which of them run is a setting.
+import { admissionChoiceProblem } from "@triarch/api";
+import { assert, type Clock, type Rng } from "@triarch/base";
+import type { AuthorizerChain } from "../identity/authorizer-chain.ts";
 import type { StoredRoles } from "../identity/stored-roles.ts";
 import type { Conversions } from "../resources/conversions.ts";
 import type { CustomResources } from "../resources/custom-resources.ts";
@@ -16,8 +16,18 @@ import { namespaceLifecycle } from "./namespace-lifecycle.ts";
 import { namespaceLookup } from "./namespace-lookup.ts";
 import { nodeRestriction } from "./node-restriction.ts";
 import { storageProtection, taintNewNodes } from "./object-protection.ts";
+import { alwaysPullImages } from "./optional/always-pull-images.ts";
+import { type EventLimit, eventRateLimit } from "./optional/event-rate-limit.ts";
+import { denyServiceExternalIps, limitHardAntiAffinity } from "./optional/field-limits.ts";
+import { ownerReferencePermissions } from "./optional/owner-permissions.ts";
+import { type NodeSelectorConfiguration, podNodeSelector } from "./optional/pod-node-selector.ts";
+import {
+  extendedResourceToleration,
+  podTolerationRestriction,
+  type TolerationConfiguration,
+} from "./optional/pod-tolerations.ts";
 import { defaultTolerations, priority } from "./pod-defaults.ts";
-import { podSecurity } from "./pod-security.ts";
+import { podSecurity, type PodSecurityConfiguration } from "./pod-security.ts";
 import { podTopologyLabels } from "./pod-topology-labels.ts";
 import { resourceQuota } from "./quota.ts";
 import { roleEscalation } from "./role-escalation.ts";
@@ -28,11 +38,25 @@ import { validatingPolicies } from "./policies/validating-policies.ts";
 import type { WebhookClient } from "../tunnel/webhook-client.ts";
 import { mutatingWebhooks, validatingWebhooks } from "./webhooks/webhooks.ts";
 
+/** What an AdmissionConfiguration sets. */
+export interface PluginConfiguration {
+  readonly podSecurity?: PodSecurityConfiguration;
+  readonly eventLimits?: readonly EventLimit[];
+  readonly nodeSelectors?: NodeSelectorConfiguration;
+  readonly tolerations?: TolerationConfiguration;
+}
+
+export interface AdmissionSettings extends PluginConfiguration {
+  /** The names of the plugins that run. */
+  readonly enabled: ReadonlySet<string>;
+}
+
 export interface PluginOptions {
+  readonly settings: AdmissionSettings;
   readonly store: ResourceStore;
   readonly rng: Rng;
   readonly clock: Clock;
-  readonly authorizer: Authorizer;
+  readonly authorizer: AuthorizerChain;
   readonly roles: StoredRoles;
   /** Makes a namespace's default account; undefined: the controller manager does. */
   readonly makeDefault: ((namespace: string) => Promise<void>) | undefined;
@@ -45,28 +69,36 @@ export interface PluginOptions {
 
 export function admissionPlugins(options: PluginOptions): readonly AdmissionPlugin[] {
   const { store, rng, clock, authorizer, roles, makeDefault, webhooks: client, newUid } = options;
-  const { customResources, conversions } = options;
+  const { customResources, conversions, settings } = options;
   const namespaces = namespaceLookup(store);
   const policies = { store, namespaces, authorizer, customResources, conversions };
   const webhooks = { client, authorizer, newUid, store, namespaces };
-  return [
+  const all = [
     namespaceLifecycle(namespaces),
+    limitHardAntiAffinity,
     limitRanger(store),
     serviceAccounts({ store, rng, makeDefault }),
     nodeRestriction(store),
     hostMembership(store),
     taintNewNodes,
-    podSecurity(store, namespaces),
+    alwaysPullImages,
+    podSecurity(store, namespaces, settings.podSecurity),
+    podNodeSelector(settings.nodeSelectors ?? new Map(), namespaces),
     priority(store),
     defaultTolerations(options.defaultTolerationSeconds),
+    podTolerationRestriction(settings.tolerations ?? { default: [], whitelist: [] }, namespaces),
+    eventRateLimit(settings.eventLimits ?? [], clock),
+    extendedResourceToleration,
     defaultStorageClass(store),
     storageProtection,
+    ownerReferencePermissions(authorizer, customResources),
     claimResize(store),
     runtimeClass(store),
     certificateApproval(authorizer),
     certificateSigning(authorizer),
     certificateSubjectRestriction,
     defaultIngressClass(store),
+    denyServiceExternalIps,
     podTopologyLabels(store),
     mutatingPolicies(policies),
     mutatingWebhooks(webhooks),
@@ -76,4 +108,11 @@ export function admissionPlugins(options: PluginOptions): readonly AdmissionPlug
     // Last: what others refuse takes nothing.
     resourceQuota(store, clock),
   ];
+  const enabled = all.filter(({ name }) => settings.enabled.has(name));
+  assert(enabled.length === settings.enabled.size, "every enabled admission plugin is implemented");
+  assert(
+    all.every(({ name }) => admissionChoiceProblem({ enable: [name] }) === undefined),
+    "every admission plugin has a default",
+  );
+  return enabled;
 }

@@ -1,5 +1,6 @@
 // PodSecurity: namespaces say by labels how strict their pods must be. Pods are refused, templates of pods only warned
 // about, and who makes a namespace stricter hears which of its pods would no longer be admitted.
+import { isDeepStrictEqual } from "node:util";
 import {
   deepEqual,
   findResource,
@@ -28,7 +29,20 @@ import {
   levelVersionText,
   type NamespacePolicy,
   namespacePolicy,
+  privilegedPolicy,
 } from "./pod-security/namespace-policy.ts";
+
+export interface PodSecurityConfiguration {
+  /** For namespaces without labels. */
+  readonly defaults: NamespacePolicy;
+  readonly exemptions: Readonly<Record<"usernames" | "namespaces" | "runtimeClasses", readonly string[]>>;
+}
+
+const unconfigured: PodSecurityConfiguration = {
+  defaults: privilegedPolicy,
+  exemptions: { usernames: [], namespaces: [], runtimeClasses: [] },
+};
+const auditPrefix = "pod-security.kubernetes.io/";
 
 /** Where a kind has its template. */
 const templatePaths: Readonly<Record<string, readonly string[]>> = {
@@ -42,17 +56,34 @@ const templatePaths: Readonly<Record<string, readonly string[]>> = {
   "cronjobs.batch": ["spec", "jobTemplate", "spec", "template"],
 };
 
-export function podSecurity(store: ResourceStore, namespaces: NamespaceLookup): AdmissionPlugin {
+export function podSecurity(
+  store: ResourceStore,
+  namespaces: NamespaceLookup,
+  { defaults, exemptions } = unconfigured,
+): AdmissionPlugin {
   const pods = assertDefined(findResource("", "v1", "pods"), "pods are not served");
 
-  const policyOf = async (namespace: string): Promise<NamespacePolicy> =>
-    namespacePolicy(mapAt(assertFound(await namespaces.get(namespace), namespace), "labels")).policy;
+  const hasExemptRuntime = (pod: JsonObject): boolean =>
+    exemptions.runtimeClasses.includes(textAt(objectAt(pod, "spec"), "runtimeClassName"));
+
+  const exemptionOf = ({ namespace, user }: WriteAdmission, pod: JsonObject): string | undefined => {
+    if (exemptions.namespaces.includes(namespace)) return "namespace";
+    if (exemptions.usernames.includes(user.name)) return "user";
+    return hasExemptRuntime(pod) ? "runtimeClass" : undefined;
+  };
+
+  const validatePod = async (request: WriteAdmission, pod: JsonObject, enforces: boolean): Promise<void> => {
+    const exemption = exemptionOf(request, pod);
+    if (exemption !== undefined) return void request.auditAnnotations?.set(`${auditPrefix}exempt`, exemption);
+    const namespace = assertFound(await namespaces.get(request.namespace), request.namespace);
+    evaluate(request, pod, namespacePolicy(mapAt(namespace, "labels"), defaults).policy, enforces);
+  };
 
   const validate = async (request: WriteAdmission, next: JsonObject, old: JsonObject | undefined): Promise<void> => {
     const name = qualifiedResource(request.resource);
     if (name === "pods") {
       if (request.subresource === "status" || (old !== undefined && !isSignificant(next, old))) return;
-      return judge(request, next, await policyOf(request.namespace), true);
+      return validatePod(request, next, true);
     }
     if ((request.subresource ?? "") !== "") return;
     if (name === "namespaces") return validateNamespace(request, next, old);
@@ -60,7 +91,7 @@ export function podSecurity(store: ResourceStore, namespaces: NamespaceLookup): 
       (object, key) => (object === undefined ? undefined : objectAt(object, key)),
       next,
     );
-    if (template !== undefined) judge(request, template, await policyOf(request.namespace), false);
+    if (template !== undefined) await validatePod(request, template, false);
   };
 
   const validateNamespace = async (
@@ -68,11 +99,16 @@ export function podSecurity(store: ResourceStore, namespaces: NamespaceLookup): 
     next: JsonObject,
     old: JsonObject | undefined,
   ): Promise<void> => {
-    const { policy, errors } = namespacePolicy(mapAt(next, "labels"));
-    const before = old === undefined ? undefined : namespacePolicy(mapAt(old, "labels"));
+    const { policy, errors } = namespacePolicy(mapAt(next, "labels"), defaults);
+    const before = old === undefined ? undefined : namespacePolicy(mapAt(old, "labels"), defaults);
     const name = nameOf(next);
     if (errors.length > 0 && !deepEqual(fieldsOf(errors), fieldsOf(before?.errors ?? []))) {
       throw new StatusError(invalidObject(request.resource, name, errors));
+    }
+    if (exemptions.namespaces.includes(name)) {
+      if (isPrivileged(policy) || isDeepStrictEqual(policy, before?.policy ?? defaults)) return;
+      request.warnings.push(`namespace "${name}" is exempt from Pod Security, and its policy will be ignored`);
+      return;
     }
     if (before === undefined || !isStricter(policy.enforce, before.policy.enforce)) return;
     const { items } = await store.list(pods, { namespace: name, resourceVersion: "0" });
@@ -80,7 +116,7 @@ export function podSecurity(store: ResourceStore, namespaces: NamespaceLookup): 
       ...existingPodWarnings(
         name,
         policy.enforce,
-        items.map((item) => item.object()),
+        items.map((item) => item.object()).filter((pod) => !hasExemptRuntime(pod)),
       ),
     );
   };
@@ -93,10 +129,16 @@ export function podSecurity(store: ResourceStore, namespaces: NamespaceLookup): 
 }
 
 /** @throws StatusError 403 for a pod */
-function judge(request: WriteAdmission, pod: JsonObject, policy: NamespacePolicy, enforces: boolean): void {
+function evaluate(request: WriteAdmission, pod: JsonObject, policy: NamespacePolicy, enforces: boolean): void {
   if (isPrivileged(policy)) return;
   const subject = subjectOf(typed<PodSpec>(objectAt(pod, "spec") ?? {}), mapAt(pod, "annotations"));
-  const { enforce, warn } = policy;
+  const { enforce, audit, warn } = policy;
+  if (enforces) request.auditAnnotations?.set(`${auditPrefix}enforce-policy`, levelVersionText(enforce));
+  const audited = violations(subject, audit);
+  if (audited.length > 0) {
+    const text = `would violate PodSecurity "${levelVersionText(audit)}": ${detailText(audited)}`;
+    request.auditAnnotations?.set(`${auditPrefix}audit-violations`, text);
+  }
   const refused = enforces ? violations(subject, enforce) : [];
   if (refused.length > 0) {
     const why = `violates PodSecurity "${levelVersionText(enforce)}": ${detailText(refused)}`;

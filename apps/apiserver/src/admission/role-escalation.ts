@@ -13,8 +13,9 @@ import {
   type Role,
   typed,
 } from "@triarch/api";
-import { type Authorizer, mastersGroup, missingRights, type PolicyRule, quotedList } from "@triarch/auth";
+import { mastersGroup, missingRights, type PolicyRule, quotedList } from "@triarch/auth";
 import { assertDefined } from "@triarch/base";
+import type { AuthorizerChain } from "../identity/authorizer-chain.ts";
 import { ruleOf, type StoredRoles } from "../identity/stored-roles.ts";
 import type { ResourceStore } from "@triarch/api-storage";
 import { type AdmissionPlugin, type AdmissionRequest, refused } from "./admission.ts";
@@ -31,11 +32,26 @@ function stored(plural: "roles" | "clusterroles"): ResourceInfo {
 
 export function roleEscalation(
   store: Pick<ResourceStore, "list">,
-  authorizer: Authorizer,
+  authorizer: AuthorizerChain,
   roles: StoredRoles,
 ): AdmissionPlugin {
-  const mayDo = ({ user, namespace }: AdmissionRequest, verb: string, resource: string, name: string): boolean =>
-    authorizer.allows(user, { kind: "resource", verb, apiGroup: group, resource, subresource: "", namespace, name });
+  const mayDo = async (
+    { user, namespace }: AdmissionRequest,
+    verb: string,
+    resource: string,
+    name: string,
+  ): Promise<boolean> =>
+    (
+      await authorizer.decide(user, {
+        kind: "resource",
+        verb,
+        apiGroup: group,
+        resource,
+        subresource: "",
+        namespace,
+        name,
+      })
+    ).allowed;
 
   const checkRights = (request: AdmissionRequest, object: JsonObject, rules: readonly PolicyRule[]): void => {
     const { user, namespace } = request;
@@ -49,8 +65,8 @@ export function roleEscalation(
     );
   };
 
-  const checkRole = (request: AdmissionRequest, object: JsonObject, old: JsonObject = {}): void => {
-    if (mayDo(request, "escalate", request.resource.resource, request.name ?? nameOf(object))) return;
+  const checkRole = async (request: AdmissionRequest, object: JsonObject, old: JsonObject = {}): Promise<void> => {
+    if (await mayDo(request, "escalate", request.resource.resource, request.name ?? nameOf(object))) return;
     checkRights(request, object, (typed<Role>(object).rules ?? []).map(ruleOf));
     if ([object, old].every((one) => objectAt(one, "aggregationRule") === undefined)) return;
     if (missingRights(authorizer.rulesFor(request.user, ""), everything).length === 0) return;
@@ -60,7 +76,7 @@ export function roleEscalation(
   const checkBinding = async (request: AdmissionRequest, object: JsonObject): Promise<void> => {
     const { roleRef } = typed<RoleBinding>(object);
     const resource = roleRef.kind === "Role" ? "roles" : "clusterroles";
-    if (mayDo(request, "bind", resource, roleRef.name)) return;
+    if (await mayDo(request, "bind", resource, roleRef.name)) return;
     // The role may have been written a moment ago at another master: by this read our cache has it.
     await store.list(stored(resource), { namespace: request.namespace, limit: 1 });
     const rules = roles.rulesOf(roleRef, request.namespace);
@@ -74,7 +90,7 @@ export function roleEscalation(
     // Labels give rights too: by them a role becomes part of others.
     if (old !== undefined && semanticEqual(withoutBookkeeping(object), withoutBookkeeping(old))) return;
     if (resource.resource.endsWith("bindings")) await checkBinding(request, object);
-    else checkRole(request, object, old);
+    else await checkRole(request, object, old);
   };
   return {
     name: "RoleEscalation",

@@ -15,7 +15,7 @@ export function mergeTolerations(tolerations: readonly JsonObject[]): readonly J
 }
 
 /** Does `wide` tolerate all that `narrow` does? */
-function covers(wide: JsonObject, narrow: JsonObject): boolean {
+export function covers(wide: JsonObject, narrow: JsonObject): boolean {
   if (semanticEqual(wide, narrow)) return true;
   const [key, operator, effect] = [textAt(wide, "key"), textAt(wide, "operator"), textAt(wide, "effect")];
   const everyKey = key === "" && operator === "Exists";

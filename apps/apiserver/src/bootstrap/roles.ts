@@ -113,6 +113,17 @@ export function defaultRbacObjects(): readonly RbacObject[] {
   ];
 }
 
+/** The service accounts that the default bindings name: those of the built-in controllers. */
+export function controllerUsers(): readonly string[] {
+  const subjects = [
+    ...Object.values(clusterSubjects).flat(),
+    ...Object.keys({ ...controllerRoles, ...kubeSystemRoles, ...kubePublicRoles }).map(controllerAccount),
+  ];
+  return subjects
+    .filter(({ kind }) => kind === "ServiceAccount")
+    .map(({ name }) => `system:serviceaccount:kube-system:${name}`);
+}
+
 function binding(roleName: string, subjects: readonly Subject[], namespace?: string): RbacObject {
   const kind = namespace === undefined ? "ClusterRole" : "Role";
   const name = namespace === undefined || roleName.startsWith("system:") ? roleName : `system::${roleName}`;

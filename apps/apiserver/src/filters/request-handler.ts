@@ -10,9 +10,10 @@ import { checkTimeout } from "../flow-control/request-limits.ts";
 import type { Api } from "../handlers/api.ts";
 import type { PathHandler } from "../handlers/paths.ts";
 import { handleResource } from "../handlers/resources.ts";
+import type { RequestDetails } from "../identity/access-review-spec.ts";
 import { impersonate } from "../identity/impersonation.ts";
 import { wantedUser } from "../identity/impersonation-headers.ts";
-import { refusedRequest } from "../identity/refusal.ts";
+import { rejectionOf } from "../identity/refusal.ts";
 import { StorageError } from "@triarch/api-storage";
 import type { Answer, ApiRequest } from "../request/answer.ts";
 import { failureAnswer } from "../codec/encode.ts";
@@ -51,13 +52,16 @@ export function requestHandler(options: RequestHandlerOptions): Handle {
       const attributes = attributesOf(info, searchParams);
       checkTimeout(attributes, searchParams);
       try {
-        user = await authenticate(options, raw);
+        user = await authenticate(options, raw, pathname);
       } finally {
         audited = options.audit?.begin({ raw, info, attributes, user, receivedMs: options.clock.nowMs() });
       }
       const wanted = wantedUser(raw.headers, raw.rawHeaders);
       if (wanted !== undefined) {
-        user = impersonate(options.api.identity.authorizer, user, wanted, attributes);
+        const requestor = user;
+        user = await options.api.identity.authorizers.withAuthorizer((authorizer) =>
+          impersonate(authorizer, requestor, wanted, attributes),
+        );
         audited?.actsAs(user);
       }
       const fair = fairRequest(raw, info, { user, attributes, query: searchParams });
@@ -80,8 +84,9 @@ export function requestHandler(options: RequestHandlerOptions): Handle {
       }
     };
     const serve = async ({ user, attributes }: FairRequest, info: RequestInfo): Promise<Answer> => {
-      await authorize(options, user, attributes);
-      if (opensStreams(attributes, raw)) await authorize(options, user, { ...attributes, verb: "create" });
+      const details = (): RequestDetails => detailsOf(info, searchParams);
+      await authorize(options, user, attributes, details);
+      if (opensStreams(attributes, raw)) await authorize(options, user, { ...attributes, verb: "create" }, details);
       audited?.allowed();
       const { method, url, headers, body, bodyStream, upgrade, signal } = raw;
       const request: ApiRequest = {
@@ -159,19 +164,36 @@ function opensStreams(attributes: RequestAttributes, { upgrade }: RawRequest): b
   return subresource === "exec" || subresource === "attach" || subresource === "portforward";
 }
 
-async function authenticate({ api }: RequestHandlerOptions, raw: RawRequest): Promise<UserInfo> {
+async function authenticate({ api }: RequestHandlerOptions, raw: RawRequest, path: string): Promise<UserInfo> {
   const result = await api.identity.authenticator.authenticate({
     certificate: raw.certificate,
     authorization: raw.headers.authorization,
   });
   if (result.kind === "refused") throw new StatusError(unauthorized());
+  if (result.kind === "anonymous" && !api.identity.configuredTokens.allowsAnonymous(path))
+    throw new StatusError(unauthorized());
   return result.user;
 }
 
-async function authorize({ api }: RequestHandlerOptions, user: UserInfo, attributes: RequestAttributes): Promise<void> {
-  if (api.identity.authorizer.allows(user, attributes)) return;
-  if (await api.identity.allowsAfterSync(user, attributes)) return;
-  throw new StatusError(refusedRequest(user, attributes, api.identity.reasonFor(user, attributes)));
+async function authorize(
+  { api: { identity } }: RequestHandlerOptions,
+  user: UserInfo,
+  attributes: RequestAttributes,
+  details: () => RequestDetails,
+): Promise<void> {
+  const result = identity.authorizers.decide(user, attributes, details);
+  const decision = result instanceof Promise ? await result : result;
+  if (decision.allowed || (await identity.allowsAfterSync(user, attributes))) return;
+  throw new StatusError(rejectionOf(identity, user, attributes, decision));
+}
+
+function detailsOf(info: RequestInfo, query: URLSearchParams): RequestDetails {
+  if (info.kind === "path") return {};
+  return {
+    version: info.version,
+    fieldSelector: query.get("fieldSelector") ?? "",
+    labelSelector: query.get("labelSelector") ?? "",
+  };
 }
 
 /** An unexpected error is a bug: the client gets 500 and an id that identifies the log line. */

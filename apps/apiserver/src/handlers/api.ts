@@ -10,7 +10,7 @@ import { isSmallBody } from "../registry/large-objects.ts";
 import type { ViewOptions } from "../codec/encode.ts";
 import type { ResourceRequest } from "../request/request-info.ts";
 import type { Identity } from "../identity/identity.ts";
-import { refusedRequest } from "../identity/refusal.ts";
+import { rejectionOf } from "../identity/refusal.ts";
 import type { KubeletAccess } from "../kubelet/kubelet-access.ts";
 import { fieldManagerOf } from "../codec/write-options.ts";
 import type { Registry, WriteRequest } from "../registry/registry.ts";
@@ -45,12 +45,12 @@ export function viewOptions({ api, request }: ResourceCall): ViewOptions {
 }
 
 /** An update that creates the object also needs permission to create. @throws StatusError 403 */
-export function checkMayCreate({ api, request, info, resource }: ResourceCall): void {
+export async function checkMayCreate({ api, request, info, resource }: ResourceCall): Promise<void> {
   const { namespace, name, subresource } = info;
   const what = { apiGroup: resource.group, resource: resource.resource, subresource, namespace, name };
   const attributes = { kind: "resource", verb: "create", ...what } as const;
-  if (api.identity.authorizer.allows(request.user, attributes)) return;
-  throw new StatusError(refusedRequest(request.user, attributes, api.identity.reasonFor(request.user, attributes)));
+  const decision = await api.identity.authorizers.decide(request.user, attributes, () => ({ version: info.version }));
+  if (!decision.allowed) throw new StatusError(rejectionOf(api.identity, request.user, attributes, decision));
 }
 
 export function writeRequest({ request, info, resource }: ResourceCall, dryRun: boolean): WriteRequest {

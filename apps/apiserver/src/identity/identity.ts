@@ -5,6 +5,7 @@ import {
   type Authorizer,
   bootstrapTokenVerifier,
   combineVerifiers,
+  componentUsers,
   createAuthenticator,
   createAuthorizer,
   nodeNameOf,
@@ -21,6 +22,8 @@ import type { Clock } from "@triarch/base";
 import type { Logger } from "@triarch/telemetry";
 import type { ResourceStore } from "@triarch/api-storage";
 import { type AccessReason, accessReasons } from "./access-reasons.ts";
+import { AuthorizerChain } from "./authorizer-chain.ts";
+import { ConfiguredTokens } from "./configured-tokens.ts";
 import { boundObjects, boundResource, readFresh } from "./bound-objects.ts";
 import { nodeGraph } from "./node-graph.ts";
 import { oidcLogin } from "./oidc-login.ts";
@@ -39,11 +42,16 @@ export interface IdentityOptions {
   readonly issuer: string | undefined;
   readonly oidc: OidcSettings | undefined;
   readonly logger: Logger;
+  /** The service accounts of the built-in controllers. Like the other components, they bypass authorization webhooks. */
+  readonly controllerUsers: readonly string[];
 }
 
 export interface Identity {
   readonly authenticator: Authenticator;
+  readonly configuredTokens: ConfiguredTokens;
+  /** The Node authorizer and RBAC alone. Requests are decided by `authorizers`. */
   readonly authorizer: Authorizer;
+  readonly authorizers: AuthorizerChain;
   /** Decides a denied node request again with a current pod cache: the node may have seen its pod on another master. */
   readonly allowsAfterSync: (user: UserInfo, attributes: RequestAttributes) => Promise<boolean>;
   readonly roles: StoredRoles;
@@ -75,18 +83,28 @@ export function createIdentity(options: IdentityOptions): Identity {
     newId: randomUUID,
   });
   const findSecret = (name: string) => readFresh(store, boundResource("Secret"), "kube-system", name);
+  const configuredTokens = new ConfiguredTokens({ audiences, clock, logger });
   const verifier = combineVerifiers([
     signed,
     secretTokenVerifier({ keys: signed.verificationKeys, objects, audiences }),
     bootstrapTokenVerifier({ findSecret, audiences, clock }),
     ...(oidc === undefined ? [] : [oidcLogin(oidc, { audiences, clock, logger })]),
+    // Last, so that a webhook never sees a token of this cluster.
+    configuredTokens,
   ]);
   const roles = storedRoles(store);
   const graph = nodeGraph(store);
   const authorizer = createAuthorizer({ rulesFor: roles.rulesFor, nodeGraph: graph });
   return {
     authenticator: rejectingRemovedHosts(createAuthenticator({ tokens, verifier, audiences }), store),
+    configuredTokens,
     authorizer,
+    authorizers: new AuthorizerChain({
+      local: authorizer,
+      componentUsers: new Set([...componentUsers, ...options.controllerUsers]),
+      clock,
+      logger,
+    }),
     allowsAfterSync: async (user, attributes) => {
       if (nodeNameOf(user) === undefined || attributes.kind === "path" || attributes.namespace === "") return false;
       await store.list(boundResource("Pod"), { namespace: attributes.namespace, limit: 1 });

@@ -1,6 +1,23 @@
-// What somebody hears who may not.
-import { failure, type FailureStatus, forbiddenRequest } from "@triarch/api";
+// The responses to requests that are not authorized.
+import { failure, type FailureStatus, forbiddenRequest, internalError } from "@triarch/api";
 import { refusalText, type RequestAttributes, type UserInfo } from "@triarch/auth";
+import type { Decision } from "./authorizer-chain.ts";
+import type { Identity } from "./identity.ts";
+
+/** As in Kubernetes, a request that a failed webhook might have allowed gets 500. */
+export function rejectionOf(
+  { reasonFor }: Identity,
+  user: UserInfo,
+  attributes: RequestAttributes,
+  decision: Decision,
+): FailureStatus {
+  if (decision.error !== undefined) return internalError(decision.error);
+  return refusedRequest(
+    user,
+    attributes,
+    decision.reason ?? (decision.denied === true ? "" : reasonFor(user, attributes)),
+  );
+}
 
 /** @param more what the client should know beside the bare fact */
 export function refusedRequest(user: UserInfo, attributes: RequestAttributes, more = ""): FailureStatus {

@@ -38,7 +38,7 @@ export interface CreateRequest extends WriteRequest {
   /** The one in the path; absent where the object alone says it. */
   readonly name?: string;
   /** Throws if the user may update objects but not create this one. */
-  readonly mayCreate?: () => void;
+  readonly mayCreate?: () => Promise<void>;
 }
 
 /** @throws StatusError 400 | 403 | 404 | 409 | 422 */
@@ -153,7 +153,7 @@ async function prepareNamed(registry: Registry, request: CreateRequest, pause: P
     await pause();
     addWarnings(warnings, strategy.warnings?.(object));
     await pause();
-    request.mayCreate?.();
+    await request.mayCreate?.();
     await registry.admission.validateCreate(request);
     await pause();
   } catch (error) {

@@ -49,7 +49,7 @@ export interface UpdateRequest extends WriteRequest {
   /** May this request make the object when it is absent? */
   readonly createIfAbsent: boolean;
   /** Called when the object does not exist. Throws unless the user may create it. */
-  readonly mayCreate?: () => void;
+  readonly mayCreate?: () => Promise<void>;
   /** False: a uid that differs is a change, which is invalid; else it names another object, which is a conflict. */
   readonly uidIsPrecondition?: false;
   /** The object as it should be, decoded and of the right structure; runs again after a lost race. */

@@ -28,6 +28,9 @@ export async function readConfig(file: string): Promise<Omit<MasterOptions, "log
     "api",
     "serviceAccounts",
     "oidc",
+    "authentication",
+    "authorization",
+    "admission",
     "encryption",
     "kubeletClient",
     "frontProxy",
@@ -37,6 +40,7 @@ export async function readConfig(file: string): Promise<Omit<MasterOptions, "log
     "defaultTolerationSeconds",
     "flowControl",
     "audit",
+    "manifestsDir",
     "store",
   ]);
   const api = reader.section(root, "api", ["listen", "advertise", "certFile", "keyFile", "clientCaFile", "tokenFile"]);
@@ -51,6 +55,7 @@ export async function readConfig(file: string): Promise<Omit<MasterOptions, "log
       : reader.section(root, "kubeletClient", ["certFile", "keyFile", "caFile"]);
   const flowControl = root["flowControl"] === undefined ? {} : reader.section(root, "flowControl", ["seatsTotal"]);
   const advertise = reader.optionalText(api, "api.advertise");
+  const manifestsDir = reader.optionalText(root, "manifestsDir");
   const tokenFile = reader.optionalText(api, "api.tokenFile");
   return {
     name: reader.text(root, "name"),
@@ -100,6 +105,7 @@ export async function readConfig(file: string): Promise<Omit<MasterOptions, "log
     defaultTolerationSeconds: reader.optionalCount(root, "defaultTolerationSeconds"),
     seatsTotal: reader.optionalCount(flowControl, "flowControl.seatsTotal"),
     audit: await reader.audit(root),
+    manifests: manifestsDir === undefined ? undefined : { directory: at(manifestsDir) },
     ...(await readSecurity(reader, root)),
     tuning: readStoreTuning(root["store"], file, at),
   };

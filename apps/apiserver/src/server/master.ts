@@ -7,6 +7,7 @@ import type { AuditOptions } from "../audit/audit.ts";
 import type { ServerTls } from "../transport/app.ts";
 import type { ListenAddress } from "../transport/listeners.ts";
 import type { KubeletCredentials } from "../kubelet/kubelet-access.ts";
+import type { ManifestOptions } from "../manifests/manifest-controller.ts";
 import { CredentialReloader } from "./credential-reload.ts";
 import { liveCredentials } from "./live-credentials.ts";
 import type { SecurityOptions } from "./security-config.ts";
@@ -27,6 +28,7 @@ export interface MasterOptions extends StoreThreadOptions, SecurityOptions {
   readonly seatsTotal?: number | undefined;
   readonly defaultTolerationSeconds?: number | undefined;
   readonly audit?: AuditOptions | undefined;
+  readonly manifests?: ManifestOptions | undefined;
 }
 
 export interface RunningMaster {

@@ -1,11 +1,12 @@
 // The `serviceAccounts`, `oidc` and `encryption` sections of a master's configuration, and the files to reload.
 import type { OidcSettings } from "@triarch/auth";
 import type { EncryptionConfiguration } from "@triarch/encryption";
+import type { AccessOptions } from "./access-config.ts";
 import type { ConfigReader, Section } from "./config.ts";
 import type { CredentialFiles, TlsFiles } from "./credential-reload.ts";
 
 /** What these sections configure. */
-export interface SecurityOptions {
+export interface SecurityOptions extends AccessOptions {
   /** Signs service account tokens; the same on all masters. Default: a key that only this process has. */
   readonly serviceAccountKeyPem?: string | undefined;
   /** Further keys whose tokens are accepted. */
@@ -29,6 +30,7 @@ export async function readSecurity(
   };
   return {
     ...serviceAccounts,
+    ...(await readAccessIfSet(reader, root, serviceAccounts.serviceAccountIssuer)),
     oidc: await readOidc(reader, root),
     encryption: await readEncryption(reader, root),
     credentialFiles: {
@@ -40,6 +42,16 @@ export async function readSecurity(
       serviceAccounts: keyFiles,
     },
   };
+}
+
+/** Validation needs the API's code, which otherwise loads while the store thread starts. */
+async function readAccessIfSet(
+  reader: ConfigReader,
+  root: Section,
+  issuer: string | undefined,
+): Promise<AccessOptions> {
+  if (["authentication", "authorization", "admission"].every((key) => root[key] === undefined)) return {};
+  return (await import("./access-config.ts")).readAccess(reader, root, issuer);
 }
 
 async function readServiceAccounts(

@@ -7,6 +7,7 @@ const placeholders: { readonly [Type in SettingType]?: string } = {
   strings: "value",
   names: "name",
   pairs: "key=value",
+  plugins: "name,...",
   files: "file",
 };
 

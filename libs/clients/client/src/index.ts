@@ -4,7 +4,7 @@ export { createEventRecorder } from "./event-recorder.ts";
 export type { EventRecorder } from "./event-recorder.ts";
 export { createKubeClient, kubeClientFromFile } from "./kube-client.ts";
 export type { BalancedKubeClient, KubeClientOptions } from "./kube-client.ts";
-export { loadKubeconfig, parseKubeconfig, renderKubeconfig } from "./kubeconfig.ts";
+export { loadKubeconfig, parseKubeconfig, readKubeconfig, renderKubeconfig } from "./kubeconfig.ts";
 export type { ClusterAccess, ExecPlugin, Impersonation } from "./cluster-access.ts";
 export type { ProbeResult } from "./health-monitor.ts";
 export type { ClientObserver } from "./http-client.ts";

@@ -75,6 +75,7 @@ export { strategyFor } from "./kinds/registry.ts";
 export type { StrategyKey } from "./kinds/registry.ts";
 export { goesAfterUpdate, planDeletion } from "./kinds/deletion.ts";
 export type { DeletionOptions, DeletionPlan, PropagationPolicy } from "./kinds/deletion.ts";
+export { isExtendedResource } from "./validation/resources.ts";
 export { qosClass } from "./kinds/pods.ts";
 export { podEphemeralContainers, podResize } from "./kinds/pod-subresources.ts";
 export { needsClusterIp, needsHealthCheckNodePort, needsNodePort } from "./kinds/services.ts";

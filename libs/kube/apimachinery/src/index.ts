@@ -52,7 +52,12 @@ export {
 } from "./net/addresses.ts";
 export { readGoUrl } from "./net/go-url.ts";
 export * from "./quantity/quantity.ts";
-export { parseFieldSelector, type FieldMatcher, type FieldRequirement } from "./selectors/field-selector.ts";
+export {
+  parseFieldRequirements,
+  parseFieldSelector,
+  type FieldMatcher,
+  type FieldRequirement,
+} from "./selectors/field-selector.ts";
 export {
   SelectorError,
   everything,
@@ -75,3 +80,4 @@ export * from "./volumes/matching.ts";
 export * from "./volumes/local-path.ts";
 export { subdomainName } from "./compat/names.ts";
 export { lastChangeTriggerTime } from "./endpoint-annotations.ts";
+export * from "./admission-plugins.ts";

@@ -18,6 +18,9 @@ export interface AuthorizerOptions {
   readonly rulesFor?: (user: UserInfo, namespace: string) => readonly PolicyRule[];
 }
 
+/** The users of the components that have built-in rules, other than nodes. */
+export const componentUsers: readonly string[] = [...userRules.keys()];
+
 const everything: readonly PolicyRule[] = [
   { verbs: ["*"], apiGroups: ["*"], resources: ["*"] },
   { verbs: ["*"], nonResourceURLs: ["*"] },

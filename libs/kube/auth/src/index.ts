@@ -18,7 +18,7 @@ export type {
   ServiceAccountTokensOptions,
   TokenClaims,
 } from "./service-account-tokens.ts";
-export { builtInReason, createAuthorizer, isUnruled, refusalText } from "./authorize.ts";
+export { builtInReason, componentUsers, createAuthorizer, isUnruled, refusalText } from "./authorize.ts";
 export type { Authorizer, AuthorizerOptions } from "./authorize.ts";
 export { missingRights, quotedList } from "./escalation.ts";
 export { ruleAllows } from "./policy-rule.ts";
@@ -50,10 +50,10 @@ export type { BootstrapSecret, BootstrapToken } from "./bootstrap-tokens.ts";
 export { delegatedAuth, kubeletAttributes } from "./delegated.ts";
 export type { DelegatedAuth, DelegatedAuthOptions, DelegatedDecision } from "./delegated.ts";
 export type { NodeGraph } from "./node-authorizer.ts";
-export { oidcVerifier } from "./oidc.ts";
-export type { OidcEnvironment, OidcSettings } from "./oidc.ts";
+export { jwtVerifier, oidcVerifier, providerKeys } from "./oidc.ts";
+export type { JwtIssuer, OidcEnvironment, OidcSettings, ProviderKeys } from "./oidc.ts";
 export { secretTokenVerifier, signSecretToken } from "./secret-tokens.ts";
-export { signingKey, verificationKeys } from "./signing-keys.ts";
+export { issuerOf, signingKey, verificationKeys } from "./signing-keys.ts";
 export type { SigningKey, VerificationKey } from "./signing-keys.ts";
 export {
   decodeHostRecord,

@@ -36,9 +36,35 @@ export interface OidcEnvironment {
 const fetchIntervalMsMin = 10_000;
 const keysTtlMs = 600_000;
 
+/** The signing keys of one provider. */
+export type ProviderKeys = JWTVerifyGetKey;
+
+/** How the tokens of one issuer are verified. */
+export interface JwtIssuer {
+  readonly issuerUrl: string;
+  /** A token must name at least one. */
+  readonly audiences: readonly string[];
+  readonly algorithms: readonly string[];
+  readonly keys: ProviderKeys;
+  /** @throws Error to reject the token */
+  readonly userOf: (claims: JWTPayload) => UserInfo;
+}
+
 /** Creates the verifier. The provider is first contacted when a token names it, so it cannot delay a start. */
 export function oidcVerifier(settings: OidcSettings, environment: OidcEnvironment): TokenVerifier {
-  const keys = providerKeys(settings.issuerUrl, environment);
+  const { issuerUrl, clientId, signingAlgorithms: algorithms = ["RS256"] } = settings;
+  const keys = providerKeys(settings, environment);
+  return jwtVerifier(
+    { issuerUrl, audiences: [clientId], algorithms, keys, userOf: (claims) => userOf(settings, claims) },
+    environment,
+  );
+}
+
+/** Checks the signature, issuer, audience and validity period, and leaves the other claims to `userOf`. */
+export function jwtVerifier(
+  settings: JwtIssuer,
+  environment: Pick<OidcEnvironment, "audiences" | "clock">,
+): TokenVerifier {
   return {
     mayKnow: (token) => issuerOf(token) === settings.issuerUrl,
     verify: async (token, wanted) => {
@@ -46,15 +72,15 @@ export function oidcVerifier(settings: OidcSettings, environment: OidcEnvironmen
       if (audiences.length === 0) return { kind: "refused", why: invalidTokenText };
       try {
         checkTokenDepth(token);
-        const { payload } = await jwtVerify(token, keys, {
+        const { payload } = await jwtVerify(token, settings.keys, {
           issuer: settings.issuerUrl,
-          audience: settings.clientId,
-          algorithms: [...(settings.signingAlgorithms ?? ["RS256"])],
+          audience: [...settings.audiences],
+          algorithms: [...settings.algorithms],
           requiredClaims: ["exp"],
           clockTolerance: 30,
           currentDate: new Date(environment.clock.nowMs()),
         });
-        return { kind: "authenticated", user: userOf(settings, payload), audiences };
+        return { kind: "authenticated", user: settings.userOf(payload), audiences };
       } catch (error) {
         return { kind: "refused", why: `[${invalidTokenText}, oidc: ${(error as Error).message}]` };
       }
@@ -78,12 +104,15 @@ function userOf(settings: OidcSettings, claims: JWTPayload): UserInfo {
 }
 
 /** Cached keys stay in use while the provider is unreachable. */
-function providerKeys(issuerUrl: string, { getJson, onProviderError, clock }: OidcEnvironment): JWTVerifyGetKey {
+export function providerKeys(
+  { issuerUrl, discoveryUrl }: { readonly issuerUrl: string; readonly discoveryUrl?: string | undefined },
+  { getJson, onProviderError, clock }: OidcEnvironment,
+): ProviderKeys {
   let keys = createLocalJWKSet({ keys: [] });
   let attemptedAtMs = -Infinity;
   let fetching = Promise.resolve();
   const fetchKeys = async (): Promise<void> => {
-    const url = `${issuerUrl.replace(/\/$/, "")}/.well-known/openid-configuration`;
+    const url = discoveryUrl ?? `${issuerUrl.replace(/\/$/, "")}/.well-known/openid-configuration`;
     const { issuer, jwks_uri: keysUrl } = (await getJson(url)) as { issuer?: string; jwks_uri?: string };
     if (issuer !== issuerUrl)
       throw new Error(`${url} names the issuer ${JSON.stringify(issuer)}; issuerUrl must equal it`);

@@ -109,7 +109,9 @@ async function unmetRequirement({ scenario, servers, machines }: Run, nodeCount:
 
 async function startTraffic(run: Run, nodes: readonly Node[]): Promise<ApiLoad> {
   const { client, clock, namespace: name, workload, evidence, cleanUp } = run;
-  await client.create<Namespace>(resourceRefs.namespaces, { metadata: { name } });
+  // The cluster may enforce a stricter level by default.
+  const labels = { "pod-security.kubernetes.io/enforce": "privileged" };
+  await client.create<Namespace>(resourceRefs.namespaces, { metadata: { name, labels } });
   cleanUp.defer(() => deleteNamespace(run));
   if (nodes.length > 0) {
     const serves = nodes.every((node) => node.status?.nodeInfo?.containerRuntimeVersion.startsWith("hollow") === false);

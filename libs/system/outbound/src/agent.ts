@@ -10,6 +10,8 @@ export interface OutboundOptions {
   readonly extraCa?: readonly string[];
   /** PEM. Presented to servers that request a certificate. */
   readonly clientCertificate?: { readonly cert: string; readonly key: string };
+  /** As a kubeconfig's `tls-server-name` and `insecure-skip-tls-verify`. */
+  readonly tls?: { readonly servername?: string; readonly rejectUnauthorized?: boolean };
   /** Holds the proxy variables; `process.env` by default. */
   readonly env?: NodeJS.ProcessEnv;
   /** Replaces the hosts that never use the proxy: by default loopback and the names of Services. */
@@ -33,7 +35,7 @@ export function outboundAgent(protocol: "http:" | "https:", options: OutboundOpt
     proxyEnv: proxyEnvOf(protocol, options.env ?? process.env, options.alwaysDirect),
   };
   if (protocol === "http:") return new HttpAgent(common);
-  return new HttpsAgent({ ...common, secureContext: secureContextOf(options) });
+  return new HttpsAgent({ ...common, ...options.tls, secureContext: secureContextOf(options) });
 }
 
 /** Node's CAs, those of NODE_EXTRA_CA_CERTS, and the system's. */

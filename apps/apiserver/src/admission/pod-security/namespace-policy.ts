@@ -29,12 +29,14 @@ const levels: readonly Level[] = ["privileged", "baseline", "restricted"];
 const versionPattern = /^v1\.(0|[1-9][0-9]*)$/;
 const unlabelled: LevelVersion = { level: "privileged", minor: undefined };
 
-/** Namespaces that say nothing are privileged. Who enforces without naming a level to warn about is warned as well. */
-export function namespacePolicy(labels: JsonObject): ParsedPolicy {
+export const privilegedPolicy: NamespacePolicy = { enforce: unlabelled, audit: unlabelled, warn: unlabelled };
+
+/** A missing label takes the cluster's default. An `enforce` label without a `warn` label also sets the warnings. */
+export function namespacePolicy(labels: JsonObject, defaults = privilegedPolicy): ParsedPolicy {
   const errors: FieldError[] = [];
-  const enforce = readMode(labels, "enforce", errors);
-  const audit = readMode(labels, "audit", errors);
-  const warn = readMode(labels, "warn", errors);
+  const enforce = readMode(labels, "enforce", defaults, errors);
+  const audit = readMode(labels, "audit", defaults, errors);
+  const warn = readMode(labels, "warn", defaults, errors);
   const followsEnforce = labelOf(labels, "warn") === undefined && isLevel(labelOf(labels, "enforce"));
   const policy = { enforce, audit, warn: followsEnforce ? following(labels, warn, enforce) : warn };
   return { policy, errors };
@@ -54,16 +56,17 @@ export function levelVersionText({ level, minor }: LevelVersion): string {
   return `${level}:${minor === undefined ? "latest" : `v1.${minor}`}`;
 }
 
-function readMode(labels: JsonObject, mode: Mode, errors: FieldError[]): LevelVersion {
+function readMode(labels: JsonObject, mode: Mode, defaults: NamespacePolicy, errors: FieldError[]): LevelVersion {
   const [level, version] = [labelOf(labels, mode), labelOf(labels, `${mode}-version`)];
   const parsed = version === undefined || version === "latest" ? undefined : versionPattern.exec(version);
-  let { level: meant }: LevelVersion = unlabelled;
+  let meant = defaults[mode].level;
   if (isLevel(level)) meant = level;
   else if (level !== undefined) {
     errors.push(wrong(mode, level, `must be one of ${levels.join(", ")}`));
-    if (mode === "enforce") meant = "restricted";
+    meant = mode === "enforce" ? "restricted" : "privileged";
   }
   if (parsed === null) errors.push(wrong(`${mode}-version`, version, 'must be "latest" or "v1.x"'));
+  if (version === undefined) return { level: meant, minor: defaults[mode].minor };
   const minor = parsed?.[1];
   return { level: meant, minor: minor === undefined ? undefined : Number(minor) };
 }

@@ -41,14 +41,16 @@ export function mutatingPolicies(options: PolicyOptions): AdmissionPlugin {
         continue;
       }
       const { resource } = call.input;
-      const isOther = changeWritten(request, next, resource, (shown) => {
-        // Policies before this one may have changed the object.
-        const subject = { ...call.input.subject, object: shown };
-        const made = mutateByPolicy(policy, { ...call.input, subject });
-        if (typeof made === "object") return made;
-        refuse(made, "Invalid");
-        return shown;
-      });
+      const isOther = await source.evaluate((mayDo) =>
+        changeWritten(request, next, resource, (shown) => {
+          // Policies before this one may have changed the object.
+          const subject = { ...call.input.subject, object: shown };
+          const made = mutateByPolicy(policy, { ...call.input, subject, mayDo });
+          if (typeof made === "object") return made;
+          refuse(made, "Invalid");
+          return shown;
+        }),
+      );
       if (isOther) isChanged = true;
     }
     if (problems.length > 0) throw new StatusError(denial(request, next, problems));

@@ -11,7 +11,7 @@ import {
   typed,
   type ValidatingAdmissionPolicyBinding,
 } from "@triarch/api";
-import type { Authorizer } from "@triarch/auth";
+import type { AuthorizerChain } from "../../identity/authorizer-chain.ts";
 import { assertDefined } from "@triarch/base";
 import type { Conversions } from "../../resources/conversions.ts";
 import type { CustomResources } from "../../resources/custom-resources.ts";
@@ -24,7 +24,7 @@ import { collectParams, paramResource, PolicyConfigurationError } from "./policy
 export interface PolicyOptions {
   readonly store: ResourceStore;
   readonly namespaces: NamespaceLookup;
-  readonly authorizer: Authorizer;
+  readonly authorizer: AuthorizerChain;
   readonly customResources: CustomResources;
   readonly conversions: Conversions;
 }
@@ -36,7 +36,7 @@ export type PolicyCall<P> = {
   readonly binding: string | undefined;
   /** What a validating policy's binding does with failures. */
   readonly actions: readonly string[];
-} & ({ readonly input: ExpressionInput } | { readonly problem: string });
+} & ({ readonly input: Omit<ExpressionInput, "mayDo"> } | { readonly problem: string });
 
 type Kinds = "validatingadmissionpolicies" | "mutatingadmissionpolicies";
 
@@ -71,6 +71,11 @@ export class PolicySource<P extends CommonPolicy> {
     return calls;
   }
 
+  /** Runs an evaluation that may use `authorizer`. It is repeated if that has to wait for a webhook. */
+  evaluate<T>(work: (mayDo: ExpressionInput["mayDo"]) => T | Promise<T>): Promise<T> {
+    return this.#options.authorizer.withAuthorizer((checks) => work((user, question) => checks.allows(user, question)));
+  }
+
   #policyOf(item: EncodedObject): P {
     const known = this.#compiled.get(item);
     if (known !== undefined) return known;
@@ -85,7 +90,7 @@ export class PolicySource<P extends CommonPolicy> {
     subject: AdmissionSubject,
     namespace: SubjectNamespace,
   ): Promise<readonly PolicyCall<P>[]> {
-    const { authorizer, customResources } = this.#options;
+    const { customResources } = this.#options;
     const resource = matchedResource(policy.criteria, subject, namespace.labels);
     if (resource === undefined) return [];
     const unusable = (error: unknown, binding?: string): readonly PolicyCall<P>[] => {
@@ -107,8 +112,7 @@ export class PolicySource<P extends CommonPolicy> {
       try {
         const found = await collectParams(this.#options, paramKind, paramRef, subject.namespace);
         const common = { subject, resource, namespaceObject: namespace.object, variables: policy.variables };
-        const mayDo: ExpressionInput["mayDo"] = (user, question) => authorizer.allows(user, question);
-        calls.push(...found.map((params) => ({ policy, binding, actions, input: { ...common, params, mayDo } })));
+        calls.push(...found.map((params) => ({ policy, binding, actions, input: { ...common, params } })));
       } catch (error) {
         calls.push(...unusable(error, binding));
       }

@@ -47,7 +47,7 @@ export function validatingPolicies(options: PolicyOptions): AdmissionPlugin {
       else
         report.add(
           { policy: policy.name, binding: binding ?? "", actions },
-          await runStages(evaluatePolicy(policy, call.input), pause),
+          await source.evaluate((mayDo) => runStages(evaluatePolicy(policy, { ...call.input, mayDo }), pause)),
         );
     }
     report.end(request, subject);

@@ -15,7 +15,7 @@ import {
   reviewVersion,
   StatusError,
 } from "@triarch/api";
-import type { Authorizer } from "@triarch/auth";
+import type { AuthorizerChain } from "../../identity/authorizer-chain.ts";
 import type { AdmissionRequest } from "../admission.ts";
 import type { SubjectNamespace } from "../subjects.ts";
 import { type WebhookClient, WebhookCallError } from "../../tunnel/webhook-client.ts";
@@ -25,27 +25,29 @@ const defaultTimeoutSeconds = 10;
 
 export interface WebhookParts {
   readonly client: WebhookClient;
-  readonly authorizer: Authorizer;
+  readonly authorizer: AuthorizerChain;
   readonly newUid: () => string;
 }
 
 /** The resource in whose version the webhook wants to see the subject; undefined: not at all. @throws StatusError 403 */
-export function wantedResource(
+export async function wantedResource(
   { authorizer }: WebhookParts,
   { criteria, conditions, webhook }: Hook,
   subject: AdmissionSubject,
   namespace: SubjectNamespace,
-): ResourceInfo | undefined {
+): Promise<ResourceInfo | undefined> {
   const resource = matchedResource(criteria, subject, namespace.labels);
   if (resource === undefined) return undefined;
-  const isMet = meetsConditions(conditions, {
-    subject,
-    resource,
-    params: undefined,
-    namespaceObject: undefined,
-    mayDo: (user, question) => authorizer.allows(user, question),
-    variables: [],
-  });
+  const isMet = await authorizer.withAuthorizer((checks) =>
+    meetsConditions(conditions, {
+      subject,
+      resource,
+      params: undefined,
+      namespaceObject: undefined,
+      mayDo: (user, question) => checks.allows(user, question),
+      variables: [],
+    }),
+  );
   if (typeof isMet === "boolean") return isMet ? resource : undefined;
   if (webhook.failurePolicy === "Ignore") return undefined;
   throw new StatusError(forbiddenRequest(subject.resource, subject.name, isMet));

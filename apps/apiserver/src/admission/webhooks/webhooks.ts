@@ -29,8 +29,9 @@ export function validatingWebhooks(options: WebhookOptions): AdmissionPlugin {
     const hooks = configuresAdmission(subject) ? [] : await hooksOf();
     if (hooks.length === 0) return;
     const namespace = await namespaceOfSubject(subject, options.namespaces);
-    const wanted = hooks.flatMap((hook) => {
-      const resource = wantedResource(options, hook, subject, namespace);
+    const matched = await Promise.all(hooks.map((hook) => wantedResource(options, hook, subject, namespace)));
+    const wanted = hooks.flatMap((hook, index) => {
+      const resource = matched[index];
       return resource === undefined ? [] : [{ hook, resource }];
     });
     const calls = wanted.map(({ hook, resource }) =>
@@ -63,7 +64,12 @@ export function mutatingWebhooks(options: WebhookOptions): AdmissionPlugin {
     for (const hook of hooks) {
       if (isRepeated && hook.webhook.reinvocationPolicy !== "IfNeeded") continue;
       const current = subjectNow();
-      const resource = wantedResource(options, hook, current, await namespaceOfSubject(current, options.namespaces));
+      const resource = await wantedResource(
+        options,
+        hook,
+        current,
+        await namespaceOfSubject(current, options.namespaces),
+      );
       if (resource === undefined) continue;
       const answer = await callWebhook(options, hook, { request, subject: current, resource, mayPatch: true });
       if (answer?.patch === undefined || isEmptyList(answer.patch)) continue;

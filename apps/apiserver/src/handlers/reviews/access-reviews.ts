@@ -12,6 +12,8 @@ import {
   textAt,
 } from "@triarch/api";
 import { nodeNameOf, type PolicyRule, type RequestAttributes, type UserInfo } from "@triarch/auth";
+import type { RequestDetails } from "../../identity/access-review-spec.ts";
+import { extraOf } from "../../identity/configured-tokens.ts";
 import type { Answer } from "../../request/answer.ts";
 import { selectedValue } from "../../request/request-info.ts";
 import type { ResourceCall } from "../api.ts";
@@ -52,20 +54,40 @@ export async function handleSelfSubjectRulesReview(call: ResourceCall): Promise<
     if (namespace === "") throw new StatusError(badRequest("no namespace on request"));
     const { user } = call.request;
     // What a kubelet may do with pods and secrets depends on where they are: no rule says it.
-    const incomplete = nodeNameOf(user) !== undefined;
+    const isNode = nodeNameOf(user) !== undefined;
+    const incomplete = isNode || call.api.identity.authorizers.usesWebhooksFor(user);
     return {
       ...rulesStatus(call.api.identity.authorizer.rulesFor(user, namespace)),
       incomplete,
-      ...(incomplete ? { evaluationError: "node authorizer does not support user rule resolution" } : {}),
+      ...(incomplete
+        ? { evaluationError: `${isNode ? "node" : "webhook"} authorizer does not support user rule resolution` }
+        : {}),
     };
   });
 }
 
-function decided({ api }: ResourceCall, user: UserInfo, spec: JsonObject): JsonObject {
-  const { authorizer, reasonFor } = api.identity;
+async function decided({ api }: ResourceCall, user: UserInfo, spec: JsonObject): Promise<JsonObject> {
+  const { authorizers, reasonFor } = api.identity;
   const attributes = attributesOf(spec);
-  const reason = reasonFor(user, attributes);
-  return { allowed: authorizer.allows(user, attributes), ...(reason === "" ? {} : { reason }) };
+  const decision = await authorizers.decide(user, attributes, () =>
+    detailsOf(objectAt(spec, "resourceAttributes") ?? {}),
+  );
+  const { allowed, denied = false, error, reason = denied ? "" : reasonFor(user, attributes) } = decision;
+  return {
+    allowed,
+    ...(denied && { denied }),
+    ...(reason !== "" && { reason }),
+    ...(error !== undefined && { evaluationError: error }),
+  };
+}
+
+function detailsOf(wanted: JsonObject): RequestDetails {
+  const rawSelector = (field: string): string => textAt(objectAt(wanted, field), "rawSelector");
+  return {
+    version: textAt(wanted, "version"),
+    fieldSelector: rawSelector("fieldSelector"),
+    labelSelector: rawSelector("labelSelector"),
+  };
 }
 
 function attributesOf(spec: JsonObject): RequestAttributes {
@@ -86,7 +108,7 @@ function attributesOf(spec: JsonObject): RequestAttributes {
 
 function subjectOf(spec: JsonObject): UserInfo {
   const groups = listAt(spec, "groups").filter((group) => typeof group === "string");
-  return { name: textAt(spec, "user"), uid: textAt(spec, "uid"), groups };
+  return { name: textAt(spec, "user"), uid: textAt(spec, "uid"), groups, ...extraOf(spec) };
 }
 
 function subjectErrors(spec: JsonObject): readonly FieldError[] {

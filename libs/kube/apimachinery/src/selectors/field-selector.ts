@@ -31,16 +31,7 @@ export function parseFieldSelector(
   supported: readonly string[] = commonFields,
   isCustom = false,
 ): FieldMatcher {
-  const terms = splitTerms(text)
-    .filter((term) => term !== "")
-    .sort();
-  const written = terms.map((term): FieldRequirement => {
-    const parts = /^(.*?)(!=|==|=)(.*)$/s.exec(term);
-    if (parts === null) throw new SelectorError(`invalid selector: '${text}'; can't understand '${term}'`);
-    const [, field = "", operator, value = ""] = parts;
-    return { field, operator: operator === "!=" ? "!=" : "=", value: unescapeValue(value) };
-  });
-  const requirements = written.map((requirement): FieldRequirement => {
+  const requirements = parseFieldRequirements(text).map((requirement): FieldRequirement => {
     const newer = aliases[requirement.field] ?? requirement.field;
     const field = supported.includes(newer) ? newer : requirement.field;
     if (!supported.includes(field)) throw new SelectorError(unsupportedText(field, isCustom ? [] : supported));
@@ -53,6 +44,19 @@ export function parseFieldSelector(
       requirements.every(({ field, operator, value }) => ((fields[field] ?? "") === value) === (operator === "=")),
     exactly: (field) => requirements.find((one) => one.field === field && one.operator === "=")?.value,
   };
+}
+
+/** The terms of a selector, whatever fields they name. @throws SelectorError on bad text */
+export function parseFieldRequirements(text: string): readonly FieldRequirement[] {
+  const terms = splitTerms(text)
+    .filter((term) => term !== "")
+    .sort();
+  return terms.map((term): FieldRequirement => {
+    const parts = /^(.*?)(!=|==|=)(.*)$/s.exec(term);
+    if (parts === null) throw new SelectorError(`invalid selector: '${text}'; can't understand '${term}'`);
+    const [, field = "", operator, value = ""] = parts;
+    return { field, operator: operator === "!=" ? "!=" : "=", value: unescapeValue(value) };
+  });
 }
 
 function unsupportedText(field: string, supported: readonly string[]): string {

@@ -89,7 +89,9 @@ function probedCluster(
 
 async function temporaryNamespace(client: KubeClient): Promise<AsyncDisposable & { readonly name: string }> {
   const name = `triarch-doctor-${randomBytes(3).toString("hex")}`;
-  await client.create(resourceRefs.namespaces, { metadata: { name } });
+  // The cluster may enforce a stricter level by default.
+  const labels = { "pod-security.kubernetes.io/enforce": "privileged" };
+  await client.create(resourceRefs.namespaces, { metadata: { name, labels } });
   const remove = async (): Promise<void> => void (await client.delete(resourceRefs.namespaces, { name }));
   try {
     // Pods need it, and its controller may be slower than this command.

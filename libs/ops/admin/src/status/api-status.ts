@@ -1,7 +1,9 @@
 // The part of the status that needs a quorum: Lease holders, nodes, and the Cluster and Host objects.
-import type { Lease, Node } from "@triarch/apimachinery";
+import type { Lease, Node, Secret } from "@triarch/apimachinery";
+import { parseUntrustedJson } from "@triarch/base";
 import { resourceRefs, type KubeClient } from "@triarch/client";
 import type { RolloutStatus } from "@triarch/host-plan";
+import { messageOf } from "@triarch/operation";
 import { readAgents, readClusterObject, type NamedHostStatus } from "../cluster/objects.ts";
 
 /** A join requires the clocks to agree this well. */
@@ -22,15 +24,32 @@ export interface ApiStatus {
   readonly nodes: readonly NodeStatus[];
   readonly agents: readonly NamedHostStatus[];
   readonly rollout: RolloutStatus | undefined;
+  /** What each server with a manifests directory cannot apply. Absent on an agent. */
+  readonly manifests?: readonly { readonly server: string; readonly problems: readonly string[] }[];
 }
 
 export async function readApiStatus(client: KubeClient): Promise<ApiStatus> {
-  const [status, agents, cluster] = await Promise.all([
+  const [status, agents, cluster, manifests] = await Promise.all([
     componentsAndNodes(client),
     readAgents(client),
     readClusterObject(client),
+    // Secrets may be undecryptable, which must not hide the nodes.
+    readManifestReports(client).catch((error: unknown) => [
+      { server: "any server", problems: [`cannot read the reports: ${messageOf(error)}`] },
+    ]),
   ]);
-  return { ...status, agents, rollout: cluster?.status?.rollout };
+  return { ...status, agents, rollout: cluster?.status?.rollout, manifests };
+}
+
+/** The API servers write these Secrets. */
+async function readManifestReports(client: KubeClient): Promise<NonNullable<ApiStatus["manifests"]>> {
+  const selection = { namespace: "kube-system", labelSelector: "triarch.dev/manifests=report" };
+  const { items } = await client.list<Secret>(resourceRefs.secrets, selection);
+  return items.map(({ data }) => {
+    const record = parseUntrustedJson(Buffer.from(data?.["record"] ?? "", "base64").toString());
+    const { server, problems } = record as NonNullable<ApiStatus["manifests"]>[number];
+    return { server, problems };
+  });
 }
 
 /** All that an agent's kubelet may read. */

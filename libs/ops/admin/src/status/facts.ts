@@ -14,7 +14,7 @@ export interface StatusFacts extends DirectReports {
   /** Empty on an agent. */
   readonly members: readonly Pick<MemberStatus, "name" | "role" | "errors" | "storeId" | "etcdUrl">[];
   /** Undefined without a quorum. */
-  readonly api: Pick<ApiStatus, "nodes" | "agents" | "rollout"> | undefined;
+  readonly api: Pick<ApiStatus, "nodes" | "agents" | "rollout" | "manifests"> | undefined;
   readonly backups: ScheduleReport | undefined;
   /** Reads that failed although there was a leader. */
   readonly failedReads: readonly string[];
@@ -45,6 +45,7 @@ export interface StatusProblem {
     | "nodeNotReady"
     | "rolloutFailed"
     | "rolloutStuck"
+    | "manifestFailed"
     | "backupFailed"
     | "backupStale"
     | "backupGap"

@@ -18,6 +18,7 @@ export function clusterProblems(facts: StatusFacts): readonly StatusProblem[] {
     ...hostsOf(facts).flatMap(hostProblems),
     ...nodeProblems(facts),
     ...rolloutProblems(facts),
+    ...manifestProblems(facts),
     ...backupProblems(facts),
   ];
 }
@@ -84,6 +85,17 @@ function nodeProblems({ api }: StatusFacts): readonly StatusProblem[] {
       message: `node ${name} is not ready`,
       remedy: `run \`triarch doctor\` on it, or \`kubectl delete node ${name}\` if it is gone for good`,
     }));
+}
+
+/** Servers with the same problem share a line. */
+function manifestProblems({ api }: StatusFacts): readonly StatusProblem[] {
+  const found = (api?.manifests ?? []).flatMap(({ server, problems }) =>
+    problems.map((problem) => ({ server, problem })),
+  );
+  return [...Map.groupBy(found, ({ problem }) => problem)].map(([problem, reporters]) => ({
+    code: "manifestFailed",
+    message: `manifests on ${reporters.map(({ server }) => server).join(", ")}: ${problem}`,
+  }));
 }
 
 function rolloutProblems({ api, members, reports, outdated }: StatusFacts): readonly StatusProblem[] {

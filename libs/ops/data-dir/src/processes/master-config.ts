@@ -43,7 +43,34 @@ export function masterConfig(topology: Topology, master: MasterPlan): Readonly<R
     encryption: configFile && { configFile },
     audit: policyFile && { policyFile, logFile: paths.log(`${master.name}-audit`) },
     oidc: settings["oidc-issuer-url"] && oidcSection(settings),
+    ...accessSections(settings),
+    manifestsDir: settings["manifests-dir"],
     store: storeSection(topology),
+  };
+}
+
+/** A section without values is left out, so that the file stays readable for the previous release. */
+function accessSections(settings: Settings): object {
+  const section = (keys: object) => (Object.values(keys).some((value) => value !== undefined) ? keys : undefined);
+  return {
+    authentication: section({
+      configFile: settings["authentication-config"],
+      webhookConfigFile: settings["authentication-token-webhook-config-file"],
+      webhookVersion: settings["authentication-token-webhook-version"],
+      webhookCacheTtl: settings["authentication-token-webhook-cache-ttl"],
+    }),
+    authorization: section({
+      configFile: settings["authorization-config"],
+      webhookConfigFile: settings["authorization-webhook-config-file"],
+      webhookVersion: settings["authorization-webhook-version"],
+      webhookAuthorizedTtl: settings["authorization-webhook-cache-authorized-ttl"],
+      webhookUnauthorizedTtl: settings["authorization-webhook-cache-unauthorized-ttl"],
+    }),
+    admission: section({
+      enable: settings["enable-admission-plugins"],
+      disable: settings["disable-admission-plugins"],
+      configFile: settings["admission-control-config-file"],
+    }),
   };
 }
 

@@ -1,7 +1,15 @@
 // Validates settings from flags and configuration files, and merges them with the stored ones.
 import { access, constants } from "node:fs/promises";
 import { resolve } from "node:path";
-import { addressBits, canonicalAddress, isIpv4, isIpv6, parseAddressPool, parseIpRange } from "@triarch/apimachinery";
+import {
+  addressBits,
+  admissionChoiceProblem,
+  canonicalAddress,
+  isIpv4,
+  isIpv6,
+  parseAddressPool,
+  parseIpRange,
+} from "@triarch/apimachinery";
 import { parseDurationMs } from "@triarch/base";
 import { parseLogLevels } from "@triarch/telemetry";
 import {
@@ -74,7 +82,9 @@ export function parseSettings(
       throw usageError(`${label} is not a known key`, "keys are the flag names that --help lists");
     const parse = (value: unknown): string => parseValue(name, value, label, source.folder);
     const split = (value: unknown): unknown[] =>
-      name === "tls-san" && typeof value === "string" ? value.split(",") : [value];
+      (name === "tls-san" || settingTable[name].type === "plugins") && typeof value === "string"
+        ? value.split(",").map((item) => item.trim())
+        : [value];
     return [name, isList(name) ? [given].flat().flatMap(split).map(parse).filter(Boolean) : parse(given)] as const;
   });
   return Object.fromEntries(entries);
@@ -88,7 +98,7 @@ function parseValue(name: SettingName, given: unknown, label: string, folder: st
   const [expected, isValid] = formats[type] ?? [choices?.join(" or "), () => choices?.includes(value) ?? true];
   if (!isValid(value)) throw usageError(`${label} must be ${expected}, not ${JSON.stringify(value)}`);
   if (type === "ip") return canonicalAddress(value) ?? value;
-  return type === "file" || type === "files" ? resolve(folder, value) : value;
+  return type === "file" || type === "files" || type === "directory" ? resolve(folder, value) : value;
 }
 
 /**
@@ -135,6 +145,30 @@ function checkConsistency(settings: Settings): void {
   const usesOidc = Object.keys(settings).some((name) => name.startsWith("oidc-"));
   if (usesOidc && !(settings["oidc-issuer-url"] && settings["oidc-client-id"]))
     throw usageError("OIDC needs both --oidc-issuer-url and --oidc-client-id");
+  if (usesOidc && settings["authentication-config"])
+    throw usageError("--authentication-config cannot be combined with --oidc-* flags", "list the issuer in the file");
+  checkWebhooks(settings);
+  checkAdmission(settings);
+}
+
+function checkWebhooks(settings: Settings): void {
+  for (const prefix of ["authentication-token-webhook", "authorization-webhook"] as const) {
+    const given = Object.keys(settings).find((name) => name.startsWith(prefix));
+    if (given !== undefined && !settings[`${prefix}-config-file`])
+      throw usageError(`--${given} needs --${prefix}-config-file`);
+  }
+  if (settings["authorization-config"] && settings["authorization-webhook-config-file"]) {
+    const message = "--authorization-config cannot be combined with --authorization-webhook-* flags";
+    throw usageError(message, "list the webhook in the file");
+  }
+}
+
+function checkAdmission(settings: Settings): void {
+  const enable = settingList(settings, "enable-admission-plugins");
+  const problem = admissionChoiceProblem({ enable, disable: settingList(settings, "disable-admission-plugins") });
+  if (problem !== undefined) throw usageError(`--${problem.list}-admission-plugins ${problem.message}`);
+  if (enable.includes("EventRateLimit") && !settings["admission-control-config-file"])
+    throw usageError("EventRateLimit needs its limits in --admission-control-config-file");
 }
 
 function isCidrList(value: string): boolean {

@@ -7,6 +7,7 @@ import {
   isFileSetting,
   isList,
   settingList,
+  settingTable,
   shareableNames,
   type Settings,
   type SharedSettings,
@@ -24,7 +25,7 @@ export function isDigest(value: string): boolean {
 
 export class SharedFiles {
   readonly #folder: string;
-  /** Components read a file when they start, so an edit counts from the next start of the supervisor. */
+  /** Components read most files when they start, so an edit counts from the next start of the supervisor. */
   readonly #contentByPath = new Map<string, Uint8Array>();
 
   constructor(pkiFolder: string) {
@@ -38,7 +39,9 @@ export class SharedFiles {
       const value = settings[name];
       if (value === undefined) continue;
       const digests = isFileSetting(name)
-        ? await Promise.all(settingList(settings, name).map((path) => this.#digestAt(path)))
+        ? await Promise.all(
+            settingList(settings, name).map((path) => this.#digestAt(path, settingTable[name].reloaded)),
+          )
         : undefined;
       shared[name] = digests === undefined ? value : isList(name) ? digests : digests.join();
     }
@@ -64,8 +67,12 @@ export class SharedFiles {
     for (const content of this.#contentByPath.values()) await this.write(content);
   }
 
-  async #digestAt(path: string): Promise<string> {
-    const content = this.#contentByPath.get(path) ?? (await readFile(path));
+  /** @param isReloaded an edit takes effect on this server at once, so it must show as a disagreement at once */
+  async #digestAt(path: string, isReloaded = false): Promise<string> {
+    const previous = this.#contentByPath.get(path) ?? (await readFile(path));
+    const content = isReloaded ? await readFile(path).catch(() => previous) : previous;
+    // Other servers may still fetch the cluster's version.
+    if (Buffer.compare(content, previous) !== 0) await this.write(previous);
     this.#contentByPath.set(path, content);
     return digestOf(content);
   }

@@ -26,7 +26,15 @@ export const caNames = ["ca", "etcd-ca", "peer-ca", "front-proxy-ca"] as const;
 /** The files of a data directory from which all other credentials derive. */
 export const rootCredentials = [...caNames.flatMap((name) => [`pki/${name}.crt`, `pki/${name}.key`]), "pki/sa.key"];
 export const fileSettings = settingNames.filter((name) => settingTable[name].type.startsWith("file"));
-const machineSettings = ["name", "bind-address", "advertise-address", "resolv-conf", "zone", "allow-faults"];
+const machineSettings = [
+  "name",
+  "bind-address",
+  "advertise-address",
+  "resolv-conf",
+  "zone",
+  "allow-faults",
+  "manifests-dir",
+];
 
 /** The credentials and the configuration that do not depend on this machine. */
 export function describeBundle(spec: ClusterSpec | HostSpec, root: string): BundleDescription {

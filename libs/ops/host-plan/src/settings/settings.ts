@@ -9,12 +9,14 @@ export type SettingType =
   | "pool"
   | "duration"
   | "file"
+  | "directory"
   | "string"
   | "boolean"
   | "levels"
   | "names"
   | "pairs"
   | "strings"
+  | "plugins"
   | "files";
 
 export interface Setting {
@@ -28,6 +30,8 @@ export interface Setting {
   readonly fixed?: true;
   /** A server or host setting that the Cluster object may also set for all machines. */
   readonly shareable?: true;
+  /** A file that masters read again when it changes. */
+  readonly reloaded?: true;
   /** Also a flag of `triarch up`. */
   readonly local?: true;
 }
@@ -46,6 +50,8 @@ const cluster = inScope("cluster");
 const fixed = true;
 const local = true;
 const shareable = true;
+const reloaded = true;
+const reviewVersion = { default: "v1beta1", choices: ["v1", "v1beta1"], local } as const;
 
 export const settingTable = {
   name: host("name", "member and node name (default: the host name)", { fixed }),
@@ -74,6 +80,7 @@ export const settingTable = {
   "quota-backend-bytes": server("count", "database quota in bytes (default: 2 GiB)", { local, shareable }),
   "snapshot-interval": server("duration", "interval of scheduled snapshots; 0 disables them", { default: "6h" }),
   "snapshot-retention": server("count", "number of scheduled snapshots to keep", { default: "24" }),
+  "manifests-dir": server("directory", "manifests that are applied as cluster-admin and kept applied", { local }),
   "scheduler-arg": server("strings", "extra scheduler flag, NAME=VALUE", { local, shareable }),
   "controller-manager-arg": server("strings", "extra controller manager flag, NAME=VALUE", { local, shareable }),
 
@@ -112,6 +119,39 @@ export const settingTable = {
   "oidc-groups-prefix": cluster("string", "prefix added to group names", { local }),
   "oidc-required-claim": cluster("pairs", "claim that ID tokens must have, KEY=VALUE", { local }),
   "oidc-signing-algs": cluster("strings", "accepted signing algorithm (default: RS256)", { local }),
+  "authentication-config": cluster("file", "AuthenticationConfiguration: JWT issuers and anonymous access", {
+    local,
+    reloaded,
+  }),
+  "authentication-token-webhook-config-file": cluster("file", "kubeconfig of a TokenReview webhook", {
+    local,
+    reloaded,
+  }),
+  "authentication-token-webhook-version": cluster("string", "API version of its reviews", reviewVersion),
+  "authentication-token-webhook-cache-ttl": cluster("duration", "how long its results are cached", {
+    default: "2m",
+    local,
+  }),
+  "authorization-config": cluster("file", "AuthorizationConfiguration: RBAC and webhooks, in order", {
+    local,
+    reloaded,
+  }),
+  "authorization-webhook-config-file": cluster("file", "kubeconfig of a SubjectAccessReview webhook after RBAC", {
+    local,
+    reloaded,
+  }),
+  "authorization-webhook-version": cluster("string", "API version of its reviews", reviewVersion),
+  "authorization-webhook-cache-authorized-ttl": cluster("duration", "how long it is cached that a request is allowed", {
+    default: "5m",
+    local,
+  }),
+  "authorization-webhook-cache-unauthorized-ttl": cluster("duration", "how long other results are cached", {
+    default: "30s",
+    local,
+  }),
+  "enable-admission-plugins": cluster("plugins", "admission plugins to run beside the default ones", { local }),
+  "disable-admission-plugins": cluster("plugins", "default admission plugins not to run", { local }),
+  "admission-control-config-file": cluster("file", "AdmissionConfiguration, such as Pod Security defaults", { local }),
 } as const;
 
 export type SettingName = keyof typeof settingTable;
@@ -131,7 +171,7 @@ export function settingsOf(command: "server" | "agent" | "up"): readonly Setting
 
 /** Whether the flag may be repeated. */
 export function isList(name: SettingName): boolean {
-  return ["names", "pairs", "strings", "files"].includes(settingTable[name].type);
+  return ["names", "pairs", "strings", "plugins", "files"].includes(settingTable[name].type);
 }
 
 /** The given value, else the default, else the empty string. */

@@ -72,7 +72,7 @@ export function supervise({ machine, say, mastersOnly = false, requests }: Super
   const processes = (): readonly HostProcess[] => {
     const { topology } = machine;
     if (cached?.topology !== topology) {
-      cached = { topology, processes: processesOf(topology).filter(({ group }) => group === "master" || !mastersOnly) };
+      cached = { topology, processes: mastersOnly ? scratchProcesses(topology) : processesOf(topology) };
     }
     return cached.processes;
   };
@@ -90,4 +90,12 @@ function storeObstacle({ topology, hosts }: Machine, spec: ProcessSpec): string 
   } catch (error) {
     return messageOf(error);
   }
+}
+
+/** Only an administrator reads a scratch copy. It applies no manifests, and needs none of the files that webhooks name. */
+function scratchProcesses(topology: Topology): readonly HostProcess[] {
+  const kept = Object.entries(topology.settings).filter(
+    ([name]) => !/authentication|authorization|admission|manifests/.test(name),
+  );
+  return processesOf({ ...topology, settings: Object.fromEntries(kept) }).filter(({ group }) => group === "master");
 }

@@ -1,0 +1,156 @@
+// Applies and deletes single objects through the server's own filter chain, so that admission and audit see them.
+import { randomUUID } from "node:crypto";
+import {
+  apiVersionOf,
+  exactJson,
+  isObject,
+  type JsonObject,
+  listAt,
+  objectAt,
+  parseExactJson,
+  type ResourceInfo,
+  textAt,
+} from "@triarch/api";
+import { type EncodedObject, type ResourceStore, StorageError } from "@triarch/api-storage";
+import type { Clock } from "@triarch/base";
+import { wholeBody } from "../request/answer.ts";
+import type { Handle } from "../request/raw-request.ts";
+import { storedResource } from "../resources/stored-version.ts";
+import { type ManifestObject, manifestsUser, type ObjectReference } from "./parse-manifest.ts";
+import { groupOf, mayPrune, pruneAnnotation } from "./plan-manifests.ts";
+
+export interface ApplierParts {
+  readonly store: ResourceStore;
+  readonly handle: Handle;
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+  /** The first delay after a failure; it doubles up to `retryDelayMsMax`. */
+  readonly retryDelayMs: number;
+}
+
+/** The last attempt to apply one version of an object. */
+type Attempt =
+  | { readonly kind: "applied"; readonly resourceVersion: string }
+  | { readonly kind: "failed"; readonly problem: string; readonly delayMs: number; readonly untilMs: number };
+
+const fieldManager = "triarch-manifests";
+const retryDelayMsMax = 60_000;
+
+/** The kinds that are served at one moment. */
+export class ServedKinds {
+  readonly #byKind: ReadonlyMap<string, readonly ResourceInfo[]>;
+
+  constructor(resources: readonly ResourceInfo[]) {
+    const applicable = resources.filter(({ verbs }) => verbs.includes("patch"));
+    this.#byKind = Map.groupBy(applicable, ({ group, kind }) => `${group}/${kind}`);
+  }
+
+  versionsOf({ apiVersion, kind }: ObjectReference): readonly ResourceInfo[] {
+    return this.#byKind.get(`${groupOf(apiVersion)}/${kind}`) ?? [];
+  }
+
+  namespaceOf(object: ObjectReference): string {
+    return this.versionsOf(object)[0]?.namespaced === false ? "" : object.namespace || "default";
+  }
+
+  /** The same for every spelling of one object: in any version, and with or without the default namespace. */
+  keyOf(object: ObjectReference): string {
+    return [groupOf(object.apiVersion), object.kind, this.namespaceOf(object), object.name].join("/");
+  }
+}
+
+export class ObjectApplier {
+  readonly #parts: ApplierParts;
+  /** An entry ends with the version of the file that holds the object. */
+  readonly #attempts = new WeakMap<ManifestObject, Attempt>();
+
+  constructor(parts: ApplierParts) {
+    this.#parts = parts;
+  }
+
+  /** Sends nothing while the stored object is as the last apply left it. @returns the problem, if any */
+  async apply(object: ManifestObject, kinds: ServedKinds): Promise<string | undefined> {
+    const resource = kinds.versionsOf(object).find((info) => apiVersionOf(info) === object.apiVersion);
+    if (resource === undefined)
+      return `${object.apiVersion} has no such kind; is its CustomResourceDefinition installed?`;
+    const key = { namespace: kinds.namespaceOf(object), name: object.name };
+    const { clock, retryDelayMs } = this.#parts;
+    const last = this.#attempts.get(object);
+    if (last?.kind === "failed" && clock.monotonicMs() < last.untilMs) return last.problem;
+    if (last?.kind === "applied") {
+      const stored = await this.#read(resource, key, "0");
+      if (stored !== undefined && String(stored.modRevision) === last.resourceVersion) return undefined;
+    }
+    const url = `${pathOf(resource, key)}?fieldManager=${fieldManager}&force=true&fieldValidation=Strict`;
+    const { statusCode, document } = await this.#send("PATCH", url, "application/apply-patch+yaml", object.body);
+    if (statusCode < 300) {
+      const resourceVersion = textAt(objectAt(document, "metadata"), "resourceVersion");
+      this.#attempts.set(object, { kind: "applied", resourceVersion });
+      return undefined;
+    }
+    const problem = textAt(document, "message");
+    const delayMs = last?.kind === "failed" ? Math.min(2 * last.delayMs, retryDelayMsMax) : retryDelayMs;
+    this.#attempts.set(object, { kind: "failed", problem, delayMs, untilMs: clock.monotonicMs() + delayMs });
+    return problem;
+  }
+
+  /** Deletes the object if it still has fields that a manifest set, and its kind and annotation permit. */
+  async prune(object: ObjectReference, kinds: ServedKinds): Promise<"deleted" | "absent" | "kept" | Error> {
+    const [resource] = kinds.versionsOf(object);
+    const key = { namespace: kinds.namespaceOf(object), name: object.name };
+    const stored = resource && (await this.#read(resource, key, ""));
+    if (resource === undefined || stored === undefined) return "absent";
+    const metadata = objectAt(stored.object(), "metadata") ?? {};
+    const managers = listAt(metadata, "managedFields").filter(isObject);
+    // An object that has only a name has no managed fields.
+    const isOurs = managers.length === 0 || managers.some(({ manager }) => manager === fieldManager);
+    if (!isOurs || !mayPrune(object.kind, textAt(objectAt(metadata, "annotations"), pruneAnnotation))) return "kept";
+    const options = Buffer.from(
+      exactJson({ propagationPolicy: "Background", preconditions: { uid: metadata["uid"] } }),
+    );
+    const { statusCode, document } = await this.#send("DELETE", pathOf(resource, key), "application/json", options);
+    if (statusCode === 404) return "absent";
+    return statusCode < 300 ? "deleted" : new Error(textAt(document, "message"));
+  }
+
+  async #read(resource: ResourceInfo, key: ObjectKey, resourceVersion: string): Promise<EncodedObject | undefined> {
+    try {
+      return await this.#parts.store.get(storedResource(resource), key, { resourceVersion });
+    } catch (error) {
+      if (error instanceof StorageError && ["notFound", "corrupt"].includes(error.failure.code)) return undefined;
+      throw error;
+    }
+  }
+
+  async #send(method: string, url: string, contentType: string, body: Uint8Array) {
+    const { handle, signal } = this.#parts;
+    const { answer } = await handle({
+      id: randomUUID(),
+      method,
+      url,
+      headers: { "content-type": contentType, accept: "application/json", "user-agent": fieldManager },
+      rawHeaders: [],
+      body,
+      certificate: { commonName: manifestsUser.name, organizations: manifestsUser.groups },
+      remoteAddress: undefined,
+      bodyStream: undefined,
+      upgrade: undefined,
+      signal: () => signal,
+    });
+    if (answer.kind !== "document")
+      return { statusCode: 500, document: { message: "an aggregated API serves this kind" } };
+    const document = parseExactJson(Buffer.from(wholeBody(answer.body)).toString()) as JsonObject;
+    return { statusCode: answer.statusCode, document };
+  }
+}
+
+interface ObjectKey {
+  readonly namespace: string;
+  readonly name: string;
+}
+
+function pathOf(resource: ResourceInfo, { namespace, name }: ObjectKey): string {
+  const scope = namespace === "" ? "" : `/namespaces/${encodeURIComponent(namespace)}`;
+  const root = resource.group === "" ? "api" : "apis";
+  return `/${root}/${apiVersionOf(resource)}${scope}/${resource.resource}/${encodeURIComponent(name)}`;
+}

@@ -1,0 +1,59 @@
+// Assembles what a write passes through: admission, conversion and the allocation of Service addresses.
+import { randomBytes, randomUUID } from "node:crypto";
+import { type Clock, flatText, seededRng } from "@triarch/base";
+import { admissionChain } from "../admission/admission.ts";
+import { admissionPlugins } from "../admission/plugins.ts";
+import { type WebhookClient, webhookClient } from "../tunnel/webhook-client.ts";
+import { furnishNamespace } from "../bootstrap/bootstrap.ts";
+import { loadAdmission } from "../configuration/access-control.ts";
+import type { Identity } from "../identity/identity.ts";
+import type { ResourceStore } from "@triarch/api-storage";
+import { conversions } from "../resources/conversions.ts";
+import { customResourceLookup } from "../resources/custom-resources.ts";
+import type { Registry } from "../registry/registry.ts";
+import { clusterIps } from "../services/cluster-ips.ts";
+import { nodePorts } from "../services/node-ports.ts";
+import { serviceAllocator } from "../services/service-allocator.ts";
+import type { ServiceCidrs } from "../services/service-cidr.ts";
+import type { ServeApiOptions } from "./serve-options.ts";
+
+export interface RegistryParts {
+  readonly store: ResourceStore;
+  readonly clock: Clock;
+  readonly cidrs: ServiceCidrs;
+  readonly identity: Identity;
+}
+
+/** The caller closes `webhooks`. @throws Error for an invalid admission configuration */
+export async function buildRegistry(
+  options: ServeApiOptions,
+  { store, clock, cidrs, identity }: RegistryParts,
+): Promise<{ readonly registry: Registry; readonly webhooks: WebhookClient }> {
+  const { furnishesNamespaces, tls, defaultTolerationSeconds, metrics } = options;
+  const settings = await loadAdmission(options.admission ?? {});
+  // For names, not for secrets: the seed only has to differ from master to master.
+  const rng = seededRng(randomBytes(4).readUInt32LE());
+  const newUid = (): string => flatText(randomUUID());
+  const furnish = async (namespace: string): Promise<void> => furnishNamespace(registry, namespace, tls?.clientCaPem);
+  const webhooks = webhookClient({ store, rng });
+  const shared = {
+    store,
+    clock,
+    rng,
+    newUid,
+    customResources: customResourceLookup(store),
+    conversions: conversions(webhooks, newUid),
+  };
+  const plugins = admissionPlugins({
+    ...shared,
+    authorizer: identity.authorizers,
+    roles: identity.roles,
+    makeDefault: furnishesNamespaces === true ? furnish : undefined,
+    webhooks,
+    settings,
+    defaultTolerationSeconds,
+  });
+  const services = serviceAllocator(clusterIps({ store, cidrs, clock, rng, newUid }), nodePorts({ store, rng }));
+  const registry: Registry = { ...shared, admission: admissionChain(plugins), services, metrics };
+  return { registry, webhooks };
+}

@@ -1,0 +1,56 @@
+// The watch caches of an API server, and the order in which they load.
+import { decodeStored, findKind, protobufMessage, resources, strategyFor } from "@triarch/api";
+import type { Clock } from "@triarch/base";
+import { transformerFor } from "@triarch/encryption";
+import { openResourceStore, type ResourceStore } from "@triarch/api-storage";
+import { storedResource } from "../resources/stored-version.ts";
+import type { ServeApiOptions } from "./serve-options.ts";
+
+/** What the start itself reads: their caches are loaded before anything is served. */
+const firstResources = [
+  ...["nodes", "pods", "services", "namespaces", "endpointslices", "leases", "ipaddresses"],
+  ...["roles", "clusterroles", "rolebindings", "clusterrolebindings"],
+];
+
+/**
+ * Kinds that can be large, and that authorization and admission do not need cached. Readiness does not wait for their
+ * caches, which load once the start is over.
+ */
+const deferredResources = [
+  ...["configmaps", "secrets", "events", "controllerrevisions"],
+  ...["replicasets", "deployments", "statefulsets", "daemonsets", "jobs", "cronjobs"],
+];
+
+export function openCaches(options: ServeApiOptions, clock: Clock): ResourceStore {
+  return openResourceStore({
+    store: options.store,
+    clock,
+    transformerOf: (resource) => transformerFor(options.encryption, resource),
+    decodeForeign: decodeStored,
+    messageOf: (resource, json) => protobufMessage(apiVersionText(resource), resource.kind, json),
+    fieldsOf: (resource, object) => {
+      const info = resource.custom === undefined ? findKind(apiVersionText(resource), resource.kind) : resource;
+      return info === undefined ? {} : strategyFor(info).fieldsForSelector(object);
+    },
+    onTrouble: (resource, failure) =>
+      options.logger.warn({ resource: resource.resource, failure }, "cannot watch a resource in the store"),
+    onLoading: ({ resource }, { count, elapsedMs, isDone }) =>
+      options.logger.info(
+        { resource, objects: count, elapsedMs: Math.round(elapsedMs) },
+        isDone ? "loaded watch cache" : "loading watch cache",
+      ),
+  });
+}
+
+/** Loads the caches that the start reads, and starts those that readiness waits for. @returns a function that starts the others */
+export async function startCaches(store: ResourceStore): Promise<() => void> {
+  await store.start(resources.filter((info) => firstResources.includes(info.resource)));
+  const others = resources.filter(({ verbs }) => verbs.includes("watch")).map(storedResource);
+  const required = others.filter(({ resource }) => !deferredResources.includes(resource));
+  store.start(required).catch(() => undefined); // only the end of this server ends it before it is done
+  return store.defer(others.filter(({ resource }) => deferredResources.includes(resource)));
+}
+
+function apiVersionText({ group, version }: { readonly group: string; readonly version: string }): string {
+  return group === "" ? version : `${group}/${version}`;
+}

@@ -1,0 +1,52 @@
+import type { StaticToken } from "@triarch/auth";
+import type { Clock } from "@triarch/base";
+import type { StoreClient } from "@triarch/etcd-server";
+import type { Logger, Registry as MetricsRegistry } from "@triarch/telemetry";
+import type { AuditOptions } from "../audit/audit.ts";
+import type { FrontProxyCredentials } from "../aggregation/front-proxy.ts";
+import type { ServerTls } from "../transport/app.ts";
+import type { ListenAddress } from "../transport/listeners.ts";
+import type { TransportLimits } from "../transport/limits.ts";
+import type { ManifestOptions } from "../manifests/manifest-controller.ts";
+import type { ServiceAccountKeys } from "../identity/identity.ts";
+import type { KubeletCredentials } from "../kubelet/kubelet-access.ts";
+import type { SecurityOptions } from "./security-config.ts";
+
+export interface ServeApiOptions extends SecurityOptions {
+  /** Stays the caller's; `close` hands leadership over but does not close it. */
+  readonly store: StoreClient;
+  readonly listen: readonly ListenAddress[];
+  readonly tls: ServerTls | undefined;
+  /**
+   * Where other machines reach this master. Undefined or loopback: a master of a cluster is not put into the `kubernetes`
+   * service; a server alone is, under an address of its machine.
+   */
+  readonly advertise: ListenAddress | undefined;
+  readonly tokens: readonly StaticToken[];
+  /** The current keys; overrides the fixed ones. */
+  readonly serviceAccountKeys?: (() => ServiceAccountKeys) | undefined;
+  /** Cancels a start that is waiting for the store. */
+  readonly signal?: AbortSignal | undefined;
+  /** True: no controller manager makes what pods need in a namespace, so the first pod that misses it gets it made. */
+  readonly furnishesNamespaces?: boolean | undefined;
+  readonly kubeletClient: KubeletCredentials | undefined;
+  /** Who we are to aggregated API servers. Undefined: they do not learn who asks. */
+  readonly frontProxy?: FrontProxyCredentials | undefined;
+  /** IPv4 network of service addresses, `10.96.0.0/16`. */
+  readonly serviceCidr: string;
+  /** Seats of all priority levels. Default: 600. */
+  readonly seatsTotal?: number | undefined;
+  /** Overrides timeouts and budgets of the API port. */
+  readonly transportLimits?: Partial<TransportLimits> | undefined;
+  readonly defaultTolerationSeconds?: number | undefined;
+  /** This server's name as a member of the store. Manifests need it. */
+  readonly name?: string | undefined;
+  readonly manifests?: ManifestOptions | undefined;
+  /** Undefined: no audit log. */
+  readonly audit?: AuditOptions | undefined;
+  readonly logger: Logger;
+  readonly metrics: MetricsRegistry;
+  /** Served at /metrics/etcd. */
+  readonly storeMetrics?: (() => Promise<string>) | undefined;
+  readonly clock?: Clock;
+}

@@ -1,0 +1,55 @@
+// Builds a server's authentication and authorization, and keeps them in step with their configuration files.
+import type { ResourceStore } from "@triarch/api-storage";
+import type { Clock } from "@triarch/base";
+import { createSigningKey } from "@triarch/pki";
+import { controllerUsers } from "../bootstrap/roles.ts";
+import { loadAuthentication, loadAuthorization } from "../configuration/access-control.ts";
+import { followFiles } from "../configuration/follow-files.ts";
+import { createIdentity, defaultIssuer, type Identity } from "../identity/identity.ts";
+import type { ServeApiOptions } from "./serve-options.ts";
+
+/** Everything that it starts ends with `signal`. @throws Error for an invalid file or key */
+export async function startIdentity(
+  options: ServeApiOptions,
+  { store, clock, signal }: { readonly store: ResourceStore; readonly clock: Clock; readonly signal: AbortSignal },
+): Promise<Identity> {
+  const {
+    tokens,
+    oidc,
+    logger,
+    serviceAccountIssuer: issuer = defaultIssuer,
+    authentication = {},
+    authorization = {},
+  } = options;
+  const fixed = {
+    signingKeyPem: options.serviceAccountKeyPem ?? (await createSigningKey()),
+    verificationKeysPem: options.serviceAccountVerificationKeysPem,
+  };
+  const keys = options.serviceAccountKeys ?? (() => fixed);
+  const identity = createIdentity({
+    store,
+    clock,
+    tokens,
+    keys,
+    issuer,
+    oidc,
+    logger,
+    controllerUsers: controllerUsers(),
+  });
+  const { configuredTokens, authorizers } = identity;
+  await followFiles({
+    name: "authentication",
+    load: (beforeRead) => loadAuthentication(authentication, issuer, beforeRead),
+    apply: (configuration) => configuredTokens.configure(configuration),
+    logger,
+    signal,
+  });
+  await followFiles({
+    name: "authorization",
+    load: (beforeRead) => loadAuthorization(authorization, beforeRead),
+    apply: (steps) => authorizers.configure(steps),
+    logger,
+    signal,
+  });
+  return identity;
+}

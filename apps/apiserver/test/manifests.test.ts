@@ -1,0 +1,225 @@
+// The manifests directory, on one API server and on three that share a store.
+import { chmodSync, mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import t, { type Test } from "tap";
+import { stringify } from "yaml";
+import { type JsonObject, listAt, objectAt } from "@triarch/api";
+import { systemClock } from "@triarch/base";
+import { memoryStore } from "@triarch/etcd-server";
+import { parseManifest } from "../src/manifests/parse-manifest.ts";
+import { type Inventory, planFile, type ServerReport } from "../src/manifests/plan-manifests.ts";
+import { configMap, startTestServer, type TestServer, until } from "./support/test-server.ts";
+
+const configMaps = "/api/v1/namespaces/default/configmaps";
+const documents = (...objects: readonly object[]): string => objects.map((object) => stringify(object)).join("---\n");
+
+function newCluster(t: Test, names: readonly string[]) {
+  const root = t.testdir(Object.fromEntries(names.map((name) => [name, {}])));
+  const memory = memoryStore({ clock: systemClock });
+  const members = new Set(names);
+  const status = memory.status.bind(memory);
+  memory.status = async () => ({
+    ...(await status()),
+    members: [...members].map((name) => ({ id: 1n, name, peerUrls: [], clientUrls: [], isLearner: false })),
+  });
+  const running = new Map<string, TestServer>();
+  t.teardown(() => Promise.all([...running.values()].map((server) => server.close())));
+  const call: TestServer["call"] = (...request) =>
+    [...running.values()][0]?.call(...request) ?? Promise.reject(new Error("no server"));
+  const records = async <Record>(kind: string): Promise<Record[]> => {
+    const { body } = await call(
+      "GET",
+      `/api/v1/namespaces/kube-system/secrets?labelSelector=triarch.dev/manifests=${kind}`,
+    );
+    const items = listAt(body, "items") as readonly { data: { record: string } }[];
+    return items.map(({ data }) => JSON.parse(Buffer.from(data.record, "base64").toString()) as Record);
+  };
+  const problems = async (): Promise<string> =>
+    (await records<ServerReport>("report")).flatMap((report) => report.problems).join("\n");
+  const valueOf = async (name: string) => objectAt((await call("GET", `${configMaps}/${name}`)).body, "data")?.["a"];
+  const write = (path: string, content: string | Buffer): void => {
+    writeFileSync(`${root}/.new`, content, { mode: 0o644 });
+    renameSync(`${root}/.new`, `${root}/${path}`);
+  };
+  let probeCount = 0;
+  return {
+    root,
+    members,
+    call,
+    records,
+    problems,
+    valueOf,
+    write,
+    start: async (name: string, hasDirectory = true) => {
+      const manifests = hasDirectory ? { directory: `${root}/${name}`, periodMs: 40, pruneDelayMs: 0 } : undefined;
+      running.set(name, await startTestServer({ memory, name, manifests }));
+    },
+    stop: async (name: string) => {
+      await running.get(name)?.close();
+      running.delete(name);
+    },
+    hasValue: (name: string, value: string | undefined) =>
+      until(`${name} is ${value}`, async () => (await valueOf(name)) === value, 60_000),
+    hasProblem: (text: string) => until(`a report says ${text}`, async () => (await problems()).includes(text), 60_000),
+    /** Resolves once the server has completed a pass that saw all earlier changes. */
+    passes: async (name: string) => {
+      for (let round = 0; round < 2; round++) {
+        const a = String(++probeCount);
+        write(`${name}/probe-${name}.yaml`, documents(configMap(`probe-${name}`, { a })));
+        await until(`${name} makes a pass`, async () => (await valueOf(`probe-${name}`)) === a, 60_000);
+      }
+    },
+  };
+}
+
+t.test("one server applies, repairs and prunes", async (t) => {
+  const cluster = newCluster(t, ["s1"]);
+  const { call, write, hasValue, hasProblem, valueOf, root } = cluster;
+  const cart = { apiVersion: "shop.example/v1", kind: "Cart", metadata: { name: "c", namespace: "shop" }, size: 1 };
+  const version = {
+    name: "v1",
+    served: true,
+    storage: true,
+    schema: { openAPIV3Schema: { type: "object", properties: { size: { type: "integer" } } } },
+  };
+  const definition = {
+    apiVersion: "apiextensions.k8s.io/v1",
+    kind: "CustomResourceDefinition",
+    metadata: { name: "carts.shop.example" },
+    spec: { group: "shop.example", scope: "Namespaced", names: { plural: "carts", kind: "Cart" }, versions: [version] },
+  };
+  const namespace = { apiVersion: "v1", kind: "Namespace", metadata: { name: "shop" } };
+  const [one, two, three] = [configMap("one"), configMap("two"), configMap("three")];
+  mkdirSync(`${root}/s1/z`);
+  write("s1/a.yaml", Buffer.from(`\ufeff${documents(cart, one, two, three).replaceAll("\n", "\r\n")}`, "utf16le"));
+  write("s1/z/base.json", JSON.stringify({ apiVersion: "v1", kind: "List", items: [definition, namespace] }));
+  write("s1/broken.yaml", "a: [");
+  write("s1/typo.yml", documents({ ...configMap("typo"), dta: {} }));
+  write("s1/notes.txt", "ignored");
+  await cluster.start("s1");
+  const cartPath = "/apis/shop.example/v1/namespaces/shop/carts/c";
+  await until("the custom resource exists", async () => (await call("GET", cartPath)).statusCode === 200, 60_000);
+  await hasProblem("broken.yaml: document at line 1");
+  await hasProblem("typo.yml: ConfigMap typo: ");
+  t.match((await call("GET", `${configMaps}/one`)).body, {
+    metadata: { managedFields: [{ manager: "triarch-manifests" }] },
+  });
+
+  const merge = { "content-type": "application/merge-patch+json" };
+  await call("PATCH", `${configMaps}/one`, { data: { a: "drift", own: "kept" } }, merge);
+  await call("DELETE", `${configMaps}/two`);
+  await call("PATCH", cartPath, { size: 2 }, merge);
+  await hasValue("one", "1");
+  await hasValue("two", "1");
+  await until("the custom resource is repaired", async () => (await call("GET", cartPath)).body["size"] === 1);
+  t.match((await call("GET", `${configMaps}/one`)).body, { data: { own: "kept" } }, "other fields stay");
+
+  for (const [name, content] of Object.entries({
+    empty: "",
+    unparsable: `${documents(one)}---\nkind: Conf`,
+    "cut off": documents(one).trimEnd(),
+  })) {
+    write("s1/a.yaml", content);
+    await cluster.passes("s1");
+    t.equal(await valueOf("two"), "1", `a file that is ${name} prunes nothing`);
+  }
+  t.match(await cluster.problems(), "a.yaml: ends without a line break");
+
+  write("s1/moved.yaml", documents(three));
+  write("s1/a.yaml", documents({ ...one, metadata: { name: "one", namespace: "default" } }));
+  await hasValue("two", undefined);
+  await cluster.passes("s1");
+  t.match(
+    (await call("GET", `${configMaps}/one`)).body,
+    { data: { own: "kept" } },
+    "another spelling is the same object",
+  );
+  t.equal(await valueOf("three"), "1", "a moved object stays");
+  t.equal((await call("GET", cartPath)).statusCode, 404);
+
+  write("s1/second.yaml", documents(configMap("three", { a: "other" })));
+  await hasProblem("second.yaml: ConfigMap three: moved.yaml defines it differently");
+  write("s1/z/base.json", JSON.stringify({ apiVersion: "v1", kind: "List", items: [] }));
+  rmSync(`${root}/s1/a.yaml`);
+  await cluster.passes("s1");
+  t.equal(await valueOf("one"), "1", "the objects of a removed file stay");
+  t.match((await call("GET", "/api/v1/namespaces/shop")).body, { status: { phase: "Active" } }, "so does a namespace");
+  t.equal((await call("GET", "/apis/shop.example/v1/carts")).statusCode, 200, "and a definition");
+
+  chmodSync(`${root}/s1`, 0o777);
+  await hasProblem("is writable by every user");
+  await cluster.stop("s1");
+  chmodSync(`${root}/s1`, 0o755);
+  write("s1/a.yaml", "{ apiVersion: v1, kind: List, items: [] }\n");
+  await cluster.start("s1");
+  await hasValue("one", undefined);
+  t.pass("an empty List prunes, also after a restart");
+});
+
+t.test("three servers", async (t) => {
+  const cluster = newCluster(t, ["s1", "s2", "s3"]);
+  const { write, hasValue, hasProblem, valueOf } = cluster;
+  const first = documents(configMap("app", { a: "1" }), configMap("old"));
+  const second = documents(configMap("app", { a: "2" }));
+  write("s1/app.yaml", first);
+  write("s2/app.yaml", first.replaceAll("\n", "\r\n"));
+  for (const name of cluster.members) await cluster.start(name);
+  await hasValue("old", "1");
+  await Promise.all([...cluster.members].map(cluster.passes));
+  t.equal(await cluster.problems(), "", "a server without the file has no opinion");
+
+  const stored = async (): Promise<JsonObject> => (await cluster.call("GET", `${configMaps}/app`)).body;
+  const before = await stored();
+  write("s1/app.yaml", second);
+  await hasProblem("app.yaml: differs between servers");
+  await Promise.all([...cluster.members].map(cluster.passes));
+  t.match(await cluster.problems(), /on s1; \w+ on s2 \(in effect\)/);
+  t.strictSame(await stored(), before, "they do not fight");
+  await cluster.call("DELETE", `${configMaps}/app`);
+  await hasValue("app", "1");
+
+  await cluster.stop("s2");
+  await cluster.passes("s1");
+  t.equal(await valueOf("app"), "1", "a server that is down still counts");
+  cluster.members.delete("s2");
+  await hasValue("app", "2");
+  await hasValue("old", undefined);
+
+  write("s3/app.yaml", documents(configMap("stale")));
+  await hasProblem("on s3");
+  await cluster.stop("s1");
+  await cluster.start("s1", false);
+  await hasValue("stale", "1");
+  await cluster.passes("s3");
+  t.equal(await valueOf("app"), "2", "a copy that does not succeed the applied one prunes nothing");
+  t.match(await cluster.records<Inventory>("inventory").then((all) => all.find(({ file }) => file === "app.yaml")), {
+    holders: ["s3"],
+  });
+});
+
+t.test("a new version keeps the obsolete objects of an interrupted one", async (t) => {
+  const reference = (name: string) => ({ apiVersion: "v1", kind: "Secret", namespace: "", name, digest: "" });
+  const stored = {
+    file: "f",
+    digest: "2",
+    holders: ["s"],
+    objects: [reference("b")],
+    obsolete: [reference("a"), reference("c")],
+  };
+  const reports = [{ server: "s", files: { f: "3" }, problems: [] }];
+  const { inventory } = planFile({ file: "f", digest: "3", objects: [reference("c")] }, reports, stored);
+  t.strictSame(inventory?.obsolete, [reference("a"), reference("b")]);
+});
+
+t.test("parsing", async (t) => {
+  const parse = (text: string) => parseManifest(text, new AbortController().signal);
+  const [a, b] = [stringify(configMap("a")), stringify(configMap("b"))];
+  t.equal(await parse("# nothing\n---\n"), undefined);
+  t.match(await parse(`--- # first\n${a}...\n${b}---\n`), [{ name: "a" }, { name: "b" }]);
+  t.match(await parse("{kind: SecretList, apiVersion: v1, items: [{metadata: {name: s}}]}"), [{ kind: "Secret" }]);
+  const [exported] =
+    (await parse(stringify({ ...configMap("a"), metadata: { name: "a", resourceVersion: "5" } }))) ?? [];
+  t.notMatch(String(exported?.body), "resourceVersion");
+  await t.rejects(parse(a + b), /is a --- between two objects missing/);
+  await t.rejects(parse(`${a}---\nkind: Secret\n`), /document at line 7: apiVersion is missing/);
+  await t.rejects(parse("apiVersion: v1\nkind: List\nitems:\n"), /a List needs items/);
+});
