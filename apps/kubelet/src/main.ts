@@ -10,14 +10,13 @@ import {
   type ComponentFlags,
 } from "@triarch/component";
 import { readFile } from "node:fs/promises";
-import { join } from "node:path";
 import { systemClock } from "@triarch/base";
 import { findCniPluginDir, localImage } from "@triarch/machine";
 import { runKubelet } from "./kubelet.ts";
 import { labelsFlag, taintsFlag } from "./node/registration-flags.ts";
 import { defaultThresholds, type Threshold } from "./resources/eviction-plan.ts";
 import { reservedFlag, thresholdsFlag, type Reserved } from "./resources/resource-flags.ts";
-import { createRuntime, type RuntimeFlags } from "./runtime-choice.ts";
+import { createRuntime, logDirOf, type RuntimeFlags } from "./runtime-choice.ts";
 
 interface Options extends ComponentFlags, RuntimeFlags {
   readonly devicePluginDir?: string;
@@ -116,7 +115,7 @@ async function run(options: Options, { logger, rng, registry, signal, connect }:
       maxPods: Number(options.maxPods),
       tls: { cert, key, clientCa },
       registry,
-      logDir: options.containerLogDir ?? join(options.dataDir, "container-logs"),
+      logDir: logDirOf(options),
       podManifestPath: options.podManifestPath,
       allowedUnsafeSysctls: options.allowedUnsafeSysctls?.split(","),
       reservedPorts: options.reservedPorts,

@@ -1,5 +1,5 @@
 // The volumes of a node: its plugins, their background work, and their metrics.
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import type { Node, PersistentVolume } from "@triarch/apimachinery";
 import type { Clock, Timers } from "@triarch/base";
 import type { EventRecorder, KubeClient } from "@triarch/client";
@@ -32,6 +32,8 @@ export interface VolumeManagerOptions {
   readonly directories: NodeDirectories;
   /** What drivers see as /var/lib/kubelet. Default: `kubelet` in the data directory. */
   readonly csiRootDir?: string | undefined;
+  /** Holds the containers' logs. If it is in the data directory, pods see it as /var/log. */
+  readonly logDir?: string | undefined;
   /** Default: mount.nfs. */
   readonly nfsHelper?: string | undefined;
   readonly source: ConfigSource;
@@ -71,12 +73,13 @@ export class VolumeManager {
       timeCall: callObserver(registry),
     });
     options.nodes.onChange(({ type }) => type === "added" && this.#csi.nodeAdded());
+    const logDir = resolve(options.logDir ?? "/var/log");
     const plugins = [
       ...projectedPlugins(directories, source, node),
       imagePlugin(directories),
       localPathPlugin(directories),
       localPlugin,
-      hostPathPlugin(pluginDirectory),
+      hostPathPlugin(pluginDirectory, logDir.startsWith(`${resolve(directories.root)}/`) ? logDir : undefined),
       nfsPlugin(directories, options.nfsHelper),
       this.#csi,
       emptyDirPlugin(directories, node),

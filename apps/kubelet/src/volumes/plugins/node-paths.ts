@@ -1,5 +1,6 @@
 // Volumes that are a path of the node: hostPath, local and local-path.
 import { chmod, mkdir, stat, writeFile } from "node:fs/promises";
+import { join, normalize } from "node:path";
 import { isLocalPathVolume, type HostPathVolumeSource, type Pod } from "@triarch/apimachinery";
 import { confinedNames } from "@triarch/base";
 import { ConfigError } from "../../containers/config-source.ts";
@@ -50,8 +51,11 @@ export const localPlugin: VolumePlugin = {
   measure: async (_spec, { path, isDevice }) => (isDevice === true ? undefined : fileSystemUsage(path)),
 };
 
-/** As in Kubernetes, fsGroup does not apply, and there are no statistics. */
-export function hostPathPlugin(pluginDirectory: PluginDirectory): VolumePlugin {
+/**
+ * As in Kubernetes, fsGroup does not apply, and there are no statistics.
+ * @param privateLogDir what a worker that shares its machine has instead of /var/log
+ */
+export function hostPathPlugin(pluginDirectory: PluginDirectory, privateLogDir?: string): VolumePlugin {
   const sourceOf = ({ volume, persistentVolume }: VolumeSpec) => volume.hostPath ?? persistentVolume?.spec?.hostPath;
   return {
     name: "kubernetes.io/host-path",
@@ -59,11 +63,17 @@ export function hostPathPlugin(pluginDirectory: PluginDirectory): VolumePlugin {
     async setUp(request) {
       requirePlainDirectory(request);
       const { path: given = "", type = "" } = sourceOf(request) ?? {};
-      const path = await pluginDirectory.hostPath(given);
+      const path = logPathOnNode(given, privateLogDir) ?? (await pluginDirectory.hostPath(given));
       await prepareHostPath({ path, type });
       return { path, readOnly: isReadOnlyClaim(request) };
     },
   };
+}
+
+/** Undefined for a path that log shippers do not mount. */
+function logPathOnNode(path: string, privateLogDir: string | undefined): string | undefined {
+  const match = /^\/var\/log(\/?|\/(?:pods|containers)(?:\/.*)?)$/.exec(normalize(path));
+  return match === null || privateLogDir === undefined ? undefined : join(privateLogDir, match[1] ?? "");
 }
 
 function requirePlainDirectory(spec: VolumeSpec): void {
