@@ -3,7 +3,7 @@ import t from "tap";
 import { isObject, listAt, objectAt, type JsonObject } from "@triarch/api";
 import { systemClock, type Clock } from "@triarch/base";
 import { memoryStore } from "@triarch/etcd-server";
-import { masterLeases, masterLeaseTtlSeconds } from "../src/bootstrap/master-leases.ts";
+import { masterLeasePrefix, masterLeases, masterLeaseTtlSeconds } from "../src/bootstrap/master-leases.ts";
 import { publishedAddress } from "../src/bootstrap/published-address.ts";
 import { startTestServer, until, type TestServer } from "./support/test-server.ts";
 
@@ -122,4 +122,20 @@ t.test("the Endpoints and the slice have different UIDs, also after an upgrade",
   const after = await uidsOn(second);
   t.notOk([endpointsUid, sliceUid].includes(after[0] ?? sliceUid), "the Endpoints have a new UID");
   t.equal(after[1], sliceUid, "the slice keeps its own");
+});
+
+t.test("a master whose own lease has expired does not empty the endpoints", async (t) => {
+  const memory = memoryStore({ clock: systemClock });
+  const server = await startTestServer({ memory, advertise: { host: "192.0.2.1", port: 6443 } });
+  t.teardown(() => server.close());
+  const list = memory.list.bind(memory);
+  let emptyLists = 0;
+  memory.list = async (...args) => {
+    const result = await list(...args);
+    if (args[0] !== masterLeasePrefix) return result;
+    emptyLists += 1;
+    return { ...result, rows: [] };
+  };
+  await until("a finished reconciliation", () => Promise.resolve(emptyLists >= 2));
+  t.same(await slice(server), ["192.0.2.1"]);
 });

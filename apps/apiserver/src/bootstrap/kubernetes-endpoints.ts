@@ -42,6 +42,8 @@ export function endpointsReconciler(options: EndpointsOptions): EndpointsReconci
   const reconcile = async (): Promise<void> => {
     await leases.renew();
     const addresses = await leases.list();
+    // On a slow store even the lease that was just renewed can have expired. Without endpoints, pods are rejected.
+    if (addresses.length === 0) return;
     await writeEndpoints(options, addresses);
     options.onServing?.(addresses);
   };
