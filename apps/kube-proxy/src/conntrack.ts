@@ -1,4 +1,4 @@
-// Deletes the conntrack entries of UDP flows that lead to endpoints that are gone.
+// Deletes the conntrack entries of UDP flows to endpoints that are gone, and of connections to a lost master.
 import { listLinks } from "@triarch/cni";
 import { CommandError, runCommand, tryCommand } from "@triarch/machine";
 import { staleUdpFlows, type IpFamily, type UdpFlow, type UdpFrontend } from "@triarch/service-rules";
@@ -13,12 +13,24 @@ export async function clearStaleFlows(family: IpFamily, frontends: readonly UdpF
     ({ destination, replySource }) =>
       `--orig-dst ${destination.ip} --dport ${destination.port} --reply-src ${replySource.ip} --reply-port-src ${replySource.port}`,
   );
-  for (const filter of new Set(filters)) {
-    const result = await tryCommand("conntrack", ["-D", ...udp, ...filter.split(" ")]);
-    // conntrack also exits with 1 when the entries have expired in the meantime.
-    if (result.exitCode !== 0 && !result.stderr.includes("0 flow entries"))
-      throw new CommandError("conntrack -D", result);
-  }
+  for (const filter of new Set(filters)) await deleteEntries([...udp, ...filter.split(" ")]);
+}
+
+/** Deletes the entries of TCP connections that reach this endpoint through this Service address. */
+export function forgetConnections(
+  family: IpFamily,
+  serviceIp: string,
+  endpoint: UdpFlow["replySource"],
+): Promise<void> {
+  const tcp = ["-f", family.toLowerCase(), "-p", "tcp", "--orig-dst", serviceIp];
+  return deleteEntries([...tcp, "--reply-src", endpoint.ip, "--reply-port-src", String(endpoint.port)]);
+}
+
+async function deleteEntries(filter: readonly string[]): Promise<void> {
+  const result = await tryCommand("conntrack", ["-D", ...filter]);
+  // conntrack also exits with 1 when there are none.
+  if (result.exitCode !== 0 && !result.stderr.includes("0 flow entries"))
+    throw new CommandError("conntrack -D", result);
 }
 
 function parseFlows(text: string): UdpFlow[] {

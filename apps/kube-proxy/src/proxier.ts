@@ -1,6 +1,7 @@
 // The iptables rules of one IP family. Only Services that changed are planned, and only chains that changed are written.
 import { hash } from "node:crypto";
 import type { Service } from "@triarch/apimachinery";
+import type { BalancedKubeClient } from "@triarch/client";
 import type { Component } from "@triarch/component";
 import { objectKey } from "@triarch/informer";
 import { RuleSet, type Fallback, type IpFamily, type Section, type TableText } from "@triarch/iptables";
@@ -15,6 +16,7 @@ import {
   type RulesPlan,
   type UdpFrontend,
 } from "@triarch/service-rules";
+import { ApiFailover, type MasterAddress } from "./api-failover.ts";
 import {
   apiPorts,
   apiService,
@@ -26,8 +28,8 @@ import {
   serviceKeyOf,
   type ClusterInformers,
 } from "./cluster-state.ts";
-import { clearStaleFlows } from "./conntrack.ts";
-import type { ProxyFlags } from "./flags.ts";
+import { clearStaleFlows, forgetConnections } from "./conntrack.ts";
+import { isPlainIp, type ProxyFlags } from "./flags.ts";
 import type { ProxyMetrics } from "./metrics.ts";
 import { allJumps, nodeRules } from "./node-rules.ts";
 import { markerChain, type Ownership } from "./ownership.ts";
@@ -45,6 +47,7 @@ const serverMetricsPorts = [10_257, 10_259];
 export interface ProxierOptions {
   readonly family: IpFamily;
   readonly flags: ProxyFlags;
+  readonly client: Pick<BalancedKubeClient, "masters" | "onMasterEvent">;
   readonly informers: ClusterInformers;
   readonly ownership: Ownership;
   readonly component: Component;
@@ -62,6 +65,7 @@ export class Proxier {
   readonly #latency: ProgrammingLatency;
   readonly #options: ProxierOptions;
   readonly #rules: RuleSet;
+  readonly #apiFailover: ApiFailover;
   readonly #changed = new Set<string>();
   /** By Service: its current frontends, and the former ones whose flows have not been cleared yet. */
   readonly #udpFrontends = new Map<string, readonly UdpFrontend[]>();
@@ -93,6 +97,11 @@ export class Proxier {
       if (event.type === "deleted" || event.object.addressType !== family) return;
       this.#latency.sliceChanged(event.object, event.type === "updated" ? event.previous : undefined);
     });
+    this.#apiFailover = new ApiFailover(options.client);
+    options.client.onMasterEvent((event) => {
+      this.#apiFailover.observe(event);
+      changed(apiService);
+    });
     const hostsChanged = (): void => {
       this.#guard = undefined;
       this.loop.request();
@@ -110,6 +119,8 @@ export class Proxier {
   async #sync(periodic: boolean): Promise<void> {
     const { family, flags, ownership, metrics, component } = this.#options;
     const observe = metrics.syncDuration.startTimer();
+    // Taken before the rules are planned, so that those no longer lead to these masters.
+    const lostMasters = this.#apiFailover.takeLost();
     try {
       if (this.#sysctls === undefined) {
         const { wanted, record } = await planSysctls(family, ownership, flags, component.logger);
@@ -143,6 +154,7 @@ export class Proxier {
     }
     for (const table of ["nat", "filter"] as const)
       metrics.rules.set({ table, ip_family: family }, this.#rules.ruleCount(table));
+    await this.#forgetConnections(lostMasters);
     await this.#clearFlows();
   }
 
@@ -203,9 +215,10 @@ export class Proxier {
   #planService(key: string, config: RulesConfig, guard: HostGuard): void {
     const { informers, flags, problems, family } = this.#options;
     const service = informers.services.lister.get(key);
+    const slices = informers.slices.lister.byIndex("service", key);
     const state = {
       services: service === undefined ? [] : [flags.host ? asSeenFromHost(service) : service],
-      endpointSlices: informers.slices.lister.byIndex("service", key),
+      endpointSlices: key === apiService ? this.#apiFailover.usable(slices) : slices,
     };
     const plan = planServiceRules(state, config, (bytes) => hash("sha256", bytes, "buffer"), guard);
     problems.report(`${family} ${key}`, plan.problems);
@@ -221,6 +234,18 @@ export class Proxier {
       this.#formerFrontends.set(key, former);
     if (plan.udpFrontends.length === 0) this.#udpFrontends.delete(key);
     else this.#udpFrontends.set(key, plan.udpFrontends);
+  }
+
+  async #forgetConnections(masters: readonly MasterAddress[]): Promise<void> {
+    const { informers, component } = this.#options;
+    const serviceIps = informers.services.lister.get(apiService)?.spec?.clusterIPs ?? [];
+    for (const master of masters.filter(({ ip }) => isPlainIp(ip) && familyOf(ip) === this.family)) {
+      for (const serviceIp of serviceIps.filter((ip) => familyOf(ip) === this.family)) {
+        await forgetConnections(this.family, serviceIp, master).catch((error: unknown) => {
+          component.logger.warn({ master: master.ip, error }, "failed to delete the connections to a lost master");
+        });
+      }
+    }
   }
 
   async #clearFlows(): Promise<void> {

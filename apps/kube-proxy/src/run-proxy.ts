@@ -33,7 +33,7 @@ export async function runProxy(given: ProxyFlags, component: Component): Promise
   const proxiers: Proxier[] = [];
   for (const family of flags.clusterCidr.map(familyOf)) {
     const ownership = await detectOwnership(family, flags.host);
-    const proxier = new Proxier({ family, flags, informers, ownership, component, metrics, problems });
+    const proxier = new Proxier({ family, flags, client, informers, ownership, component, metrics, problems });
     if (flags.networkPolicy) proxier.setSection(policySection, inheritedPolicies(ownership));
     proxiers.push(proxier);
   }

@@ -34,6 +34,8 @@ interface Observation {
   silentMs: number;
   unreadySinceMs: number | undefined;
   healthy: boolean;
+  /** Its unrepeatable work has been aborted, and it has not been ready since. */
+  lost: boolean;
 }
 
 export interface HealthMonitorOptions {
@@ -44,6 +46,8 @@ export interface HealthMonitorOptions {
   /** Default 500 ms. */
   readonly probeIntervalMs?: number | undefined;
   readonly onChange?: ((url: string, healthy: boolean) => void) | undefined;
+  /** Even unrepeatable work leaves this master for another. Called once, until it has been ready again. */
+  readonly onLost?: ((url: string) => void) | undefined;
 }
 
 /** Probes the masters, keeps `balancer` informed, and aborts work that is stuck on a failed master. */
@@ -157,6 +161,7 @@ export class HealthMonitor {
     this.balancer.answered(master, result === true);
     if (result === true) {
       observation.unreadySinceMs = undefined;
+      observation.lost = false;
       return;
     }
     const unreadyMs = this.#unreadyForMs(observation);
@@ -184,7 +189,13 @@ export class HealthMonitor {
   #evacuate(master: Master, overdueMs: number, reason: string): void {
     const isAlternative = (other: Master): boolean =>
       other !== master && isHealthy(other) && this.#observationOf(other).silentMs === 0;
-    if (this.balancer.masters.some(isAlternative)) this.#abort(master, overdueMs, reason);
+    if (!this.balancer.masters.some(isAlternative)) return;
+    this.#abort(master, overdueMs, reason);
+    const observation = this.#observationOf(master);
+    if (observation.lost || overdueMs < patienceMs.unrepeatable) return;
+    observation.lost = true;
+    this.#report(master);
+    this.#options.onLost?.(master.url);
   }
 
   #abort(master: Master, overdueMs: number, reason: string): void {
@@ -211,6 +222,7 @@ export class HealthMonitor {
         silentMs: 0,
         unreadySinceMs: undefined,
         healthy: true,
+        lost: false,
       };
       this.#observations.set(master, observation);
     }

@@ -66,6 +66,12 @@ interface Call {
   maybeProcessed: boolean;
 }
 
+/** `lost` follows `unhealthy` when the master has been silent or without a quorum for about 2 s, and another is healthy. */
+export interface MasterEvent {
+  readonly url: string;
+  readonly kind: "healthy" | "unhealthy" | "lost";
+}
+
 /** HTTP over all masters. */
 export class HttpClient {
   readonly #options: HttpClientOptions;
@@ -73,6 +79,7 @@ export class HttpClient {
   readonly #transport: Transport;
   readonly #monitor: HealthMonitor;
   readonly #budget: RetryBudget;
+  readonly #masterHandlers: ((event: MasterEvent) => void)[] = [];
   readonly #closing = new AbortController();
 
   constructor(options: HttpClientOptions) {
@@ -81,11 +88,16 @@ export class HttpClient {
     this.#timeoutMs = options.requestTimeoutMs ?? 30_000;
     this.#transport = new Transport(options);
     this.#budget = new RetryBudget(clock);
+    const notify = (event: MasterEvent): void => {
+      logger?.info({ url: event.url }, `master is ${event.kind}`);
+      for (const handler of this.#masterHandlers) handler(event);
+    };
     this.#monitor = new HealthMonitor(access.servers, {
       clock,
       rng,
       probe: (url) => this.#transport.probe(url),
-      onChange: (url, healthy) => logger?.info({ url }, healthy ? "master is healthy" : "master is unhealthy"),
+      onChange: (url, healthy) => notify({ url, kind: healthy ? "healthy" : "unhealthy" }),
+      onLost: (url) => notify({ url, kind: "lost" }),
     });
   }
 
@@ -101,6 +113,10 @@ export class HttpClient {
 
   masters(): readonly { readonly url: string; readonly healthy: boolean }[] {
     return this.#monitor.balancer.masters.map((master) => ({ url: master.url, healthy: isHealthy(master) }));
+  }
+
+  onMasterEvent(handler: (event: MasterEvent) => void): void {
+    this.#masterHandlers.push(handler);
   }
 
   /** @throws TransportError when no master responded in time or the outcome is unknown */

@@ -17,3 +17,4 @@ export { ApiError, TransportError } from "./types.ts";
 export type * from "./types.ts";
 export { ensureServiceAccount, serviceAccountToken } from "./service-account-token.ts";
 export type { ServiceAccountKey, TokenSource } from "./service-account-token.ts";
+export type { MasterEvent } from "./http-client.ts";

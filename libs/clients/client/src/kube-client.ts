@@ -1,5 +1,5 @@
 import { exactJson, parseExactJson } from "@triarch/apimachinery";
-import { apiErrorOf, HttpClient, type FinalResponse, type HttpClientOptions } from "./http-client.ts";
+import { apiErrorOf, HttpClient, type FinalResponse, type HttpClientOptions, type MasterEvent } from "./http-client.ts";
 import { KubeconfigFile } from "./kubeconfig-file.ts";
 import { TransportError } from "./types.ts";
 import { jsonLines } from "./json-lines.ts";
@@ -28,6 +28,7 @@ export interface KubeClientOptions extends HttpClientOptions {
 export interface BalancedKubeClient extends KubeClient {
   setServers(urls: readonly string[]): void;
   masters(): readonly { readonly url: string; readonly healthy: boolean }[];
+  onMasterEvent(handler: (event: MasterEvent) => void): void;
   /** A client for another identity on the same connections. Closing it does nothing. */
   withToken(tokens: TokenSource): KubeClient;
 }
@@ -72,6 +73,7 @@ function balancedClient(http: HttpClient, options: TypedOptions): BalancedKubeCl
     ...typedClient(http, options),
     setServers: (urls) => http.setServers(urls),
     masters: () => http.masters(),
+    onMasterEvent: (handler) => http.onMasterEvent(handler),
     withToken: (tokens) => typedClient(withToken(http, tokens), options),
   };
 }

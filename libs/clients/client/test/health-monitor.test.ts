@@ -62,3 +62,32 @@ t.test("on a saturated cluster, failover adds little load but still happens", as
   t.ok(probesPerSecond <= 2.5, `${probesPerSecond} checks a second`);
   t.ok(movedAfterMs >= 4_000 && movedAfterMs <= 7_000, `moved after ${movedAfterMs} ms`);
 });
+
+t.test("a silent master is reported as lost once, and only while another is healthy", async (t) => {
+  mock.timers.enable({ apis: ["setInterval", "setTimeout"] });
+  t.teardown(() => mock.timers.reset());
+  let nowMs = 0;
+  const hung = new Map<string, (ready: boolean) => void>([["https://b", () => undefined]]);
+  const lost: string[] = [];
+  const monitor = new HealthMonitor(["https://a", "https://b"], {
+    clock: { nowMs: () => nowMs, monotonicMs: () => nowMs },
+    rng: seededRng(1),
+    probe: (url) => new Promise((resolve) => (hung.has(url) ? hung.set(url, resolve) : resolve(true))),
+    onLost: (url) => lost.push(url),
+  });
+  const advance = async (ms: number) => {
+    for (const endMs = nowMs + ms; nowMs < endMs; nowMs += stepMs) {
+      mock.timers.tick(stepMs);
+      await nextTurn();
+    }
+  };
+  hung.set("https://a", () => undefined);
+  monitor.start();
+  await advance(5000);
+  t.same(lost, [], "both are silent");
+  hung.get("https://a")?.(true);
+  hung.delete("https://a");
+  await advance(20_000);
+  t.same(lost, ["https://b"]);
+  monitor.close();
+});

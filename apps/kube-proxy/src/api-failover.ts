@@ -1,0 +1,50 @@
+// Failover for pods that use the `kubernetes` Service. Its endpoints lose a dead master only after several seconds, and a
+// connection to a hung one would stay open until the client's Lease had expired. So the node applies the verdicts of its
+// own API client: an unhealthy master gets no new connections, and the connections to a lost one are forgotten. The next
+// packet of such a connection reaches another master, which resets it, and the client reconnects.
+import type { EndpointSlice } from "@triarch/apimachinery";
+import type { BalancedKubeClient, MasterEvent } from "@triarch/client";
+
+export interface MasterAddress {
+  readonly ip: string;
+  readonly port: number;
+}
+
+export class ApiFailover {
+  readonly #client: Pick<BalancedKubeClient, "masters">;
+  /** By URL, until their connections have been forgotten. Bound: the masters. */
+  readonly #lost = new Set<string>();
+
+  constructor(client: Pick<BalancedKubeClient, "masters">) {
+    this.#client = client;
+  }
+
+  observe({ url, kind }: MasterEvent): void {
+    if (kind === "lost") this.#lost.add(url);
+    if (kind === "healthy") this.#lost.delete(url);
+  }
+
+  /** Without the unhealthy masters, unless that leaves none. A master that the client knows by name only stays. */
+  usable(slices: readonly EndpointSlice[]): readonly EndpointSlice[] {
+    const masters = this.#client.masters();
+    const unhealthy = masters.filter(({ healthy }) => !healthy).map(({ url }) => addressOf(url));
+    const filtered = slices.map((slice) => {
+      const isUnhealthy = (address: string): boolean =>
+        unhealthy.some(({ ip, port }) => ip === address && port === slice.ports?.[0]?.port);
+      return { ...slice, endpoints: (slice.endpoints ?? []).filter(({ addresses }) => !addresses.some(isUnhealthy)) };
+    });
+    return filtered.some(({ endpoints }) => endpoints.length > 0) ? filtered : slices;
+  }
+
+  /** The masters that were lost since the last call. */
+  takeLost(): readonly MasterAddress[] {
+    const lost = [...this.#lost].map(addressOf);
+    this.#lost.clear();
+    return lost;
+  }
+}
+
+function addressOf(url: string): MasterAddress {
+  const { hostname, port } = new URL(url);
+  return { ip: hostname.replace(/^\[|\]$/g, ""), port: Number(port || 443) };
+}
