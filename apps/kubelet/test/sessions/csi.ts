@@ -5,7 +5,7 @@ import { resourceRefs } from "@triarch/client";
 import { mountsBelow } from "@triarch/machine";
 import { driverName, startDriver } from "../support/csi-driver.ts";
 import { namespace, podsOn } from "../support/pods.ts";
-import { sessionRuntime, startTestNode } from "../support/test-node.ts";
+import { sessionRuntime, startTestNode, until } from "../support/test-node.ts";
 
 const node = await startTestNode(sessionRuntime, "10.99.7.0/24");
 const pods = podsOn(node);
@@ -40,5 +40,6 @@ t.test("a pod writes to a file system and reads a block device, and the next pod
   };
   t.equal(await pods.output("writer", "echo kept > /files/f; head -c 5 /dev/raw | wc -c", main, { volumes }), "5");
   t.equal(await pods.output("reader", "cat /files/f", main, { volumes }), "kept");
-  t.same(await mountsBelow(root), []);
+  // The phase is final before the volumes are released.
+  t.ok(await until("both are released", async () => ((await mountsBelow(root)).length === 0 ? true : undefined)));
 });
