@@ -55,9 +55,10 @@ export async function removeImages(tags: readonly string[]): Promise<void> {
   await tryCommand("docker", ["rmi", ...tags], { timeoutMs: dockerTimeoutMs });
 }
 
-/** None for a static program. */
+/** None for a static program. A position-independent one without libraries still needs the loader, as the shell does. */
 async function librariesOf(program: string): Promise<readonly string[]> {
   const { stdout } = await tryCommand("ldd", [program]);
+  if (stdout.includes("statically linked") && program !== "/bin/sh") return librariesOf("/bin/sh");
   return [...stdout.matchAll(/(\/\S+) \(0x/g)].flatMap((match) => match[1] ?? []);
 }
 

@@ -3,6 +3,7 @@
 import t from "tap";
 import { TestCluster } from "../support/cluster.ts";
 import { needs, needsContainers, needsEtcdctl, needsKubectl } from "../support/requirements.ts";
+import { addOnSupport } from "./suites/add-on-support.ts";
 import { comingUp } from "./suites/coming-up.ts";
 import { etcdctlWorks } from "./suites/etcdctl.ts";
 import { kubectlWorks } from "./suites/kubectl.ts";
@@ -23,6 +24,7 @@ if (skip !== false) {
   kubectlWorks(t, cluster);
   workload(t, cluster);
   streamsWork(t, cluster);
+  addOnSupport(t, cluster);
   etcdctlWorks(t, cluster);
   leaderLoss(t, cluster);
   snapshotAndRestore(t, cluster);

@@ -7,7 +7,12 @@ const lookIntervalMs = 100;
  * Looks again and again until `look` gives something other than undefined; what it throws counts as not yet.
  * @throws Error naming `what` and the last failure after `timeoutMs`
  */
-export async function until<T>(what: string, timeoutMs: number, look: () => Promise<T | undefined>): Promise<T> {
+export async function until<T>(
+  what: string,
+  timeoutMs: number,
+  look: () => Promise<T | undefined>,
+  intervalMs = lookIntervalMs,
+): Promise<T> {
   const deadline = performance.now() + timeoutMs;
   let last = "nothing was seen";
   for (;;) {
@@ -18,6 +23,6 @@ export async function until<T>(what: string, timeoutMs: number, look: () => Prom
       last = error instanceof Error ? error.message : String(error);
     }
     if (performance.now() > deadline) throw new Error(`waited ${timeoutMs / 1000} s for ${what}; last: ${last}`);
-    await delay(lookIntervalMs);
+    await delay(intervalMs);
   }
 }
