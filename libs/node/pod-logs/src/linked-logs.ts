@@ -1,7 +1,7 @@
 // Publishes log files that a runtime writes in a directory of its own. A hard link can be read by a pod that mounts only
 // /var/log, and costs nothing for each line. It keeps its data on disk, so each one is recorded before it is made:
 //   STATE/ID -> containers/LINK -> pods/.../ATTEMPT.log
-import { link, lstat, mkdir, readdir, readlink, rename, rm, rmdir, symlink } from "node:fs/promises";
+import { link, lstat, mkdir, readdir, readlink, rename, rm, rmdir, stat, symlink } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import { confinedNames } from "@triarch/base";
 import type { PodIdentity } from "@triarch/cri";
@@ -19,6 +19,8 @@ export interface RuntimeLog {
 export interface LinkedLogsOptions {
   readonly logDir: string;
   readonly stateDir: string;
+  /** Tried when `link` fails within one file system, as between two of its mounts. Resolves with whether it made the link. */
+  readonly linkAcrossMounts?: (source: string, file: string) => Promise<boolean>;
   /** Called once, if the logs are on another file system, so that shippers must mount `directory` too. */
   readonly onSymbolicLinks?: (directory: string) => void;
 }
@@ -98,6 +100,8 @@ export class LinkedLogs {
       const { code } = error as NodeJS.ErrnoException;
       if (code === "ENOENT") return;
       if (code !== "EXDEV") throw error;
+      const isSameDevice = (await stat(dirname(file), { bigint: true })).dev === current.dev;
+      if (isSameDevice && (await this.#options.linkAcrossMounts?.(source, file)) === true) return;
       await symlink(source, file);
       if (!this.#reportedSymbolic) this.#options.onSymbolicLinks?.(dirname(dirname(source)));
       this.#reportedSymbolic = true;

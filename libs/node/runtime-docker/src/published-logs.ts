@@ -1,5 +1,6 @@
 // Keeps the node's log directory in step with Docker's containers. A failure here never stops a container.
 import type Docker from "dockerode";
+import { tryCommand } from "@triarch/machine";
 import { LinkedLogs } from "@triarch/pod-logs";
 import type { Engine } from "./engine.ts";
 import { labelNames, podOf } from "./labels.ts";
@@ -21,7 +22,7 @@ export class PublishedLogs {
     const onSymbolicLinks = (directory: string): void =>
       warn(`${logDir} and ${directory} are on different file systems, so log shippers must mount both`);
     this.#engine = engine;
-    this.#logs = new LinkedLogs({ logDir, stateDir, onSymbolicLinks });
+    this.#logs = new LinkedLogs({ logDir, stateDir, onSymbolicLinks, linkAcrossMounts });
     this.#warn = warn;
   }
 
@@ -67,4 +68,15 @@ export class PublishedLogs {
       return undefined;
     }
   }
+}
+
+/**
+ * Where `/` is not a shared mount, Docker mounts its directory onto itself, and the kernel links only within one mount.
+ * So the link is made in a private mount namespace, from which that mount has been detached.
+ */
+async function linkAcrossMounts(source: string, file: string): Promise<boolean> {
+  const script =
+    'umount --lazy "$(findmnt --noheadings --first-only --output TARGET --target "$1")" && ln -- "$1" "$2"';
+  const args = ["--mount", "--propagation", "private", "sh", "-c", script, "sh", source, file];
+  return (await tryCommand("unshare", args)).exitCode === 0;
 }
