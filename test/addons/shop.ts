@@ -157,8 +157,8 @@ export class Shop {
     );
     return Object.fromEntries(
       pods.map(({ metadata, status }) => [
-        metadata?.name,
-        status?.containerStatuses?.map(({ containerID }) => containerID),
+        metadata?.name ?? "",
+        (status?.containerStatuses ?? []).map(({ containerID }) => containerID),
       ]),
     );
   }

@@ -48,7 +48,7 @@ export function addOnSupport(t: Test, cluster: TestCluster): void {
       t.match(await until(files, 30_000, () => inPod(`grep marker-line /var/log/${files}`)), "marker-line");
     }
     t.equal(await inPod(`echo ${"x".repeat(40_000)} | wc -c`), "40001\n", "a long command");
-    t.equal(await until("the added range", 30_000, () => inPod("wget -qO- -T 2 10.97.0.7")), "page\n");
+    t.equal(await until("the added range", 30_000, () => inPod("timeout 2 wget -qO- 10.97.0.7")), "page\n");
 
     const dns = await until("kube-dns", 30_000, () =>
       cluster.get<{ spec: { clusterIP: string } }>("-n", "kube-system", "service/kube-dns"),

@@ -71,7 +71,10 @@ export class ManifestDirectory {
       const stats = await stat(location);
       if (!stats.isDirectory() && path !== "" && !/\.(ya?ml|json)$/i.test(path)) return;
       const problem = problemOf(stats, depth);
-      if (problem !== undefined || stats.isFile()) return yield [path, problem ?? stats];
+      if (problem !== undefined || stats.isFile()) {
+        yield [path, problem ?? stats];
+        return;
+      }
       const names = (await readdir(location)).filter((name) => !name.startsWith(".") && name !== "lost+found");
       for (const name of names.sort()) yield* this.#walk(join(path, name), depth + 1);
     } catch (error) {

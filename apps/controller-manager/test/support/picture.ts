@@ -1,5 +1,11 @@
 // A picture of a namespace: per kind what controllers write, with marks in place of what differs from run to run.
-import type { EndpointSlice, Event, ObjectMeta, Pod } from "@triarch/apimachinery";
+import {
+  lastChangeTriggerTime,
+  type EndpointSlice,
+  type Event,
+  type ObjectMeta,
+  type Pod,
+} from "@triarch/apimachinery";
 import { resourcePath, resourceRefs, type KubeObject } from "@triarch/client";
 import { namespaceIndex } from "@triarch/informer";
 import { nameOf, stableJson } from "@triarch/reconcile";
@@ -126,7 +132,7 @@ export class Camera {
       name: metadata.name,
       born,
       labels: metadata.labels,
-      annotations: metadata.annotations,
+      annotations: recordedAnnotations(metadata),
       finalizers: metadata.finalizers,
       ownerReferences: metadata.ownerReferences?.map((one) =>
         pick(one, ["kind", "name", "controller", "blockOwnerDeletion"]),
@@ -145,6 +151,13 @@ export class Camera {
       count: count ?? 1,
     }));
   }
+}
+
+/** No object in the recording has the trigger time, which Kubernetes also writes. It has a test of its own. */
+function recordedAnnotations({ annotations }: ObjectMeta): ObjectMeta["annotations"] {
+  if (annotations?.[lastChangeTriggerTime] === undefined) return annotations;
+  const others = Object.entries(annotations).filter(([key]) => key !== lastChangeTriggerTime);
+  return others.length === 0 ? undefined : Object.fromEntries(others);
 }
 
 /** Equal pictures have equal text: marks of generated names without numbers, lists of objects and events in order. */

@@ -1,5 +1,5 @@
 // ServiceCIDR: a range is Ready until it is deleted, and stays for as long as a Service's address depends on it.
-import { containsAddress, type ServiceCIDR } from "@triarch/apimachinery";
+import { containsAddress, parseTime, type ServiceCIDR } from "@triarch/apimachinery";
 import type { Now } from "./deployment.ts";
 import { isBeingDeleted } from "./objects.ts";
 import { nameOf } from "./workload.ts";
@@ -41,7 +41,7 @@ export function planServiceCidr(
     return withReady(range, { status: "False", reason: "Terminating", message }, now);
   }
   // A clock that is behind the API server's cannot prolong the wait for one round.
-  const leftMs = Math.min(serviceCidrGraceMs, Date.parse(deletionTimestamp) + serviceCidrGraceMs - now.ms);
+  const leftMs = Math.min(serviceCidrGraceMs, (parseTime(deletionTimestamp) ?? 0) + serviceCidrGraceMs - now.ms);
   if (leftMs > 0) return { kind: "wait", againAfterMs: leftMs };
   return withFinalizers(finalizers.filter((name) => name !== serviceCidrFinalizer));
 }
