@@ -30,7 +30,7 @@ export interface ServeApiOptions extends SecurityOptions {
   /** True: no controller manager makes what pods need in a namespace, so the first pod that misses it gets it made. */
   readonly furnishesNamespaces?: boolean | undefined;
   readonly kubeletClient: KubeletCredentials | undefined;
-  /** Who we are to aggregated API servers. Undefined: they do not learn who asks. */
+  /** The client identity for aggregated API servers. Undefined: the user is not passed to them. */
   readonly frontProxy?: FrontProxyCredentials | undefined;
   /** IPv4 network of service addresses, `10.96.0.0/16`. */
   readonly serviceCidr: string;
