@@ -47,6 +47,8 @@ t.test("failed and unacknowledged bindings and leader changes neither lose a pod
     return [0, 1, 2, 3].map((i) => items.filter(({ spec }) => spec?.nodeName === `fill-${i}`).length);
   });
   t.same(perNode, [9, 9, 9, 9]);
+  const { items } = await client.list<Pod>(pods, { labelSelector: "group=fill", fieldSelector: "spec.nodeName=" });
+  t.equal(items[0]?.status?.conditions?.[0]?.observedGeneration, 1);
 });
 
 t.test("an unconfirmed binding holds its node until a read shows that it was not stored", async (t) => {

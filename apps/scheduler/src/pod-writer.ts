@@ -48,10 +48,14 @@ export class PodWriter {
   /** Conditional on the pod's version, so it never overwrites the status of a pod that has been bound since. */
   async markPending(pod: Pod, { reason, message, nominatedNodeName }: PendingStatus): Promise<void> {
     const known = pod.status?.conditions?.find(({ type, status }) => type === "PodScheduled" && status === "False");
-    if (known?.reason === reason && known.message === message && pod.status?.nominatedNodeName === nominatedNodeName)
-      return;
+    const observedGeneration = pod.metadata?.generation;
+    const isSame =
+      known?.reason === reason && known.message === message && known.observedGeneration === observedGeneration;
+    if (isSame && pod.status?.nominatedNodeName === nominatedNodeName) return;
     const lastTransitionTime = known?.lastTransitionTime ?? timeText(this.#clock.nowMs());
-    const conditions = [{ type: "PodScheduled", status: "False", reason, message, lastTransitionTime }];
+    const conditions = [
+      { type: "PodScheduled", status: "False", reason, message, lastTransitionTime, observedGeneration },
+    ];
     await this.#patchStatus(
       pod,
       { conditions, nominatedNodeName: nominatedNodeName ?? null },
@@ -66,6 +70,7 @@ export class PodWriter {
       type: "DisruptionTarget",
       status: "True",
       reason: preemptionReason,
+      observedGeneration: victim.metadata?.generation,
       message: `${schedulerName}: preempting to accommodate a higher priority pod`,
       lastTransitionTime: timeText(this.#clock.nowMs()),
     };
