@@ -10,7 +10,7 @@ import {
   type NodeRuntime,
   type SandboxConfig,
 } from "@triarch/cri";
-import { localImage } from "@triarch/machine";
+import { KernelStats, localImage } from "@triarch/machine";
 import { until } from "./test-node.ts";
 
 const pod = { uid: "uid-1", namespace: "default", name: "one" };
@@ -134,6 +134,14 @@ export async function checkProcessContract(t: Test, runtime: NodeRuntime): Promi
   await t.rejects(get(8081), /refused/i);
   const [usage] = await runtime.usage();
   t.ok(usage?.id === id && usage.workingSetBytes > 0 && usage.cpuNanos > 0, "usage is measured");
+  const kernel = new KernelStats();
+  const [{ pid } = { pid: 0 }] = (await runtime.processes?.()) ?? [];
+  const { cpuSeconds = 0, rssBytes = 0 } = kernel.cgroup(kernel.containerCgroup(pid, id) ?? new Map());
+  t.ok(cpuSeconds > 0 && rssBytes > 0, "its process leads to its cgroup");
+  t.ok(
+    kernel.interfaces(pid).some(({ name }) => name === "eth0"),
+    "and to the pod's network",
+  );
 
   await runtime.stopContainer(id, 30);
   t.match(
