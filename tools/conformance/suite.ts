@@ -52,7 +52,8 @@ function commonFlags({ kubeconfig, kubectl, flags }: Suite): string[] {
 /** In a fixed but mixed order, so that heavy tests of one area do not run together. */
 export async function listTests(suite: Suite): Promise<string[]> {
   const file = join(suite.folder, "specs.json");
-  await runCommand(suite.e2e, [...commonFlags(suite), "--ginkgo.dry-run", `--ginkgo.json-report=${file}`]);
+  const flags = [...commonFlags(suite), "--ginkgo.dry-run", `--ginkgo.json-report=${file}`];
+  await runCommand(suite.e2e, flags, { timeoutMs: suite.capSeconds * 1000 });
   const specs = await takeReport(file);
   return [...specs.keys()]
     .filter((name) => specs.get(name)?.State === "passed")
