@@ -1,6 +1,7 @@
 // What the kubelet relies on in every runtime.
 import { PassThrough, Readable, Writable } from "node:stream";
 import { text } from "node:stream/consumers";
+import { finished } from "node:stream/promises";
 import type { Test } from "tap";
 import {
   CommandTimeoutError,
@@ -109,10 +110,13 @@ export async function checkProcessContract(t: Test, runtime: NodeRuntime): Promi
   await t.rejects(runtime.exec(id, ["sleep", "100"], 500), CommandTimeoutError);
   const piped = streamsWith(Readable.from([Buffer.alloc(3_000_000, "x")]));
   const end = await runtime.runCommand(id, { command: ["sh", "-c", "cat; echo err >&2; exit 4"], tty: false }, piped);
+  // The output has been handed to the streams, which may still be writing it.
+  await Promise.all([finished(piped.stdout.end()), finished(piped.stderr.end())]);
   t.same([end, piped.written.stdout.length, piped.written.stderr], [{ exitCode: 4 }, 3_000_000, "err\n"]);
   const terminal = streamsWith(new PassThrough());
   const sized = 'until [ "$(stty size 2>/dev/null)" = "30 100" ]; do sleep 0.1; done; echo sized';
   await runtime.runCommand(id, { command: ["sh", "-c", sized], tty: true }, terminal);
+  await finished(terminal.stdout.end());
   t.equal(terminal.written.stdout, "sized\r\n");
 
   const [typed, detach] = [new PassThrough(), new AbortController()];

@@ -57,7 +57,7 @@ async function get(url: string, options: OutboundOptions, timeoutMs = 20_000): P
 
 t.test("trusts `ca` alone, or `extraCa` beside the defaults", async (t) => {
   const url = `https://127.0.0.1:${originPort}/`;
-  const untrusted = { code: "UNABLE_TO_VERIFY_LEAF_SIGNATURE" };
+  const untrusted = { code: "UNABLE_TO_GET_ISSUER_CERT_LOCALLY" };
   await t.rejects(get(url, {}), untrusted);
   t.equal(await get(url, { ca: [ca.certificatePem] }), "origin");
   t.equal(await get(url, { extraCa: [ca.certificatePem] }), "origin");
