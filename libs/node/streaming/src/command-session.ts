@@ -43,11 +43,9 @@ export async function runCommand(
   channels.stdin?.resume();
   if (options.signal.aborted) return;
   const message = endMessage(options.protocol, end);
-  await Promise.all([
-    endOf(channels.stdout),
-    endOf(channels.stderr),
-    endOf(channels.error, message === "" ? undefined : message),
-  ]);
+  // Some clients close the connection on the status, so it follows the last byte of output.
+  await Promise.all([endOf(channels.stdout), endOf(channels.stderr)]);
+  await endOf(channels.error, message === "" ? undefined : message);
 }
 
 /** Ends the writing side; a client that is gone by then is no failure. */
