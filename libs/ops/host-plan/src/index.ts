@@ -51,3 +51,4 @@ export {
   shareableNames,
   type SharedSettings,
 } from "./settings/shared-settings.ts";
+export { turnHolder, type OperationProgress, type OperationsStatus } from "./model/operations.ts";

@@ -6,7 +6,9 @@ import {
   addressOf,
   failuresTolerated,
   planRollout,
+  turnHolder,
   type HostReport,
+  type OperationsStatus,
   type Quorum,
   type RolloutStatus,
   type SharedSettings,
@@ -16,6 +18,7 @@ import type { Machine } from "../machine/machine.ts";
 import type { BackupObject } from "./backup-object.ts";
 import { clusterName, clustersPath, objectDefinitions, objectsApiVersion, type ClusterObject } from "./definitions.ts";
 import { applyObject, HostObjects, hostStatusOf, type HostStatus } from "./host-objects.ts";
+import type { LeaderTasks } from "./leader-tasks.ts";
 
 export interface KnownReports {
   /** Of this machine's hosts. */
@@ -31,6 +34,10 @@ export class ClusterObjects {
   readonly hosts: HostObjects;
   readonly #machine: Machine;
   readonly #signal: () => AbortSignal;
+  readonly #say: (line: string) => void;
+  #tasks: LeaderTasks | undefined;
+  #areTasksBusy = false;
+  #operations: OperationsStatus | undefined;
   #backups: BackupObject | undefined;
   #rollout: RolloutStatus | undefined;
   #hasDefinitions = false;
@@ -38,7 +45,8 @@ export class ClusterObjects {
   #turn = { key: "", sinceMs: 0 };
 
   /** @param signal aborts when the supervisor stops */
-  constructor(machine: Machine, signal: () => AbortSignal) {
+  constructor(machine: Machine, signal: () => AbortSignal, say: (line: string) => void) {
+    this.#say = say;
     this.#signal = signal;
     this.#machine = machine;
     this.hosts = new HostObjects(() => this.#topology());
@@ -49,8 +57,18 @@ export class ClusterObjects {
     return this.#rollout;
   }
 
-  /** A rollout is in progress, or the object is not there yet. */
+  /** As last read, and only if it was written in this store. */
+  get operations(): OperationsStatus | undefined {
+    return this.#operations;
+  }
+
+  /** The next pass should come soon. */
   get isBusy(): boolean {
+    return this.#isRollingOut || this.#areTasksBusy || turnHolder({ operations: this.#operations }) !== undefined;
+  }
+
+  /** A rollout is in progress, or the object is not there yet. */
+  get #isRollingOut(): boolean {
     return (
       this.#rollout === undefined ||
       this.#rollout.turn !== undefined ||
@@ -60,6 +78,8 @@ export class ClusterObjects {
 
   async sync(quorum: Quorum, { own, peers }: KnownReports): Promise<void> {
     this.#rollout = undefined;
+    this.#operations = undefined;
+    this.#areTasksBusy = false;
     this.#readyMaster = own.find(({ isApiReady }) => isApiReady)?.name ?? "";
     const leader = own.find(({ memberRole }) => memberRole === "leader");
     let cluster = await this.#call(`${clustersPath}/${clusterName}`);
@@ -86,9 +106,15 @@ export class ClusterObjects {
     this.#take(cluster, quorum);
     if (cluster === undefined) return;
     await this.hosts.writeAll(hostStatuses(quorum, reports));
+    this.#tasks ??= new (await import("./leader-tasks.ts")).LeaderTasks();
+    const tools = { machine: this.#machine, topology: this.#topology(), signal: this.#signal(), say: this.#say };
+    const tasks = await this.#tasks.sync({ ...tools, cluster, quorum, leader, reports });
+    this.#areTasksBusy = tasks.isBusy;
+    cluster = tasks.cluster;
+    this.#take(cluster, quorum);
     this.#backups ??= new (await import("./backup-object.ts")).BackupObject(this.#signal);
     const pass = { topology: this.#topology(), cluster, storeId: quorum.storeId, etcdUrl: leader.endpoint.etcdUrl };
-    await this.#backups.sync({ ...pass, mayWriteSpec: !this.isBusy });
+    await this.#backups.sync({ ...pass, mayWriteSpec: !this.#isRollingOut });
   }
 
   /** With a master first that is ready. Of several on one machine, the first may be the one that is down. */
@@ -100,6 +126,7 @@ export class ClusterObjects {
 
   #take(cluster: ClusterObject | undefined, { storeId }: Quorum): void {
     this.#rollout = cluster?.status?.rollout?.storeId === storeId ? cluster.status.rollout : undefined;
+    this.#operations = cluster?.status?.operations?.storeId === storeId ? cluster.status.operations : undefined;
   }
 
   async #install(): Promise<void> {
@@ -119,7 +146,7 @@ export class ClusterObjects {
     { quorum, leader, reports }: { quorum: Quorum; leader: HostReport; reports: readonly HostReport[] },
   ) {
     const spec = cluster.spec?.settings ?? {};
-    const { rollout } = cluster.status ?? {};
+    const { rollout, operations } = cluster.status ?? {};
     const voters = quorum.members
       .filter(({ isLearner }) => !isLearner)
       .map(({ id, name }) => ({ name, report: reports.find(({ endpoint }) => endpoint.id === id) }));
@@ -137,13 +164,16 @@ export class ClusterObjects {
     if (plan.spec !== undefined)
       return this.#call(path, { method: "PUT", body: { ...cluster, spec: { ...cluster.spec, settings: plan.spec } } });
     const readyVoters = voters.filter(({ report }) => report?.isApiReady === true).length;
+    const mustWait =
+      plan.status?.turn !== undefined && (turnHolder({ rollout, operations }) ?? "settings") !== "settings";
     const status = {
       voters: voters.length,
       readyVoters,
       failuresTolerated: failuresTolerated(voters.length, readyVoters),
       leader: leader.name,
       incarnation: leader.incarnation.number,
-      rollout: plan.status ?? rollout,
+      rollout: mustWait ? rollout : (plan.status ?? rollout),
+      operations,
       backup: cluster.status?.backup,
     };
     if (isDeepStrictEqual(JSON.parse(JSON.stringify(status)), cluster.status)) return undefined;

@@ -5,6 +5,7 @@ import {
   isList,
   settingTable,
   shareableNames,
+  type OperationsStatus,
   type RolloutStatus,
   type SettingName,
   type SharedSettings,
@@ -22,10 +23,16 @@ export interface ClusterObject {
   readonly apiVersion: string;
   readonly kind: "Cluster";
   readonly metadata: { readonly name: string; readonly generation?: number; readonly resourceVersion?: string };
-  readonly spec?: { readonly settings?: SharedSettings; readonly backup?: BackupSpec | undefined };
+  readonly spec?: {
+    readonly settings?: SharedSettings;
+    readonly backup?: BackupSpec | undefined;
+    /** Requests by the name of their operation. Each operation validates its own. */
+    readonly operations?: Readonly<Record<string, unknown>> | undefined;
+  };
   readonly status?: ClusterHealth & {
     readonly rollout?: RolloutStatus | undefined;
     readonly backup?: BackupStatus | undefined;
+    readonly operations?: OperationsStatus | undefined;
   };
 }
 
@@ -52,7 +59,7 @@ export function objectDefinitions(): readonly { readonly metadata: { readonly na
         "The settings that all hosts share, the backup policy, and the health of the store. The one object is named default.",
       properties: {
         metadata: { type: "object", properties: { name: { type: "string", enum: [clusterName] } } },
-        spec: { type: "object", properties: { settings, backup: backupSchema } },
+        spec: { type: "object", properties: { settings, backup: backupSchema, operations: anything } },
         status: anything,
       },
       columns: {

@@ -66,7 +66,7 @@ export function supervise({ machine, say, mastersOnly = false, requests }: Super
   const files = new SharedFiles(machine.topology.paths.pki);
   const objects =
     machine.topology.masters.length > 0 && !mastersOnly
-      ? new ClusterObjects(machine, () => supervisor.signal)
+      ? new ClusterObjects(machine, () => supervisor.signal, say)
       : undefined;
   let cached: { readonly topology: Topology; readonly processes: readonly HostProcess[] } | undefined;
   const processes = (): readonly HostProcess[] => {
