@@ -90,6 +90,7 @@ export {
   busyHealthPorts,
   hasWorker,
   hostTopology,
+  isLoopback,
   managesNetwork,
   supervisorPort,
   type HostOutline,

@@ -34,17 +34,23 @@ export class ApiLoad {
   readonly #closing = new AbortController();
   readonly #watching: Promise<void>;
 
-  static async start(client: KubeClient, clock: Clock, namespace: string): Promise<ApiLoad> {
+  /** @param watcher the client for the watch */
+  static async start(client: KubeClient, clock: Clock, namespace: string, watcher = client): Promise<ApiLoad> {
     const register = { metadata: { namespace, name: "register" }, data: { value: "first", version: "1" } };
     return new ApiLoad(
-      client,
+      { client, watcher },
       clock,
       register.metadata,
       revisionOf(await client.create<ConfigMap>(configMaps, register)),
     );
   }
 
-  private constructor(client: KubeClient, clock: Clock, key: { namespace: string; name: string }, revision: number) {
+  private constructor(
+    { client, watcher }: Record<"client" | "watcher", KubeClient>,
+    clock: Clock,
+    key: { namespace: string; name: string },
+    revision: number,
+  ) {
     this.#client = client;
     this.#clock = clock;
     this.#key = key;
@@ -56,7 +62,7 @@ export class ApiLoad {
     );
     this.reads = new Traffic(clock, 25, () => this.#read());
     this.#updates = new Traffic(clock, 200, (id) => this.#update(String(id)));
-    this.#watching = this.#watch(String(revision));
+    this.#watching = this.#watch(watcher, String(revision));
   }
 
   /** Stops the requests. The watch stays open until `close`. */
@@ -119,11 +125,11 @@ export class ApiLoad {
   }
 
   /** Resumes after every interruption and never relists, so that a missed event stays missing. */
-  async #watch(resourceVersion: string): Promise<void> {
+  async #watch(client: KubeClient, resourceVersion: string): Promise<void> {
     const { signal } = this.#closing;
     while (!signal.aborted) {
       try {
-        for await (const event of this.#client.watch<ConfigMap>(configMaps, {
+        for await (const event of client.watch<ConfigMap>(configMaps, {
           namespace: this.#key.namespace,
           labelSelector,
           resourceVersion,

@@ -4,8 +4,9 @@ import { randomUUID } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import type { Namespace, Node, Pod } from "@triarch/apimachinery";
 import type { Clock } from "@triarch/base";
-import { resourceRefs } from "@triarch/client";
+import { resourceRefs, type KubeClient } from "@triarch/client";
 import type { ClusterConnection } from "@triarch/data-dir";
+import { virtualIpUrl } from "@triarch/host-plan";
 import { messageOf, type Progress } from "@triarch/operation";
 import { requestExample } from "@triarch/provision";
 import { ApiLoad } from "./api-load.ts";
@@ -124,13 +125,24 @@ async function startTraffic(run: Run, nodes: readonly Node[]): Promise<ApiLoad> 
       ).samples;
     }
   }
-  const load = cleanUp.adopt(await ApiLoad.start(client, clock, name), (started) => started.close());
+  const load = cleanUp.adopt(await ApiLoad.start(await loadClient(run), clock, name, client), (started) =>
+    started.close(),
+  );
   evidence.writes = load.writes.samples;
   evidence.reads = load.reads.samples;
   evidence.history = load.history;
   evidence.watched = load.watched;
   await delay(warmUpMs);
   return load;
+}
+
+/** A client that knows only the virtual IP sees what kubectl sees. */
+async function loadClient({ scenario, access, client, cleanUp }: Run): Promise<KubeClient> {
+  const url = virtualIpUrl(access.settings);
+  if (!scenario.losesServers || url === undefined) return client;
+  const direct = cleanUp.adopt(await access.connect("triarch-drill"), (opened) => opened.close());
+  direct.setServers([url]);
+  return direct;
 }
 
 /** Waits for a write, and for a new replica to be created and scheduled. */

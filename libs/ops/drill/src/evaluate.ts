@@ -79,7 +79,7 @@ function guarantees(
 
 /** What depends on the scenario and on the cluster. */
 function expectations(
-  { outage, seamless }: Scenario,
+  { outage, seamless, losesServers }: Scenario,
   { writes, reads = [], service, faults, restarted }: Evidence,
 ): DrillCheck[] {
   const errorsOf = (samples: typeof writes): string[] | undefined =>
@@ -98,7 +98,7 @@ function expectations(
         )
       : check("no healthy component restarted", restarted),
     ...(seamless ? [check("no API request failed", errorsOf(writes?.concat(reads)))] : []),
-    ...(service ? [check("no Service request failed", errorsOf(service))] : []),
+    ...(service && !losesServers ? [check("no Service request failed", errorsOf(service))] : []),
   ];
 }
 

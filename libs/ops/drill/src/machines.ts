@@ -1,6 +1,8 @@
 // The machines that run the cluster's processes, as a drill controls them.
 import { replaceMaster } from "@triarch/admin";
-import type { ClusterPaths } from "@triarch/data-dir";
+import { assertDefined } from "@triarch/base";
+import { requireDataDirectory, topologyOf, type ClusterPaths } from "@triarch/data-dir";
+import type { ServerEndpoint } from "@triarch/host-plan";
 import type { Progress } from "@triarch/operation";
 import { injectFault, machineState, type ActiveFault, type Fault, type MachineState } from "@triarch/supervisor";
 import type { Target } from "./scenario.ts";
@@ -11,6 +13,10 @@ export interface Machines {
   /** The combined state of all machines. */
   state(): Promise<MachineState>;
   inject(target: Target, fault: Fault): Promise<ActiveFault>;
+  /** What runs on a server. */
+  targetsOf(server: ServerEndpoint): Promise<readonly Target[]>;
+  /** @param durationMs after which a server that cannot be reached heals itself */
+  loseServer(server: ServerEndpoint, durationMs: number): Promise<ActiveFault>;
   /** Absent where a drill cannot replace a member. */
   readonly replaceMember?: (name: string) => Promise<unknown>;
 }
@@ -18,8 +24,33 @@ export interface Machines {
 /** The one machine of a cluster made by `triarch up`. */
 export function localMachine(paths: ClusterPaths, progress: Progress): Machines {
   const processOf = ({ component, owner }: Target): string => (component === "kubelet" ? `${owner}-kubelet` : owner);
+  const targetsOf = async ({ name }: ServerEndpoint): Promise<readonly Target[]> => {
+    const { masters } = topologyOf(await requireDataDirectory(paths.root, ["local"]));
+    const master = assertDefined(
+      masters.find((candidate) => candidate.name === name),
+      `${name} is a master`,
+    );
+    return [
+      { component: "master", owner: name },
+      { component: "scheduler", owner: master.scheduler.identity },
+      { component: "controller-manager", owner: master.controllerManager.identity },
+    ];
+  };
   return {
     processOf,
+    targetsOf,
+    // The masters share the machine's link and its supervisor.
+    loseServer: async (server) => {
+      const freeze = (target: Target) =>
+        injectFault(paths.root, { process: processOf(target), fault: { kind: "hang" } });
+      const results = await Promise.allSettled((await targetsOf(server)).map(freeze));
+      const faults = results.flatMap((result) => (result.status === "fulfilled" ? [result.value] : []));
+      const heal = async (): Promise<void> => void (await Promise.all(faults.map((fault) => fault.heal())));
+      const failure = results.find((result) => result.status === "rejected");
+      if (failure === undefined) return { atMs: Math.min(...faults.map(({ atMs }) => atMs)), heal };
+      await heal();
+      throw failure.reason;
+    },
     state: () => machineState(paths),
     inject: (target, fault) => injectFault(paths.root, { process: processOf(target), fault }),
     // It ignores the drill's signal, so that Ctrl-C does not leave the member half replaced.

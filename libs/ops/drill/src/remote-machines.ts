@@ -1,13 +1,15 @@
 // The hosts of an installed cluster, controlled through their supervisor ports with the administrator's certificate.
+import { setTimeout as delay } from "node:timers/promises";
 import type { Node } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
-import type { ClusterConnection } from "@triarch/data-dir";
-import { hostPort } from "@triarch/host-plan";
+import { isLoopback, type ClusterConnection } from "@triarch/data-dir";
+import { addressOf, hostPort } from "@triarch/host-plan";
 import { messageOf, OperationError } from "@triarch/operation";
-import { faultLeaseMs, requestJson, type FaultCall, type MachineState } from "@triarch/supervisor";
+import { faultLeaseMs, requestJson, serverLossNoticeMs, type FaultCall, type MachineState } from "@triarch/supervisor";
 import type { Machines } from "./machines.ts";
 import type { Target } from "./scenario.ts";
 
+const serverComponents = ["master", "scheduler", "controller-manager", "kubelet"] as const;
 const processName = ({ component }: Target): string => (component === "master" ? "apiserver" : component);
 
 /** Every server must allow faults. An agent that does not is left out of the restart count. */
@@ -38,6 +40,18 @@ export async function remoteMachines(access: ClusterConnection): Promise<Machine
         iptables: states.every((state) => state.iptables),
         strace: states.every((state) => state.strace),
       };
+    },
+    targetsOf: async ({ name: owner }) => {
+      const { runs } = await call<MachineState>(owner, { action: "describe" });
+      const targets = serverComponents.map((component) => ({ component, owner }));
+      return targets.filter((target) => processName(target) in runs);
+    },
+    loseServer: async ({ name, apiUrl }, durationMs) => {
+      const fault = { kind: "server-loss", cutsLink: !isLoopback(addressOf(apiUrl)), durationMs } as const;
+      const { atMs } = await call<{ atMs: number }>(name, { action: "inject", process: "supervisor", fault });
+      await delay(serverLossNoticeMs);
+      const ended = delay(durationMs);
+      return { atMs, endsAtMs: atMs + durationMs, heal: () => ended };
     },
     inject: async (target, fault) => {
       const host = target.owner;

@@ -1,8 +1,10 @@
 // The operations of a scenario, which record what they do as evidence.
 import { setTimeout as delay } from "node:timers/promises";
+import { readVirtualIp } from "@triarch/admin";
 import type { Lease, Node } from "@triarch/apimachinery";
 import { assertDefined, type Clock } from "@triarch/base";
 import { resourceRefs, type KubeClient } from "@triarch/client";
+import type { ClusterConnection } from "@triarch/data-dir";
 import type { ServerEndpoint } from "@triarch/host-plan";
 import { messageOf } from "@triarch/operation";
 import type { ActiveFault, Fault } from "@triarch/supervisor";
@@ -10,6 +12,7 @@ import type { Evidence } from "./evidence.ts";
 import type { Machines } from "./machines.ts";
 import type { MemberObserver } from "./members.ts";
 import type { Drill, ElectedComponent, Target } from "./scenario.ts";
+import { isThisMachine, serverLossMsMin } from "./server-loss.ts";
 import { isReady, type Workload } from "./workload.ts";
 
 const stepTimeoutMs = 45_000;
@@ -17,6 +20,9 @@ const stepTimeoutMs = 45_000;
 const nodeTimeoutMs = 120_000;
 
 export interface DrillParts {
+  readonly access: ClusterConnection;
+  /** How long a fault lasts at least. */
+  readonly holdMs: number;
   readonly servers: readonly ServerEndpoint[];
   readonly client: KubeClient;
   readonly clock: Clock;
@@ -97,6 +103,28 @@ export class RunningDrill implements Drill {
     this.#active.push({ ...(await machines.inject(target, fault)), target: label, kind: fault.kind });
   }
 
+  async loseServer(server: ServerEndpoint): Promise<void> {
+    const { machines, signal, holdMs } = this.#parts;
+    signal.throwIfAborted();
+    if (isThisMachine(server)) throw new Error(`this drill would cut itself off with ${server.name}; run it elsewhere`);
+    this.targets.push(...(await machines.targetsOf(server)));
+    const fault = await machines.loseServer(server, Math.max(serverLossMsMin, holdMs));
+    this.#active.push({ ...fault, target: server.name, kind: "server-loss" });
+  }
+
+  async serverOf(component: ElectedComponent): Promise<ServerEndpoint | undefined> {
+    const holder = await this.holderOf(component);
+    for (const server of this.servers) {
+      if ((await this.#parts.machines.targetsOf(server)).some(({ owner }) => owner === holder)) return server;
+    }
+    return undefined;
+  }
+
+  async virtualIpHolder(): Promise<ServerEndpoint | undefined> {
+    const holders = (await readVirtualIp(this.#parts.access))?.holders;
+    return this.servers.find(({ name }) => holders?.includes(name));
+  }
+
   async replaceMember(name: string): Promise<void> {
     this.targets.push({ component: "master", owner: name });
     this.#active.push({
@@ -143,8 +171,8 @@ export class RunningDrill implements Drill {
   /** Removes every fault, also after an interruption. It records failures instead of throwing. */
   async removeFaults(): Promise<void> {
     const { evidence, clock } = this.#parts;
-    for (const { heal, ...fault } of this.#active.splice(0)) {
-      evidence.faults.push({ ...fault, healedAtMs: clock.nowMs() });
+    for (const { heal, endsAtMs, ...fault } of this.#active.splice(0)) {
+      evidence.faults.push({ ...fault, healedAtMs: endsAtMs ?? clock.nowMs() });
       await heal().catch((error: unknown) => evidence.errors.push(messageOf(error)));
     }
   }

@@ -20,6 +20,8 @@ export interface Scenario {
   readonly outage?: true;
   /** No API request may fail. */
   readonly seamless?: true;
+  /** Whole servers are lost with their pods. The load goes through the virtual IP, if the cluster has one. */
+  readonly losesServers?: true;
   /** Injects the fault and waits for the cluster's reaction. The engine heals whatever is still in effect afterwards. */
   readonly run: (drill: Drill) => Promise<void>;
 }
@@ -34,6 +36,14 @@ export interface Drill {
   /** A node that runs a pod of the drill's workload. */
   busyNode(): Promise<string>;
   inject(target: Target, fault: Fault): Promise<void>;
+  /**
+   * Freezes every process of a server and cuts its link. An installed server returns by itself, after 12 s or `--hold`.
+   * Call it for several servers concurrently to lose them together. @throws Error if the drill runs on that server
+   */
+  loseServer(server: ServerEndpoint): Promise<void>;
+  /** The server on which the leading instance runs. */
+  serverOf(component: ElectedComponent): Promise<ServerEndpoint | undefined>;
+  virtualIpHolder(): Promise<ServerEndpoint | undefined>;
   replaceMember(name: string): Promise<void>;
   awaitNewLeader(): Promise<void>;
   awaitPodsMovedFrom(node: string): Promise<void>;

@@ -3,6 +3,7 @@ import { advertisedApiPort } from "@triarch/data-dir";
 import type { ServerEndpoint } from "@triarch/host-plan";
 import type { Fault, NetworkFault } from "@triarch/supervisor";
 import type { Drill, ElectedComponent, Scenario, Target } from "./scenario.ts";
+import { serverLoss } from "./server-loss.ts";
 
 const kill: Fault = { kind: "kill" };
 const hang: Fault = { kind: "hang" };
@@ -99,6 +100,7 @@ export const scenarios: readonly Scenario[] = [
     needs: ["three masters"],
     run: (drill) => killHolder(drill, "controller-manager"),
   },
+  serverLoss,
   {
     name: "worker-kill",
     description: "kill a kubelet; the drill's pods must move",

@@ -52,3 +52,4 @@ export {
   type SharedSettings,
 } from "./settings/shared-settings.ts";
 export { turnHolder, type OperationProgress, type OperationsStatus } from "./model/operations.ts";
+export { virtualIpUrl } from "./model/virtual-ip.ts";

@@ -32,3 +32,4 @@ export {
 } from "./run/host-options.ts";
 export { InstalledHost } from "./run/installed-host.ts";
 export { hostLogger, runHost } from "./run/run-host.ts";
+export { probeVirtualIp } from "./peers/virtual-ip-probe.ts";

@@ -2,7 +2,7 @@ export { HttpFailure, jsonListener, readJson, requestJson, type JsonRequest } fr
 export { startSupervisor, SupervisorClient, type SupervisorHandle } from "./control/supervisor-client.ts";
 export { Supervisor, type SupervisorOptions } from "./control/supervisor.ts";
 export { holdFaultCommand, injectFault } from "./faults/fault-holder.ts";
-export { type ActiveFault, type Fault, type NetworkFault } from "./faults/fault.ts";
+export { serverLossNoticeMs, type ActiveFault, type Fault, type NetworkFault } from "./faults/fault.ts";
 export { faultLeaseMs, LeasedFaults, type FaultCall } from "./faults/leased-faults.ts";
 export { machineState, remoteFaultHandler, type MachineState } from "./faults/this-machine.ts";
 export { SupervisedProcess } from "./processes/child-process.ts";

@@ -85,6 +85,7 @@ export const settingTable = {
   "controller-manager-arg": server("strings", "extra controller manager flag, NAME=VALUE", { local, shareable }),
 
   port: cluster("port", "API port of every server; the supervisor uses the next port", { default: "6443", fixed }),
+  "virtual-ip": cluster("ip", "floating address for the API and joins: an unused one in the servers' subnet"),
   "cluster-cidr": cluster("cidrs", "pod network, IPv4[,IPv6]", { default: "10.244.0.0/16", fixed, local }),
   "service-cidr": cluster("cidrs", "Service network, IPv4[,IPv6]", { default: "10.96.0.0/16", fixed, local }),
   "cluster-domain": cluster("name", "DNS domain of Services", { default: "cluster.local", fixed, local }),

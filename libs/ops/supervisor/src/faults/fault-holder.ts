@@ -8,7 +8,8 @@ import { supervisorPaths } from "../processes/process-spec.ts";
 import { ownProgram } from "../processes/programs.ts";
 import { impairDisk } from "./disk-faults.ts";
 import { dropPackets } from "./drop-packets.ts";
-import type { ActiveFault, FaultRequest } from "./fault.ts";
+import type { ActiveFault, Fault, FaultRequest, ServerLossFault } from "./fault.ts";
+import { loseServer } from "./server-loss.ts";
 
 /** A fault is healed after this long even if its drill is frozen. */
 const holdMsMax = 300_000;
@@ -42,13 +43,15 @@ export async function holdFaultCommand(
   process.stdout.on("error", () => undefined); // The drill may be gone already.
   const undo = new AsyncDisposableStack();
   try {
-    const atMs = await inject(
-      new SupervisorClient(supervisorPaths(dataDir)),
-      JSON.parse(request) as FaultRequest,
-      undo,
-    );
-    process.stdout.write(String(atMs));
-    await released;
+    const supervisor = new SupervisorClient(supervisorPaths(dataDir));
+    const { process: name, fault } = JSON.parse(request) as FaultRequest;
+    const announce = (atMs: number): void => void process.stdout.write(String(atMs));
+    if (fault.kind === "server-loss") {
+      await loseServer(supervisor, fault, { undo, announce, released });
+    } else {
+      announce(await inject(supervisor, { process: name, fault }, undo));
+      await released;
+    }
   } finally {
     process.stdin.destroy();
     await undo.disposeAsync();
@@ -58,7 +61,7 @@ export async function holdFaultCommand(
 
 async function inject(
   supervisor: SupervisorClient,
-  { process: name, fault }: FaultRequest,
+  { process: name, fault }: { readonly process: string; readonly fault: Exclude<Fault, ServerLossFault> },
   undo: AsyncDisposableStack,
 ): Promise<number> {
   const status = (await supervisor.status())?.find((candidate) => candidate.name === name);

@@ -5,7 +5,19 @@ export type Fault =
   | { readonly kind: "kill" | "stop" | "hang" }
   /** Writes and syncs fail with ENOSPC, or each sync is delayed. */
   | { readonly kind: "disk-full" | "disk-slow" }
-  | NetworkFault;
+  | NetworkFault
+  | ServerLossFault;
+
+/** A server is lost this long after its response to the request, so that the response still reaches the drill. */
+export const serverLossNoticeMs = 500;
+
+/** Affects the supervisor and all of its processes, and ends by itself. */
+export interface ServerLossFault {
+  readonly kind: "server-loss";
+  /** Also drops every packet that is not on the loopback interface. */
+  readonly cutsLink: boolean;
+  readonly durationMs: number;
+}
 
 export interface NetworkFault {
   readonly kind: "drop-packets";
@@ -25,5 +37,7 @@ export interface FaultRequest {
 export interface ActiveFault {
   /** Wall-clock time at which it took effect. */
   readonly atMs: number;
+  /** Set if it ends by itself. `heal` then only waits for that. */
+  readonly endsAtMs?: number;
   readonly heal: () => Promise<void>;
 }

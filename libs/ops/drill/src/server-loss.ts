@@ -1,0 +1,32 @@
+// The scenario `server-loss`, and the parts of a server that its fault affects.
+import { networkInterfaces } from "node:os";
+import { isLoopback } from "@triarch/data-dir";
+import { addressOf, type ServerEndpoint } from "@triarch/host-plan";
+import type { Drill, Scenario } from "./scenario.ts";
+
+/** An unreachable host cannot be told to heal, so it does that by itself after this time, or after `--hold`. */
+export const serverLossMsMin = 12_000;
+
+export const serverLoss: Scenario = {
+  name: "server-loss",
+  description: "freeze every process of one server and cut its link; the others must take over its roles",
+  needs: ["three masters", "iptables"],
+  losesServers: true,
+  run: async (drill) => {
+    const server = await busiestServer(drill);
+    await drill.loseServer(server);
+    if (server === drill.leader) await drill.awaitNewLeader();
+  },
+};
+
+/** Whether losing the server would cut this process off too. Servers on loopback addresses keep their link. */
+export function isThisMachine({ apiUrl }: ServerEndpoint): boolean {
+  const own = Object.values(networkInterfaces()).flatMap((addresses = []) => addresses.map(({ address }) => address));
+  return !isLoopback(addressOf(apiUrl)) && own.includes(addressOf(apiUrl));
+}
+
+/** The holder of the virtual IP, else the server of the leading scheduler, else the Raft leader. */
+async function busiestServer(drill: Drill): Promise<ServerEndpoint> {
+  const candidates = [await drill.virtualIpHolder(), await drill.serverOf("scheduler"), drill.leader];
+  return candidates.find((server) => server !== undefined && !isThisMachine(server)) ?? drill.follower;
+}
