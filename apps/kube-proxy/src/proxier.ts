@@ -241,9 +241,12 @@ export class Proxier {
     const serviceIps = informers.services.lister.get(apiService)?.spec?.clusterIPs ?? [];
     for (const master of masters.filter(({ ip }) => isPlainIp(ip) && familyOf(ip) === this.family)) {
       for (const serviceIp of serviceIps.filter((ip) => familyOf(ip) === this.family)) {
-        await forgetConnections(this.family, serviceIp, master).catch((error: unknown) => {
+        try {
+          await forgetConnections(this.family, serviceIp, master);
+          component.logger.info({ master: master.ip }, "deleted the connections to a lost master");
+        } catch (error) {
           component.logger.warn({ master: master.ip, error }, "failed to delete the connections to a lost master");
-        });
+        }
       }
     }
   }
