@@ -58,7 +58,11 @@ async function nodeSysctls(family: IpFamily, flags: ProxyFlags, logger: Logger):
       "br_netfilter is not loaded, so Services and NetworkPolicy do not work between pods of this node: run `modprobe br_netfilter`",
     );
   }
-  const wanted = new Map([[bridged, "1"]]);
+  // A half-closed connection would lose its NAT entry after the kernel's default of 60 s.
+  const wanted = new Map([
+    [bridged, "1"],
+    ["net/netfilter/nf_conntrack_tcp_timeout_close_wait", "3600"],
+  ]);
   // route_localnet enables node ports on 127.0.0.1. The KUBE-FIREWALL chain keeps other hosts out.
   if (family === "IPv4") return wanted.set("net/ipv4/ip_forward", "1").set(routeLocalnet, "1");
   // With forwarding on, accept_ra=1 ignores router advertisements, and the host would lose its default route.
