@@ -131,6 +131,15 @@ const cases: readonly (readonly [string, Pod, ObservedPod, string])[] = [
     observe([sandbox()], [oneCpu]),
     "stop a.0",
   ],
+  [
+    "a resize of the pod's limit, which a container without its own inherits",
+    pod({
+      resources: { limits: { cpu: "2" } },
+      containers: [container("a", { resizePolicy: [{ resourceName: "cpu", restartPolicy: "RestartContainer" }] })],
+    }),
+    observe([sandbox()], [{ ...oneCpu, annotation: JSON.stringify({ podLimits: { cpu: "1" } }) }]),
+    "stop a.0",
+  ],
   ["nothing there", pod(), observe([], []), "sandbox#0"],
   ["a sandbox", pod(two), observe([sandbox()], []), "start a#0, start b#0"],
   ["all runs", pod(), observe([sandbox()], [record("a", 0, running)]), ""],

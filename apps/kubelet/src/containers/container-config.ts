@@ -29,7 +29,7 @@ export function containerConfig(options: {
     mounts,
     resources: containerResources(container, pod),
     oomScoreAdjust: oomScoreAdjust(pod, container, options.nodeMemoryBytes),
-    annotation: resourcesAnnotation(container, options.round),
+    annotation: resourcesAnnotation(container, options.round, pod),
     security,
     pidOf,
     stdin: container.stdin === true,

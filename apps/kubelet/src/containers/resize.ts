@@ -31,8 +31,18 @@ export function beforeResize(pod: Pod): Pod | undefined {
 }
 
 /** Stored with a container, to tell later which resources it was created with, and in which restart round. */
-export function resourcesAnnotation({ resources = {} }: Container, round = 0): string {
-  return JSON.stringify(round === 0 ? resources : { ...resources, round });
+export function resourcesAnnotation({ resources = {} }: Container, round = 0, pod?: Pod): string {
+  const podLimits = pod?.spec?.resources?.limits;
+  return JSON.stringify({ ...resources, podLimits, round: round === 0 ? undefined : round });
+}
+
+interface CreatedWith extends ResourceRequirements {
+  readonly podLimits?: ResourceRequirements["limits"];
+}
+
+/** A container without a limit of its own runs under the pod's, so a change of that limit resizes it too. */
+function withInheritedLimits(own: ResourceRequirements | undefined, podLimits: CreatedWith["podLimits"]) {
+  return { ...own, limits: { ...podLimits, ...own?.limits } };
 }
 
 /** cgroup v2 accepts a limit below the usage and kills the container. @throws Error unless the limit is safe */
@@ -46,8 +56,12 @@ export function requireAboveUsage(limitBytes: number, usedBytes: number | undefi
 /** What a running container needs in order to have the resources of its spec. */
 export function resizeStep(container: Container, record: ContainerRecord, pod?: Pod): "restart" | "update" | undefined {
   if (record.resources === undefined) return undefined;
-  const createdWith = JSON.parse(record.annotation ?? resourcesAnnotation(container)) as ResourceRequirements;
-  const changed = changedResources(container.resources, createdWith);
+  const createdWith = JSON.parse(record.annotation ?? resourcesAnnotation(container)) as CreatedWith;
+  const podLimits = pod?.spec?.resources?.limits;
+  const changed = changedResources(
+    withInheritedLimits(container.resources, podLimits),
+    withInheritedLimits(createdWith, createdWith.podLimits ?? podLimits),
+  );
   const needsRestart = container.resizePolicy?.some(
     ({ resourceName, restartPolicy }) => restartPolicy === "RestartContainer" && changed.includes(resourceName),
   );
