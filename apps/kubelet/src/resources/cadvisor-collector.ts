@@ -1,12 +1,13 @@
-// Reads the cgroups of the node's containers and pods when /metrics/cadvisor is requested, and never otherwise.
+// Reads the cgroups of the node's containers and pods when a client requests them, and never otherwise.
 import { cpus, totalmem } from "node:os";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Pod } from "@triarch/apimachinery";
 import type { Clock } from "@triarch/base";
 import type { ContainerProcess, NodeRuntime } from "@triarch/cri";
-import { cgroupName, KernelStats, parentCgroup } from "@triarch/machine";
+import { cgroupName, KernelStats, parentCgroup, type CgroupPaths } from "@triarch/machine";
 import { containerNamed, statusNamed, uidOf } from "../model/pod-containers.ts";
 import { cadvisorMetrics, type MeasuredCgroup } from "./cadvisor-report.ts";
+import type { MemoryDetails } from "./usage-reports.ts";
 
 /** Requests within this time of a collection get its result. */
 export const collectionCacheMs = 2_000;
@@ -40,6 +41,20 @@ export class CadvisorCollector {
     this.#expiresAtMs = Infinity;
     this.#collection = this.#collect().finally(() => (this.#expiresAtMs = clock.monotonicMs() + collectionCacheMs));
     return this.#collection;
+  }
+
+  /** For /stats/summary. */
+  async memoryDetails(): Promise<MemoryDetails> {
+    const { runtime } = this.#options;
+    if (runtime.simulated === true) return new Map();
+    const detailsOf = (paths: CgroupPaths | undefined) => {
+      const { memoryBytes, rssBytes } = this.#kernel.cgroup(paths ?? new Map());
+      return { usageBytes: memoryBytes, rssBytes };
+    };
+    const details = new Map([["", detailsOf(this.#kernel.rootCgroup())]]);
+    for (const { id, pid } of (await runtime.processes?.()) ?? [])
+      details.set(id, detailsOf(this.#kernel.containerCgroup(pid, id)));
+    return details;
   }
 
   async #collect(): Promise<string> {

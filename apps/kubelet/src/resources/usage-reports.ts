@@ -5,14 +5,17 @@ import type { Sample, Usage } from "./usage-monitor.ts";
 
 type Measured = Sample["containers"][number];
 
-export function statsSummary(nodeName: string, sample: Sample | undefined): object {
+/** What the cgroups report beyond the working set. The node has the key "", and a container its id. */
+export type MemoryDetails = ReadonlyMap<string, Readonly<Record<"usageBytes" | "rssBytes", number | undefined>>>;
+
+export function statsSummary(nodeName: string, sample: Sample | undefined, details?: MemoryDetails): object {
   if (sample === undefined) return { node: { nodeName }, pods: [] };
   const { levels } = sample;
   const time = timeText(sample.atMs);
-  const stats = ({ startedAtMs, cpuNanos, nanoCores, workingSetBytes }: Usage) => ({
+  const stats = ({ startedAtMs, cpuNanos, nanoCores, workingSetBytes }: Usage, id?: string) => ({
     startTime: timeText(startedAtMs),
     cpu: { time, usageNanoCores: nanoCores, usageCoreNanoSeconds: cpuNanos },
-    memory: { time, workingSetBytes },
+    memory: { time, workingSetBytes, ...(id === undefined ? {} : details?.get(id)) },
   });
   const fileSystem = ({ available, capacity }: Level) => ({
     time,
@@ -20,7 +23,7 @@ export function statsSummary(nodeName: string, sample: Sample | undefined): obje
     capacityBytes: capacity,
     usedBytes: capacity - available,
   });
-  const node = stats(sample.node);
+  const node = stats(sample.node, "");
   const inodes = levels["nodefs.inodesFree"];
   return {
     node: {
@@ -33,7 +36,7 @@ export function statsSummary(nodeName: string, sample: Sample | undefined): obje
     pods: byPod(sample).map((containers) => ({
       podRef: containers[0]?.pod,
       ...stats(total(containers)),
-      containers: containers.map((container) => ({ name: container.name, ...stats(container) })),
+      containers: containers.map((container) => ({ name: container.name, ...stats(container, container.id) })),
       volume: sample.volumes?.get(containers[0]?.pod.uid ?? ""),
     })),
   };

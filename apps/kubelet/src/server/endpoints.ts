@@ -8,6 +8,7 @@ import type { KubeletMetrics } from "../metrics/kubelet-metrics.ts";
 import type { PodManager } from "../pods/pod-manager.ts";
 import { CadvisorCollector } from "../resources/cadvisor-collector.ts";
 import type { Sample } from "../resources/usage-monitor.ts";
+import type { MemoryDetails } from "../resources/usage-reports.ts";
 import { startKubeletServer } from "./kubelet-server.ts";
 import { registerNodeGauges } from "./node-gauges.ts";
 
@@ -58,7 +59,9 @@ export async function serveEndpoints(
     ["/metrics/probes", () => metrics.probesText()],
     ["/metrics/slis", () => slis.text()],
   ]);
-  const parts = { host: options.nodeIp, auth, pods: manager, usage, metricsPages };
+  // The summary is still served while the runtime is down.
+  const memoryDetails = (): Promise<MemoryDetails> => cadvisor.memoryDetails().catch(() => new Map());
+  const parts = { host: options.nodeIp, auth, pods: manager, usage, metricsPages, memoryDetails };
   const server = await startKubeletServer({ ...options, ...options.tls, ...parts });
   resources.defer(() => server.close());
 }

@@ -11,7 +11,7 @@ import { trustEveryCa, watchKeyPair, type KeyPairPaths } from "@triarch/pki";
 import type { Logger, Registry } from "@triarch/telemetry";
 import type { PodManager } from "../pods/pod-manager.ts";
 import type { Sample } from "../resources/usage-monitor.ts";
-import { resourceMetrics, statsSummary } from "../resources/usage-reports.ts";
+import { resourceMetrics, statsSummary, type MemoryDetails } from "../resources/usage-reports.ts";
 import { LogRequestError, openLogs } from "./container-logs.ts";
 import { sendNodeLogs } from "./node-logs.ts";
 import { PodStreams } from "./streaming-target.ts";
@@ -30,6 +30,7 @@ export interface KubeletServerOptions {
   readonly registry: Registry;
   /** Further metrics, by path. */
   readonly metricsPages?: ReadonlyMap<string, () => string | Promise<string>>;
+  readonly memoryDetails?: () => Promise<MemoryDetails>;
   /** Served at /logs/. */
   readonly logDir?: string | undefined;
   readonly runtime: ContainerRuntime;
@@ -139,7 +140,7 @@ async function handle(
     case "/pods":
       return json({ kind: "PodList", apiVersion: "v1", metadata: {}, items: options.pods.pods() });
     case "/stats/summary":
-      return json(statsSummary(options.nodeName, options.usage()));
+      return json(statsSummary(options.nodeName, options.usage(), await options.memoryDetails?.()));
     case "/metrics":
       return metrics(await options.registry.metrics());
     case "/metrics/resource":
