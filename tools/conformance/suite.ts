@@ -65,7 +65,7 @@ export async function runTests(suite: Suite, names: readonly string[]): Promise<
   const stem = join(suite.folder, hash("sha1", names.join()).slice(0, 8));
   const limitSeconds = suite.capSeconds * names.length;
   const flags = [
-    `--ginkgo.focus=${names.map((name) => name.replace(/[^\w\s-]/g, "\\$&")).join("|")}`,
+    `--ginkgo.focus=${names.map((name) => `${name.replace(/[^\w\s-]/g, "\\$&")}$`).join("|")}`,
     `--ginkgo.timeout=${limitSeconds}s`,
     "--ginkgo.grace-period=10s",
     "--ginkgo.v",
@@ -77,6 +77,12 @@ export async function runTests(suite: Suite, names: readonly string[]): Promise<
   const logFile = `${stem}.log`;
   await writeFile(logFile, stdout + stderr);
   const specs = await takeReport(`${stem}.json`).catch(() => undefined);
+  if (specs === undefined && names.length > 1) {
+    // One test crashed the program, which must not fail the others.
+    const results: Result[] = [];
+    for (const name of names) results.push(...(await runTests(suite, [name])));
+    return results;
+  }
   return names.map((name) => {
     const spec = specs?.get(name);
     const reason = (spec?.Failure?.Message ?? "").replace(/\s+/g, " ").slice(0, reasonLengthMax);
