@@ -1,6 +1,6 @@
 // Keeps dist/ of a checkout current. Plain JavaScript: every `triarch` command of a checkout loads it first.
 import { spawnSync } from "node:child_process";
-import { readFileSync, statSync, writeFileSync } from "node:fs";
+import { readFileSync, renameSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
 const top = join(import.meta.dirname, "../..");
@@ -19,7 +19,9 @@ export function ensureBuilt() {
  * @param {number} startedAtMs
  */
 export function recordBuild(files, startedAtMs) {
-  writeFileSync(stampFile, JSON.stringify({ startedAtMs, files }));
+  // Replaced, not overwritten: checkouts with hard-linked node_modules would share one stamp.
+  writeFileSync(`${stampFile}.${process.pid}`, JSON.stringify({ startedAtMs, files }));
+  renameSync(`${stampFile}.${process.pid}`, stampFile);
 }
 
 function isFresh() {
