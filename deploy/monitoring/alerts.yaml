@@ -68,6 +68,12 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The stored backup failed its restore drill. Run `triarch drill run point-in-time-restore`."
+      - alert: TriarchDrillFailed
+        expr: max by (drill) (triarch_drill_last_passed) == 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The last {{ $labels.drill }} drill failed. Run `triarch drill history`."
       - alert: TriarchCertificateExpiring
         expr: triarch_certificate_expiration_timestamp_seconds - time() < 14 * 86400
         for: 10m

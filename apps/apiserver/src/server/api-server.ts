@@ -29,6 +29,7 @@ import { type HttpServer, startHttpServer } from "../transport/http-server.ts";
 import type { ListenAddress } from "../transport/listeners.ts";
 import { identifyUser, requestHandler } from "../filters/request-handler.ts";
 import { RequestMetrics } from "../filters/request-metrics.ts";
+import { registerDrillResults } from "../monitoring/drill-metrics.ts";
 import { followApiServices, registerObjectCounts } from "../monitoring/object-metrics.ts";
 import { scrapeTargetPublisher } from "../monitoring/scrape-targets.ts";
 import { StartupChecks } from "./startup-checks.ts";
@@ -144,6 +145,7 @@ class RunningApiServer implements ApiServer {
     if (audit !== undefined) this.#audit = new Audit(audit, { clock: this.#clock, logger, metrics });
     registerBuildInfo(metrics, kubernetesVersion);
     registerObjectCounts(metrics, this.#store);
+    registerDrillResults(metrics, this.#store, registry.customResources);
     const handle = requestHandler({
       api,
       paths: pathHandler({

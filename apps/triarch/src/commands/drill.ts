@@ -10,7 +10,7 @@ import {
   type DrillReport,
   type DrillRequest,
 } from "@triarch/drill";
-import { messageOf, OperationError, renderTable } from "@triarch/operation";
+import { messageOf, OperationError, renderTable, usageError } from "@triarch/operation";
 import { terminalProgress } from "../output/progress.ts";
 
 export interface DrillOptions extends DrillRequest {
@@ -30,8 +30,10 @@ export function drillListCommand(): number {
 }
 
 /** @returns 0 if a drill passed and none failed, otherwise 1 */
-export async function drillRunCommand(name: string, options: DrillOptions, signal: AbortSignal): Promise<number> {
-  const run = await prepareDrills(name, options, { signal, progress: terminalProgress() });
+export async function drillRunCommand(name: string | undefined, options: DrillOptions, signal: AbortSignal): Promise<number> {
+  if ((name === undefined) === (options.plan === undefined))
+    throw usageError("name one drill, or pass --plan", "see `triarch drill list`");
+  const run = await prepareDrills(name ?? "", options, { signal, progress: terminalProgress() });
   for (const file of [options.report, options.junit]) if (file !== undefined) await checkWritable(file);
 
   const reports: DrillReport[] = [];

@@ -13,12 +13,14 @@ import { ApiLoad } from "./api-load.ts";
 import { succeeded, type Evidence } from "./evidence.ts";
 import type { Machines } from "./machines.ts";
 import { MemberObserver } from "./members.ts";
+import { unmetRequirement } from "./requirements.ts";
 import { RunningDrill, until, type DrillParts } from "./running-drill.ts";
-import type { Requirement, Scenario } from "./scenario.ts";
+import type { Scenario } from "./scenario.ts";
 import { Traffic } from "./traffic.ts";
+import { probeOnce } from "./url-probe.ts";
 import { isReady, Workload } from "./workload.ts";
 
-const deadlineMs = 280_000;
+const defaultDeadlineMs = 280_000;
 const warmUpMs = 1_500;
 const coolDownMs = 1_000;
 const namespacePrefix = "triarch-drill-";
@@ -30,6 +32,8 @@ export interface EngineOptions {
   readonly progress: Progress;
   /** How long a fault lasts at least. */
   readonly holdMs: number;
+  /** Is given the evidence at the start. It fills as the drill proceeds. */
+  readonly observe?: ((scenario: Scenario, evidence: Evidence) => void) | undefined;
   readonly signal: AbortSignal;
 }
 
@@ -42,8 +46,10 @@ interface Run extends DrillParts, EngineOptions {
 export async function runDrill(scenario: Scenario, options: EngineOptions): Promise<Evidence> {
   const { access, clock } = options;
   const { servers } = access;
+  const { deadlineMs = defaultDeadlineMs } = scenario;
   const cluster = { id: access.clusterId, members: servers.map(({ name }) => name) };
   const evidence: Evidence = { cluster, startedAtMs: clock.nowMs(), endedAtMs: 0, faults: [], errors: [] };
+  options.observe?.(scenario, evidence);
   const recordError = (error: unknown): void => void evidence.errors.push(messageOf(error));
   const cleanUp = new AsyncDisposableStack();
   const deadline = new AbortController();
@@ -66,6 +72,8 @@ export async function runDrill(scenario: Scenario, options: EngineOptions): Prom
 
 async function runSteps(run: Run): Promise<void> {
   const { scenario, client, members, evidence, progress } = run;
+  evidence.skipped = await unmetRequirement(scenario.needs, run);
+  if (evidence.skipped !== undefined) return progress.note(`${scenario.name} skipped: ${evidence.skipped}`);
   // One more fault could cost an already degraded cluster its quorum.
   const leader = await until(
     run,
@@ -73,8 +81,6 @@ async function runSteps(run: Run): Promise<void> {
     async () => (await members.allReady()) && members.withRole("leader")[0],
   );
   const nodes = (await client.list<Node>(resourceRefs.nodes)).items.filter(isReady);
-  evidence.skipped = await unmetRequirement(run, nodes.length);
-  if (evidence.skipped !== undefined) return progress.note(`${scenario.name} skipped: ${evidence.skipped}`);
   evidence.leaderBefore = leader.name;
   const load = await progress.step("Starting workload and traffic", () => startTraffic(run, nodes));
   const before = await census(run);
@@ -93,19 +99,6 @@ async function runSteps(run: Run): Promise<void> {
     await delay(coolDownMs);
   });
   await progress.step("Verifying", () => verify(run, load, drill, before));
-}
-
-async function unmetRequirement({ scenario, servers, machines }: Run, nodeCount: number): Promise<string | undefined> {
-  const { iptables, strace } = await machines.state();
-  const requirements: Record<Requirement, readonly [met: boolean, needs: string]> = {
-    "three masters": [servers.length >= 3, "at least three masters"],
-    "two workers": [nodeCount >= 2, "at least two ready workers"],
-    iptables: [iptables, "root and iptables"],
-    strace: [strace, "root and strace"],
-    "local cluster": [machines.replaceMember !== undefined, "a cluster made by `triarch up`"],
-  };
-  const unmet = scenario.needs.map((need) => requirements[need]).find(([met]) => !met);
-  return unmet && `needs ${unmet[1]}`;
 }
 
 async function startTraffic(run: Run, nodes: readonly Node[]): Promise<ApiLoad> {
@@ -128,12 +121,24 @@ async function startTraffic(run: Run, nodes: readonly Node[]): Promise<ApiLoad> 
   const load = cleanUp.adopt(await ApiLoad.start(await loadClient(run), clock, name, client), (started) =>
     started.close(),
   );
+  await startProbes(run);
   evidence.writes = load.writes.samples;
   evidence.reads = load.reads.samples;
   evidence.history = load.history;
   evidence.watched = load.watched;
   await delay(warmUpMs);
   return load;
+}
+
+async function startProbes({ scenario: { probes = [] }, clock, evidence, cleanUp, signal }: Run): Promise<void> {
+  if (probes.length === 0) return;
+  for (const probe of probes)
+    await until({ clock, signal }, `probe ${probe.name} to pass; no fault was injected`, () => probeOnce(probe), 10_000);
+  evidence.probes = probes.map((probe) => {
+    const traffic = new Traffic(clock, probe.intervalMs, () => probeOnce(probe));
+    cleanUp.defer(() => traffic.stop());
+    return { probe, samples: traffic.samples };
+  });
 }
 
 /** A client that knows only the virtual IP sees what kubectl sees. */

@@ -1,6 +1,6 @@
 // Turns a drill's evidence into checks and a report. Pure.
 import { checkKeys } from "@triarch/linearizability";
-import { failed, figuresOf, intervalsOf, succeeded, type Evidence } from "./evidence.ts";
+import { failed, figuresOf, intervalsOf, longestGap, succeeded, type Evidence } from "./evidence.ts";
 import {
   figureLabels,
   type DrillCheck,
@@ -21,6 +21,7 @@ export function evaluate(scenario: Scenario, evidence: Evidence, thresholds: Thr
       ? [
           ...guarantees(evidence, figures, linearizability),
           ...expectations(scenario, evidence),
+          ...probeChecks(evidence),
           ...thresholdChecks(figures, thresholds),
         ]
       : [{ name: "requirements are met", result: "skipped", detail: skipped }];
@@ -46,6 +47,14 @@ export function evaluate(scenario: Scenario, evidence: Evidence, thresholds: Thr
     faults: faults.map((fault) => ({ ...fault, atMs: fault.atMs - originMs, healedAtMs: fault.healedAtMs - originMs })),
     intervals: intervalsOf(evidence, originMs),
     acknowledgedAtMs: writes.filter(succeeded).map(({ endMs }) => endMs - originMs),
+    ...(evidence.probes && {
+      probes: evidence.probes.map(({ probe, samples }) => ({
+        name: probe.name,
+        requests: samples.length,
+        failedRequests: samples.filter(failed).length,
+        longestGapMs: longestGap(samples),
+      })),
+    }),
   };
 }
 
@@ -79,7 +88,7 @@ function guarantees(
 
 /** What depends on the scenario and on the cluster. */
 function expectations(
-  { outage, seamless, losesServers }: Scenario,
+  { outage, seamless, losesServers, mayLoseQuorum }: Scenario,
   { writes, reads = [], service, faults, restarted }: Evidence,
 ): DrillCheck[] {
   const errorsOf = (samples: typeof writes): string[] | undefined =>
@@ -91,15 +100,22 @@ function expectations(
       ? undefined
       : writes?.filter((write) => succeeded(write) && write.startMs > fromMs && write.endMs < untilMs);
   return [
-    outage
-      ? check(
-          "no write is acknowledged without a quorum",
-          duringFault?.map(({ id }) => `write ${id}`),
-        )
-      : check("no healthy component restarted", restarted),
+    ...(outage ? [check("no write is acknowledged without a quorum", duringFault?.map(({ id }) => `write ${id}`))] : []),
+    ...(outage || mayLoseQuorum ? [] : [check("no healthy component restarted", restarted)]),
     ...(seamless ? [check("no API request failed", errorsOf(writes?.concat(reads)))] : []),
     ...(service && !losesServers ? [check("no Service request failed", errorsOf(service))] : []),
   ];
+}
+
+function probeChecks({ probes = [] }: Evidence): DrillCheck[] {
+  return probes.map(({ probe: { name, failuresMax = Infinity, gapMsMax = Infinity }, samples }) => {
+    const failures = samples.filter(failed);
+    const gapMs = Math.round(longestGap(samples) ?? 0);
+    const summary = `${failures.length} of ${samples.length} requests failed, longest gap ${gapMs} ms`;
+    const isWithinLimits = failures.length <= failuresMax && gapMs <= gapMsMax;
+    const detail = [summary, failures[0]?.error ?? []].flat().join("; ");
+    return { name: `probe ${name}`, result: isWithinLimits ? "passed" : "failed", detail };
+  });
 }
 
 function thresholdChecks(figures: Figures, thresholds: Thresholds): DrillCheck[] {

@@ -3,6 +3,7 @@ import type { KeyOperation } from "@triarch/linearizability";
 import type { StoredWrite } from "./api-load.ts";
 import type { DrillReport, FaultSpan, Figures, Interval, RoleChange } from "./report.ts";
 import type { Sample } from "./traffic.ts";
+import type { UrlProbe } from "./url-probe.ts";
 
 /** Filled in as the drill proceeds; what it did not reach is absent. Times are wall-clock. */
 export interface Evidence {
@@ -19,6 +20,7 @@ export interface Evidence {
   writes?: readonly Sample[];
   reads?: readonly Sample[];
   service?: readonly Sample[];
+  probes?: readonly { readonly probe: UrlProbe; readonly samples: readonly Sample[] }[];
   history?: readonly KeyOperation[];
   watched?: readonly StoredWrite[];
   stored?: readonly StoredWrite[];
@@ -61,7 +63,7 @@ export function figuresOf(evidence: Evidence): Figures {
  * The longest time without a success, from the first response to the last. Once the last request to start has
  * succeeded, no load is offered, so the wait for a straggler is not a gap.
  */
-function longestGap(all: readonly Sample[]): number | null {
+export function longestGap(all: readonly Sample[]): number | null {
   const lastId = all.reduce((last, { id }) => Math.max(last, id), 0);
   const end = all.findIndex((sample) => sample.id === lastId && succeeded(sample));
   const samples = end === -1 ? all : all.slice(0, end + 1);
@@ -88,11 +90,11 @@ function watchGaps(stored: readonly StoredWrite[], watched: readonly StoredWrite
 
 const intervalMs = 100;
 
-export function intervalsOf({ writes = [], reads = [], service = [] }: Evidence, originMs: number): Interval[] {
+export function intervalsOf({ writes = [], reads = [], service = [], probes = [] }: Evidence, originMs: number): Interval[] {
   const group = (samples: readonly Sample[]): Map<number, Sample[]> =>
     Map.groupBy(samples, ({ startMs }) => Math.floor((startMs - originMs) / intervalMs) * intervalMs);
   const [writesAt, readsAt] = [group(writes), group(reads)];
-  return [...group([...writes, ...reads, ...service])]
+  return [...group([...writes, ...reads, ...service, ...probes.flatMap(({ samples }) => samples)])]
     .sort(([a], [b]) => a - b)
     .map(([atMs, all]) => ({
       atMs,

@@ -7,3 +7,6 @@ export { allDrills, prepareDrills, type DrillRequest } from "./run-drills.ts";
 export { scenarios } from "./scenarios.ts";
 export { readThresholds } from "./thresholds.ts";
 export { type Sample } from "./traffic.ts";
+export { readDrills } from "./history.ts";
+export { readPlan } from "./plan-file.ts";
+export { scheduleDrill, unscheduleDrill, type ScheduleRequest } from "./schedule.ts";

@@ -41,9 +41,14 @@ export class MemberObserver {
 
   /** When `server` learned of the current leader, by its own clock. */
   async leaderChangedAtMs(server: ServerEndpoint): Promise<number | undefined> {
-    const metrics = await get(server.etcdUrl, "/metrics", this.#access.etcdTls);
+    const { content: metrics } = await get(server.etcdUrl, "/metrics", this.#access.etcdTls);
     const seconds = /^triarch_raft_leader_change_timestamp_seconds (\S+)/m.exec(metrics)?.[1];
     return seconds === undefined ? undefined : Number(seconds) * 1000;
+  }
+
+  /** The time by `server`'s own clock, to the second. @throws Error unless it is ready */
+  async clockMs({ apiUrl }: ServerEndpoint): Promise<number> {
+    return Date.parse((await get(apiUrl, "/readyz", await this.#access.adminTls())).date);
   }
 
   async close(): Promise<void> {
@@ -77,15 +82,15 @@ export class MemberObserver {
   }
 }
 
-async function get(origin: string, path: string, tls: ClientTls): Promise<string> {
+async function get(origin: string, path: string, tls: ClientTls): Promise<{ content: string; date: string }> {
   const client = new Client(origin, {
     connect: { ca: tls.caPem, cert: tls.certificatePem, key: tls.keyPem, timeout: 5_000 },
   });
   try {
-    const { statusCode, body } = await client.request({ method: "GET", path, signal: AbortSignal.timeout(5_000) });
+    const { statusCode, headers, body } = await client.request({ method: "GET", path, signal: AbortSignal.timeout(5_000) });
     const content = await body.text();
     if (statusCode !== 200) throw new Error(`${origin}${path} returned ${statusCode}`);
-    return content;
+    return { content, date: String(headers["date"]) };
   } finally {
     await client.destroy();
   }

@@ -33,12 +33,19 @@ export async function remoteMachines(access: ClusterConnection): Promise<Machine
     processOf: (target) => `${target.owner}/${processName(target)}`,
     state: async () => {
       const states = (await Promise.all([...addresses.keys()].map(stateOf))).flat();
+      const without = (tool: "iptables" | "strace" | "faketime"): string[] =>
+        states.filter((state) => state[tool] !== true).map(({ host }) => host);
+      // Only masters get disk faults and wrong clocks.
+      const servers = (hosts: string[]): string[] => hosts.filter((host) => access.servers.some(({ name }) => name === host));
+      const lacking = { iptables: without("iptables"), strace: servers(without("strace")), faketime: servers(without("faketime")) };
       return {
         runs: Object.fromEntries(
           states.flatMap(({ host, runs }) => Object.entries(runs).map(([name, run]) => [`${host}/${name}`, run])),
         ),
-        iptables: states.every((state) => state.iptables),
-        strace: states.every((state) => state.strace),
+        iptables: lacking.iptables.length === 0,
+        strace: lacking.strace.length === 0,
+        faketime: lacking.faketime.length === 0,
+        lacking,
       };
     },
     targetsOf: async ({ name: owner }) => {

@@ -74,6 +74,15 @@ export interface DrillReport extends Figures {
   readonly faults: readonly FaultSpan[];
   readonly intervals: readonly Interval[];
   readonly acknowledgedAtMs: readonly number[];
+  /** Only for a plan with probes. */
+  readonly probes?: readonly ProbeResult[];
+}
+
+export interface ProbeResult {
+  readonly name: string;
+  readonly requests: number;
+  readonly failedRequests: number;
+  readonly longestGapMs: number | null;
 }
 
 /** Label, value and threshold of each figure that was measured. */

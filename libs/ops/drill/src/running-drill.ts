@@ -1,16 +1,17 @@
 // The operations of a scenario, which record what they do as evidence.
 import { setTimeout as delay } from "node:timers/promises";
-import { readVirtualIp } from "@triarch/admin";
+import { readVirtualIp, transferLeadership } from "@triarch/admin";
 import type { Lease, Node } from "@triarch/apimachinery";
 import { assertDefined, type Clock } from "@triarch/base";
 import { resourceRefs, type KubeClient } from "@triarch/client";
-import type { ClusterConnection } from "@triarch/data-dir";
+import { MemberAccess, type ClusterConnection } from "@triarch/data-dir";
 import type { ServerEndpoint } from "@triarch/host-plan";
 import { messageOf } from "@triarch/operation";
 import type { ActiveFault, Fault } from "@triarch/supervisor";
 import type { Evidence } from "./evidence.ts";
 import type { Machines } from "./machines.ts";
 import type { MemberObserver } from "./members.ts";
+import type { Role } from "./report.ts";
 import type { Drill, ElectedComponent, Target } from "./scenario.ts";
 import { isThisMachine, serverLossMsMin } from "./server-loss.ts";
 import { isReady, type Workload } from "./workload.ts";
@@ -60,13 +61,17 @@ export class RunningDrill implements Drill {
   readonly leader: ServerEndpoint;
   /** Everything that a fault was aimed at. */
   readonly targets: Target[] = [];
+  readonly voterCount: number;
   readonly #parts: DrillParts;
+  /** Nodes that are not expected to return. */
+  readonly #destroyed = new Set<string>();
   readonly #active: (ActiveFault & { readonly target: string; readonly kind: string })[] = [];
 
   constructor(parts: DrillParts, leader: ServerEndpoint) {
     this.#parts = parts;
     this.servers = parts.servers;
     this.leader = leader;
+    this.voterCount = parts.members.withRole("follower").length + 1;
   }
 
   get follower(): ServerEndpoint {
@@ -74,6 +79,34 @@ export class RunningDrill implements Drill {
       this.servers.findLast((server) => server !== this.leader),
       "the scenario needs three masters",
     );
+  }
+
+  get client(): KubeClient {
+    return this.#parts.client;
+  }
+
+  get signal(): AbortSignal {
+    return this.#parts.signal;
+  }
+
+  withRole(role: Role): readonly ServerEndpoint[] {
+    return this.#parts.members.withRole(role);
+  }
+
+  until<T>(what: string, probe: () => Promise<T | undefined | false> | T | undefined | false, timeoutMs?: number): Promise<T> {
+    return until(this.#parts, what, probe, timeoutMs);
+  }
+
+  async together(injections: readonly Promise<void>[]): Promise<void> {
+    const failure = (await Promise.allSettled(injections)).find((result) => result.status === "rejected");
+    if (failure !== undefined) throw failure.reason;
+  }
+
+  async recovery(wait: () => Promise<unknown>): Promise<void> {
+    const { clock, evidence } = this.#parts;
+    const startedAtMs = clock.monotonicMs();
+    await wait();
+    evidence.catchUpMs = Math.max(evidence.catchUpMs ?? 0, clock.monotonicMs() - startedAtMs);
   }
 
   /** When the oldest fault that is still in effect began. */
@@ -110,6 +143,30 @@ export class RunningDrill implements Drill {
     this.targets.push(...(await machines.targetsOf(server)));
     const fault = await machines.loseServer(server, Math.max(serverLossMsMin, holdMs));
     this.#active.push({ ...fault, target: server.name, kind: "server-loss" });
+  }
+
+  async skewClock(server: ServerEndpoint, offsetMs: number): Promise<void> {
+    const { machines, members, access } = this.#parts;
+    const hasOwnClock = ({ component }: Target): boolean => component === "master" || access.directory?.kind === "local";
+    for (const target of (await machines.targetsOf(server)).filter(hasOwnClock))
+      await this.inject(target, { kind: "clock-skew", offsetMs });
+    const skewOf = async (): Promise<number> => (await members.clockMs(server)) - this.#parts.clock.nowMs();
+    const isSkewed = async (): Promise<boolean> => Math.abs((await skewOf()) - offsetMs) < Math.abs(offsetMs) / 2;
+    await this.until(`${server.name} to be ready with the wrong time`, isSkewed);
+  }
+
+  async moveLeader(server: ServerEndpoint): Promise<void> {
+    await this.until(`${server.name} to lead`, async () => {
+      await transferLeadership(MemberAccess.of(this.#parts.access), server.name);
+      return this.withRole("leader").includes(server);
+    });
+  }
+
+  async destroyWorker(node: string): Promise<void> {
+    await this.inject({ component: "kubelet", owner: node }, { kind: "kill" });
+    const fault = assertDefined(this.#active.pop(), "the fault was injected");
+    this.#active.push({ ...fault, heal: () => fault.heal().catch(() => undefined) });
+    this.#destroyed.add(node);
   }
 
   async serverOf(component: ElectedComponent): Promise<ServerEndpoint | undefined> {
@@ -156,16 +213,14 @@ export class RunningDrill implements Drill {
 
   async heal(): Promise<void> {
     if (this.#active.length === 0) return;
-    const { client, clock, members, evidence } = this.#parts;
-    const startedAtMs = clock.monotonicMs();
-    await this.removeFaults();
-    await until(this.#parts, "every master to be ready", () => members.allReady());
-    for (const { owner: name } of this.targets.filter(({ component }) => component === "kubelet")) {
-      await until(this.#parts, `node ${name} to be ready`, async () =>
-        isReady(await client.get<Node>(resourceRefs.nodes, { name })),
-      );
-    }
-    evidence.catchUpMs = Math.max(evidence.catchUpMs ?? 0, clock.monotonicMs() - startedAtMs);
+    const { client, members } = this.#parts;
+    const kubelets = this.targets.filter(({ component, owner }) => component === "kubelet" && !this.#destroyed.has(owner));
+    await this.recovery(async () => {
+      await this.removeFaults();
+      await this.until("every master to be ready", () => members.allReady());
+      for (const { owner: name } of kubelets)
+        await this.until(`node ${name} to be ready`, async () => isReady(await client.get<Node>(resourceRefs.nodes, { name })));
+    });
   }
 
   /** Removes every fault, also after an interruption. It records failures instead of throwing. */

@@ -1,6 +1,9 @@
 // What a scenario is, and what the engine lets it do.
+import type { KubeClient } from "@triarch/client";
 import type { ServerEndpoint } from "@triarch/host-plan";
 import type { Fault } from "@triarch/supervisor";
+import type { Role } from "./report.ts";
+import type { UrlProbe } from "./url-probe.ts";
 
 export type ElectedComponent = "scheduler" | "controller-manager";
 
@@ -10,7 +13,7 @@ export interface Target {
   readonly owner: string;
 }
 
-export type Requirement = "three masters" | "two workers" | "iptables" | "strace" | "local cluster";
+export type Requirement = "three masters" | "two workers" | "iptables" | "zones" | "node pool" | "strace" | "faketime" | "local cluster";
 
 export interface Scenario {
   readonly name: string;
@@ -22,6 +25,12 @@ export interface Scenario {
   readonly seamless?: true;
   /** Whole servers are lost with their pods. The load goes through the virtual IP, if the cluster has one. */
   readonly losesServers?: true;
+  /** Like `outage`, but the quorum may also stay. */
+  readonly mayLoseQuorum?: true;
+  /** The user's own URLs, which are requested throughout. */
+  readonly probes?: readonly UrlProbe[];
+  /** Default: 280 s. */
+  readonly deadlineMs?: number;
   /** Injects the fault and waits for the cluster's reaction. The engine heals whatever is still in effect afterwards. */
   readonly run: (drill: Drill) => Promise<void>;
 }
@@ -29,6 +38,9 @@ export interface Scenario {
 /** A running drill. Every wait is bounded and throws when it times out. */
 export interface Drill {
   readonly servers: readonly ServerEndpoint[];
+  readonly voterCount: number;
+  readonly client: KubeClient;
+  readonly signal: AbortSignal;
   /** The roles when the drill began. */
   readonly leader: ServerEndpoint;
   readonly follower: ServerEndpoint;
@@ -45,6 +57,18 @@ export interface Drill {
   serverOf(component: ElectedComponent): Promise<ServerEndpoint | undefined>;
   virtualIpHolder(): Promise<ServerEndpoint | undefined>;
   replaceMember(name: string): Promise<void>;
+  /** Restarts the server's processes, one at a time, with a wrong wall clock. Threads of its supervisor keep theirs. */
+  skewClock(server: ServerEndpoint, offsetMs: number): Promise<void>;
+  moveLeader(server: ServerEndpoint): Promise<void>;
+  /** Kills a kubelet whose machine is expected to be deleted, so that healing it may fail. */
+  destroyWorker(node: string): Promise<void>;
+  /** The servers that have a role now. */
+  withRole(role: Role): readonly ServerEndpoint[];
+  /** Waits for every injection, so that none begins after the drill has healed. @throws the first failure */
+  together(injections: readonly Promise<void>[]): Promise<void>;
+  /** Reports the duration of `wait` as the time of recovery. */
+  recovery(wait: () => Promise<unknown>): Promise<void>;
+  until<T>(what: string, probe: () => Promise<T | undefined | false> | T | undefined | false, timeoutMs?: number): Promise<T>;
   awaitNewLeader(): Promise<void>;
   awaitPodsMovedFrom(node: string): Promise<void>;
   /** Heals all faults and waits until every member and node is ready. */

@@ -1,14 +1,16 @@
 // The drills, in the order in which `drill run all` runs them.
-import { advertisedApiPort } from "@triarch/data-dir";
 import type { ServerEndpoint } from "@triarch/host-plan";
-import type { Fault, NetworkFault } from "@triarch/supervisor";
+import type { Fault } from "@triarch/supervisor";
+import { clockSkew } from "./clock-skew.ts";
+import { apiTraffic, peerTraffic } from "./network-faults.ts";
 import type { Drill, ElectedComponent, Scenario, Target } from "./scenario.ts";
 import { serverLoss } from "./server-loss.ts";
+import { workerReplace } from "./worker-replace.ts";
+import { zoneLoss } from "./zone-loss.ts";
 
 const kill: Fault = { kind: "kill" };
 const hang: Fault = { kind: "hang" };
 const master = ({ name }: ServerEndpoint): Target => ({ component: "master", owner: name });
-const portOf = (url: string): number => Number(new URL(url).port);
 
 export const scenarios: readonly Scenario[] = [
   {
@@ -27,13 +29,13 @@ export const scenarios: readonly Scenario[] = [
     name: "leader-partition",
     description: "cut the leader off from its peers; clients still reach it",
     needs: ["three masters", "iptables"],
-    run: (drill) => depose(drill, peerTraffic(drill, 1)),
+    run: (drill) => depose(drill, peerTraffic(drill.leader, drill.servers, 1)),
   },
   {
     name: "leader-partition-one-way",
     description: "let the leader send to its peers, but not receive",
     needs: ["three masters", "iptables"],
-    run: (drill) => depose(drill, { ...peerTraffic(drill, 1), remotePorts: [] }),
+    run: (drill) => depose(drill, { ...peerTraffic(drill.leader, drill.servers, 1), remotePorts: [] }),
   },
   {
     name: "follower-kill",
@@ -86,7 +88,7 @@ export const scenarios: readonly Scenario[] = [
     name: "packet-loss",
     description: "drop 10% of the packets between the leader and its peers",
     needs: ["three masters", "iptables"],
-    run: (drill) => drill.inject(master(drill.leader), peerTraffic(drill, 0.1)),
+    run: (drill) => drill.inject(master(drill.leader), peerTraffic(drill.leader, drill.servers, 0.1)),
   },
   {
     name: "scheduler-kill",
@@ -101,6 +103,8 @@ export const scenarios: readonly Scenario[] = [
     run: (drill) => killHolder(drill, "controller-manager"),
   },
   serverLoss,
+  zoneLoss,
+  clockSkew,
   {
     name: "worker-kill",
     description: "kill a kubelet; the drill's pods must move",
@@ -111,11 +115,9 @@ export const scenarios: readonly Scenario[] = [
     name: "worker-partition",
     description: "cut a kubelet off from the masters; the drill's pods must move",
     needs: ["two workers", "iptables"],
-    run: (drill) => {
-      const remotePorts = [advertisedApiPort, ...drill.servers.map((server) => portOf(server.apiUrl))];
-      return loseWorker(drill, { kind: "drop-packets", remotePorts, probability: 1 });
-    },
+    run: (drill) => loseWorker(drill, apiTraffic(drill.servers)),
   },
+  workerReplace,
   {
     name: "control-plane-outage",
     description: "kill all masters; pods and Services must keep working",
@@ -134,11 +136,6 @@ export const scenarios: readonly Scenario[] = [
 async function depose(drill: Drill, fault: Fault): Promise<void> {
   await drill.inject(master(drill.leader), fault);
   await drill.awaitNewLeader();
-}
-
-function peerTraffic({ leader, servers }: Drill, probability: number): NetworkFault {
-  const remotePorts = servers.map((server) => portOf(server.peerUrl));
-  return { kind: "drop-packets", listenPort: portOf(leader.peerUrl), remotePorts, probability };
 }
 
 async function killAll(drill: Drill, servers: readonly ServerEndpoint[]): Promise<void> {

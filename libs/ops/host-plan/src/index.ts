@@ -53,3 +53,4 @@ export {
 } from "./settings/shared-settings.ts";
 export { turnHolder, type OperationProgress, type OperationsStatus } from "./model/operations.ts";
 export { virtualIpUrl } from "./model/virtual-ip.ts";
+export { ConditionTimers } from "./lifecycle/condition-timers.ts";

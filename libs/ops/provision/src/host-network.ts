@@ -15,8 +15,9 @@ export function bridgeName(clusterId: string): string {
   return `tri${clusterId}`;
 }
 
-function uplinkName(clusterId: string, worker: string): string {
-  return `tri${clusterId}${worker}`;
+/** An interface's name has at most 15 characters, so a pool's worker is named by the end of its address. */
+function uplinkName(clusterId: string, { name, pool, ip }: WorkerSpec): string {
+  return `tri${clusterId}${pool === undefined ? name : `p${ip.split(".").at(-1)}`}`;
 }
 
 function hostRules(spec: ClusterSpec): readonly (readonly string[])[] {
@@ -64,7 +65,7 @@ export function setUpPlan(spec: ClusterSpec): readonly Command[] {
 
 function workerPlan(spec: ClusterSpec, worker: WorkerSpec): readonly Command[] {
   const namespace = namespaceName(spec.clusterId, worker.name);
-  const uplink = uplinkName(spec.clusterId, worker.name);
+  const uplink = uplinkName(spec.clusterId, worker);
   const inside = (...args: string[]): Command => ["ip", "-n", namespace, ...args];
   return [
     ["ip", "netns", "add", namespace],
@@ -94,12 +95,26 @@ export function tearDownPlan(spec: ClusterSpec): readonly Command[] {
   ];
   return [
     ...[...hostRules(spec), legacyRule].map((rule): Command => ["iptables", "-w", "-D", ...rule]),
-    ...spec.workers.flatMap((worker): Command[] => [
-      ["ip", "netns", "del", namespaceName(spec.clusterId, worker.name)],
-      ["ip", "link", "del", uplinkName(spec.clusterId, worker.name)],
-    ]),
+    ...spec.workers.flatMap((worker) => workerTearDownPlan(spec, worker)),
     ["ip", "link", "del", bridgeName(spec.clusterId)],
   ];
+}
+
+function workerTearDownPlan({ clusterId }: ClusterSpec, worker: WorkerSpec): readonly Command[] {
+  return [
+    ["ip", "netns", "del", namespaceName(clusterId, worker.name)],
+    ["ip", "link", "del", uplinkName(clusterId, worker)],
+  ];
+}
+
+/** Connects one more worker to the bridge. The worker before it may have had its address. */
+export async function setUpWorkerNetwork(spec: ClusterSpec, worker: WorkerSpec): Promise<void> {
+  for (const [file, ...args] of workerPlan(spec, worker)) await runCommand(file, args, { timeoutMs: 15_000 });
+  await tryCommand("ip", ["neigh", "flush", "to", worker.ip, "dev", bridgeName(spec.clusterId)]);
+}
+
+export async function tearDownWorkerNetwork(spec: ClusterSpec, worker: WorkerSpec): Promise<void> {
+  for (const [file, ...args] of workerTearDownPlan(spec, worker)) await tryCommand(file, args, { timeoutMs: 15_000 });
 }
 
 /** @throws CommandError of the first command that failed; what was made stays for `tearDownNetwork` */

@@ -21,6 +21,7 @@ export class LocalMachine implements Machine {
   readonly keptStoreSuffix = "replaced";
   /** From `member add` and `member replace`, for this run only. A level takes effect with the next write. */
   readonly masterLogLevels = new Map<string, string | undefined>();
+  localWorkers: Machine["localWorkers"];
   readonly #paths: ClusterPaths;
   readonly #logLevel: string | undefined;
   readonly #filesChanged: () => Promise<void>;

@@ -6,6 +6,7 @@ import { printable } from "@triarch/operation";
 import type { Supervisor } from "@triarch/supervisor";
 import { startBalancer } from "./balancer.ts";
 import { LocalMachine } from "./local-machine.ts";
+import { localWorkers } from "./local-workers.ts";
 import { memberRequests } from "./member-requests.ts";
 
 /** What `triarch supervise` is given, as a file. */
@@ -35,6 +36,7 @@ export async function runLocalSupervisor(planFile: string): Promise<void> {
   };
   const requests = memberRequests(machine, () => reconciler);
   const { supervisor, reconciler }: Supervised = supervise({ machine, say, mastersOnly, requests });
+  machine.localWorkers = (pool) => localWorkers(machine, reconciler, pool);
   try {
     await supervisor.open();
     stopWithParent(supervisor);

@@ -14,7 +14,7 @@ import {
   workerPackages,
   type SystemPackage,
 } from "@triarch/machine";
-import type { ClusterPaths, Runtime, Topology } from "@triarch/data-dir";
+import type { ClusterPaths, Runtime, Topology, WorkerPlan } from "@triarch/data-dir";
 import { OperationError, type Progress } from "@triarch/operation";
 
 export interface MachineOptions {
@@ -77,22 +77,21 @@ export async function prepareMachine(options: MachineOptions, progress: Progress
 
 /** Starts each worker's containerd in its network namespace, which must exist. */
 export async function startWorkerRuntimes({ workers }: Topology, progress: Progress): Promise<void> {
-  const { criVersion } = await import("@triarch/runtime-cri");
-  const starts = async (): Promise<string[]> =>
-    Promise.all(
-      workers
-        .flatMap(({ containerd }) => containerd ?? [])
-        .map(async (instance) => {
-          const version = await startContainerd(instance, criVersion);
-          await importLocalImages(instance);
-          return version;
-        }),
-    );
+  const starts = (): Promise<string[]> =>
+    Promise.all(workers.flatMap(({ containerd }) => containerd ?? []).map(startWorkerRuntime));
   await progress.step(
     "Container runtimes",
     starts,
     ([version = "containerd"]) => `${version} for each worker, with ${localImage}`,
   );
+}
+
+/** @returns its version */
+export async function startWorkerRuntime(instance: NonNullable<WorkerPlan["containerd"]>): Promise<string> {
+  const { criVersion } = await import("@triarch/runtime-cri");
+  const version = await startContainerd(instance, criVersion);
+  await importLocalImages(instance);
+  return version;
 }
 
 interface Obstacle {

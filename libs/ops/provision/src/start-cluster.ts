@@ -148,7 +148,7 @@ function definedShape(options: LocalClusterOptions): { masters?: number; workers
 function requireSameShape(spec: ClusterSpec, options: LocalClusterOptions): void {
   const shape: readonly (readonly [string, string | number | undefined, string | number])[] = [
     ["--masters", options.masters, spec.masters.length],
-    ["--workers", options.workers, spec.workers.length],
+    ["--workers", options.workers, spec.workers.filter(({ pool }) => pool === undefined).length],
     ["--runtime", options.runtime, spec.runtime],
     ["--base-port", options.basePort, spec.balancedPort],
   ];

@@ -1,5 +1,5 @@
 // Issues and renews the certificates of a machine that has the CA keys, and writes the files that embed them.
-import { readFile } from "node:fs/promises";
+import { readFile, rm } from "node:fs/promises";
 import { parseDurationMs } from "@triarch/base";
 import { renderKubeconfig } from "@triarch/client";
 import {
@@ -18,7 +18,7 @@ import { OperationError } from "@triarch/operation";
 import type { ClusterPaths } from "../specs/cluster-spec.ts";
 import type { Topology } from "../topology/topology.ts";
 import { caNames } from "../specs/bundle.ts";
-import { identitiesOf, kubeconfigOf } from "./identities.ts";
+import { identitiesOf, kubeconfigOf, workerIdentities } from "./identities.ts";
 
 const caDays = 3_650;
 
@@ -56,6 +56,14 @@ export async function writeKubeconfigs(topology: Topology): Promise<void> {
       );
     }),
   );
+}
+
+/** Deletes the keys, certificates and kubeconfigs of a worker that has left a local cluster. */
+export async function removeCredentialsOf(paths: ClusterPaths, worker: { name: string; ip: string }): Promise<void> {
+  for (const { name } of workerIdentities(worker)) {
+    const { certificateFile, keyFile } = keyPairPaths(paths.pki, name);
+    for (const file of [kubeconfigOf(paths, name), keyFile, certificateFile]) await rm(file, { force: true });
+  }
 }
 
 /** A self-contained kubeconfig for a client certificate. */

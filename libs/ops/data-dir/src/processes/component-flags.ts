@@ -58,7 +58,8 @@ function metricsFlags(address: string | undefined, keyPair: string): Flags {
 
 export function kubeletFlags(topology: Topology, worker: WorkerPlan): Flags {
   const { paths, settings, runtime, clusterId } = topology;
-  const zone = settingList(settings, "zone").map((name) => `topology.kubernetes.io/zone=${name}`);
+  const zoneName = worker.registration?.zone ?? setting(settings, "zone");
+  const zone = zoneName === "" ? [] : [`topology.kubernetes.io/zone=${zoneName}`];
   return {
     kubeconfig: kubeconfigOf(paths, `${worker.name}-kubelet`),
     "node-name": worker.name,
@@ -78,7 +79,7 @@ export function kubeletFlags(topology: Topology, worker: WorkerPlan): Flags {
     "reserved-ports": reservedPorts(topology, worker),
     "vxlan-port": settings["vxlan-port"],
     "node-labels": [...zone, ...settingList(settings, "node-label")],
-    "register-with-taints": settings["node-taint"],
+    "register-with-taints": worker.registration?.taints ?? settings["node-taint"],
     ...(settings.timing === "fast" ? { "lease-period": 1 } : {}),
   };
 }

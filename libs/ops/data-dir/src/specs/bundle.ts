@@ -34,6 +34,7 @@ const machineSettings = [
   "zone",
   "allow-faults",
   "manifests-dir",
+  "providers-dir",
 ];
 
 /** The credentials and the configuration that do not depend on this machine. */
@@ -51,6 +52,6 @@ export function describeBundle(spec: ClusterSpec | HostSpec, root: string): Bund
   if ("role" in spec)
     return { files, manifest: { ...common, incarnation: spec.incarnation?.number } satisfies BundleManifest };
   const { masters, workers, runtime, balancedPort: basePort } = spec;
-  const local = { masters: masters.length, workers: workers.length, runtime, basePort };
+  const local = { masters: masters.length, workers: workers.filter(({ pool }) => pool === undefined).length, runtime, basePort };
   return { files, manifest: { ...common, local } satisfies BundleManifest };
 }

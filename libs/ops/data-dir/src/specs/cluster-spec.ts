@@ -32,6 +32,10 @@ export interface WorkerSpec {
   readonly kubeletPort: number;
   readonly kubeletHealthPort: number;
   readonly proxyHealthPort: number;
+  /** The NodePool that added it, with the zone and the taints that it registers with. */
+  readonly pool?: string;
+  readonly zone?: string | undefined;
+  readonly taints?: readonly string[];
 }
 
 export interface ClusterSpec extends SettingsState {
@@ -73,7 +77,6 @@ export function newClusterSpec(options: {
   basePort: number;
 }): ClusterSpec {
   const { basePort, runtime } = options;
-  const hasContainers = runtime !== "hollow";
   return {
     formatVersion: 1,
     clusterId: randomBytes(3).toString("hex"),
@@ -85,13 +88,25 @@ export function newClusterSpec(options: {
       ...masterInSlot({ basePort, runtime, name: `m${i + 1}`, slot: i }),
       storeState: "new",
     })),
-    workers: range(options.workers).map((i) => ({
-      name: `w${i + 1}`,
-      ip: hasContainers ? `${networks.nodePrefix}.${101 + i}` : "127.0.0.1",
-      kubeletPort: hasContainers ? 10250 : basePort + 50 + i,
-      kubeletHealthPort: hasContainers ? 10248 : basePort + 70 + i,
-      proxyHealthPort: hasContainers ? 10249 : basePort + 90 + i,
-    })),
+    workers: range(options.workers).map((i) => workerInSlot({ basePort, runtime, name: `w${i + 1}`, slot: i })),
+  };
+}
+
+/** A worker with containers has an address of its own, and a hollow one has ports of its own. */
+export function workerInSlot(options: {
+  readonly basePort: number;
+  readonly runtime: Runtime;
+  readonly name: string;
+  readonly slot: number;
+}): WorkerSpec {
+  const { basePort, runtime, name, slot } = options;
+  const hasContainers = runtime !== "hollow";
+  return {
+    name,
+    ip: hasContainers ? `${networks.nodePrefix}.${101 + slot}` : "127.0.0.1",
+    kubeletPort: hasContainers ? 10250 : basePort + 50 + slot,
+    kubeletHealthPort: hasContainers ? 10248 : basePort + 70 + slot,
+    proxyHealthPort: hasContainers ? 10249 : basePort + 90 + slot,
   };
 }
 

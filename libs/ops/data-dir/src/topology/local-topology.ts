@@ -29,8 +29,9 @@ export function localTopology(spec: ClusterSpec, paths: ClusterPaths): Topology 
     bundle: describeBundle(spec, paths.root),
     isLocal: true,
     masters: spec.masters.map((master) => masterPlan(spec, paths, master)),
-    workers: spec.workers.map(({ name, ip, kubeletPort, kubeletHealthPort, proxyHealthPort }) => ({
+    workers: spec.workers.map(({ name, ip, kubeletPort, kubeletHealthPort, proxyHealthPort, zone, taints }) => ({
       name,
+      ...(taints !== undefined && { registration: { zone, taints } }),
       ip,
       kubeletPort,
       dataDir: paths.member(name),

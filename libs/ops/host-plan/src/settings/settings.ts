@@ -81,6 +81,7 @@ export const settingTable = {
   "snapshot-interval": server("duration", "interval of scheduled snapshots; 0 disables them", { default: "6h" }),
   "snapshot-retention": server("count", "number of scheduled snapshots to keep", { default: "24" }),
   "manifests-dir": server("directory", "manifests that are applied as cluster-admin and kept applied", { local }),
+  "providers-dir": server("directory", "folder with a subfolder of programs for each exec provider of NodePools"),
   "scheduler-arg": server("strings", "extra scheduler flag, NAME=VALUE", { local, shareable }),
   "controller-manager-arg": server("strings", "extra controller manager flag, NAME=VALUE", { local, shareable }),
 

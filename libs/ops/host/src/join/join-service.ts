@@ -25,7 +25,7 @@ import { messageOf } from "@triarch/operation";
 import { HttpFailure } from "@triarch/supervisor";
 import { requireFreeIdentity } from "./host-identity.ts";
 import { hashSecret, HostRegistry, type Versioned } from "./host-registry.ts";
-import { joinGroup, type JoinRequest, type JoinResponse, type SignResponse } from "./protocol.ts";
+import { joinGroup, tokenHostKey, type JoinRequest, type JoinResponse, type SignResponse } from "./protocol.ts";
 import { parseAddress, parseCredentials, parseCsrs, parseJoinRequest } from "./requests.ts";
 import { Reservations } from "./reservations.ts";
 
@@ -101,12 +101,10 @@ export class JoinService {
   }
 
   /** @returns the token's id */
-  async #checkToken({ token, role }: Pick<JoinRequest, "token" | "role">): Promise<string> {
+  async #checkToken({ token, role, name }: Pick<JoinRequest, "token" | "role" | "name">): Promise<string> {
     const parsed = parseBootstrapToken(token);
-    const user =
-      parsed === undefined
-        ? "invalid"
-        : checkBootstrapToken(parsed, await this.#registry.secret(bootstrapSecretName(parsed.id)), Date.now());
+    const secret = parsed && (await this.#registry.secret(bootstrapSecretName(parsed.id)));
+    const user = parsed === undefined ? "invalid" : checkBootstrapToken(parsed, secret, Date.now());
     const remedy = `create one on a server with \`triarch token create --role ${role}\``;
     if (user === "expired") throw new HttpFailure(401, "the token has expired", remedy);
     if (parsed === undefined || user === "invalid")
@@ -114,6 +112,9 @@ export class JoinService {
     if (!user.groups.includes(joinGroup(role)) && !user.groups.includes(joinGroup("server"))) {
       throw new HttpFailure(403, `the token's role does not allow joining as ${role}`, remedy);
     }
+    const onlyHost = secret?.data?.[tokenHostKey];
+    if (onlyHost !== undefined && atob(onlyHost) !== name)
+      throw new HttpFailure(403, `the token is only for the host ${atob(onlyHost)}`, "join under that name");
     return parsed.id;
   }
 
@@ -151,7 +152,7 @@ export class JoinService {
     const { name, role, address, apiNames, secretHash, tokenId } = record;
     if (tokenId === undefined) throw notRegistered();
     const stored = (await this.#registry.secret(bootstrapSecretName(tokenId)))?.data?.["token-secret"] ?? "";
-    await this.#checkToken({ role, token: `${tokenId}.${atob(stored)}` });
+    await this.#checkToken({ role, name, token: `${tokenId}.${atob(stored)}` });
     const cluster = { settings: this.#topology.settings, servers: await this.#options.currentServers() };
     const claim = { name, role, address, apiNames, secretHash, tokenId };
     await this.#options.inTurn(() => this.#reservations.reserve(claim, cluster));

@@ -65,6 +65,9 @@ export function parseJoinToken(token: string): JoinToken | undefined {
   return bootstrap && { caPin, bootstrap };
 }
 
+/** The key of a token's Secret that limits it to one host name. */
+export const tokenHostKey = "triarch-host";
+
 /** The group that lets a bootstrap token join a host in this role. */
 export function joinGroup(role: HostRole): string {
   return `${bootstrappersGroup}:triarch:${role}`;

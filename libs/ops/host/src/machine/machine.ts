@@ -11,6 +11,7 @@ import type {
   Quorum,
   SettingsTarget,
 } from "@triarch/host-plan";
+import type { WorkerProvider } from "./worker-provider.ts";
 
 export interface Machine {
   readonly topology: Topology;
@@ -24,6 +25,8 @@ export interface Machine {
   renewCertificates(options: { readonly rotate: boolean }): Promise<void>;
   /** Writes kubeconfigs and the other files that follow from certificates and servers. */
   writeFiles(): Promise<void>;
+  /** The provider of a NodePool's workers on this machine. Only a local cluster has one. */
+  readonly localWorkers?: ((pool: string) => WorkerProvider) | undefined;
   /** Absent if all hosts are on this machine. */
   readonly network?: HostNetwork;
 }

@@ -1,4 +1,4 @@
-// The Cluster and Host kinds, as ordinary custom resources. They hold no keys: a file appears only as its digest.
+// The kinds of triarch.dev, as ordinary custom resources. They hold no keys: a file appears only as its digest.
 import type { BackupSpec } from "@triarch/archive";
 import {
   isFileSetting,
@@ -12,12 +12,16 @@ import {
 } from "@triarch/host-plan";
 import type { BackupStatus } from "./backup-plan.ts";
 import { backupSchema } from "./backup-schema.ts";
+import { drillProperties } from "./drill-object.ts";
+import { nodePoolProperties } from "./node-pool-schema.ts";
 
 export const objectsGroup = "triarch.dev";
 export const objectsApiVersion = `${objectsGroup}/v1alpha1`;
 export const clusterName = "default";
 export const clustersPath = `/apis/${objectsApiVersion}/clusters`;
 export const hostsPath = `/apis/${objectsApiVersion}/hosts`;
+export const nodePoolsPath = `/apis/${objectsApiVersion}/nodepools`;
+export const drillsPath = `/apis/${objectsApiVersion}/drills`;
 
 export interface ClusterObject {
   readonly apiVersion: string;
@@ -75,6 +79,17 @@ export function objectDefinitions(): readonly { readonly metadata: { readonly na
       properties: { status: anything },
       columns: { Role: ".role", State: ".state", Member: ".memberRole", Address: ".address", Version: ".version" },
     }),
+    definition("NodePool", {
+      description: "Workers that a provider creates, and that are replaced when they die.",
+      properties: { ...nodePoolProperties, status: anything },
+      required: ["spec"],
+      columns: { Desired: ".desired", Ready: ".ready", State: ".state", Message: ".message" },
+    }),
+    definition("Drill", {
+      description: "The results of one drill, and its schedule if it has one. It has the drill's name.",
+      properties: { ...drillProperties, status: anything },
+      columns: { Result: ".history[0].result", Started: ".history[0].startedAt", Message: ".message" },
+    }),
   ];
 }
 
@@ -85,9 +100,16 @@ function settingSchema(name: SettingName): object {
   return { description: explained, ...(isList(name) ? { type: "array", items: value } : value) };
 }
 
-function definition(kind: string, parts: { description: string; properties: object; columns: Record<string, string> }) {
+interface DefinitionParts {
+  readonly description: string;
+  readonly properties: object;
+  readonly required?: readonly string[];
+  readonly columns: Readonly<Record<string, string>>;
+}
+
+function definition(kind: string, { columns: paths, ...schema }: DefinitionParts) {
   const singular = kind.toLowerCase();
-  const columns = Object.entries(parts.columns).map(([name, path]) => ({
+  const columns = Object.entries(paths).map(([name, path]) => ({
     name,
     type: "string",
     jsonPath: `.status${path}`,
@@ -110,7 +132,7 @@ function definition(kind: string, parts: { description: string; properties: obje
             ...columns,
             { name: "Age", type: "date", jsonPath: ".metadata.creationTimestamp" },
           ],
-          schema: { openAPIV3Schema: { type: "object", description: parts.description, properties: parts.properties } },
+          schema: { openAPIV3Schema: { type: "object", ...schema } },
         },
       ],
     },

@@ -3,6 +3,7 @@ import type { Node, Pod } from "@triarch/apimachinery";
 import { callApi, type Topology } from "@triarch/data-dir";
 import { messageOf } from "@triarch/operation";
 import { HttpFailure } from "@triarch/supervisor";
+import { listObjects } from "./list-objects.ts";
 
 export interface RemainingPod {
   readonly namespace: string;
@@ -13,8 +14,6 @@ export interface RemainingPod {
 }
 
 const timeoutMs = 3_000;
-/** Keeps a page of pods below the size that `requestJson` reads. */
-const podsPerPage = 50;
 /** Evictions are sent in batches. When a step has taken this long, the rest are left to the next one. */
 const evictionsInFlightMax = 16;
 const stepMsMax = 5_000;
@@ -22,7 +21,7 @@ const stepMsMax = 5_000;
 /** Cordons the node and tries each eviction once. @returns the pods that remain; none if it is drained or does not exist */
 export async function drainStep(topology: Topology, nodeName: string): Promise<readonly RemainingPod[]> {
   if (!(await setUnschedulable(topology, nodeName, true))) return [];
-  const pods = (await podsOn(topology, nodeName)).filter(needsEviction);
+  const pods = (await listObjects<Pod>(topology, "/api/v1/pods", `spec.nodeName=${nodeName}`)).filter(needsEviction);
   const deadlineMs = performance.now() + stepMsMax;
   const remaining: RemainingPod[] = [];
   for (let offset = 0; offset < pods.length; offset += evictionsInFlightMax) {
@@ -48,19 +47,6 @@ export function needsEviction({ metadata, status }: Pod): boolean {
   const controller = metadata?.ownerReferences?.find((owner) => owner.controller === true);
   const isMirror = metadata?.annotations?.["kubernetes.io/config.mirror"] !== undefined;
   return controller?.kind !== "DaemonSet" && !isMirror && status?.phase !== "Succeeded" && status?.phase !== "Failed";
-}
-
-async function podsOn(topology: Topology, nodeName: string): Promise<readonly Pod[]> {
-  const pods: Pod[] = [];
-  let next = "";
-  do {
-    const selection = { fieldSelector: `spec.nodeName=${nodeName}`, limit: String(podsPerPage), continue: next };
-    const path = `/api/v1/pods?${new URLSearchParams(selection).toString()}`;
-    const page = await callApi<{ items: Pod[]; metadata?: { continue?: string } }>(topology, path, { timeoutMs });
-    pods.push(...(page?.items ?? []));
-    next = page?.metadata?.continue ?? "";
-  } while (next !== "");
-  return pods;
 }
 
 /** The uid keeps a StatefulSet's next pod of that name from being evicted in its place. @returns the pod, unless it is gone */

@@ -103,8 +103,8 @@ export class HostObjects {
 }
 
 /** Server-side apply. @throws OperationError "unavailable" if the resource is not served yet */
-export async function applyObject(topology: Topology, path: string, body: object): Promise<void> {
+export async function applyObject(topology: Topology, path: string, body: object, manager = "triarch"): Promise<void> {
   const request = { method: "PATCH", contentType: "application/apply-patch+yaml", body, timeoutMs: 3_000 } as const;
-  const applied = await callApi(topology, `${path}?fieldManager=triarch&force=true`, request);
+  const applied = await callApi(topology, `${path}?fieldManager=${manager}&force=true`, request);
   if (applied === undefined) throw new OperationError("unavailable", `${path} is not served yet`);
 }

@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import { chmod, rm } from "node:fs/promises";
 import { createServer, type IncomingMessage, type Server } from "node:http";
-import { supervisorFiles } from "../processes/process-spec.ts";
+import { supervisorFiles, type ProcessSpec } from "../processes/process-spec.ts";
 import { HttpFailure, jsonListener, readJson } from "./http-json.ts";
 import type { Supervisor } from "./supervisor.ts";
 
@@ -37,6 +37,7 @@ async function handle(supervisor: Supervisor, request: IncomingMessage): Promise
   else if (action === "hold") child.hold();
   else if (action === "kill") child.kill();
   else if (action === "stop") await child.stop();
+  else if (action === "restart") await child.restartWith(((await readJson(request)) as Pick<ProcessSpec, "env">).env);
   else throw new HttpFailure(404, `the supervisor has no action "${action}"`);
   return child.status;
 }

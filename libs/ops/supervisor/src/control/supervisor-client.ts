@@ -33,6 +33,11 @@ export class SupervisorClient {
     await this.#request("POST", `/${order}/${name}`);
   }
 
+  /** Restarts a process gracefully. `env` is added to its environment until the next such call. */
+  async restart(name: string, env: Readonly<Record<string, string>>): Promise<void> {
+    await this.#request("POST", `/restart/${name}`, { env });
+  }
+
   /** One of the supervisor's `requests`. */
   async call<T>(name: string, body: object = {}): Promise<T> {
     return (await this.#request("POST", `/${name}`, body)) as T;

@@ -6,6 +6,7 @@ import { text } from "node:stream/consumers";
 import { SupervisorClient } from "../control/supervisor-client.ts";
 import { supervisorPaths } from "../processes/process-spec.ts";
 import { ownProgram } from "../processes/programs.ts";
+import { skewClock } from "./clock-skew.ts";
 import { impairDisk } from "./disk-faults.ts";
 import { dropPackets } from "./drop-packets.ts";
 import type { ActiveFault, Fault, FaultRequest, ServerLossFault } from "./fault.ts";
@@ -66,6 +67,11 @@ async function inject(
 ): Promise<number> {
   const status = (await supervisor.status())?.find((candidate) => candidate.name === name);
   if (status?.state !== "running") throw new Error(`process ${name} is not running`);
+  if (fault.kind === "clock-skew") {
+    if (status.pid === undefined) throw new Error(`${name} is a thread of the supervisor and has its clock`);
+    await skewClock(supervisor, { name, offsetMs: fault.offsetMs }, undo);
+    return Date.now();
+  }
   if (fault.kind !== "drop-packets" && fault.kind !== "disk-slow") {
     undo.defer(() => supervisor.order("start", name));
     await supervisor.order("hold", name);

@@ -5,6 +5,8 @@ export type Fault =
   | { readonly kind: "kill" | "stop" | "hang" }
   /** Writes and syncs fail with ENOSPC, or each sync is delayed. */
   | { readonly kind: "disk-full" | "disk-slow" }
+  /** The process restarts with a wall clock that is off by this much. */
+  | { readonly kind: "clock-skew"; readonly offsetMs: number }
   | NetworkFault
   | ServerLossFault;
 

@@ -7,6 +7,7 @@ import type { ActiveFault, FaultRequest } from "./fault.ts";
 export const faultLeaseMs = 10_000;
 const activeFaultsMax = 8;
 const serverLossMsMax = 120_000;
+const skewMsMax = 3_600_000;
 
 export type FaultCall =
   | { readonly action: "describe" }
@@ -85,6 +86,7 @@ function isValid({ process, fault }: Partial<FaultRequest>): boolean {
   if (typeof process !== "string" || !/^[\w.-]+$/.test(process)) return false;
   if (fault?.kind === "server-loss")
     return typeof fault.cutsLink === "boolean" && fault.durationMs > 0 && fault.durationMs <= serverLossMsMax;
+  if (fault?.kind === "clock-skew") return Number.isInteger(fault.offsetMs) && Math.abs(fault.offsetMs) <= skewMsMax;
   if (fault?.kind !== "drop-packets")
     return ["kill", "stop", "hang", "disk-full", "disk-slow"].includes(fault?.kind ?? "");
   const { remotePorts, listenPort = 0, probability } = fault;

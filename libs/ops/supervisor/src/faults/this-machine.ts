@@ -1,9 +1,10 @@
 // What a drill needs to know about one machine, and the machine's handler for remote faults.
 import { systemTimers } from "@triarch/base";
-import { hasCommand } from "@triarch/machine";
+import { hasCommand, tryCommand } from "@triarch/machine";
 import { OperationError } from "@triarch/operation";
 import { SupervisorClient } from "../control/supervisor-client.ts";
 import type { SupervisorPaths } from "../processes/process-spec.ts";
+import { faketimeLibrary } from "./clock-skew.ts";
 import { injectFault } from "./fault-holder.ts";
 import { LeasedFaults } from "./leased-faults.ts";
 
@@ -13,6 +14,9 @@ export interface MachineState {
   /** Whether the tool is installed and can be run as root. */
   readonly iptables: boolean;
   readonly strace: boolean;
+  readonly faketime?: boolean;
+  /** In the combined state of several hosts: those that lack each tool. */
+  readonly lacking?: Readonly<Partial<Record<"iptables" | "strace" | "faketime", readonly string[]>>>;
 }
 
 /** @throws OperationError if the supervisor is not running */
@@ -24,7 +28,9 @@ export async function machineState(paths: SupervisorPaths): Promise<MachineState
   return {
     runs: Object.fromEntries(processes.map(({ name, pid, state, restarts }) => [name, `${state} ${pid} ${restarts}`])),
     iptables: isRoot && (await hasCommand("iptables")),
-    strace: isRoot && (await hasCommand("strace")),
+    // A seccomp filter or Yama can forbid ptrace even to root.
+    strace: isRoot && (await tryCommand("strace", ["-o", "/dev/null", "true"])).exitCode === 0,
+    faketime: isRoot && faketimeLibrary() !== undefined,
   };
 }
 

@@ -42,6 +42,7 @@ export class SupervisedProcess {
   #earlyExits = 0;
   #timer: NodeJS.Timeout | undefined;
   #wanted: boolean | undefined;
+  #extraEnv: ProcessSpec["env"];
 
   constructor(spec: ProcessSpec, paths: SupervisorPaths, hooks: ProcessHooks) {
     this.spec = spec;
@@ -84,7 +85,7 @@ export class SupervisedProcess {
     const lease = spec.lease && { ...spec.lease, identity: `${spec.lease.identity}_${randomBytes(4).toString("hex")}` };
     const startedAt = performance.now();
     const command: ProcessSpec["command"] = lease ? [...spec.command, "--identity", lease.identity] : spec.command;
-    const env = { ...spec.env, [livenessSocketVariable]: this.#socketPath };
+    const env = { ...spec.env, ...this.#extraEnv, [livenessSocketVariable]: this.#socketPath };
     const run = launch({ ...spec, command, env }, this.logFile);
     this.#child = run;
     this.#state = "running";
@@ -106,6 +107,13 @@ export class SupervisedProcess {
       this.#ended(hang ?? how, startedAt);
     });
     this.#hooks.changed();
+  }
+
+  /** Later runs have these further variables too. */
+  async restartWith(env: ProcessSpec["env"]): Promise<void> {
+    this.#extraEnv = env;
+    await this.stop();
+    this.start();
   }
 
   /** Ends the current run at once, as a crash would. */

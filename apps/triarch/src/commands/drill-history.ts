@@ -1,0 +1,54 @@
+// `triarch drill history`, `schedule` and `unschedule`.
+import { openCluster, type ClusterTarget } from "@triarch/data-dir";
+import { readDrills, scheduleDrill, unscheduleDrill, type ScheduleRequest } from "@triarch/drill";
+import type { DrillObject, DrillRecord } from "@triarch/host";
+import { printableJson, renderTable } from "@triarch/operation";
+
+export async function drillScheduleCommand(name: string, options: ScheduleRequest): Promise<number> {
+  const nextMs = await scheduleDrill(name, options);
+  console.log(`${name} is scheduled; its next window opens at ${new Date(nextMs).toISOString()}`);
+  return 0;
+}
+
+export async function drillUnscheduleCommand(name: string, options: ClusterTarget): Promise<number> {
+  await unscheduleDrill(name, options);
+  console.log(`${name} is not scheduled`);
+  return 0;
+}
+
+export async function drillHistoryCommand(
+  name: string | undefined,
+  options: ClusterTarget & { readonly output?: "json" },
+): Promise<number> {
+  const all = await readDrills(await openCluster(options));
+  const drills = all.filter(({ metadata }) => name === undefined || metadata.name === name);
+  if (options.output === "json") {
+    const plain = drills.map(({ metadata, spec, status }) => ({ name: metadata.name, ...spec, history: [], ...status }));
+    console.log(printableJson(plain));
+  } else if (drills.length === 0) {
+    console.log(`${name ?? "No drill"} has ${name === undefined ? "" : "not "}run; start one with \`triarch drill run\``);
+  } else {
+    console.log(name === undefined ? overview(drills) : runs(drills[0]?.status?.history ?? []));
+  }
+  return 0;
+}
+
+function overview(drills: readonly DrillObject[]): string {
+  const rows = drills.map(({ metadata, spec, status }) => {
+    const last = status?.history?.[0];
+    const schedule = [spec?.schedule ?? "", status?.nextWindow ?? ""];
+    return [metadata.name, last?.result ?? "", last?.startedAt ?? "", ...schedule, status?.message ?? last?.message ?? ""];
+  });
+  return renderTable(["DRILL", "RESULT", "STARTED", "SCHEDULE", "NEXT WINDOW", "MESSAGE"], rows);
+}
+
+function runs(history: readonly DrillRecord[]): string {
+  const ms = (value: number | undefined): string => (value === undefined ? "" : `${value} ms`);
+  const rows = history.map(({ startedAt, result, figures, message }) => [
+    startedAt,
+    result,
+    ...[figures["longestGapMs"], figures["timeToLeaderMs"], figures["catchUpMs"]].map(ms),
+    message,
+  ]);
+  return renderTable(["STARTED", "RESULT", "WRITE GAP", "NEW LEADER", "RECOVERY", "MESSAGE"], rows);
+}

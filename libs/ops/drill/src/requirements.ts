@@ -1,0 +1,59 @@
+// What a scenario needs of the cluster and its machines, and what to do about what is missing.
+import type { Node } from "@triarch/apimachinery";
+import { resourceRefs, type KubeClient } from "@triarch/client";
+import type { ServerEndpoint } from "@triarch/host-plan";
+import type { MachineState } from "@triarch/supervisor";
+import type { Machines } from "./machines.ts";
+import type { Requirement } from "./scenario.ts";
+import { replaceableWorkers } from "./worker-replace.ts";
+import { isReady } from "./workload.ts";
+import { readZones } from "./zone-loss.ts";
+
+export interface Surroundings {
+  readonly servers: readonly ServerEndpoint[];
+  readonly client: KubeClient;
+  readonly machines: Machines;
+}
+
+const tools = {
+  iptables: "root and iptables",
+  strace: "root, strace, and a kernel that allows ptrace",
+  faketime: "root and libfaketime",
+} as const;
+const toolPackages = { iptables: "iptables", strace: "strace", faketime: "libfaketime" } as const;
+
+/** @returns the first one that is not met, as a sentence */
+export async function unmetRequirement(needs: readonly Requirement[], where: Surroundings) {
+  for (const need of needs) {
+    const missing = await whatIsMissing(need, where);
+    if (missing !== undefined) return `needs ${missing}`;
+  }
+  return undefined;
+}
+
+async function whatIsMissing(need: Requirement, { servers, client, machines }: Surroundings) {
+  switch (need) {
+    case "three masters":
+      return servers.length >= 3 ? undefined : "at least three masters";
+    case "two workers": {
+      const { items } = await client.list<Node>(resourceRefs.nodes);
+      return items.filter(isReady).length >= 2 ? undefined : "at least two ready workers";
+    }
+    case "zones": {
+      const zones = new Set((await readZones(client)).filter(({ isServer }) => isServer).map(({ zone }) => zone));
+      return zones.size >= 2 && !zones.has("") ? undefined : "servers in several zones; start each with --zone";
+    }
+    case "node pool":
+      return (await replaceableWorkers(client)).length > 0 ? undefined : "a NodePool that is ready and not empty";
+    case "iptables":
+    case "strace":
+    case "faketime":
+      return missingTool(need, await machines.state());
+  }
+}
+
+function missingTool(tool: keyof typeof tools, state: MachineState): string | undefined {
+  if (state[tool] === true) return undefined;
+  const hosts = state.lacking?.[tool]?.join(", ");
+  return `${tools[tool]}${hosts === undefined ? "" : ` on ${hosts}`}; install the package ${toolPackages[tool]}`;
+}

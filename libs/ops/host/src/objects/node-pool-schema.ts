@@ -1,0 +1,75 @@
+// The schema of a NodePool. docs/node-pools.md explains the fields.
+
+const duration = (description: string) => ({
+  type: "string",
+  description,
+  maxLength: 20,
+  pattern: "^([1-9][0-9]{0,3}s|[1-9][0-9]{0,3}m|[1-9][0-9]?h){1,3}$",
+});
+const size = (description: string) => ({ type: "integer", description, minimum: 0, maximum: 1_000 });
+const dnsLabel = { type: "string", maxLength: 63, pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" };
+const rule = (expression: string, message: string) => ({ rule: expression, message });
+
+const provider = {
+  type: "object",
+  required: ["type"],
+  properties: {
+    type: { type: "string", enum: ["local", "exec"] },
+    name: { ...dnsLabel, description: "for exec: the folder in each server's providers-dir" },
+    parameters: {
+      type: "object",
+      description: "for exec: passed to the programs as PARAMETER_NAME",
+      maxProperties: 50,
+      additionalProperties: { type: "string", maxLength: 4_096 },
+    },
+    timeout: duration("for one call (default: 5m)"),
+  },
+  "x-kubernetes-validations": [
+    rule("has(self.name) == (self.type == 'exec')", "the exec provider needs a name, and the local one takes none"),
+    rule("self.type == 'exec' || !has(self.parameters)", "the local provider takes no parameters"),
+    rule(
+      "self.type == oldSelf.type && (!has(self.name) || !has(oldSelf.name) || self.name == oldSelf.name)",
+      "the provider cannot change, because it alone can delete the machines; create another pool",
+    ),
+  ],
+};
+
+const taint = {
+  type: "object",
+  required: ["key", "effect"],
+  properties: {
+    key: { type: "string" },
+    value: { type: "string" },
+    effect: { type: "string", enum: ["NoSchedule", "PreferNoSchedule", "NoExecute"] },
+  },
+};
+
+export const nodePoolProperties = {
+  // With the cluster id and a suffix, a machine's name stays a DNS label.
+  metadata: { type: "object", properties: { name: { ...dnsLabel, maxLength: 40 } } },
+  spec: {
+    type: "object",
+    required: ["provider"],
+    properties: {
+      size: size("a fixed number of machines"),
+      minSize: size("with maxSize: the pool grows for pending pods and drains idle machines"),
+      maxSize: size("the most machines that serve at one time"),
+      provider,
+      labels: { type: "object", maxProperties: 100, additionalProperties: { type: "string" } },
+      taints: { type: "array", description: "for new machines", maxItems: 20, items: taint },
+      zones: { type: "array", description: "new machines go to the emptiest", maxItems: 20, items: dnsLabel },
+      maxReplacements: { type: "integer", description: "replacements in flight (default: 1)", minimum: 1, maximum: 100 },
+      replaceAfter: duration("how long a node may be not ready (default: 5m)"),
+      joinTimeout: duration("how long a created machine may take to become ready (default: 15m)"),
+      idleAfter: duration("how long a machine is idle before it is drained (default: 10m)"),
+      drainTimeout: duration("after which an idle machine that is not drained serves again (default: 10m)"),
+    },
+    "x-kubernetes-validations": [
+      rule(
+        "has(self.size) ? !has(self.minSize) && !has(self.maxSize) : has(self.minSize) && has(self.maxSize)",
+        "set either size, or minSize and maxSize",
+      ),
+      rule("!has(self.minSize) || !has(self.maxSize) || self.minSize <= self.maxSize", "minSize exceeds maxSize"),
+    ],
+  },
+};

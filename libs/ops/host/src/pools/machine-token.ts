@@ -1,0 +1,44 @@
+// The token of a pool's machine. It admits only that name, and is deleted once the machine is ready or given up.
+import { bootstrapSecretName, bootstrapTokenSecret, generateBootstrapToken } from "@triarch/auth";
+import { callApi, readTls, type Topology } from "@triarch/data-dir";
+import { publicKeyPin } from "@triarch/pki";
+import { machineLabels, zoneLabel, poolLabel, type NodePool, type PoolMachine } from "@triarch/pool-plan";
+import { formatJoinToken, joinGroup, tokenHostKey } from "../join/protocol.ts";
+
+const secretsPath = "/api/v1/namespaces/kube-system/secrets";
+
+export interface JoinOffer {
+  readonly pool: NodePool;
+  readonly machine: PoolMachine;
+  readonly joinUrl: string;
+  readonly expiresAtMs: number;
+}
+
+/** Stores the token. @returns the agent's configuration file, in JSON, which is also YAML */
+export async function issueAgentConfig(topology: Topology, offer: JoinOffer): Promise<string> {
+  const { pool, machine, joinUrl, expiresAtMs } = offer;
+  const { secret } = generateBootstrapToken();
+  const id = machine.tokenId ?? "";
+  const bootstrap = { id, secret, token: `${id}.${secret}` };
+  const description = `for ${machine.name} of NodePool ${pool.metadata.name}`;
+  const stored = bootstrapTokenSecret(bootstrap, { groups: [joinGroup("agent")], expiresAtMs, description });
+  await callApi(topology, secretsPath, {
+    body: { ...stored, data: { ...stored.data, [tokenHostKey]: btoa(machine.name) } },
+  });
+  const caPin = publicKeyPin((await readTls(topology.paths, "admin")).caPem);
+  const labels = machineLabels(pool, machine.zone);
+  const config = {
+    join: joinUrl,
+    token: formatJoinToken({ bootstrap, caPin }),
+    name: machine.name,
+    zone: labels[zoneLabel],
+    // A kubelet may not give itself every label, so the pool sets the others.
+    "node-label": [`${poolLabel}=${pool.metadata.name}`],
+    "node-taint": pool.spec.taints?.map(({ key, value = "", effect }) => `${key}=${value}:${effect}`),
+  };
+  return `${JSON.stringify(config)}\n`;
+}
+
+export async function deleteToken(topology: Topology, tokenId: string): Promise<void> {
+  await callApi(topology, `${secretsPath}/${bootstrapSecretName(tokenId)}`, { method: "DELETE" });
+}
