@@ -66,7 +66,11 @@ t.test("a local pool", { timeout, skip: await needs(needsContainers(), needsKube
 
   const drill = await cluster.triarch(["drill", "run", "worker-replace", "-o", "json"], { timeoutMs: 400_000 });
   const { checks, faults } = JSON.parse(drill.stdout) as DrillReport;
-  t.strictSame(checks.filter(({ result }) => result !== "passed"), [], "the worker-replace drill");
+  t.strictSame(
+    checks.filter(({ result }) => result !== "passed"),
+    [],
+    "the worker-replace drill",
+  );
   const dead = first.find((name) => faults[0]?.target === `${name}-kubelet`) ?? "";
   const second = await untilPoolHas(kubectl, 2, [dead]);
   t.notMatch(await kubectl("get", "nodes"), dead);

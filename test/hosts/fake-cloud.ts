@@ -76,7 +76,16 @@ export class FakeCloud {
     const { address, enter = [], program } = await this.#takeSlot();
     const flags = ["--config", join(folder, "agent.yaml"), "--data-dir", join(folder, "data"), "--runtime", "hollow"];
     const log = openSync(join(folder, "log"), "a");
-    const command = [...enter, process.execPath, program, "agent", ...flags, "--bind-address", address, "--allow-faults"];
+    const command = [
+      ...enter,
+      process.execPath,
+      program,
+      "agent",
+      ...flags,
+      "--bind-address",
+      address,
+      "--allow-faults",
+    ];
     const agent = spawn("env", command, { detached: true, stdio: ["ignore", log, log] });
     agent.unref();
     await writeFile(join(folder, "pid"), String(agent.pid));
@@ -97,7 +106,13 @@ export class FakeCloud {
     const slots = JSON.parse(await readFile(join(this.folder, "slots.json"), "utf8")) as Slot[];
     for (const slot of slots) {
       const taken = mkdir(join(this.folder, "used", slot.address));
-      if (await taken.then(() => true, () => false)) return slot;
+      if (
+        await taken.then(
+          () => true,
+          () => false,
+        )
+      )
+        return slot;
     }
     throw new Error("no capacity");
   }

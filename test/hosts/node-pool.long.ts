@@ -54,15 +54,30 @@ t.test("pools and drills on three servers", { timeout, skip }, async (t) => {
     await kubectl("apply", "-f", await withFile(poolManifest({ size: 1, provider, zones: ["zone-s1"] })));
     const hung = await until("a machine", patienceMs, async () => (await cloud.machines())[0]);
     const { token } = JSON.parse(await until("its token", patienceMs, () => cloud.configOf(hung))) as { token: string };
-    const joining = ["agent", "--join", s1.address, "--token", token, "--bind-address", other.address, "--runtime", "hollow"];
+    const joining = [
+      "agent",
+      "--join",
+      s1.address,
+      "--token",
+      token,
+      "--bind-address",
+      other.address,
+      "--runtime",
+      "hollow",
+    ];
     t.match((await other.try(...joining, "--name", "x")).stderr, `only for the host ${hung}`);
-    const failure = await until("the timeout", patienceMs, async () => {
-      const status = await poolStatus(kubectl);
-      return status?.state === "Failing" ? status.message : undefined;
-    });
+    const failure = await until(
+      "the timeout",
+      patienceMs,
+      async () => {
+        const status = await poolStatus(kubectl);
+        return status?.state === "Failing" ? status.message : undefined;
+      },
+      1_000,
+    );
     t.match(failure, /create was stopped: no result after 25 s/);
     // The next leader has only the status.
-    await s1.triarch("member", "move-leader");
+    await s1.triarch("move-leader");
     const names = await untilPoolHas(kubectl, 1, [hung]);
     t.strictSame(await cloud.machines(), names);
     t.notMatch(await s1.triarch("token", "list"), "NodePool", "no token outlives its use");
@@ -98,17 +113,41 @@ t.test("pools and drills on three servers", { timeout, skip }, async (t) => {
   await t.test("a scheduled drill runs once in its window, and is a metric", async (t) => {
     t.match((await s1.try("drill", "schedule", "leader-kill", "--cron", "daily", "--yes")).stderr, /five cron fields/);
     const now = new Date();
-    await s1.triarch("drill", "schedule", "leader-kill", "--cron", `${now.getUTCMinutes()} ${now.getUTCHours()} * * *`, "--yes");
-    const history = await until("its result", 240_000, async () => {
-      const [found] = JSON.parse(await s1.triarch("drill", "history", "leader-kill", "-o", "json")) as { history: DrillRecord[] }[];
-      return found?.history.length ? found.history : undefined;
-    });
+    await s1.triarch(
+      "drill",
+      "schedule",
+      "leader-kill",
+      "--cron",
+      `${now.getUTCMinutes()} ${now.getUTCHours()} * * *`,
+      "--yes",
+    );
+    const history = await until(
+      "its result",
+      240_000,
+      async () => {
+        const [found] = JSON.parse(await s1.triarch("drill", "history", "leader-kill", "-o", "json")) as {
+          history: DrillRecord[];
+        }[];
+        return found?.history.length ? found.history : undefined;
+      },
+      5_000,
+    );
     t.match(history, [{ result: "passed", message: "", window: String, figures: { lostWrites: 0 } }]);
-    await until("the turn to end", patienceMs, async () =>
-      (await kubectl("get", "cluster.triarch.dev", "default", "-o", "jsonpath={.status.operations.progress.drill}")) === "" || undefined,
+    await until(
+      "the turn to end",
+      patienceMs,
+      async () =>
+        (await kubectl(
+          "get",
+          "cluster.triarch.dev",
+          "default",
+          "-o",
+          "jsonpath={.status.operations.progress.drill}",
+        )) === "" || undefined,
     );
     const metrics = await kubectl("get", "--raw", "/metrics");
-    for (const name of ["leader-kill", "checkout"]) t.match(metrics, new RegExp(`^triarch_drill_last_passed.*"${name}".* 1$`, "m"));
+    for (const name of ["leader-kill", "checkout"])
+      t.match(metrics, new RegExp(`^triarch_drill_last_passed.*"${name}".* 1$`, "m"));
   });
 
   await t.test("deleting the pool deletes its machines", async (t) => {

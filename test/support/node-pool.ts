@@ -15,11 +15,16 @@ export async function poolStatus(kubectl: Kubectl): Promise<NodePoolStatus | und
 
 /** Waits until the pool `web` is ready with `size` machines, of which none is in `without`. @returns their names */
 export function untilPoolHas(kubectl: Kubectl, size: number, without: readonly string[] = []): Promise<string[]> {
-  return until(`a pool of ${size}`, 240_000, async () => {
-    const status = await poolStatus(kubectl);
-    const names = status?.machines.map(({ name }) => name) ?? [];
-    const isReady = status?.state === "Ready" && names.length === size;
-    assert.ok(isReady && !names.some((name) => without.includes(name)), JSON.stringify(status));
-    return names;
-  });
+  return until(
+    `a pool of ${size}`,
+    240_000,
+    async () => {
+      const status = await poolStatus(kubectl);
+      const names = status?.machines.map(({ name }) => name) ?? [];
+      const isReady = status?.state === "Ready" && names.length === size;
+      assert.ok(isReady && !names.some((name) => without.includes(name)), JSON.stringify(status));
+      return names;
+    },
+    1_000,
+  );
 }

@@ -23,10 +23,17 @@ export async function drillHistoryCommand(
   const all = await readDrills(await openCluster(options));
   const drills = all.filter(({ metadata }) => name === undefined || metadata.name === name);
   if (options.output === "json") {
-    const plain = drills.map(({ metadata, spec, status }) => ({ name: metadata.name, ...spec, history: [], ...status }));
+    const plain = drills.map(({ metadata, spec, status }) => ({
+      name: metadata.name,
+      ...spec,
+      history: [],
+      ...status,
+    }));
     console.log(printableJson(plain));
   } else if (drills.length === 0) {
-    console.log(`${name ?? "No drill"} has ${name === undefined ? "" : "not "}run; start one with \`triarch drill run\``);
+    console.log(
+      `${name ?? "No drill"} has ${name === undefined ? "" : "not "}run; start one with \`triarch drill run\``,
+    );
   } else {
     console.log(name === undefined ? overview(drills) : runs(drills[0]?.status?.history ?? []));
   }
@@ -37,7 +44,13 @@ function overview(drills: readonly DrillObject[]): string {
   const rows = drills.map(({ metadata, spec, status }) => {
     const last = status?.history?.[0];
     const schedule = [spec?.schedule ?? "", status?.nextWindow ?? ""];
-    return [metadata.name, last?.result ?? "", last?.startedAt ?? "", ...schedule, status?.message ?? last?.message ?? ""];
+    return [
+      metadata.name,
+      last?.result ?? "",
+      last?.startedAt ?? "",
+      ...schedule,
+      status?.message ?? last?.message ?? "",
+    ];
   });
   return renderTable(["DRILL", "RESULT", "STARTED", "SCHEDULE", "NEXT WINDOW", "MESSAGE"], rows);
 }

@@ -30,7 +30,11 @@ export function drillListCommand(): number {
 }
 
 /** @returns 0 if a drill passed and none failed, otherwise 1 */
-export async function drillRunCommand(name: string | undefined, options: DrillOptions, signal: AbortSignal): Promise<number> {
+export async function drillRunCommand(
+  name: string | undefined,
+  options: DrillOptions,
+  signal: AbortSignal,
+): Promise<number> {
   if ((name === undefined) === (options.plan === undefined))
     throw usageError("name one drill, or pass --plan", "see `triarch drill list`");
   const run = await prepareDrills(name ?? "", options, { signal, progress: terminalProgress() });

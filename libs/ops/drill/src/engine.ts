@@ -133,7 +133,12 @@ async function startTraffic(run: Run, nodes: readonly Node[]): Promise<ApiLoad> 
 async function startProbes({ scenario: { probes = [] }, clock, evidence, cleanUp, signal }: Run): Promise<void> {
   if (probes.length === 0) return;
   for (const probe of probes)
-    await until({ clock, signal }, `probe ${probe.name} to pass; no fault was injected`, () => probeOnce(probe), 10_000);
+    await until(
+      { clock, signal },
+      `probe ${probe.name} to pass; no fault was injected`,
+      () => probeOnce(probe),
+      10_000,
+    );
   evidence.probes = probes.map((probe) => {
     const traffic = new Traffic(clock, probe.intervalMs, () => probeOnce(probe));
     cleanUp.defer(() => traffic.stop());

@@ -100,7 +100,14 @@ function expectations(
       ? undefined
       : writes?.filter((write) => succeeded(write) && write.startMs > fromMs && write.endMs < untilMs);
   return [
-    ...(outage ? [check("no write is acknowledged without a quorum", duringFault?.map(({ id }) => `write ${id}`))] : []),
+    ...(outage
+      ? [
+          check(
+            "no write is acknowledged without a quorum",
+            duringFault?.map(({ id }) => `write ${id}`),
+          ),
+        ]
+      : []),
     ...(outage || mayLoseQuorum ? [] : [check("no healthy component restarted", restarted)]),
     ...(seamless ? [check("no API request failed", errorsOf(writes?.concat(reads)))] : []),
     ...(service && !losesServers ? [check("no Service request failed", errorsOf(service))] : []),

@@ -90,7 +90,10 @@ function watchGaps(stored: readonly StoredWrite[], watched: readonly StoredWrite
 
 const intervalMs = 100;
 
-export function intervalsOf({ writes = [], reads = [], service = [], probes = [] }: Evidence, originMs: number): Interval[] {
+export function intervalsOf(
+  { writes = [], reads = [], service = [], probes = [] }: Evidence,
+  originMs: number,
+): Interval[] {
   const group = (samples: readonly Sample[]): Map<number, Sample[]> =>
     Map.groupBy(samples, ({ startMs }) => Math.floor((startMs - originMs) / intervalMs) * intervalMs);
   const [writesAt, readsAt] = [group(writes), group(reads)];

@@ -87,7 +87,11 @@ async function get(origin: string, path: string, tls: ClientTls): Promise<{ cont
     connect: { ca: tls.caPem, cert: tls.certificatePem, key: tls.keyPem, timeout: 5_000 },
   });
   try {
-    const { statusCode, headers, body } = await client.request({ method: "GET", path, signal: AbortSignal.timeout(5_000) });
+    const { statusCode, headers, body } = await client.request({
+      method: "GET",
+      path,
+      signal: AbortSignal.timeout(5_000),
+    });
     const content = await body.text();
     if (statusCode !== 200) throw new Error(`${origin}${path} returned ${statusCode}`);
     return { content, date: String(headers["date"]) };

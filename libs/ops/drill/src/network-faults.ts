@@ -6,7 +6,11 @@ import type { NetworkFault } from "@triarch/supervisor";
 const portOf = (url: string): number => Number(new URL(url).port);
 
 /** Between one master and its peers, in both directions. */
-export function peerTraffic(own: ServerEndpoint, servers: readonly ServerEndpoint[], probability: number): NetworkFault {
+export function peerTraffic(
+  own: ServerEndpoint,
+  servers: readonly ServerEndpoint[],
+  probability: number,
+): NetworkFault {
   const remotePorts = servers.map((server) => portOf(server.peerUrl));
   return { kind: "drop-packets", listenPort: portOf(own.peerUrl), remotePorts, probability };
 }

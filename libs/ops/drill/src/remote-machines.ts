@@ -36,8 +36,13 @@ export async function remoteMachines(access: ClusterConnection): Promise<Machine
       const without = (tool: "iptables" | "strace" | "faketime"): string[] =>
         states.filter((state) => state[tool] !== true).map(({ host }) => host);
       // Only masters get disk faults and wrong clocks.
-      const servers = (hosts: string[]): string[] => hosts.filter((host) => access.servers.some(({ name }) => name === host));
-      const lacking = { iptables: without("iptables"), strace: servers(without("strace")), faketime: servers(without("faketime")) };
+      const servers = (hosts: string[]): string[] =>
+        hosts.filter((host) => access.servers.some(({ name }) => name === host));
+      const lacking = {
+        iptables: without("iptables"),
+        strace: servers(without("strace")),
+        faketime: servers(without("faketime")),
+      };
       return {
         runs: Object.fromEntries(
           states.flatMap(({ host, runs }) => Object.entries(runs).map(([name, run]) => [`${host}/${name}`, run])),

@@ -31,7 +31,10 @@ export async function unmetRequirement(needs: readonly Requirement[], where: Sur
   return undefined;
 }
 
-async function whatIsMissing(need: Requirement, { servers, client, machines }: Surroundings) {
+async function whatIsMissing(
+  need: Requirement,
+  { servers, client, machines }: Surroundings,
+): Promise<string | undefined> {
   switch (need) {
     case "three masters":
       return servers.length >= 3 ? undefined : "at least three masters";
@@ -45,9 +48,7 @@ async function whatIsMissing(need: Requirement, { servers, client, machines }: S
     }
     case "node pool":
       return (await replaceableWorkers(client)).length > 0 ? undefined : "a NodePool that is ready and not empty";
-    case "iptables":
-    case "strace":
-    case "faketime":
+    default:
       return missingTool(need, await machines.state());
   }
 }

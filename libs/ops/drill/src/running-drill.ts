@@ -93,7 +93,11 @@ export class RunningDrill implements Drill {
     return this.#parts.members.withRole(role);
   }
 
-  until<T>(what: string, probe: () => Promise<T | undefined | false> | T | undefined | false, timeoutMs?: number): Promise<T> {
+  until<T>(
+    what: string,
+    probe: () => Promise<T | undefined | false> | T | undefined | false,
+    timeoutMs?: number,
+  ): Promise<T> {
     return until(this.#parts, what, probe, timeoutMs);
   }
 
@@ -147,7 +151,8 @@ export class RunningDrill implements Drill {
 
   async skewClock(server: ServerEndpoint, offsetMs: number): Promise<void> {
     const { machines, members, access } = this.#parts;
-    const hasOwnClock = ({ component }: Target): boolean => component === "master" || access.directory?.kind === "local";
+    const hasOwnClock = ({ component }: Target): boolean =>
+      component === "master" || access.directory?.kind === "local";
     for (const target of (await machines.targetsOf(server)).filter(hasOwnClock))
       await this.inject(target, { kind: "clock-skew", offsetMs });
     const skewOf = async (): Promise<number> => (await members.clockMs(server)) - this.#parts.clock.nowMs();
@@ -214,12 +219,16 @@ export class RunningDrill implements Drill {
   async heal(): Promise<void> {
     if (this.#active.length === 0) return;
     const { client, members } = this.#parts;
-    const kubelets = this.targets.filter(({ component, owner }) => component === "kubelet" && !this.#destroyed.has(owner));
+    const kubelets = this.targets.filter(
+      ({ component, owner }) => component === "kubelet" && !this.#destroyed.has(owner),
+    );
     await this.recovery(async () => {
       await this.removeFaults();
       await this.until("every master to be ready", () => members.allReady());
       for (const { owner: name } of kubelets)
-        await this.until(`node ${name} to be ready`, async () => isReady(await client.get<Node>(resourceRefs.nodes, { name })));
+        await this.until(`node ${name} to be ready`, async () =>
+          isReady(await client.get<Node>(resourceRefs.nodes, { name })),
+        );
     });
   }
 

@@ -13,7 +13,8 @@ export interface Target {
   readonly owner: string;
 }
 
-export type Requirement = "three masters" | "two workers" | "iptables" | "zones" | "node pool" | "strace" | "faketime" | "local cluster";
+export type Requirement =
+  "three masters" | "two workers" | "iptables" | "zones" | "node pool" | "strace" | "faketime" | "local cluster";
 
 export interface Scenario {
   readonly name: string;
@@ -68,7 +69,11 @@ export interface Drill {
   together(injections: readonly Promise<void>[]): Promise<void>;
   /** Reports the duration of `wait` as the time of recovery. */
   recovery(wait: () => Promise<unknown>): Promise<void>;
-  until<T>(what: string, probe: () => Promise<T | undefined | false> | T | undefined | false, timeoutMs?: number): Promise<T>;
+  until<T>(
+    what: string,
+    probe: () => Promise<T | undefined | false> | T | undefined | false,
+    timeoutMs?: number,
+  ): Promise<T>;
   awaitNewLeader(): Promise<void>;
   awaitPodsMovedFrom(node: string): Promise<void>;
   /** Heals all faults and waits until every member and node is ready. */

@@ -29,7 +29,8 @@ export async function scheduleDrill(name: string, request: ScheduleRequest): Pro
   const access = await openCluster(request);
   if ("run" in drill && access.directory?.kind !== "local") {
     await (await remoteMachines(access)).state(); // fails if a server does not allow faults
-    if (request.yes !== true) throw usageError("this drill will disrupt the cluster in each window", "confirm with --yes");
+    if (request.yes !== true)
+      throw usageError("this drill will disrupt the cluster in each window", "confirm with --yes");
   }
   await writeSchedule(access, name, schedule);
   return nextMs;

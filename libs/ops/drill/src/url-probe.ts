@@ -24,7 +24,8 @@ export async function probeOnce({ url, status, contains, caPem, timeoutMs }: Url
     const content = await body.text();
     const isExpected = status === undefined ? statusCode >= 200 && statusCode < 300 : statusCode === status;
     if (!isExpected) throw new Error(`HTTP ${statusCode}`);
-    if (contains !== undefined && !content.includes(contains)) throw new Error("the response lacks the expected string");
+    if (contains !== undefined && !content.includes(contains))
+      throw new Error("the response lacks the expected string");
     return true;
   } finally {
     await dispatcher.destroy();

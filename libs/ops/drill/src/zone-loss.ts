@@ -42,7 +42,10 @@ export async function readZones(client: KubeClient): Promise<readonly ZonedHost[
 }
 
 /** The leader's zone, unless the drill runs there. @throws Error if the cluster would not survive the loss of some zone */
-export function zoneToLose(hosts: readonly ZonedHost[], { servers, leader }: Pick<Drill, "servers" | "leader">): string {
+export function zoneToLose(
+  hosts: readonly ZonedHost[],
+  { servers, leader }: Pick<Drill, "servers" | "leader">,
+): string {
   const voters = hosts.filter(({ isVoter }) => isVoter);
   for (const [zone, inZone] of Map.groupBy(voters, (voter) => voter.zone)) {
     if (inZone.length * 2 >= voters.length) {

@@ -47,7 +47,8 @@ t.test("a mistake is named", async (t) => {
 
 t.test("zone-loss takes the leader's zone, and never a majority", async (t) => {
   const servers = ["s1", "s2", "s3"].map((name) => ({ name, apiUrl: "https://127.0.0.1:1", etcdUrl: "", peerUrl: "" }));
-  const hosts = (...zones: string[]) => zones.map((zone, i) => ({ name: `s${i + 1}`, zone, isServer: true, isVoter: true }));
+  const hosts = (...zones: string[]) =>
+    zones.map((zone, i) => ({ name: `s${i + 1}`, zone, isServer: true, isVoter: true }));
   t.equal(zoneToLose(hosts("a", "b", "c"), { servers, leader: servers[1]! }), "b");
   t.throws(() => zoneToLose(hosts("a", "b", "a"), { servers, leader: servers[1]! }), /zone a holds 2 of 3 voters/);
 });

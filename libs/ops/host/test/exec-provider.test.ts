@@ -6,7 +6,12 @@ import t, { type Test } from "tap";
 import { execProvider } from "../src/pools/exec-provider.ts";
 
 const never = new AbortController().signal;
-const machine = { name: "web-0123ab-x7k2p", zone: "b", taints: [], agentConfig: async () => "token: triarch1:aa:b.c\n" };
+const machine = {
+  name: "web-0123ab-x7k2p",
+  zone: "b",
+  taints: [],
+  agentConfig: async () => "token: triarch1:aa:b.c\n",
+};
 
 async function provider(t: Test, programs: Record<string, string>, parameters = {}) {
   const providersDir = t.testdir();
@@ -46,7 +51,9 @@ t.test("a failure names its cause, without the token", async (t) => {
 });
 
 t.test("an abort ends the program and what it started", async (t) => {
-  const cloud = await provider(t, { create: "(trap '' TERM; exec sleep 600) & echo $! > pid.new; mv pid.new pid; wait" });
+  const cloud = await provider(t, {
+    create: "(trap '' TERM; exec sleep 600) & echo $! > pid.new; mv pid.new pid; wait",
+  });
   const stop = new AbortController();
   const call = cloud.create(machine, stop.signal);
   for (let i = 0; i < 3_000 && !existsSync(join(cloud.folder, "pid")); i++) await delay(10);

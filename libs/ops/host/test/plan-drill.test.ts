@@ -41,7 +41,10 @@ t.test("a clock that was ahead does not stop the schedule", async (t) => {
 });
 
 t.test("time zones, and schedules that are invalid", async (t) => {
-  t.equal(leader({ schedule: "0 3 * * *", timeZone: "Europe/Berlin" })("01T12:00").nextWindow, "2026-01-02T02:00:00.000Z");
+  t.equal(
+    leader({ schedule: "0 3 * * *", timeZone: "Europe/Berlin" })("01T12:00").nextWindow,
+    "2026-01-02T02:00:00.000Z",
+  );
   for (const spec of [{ schedule: "daily" }, { schedule: "@every 1m" }, { schedule: "@daily", timeZone: "Mars" }])
     t.match(leader(spec)("01T00:00"), { started: undefined, message: /is invalid: .*; use five cron fields/ });
   t.match(leader({ schedule: "@daily", window: "1m" })("01T00:00").message, /from 10m to 24h/);

@@ -45,14 +45,7 @@ export interface ProviderSpec {
  * - `Unknown`: the provider lists it, but the pool has no record of it, as after a restore.
  */
 export type MachinePhase =
-  | "Creating"
-  | "Joining"
-  | "Ready"
-  | "NotReady"
-  | "Draining"
-  | "Abandoned"
-  | "Unknown"
-  | "Deleting";
+  "Creating" | "Joining" | "Ready" | "NotReady" | "Draining" | "Abandoned" | "Unknown" | "Deleting";
 
 export interface PoolMachine {
   readonly name: string;

@@ -11,8 +11,7 @@ export interface NodeFacts {
 
 /** The provider call that belongs to a machine's current phase. A delete succeeds only if `list` then omits the machine. */
 export type CallState =
-  | { readonly kind: "running" | "succeeded" }
-  | { readonly kind: "failed"; readonly message: string };
+  { readonly kind: "running" | "succeeded" } | { readonly kind: "failed"; readonly message: string };
 
 export interface PoolObservation {
   readonly policy: PoolPolicy;

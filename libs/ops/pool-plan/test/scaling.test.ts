@@ -13,7 +13,13 @@ let count = 0;
 /** Without a `nodeName`, the scheduler has rejected it. */
 function pod(cpu: string, spec: Partial<PodSpec> = {}, metadata: Pod["metadata"] = {}): Pod {
   return {
-    metadata: { namespace: "a", name: `p${count++}`, labels: { app: "web" }, ownerReferences: ownedBy("ReplicaSet"), ...metadata },
+    metadata: {
+      namespace: "a",
+      name: `p${count++}`,
+      labels: { app: "web" },
+      ownerReferences: ownedBy("ReplicaSet"),
+      ...metadata,
+    },
     spec: { containers: [{ name: "c", resources: { requests: { cpu } } }], ...spec },
     status: { conditions: spec.nodeName ? [] : [{ type: "PodScheduled", status: "False", reason: "Unschedulable" }] },
   };
@@ -27,7 +33,11 @@ function view(nodes: readonly string[], pods: readonly Pod[], rest: Partial<Clus
 function pool(spec: Partial<NodePool["spec"]> = {}, machines: PoolMachine[] = [{ name: "n1", phase: "Ready" }]) {
   const template = machines.length === 0 ? undefined : { labels: {}, allocatable };
   const status = { desired: machines.length, ready: 1, state: "Ready", message: "", machines, template } as const;
-  return { metadata: { name: "web" }, spec: { minSize: 0, maxSize: 5, provider: { type: "local" }, ...spec }, status } satisfies NodePool;
+  return {
+    metadata: { name: "web" },
+    spec: { minSize: 0, maxSize: 5, provider: { type: "local" }, ...spec },
+    status,
+  } satisfies NodePool;
 }
 
 const full = pod("4", { nodeName: "n1" });
@@ -36,7 +46,10 @@ const wanted = (target: NodePool, ...pods: Pod[]) => machinesWanted([target], vi
 t.test("a pool grows by as many machines as pending pods fill", async (t) => {
   t.equal(wanted(pool(), pod("2"), pod("2"), pod("2"))?.length, 2);
   t.equal(wanted(pool({ maxSize: 2 }), pod("3"), pod("3"), pod("3"))?.length, 1, "within its bounds");
-  const starting = pool({}, [{ name: "n1", phase: "Ready" }, { name: "n2", phase: "Joining" }]);
+  const starting = pool({}, [
+    { name: "n1", phase: "Ready" },
+    { name: "n2", phase: "Joining" },
+  ]);
   t.strictSame(wanted(starting, pod("2"), pod("2")), [], "a machine that is starting will take them");
   const daemon = pod("1", { nodeName: "n1" }, { ownerReferences: ownedBy("DaemonSet") });
   t.equal(wanted(pool(), daemon, pod("2"), pod("2"))?.length, 2, "DaemonSets take their share");
@@ -47,14 +60,23 @@ t.test("it does not grow for a pod that would not fit", async (t) => {
   t.strictSame(wanted(pool(), pod("5")), []);
   t.strictSame(wanted(pool(), pod("1", { nodeSelector: { gpu: "yes" } })), []);
   t.strictSame(wanted(pool(), pod("1", { schedulerName: "other" })), []);
-  t.strictSame(wanted(pool(), pod("1", { volumes: [{ name: "v", persistentVolumeClaim: { claimName: "none" } }] })), []);
+  t.strictSame(
+    wanted(pool(), pod("1", { volumes: [{ name: "v", persistentVolumeClaim: { claimName: "none" } }] })),
+    [],
+  );
   const tainted = pool({ taints: [{ key: "gpu", effect: "NoSchedule" }], labels: { gpu: "yes" } });
   t.strictSame(wanted(tainted, pod("1")), []);
-  t.equal(wanted(tainted, pod("1", { nodeSelector: { gpu: "yes" }, tolerations: [{ operator: "Exists" }] }))?.length, 1);
+  t.equal(
+    wanted(tainted, pod("1", { nodeSelector: { gpu: "yes" }, tolerations: [{ operator: "Exists" }] }))?.length,
+    1,
+  );
 });
 
 t.test("the scheduler's constraints choose the number and the zone", async (t) => {
-  t.strictSame(wanted(pool({ zones: ["a", "b"] }), pod("1", { nodeSelector: { "topology.kubernetes.io/zone": "b" } })), ["b"]);
+  t.strictSame(
+    wanted(pool({ zones: ["a", "b"] }), pod("1", { nodeSelector: { "topology.kubernetes.io/zone": "b" } })),
+    ["b"],
+  );
   const term = { topologyKey: "kubernetes.io/hostname", labelSelector: { matchLabels: { app: "web" } } };
   const affinity = { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } };
   t.equal(wanted(pool(), pod("1", { affinity }), pod("1", { affinity }))?.length, 2);
@@ -71,7 +93,10 @@ t.test("a machine is idle if little is requested and its pods can move", async (
   t.strictSame(idle([pod("1", on2, { ownerReferences: [] })]), [], "nothing would recreate it");
   const scratch = { ...on2, volumes: [{ name: "v", emptyDir: {} }] };
   t.strictSame(idle([pod("1", scratch)]), [], "local data");
-  t.strictSame(idle([pod("1", scratch, { annotations: { "cluster-autoscaler.kubernetes.io/safe-to-evict": "true" } })]), ["n2"]);
+  t.strictSame(
+    idle([pod("1", scratch, { annotations: { "cluster-autoscaler.kubernetes.io/safe-to-evict": "true" } })]),
+    ["n2"],
+  );
   const budget = { metadata: { namespace: "a" }, spec: { selector: { matchLabels: { app: "web" } } } };
   t.strictSame(idle([pod("1", on2)], { budgets: [budget] }), [], "a budget allows no disruption");
 });

@@ -39,7 +39,8 @@ function simulate(seed: number): void {
   world.flakiness = 0;
   for (let step = 0; step < 400; step++) {
     // As the status advises.
-    if (world.status.state === "Paused") for (const [name, node] of world.nodes) if (!node.isReady) world.nodes.delete(name);
+    if (world.status.state === "Paused")
+      for (const [name, node] of world.nodes) if (!node.isReady) world.nodes.delete(name);
     checkedStep(world);
   }
   assert.equal(world.status.state, "Ready", world.status.message);

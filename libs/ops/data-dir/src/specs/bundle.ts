@@ -52,6 +52,11 @@ export function describeBundle(spec: ClusterSpec | HostSpec, root: string): Bund
   if ("role" in spec)
     return { files, manifest: { ...common, incarnation: spec.incarnation?.number } satisfies BundleManifest };
   const { masters, workers, runtime, balancedPort: basePort } = spec;
-  const local = { masters: masters.length, workers: workers.filter(({ pool }) => pool === undefined).length, runtime, basePort };
+  const local = {
+    masters: masters.length,
+    workers: workers.filter(({ pool }) => pool === undefined).length,
+    runtime,
+    basePort,
+  };
   return { files, manifest: { ...common, local } satisfies BundleManifest };
 }

@@ -25,7 +25,8 @@ export function drillWindow(spec: DrillSchedule, { sinceMs, nowMs }: { sinceMs: 
     throw usageError(`the window ${JSON.stringify(spec.window)} is invalid`, "use a duration from 10m to 24h");
   const afterMs = Math.max(nowMs - lookBackMs, Math.min(sinceMs, nowMs - windowMs + marginMs));
   const { latestMs, nextMs } = dueTimes(parsed(spec), { afterMs, nowMs });
-  const opened = latestMs === undefined ? undefined : { atMs: latestMs, mayStart: nowMs < latestMs + windowMs - marginMs };
+  const opened =
+    latestMs === undefined ? undefined : { atMs: latestMs, mayStart: nowMs < latestMs + windowMs - marginMs };
   return { opened: opened?.mayStart === false && opened.atMs < sinceMs ? undefined : opened, nextMs };
 }
 

@@ -27,14 +27,16 @@ export interface DrillObject {
   readonly kind?: string;
   readonly metadata: { readonly name: string; readonly resourceVersion?: string; readonly creationTimestamp?: string };
   readonly spec?: Partial<DrillSchedule> | undefined;
-  readonly status?: {
-    /** Newest first. */
-    readonly history?: readonly DrillRecord[];
-    /** The last window that was used or missed. */
-    readonly lastWindow?: string | undefined;
-    readonly nextWindow?: string | undefined;
-    readonly message?: string | undefined;
-  };
+  readonly status?:
+    | {
+        /** Newest first. */
+        readonly history?: readonly DrillRecord[];
+        /** The last window that was used or missed. */
+        readonly lastWindow?: string | undefined;
+        readonly nextWindow?: string | undefined;
+        readonly message?: string | undefined;
+      }
+    | undefined;
 }
 
 const drillHistoryMax = 50;

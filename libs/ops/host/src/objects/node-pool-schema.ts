@@ -58,7 +58,12 @@ export const nodePoolProperties = {
       labels: { type: "object", maxProperties: 100, additionalProperties: { type: "string" } },
       taints: { type: "array", description: "for new machines", maxItems: 20, items: taint },
       zones: { type: "array", description: "new machines go to the emptiest", maxItems: 20, items: dnsLabel },
-      maxReplacements: { type: "integer", description: "replacements in flight (default: 1)", minimum: 1, maximum: 100 },
+      maxReplacements: {
+        type: "integer",
+        description: "replacements in flight (default: 1)",
+        minimum: 1,
+        maximum: 100,
+      },
       replaceAfter: duration("how long a node may be not ready (default: 5m)"),
       joinTimeout: duration("how long a created machine may take to become ready (default: 15m)"),
       idleAfter: duration("how long a machine is idle before it is drained (default: 10m)"),

@@ -42,7 +42,9 @@ export class Autoscaler {
     const machines = pools.flatMap((pool) => pool.status?.machines ?? []);
     const isSettled = machines.every(({ phase }) => phase !== "Draining") && [...wanted.values()].flat().length === 0;
     const idleAfterMs = new Map(
-      shrinking.flatMap((pool) => (pool.status?.machines ?? []).map(({ name }) => [name, poolPolicy(pool).idleAfterMs])),
+      shrinking.flatMap((pool) =>
+        (pool.status?.machines ?? []).map(({ name }) => [name, poolPolicy(pool).idleAfterMs]),
+      ),
     );
     const ages = this.#idleTimers.observe(idleMachines([...idleAfterMs.keys()], view), performance.now());
     const idle = [...ages].find(([name, ageMs]) => ageMs >= (idleAfterMs.get(name) ?? Infinity))?.[0];

@@ -109,7 +109,8 @@ async function run({ folder, verb, env, input, signal }: Call): Promise<string> 
 }
 
 function startFailure(error: Error): string {
-  if (isCode(error, "ENOENT")) return "does not exist, or its first line names no interpreter (are its line ends CRLF?)";
+  if (isCode(error, "ENOENT"))
+    return "does not exist, or its first line names no interpreter (are its line ends CRLF?)";
   return isCode(error, "EACCES") ? "is not executable; run chmod +x" : `did not start: ${error.message}`;
 }
 

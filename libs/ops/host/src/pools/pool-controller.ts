@@ -52,7 +52,14 @@ export class PoolController {
     const pool = isDeleting ? stored : await withFinalizer(topology, stored, true);
     const context = this.#contextOf(pool, pass);
     if (typeof context === "string") {
-      const status = { desired: 0, ready: 0, machines: [], ...pool.status, state: "Failing", message: context } as const;
+      const status = {
+        desired: 0,
+        ready: 0,
+        machines: [],
+        ...pool.status,
+        state: "Failing",
+        message: context,
+      } as const;
       await writeStatus(pass, pool, status);
       if (isDeleting && status.machines.length === 0) await withFinalizer(topology, pool, false);
       return false;

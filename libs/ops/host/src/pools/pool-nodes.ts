@@ -8,7 +8,8 @@ export function factsOf(node: Node, pool: NodePool, zone: string | undefined): N
   const { metadata, spec, status } = node;
   const isNew = spec?.taints?.some(({ key }) => key === "node.kubernetes.io/not-ready") === true;
   return {
-    isReady: status?.conditions?.some((condition) => condition.type === "Ready" && condition.status === "True") === true,
+    isReady:
+      status?.conditions?.some((condition) => condition.type === "Ready" && condition.status === "True") === true,
     isPrepared: !isNew && hasLabels(node, pool, zone),
     isCordoned: spec?.unschedulable === true,
     zone: metadata?.labels?.[zoneLabel],
