@@ -16,7 +16,7 @@ export { systemdUnit, unitCacheFolder, unitEnvironmentFile, unitName } from "./m
 export { currentReadyCondition, isInRun, isPodReadyInRun, type RunPeriod } from "./machine/this-run.ts";
 export { clusterName, objectsGroup, type ClusterObject } from "./objects/definitions.ts";
 export { withRecord, type DrillObject, type DrillRecord, type DrillSchedule } from "./objects/drill-object.ts";
-export { nextDrillWindow } from "./drills/next-window.ts";
+export { nextDrillWindow } from "./objects/drills/next-window.ts";
 export { hostStatusOf, type HostStatus } from "./objects/host-objects.ts";
 export { callPeer, type FilesMessage, type PeersResponse } from "./peers/peer-client.ts";
 export { downloadBytes, downloadPath, runProbes, type Probe, type ProbesResponse } from "./peers/probes.ts";

@@ -3,7 +3,7 @@ import { chmod, mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import t, { type Test } from "tap";
-import { execProvider } from "../src/pools/exec-provider.ts";
+import { execProvider } from "../src/objects/pools/exec-provider.ts";
 
 const never = new AbortController().signal;
 const machine = {

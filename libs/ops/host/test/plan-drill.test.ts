@@ -1,5 +1,5 @@
 import t from "tap";
-import { planDrill } from "../src/drills/plan-drill.ts";
+import { planDrill } from "../src/objects/drills/plan-drill.ts";
 import { recordWithoutRun, withRecord, type DrillObject } from "../src/objects/drill-object.ts";
 
 /** Each call is one check by the leader, at a UTC time in January 2026. */

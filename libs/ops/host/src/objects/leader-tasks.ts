@@ -3,8 +3,8 @@ import { isDeepStrictEqual } from "node:util";
 import { callApi } from "@triarch/data-dir";
 import { turnHolder, type OperationsStatus } from "@triarch/host-plan";
 import { messageOf } from "@triarch/operation";
-import { DrillTask } from "../drills/drill-task.ts";
-import { PoolTask } from "../pools/pool-task.ts";
+import { DrillTask } from "./drills/drill-task.ts";
+import { PoolTask } from "./pools/pool-task.ts";
 import { clusterName, clustersPath, type ClusterObject } from "./definitions.ts";
 import type { LeaderPass, LeaderTask } from "./leader-task.ts";
 

@@ -18,10 +18,10 @@ import {
   type NodePoolStatus,
   type PoolMachine,
 } from "@triarch/pool-plan";
-import type { WorkerProvider } from "../machine/worker-provider.ts";
-import { nodePoolsPath, objectsGroup } from "../objects/definitions.ts";
-import { drainStep, setUnschedulable } from "../objects/drain.ts";
-import type { LeaderPass } from "../objects/leader-task.ts";
+import type { WorkerProvider } from "../../machine/worker-provider.ts";
+import { nodePoolsPath, objectsGroup } from "../definitions.ts";
+import { drainStep, setUnschedulable } from "../drain.ts";
+import type { LeaderPass } from "../leader-task.ts";
 import type { ScalingAdvice } from "./autoscaler.ts";
 import { execProvider } from "./exec-provider.ts";
 import { deleteToken, issueAgentConfig } from "./machine-token.ts";

@@ -3,7 +3,7 @@ import { parseCronSchedule } from "@triarch/api";
 import { parseDurationMs } from "@triarch/base";
 import { messageOf, usageError } from "@triarch/operation";
 import { dueTimes } from "@triarch/reconcile";
-import type { DrillSchedule } from "../objects/drill-object.ts";
+import type { DrillSchedule } from "../drill-object.ts";
 
 /** No drill starts in the last minutes of a window, so that its fault is healed before the window closes. */
 const marginMs = 5 * 60_000;

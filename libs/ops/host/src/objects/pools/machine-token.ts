@@ -3,7 +3,7 @@ import { bootstrapSecretName, bootstrapTokenSecret, generateBootstrapToken } fro
 import { callApi, readTls, type Topology } from "@triarch/data-dir";
 import { publicKeyPin } from "@triarch/pki";
 import { machineLabels, zoneLabel, poolLabel, type NodePool, type PoolMachine } from "@triarch/pool-plan";
-import { formatJoinToken, joinGroup, tokenHostKey } from "../join/protocol.ts";
+import { formatJoinToken, joinGroup, tokenHostKey } from "../../join/protocol.ts";
 
 const secretsPath = "/api/v1/namespaces/kube-system/secrets";
 

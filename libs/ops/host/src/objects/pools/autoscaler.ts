@@ -10,7 +10,7 @@ import {
   type ClusterView,
   type NodePool,
 } from "@triarch/pool-plan";
-import { listObjects } from "../objects/list-objects.ts";
+import { listObjects } from "../list-objects.ts";
 
 /** A simulation lists every pod, so it runs no more often than this, or than a fifth of a short `idleAfter`. */
 const simulationIntervalMs = 15_000;

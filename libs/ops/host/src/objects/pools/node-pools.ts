@@ -2,8 +2,8 @@
 import type { Node } from "@triarch/apimachinery";
 import { messageOf } from "@triarch/operation";
 import type { NodePool } from "@triarch/pool-plan";
-import type { LeaderPass } from "../objects/leader-task.ts";
-import { listObjects } from "../objects/list-objects.ts";
+import type { LeaderPass } from "../leader-task.ts";
+import { listObjects } from "../list-objects.ts";
 import { Autoscaler } from "./autoscaler.ts";
 import { PoolController } from "./pool-controller.ts";
 

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { decodeText, isFileName } from "@triarch/base";
 import { commandPath } from "@triarch/machine";
 import { isCode, messageOf, OperationError, printable } from "@triarch/operation";
-import type { WorkerProvider } from "../machine/worker-provider.ts";
+import type { WorkerProvider } from "../../machine/worker-provider.ts";
 
 export interface ExecProviderOptions {
   readonly providersDir: string;

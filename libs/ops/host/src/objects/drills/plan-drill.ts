@@ -1,6 +1,6 @@
 // Whether a scheduled drill starts now, and the status that says so. Pure.
 import { OperationError } from "@triarch/operation";
-import { recordWithoutRun, withRecord, type DrillObject } from "../objects/drill-object.ts";
+import { recordWithoutRun, withRecord, type DrillObject } from "../drill-object.ts";
 import { drillWindow, type DrillWindow } from "./drill-window.ts";
 
 export interface DrillPlan {

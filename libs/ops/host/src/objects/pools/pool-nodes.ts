@@ -2,7 +2,7 @@
 import type { Node } from "@triarch/apimachinery";
 import type { Topology } from "@triarch/data-dir";
 import { machineLabels, zoneLabel, type NodeFacts, type NodePool } from "@triarch/pool-plan";
-import { applyObject } from "../objects/host-objects.ts";
+import { applyObject } from "../host-objects.ts";
 
 export function factsOf(node: Node, pool: NodePool, zone: string | undefined): NodeFacts {
   const { metadata, spec, status } = node;

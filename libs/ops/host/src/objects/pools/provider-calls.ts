@@ -1,7 +1,7 @@
 // The provider calls of one pool that this server has in flight, and their results. A pass never waits for one.
 import { messageOf, OperationError } from "@triarch/operation";
 import type { CallState, PoolMachine } from "@triarch/pool-plan";
-import type { MachineRequest, WorkerProvider } from "../machine/worker-provider.ts";
+import type { MachineRequest, WorkerProvider } from "../../machine/worker-provider.ts";
 
 /** Further calls wait for a later pass. */
 export const callsInFlightMax = 16;

@@ -4,10 +4,10 @@ import { isDeepStrictEqual } from "node:util";
 import { callApi, type Topology } from "@triarch/data-dir";
 import type { OperationProgress } from "@triarch/host-plan";
 import { messageOf } from "@triarch/operation";
-import { drillsPath } from "../objects/definitions.ts";
-import { recordWithoutRun, withRecord, type DrillObject } from "../objects/drill-object.ts";
-import type { LeaderPass, LeaderTask } from "../objects/leader-task.ts";
-import { listObjects } from "../objects/list-objects.ts";
+import { drillsPath } from "../definitions.ts";
+import { recordWithoutRun, withRecord, type DrillObject } from "../drill-object.ts";
+import type { LeaderPass, LeaderTask } from "../leader-task.ts";
+import { listObjects } from "../list-objects.ts";
 import { runScheduledDrill, scheduledDrillMsMax } from "./scheduled-drill.ts";
 
 interface DrillTurn extends OperationProgress {

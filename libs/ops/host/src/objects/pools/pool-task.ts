@@ -1,9 +1,9 @@
 // Keeps the NodePools. A sync can list every pod and evict some, so it runs beside the reconciler's passes.
 import { messageOf } from "@triarch/operation";
 import type { NodePool } from "@triarch/pool-plan";
-import { nodePoolsPath } from "../objects/definitions.ts";
-import type { LeaderPass, LeaderTask } from "../objects/leader-task.ts";
-import { listObjects } from "../objects/list-objects.ts";
+import { nodePoolsPath } from "../definitions.ts";
+import type { LeaderPass, LeaderTask } from "../leader-task.ts";
+import { listObjects } from "../list-objects.ts";
 import type { NodePools } from "./node-pools.ts";
 
 /** After a sync the task rests this many times as long as that took, which bounds its share of a core. */

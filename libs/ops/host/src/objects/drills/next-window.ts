@@ -1,4 +1,4 @@
-import type { DrillSchedule } from "../objects/drill-object.ts";
+import type { DrillSchedule } from "../drill-object.ts";
 
 /** The cron parser is loaded only here and for a scheduled drill. @throws OperationError "usage" */
 export async function nextDrillWindow(schedule: DrillSchedule): Promise<number | undefined> {
