@@ -72,6 +72,10 @@ export class Lab {
     return this.#run("router", `ip link set dev ${name} down`);
   }
 
+  plug({ name }: TestHost): Promise<void> {
+    return this.#run("router", `ip link set dev ${name} up`);
+  }
+
   async destroy(): Promise<void> {
     await Promise.all(this.#hosts.map((host) => host.destroy()));
     for (const namespace of this.#namespaces) await runCommand("ip", ["netns", "del", namespace]);

@@ -27,6 +27,7 @@ export function registerLocalCommands(program: Command): void {
     .option("--log-level <levels>", "log level, optionally per component: info,raft=debug (default: info)")
     .action(lazy(async () => (await import("../commands/up.ts")).upCommand));
   addSettingFlags(up, "up");
+  up.addOption(new Option("--virtual-ip <ip>").hideHelp());
 
   program
     .command("down")

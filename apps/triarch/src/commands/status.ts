@@ -66,6 +66,10 @@ export function renderStatus(status: ClusterStatus): string {
   if (status.members.length > 0) parts.push(members);
   if (status.failuresTolerated !== null)
     parts.push(`tolerates ${status.failuresTolerated} more server failure${status.failuresTolerated === 1 ? "" : "s"}`);
+  if (status.virtualIp !== undefined) {
+    const { address, holders } = status.virtualIp;
+    parts.push(printable(`virtual IP ${address}: held by ${holders.join(", ") || "no server"}`));
+  }
   if (status.components.length > 0) parts.push(components);
   if (status.nodes.length > 0) parts.push(nodes);
   const snapshots = status.snapshots === undefined ? undefined : snapshotLine(status.snapshots, Date.now());

@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import colours from "picocolors";
-import { clusterPaths, settingsFromFlags, type ClusterPaths } from "@triarch/data-dir";
+import { clusterPaths, localVirtualIpError, settingsFromFlags, type ClusterPaths } from "@triarch/data-dir";
 import { settingsOf } from "@triarch/host-plan";
 import { startLocalCluster, type LocalClusterOptions, type RunningCluster } from "@triarch/provision";
 import { terminalProgress } from "../output/progress.ts";
@@ -8,9 +8,12 @@ import { terminalProgress } from "../output/progress.ts";
 export interface UpOptions extends Omit<LocalClusterOptions, "settings" | "logLevel"> {
   readonly detach?: boolean;
   readonly logLevel?: string;
+  /** Accepted only to be rejected with a remedy. */
+  readonly virtualIp?: string;
 }
 
 export async function upCommand(options: UpOptions, signal: AbortSignal): Promise<number> {
+  if (options.virtualIp !== undefined) throw localVirtualIpError();
   const progress = terminalProgress();
   const settings = settingsFromFlags(options, settingsOf("up"));
   let cluster: RunningCluster | undefined;

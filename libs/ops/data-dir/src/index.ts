@@ -46,6 +46,7 @@ export {
 } from "./settings/parse-settings.ts";
 export { digestOf, isDigest, sharedFileBytesMax, SharedFiles } from "./settings/shared-files.ts";
 export { validateSharedSettings } from "./settings/validate-shared.ts";
+export { localVirtualIpError } from "./settings/virtual-ip.ts";
 export {
   advertisedApiPort,
   clusterPaths,

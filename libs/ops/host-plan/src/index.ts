@@ -54,3 +54,10 @@ export {
 export { turnHolder, type OperationProgress, type OperationsStatus } from "./model/operations.ts";
 export { virtualIpUrl } from "./model/virtual-ip.ts";
 export { ConditionTimers } from "./lifecycle/condition-timers.ts";
+export {
+  planVirtualIp,
+  virtualIpReport,
+  type VirtualIpPeer,
+  type VirtualIpReport,
+  type VirtualIpView,
+} from "./virtual-ip/plan-virtual-ip.ts";

@@ -3,6 +3,7 @@ import { readFile } from "node:fs/promises";
 import {
   digestOf,
   isDigest,
+  localVirtualIpError,
   parseSettings,
   sharedFileBytesMax,
   SharedFiles,
@@ -84,6 +85,7 @@ export async function validateProposal(
   { settings, files }: Proposal,
   { settled, target }: RolloutStatus,
 ): Promise<void> {
+  if (cluster.directory?.kind === "local" && settings["virtual-ip"] !== undefined) throw localVirtualIpError();
   validateSharedSettings(settings, settled);
   const digestIn = (values: SharedSettings): string => setting(values, "encryption-provider-config");
   const read = async (digest: string) =>

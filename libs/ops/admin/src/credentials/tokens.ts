@@ -5,7 +5,7 @@ import { resourceRefs, type KubeClient } from "@triarch/client";
 import { publicKeyPin } from "@triarch/pki";
 import { connectWith, ownEndpoint, readTls, requireDataDirectory, type DirectoryOf } from "@triarch/data-dir";
 import { formatJoinToken, joinGroup, parseJoinToken } from "@triarch/host";
-import type { HostRole } from "@triarch/host-plan";
+import { virtualIpUrl, type HostRole } from "@triarch/host-plan";
 
 const namespace = "kube-system";
 
@@ -31,7 +31,7 @@ export function createJoinToken(dataDir: string, { role, ttl, description }: Tok
       bootstrapTokenSecret(bootstrap, { groups: [joinGroup(role)], expiresAtMs, description }),
     );
     const token = formatJoinToken({ bootstrap, caPin: publicKeyPin((await readTls(paths, "admin")).caPem) });
-    return { token, joinUrl: ownEndpoint(spec).apiUrl, expiresAtMs };
+    return { token, joinUrl: virtualIpUrl(spec.settings) ?? ownEndpoint(spec).apiUrl, expiresAtMs };
   });
 }
 

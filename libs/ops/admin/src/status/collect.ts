@@ -25,6 +25,7 @@ import { hostsOf } from "./host-problems.ts";
 import { queryMembers, responseTimeoutMs, type MemberStatus } from "./members.ts";
 import { clusterProblems, toleratedFailures } from "./problems.ts";
 import { scheduleReportOf, type ScheduleReport } from "./snapshots.ts";
+import { readVirtualIp, type VirtualIpStatus } from "./virtual-ip.ts";
 
 /** Also the form of `-o json`, so fields are only added. */
 export interface ClusterStatus extends Pick<ApiStatus, "components" | "nodes"> {
@@ -36,6 +37,8 @@ export interface ClusterStatus extends Pick<ApiStatus, "components" | "nodes"> {
   readonly failuresTolerated: number | null;
   readonly members: readonly MemberStatus[];
   readonly hosts: readonly NamedHostStatus[];
+  /** Absent if the cluster has none, and on an agent. */
+  readonly virtualIp?: VirtualIpStatus | undefined;
   /** Of this machine. */
   readonly processes: readonly Pick<ProcessStatus, "name" | "pid" | "state" | "restarts">[];
   /** Undefined: no member responded. */
@@ -70,9 +73,10 @@ async function clusterStatus(cluster: ClusterConnection): Promise<ClusterStatus>
     const master = masters.find(({ name }) => name === member);
     return machine?.processes.find(({ name }) => name === master?.process)?.pid;
   };
-  const [members, direct] = await Promise.all([
+  const [members, direct, virtualIp] = await Promise.all([
     queryMembers(cluster.servers, cluster.etcdTls, pidOf),
     readReports(cluster),
+    readVirtualIp(cluster),
   ]);
   const leader = members.find(({ role }) => role === "leader");
   const hasQuorum =
@@ -82,7 +86,7 @@ async function clusterStatus(cluster: ClusterConnection): Promise<ClusterStatus>
     hasQuorum ? fromApi(cluster.connect("triarch-status", responseTimeoutMs), readApiStatus, failedReads) : undefined,
     leader && readSchedules(cluster, leader, failedReads),
   ]);
-  const facts = { ...direct, nowMs: Date.now(), machine, members, api, backups: schedules, failedReads };
+  const facts = { ...direct, nowMs: Date.now(), machine, members, api, backups: schedules, virtualIp, failedReads };
   return summarize(cluster, facts, {
     isServing: leader !== undefined || api !== undefined,
     snapshots: schedules,
@@ -121,6 +125,7 @@ function summarize(
     components: facts.api?.components ?? [],
     nodes: facts.api?.nodes ?? [],
     hosts: hostsOf(facts),
+    virtualIp: facts.virtualIp,
     processes: (facts.machine?.processes ?? []).map(({ name, pid, state, restarts }) => ({
       name,
       pid,

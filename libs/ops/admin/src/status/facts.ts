@@ -5,6 +5,7 @@ import type { DirectReports } from "../cluster/reports.ts";
 import type { ApiStatus } from "./api-status.ts";
 import type { MemberStatus } from "./members.ts";
 import type { ScheduleReport } from "./snapshots.ts";
+import type { VirtualIpStatus } from "./virtual-ip.ts";
 
 /** Everything that `status` has observed. */
 export interface StatusFacts extends DirectReports {
@@ -16,6 +17,7 @@ export interface StatusFacts extends DirectReports {
   /** Undefined without a quorum. */
   readonly api: Pick<ApiStatus, "nodes" | "agents" | "rollout" | "manifests"> | undefined;
   readonly backups: ScheduleReport | undefined;
+  readonly virtualIp?: VirtualIpStatus | undefined;
   /** Reads that failed although there was a leader. */
   readonly failedReads: readonly string[];
 }
@@ -38,6 +40,7 @@ export interface StatusProblem {
     | "member"
     | "etcdUnreachable"
     | "readFailed"
+    | "virtualIp"
     | "keysDiffer"
     | "hostBlocked"
     | "hostDisagrees"

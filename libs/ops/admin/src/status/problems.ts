@@ -5,6 +5,7 @@ import type { StatusFacts, StatusProblem } from "./facts.ts";
 import { hostProblems, hostsOf, keyProblems, splitProblems } from "./host-problems.ts";
 import { memberProblems } from "./members.ts";
 import { backupProblems } from "./snapshots.ts";
+import { virtualIpProblems } from "./virtual-ip.ts";
 
 /** This machine first, then the store, the hosts, and what can wait. */
 export function clusterProblems(facts: StatusFacts): readonly StatusProblem[] {
@@ -13,6 +14,7 @@ export function clusterProblems(facts: StatusFacts): readonly StatusProblem[] {
     ...machineProblems(facts),
     ...splitProblems(facts),
     ...storeProblems(facts),
+    ...virtualIpProblems(facts.virtualIp, facts.api !== undefined),
     ...facts.failedReads.map((message): StatusProblem => ({ code: "readFailed", message, remedy })),
     ...keyProblems(facts),
     ...hostsOf(facts).flatMap(hostProblems),

@@ -49,7 +49,12 @@ export function apiServerNames(settings: Settings): readonly string[] {
     service,
     `${service}.${setting(settings, "cluster-domain")}`,
   ];
-  return [...builtIn, serviceAddress(settings, 1), ...settingList(settings, "tls-san")];
+  return [
+    ...builtIn,
+    serviceAddress(settings, 1),
+    ...settingList(settings, "tls-san"),
+    ...settingList(settings, "virtual-ip"),
+  ];
 }
 
 /** The kubeconfig file of an identity. */

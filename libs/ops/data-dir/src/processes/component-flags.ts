@@ -146,7 +146,7 @@ function reservedPorts({ masters, hostProxy, urls }: Topology, worker?: WorkerPl
 function routingFlags({ settings, urls }: Topology): Flags {
   const serverHosts = urls.apiFromWorkers.map((url) => new URL(url).hostname.replace(/^\[|\]$/g, ""));
   return {
-    "server-ip": serverHosts.filter((host) => isIP(host) !== 0),
+    "server-ip": [...serverHosts.filter((host) => isIP(host) !== 0), ...settingList(settings, "virtual-ip")],
     "cluster-cidr": setting(settings, "cluster-cidr"),
     "service-cidr": setting(settings, "service-cidr"),
     "cluster-domain": setting(settings, "cluster-domain"),

@@ -47,7 +47,9 @@ export function processesOf(topology: Topology): readonly HostProcess[] {
       const words = spec.command.filter(
         (word, i, all) => ![word, all[i - 1]].some((flag) => flagsWithoutRestart.includes(flag ?? "")),
       );
-      return { ...spec, host, fingerprint: words.join("\0") };
+      // The virtual IP is among the servers' addresses, and a kube-proxy cannot learn it from the API.
+      const virtualIp = spec.command.includes("--server-ip") ? settingList(topology.settings, "virtual-ip") : [];
+      return { ...spec, host, fingerprint: [...words, ...virtualIp].join("\0") };
     };
   const members = masters.filter(({ store }) => store !== undefined);
   const seenBy = ({ logLevel }: MasterPlan): Topology =>

@@ -23,6 +23,7 @@ import {
   type SettingType,
 } from "@triarch/host-plan";
 import { OperationError, usageError } from "@triarch/operation";
+import { checkVirtualIp } from "./virtual-ip.ts";
 
 /** A lower-case DNS subdomain, as Kubernetes requires of node names. */
 export function isDnsName(value: string): boolean {
@@ -149,6 +150,7 @@ function checkConsistency(settings: Settings): void {
     throw usageError("--authentication-config cannot be combined with --oidc-* flags", "list the issuer in the file");
   checkWebhooks(settings);
   checkAdmission(settings);
+  checkVirtualIp(settings);
 }
 
 function checkWebhooks(settings: Settings): void {

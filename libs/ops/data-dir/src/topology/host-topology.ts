@@ -1,5 +1,5 @@
 import { isIPv6 } from "node:net";
-import { hostPort, isEnabled, setting, settingNumber } from "@triarch/host-plan";
+import { hostPort, isEnabled, setting, settingNumber, virtualIpUrl } from "@triarch/host-plan";
 import { describeBundle } from "../specs/bundle.ts";
 import { ownEndpoint, type HostPaths, type HostSpec, type StoreIdentity } from "../specs/host-spec.ts";
 import { isFree } from "./ports.ts";
@@ -49,7 +49,12 @@ export function hostTopology(spec: HostSpec, paths: HostPaths, busyHealthPorts: 
     masters: spec.role === "server" ? [{ ...masterPlan(spec, paths), ...elected }] : [],
     workers: hasWorker(spec) ? [worker] : [],
     hostProxy: !hasWorker(spec) && managesNetwork(spec) ? { ...component("kube-proxy"), ip } : undefined,
-    urls: { kubectl: api[0] ?? "", api, apiFromWorkers: api, etcd: servers.map((server) => server.etcdUrl) },
+    urls: {
+      kubectl: virtualIpUrl(settings) ?? api[0] ?? "",
+      api,
+      apiFromWorkers: api,
+      etcd: servers.map((server) => server.etcdUrl),
+    },
   };
 }
 

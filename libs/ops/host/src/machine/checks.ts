@@ -131,10 +131,16 @@ async function checkDisk(folder: string): Promise<Check> {
 }
 
 /** The address of the interface with the default route, else the only address. IPv4 is preferred. */
-export async function detectAddress(): Promise<string> {
+export async function detectAddress(virtualIp?: string): Promise<string> {
   const read = (name: string): Promise<string> => readFile(`/proc/net/${name}`, "utf8").catch(() => "");
   const [routes, routes6, addresses6] = await Promise.all([read("route"), read("ipv6_route"), read("if_inet6")]);
-  const candidates = addressCandidates({ interfaces: networkInterfaces(), routes, routes6, addresses6 });
+  const interfaces = Object.fromEntries(
+    Object.entries(networkInterfaces()).map(([name, infos]) => [
+      name,
+      infos?.filter(({ address }) => address !== virtualIp),
+    ]),
+  );
+  const candidates = addressCandidates({ interfaces, routes, routes6, addresses6 });
   if (candidates[0] !== undefined && candidates.length === 1) return candidates[0];
   const message = `cannot choose this host's address (found: ${candidates.join(", ") || "none"})`;
   throw new OperationError("hostCheckFailed", message, { remedy: "pass --advertise-address" });

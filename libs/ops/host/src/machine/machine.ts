@@ -9,6 +9,7 @@ import type {
   ObservedHost,
   Peer,
   Quorum,
+  Settings,
   SettingsTarget,
 } from "@triarch/host-plan";
 import type { WorkerProvider } from "./worker-provider.ts";
@@ -40,6 +41,8 @@ export interface HostNetwork {
   openPort(): Promise<void>;
   /** The content of a shared file, from any server that has it. */
   fetchFile(digest: string): Promise<Uint8Array>;
+  /** @throws OperationError "usage" if this host could not hold the virtual IP of these settings */
+  validateVirtualIp(settings: Settings): Promise<void>;
   confirmJoin(): Promise<void>;
   /** A server's chores while it has a quorum. */
   maintain(quorum: Quorum): Promise<void>;

@@ -1,16 +1,22 @@
 // GET /v1/virtual-ip on a server's supervisor port. It needs neither a quorum nor a client certificate.
+import type { VirtualIpReport } from "@triarch/host-plan";
 import type { JsonRequest } from "@triarch/supervisor";
 import { callServer } from "../join/join-client.ts";
 
 export interface VirtualIpResponse {
   /** The address that this server holds or is about to hold. */
   readonly held?: string | undefined;
+  /** Its setting. */
+  readonly address?: string | undefined;
+  readonly election?: VirtualIpReport | undefined;
+  /** Why its last attempt to hold the address failed. */
+  readonly problem?: string | undefined;
 }
 
 /** @throws HttpFailure 404 from a server of 0.2.0; OperationError "unavailable" */
-export async function probeVirtualIp(
+export function probeVirtualIp(
   server: { readonly apiUrl: string; readonly caPem: string },
   options: JsonRequest,
-): Promise<string | undefined> {
-  return (await callServer<VirtualIpResponse>(server, "virtual-ip", undefined, options)).held;
+): Promise<VirtualIpResponse> {
+  return callServer<VirtualIpResponse>(server, "virtual-ip", undefined, options);
 }

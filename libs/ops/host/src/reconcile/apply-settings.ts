@@ -9,6 +9,7 @@ import {
   type DesiredHost,
   type HostSettings,
   type SettingName,
+  type Settings,
   type SettingsTarget,
   type SharedSettings,
 } from "@triarch/host-plan";
@@ -17,6 +18,7 @@ import { hasFailed, OperationError } from "@triarch/operation";
 export interface SettingsSource {
   readonly files: SharedFiles;
   readonly fetchFile: ((digest: string) => Promise<Uint8Array>) | undefined;
+  readonly validateVirtualIp: (settings: Settings) => Promise<void>;
 }
 
 /** @returns the settings on trial, or the unchanged ones with the reason. @throws OperationError "unavailable" */
@@ -36,6 +38,7 @@ export async function settingsAfter(
     const given: Record<string, string | readonly string[]> = {};
     for (const name of changed) given[name] = await localValue(name, target.values, source);
     const next = mergeSettings(values, given);
+    if (changed.includes("virtual-ip") && next["virtual-ip"] !== undefined) await source.validateVirtualIp(next);
     if (changed.includes("encryption-provider-config")) {
       const { requireSafeKeyChange } = await import("./key-change.ts");
       await requireSafeKeyChange({ from: inEffect, to: target.values }, source.files);

@@ -1,6 +1,6 @@
 // Carries out one action of a plan.
 import { assertDefined, assertNever } from "@triarch/base";
-import { setStoreAside, writeStoreTag, type SharedFiles } from "@triarch/data-dir";
+import { localVirtualIpError, setStoreAside, writeStoreTag, type SharedFiles } from "@triarch/data-dir";
 import type { DesiredHost, HostAction } from "@triarch/host-plan";
 import type { Machine } from "../machine/machine.ts";
 import { settingsAfter } from "./apply-settings.ts";
@@ -58,6 +58,7 @@ export async function execute(
       const settings = await settingsAfter(desired, action.target, {
         files,
         fetchFile: network && ((digest) => network.fetchFile(digest)),
+        validateVirtualIp: (next) => network?.validateVirtualIp(next) ?? Promise.reject(localVirtualIpError()),
       });
       await machine.record(name, { settings });
       if (settings.failure !== undefined) say(`cannot apply the new settings: ${settings.failure.reason}`);

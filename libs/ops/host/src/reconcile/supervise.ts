@@ -22,6 +22,7 @@ export interface SuperviseOptions {
   readonly mastersOnly?: boolean | undefined;
   /** Further requests of the control socket. */
   readonly requests?: SupervisorOptions["requests"];
+  readonly aroundMasterStop?: SupervisorOptions["aroundMasterStop"];
 }
 
 export interface Supervised {
@@ -32,11 +33,13 @@ export interface Supervised {
 }
 
 /** Starts nothing. */
-export function supervise({ machine, say, mastersOnly = false, requests }: SuperviseOptions): Supervised {
+export function supervise(options: SuperviseOptions): Supervised {
+  const { machine, say, mastersOnly = false, requests, aroundMasterStop } = options;
   const supervisor: Supervisor = new Supervisor({
     paths: machine.topology.paths,
     say,
     logSizeBytesMax: () => settingNumber(machine.topology.settings, "log-max-size") * 1024 * 1024,
+    aroundMasterStop,
     obstacle: (spec) => storeObstacle(machine, spec),
     candidateExited: ({ name }, lease) => {
       releaseLease(machine.topology, lease, supervisor.signal).then(

@@ -29,6 +29,7 @@ import { requirePassed } from "../machine/check.ts";
 import { checkPorts, checkSystem, detectAddress, isOwnAddress } from "../machine/checks.ts";
 import { checkSurroundings } from "../machine/environment-checks.ts";
 import { withDetectedRuntime } from "../machine/cri-checks.ts";
+import { requireHoldable, requireUnused } from "../virtual-ip/validate.ts";
 import type { HostOptions } from "./host-options.ts";
 import { InstalledHost } from "./installed-host.ts";
 import type { HostContext } from "./run-host.ts";
@@ -50,6 +51,7 @@ export async function enroll(options: HostOptions, context: HostContext): Promis
   }
   const outline = await outlineOf({ ...options, settings: mergeSettings(undefined, settings) });
   await preflight(outline, paths, context);
+  await requireUnused(outline, paths.pki);
   const clusterId = randomBytes(3).toString("hex");
   const spec = asFirstServer({ formatVersion: 1, ...outline, clusterId }, clusterId, "new");
   await writeHostSpec(paths, spec);
@@ -98,6 +100,7 @@ async function joinCluster(
     );
     const settings = mergeSettings({ ...response.settings, ...Object.fromEntries(own) }, options.settings);
     await preflight({ role, name, address, settings }, paths, context);
+    await requireHoldable({ role, name, address, settings });
     await requireSameKeys(options.settings, response);
     const { clusterId, servers, incarnation } = response;
     const spec: HostSpec = {
@@ -169,6 +172,7 @@ async function reopen(host: InstalledHost, options: HostOptions, context: HostCo
   const isMoving =
     requested !== undefined || (spec.addressHistory?.isLocal === true && !(await isOwnAddress(spec.address)));
   await (isMoving ? requireFiles(settings) : preflight({ ...spec, settings }, paths, context));
+  if (settings["virtual-ip"] !== spec.settings["virtual-ip"]) await requireUnused({ ...spec, settings }, paths.pki);
   const addressHistory =
     requested === undefined
       ? spec.addressHistory

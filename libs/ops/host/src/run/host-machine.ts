@@ -1,10 +1,12 @@
 // Presents a server or an agent to the reconciler.
 import { readTls, withHostChange } from "@triarch/data-dir";
+import { setting } from "@triarch/host-plan";
 import { hasFailed, messageOf, OperationError } from "@triarch/operation";
 import { detectAddress, isOwnAddress } from "../machine/checks.ts";
 import type { Machine } from "../machine/machine.ts";
 import { callPeer, type FilesMessage } from "../peers/peer-client.ts";
 import type { PeerExchange } from "../peers/peer-exchange.ts";
+import { requireUnused } from "../virtual-ip/validate.ts";
 import type { InstalledHost } from "./installed-host.ts";
 import type { ServerChores } from "./server-chores.ts";
 import type { SupervisorPort } from "./supervisor-port.ts";
@@ -33,12 +35,17 @@ export function hostMachine({ host, exchange, port, say }: HostMachineParts): Ma
       address: async () => {
         const hasAddress = await isOwnAddress(host.spec.address);
         const isGone = !hasAddress && host.spec.addressHistory?.isLocal === true;
-        return { hasAddress, detectedAddress: isGone ? await detectAddress().catch(() => undefined) : undefined };
+        const virtualIp = setting(host.spec.settings, "virtual-ip");
+        return {
+          hasAddress,
+          detectedAddress: isGone ? await detectAddress(virtualIp).catch(() => undefined) : undefined,
+        };
       },
       exchange: (own) => exchange.exchange(own),
       portState: () => port.state(),
       openPort: () => port.open(),
       fetchFile: (digest) => fetchFile(host, digest),
+      validateVirtualIp: (settings) => requireUnused({ ...host.spec, settings }, host.paths.pki),
       confirmJoin: async () => {
         await host.update({ joining: undefined });
         // A server that rejects it has forgotten the join, and repeating it would not help.

@@ -20,6 +20,7 @@ import { verifiedIncarnation } from "../peers/incarnation-signature.ts";
 import type { FilesMessage, PeersRequest, PeersResponse } from "../peers/peer-client.ts";
 import type { PeerExchange } from "../peers/peer-exchange.ts";
 import type { Supervised } from "../reconcile/supervise.ts";
+import type { VirtualIp } from "../virtual-ip/virtual-ip.ts";
 import type { InstalledHost } from "./installed-host.ts";
 import { callerOf, requireAdministrator } from "./supervisor-port.ts";
 
@@ -36,6 +37,7 @@ export interface PortRoutesOptions {
   readonly exchange: PeerExchange;
   readonly supervised: () => Supervised;
   readonly faults: FaultHandler | undefined;
+  readonly virtualIp: VirtualIp;
   readonly say: (line: string) => void;
 }
 
@@ -53,6 +55,7 @@ export class PortRoutes {
     if (this.#options.host.spec.role !== "server")
       throw new HttpFailure(404, "this host is an agent", "use the address of a server");
     if (route === "GET /v1/info") return this.#info();
+    if (route === "GET /v1/virtual-ip") return this.#options.virtualIp.response;
     if (route === "POST /v1/peers") return this.#peers(request);
     if (route === "POST /v1/probes") return (await import("./probe-routes.ts")).handleProbes(request);
     if (route === "POST /v1/files") return this.#files(request);

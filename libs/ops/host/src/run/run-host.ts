@@ -10,6 +10,7 @@ import { Unavailable } from "../join/join-client.ts";
 import { ServiceNotifier } from "../machine/systemd-notify.ts";
 import { PeerExchange } from "../peers/peer-exchange.ts";
 import { supervise } from "../reconcile/supervise.ts";
+import { VirtualIp } from "../virtual-ip/virtual-ip.ts";
 import { hostMachine } from "./host-machine.ts";
 import type { InstalledHost } from "./installed-host.ts";
 import { PortRoutes } from "./port-routes.ts";
@@ -28,9 +29,14 @@ export async function runHost(host: InstalledHost, { signal, say }: HostContext)
     ? (await import("./faults.ts")).faultHandler(host.paths, say)
     : undefined;
   const exchange = new PeerExchange({ desired: () => host.desired, paths: host.paths, joinUrl: host.joinUrl });
-  const routes = new PortRoutes({ host, exchange, faults, say, supervised: () => supervised });
+  const virtualIp = new VirtualIp(host, say);
+  const routes = new PortRoutes({ host, exchange, faults, virtualIp, say, supervised: () => supervised });
   const port = new SupervisorPort(host, (request) => routes.handle(request));
-  const supervised = supervise({ machine: hostMachine({ host, exchange, port, say }), say });
+  const supervised = supervise({
+    machine: hostMachine({ host, exchange, port, say }),
+    say,
+    aroundMasterStop: (stop) => virtualIp.whileWithdrawn(stop),
+  });
   const { supervisor, reconciler } = supervised;
   const watch = new StartWatch(host, supervisor, say);
   const stop = (): void => void supervisor.stop("requested");
@@ -43,6 +49,7 @@ export async function runHost(host: InstalledHost, { signal, say }: HostContext)
     if (signal.aborted) stop();
     signal.addEventListener("abort", stop, { once: true });
     await reconciler.run(async ([outcome]) => {
+      await virtualIp.follow();
       await watch.afterPass(outcome);
       const state = outcome?.report.state;
       if (state?.kind === "ready") await notifier.update(`${host.spec.role} ${host.spec.name} is ready`, true);
@@ -52,6 +59,7 @@ export async function runHost(host: InstalledHost, { signal, say }: HostContext)
     failure = { error };
   }
   stopped.abort();
+  await virtualIp.close();
   const isInterruptedJoin = host.spec.joining === true && (failure !== undefined || signal.aborted);
   const withdrawn = isInterruptedJoin && (await withdraw(host, say));
   port.close();

@@ -29,6 +29,8 @@ export interface SupervisorOptions {
   readonly obstacle?: (spec: ProcessSpec) => string | undefined;
   /** A run of a leader election candidate has exited, and not because of the shutdown. */
   readonly candidateExited?: (spec: ProcessSpec, lease: LeaseCandidate) => void;
+  /** Wraps the graceful stop of a master, for work that must come before it. */
+  readonly aroundMasterStop?: ((stop: () => Promise<void>) => Promise<void>) | undefined;
   /** Further requests of the control socket, by the first segment of their path. */
   readonly requests?: Readonly<Record<string, (body: unknown) => Promise<unknown>>>;
   /** Further gauges for /metrics. */
@@ -77,11 +79,12 @@ export class Supervisor {
   add(spec: ProcessSpec): void {
     if (this.signal.aborted) return;
     assert(!this.processes.has(spec.name), `process ${spec.name} is added once`);
-    const { paths, say, obstacle, candidateExited } = this.options;
+    const { paths, say, obstacle, candidateExited, aroundMasterStop } = this.options;
     const child = new SupervisedProcess(spec, paths, {
       say,
       changed: () => this.#writeState(),
       obstacle: () => obstacle?.(spec),
+      aroundStop: (stop) => (spec.group === "master" ? aroundMasterStop?.(stop) : undefined),
       candidateExited: (lease) => {
         if (!this.signal.aborted) candidateExited?.(spec, lease);
       },

@@ -27,6 +27,8 @@ export interface ProcessHooks {
   obstacle?(): string | undefined;
   /** A run of a leader election candidate has exited. */
   candidateExited?(lease: LeaseCandidate): void;
+  /** Calls `stop`, which ends a run gracefully. */
+  aroundStop?(stop: () => Promise<void>): Promise<void> | undefined;
 }
 
 export class SupervisedProcess {
@@ -138,6 +140,10 @@ export class SupervisedProcess {
       this.#state = "stopped";
       return;
     }
+    await (this.#hooks.aroundStop?.(() => this.#stopRun(child)) ?? this.#stopRun(child));
+  }
+
+  async #stopRun(child: Run): Promise<void> {
     const timer = setTimeout(() => {
       this.#hooks.say(`${this.spec.name} did not exit within ${stopTimeoutMs / 1000} s; killing it`);
       child.kill();

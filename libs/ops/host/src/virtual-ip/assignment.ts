@@ -1,0 +1,104 @@
+// The virtual IP on this machine's interface. It has a lifetime in the kernel, so it also leaves a server whose
+// supervisor hangs or was killed.
+import { isIPv6 } from "node:net";
+import { setTimeout as delay } from "node:timers/promises";
+import { runCommand, tryCommand } from "@triarch/machine";
+import { hostPort } from "@triarch/host-plan";
+import { announcementOf } from "./announcement.ts";
+import { hostRoute, type Link } from "./link.ts";
+
+export const lifetimeMs = 4_000;
+const renewalIntervalMs = 1_000;
+/** Announcements get lost, and a former holder may still answer requests, so the first ones follow quickly. */
+const announcementGapsMs = [100, 200, 400, 800, 1_000, 1_000, 1_000];
+const announcementIntervalMs = 10_000;
+/** New connections wait for the successor meanwhile, so this is short. */
+const drainMsMax = 1_500;
+const drainCheckMs = 100;
+const quick = { timeoutMs: 3_000 };
+
+export class Assignment {
+  readonly #address: string;
+  readonly #link: Link;
+  #renewedAtMs = -Infinity;
+  #announcements = 0;
+  #announceAtMs = 0;
+  #isDraining = false;
+
+  constructor(address: string, link: Link) {
+    this.#address = address;
+    this.#link = link;
+  }
+
+  /** This process was paused for so long that the kernel has removed the address. */
+  get hasExpired(): boolean {
+    return performance.now() - this.#renewedAtMs > lifetimeMs;
+  }
+
+  /** Adds the address or extends its lifetime, when that is due. As a deprecated address it is never a source. */
+  async renew(): Promise<void> {
+    const nowMs = performance.now();
+    if (nowMs - this.#renewedAtMs < renewalIntervalMs) return;
+    const lifetimes = ["valid_lft", String(lifetimeMs / 1_000), "preferred_lft", "0"];
+    const flags = isIPv6(this.#address) ? ["nodad"] : [];
+    await runCommand("ip", ["address", "replace", ...this.#selector(), ...flags, ...lifetimes], quick);
+    this.#renewedAtMs = nowMs;
+  }
+
+  /** Sends an announcement, when one is due. */
+  async announce(): Promise<void> {
+    if (performance.now() < this.#announceAtMs) return;
+    this.#announceAtMs = performance.now() + (announcementGapsMs[this.#announcements++] ?? announcementIntervalMs);
+    const { sendFrame } = await import("./packet-socket.ts");
+    sendFrame(this.#link.device, announcementOf(this.#address, this.#link.mac));
+  }
+
+  restartAnnouncements(): void {
+    this.#announcements = 0;
+    this.#announceAtMs = 0;
+  }
+
+  /**
+   * Lets open connections finish, because the successor would reset them. A new one is not refused: its SYN is
+   * dropped, and the client's kernel sends it again, to the successor. Without iptables it does nothing.
+   */
+  async drain(): Promise<void> {
+    this.#isDraining = await synFilter("-I", this.#address);
+    const deadlineMs = performance.now() + drainMsMax;
+    while (this.#isDraining && performance.now() < deadlineMs && (await this.#connections()) !== "")
+      await delay(drainCheckMs);
+    await this.#resetConnections();
+  }
+
+  async remove(): Promise<void> {
+    await this.#resetConnections();
+    await tryCommand("ip", ["address", "del", ...this.#selector()], quick);
+    if (this.#isDraining) await synFilter("-D", this.#address);
+  }
+
+  /** An idle watch would otherwise learn of the move only at its client's next ping. */
+  async #resetConnections(): Promise<void> {
+    await this.#connections("--kill");
+  }
+
+  async #connections(...flags: readonly string[]): Promise<string> {
+    const filter = ["state", "established", "state", "syn-recv", "src", hostPort(this.#address, "*")];
+    return (await tryCommand("ss", ["--no-header", "--tcp", "--numeric", ...flags, ...filter], quick)).stdout.trim();
+  }
+
+  #selector(): readonly string[] {
+    return [hostRoute(this.#address), "dev", this.#link.device];
+  }
+}
+
+/** Removes the rule of a supervisor that was killed during a drain. */
+export async function removeLeftOverFilter(address: string): Promise<void> {
+  await synFilter("-D", address);
+}
+
+/** @returns whether it succeeded */
+async function synFilter(operation: "-I" | "-D", address: string): Promise<boolean> {
+  const rule = ["INPUT", "-d", address, "-p", "tcp", "--syn", "-m", "comment", "--comment", "triarch-virtual-ip"];
+  const tool = isIPv6(address) ? "ip6tables" : "iptables";
+  return (await tryCommand(tool, ["-w", "2", operation, ...rule, "-j", "DROP"], quick)).exitCode === 0;
+}

@@ -1,0 +1,72 @@
+// Follows what one other server reports about the virtual IP.
+import { readFile } from "node:fs/promises";
+import { serverCommonName } from "@triarch/data-dir";
+import { addressOf, type VirtualIpPeer, type VirtualIpReport } from "@triarch/host-plan";
+import { supervisorUrl } from "../join/protocol.ts";
+import type { VirtualIpResponse } from "../peers/virtual-ip-probe.ts";
+import { knock, Poller, pollTicks, tickMs, type PollResponse } from "./polling.ts";
+
+/** A server whose port accepts no connection for this long has lost its power, its link or its supervisor. */
+const unreachableMsMax = 700;
+/** One whose kernel still accepts connections may only be busy. Its address expires soon after this time. */
+const silentMsMax = 3_000;
+
+export class PeerWatch {
+  readonly #address: string;
+  readonly #url: string;
+  readonly #poller: Poller;
+  #report: VirtualIpReport | undefined;
+  #ticks = 0;
+  #silentMs = 0;
+  #unreachableMs = 0;
+
+  constructor(address: string, peer: { readonly apiUrl: string; readonly caFile: string }) {
+    this.#address = address;
+    this.#url = supervisorUrl(peer.apiUrl);
+    this.#poller = new Poller(`${this.#url}/v1/virtual-ip`, async () => ({
+      ca: await readFile(peer.caFile, "utf8"),
+      // Kubelets have serving certificates from the same CA.
+      checkServerIdentity: (_host, { subject }) =>
+        subject.CN === serverCommonName ? undefined : new Error("it is not a server"),
+    }));
+  }
+
+  get report(): VirtualIpPeer["report"] {
+    if (this.#unreachableMs >= unreachableMsMax || this.#silentMs >= silentMsMax) return "gone";
+    return this.#report ?? "unknown";
+  }
+
+  tick(): void {
+    this.#silentMs += tickMs;
+    this.#unreachableMs += tickMs;
+    if (this.#ticks++ % pollTicks !== 0) return;
+    this.#poller.poll((response) => this.#onResponse(response));
+    if (this.#silentMs > pollTicks * tickMs && this.report !== "gone") void this.#knock();
+  }
+
+  close(): void {
+    this.#poller.reset();
+  }
+
+  async #knock(): Promise<void> {
+    const result = await knock(addressOf(this.#url), Number(new URL(this.#url).port), unreachableMsMax);
+    if (result === "open" && this.report !== "gone") this.#unreachableMs = 0;
+  }
+
+  #onResponse(response: PollResponse | undefined): void {
+    if (response === undefined || response.statusCode >= 500) return;
+    // A server of 0.2.0 responds with 404.
+    const { address, election } = response.statusCode === 200 ? parse(response.body) : {};
+    this.#report = address === this.#address && election !== undefined ? election : { canHold: false };
+    this.#silentMs = 0;
+    this.#unreachableMs = 0;
+  }
+}
+
+function parse(body: string): VirtualIpResponse {
+  try {
+    return Object(JSON.parse(body)) as VirtualIpResponse;
+  } catch {
+    return {};
+  }
+}

@@ -1,0 +1,79 @@
+// The two kinds of probe of the virtual IP's election.
+import { once } from "node:events";
+import type { IncomingMessage } from "node:http";
+import { Agent, get, type RequestOptions } from "node:https";
+import { connect } from "node:net";
+import { text } from "node:stream/consumers";
+import { isCode } from "@triarch/operation";
+
+/** Time is counted in ticks, so that a pause of this process is not blamed on another one. */
+export const tickMs = 100;
+/** Each server, and this one's API server, is polled this often. */
+export const pollTicks = 2;
+const requestTimeoutMs = 3_000;
+
+export interface PollResponse {
+  readonly statusCode: number;
+  readonly body: string;
+}
+
+/** Repeats one GET on a connection that stays open, one request at a time. */
+export class Poller {
+  readonly #url: string;
+  readonly #tls: () => Promise<RequestOptions>;
+  readonly #agent = new Agent({ keepAlive: true, maxCachedSessions: 0 });
+  #options: RequestOptions | undefined;
+  #inFlight: AbortController | undefined;
+
+  /** @param tls is called again after a failure, so that renewed certificates are used */
+  constructor(url: string, tls: () => Promise<RequestOptions>) {
+    this.#url = url;
+    this.#tls = tls;
+  }
+
+  /** Does nothing while a request is in flight. @param onResult gets undefined for a failed connection */
+  poll(onResult: (response: PollResponse | undefined) => void): void {
+    if (this.#inFlight !== undefined) return;
+    const request = new AbortController();
+    const timer = setTimeout(() => request.abort(), requestTimeoutMs).unref();
+    this.#inFlight = request;
+    void this.#send(request.signal)
+      .catch(() => undefined)
+      .then((response) => {
+        clearTimeout(timer);
+        if (this.#inFlight !== request) return;
+        this.#inFlight = undefined;
+        if (response?.statusCode !== 200) this.#options = undefined;
+        onResult(response);
+      });
+  }
+
+  /** Discards the request in flight and closes the connection. */
+  reset(): void {
+    this.#inFlight?.abort();
+    this.#inFlight = undefined;
+    this.#agent.destroy();
+  }
+
+  async #send(signal: AbortSignal): Promise<PollResponse> {
+    this.#options ??= await this.#tls();
+    const options = { ...this.#options, agent: this.#agent, allowPartialTrustChain: true, signal };
+    const response = await new Promise<IncomingMessage>((resolve, reject) => {
+      get(this.#url, options, resolve).on("error", reject);
+    });
+    return { statusCode: response.statusCode ?? 0, body: await text(response) };
+  }
+}
+
+/** Opens a TCP connection and closes it. The kernel accepts it even if the listening process does not run. */
+export async function knock(host: string, port: number, timeoutMs: number): Promise<"open" | "refused" | "silent"> {
+  const socket = connect({ host, port }).on("error", () => undefined);
+  try {
+    await once(socket, "connect", { signal: AbortSignal.timeout(timeoutMs) });
+    return "open";
+  } catch (error) {
+    return isCode(error, "ECONNREFUSED") ? "refused" : "silent";
+  } finally {
+    socket.destroy();
+  }
+}

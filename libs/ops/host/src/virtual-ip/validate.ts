@@ -1,0 +1,43 @@
+// The checks before a server accepts a new virtual IP.
+import { readFile } from "node:fs/promises";
+import { networkInterfaces } from "node:os";
+import { join } from "node:path";
+import type { HostOutline } from "@triarch/data-dir";
+import { setting, settingNumber, virtualIpUrl } from "@triarch/host-plan";
+import { hasCommand } from "@triarch/machine";
+import { usageError } from "@triarch/operation";
+import { probeVirtualIp } from "../peers/virtual-ip-probe.ts";
+import { findLink } from "./link.ts";
+import { knock } from "./polling.ts";
+
+const probeTimeoutMs = 1_500;
+
+/** Does nothing on an agent, or without a virtual IP. @throws OperationError "usage" */
+export async function requireHoldable(host: HostOutline): Promise<void> {
+  const address = setting(host.settings, "virtual-ip");
+  if (host.role !== "server" || address === "") return;
+  findLink(address, host, networkInterfaces());
+  if (process.platform !== "linux" || process.getuid?.() !== 0)
+    throw usageError("--virtual-ip needs root on Linux", "use sudo, or `triarch proxy` in its place");
+  if (!(await hasCommand("ip"))) throw usageError("--virtual-ip needs the program ip", "install iproute2");
+}
+
+/**
+ * Also rejects an address at which a machine outside the cluster responds. One that drops packets is not noticed.
+ * @param pki the folder with the cluster's CA, if it has one yet
+ * @throws OperationError "usage"
+ */
+export async function requireUnused(host: HostOutline, pki: string): Promise<void> {
+  await requireHoldable(host);
+  const { role, settings } = host;
+  const [address, apiUrl] = [setting(settings, "virtual-ip"), virtualIpUrl(settings)];
+  if (role !== "server" || apiUrl === undefined) return;
+  if ((await knock(address, settingNumber(settings, "port") + 1, probeTimeoutMs)) === "silent") return;
+  try {
+    const caPem = await readFile(join(pki, "ca.crt"), "utf8");
+    if ((await probeVirtualIp({ apiUrl, caPem }, {})).held === address) return;
+  } catch {
+    // It is not a server of this cluster.
+  }
+  throw usageError(`--virtual-ip ${address} is in use`, "choose an unused address in the servers' subnet");
+}

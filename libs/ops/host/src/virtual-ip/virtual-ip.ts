@@ -1,0 +1,50 @@
+// Keeps a server's candidacy in step with the setting, and hands the address over before its API server stops.
+import { serialQueue } from "@triarch/base";
+import { setting } from "@triarch/host-plan";
+import type { VirtualIpResponse } from "../peers/virtual-ip-probe.ts";
+import type { InstalledHost } from "../run/installed-host.ts";
+import type { Candidate } from "./candidate.ts";
+
+export class VirtualIp {
+  readonly #host: InstalledHost;
+  readonly #say: (line: string) => void;
+  readonly #inTurn = serialQueue();
+  #candidate: Candidate | undefined;
+  #isClosed = false;
+
+  constructor(host: InstalledHost, say: (line: string) => void) {
+    this.#host = host;
+    this.#say = say;
+  }
+
+  get response(): VirtualIpResponse {
+    return this.#candidate?.response ?? {};
+  }
+
+  /** To be called after the host's settings may have changed. */
+  follow(): Promise<void> {
+    return this.#inTurn(async () => {
+      const { role, settings } = this.#host.spec;
+      const address = role === "server" && !this.#isClosed ? setting(settings, "virtual-ip") : "";
+      if (address === (this.#candidate?.address ?? "")) return;
+      await this.#candidate?.withdraw();
+      await this.#candidate?.close();
+      this.#candidate = undefined;
+      if (address === "") return;
+      const { Candidate } = await import("./candidate.ts");
+      this.#candidate = new Candidate(address, this.#host, this.#say);
+    });
+  }
+
+  /** Runs `stop` while this server does not hold the address, unless no other server can. */
+  async whileWithdrawn(stop: () => Promise<void>): Promise<void> {
+    await this.#inTurn(async () => this.#candidate?.withdraw());
+    await stop().finally(() => this.#candidate?.resume());
+  }
+
+  /** Hands the address over. The supervisor's port must still be open. */
+  close(): Promise<void> {
+    this.#isClosed = true;
+    return this.follow();
+  }
+}
