@@ -93,13 +93,13 @@ await runComponent<Flags>(addLeaderElectionFlags(command), async (flags, compone
       check: () => (manager?.informers.synced === false ? "informers are not synced" : undefined),
     },
   ]);
-  await runElected(component, client, flags, async (signal) => {
+  await runElected(component, client, flags, async (signal, fenced) => {
     // Loaded only now, to keep a standby small.
     const { createManager } = await import("./manager.ts");
     const withToken = flags.useServiceAccountCredentials
-      ? (tokens: TokenSource) => client.withToken(tokens)
+      ? (tokens: TokenSource) => fenced.withToken(tokens)
       : undefined;
-    manager = createManager({ ...component, client, withToken, options });
+    manager = createManager({ ...component, client: fenced, withToken, options });
     await manager.run(signal);
   });
 });

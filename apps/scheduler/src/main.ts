@@ -48,8 +48,8 @@ await runComponent<Flags>(command, async ({ config: file }, component) => {
   await component.serveHealth([
     { name: "informer-sync", check: () => (scheduler?.hasSynced === false ? "informers are not synced" : undefined) },
   ]);
-  await runElected(component, client, flags, (signal) => {
-    scheduler = new Scheduler({ ...component, client, profiles, backoff, timers: systemTimers, signal });
+  await runElected(component, client, flags, (signal, fenced) => {
+    scheduler = new Scheduler({ ...component, client: fenced, profiles, backoff, timers: systemTimers, signal });
     return scheduler.run();
   });
 });

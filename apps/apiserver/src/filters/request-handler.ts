@@ -20,6 +20,7 @@ import { failureAnswer } from "../codec/encode.ts";
 import { expectedStatus, statusOfStorageError, withoutUnsafeRetry } from "../request/failures.ts";
 import type { Handle, Handled, Identify, RawRequest } from "../request/raw-request.ts";
 import { indentAnswer, isForPeople } from "../codec/indent-json.ts";
+import { acceptFencedPaths, fencedApi } from "./fencing.ts";
 import { requestKindOf } from "./inflight-requests.ts";
 import type { RequestMetrics } from "./request-metrics.ts";
 import { attributesOf, parseRequestInfo, type RequestInfo } from "../request/request-info.ts";
@@ -37,6 +38,10 @@ export interface RequestHandlerOptions {
 }
 
 export function requestHandler(options: RequestHandlerOptions): Handle {
+  return acceptFencedPaths(filterChain(options));
+}
+
+function filterChain(options: RequestHandlerOptions): Handle {
   return async (raw) => {
     const startedMs = options.clock.monotonicMs();
     const { pathname, searchParams } = splitUrl(raw.url);
@@ -104,7 +109,9 @@ export function requestHandler(options: RequestHandlerOptions): Handle {
         warnings,
         auditAnnotations,
       };
-      return info.kind === "path" ? options.paths(request) : handleResource(options.api, request, info);
+      if (info.kind === "path") return options.paths(request);
+      const api = raw.fencingToken === undefined ? options.api : await fencedApi(options.api, raw.fencingToken);
+      return handleResource(api, request, info);
     };
     const failed = (error: unknown): Answer =>
       failureAnswer(

@@ -65,7 +65,7 @@ export async function handleEviction(call: ResourceCall): Promise<Answer> {
 
 /** Sets the DisruptionTarget condition, which a Job's failure policy can match. @returns the pod's resource version */
 async function markAsEvicted({ api, resource, info }: ResourceCall, preconditions: Preconditions): Promise<string> {
-  const { store, clock } = api.registry;
+  const { store, clock, fence } = api.registry;
   const { namespace, name } = info;
   const mark: Decide = (current) => {
     const pod = deepCopy(assertDefined(current, "an update is given the current object").object());
@@ -78,7 +78,7 @@ async function markAsEvicted({ api, resource, info }: ResourceCall, precondition
     return { kind: "put", object: pod };
   };
   const { object } = await withStatusErrors({ resource, name }, () =>
-    store.update(resource, { namespace, name }, mark, { preconditions }),
+    store.update(resource, { namespace, name }, mark, { preconditions, fence }),
   );
   return String(object.modRevision);
 }

@@ -14,6 +14,7 @@ import {
   StatusError,
   type SubresourceRules,
 } from "@triarch/api";
+import { requireFence } from "../registry/fence.ts";
 import { forward } from "../aggregation/forward.ts";
 import type { Answer, ApiRequest } from "../request/answer.ts";
 import { textAnswer } from "../request/answer.ts";
@@ -110,7 +111,11 @@ const groupVersions: ReadonlySet<string> = new Set(resources.map(({ group, versi
 export async function handleResource(api: Api, request: ApiRequest, info: ResourceRequest): Promise<Answer> {
   const builtIn = findResource(info.group, info.version, info.resource);
   const remote = builtIn === undefined ? await api.remoteApis.find(info.group, info.version) : undefined;
-  if (remote !== undefined) return forward(api.remoteApis, remote, request);
+  if (remote !== undefined) {
+    // Another server stores the object, so the fence cannot be part of its transaction.
+    if (api.registry.fence !== undefined) await requireFence(api.registry.store, api.registry.fence);
+    return forward(api.remoteApis, remote, request);
+  }
   if (api.metricsApi?.serves(info) === true) return api.metricsApi.handle(request, info);
   const resource = builtIn ?? (await api.registry.customResources.find(info.group, info.version, info.resource));
   const isElsewhere = resource?.custom !== undefined && isOtherScope(resource, info);

@@ -85,7 +85,10 @@ async function createNamed(
     const name = textAt(childOf(object, "metadata"), "name");
     storeEmptyLists(resource, object);
     const made = await registry.conversions.toStored(resource, object);
-    return await registry.store.create(storedResource(resource), { namespace, name }, made, { dryRun });
+    return await registry.store.create(storedResource(resource), { namespace, name }, made, {
+      dryRun,
+      fence: registry.fence,
+    });
   } catch (error) {
     await allocation.release();
     throw error;

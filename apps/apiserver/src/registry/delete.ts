@@ -70,6 +70,7 @@ export async function deleteObject(registry: Registry, request: DeleteRequest): 
     };
     const result = await registry.store.delete(storedResource(resource), { namespace, name }, decide, {
       dryRun: options.dryRun,
+      fence: registry.fence,
       ...(checksPreconditions ? {} : { preconditions: options.preconditions }),
     });
     const gone = result.outcome === "deleted";

@@ -64,7 +64,7 @@ export async function takeDisruption(registry: Registry, pod: JsonObject, dryRun
         takeOne(next, textAt(meta, "name"), timeText(registry.clock.nowMs()));
         return { kind: "put", object: next };
       },
-      { dryRun },
+      { dryRun, fence: registry.fence },
     ),
   );
 }

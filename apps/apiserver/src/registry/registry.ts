@@ -5,7 +5,7 @@ import type { UserInfo } from "@triarch/auth";
 import type { Clock, Rng } from "@triarch/base";
 import type { Admission } from "../admission/admission.ts";
 import type { ServiceAllocator } from "../services/service-allocator.ts";
-import type { ResourceStore } from "@triarch/api-storage";
+import type { Fence, ResourceStore } from "@triarch/api-storage";
 import type { Conversions } from "../resources/conversions.ts";
 import type { CustomResources } from "../resources/custom-resources.ts";
 
@@ -13,6 +13,8 @@ export interface Registry {
   /** Where the server's own controllers report their workqueues. */
   readonly metrics?: MetricsRegistry;
   readonly store: ResourceStore;
+  /** Set in the registry of one fenced request. */
+  readonly fence?: Fence;
   readonly clock: Clock;
   /** For generated names; never for secrets. */
   readonly rng: Rng;

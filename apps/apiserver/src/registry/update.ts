@@ -69,6 +69,7 @@ export async function updateObject(registry: Registry, request: UpdateRequest): 
         (current) => update.decide(current),
         {
           dryRun,
+          fence: registry.fence,
           createIfAbsent: request.createIfAbsent,
         },
       );

@@ -4,6 +4,7 @@ import {
   badRequest,
   conflict,
   expired,
+  failure as failureStatus,
   type FailureStatus,
   internalError,
   type KindName,
@@ -37,6 +38,8 @@ export function statusOfStorageError(error: StorageError, { resource, name }: Su
       return conflict(resource, name);
     case "precondition":
       return preconditionConflict(storedKind(resource), name, failure.field, failure);
+    case "fenced":
+      return failureStatus(412, "Fenced", "the sender no longer holds the Lease that its fencing token names");
     case "expired":
       return failure.continue === undefined
         ? expired(failure.message)

@@ -19,6 +19,8 @@ export interface RawRequest {
   /** As in `ApiRequest`. */
   readonly bodyStream: Readable | undefined;
   readonly upgrade: string | undefined;
+  /** Of a fenced write, whose path prefix has been removed from `url`. */
+  readonly fencingToken?: string;
   /** Aborted when the client is gone, or when the drain's time is over. */
   readonly signal: () => AbortSignal;
 }

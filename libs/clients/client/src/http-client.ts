@@ -3,7 +3,7 @@
 import { setMaxListeners } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
 import { connectionFailureText, parseUntrustedJson } from "@triarch/base";
-import type { Status } from "@triarch/apimachinery";
+import { fencedPathPrefix, fencedResponseHeader, fencingTokenHeader, type Status } from "@triarch/apimachinery";
 import type { Clock, Rng } from "@triarch/base";
 import type { Logger } from "@triarch/telemetry";
 import { isHealthy, type Master } from "./balancer.ts";
@@ -48,6 +48,8 @@ export interface HttpRequest extends OutgoingRequest {
   readonly idempotent: boolean;
   /** The response is a `stream` that fails with its master. The deadline covers only its headers. */
   readonly streaming?: boolean;
+  /** Makes it a fenced write, which only a master that enforces the token accepts. */
+  readonly fencingToken?: string;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -198,6 +200,8 @@ export class HttpClient {
     });
     if (failed) return outcome;
     const { statusCode, headers, body } = outcome;
+    if (call.request.fencingToken !== undefined && isUnknownPath(outcome))
+      return new TransportError(`${master.url} does not support fenced writes`, true);
     if (statusCode === 401) this.#transport.expireCredentials();
     if ((statusCode !== 503 && statusCode !== 429) || headers["retry-after"] === undefined) return outcome;
     // The server did not process the request. That may concern one resource only, so a probe decides about its health.
@@ -210,7 +214,7 @@ export class HttpClient {
   /** Sends the request once. The deadline, the caller's signal and the health monitor can each abort it. */
   async #exchange(request: HttpRequest, master: Master, timeoutMs: number): Promise<HttpResponse | TransportError> {
     const monitor = this.#monitor;
-    const exchange = this.#transport.send(master.url, laneOf(request), request);
+    const exchange = this.#transport.send(master.url, laneOf(request), withFence(request));
     const untrack = monitor.track(master, exchange.abort, () => {
       if (exchange.responding && request.idempotent) return "resumable";
       return request.idempotent || !exchange.sent ? "retryable" : "unrepeatable";
@@ -243,6 +247,17 @@ export class HttpClient {
       clearTimeout(slow);
     }
   }
+}
+
+function withFence(request: HttpRequest): OutgoingRequest {
+  const { fencingToken, path, headers } = request;
+  if (fencingToken === undefined) return request;
+  return { ...request, path: fencedPathPrefix + path, headers: { ...headers, [fencingTokenHeader]: fencingToken } };
+}
+
+/** How a master of an earlier release responds to a fenced write. */
+function isUnknownPath({ statusCode, headers }: HttpResponse): boolean {
+  return [403, 404, 405].includes(statusCode) && headers[fencedResponseHeader] === undefined;
 }
 
 /** Leases carry leader election and node heartbeats, which must not queue behind a component's other requests. */

@@ -31,6 +31,8 @@ export interface BalancedKubeClient extends KubeClient {
   onMasterEvent(handler: (event: MasterEvent) => void): void;
   /** A client for another identity on the same connections. Closing it does nothing. */
   withToken(tokens: TokenSource): KubeClient;
+  /** A client on the same connections whose writes all carry the current fencing token. Closing it does nothing. */
+  fenced(fencingToken: () => string): BalancedKubeClient;
 }
 
 /** How long to check whether an object is gone after a DELETE of unknown outcome. */
@@ -68,18 +70,27 @@ export function createKubeClient(options: KubeClientOptions): BalancedKubeClient
 type TypedOptions = Pick<KubeClientOptions, "userAgent" | "exactIntegers">;
 type Requests = Pick<HttpClient, "request" | "close">;
 
-function balancedClient(http: HttpClient, options: TypedOptions): BalancedKubeClient {
+function balancedClient(http: HttpClient, options: TypedOptions, requests: Requests = http): BalancedKubeClient {
   return {
-    ...typedClient(http, options),
+    ...typedClient(requests, options),
     setServers: (urls) => http.setServers(urls),
     masters: () => http.masters(),
     onMasterEvent: (handler) => http.onMasterEvent(handler),
-    withToken: (tokens) => typedClient(withToken(http, tokens), options),
+    withToken: (tokens) => typedClient(withToken(requests, tokens), options),
+    fenced: (fencingToken) => balancedClient(http, options, withFencingToken(requests, fencingToken)),
+  };
+}
+
+function withFencingToken(http: Requests, current: () => string): Requests {
+  const isRead = (method: string): boolean => method === "GET" || method === "HEAD";
+  return {
+    request: (request) => http.request(isRead(request.method) ? request : { ...request, fencingToken: current() }),
+    close: () => Promise.resolve(),
   };
 }
 
 /** A request that gets 401 was not processed, so it is sent once more with a new token. */
-function withToken(http: HttpClient, tokens: TokenSource): Requests {
+function withToken(http: Requests, tokens: TokenSource): Requests {
   const send: Requests["request"] = async (request) => {
     const token = await tokens.current();
     const response = await http.request({

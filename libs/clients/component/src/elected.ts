@@ -1,8 +1,8 @@
 // Leader election for a component program, with Kubernetes' flags and defaults.
 import { randomUUID } from "node:crypto";
 import { Option, type Command } from "commander";
-import type { KubeClient } from "@triarch/client";
-import { runLeaderElection } from "@triarch/leader-election";
+import type { BalancedKubeClient } from "@triarch/client";
+import { runLeaderElection, type Fencing } from "@triarch/leader-election";
 import { Gauge } from "@triarch/telemetry";
 import type { Component } from "./component.ts";
 import { booleanFlag, durationFlag } from "./flags.ts";
@@ -16,6 +16,7 @@ export interface LeaderElectionFlags {
   readonly leaderElectRetryPeriod: number;
   readonly leaderElectResourceName: string;
   readonly leaderElectResourceNamespace: string;
+  readonly leaderElectServer?: string;
 }
 
 /** Declares `--identity` and the `--leader-elect*` flags. */
@@ -32,20 +33,25 @@ export function addLeaderElectionFlags(command: Command): Command {
     .addOption(duration("retry-period", "interval between attempts to acquire or renew", "2s"))
     .addOption(new Option("--leader-elect-resource-lock <type>", "type of the lock object").choices(["leases"]))
     .option("--leader-elect-resource-name <name>", "name of the Lease", command.name())
-    .option("--leader-elect-resource-namespace <name>", "namespace of the Lease", "kube-system");
+    .option("--leader-elect-resource-namespace <name>", "namespace of the Lease", "kube-system")
+    .option(
+      "--leader-elect-server <url>",
+      "the kubeconfig's server on this machine; writes are fenced, and a standby takes over early if it is lost",
+    );
 }
 
 /**
- * Runs `lead` while this process holds the Lease, and returns when the component is stopped.
+ * Runs `lead` while this process holds the Lease, and returns when the component is stopped. `lead` must write
+ * only through the client that it is given, which carries the fencing token.
  * @throws Error when leadership is lost: the process must exit, because its caches may be stale
  */
 export async function runElected(
   component: Component,
-  client: KubeClient,
+  client: BalancedKubeClient,
   flags: LeaderElectionFlags,
-  lead: (signal: AbortSignal) => Promise<void>,
+  lead: (signal: AbortSignal, client: BalancedKubeClient) => Promise<void>,
 ): Promise<void> {
-  if (!flags.leaderElect) return lead(component.signal);
+  if (!flags.leaderElect) return lead(component.signal, client);
   const name = flags.leaderElectResourceName;
   const leading = new Gauge({
     name: "leader_election_master_status",
@@ -54,6 +60,7 @@ export async function runElected(
     registers: [component.registry],
   }).labels(name);
   leading.set(0);
+  const fencing = flags.leaderElectServer === undefined ? undefined : fencingOf(client, flags.leaderElectServer);
   const outcome = await runLeaderElection(
     {
       client,
@@ -66,12 +73,24 @@ export async function runElected(
       leaseDurationMs: flags.leaderElectLeaseDuration,
       renewDeadlineMs: flags.leaderElectRenewDeadline,
       retryPeriodMs: flags.leaderElectRetryPeriod,
+      fencing,
       lead: (signal) => {
         leading.set(1);
-        return lead(signal);
+        return lead(signal, fencing?.client ?? client);
       },
     },
     component.signal,
   );
   if (outcome === "lost") throw new Error(`leader election lost: could not renew Lease ${name}`);
+}
+
+function fencingOf(client: BalancedKubeClient, server: string): Fencing & { readonly client: BalancedKubeClient } {
+  let token = "";
+  return {
+    server,
+    client: client.fenced(() => token),
+    onToken: (current) => (token = current),
+    masters: () => client.masters(),
+    onMasterEvent: (handler) => client.onMasterEvent(handler),
+  };
 }

@@ -5,6 +5,7 @@ import type { Lease } from "@triarch/apimachinery";
 import type { Clock, Rng } from "@triarch/base";
 import { resourceRefs, type KubeClient } from "@triarch/client";
 import type { Logger } from "@triarch/telemetry";
+import { alertPeriodMs, type Fencing } from "./fencing.ts";
 import { LeaseRecord } from "./lease-record.ts";
 
 /** Kubernetes' default timings. */
@@ -35,6 +36,8 @@ export interface LeaderElectionOptions {
   readonly retryPeriodMs?: number;
   /** Runs while leading; `signal` aborts when leadership is lost or the process stops. */
   readonly lead: (signal: AbortSignal) => Promise<void>;
+  /** Lets this candidate take over early from a fenced holder whose server is lost, and others from it. */
+  readonly fencing?: Fencing | undefined;
   readonly onNewLeader?: (identity: string) => void;
 }
 
@@ -51,8 +54,7 @@ export async function runLeaderElection(
 ): Promise<"stopped" | "lost"> {
   const { leaseDurationMs, renewDeadlineMs, retryPeriodMs } = timingsOf(options);
   const record = new LeaseRecord({ ...options, leaseDurationMs, requestTimeoutMs: Math.ceil(renewDeadlineMs / 2) });
-  const pause = (signal: AbortSignal): Promise<void> =>
-    delay(retryPeriodMs * (0.9 + options.rng.next() / 5), undefined, { signal }).catch(() => undefined);
+  const pause = pacing(options, record, retryPeriodMs);
   const leftMs = (): number => record.writtenAtMs + renewDeadlineMs - options.clock.monotonicMs();
 
   // An acquisition that is acknowledged too late to be renewed does not count: the Lease may have moved on.
@@ -89,6 +91,26 @@ export async function runLeaderElection(
   await endsWithin(record.release(), releaseTimeoutMs);
   if (failure !== undefined) throw failure;
   return "stopped";
+}
+
+/** The pause between attempts. It is short while the holder's server is lost, and ends when that begins. */
+function pacing(
+  { fencing, rng }: LeaderElectionOptions,
+  record: LeaseRecord,
+  retryPeriodMs: number,
+): (signal: AbortSignal) => Promise<void> {
+  let alert = new AbortController();
+  fencing?.onMasterEvent(() => {
+    record.noteServerHealth();
+    if (!record.isHolderServerLost) return;
+    alert.abort();
+    alert = new AbortController();
+  });
+  return (stop) => {
+    const periodMs = record.isHolderServerLost ? Math.min(alertPeriodMs, retryPeriodMs) : retryPeriodMs;
+    const signal = AbortSignal.any([stop, alert.signal]);
+    return delay(periodMs * (0.9 + rng.next() / 5), undefined, { signal }).catch(() => undefined);
+  };
 }
 
 /** Timings that are not given shrink to fit those that are. */

@@ -1,5 +1,7 @@
 import type { Lease } from "@triarch/api";
-import { ApiError, resourceRefs } from "@triarch/client";
+import { formatFencingToken } from "@triarch/apimachinery";
+import { ApiError, resourceRefs, type KubeClient } from "@triarch/client";
+import { fencingAnnotations, isHolderServerLost, takeoverAfterMs } from "./fencing.ts";
 import type { LeaderElectionOptions } from "./leader-election.ts";
 
 /** A release conflicts only with a renewal that was still in flight. */
@@ -17,6 +19,7 @@ export class LeaseRecord {
   #lease: Lease | undefined;
   #changedAtMs = 0;
   #writtenAtMs = -Infinity;
+  #serverLostAtMs: number | undefined;
   #reported: string | undefined;
 
   constructor(options: LeaseRecordOptions) {
@@ -31,6 +34,16 @@ export class LeaseRecord {
   get heldByOther(): boolean {
     const holder = this.#lease?.spec?.holderIdentity ?? "";
     return holder !== "" && holder !== this.#options.identity;
+  }
+
+  get isHolderServerLost(): boolean {
+    return isHolderServerLost(this.#lease, this.#options.fencing);
+  }
+
+  /** The health of a master has changed. A server that returns, however briefly, starts the takeover delay again. */
+  noteServerHealth(): void {
+    if (this.isHolderServerLost) this.#serverLostAtMs ??= this.#options.clock.monotonicMs();
+    else this.#serverLostAtMs = undefined;
   }
 
   /** One attempt; false when another candidate holds the Lease or the request failed. */
@@ -65,14 +78,14 @@ export class LeaseRecord {
   }
 
   async #attempt(): Promise<boolean> {
-    const { client, identity } = this.#options;
+    const { client, identity, fencing } = this.#options;
     if (this.#lease?.spec?.holderIdentity === identity) {
-      // The holder renews with one request. A conflict means that the Lease must be read again.
+      // The holder renews with one request. A conflict or a fenced write means that the Lease must be read again.
       try {
-        await this.#claim(this.#lease);
+        await this.#claim(this.#lease, fencing?.client ?? client);
         return true;
       } catch (error) {
-        if (!(error instanceof ApiError) || (error.code !== 409 && error.code !== 404)) throw error;
+        if (!(error instanceof ApiError) || ![404, 409, 412].includes(error.code)) throw error;
       }
     }
     const key = { namespace: this.#options.namespace ?? "kube-system", name: this.#options.name };
@@ -84,19 +97,29 @@ export class LeaseRecord {
       // The holder of a deleted Lease still believes that it leads.
       if (this.#validForOther()) return false;
       const spec = { ...this.#claimedSpec(undefined), leaseTransitions: 0 };
-      await this.#write(() => client.create<Lease>(resourceRefs.leases, { metadata: key, spec }));
+      await this.#write(() => client.create<Lease>(resourceRefs.leases, { metadata: this.#annotated(key), spec }));
       return true;
     }
     if (current.metadata?.resourceVersion !== this.#lease?.metadata?.resourceVersion) this.#observe(current);
     if (this.#validForOther()) return false;
-    await this.#claim(current);
+    await this.#claim(current, client);
     return true;
   }
 
   /** The update is conditional on the resourceVersion of `current`. */
-  #claim(current: Lease): Promise<void> {
-    const claimed = { ...current, spec: this.#claimedSpec(current.spec) };
-    return this.#write(() => this.#options.client.update<Lease>(resourceRefs.leases, claimed, this.#bounded()));
+  #claim(current: Lease, client: KubeClient): Promise<void> {
+    const claimed = {
+      ...current,
+      metadata: this.#annotated(current.metadata ?? {}),
+      spec: this.#claimedSpec(current.spec),
+    };
+    return this.#write(() => client.update<Lease>(resourceRefs.leases, claimed, this.#bounded()));
+  }
+
+  #annotated(metadata: NonNullable<Lease["metadata"]>): NonNullable<Lease["metadata"]> {
+    const { identity, fencing } = this.#options;
+    if (fencing === undefined) return metadata;
+    return { ...metadata, annotations: { ...metadata.annotations, ...fencingAnnotations(identity, fencing) } };
   }
 
   #claimedSpec(spec: Lease["spec"]): NonNullable<Lease["spec"]> {
@@ -120,18 +143,24 @@ export class LeaseRecord {
   #validForOther(): boolean {
     const seconds = this.#lease?.spec?.leaseDurationSeconds;
     const durationMs = seconds === undefined ? this.#options.leaseDurationMs : seconds * 1_000;
-    return this.heldByOther && this.#options.clock.monotonicMs() - this.#changedAtMs < durationMs;
+    const nowMs = this.#options.clock.monotonicMs();
+    const isAbandoned = nowMs - Math.max(this.#changedAtMs, this.#serverLostAtMs ?? Infinity) >= takeoverAfterMs;
+    return this.heldByOther && nowMs - this.#changedAtMs < durationMs && !isAbandoned;
   }
 
   async #write(send: () => Promise<Lease>): Promise<void> {
     const sentAtMs = this.#options.clock.monotonicMs();
-    this.#observe(await send());
+    const lease = await send();
+    this.#observe(lease);
     this.#writtenAtMs = sentAtMs;
+    const { name, namespace = "kube-system", identity: holderIdentity, fencing } = this.#options;
+    fencing?.onToken(formatFencingToken({ namespace, name, uid: lease.metadata?.uid ?? "", holderIdentity }));
   }
 
   #observe(lease: Lease): void {
     this.#lease = lease;
     this.#changedAtMs = this.#options.clock.monotonicMs();
+    this.noteServerHealth();
     const holder = lease.spec?.holderIdentity ?? "";
     if (holder !== "" && holder !== this.#reported) {
       this.#reported = holder;

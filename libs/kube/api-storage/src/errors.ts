@@ -11,6 +11,8 @@ export type StorageFailure =
       readonly wanted: string;
       readonly found: string;
     }
+  /** 412: the write's fence does not allow it, and nothing was written. */
+  | { readonly code: "fenced" }
   /** 410 Expired; `continue` goes into the Status' `metadata.continue`. */
   | { readonly code: "expired"; readonly message: string; readonly continue?: string }
   /** 504 with cause ResourceVersionTooLarge and a retry after one second. */

@@ -91,7 +91,17 @@ export interface Preconditions {
   readonly resourceVersion?: string | undefined;
 }
 
+/** A condition on another object, which holds at the revision at which the write is committed. */
+export interface Fence {
+  readonly resource: StoredResource;
+  readonly key: ObjectKey;
+  /** An absent object allows no write. */
+  allows(object: EncodedObject): boolean;
+}
+
 export interface WriteOptions {
+  /** If it does not allow the write, the failure is "fenced". */
+  readonly fence?: Fence | undefined;
   /** Nothing is written; the answer is what a write would have given. */
   readonly dryRun?: boolean | undefined;
   /** The object goes by itself after this time. Default: the resource's own (events: one hour), else never. */

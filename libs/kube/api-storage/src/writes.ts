@@ -5,6 +5,7 @@ import { deepEqual, type JsonObject } from "@triarch/api";
 import { StoreError, type StoreClient, type WriteOutcome } from "@triarch/etcd-server";
 import type { Caches } from "./caches.ts";
 import { StorageError } from "./errors.ts";
+import { writeFenced } from "./fence.ts";
 import { storeKey } from "./keys.ts";
 import type { SharedLeases } from "./leases.ts";
 import { reserveFor } from "./space-reserve.ts";
@@ -157,7 +158,9 @@ async function write(
     if (current === undefined) throw new StorageError({ code: "notFound" });
     if (options.dryRun === true) return { object: current, outcome: "deleted" };
     const request = { key: storeKey(cache.form.resource, key), expectedModRevision };
-    const outcome = await parts.caches.writing(() => parts.caches.store.delete(request));
+    const outcome = await writeFenced(parts.caches, { fence: options.fence, expectedModRevision }, (guard) =>
+      parts.caches.writing(() => parts.caches.store.delete({ ...request, guard })),
+    );
     if (outcome.kind === "conflict") return { conflict: outcome };
     return { object: current.at(outcome.revision), outcome: "deleted" };
   }
@@ -178,17 +181,20 @@ async function put(
   options: WriteOptions,
 ): Promise<{ readonly object: StoredObject } | Conflict> {
   const value = cache.form.toStorage(key, encodeStored(cache.form.resource, object));
-  const request = { key: storeKey(cache.form.resource, key), value, expectedModRevision: current?.modRevision ?? 0 };
+  const expectedModRevision = current?.modRevision ?? 0;
+  const storedKey = storeKey(cache.form.resource, key);
   const ttlSeconds = options.ttlSeconds ?? parts.defaultTtlSeconds(cache.form.resource);
   const send = (sent: PutRequest): Promise<WriteOutcome> =>
     ttlSeconds > 0 ? putWithLease(parts, sent, ttlSeconds) : parts.caches.store.put(sent);
-  const outcome = await parts.caches.writing(() =>
+  const sendOrUseReserve = (request: PutRequest): Promise<WriteOutcome> =>
     send(request).catch((error: unknown) => {
       if (!(error instanceof StoreError) || error.failure.code !== "spaceExceeded") throw error;
       const reserve = reserveFor(cache.form.resource, current?.object(), object);
       if (reserve === undefined) throw error;
       return send({ ...request, reserve });
-    }),
+    });
+  const outcome = await writeFenced(parts.caches, { fence: options.fence, expectedModRevision }, (guard) =>
+    parts.caches.writing(() => sendOrUseReserve({ key: storedKey, value, expectedModRevision, guard })),
   );
   if (outcome.kind === "conflict") return { conflict: outcome };
   const cached = cache.get(key);

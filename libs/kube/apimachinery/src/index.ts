@@ -5,6 +5,7 @@ export * from "./generated/types.generated.ts";
 export * from "./json.ts";
 export * from "./json-depth.ts";
 export * from "./meta/error-budget.ts";
+export * from "./meta/fencing.ts";
 export * from "./meta/field-error.ts";
 export { generateName, randomSuffix } from "./meta/generate-name.ts";
 export { doubleText, isGoInteger } from "./meta/go-number.ts";

@@ -11,6 +11,7 @@ export type {
   StoreStatus,
   StoreWatch,
   StoreWatchHandlers,
+  WriteGuard,
   WriteOutcome,
 } from "./store-client.ts";
 export { memoryStore } from "./memory/memory-store.ts";

@@ -122,6 +122,12 @@ export class StoreError extends Error {
   }
 }
 
+/** A second condition of a write, in the same transaction. If it fails, the outcome is a conflict. */
+export interface WriteGuard {
+  readonly key: string;
+  readonly modRevision: number;
+}
+
 /** Every method rejects with `StoreError`. */
 export interface StoreClient {
   /**
@@ -134,9 +140,14 @@ export interface StoreClient {
     readonly expectedModRevision: number;
     readonly leaseId?: bigint;
     readonly reserve?: SpaceReserve;
+    readonly guard?: WriteGuard | undefined;
   }): Promise<WriteOutcome>;
   /** Deletes only if `key` is at `expectedModRevision`. */
-  delete(request: { readonly key: string; readonly expectedModRevision: number }): Promise<WriteOutcome>;
+  delete(request: {
+    readonly key: string;
+    readonly expectedModRevision: number;
+    readonly guard?: WriteGuard | undefined;
+  }): Promise<WriteOutcome>;
   get(key: string, options?: { readonly revision?: number; readonly serializable?: boolean }): Promise<StoreRange>;
   /** All keys that start with `prefix`, in byte order, or those after `startAfter`. */
   list(prefix: string, options?: StoreRangeOptions & { readonly startAfter?: string }): Promise<StoreRange>;

@@ -88,12 +88,17 @@ function masterProcess(topology: Topology, master: MasterPlan): HostProcess {
 
 function electedProcesses(topology: Topology, master: MasterPlan): ProcessSpec[] {
   const { scheduler, controllerManager } = master;
+  const server = topology.urls.api[topology.masters.findIndex(({ name }) => name === master.name)];
   const elected = (
     program: "scheduler" | "controller-manager",
     plan: MasterPlan["scheduler"],
     flags: Flags,
   ): ProcessSpec => ({
-    ...component(topology, program, plan, { ...flags, ...serverMetricsFlags(topology, master) }),
+    ...component(topology, program, plan, {
+      ...flags,
+      "leader-elect-server": server,
+      ...serverMetricsFlags(topology, master),
+    }),
     group: "control",
     lease: { name: `kube-${program}`, identity: plan.identity },
   });

@@ -2,7 +2,6 @@ import type { MessagePort } from "node:worker_threads";
 import {
   spaceReserves,
   StoreError,
-  type SpaceReserve,
   type StoreClient,
   type StoreFailure,
   type StoreKeyValue,
@@ -16,7 +15,7 @@ import {
 import { answerWatch, type ClientWatch } from "./client-watches.ts";
 import { BatchReader, type BatchWriter, frame, type FrameKind } from "./frames.ts";
 import { Outbox } from "./outbox.ts";
-import { fromJson, readOptionalRow, readRow } from "./rows.ts";
+import { fromJson, readOptionalRow, readRow, writeGuard } from "./rows.ts";
 
 /** Requests without an answer yet; past it a request fails with `tooManyRequests`, unsent. */
 export const pendingRequestsMax = 20_000;
@@ -54,23 +53,19 @@ class StoreConnection implements StoreClient {
     port.on("close", () => this.#end());
   }
 
-  async put(request: {
-    readonly key: string;
-    readonly value: Uint8Array;
-    readonly expectedModRevision: number;
-    readonly leaseId?: bigint;
-    readonly reserve?: SpaceReserve;
-  }): Promise<WriteOutcome> {
+  async put(request: Parameters<StoreClient["put"]>[0]): Promise<WriteOutcome> {
     return (await this.#ask(frame.put, (writer) => {
       writer.text(request.key).number(request.expectedModRevision);
       writer.bigint(BigInt.asUintN(64, request.leaseId ?? 0n)).bytes(request.value);
       writer.byte(request.reserve === undefined ? 0 : 1 + spaceReserves.indexOf(request.reserve));
+      writeGuard(writer, request.guard);
     })) as WriteOutcome;
   }
 
-  async delete(request: { readonly key: string; readonly expectedModRevision: number }): Promise<WriteOutcome> {
+  async delete(request: Parameters<StoreClient["delete"]>[0]): Promise<WriteOutcome> {
     return (await this.#ask(frame.delete, (writer) => {
       writer.text(request.key).number(request.expectedModRevision);
+      writeGuard(writer, request.guard);
     })) as WriteOutcome;
   }
 

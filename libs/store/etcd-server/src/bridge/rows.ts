@@ -1,5 +1,5 @@
 import type { KeyValue } from "@triarch/etcd-proto";
-import type { StoreKeyValue } from "../store-client.ts";
+import type { StoreKeyValue, WriteGuard } from "../store-client.ts";
 import type { BatchReader, BatchWriter } from "./frames.ts";
 
 /** How rows cross the bridge: from the store's messages on one side to the API thread's rows on the other. */
@@ -39,6 +39,21 @@ export function writeOptionalRow(writer: BatchWriter, row: KeyValue | undefined)
 
 export function readOptionalRow(reader: BatchReader): StoreKeyValue | undefined {
   return reader.byte() === 0 ? undefined : readRow(reader);
+}
+
+/** A `WriteGuard` as the store's side reads it. */
+export interface EncodedGuard {
+  readonly key: Uint8Array;
+  readonly modRevision: number;
+}
+
+export function writeGuard(writer: BatchWriter, guard: WriteGuard | undefined): void {
+  writer.byte(guard === undefined ? 0 : 1);
+  if (guard !== undefined) writer.text(guard.key).number(guard.modRevision);
+}
+
+export function readGuard(reader: BatchReader): EncodedGuard | undefined {
+  return reader.byte() === 0 ? undefined : { key: reader.bytes(), modRevision: reader.number() };
 }
 
 /** JSON with 64-bit ids kept: for what is asked rarely. */

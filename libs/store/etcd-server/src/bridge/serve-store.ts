@@ -5,7 +5,7 @@ import { spaceReserves } from "../store-client.ts";
 import { BatchReader, frame } from "./frames.ts";
 import { Outbox } from "./outbox.ts";
 import { Room } from "./room.ts";
-import { toJson, writeOptionalRow } from "./rows.ts";
+import { readGuard, toJson, writeOptionalRow } from "./rows.ts";
 import { ServedWatches } from "./served-watches.ts";
 import { storeFailure } from "./store-failure.ts";
 import { answerList, deleteAt, getRow, putAt } from "./store-requests.ts";
@@ -46,11 +46,14 @@ export function serveStore(port: MessagePort, server: EtcdServer): ServedStore {
           lease: reader.bigint(),
           value: reader.bytes(),
           reserve: spaceReserves[reader.byte() - 1],
+          guard: readGuard(reader),
         };
         return answer(id, reply(putAt(server, request)));
       }
-      case frame.delete:
-        return answer(id, reply(deleteAt(server, { key: reader.bytes(), expected: reader.number() })));
+      case frame.delete: {
+        const request = { key: reader.bytes(), expected: reader.number(), guard: readGuard(reader) };
+        return answer(id, reply(deleteAt(server, request)));
+      }
       case frame.get: {
         const request = { key: reader.bytes(), revision: reader.number(), serializable: reader.byte() === 1 };
         return answer(id, getRow(server, request, id, outbox));

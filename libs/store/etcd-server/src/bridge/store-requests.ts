@@ -11,7 +11,7 @@ import type { SpaceReserve } from "../store-client.ts";
 import { frame } from "./frames.ts";
 import type { Outbox } from "./outbox.ts";
 import type { Room } from "./room.ts";
-import { rowBytes, writeRow } from "./rows.ts";
+import { rowBytes, writeRow, type EncodedGuard } from "./rows.ts";
 
 /** Rows that one page read from the store holds at most. */
 const listPageRows = 5000;
@@ -25,40 +25,42 @@ export interface OptimisticOutcome {
   readonly row: KeyValue | undefined;
 }
 
+interface WriteCondition {
+  readonly key: Uint8Array;
+  readonly expected: number;
+  readonly guard: EncodedGuard | undefined;
+}
+
 /** One proposal: put if the key is at `expected`, else read it. */
 export function putAt(
   server: EtcdServer,
-  request: {
-    readonly key: Uint8Array;
+  request: WriteCondition & {
     readonly value: Uint8Array;
-    readonly expected: number;
     readonly lease: bigint;
     readonly reserve: SpaceReserve | undefined;
   },
 ): Promise<OptimisticOutcome> {
   const { key, value } = request;
   const requestPut = { key, value, lease: BigInt.asIntN(64, request.lease) };
-  return optimistic(server, key, request.expected, { requestPut }, request.reserve);
+  return optimistic(server, request, { requestPut }, request.reserve);
 }
 
 /** One proposal: delete if the key is at `expected`, else read it. */
-export function deleteAt(
-  server: EtcdServer,
-  request: { readonly key: Uint8Array; readonly expected: number },
-): Promise<OptimisticOutcome> {
-  return optimistic(server, request.key, request.expected, { requestDeleteRange: { key: request.key, prevKv: true } });
+export function deleteAt(server: EtcdServer, request: WriteCondition): Promise<OptimisticOutcome> {
+  return optimistic(server, request, { requestDeleteRange: { key: request.key, prevKv: true } });
 }
 
 async function optimistic(
   server: EtcdServer,
-  key: Uint8Array,
-  modRevision: number,
+  { key, expected, guard }: WriteCondition,
   write: NonNullable<TxnRequestInit["success"]>[number],
   reserve?: SpaceReserve,
 ): Promise<OptimisticOutcome> {
+  const compare = [unchanged(key, expected)];
+  if (guard !== undefined) compare.push(unchanged(guard.key, guard.modRevision));
   const response = await server.txn(
     {
-      compare: [{ key, target: CompareTarget.mod, result: CompareResult.equal, modRevision }],
+      compare,
       success: [write],
       failure: [{ requestRange: { key } }],
     },
@@ -68,6 +70,10 @@ async function optimistic(
   const first = response.responses[0];
   if (!response.succeeded) return { kind: "conflict", revision, row: first?.responseRange?.kvs[0] };
   return { kind: "written", revision, row: first?.responseDeleteRange?.prevKvs[0] };
+}
+
+function unchanged(key: Uint8Array, modRevision: number): NonNullable<TxnRequestInit["compare"]>[number] {
+  return { key, target: CompareTarget.mod, result: CompareResult.equal, modRevision };
 }
 
 export async function getRow(

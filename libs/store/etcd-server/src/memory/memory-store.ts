@@ -58,17 +58,12 @@ class InMemoryStore implements MemoryStore {
     this.#clock = clock;
   }
 
-  async put(request: {
-    readonly key: string;
-    readonly value: Uint8Array;
-    readonly expectedModRevision: number;
-    readonly leaseId?: bigint;
-  }): Promise<WriteOutcome> {
+  async put(request: Parameters<StoreClient["put"]>[0]): Promise<WriteOutcome> {
     this.#begin();
     const sizeBytes = utf8(request.key).length + request.value.length;
     if (sizeBytes > requestBytesMax) throw new StoreError({ code: "tooLarge", sizeBytes, limitBytes: requestBytesMax });
     const current = this.#history.latest(request.key);
-    if ((current?.modRevision ?? 0) !== request.expectedModRevision) return this.#conflict(current);
+    if (!this.#conditionsHold(request)) return this.#conflict(current);
     const leaseId = request.leaseId ?? 0n;
     const lease = this.#leases.get(leaseId);
     if (leaseId !== 0n && lease === undefined) throw new StoreError({ code: "leaseNotFound", leaseId });
@@ -87,10 +82,10 @@ class InMemoryStore implements MemoryStore {
     return { kind: "written", revision, previous: undefined };
   }
 
-  async delete(request: { readonly key: string; readonly expectedModRevision: number }): Promise<WriteOutcome> {
+  async delete(request: Parameters<StoreClient["delete"]>[0]): Promise<WriteOutcome> {
     this.#begin();
     const current = this.#history.latest(request.key);
-    if ((current?.modRevision ?? 0) !== request.expectedModRevision) return this.#conflict(current);
+    if (!this.#conditionsHold(request)) return this.#conflict(current);
     if (current !== undefined) this.#deleteKeys([current]);
     return { kind: "written", revision: this.#history.revision, previous: current };
   }
@@ -203,6 +198,13 @@ class InMemoryStore implements MemoryStore {
     const failure = this.#failures.shift();
     if (failure !== undefined) throw new StoreError(failure);
     this.expireLeases();
+  }
+
+  #conditionsHold({ key, expectedModRevision, guard }: Parameters<StoreClient["delete"]>[0]): boolean {
+    const revisionOf = (stored: string): number => this.#history.latest(stored)?.modRevision ?? 0;
+    return (
+      revisionOf(key) === expectedModRevision && (guard === undefined || revisionOf(guard.key) === guard.modRevision)
+    );
   }
 
   #conflict(current: StoreKeyValue | undefined): WriteOutcome {

@@ -1,0 +1,37 @@
+// Early takeover from a holder whose server is lost. The fence makes it safe at any moment: once the Lease has another
+// holder, no write of the former one is committed. The timings here only avoid deposing a holder that still works.
+import type { Lease } from "@triarch/apimachinery";
+import type { BalancedKubeClient, KubeClient } from "@triarch/client";
+
+/** A standby takes over when the holder's server has been lost, and the Lease unchanged, for this long. */
+export const takeoverAfterMs = 2_000;
+/** While its server is lost, the holder renews and standbys read the Lease at this interval. */
+export const alertPeriodMs = 250;
+
+/** A released candidate keeps the annotations when it takes over, so they count only for the holder that they name. */
+const holderAnnotation = "triarch.dev/fenced-holder";
+const serverAnnotation = "triarch.dev/holder-server";
+
+/** A candidate's promise that it sends every write of its term with the fencing token. */
+export interface Fencing extends Pick<BalancedKubeClient, "masters" | "onMasterEvent"> {
+  /** The URL of the API server on this candidate's machine, as `masters` has it. */
+  readonly server: string;
+  /** Receives the token before `lead` is called, and again if it changes. */
+  readonly onToken: (token: string) => void;
+  /** Sends the token. Renewals use it, so that a holder loses the Lease if no server accepts its writes. */
+  readonly client: KubeClient;
+}
+
+export function fencingAnnotations(identity: string, { server }: Fencing): Readonly<Record<string, string>> {
+  return { [holderAnnotation]: identity, [serverAnnotation]: server };
+}
+
+/** Whether the holder is fenced, and its server is unhealthy while another one is healthy. */
+export function isHolderServerLost(lease: Lease | undefined, fencing: Fencing | undefined): boolean {
+  const annotations = lease?.metadata?.annotations ?? {};
+  const holder = lease?.spec?.holderIdentity;
+  if (fencing === undefined || !holder || annotations[holderAnnotation] !== holder) return false;
+  const masters = fencing.masters();
+  const server = masters.find(({ url }) => url === annotations[serverAnnotation]);
+  return server?.healthy === false && masters.some(({ healthy }) => healthy);
+}
