@@ -1,14 +1,16 @@
 // The virtual IP, `triarch proxy` and the loss of a whole server, with three servers and a client in one subnet.
 import assert from "node:assert/strict";
-import { readFile } from "node:fs/promises";
+import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import t, { type Test } from "tap";
 import type { ClusterStatus } from "@triarch/admin";
+import type { DrillReport } from "@triarch/drill";
 import { hostPort } from "@triarch/host-plan";
 import { hasCommand } from "@triarch/machine";
+import { findKubectl } from "../../tools/test/client-programs.ts";
 import { triarchProgram } from "../../tools/test/test-clusters.ts";
-import { top } from "../support/cluster.ts";
+import { TestCluster, top } from "../support/cluster.ts";
 import { needsKubectl } from "../support/requirements.ts";
 import { until } from "../support/until.ts";
 import { startConnector } from "./connector.ts";
@@ -102,6 +104,32 @@ async function stopGracefully(t: Test, site: Site): Promise<void> {
   t.notMatch((await holder.run(site.address.includes(":") ? "ip6tables" : "iptables", "-S")).stdout, "virtual-ip");
   await holder.start("server");
   await healthy(holder, 3);
+}
+
+/** Restarts other servers until the holder of the address also leads the scheduler and the controller manager. */
+async function gatherRoles(site: Site): Promise<TestHost> {
+  const holder = await site.holder();
+  await until(`both Leases on ${holder.name}`, 2 * patienceMs, async () => {
+    const { components } = await healthy(holder, 3);
+    const other = site
+      .others(holder)
+      .find(({ name }) => components.some((lease) => lease.holder.startsWith(`${name}_`)));
+    if (other === undefined) return components.every((lease) => lease.holder !== "") || undefined;
+    await other.stop();
+    await other.start("server");
+    return undefined;
+  });
+  return holder;
+}
+
+function checkDrill(t: Test, { checks, faults, longestGapMs, controllersActMs }: DrillReport, target?: string): void {
+  t.strictSame(
+    checks.filter(({ result }) => result !== "passed"),
+    [],
+  );
+  t.match(faults, [{ kind: "server-loss", target: target ?? String }]);
+  t.ok((longestGapMs ?? Infinity) < 2_000, `the longest gap between writes is ${longestGapMs} ms`);
+  t.ok((controllersActMs ?? Infinity) < 5_000, `the successors act after ${controllersActMs} ms`);
 }
 
 t.setTimeout(timeout);
@@ -199,7 +227,43 @@ await t.test("IPv4", options, async (t) => {
     t.match(await readFile(s2.kubeconfig, "utf8"), `server: ${site.url}\n`);
     await healthy(s1, 3);
   });
-  // MORE
+
+  const kubeconfig = join(client.folder, "kubeconfig");
+  await t.test("the server-loss drill", async (t) => {
+    await writeFile(kubeconfig, await s1.triarch("kubeconfig"));
+    const holder = await gatherRoles(site);
+    const { stdout, stderr } = await client.try(
+      "drill",
+      "run",
+      "server-loss",
+      "--kubeconfig",
+      kubeconfig,
+      "--yes",
+      "-o",
+      "json",
+    );
+    assert.ok(stdout, stderr);
+    checkDrill(t, JSON.parse(stdout) as DrillReport, holder.name);
+    await healthy(s1, 3);
+  });
+
+  await t.test("the proxy follows the membership", async (t) => {
+    // This kubeconfig names one server, and its user may not read the servers' endpoints.
+    await writeFile(kubeconfig, await s1.triarch("kubeconfig", "--user", "ada", "--server", s1.address));
+    const proxy = client.launch("proxy", "--kubeconfig", kubeconfig);
+    const listed = (...hosts: TestHost[]) =>
+      `servers: ${hosts.map(({ address }) => `https://${address}:6443`).join(", ")}\n`;
+    await proxy.waitForOutput(listed(s1, s2, s3), patienceMs);
+    t.match(await client.try("proxy", "--kubeconfig", kubeconfig), { stderr: /choose another --port/ });
+    const kubectl = [(await findKubectl(top)) ?? "kubectl", "--kubeconfig", kubeconfig, "--cache-dir", client.folder];
+    const whoAmI = () => client.run(...kubectl, "--server", "https://127.0.0.1:7443", "auth", "whoami");
+    t.match(await whoAmI(), { stdout: /Username +ada/ });
+    await s2.triarch("member", "remove", "s1");
+    await proxy.waitForOutput(listed(s2, s3), patienceMs);
+    await s1.stop();
+    t.match(await whoAmI(), { stdout: /Username +ada/ });
+    t.equal(await client.stop(), 0);
+  });
 });
 
 await t.test("IPv6", options, async (t) => {
@@ -224,4 +288,14 @@ await t.test("IPv6", options, async (t) => {
   await first.triarch("config", "set", "virtual-ip", site.address);
   await t.test("the holder loses power", (t) => losePower(t, site));
   await t.test("the holder stops", (t) => stopGracefully(t, site));
+});
+
+await t.test("a local cluster", options, async (t) => {
+  const cluster = await TestCluster.create({ runtime: "hollow", basePort: 29_000 });
+  t.teardown(() => cluster.destroy());
+  await cluster.up();
+  const set = await cluster.triarch(["config", "set", "virtual-ip", "192.0.2.100"]);
+  t.match(set, { exitCode: 2, stderr: /a local cluster has no virtual IP/ });
+  const { stdout } = await cluster.triarch(["drill", "run", "server-loss", "-o", "json"], { timeoutMs: patienceMs });
+  checkDrill(t, JSON.parse(stdout) as DrillReport);
 });

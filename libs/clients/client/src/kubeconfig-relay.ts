@@ -1,6 +1,7 @@
 // A relay to the masters of a kubeconfig file, which it follows.
 import { seededRng, systemClock } from "@triarch/base";
 import type { Logger } from "@triarch/telemetry";
+import type { ClusterAccess } from "./cluster-access.ts";
 import { KubeconfigFile } from "./kubeconfig-file.ts";
 import { startRelay, type ReloadableRelay } from "./relay.ts";
 import { Transport } from "./transport.ts";
@@ -8,6 +9,8 @@ import { Transport } from "./transport.ts";
 export interface KubeconfigRelay extends ReloadableRelay {
   /** Resolves when the file's current content is in use. Without a call, a change takes up to a second. */
   reload(): Promise<void>;
+  /** The content that is in use. */
+  access(): ClusterAccess;
 }
 
 /** @throws Error when the kubeconfig is invalid or the port is taken */
@@ -16,26 +19,34 @@ export async function startKubeconfigRelay(options: {
   readonly port: number;
   readonly kubeconfigFile: string;
   readonly logger?: Logger;
+  /** Default: the file's servers. */
+  readonly backendsOf?: (access: ClusterAccess) => readonly string[];
+  readonly onChange?: (url: string, healthy: boolean) => void;
 }): Promise<KubeconfigRelay> {
-  const { host, port, logger } = options;
+  const { host, port, logger, onChange, backendsOf = ({ servers }) => servers } = options;
   const file = new KubeconfigFile(options.kubeconfigFile);
-  const access = await file.load();
+  let access = await file.load();
   const transport = new Transport({ access, clock: systemClock, userAgent: "triarch-balancer" });
   const relay = await startRelay({
     host,
     port,
-    backends: access.servers,
+    backends: backendsOf(access),
     rng: seededRng(process.pid),
     probe: (url) => transport.authenticate().then(() => transport.probe(url)),
-    onChange: (url, healthy) => logger?.info({ url }, healthy ? "master is healthy" : "master is unhealthy"),
+    onChange: (url, healthy) => {
+      logger?.info({ url }, healthy ? "master is healthy" : "master is unhealthy");
+      onChange?.(url, healthy);
+    },
   });
   file.follow((changed) => {
+    access = changed;
     transport.setAccess(changed);
-    relay.setBackends(changed.servers);
+    relay.setBackends(backendsOf(changed));
     logger?.info({ masters: changed.servers }, "reloaded kubeconfig");
   }, logger);
   return {
     ...relay,
+    access: () => access,
     reload: () => file.reload(),
     close: async () => {
       file.close();

@@ -16,4 +16,5 @@ export { readBackupState, scheduleSnapshots } from "./snapshots/schedule.ts";
 export { statusReader, type ClusterStatus } from "./status/collect.ts";
 export { memberProblems } from "./status/members.ts";
 export { continuousWindow, snapshotLine, type ScheduleReport } from "./status/snapshots.ts";
+export { startProxy, type ProxyEvent, type ProxyOptions, type RunningProxy } from "./proxy/proxy.ts";
 export { readVirtualIp, type VirtualIpStatus } from "./status/virtual-ip.ts";

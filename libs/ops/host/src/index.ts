@@ -36,3 +36,5 @@ export {
 export { InstalledHost } from "./run/installed-host.ts";
 export { hostLogger, runHost } from "./run/run-host.ts";
 export { probeVirtualIp } from "./peers/virtual-ip-probe.ts";
+export { callServer } from "./join/join-client.ts";
+export type { ClusterInfo } from "./join/protocol.ts";

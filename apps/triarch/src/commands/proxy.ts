@@ -1,0 +1,34 @@
+// `triarch proxy`.
+import { once } from "node:events";
+import { homedir } from "node:os";
+import { delimiter, join } from "node:path";
+import { startProxy, type ProxyEvent } from "@triarch/admin";
+import { printable } from "@triarch/operation";
+
+export interface ProxyFlags {
+  readonly kubeconfig?: string;
+  readonly port: number;
+}
+
+/** Runs until `signal` aborts. */
+export async function proxyCommand(flags: ProxyFlags, signal: AbortSignal): Promise<number> {
+  const kubeconfig =
+    flags.kubeconfig ?? process.env["KUBECONFIG"]?.split(delimiter).find(Boolean) ?? join(homedir(), ".kube", "config");
+  const onEvent = (event: ProxyEvent): void => console.error(printable(`${new Date().toISOString()} ${lineOf(event)}`));
+  const proxy = await startProxy({ kubeconfig, port: flags.port, onEvent });
+  console.log(`Listening on ${proxy.url}. Try:\n  kubectl --server ${proxy.url} get nodes`);
+  if (!signal.aborted) await once(signal, "abort");
+  await proxy.close();
+  return 0;
+}
+
+function lineOf(event: ProxyEvent): string {
+  switch (event.kind) {
+    case "servers":
+      return `servers: ${event.urls.join(", ")}`;
+    case "health":
+      return `${event.url} is ${event.healthy ? "healthy" : "unhealthy"}`;
+    case "membershipUnknown":
+      return `cannot read the list of servers from their supervisor port or the API; keeping the last one: ${event.reason}`;
+  }
+}
