@@ -208,7 +208,7 @@ await t.test("IPv4", options, async (t) => {
     const holder = await site.holder();
     const others = site.others(holder);
     for (const server of others) await lab.unplug(server);
-    await until("the release", 10_000, async () => (await site.holders()).length === 0 || undefined);
+    await until("the release", 15_000, async () => (await site.holders()).length === 0 || undefined);
     t.strictSame((await statusOf(holder)).virtualIp?.holders, []);
     for (const server of others) await lab.plug(server);
     await site.connect(t);

@@ -1,10 +1,10 @@
-import { EventEmitter, on } from "node:events";
+import { EventEmitter, on, once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
-import t from "tap";
+import t, { type Test } from "tap";
 import { seededRng, systemClock } from "@triarch/base";
 import type { Lease } from "@triarch/apimachinery";
 import { ApiError, resourceRefs, TransportError, type KubeClient } from "@triarch/client";
-import { runLeaderElection } from "@triarch/leader-election";
+import { runLeaderElection, type Fencing } from "@triarch/leader-election";
 
 /** One Lease with optimistic concurrency, as an API server keeps it. */
 function leaseStore() {
@@ -208,4 +208,58 @@ t.test("a leader that finds another holder steps down at its next renewal", asyn
   await other.update(resourceRefs.leases, { ...lease, spec: { ...lease.spec, holderIdentity: "other" } });
   t.equal(await leader.ended, "lost");
   t.equal(store.holder(), "other");
+});
+
+/** A candidate with Kubernetes' timings, on the server of its own name. Without `health` it is of an earlier release. */
+function fencedCandidate(store: ReturnType<typeof leaseStore>, identity: string, health?: EventEmitter) {
+  const [client, stop, started] = [store.clientOf(identity), new AbortController(), Promise.withResolvers<void>()];
+  const lost = new Set<string>();
+  const state = { isLeading: false, token: "" };
+  health?.on("lost", (server: string) => lost.add(server));
+  const fencing: Fencing | undefined = health && {
+    server: identity,
+    client,
+    onToken: (token) => (state.token = token),
+    masters: () => ["a", "b"].map((url) => ({ url, healthy: !lost.has(url) })),
+    onMasterEvent: (handler) => health.on("lost", (url: string) => handler({ kind: "unhealthy", url })),
+  };
+  const lead = async (signal: AbortSignal): Promise<void> => {
+    state.isLeading = true;
+    started.resolve();
+    await once(signal, "abort");
+  };
+  const options = { client, name: "test", identity, clock: systemClock, rng: seededRng(1), fencing, lead };
+  const ended = runLeaderElection(options, stop.signal);
+  const close = (): Promise<unknown> => {
+    stop.abort();
+    return ended;
+  };
+  return { state, started: started.promise, ended, close };
+}
+
+async function afterServerLoss(t: Test, holder: { readonly isFenced: boolean; readonly isAlive: boolean }) {
+  const [store, health] = [leaseStore(), new EventEmitter()];
+  const a = fencedCandidate(store, "a", holder.isFenced ? health : undefined);
+  await a.started;
+  const b = fencedCandidate(store, "b", health);
+  t.teardown(() => Promise.all([a.close(), b.close()]));
+  await delay(50);
+  if (!holder.isAlive) store.cut.add("a");
+  health.emit("lost", "a");
+  return { store, a, b };
+}
+
+t.test("a standby takes over from a fenced holder whose server is lost, before the Lease expires", async (t) => {
+  const { store, a, b } = await afterServerLoss(t, { isFenced: true, isAlive: false });
+  t.equal(await Promise.race([b.started.then(() => "took over"), a.ended]), "took over");
+  t.match(b.state.token, /^kube-system\/test\/.*\/b$/);
+  store.cut.clear();
+  t.equal(await a.ended, "lost");
+});
+
+t.test("it does not displace a holder that still renews, or one that is not fenced", async (t) => {
+  const renewing = await afterServerLoss(t, { isFenced: true, isAlive: true });
+  const unfenced = await afterServerLoss(t, { isFenced: false, isAlive: false });
+  await delay(3_000);
+  t.strictSame([renewing.store.holder(), unfenced.store.holder()], ["a", "a"]);
 });

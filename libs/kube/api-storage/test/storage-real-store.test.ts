@@ -4,7 +4,7 @@ import t from "tap";
 import { seededRng, utf8Text } from "@triarch/base";
 import { connectStore, serveStore, startStore, type StoreClient } from "@triarch/etcd-server";
 import { silentLogger } from "@triarch/telemetry";
-import { openResourceStore, StorageError, type ResourceStore } from "../src/index.ts";
+import { openResourceStore, StorageError, type Fence, type ResourceStore } from "../src/index.ts";
 import { configMap, configMaps, failureOf, label, names, pod, pods, Recorder, testFields } from "./storage-fixture.ts";
 
 interface RealStore {
@@ -156,3 +156,43 @@ t.test(
     await member.close();
   },
 );
+
+t.test("a fenced write follows a renewal of its fence, and stops at a takeover", { skip }, async (t) => {
+  const member = await openMember(t.testdir({}));
+  const [other, connection] = [serverOn(member.connect()), member.connect()];
+  const lock = { namespace: "ns", name: "lock" };
+  const hold = (holder: string, renewal: string) =>
+    other.update(
+      configMaps,
+      lock,
+      () => ({ kind: "put", object: configMap("ns", "lock", { data: { holder, renewal } }) }),
+      {
+        createIfAbsent: true,
+      },
+    );
+  // The change reaches the store after the fence was evaluated, and before the write.
+  let change: (() => Promise<unknown>) | undefined;
+  const intervene = async (): Promise<void> => {
+    await change?.();
+    change = undefined;
+  };
+  const [put, remove] = [connection.put.bind(connection), connection.delete.bind(connection)];
+  connection.put = (request) => intervene().then(() => put(request));
+  connection.delete = (request) => intervene().then(() => remove(request));
+  const server = serverOn(connection);
+  const allows: Fence["allows"] = (stored) => JSON.stringify(stored.object()).includes('"holder":"a"');
+  const options = { fence: { resource: configMaps, key: lock, allows } };
+  const create = (name: string) => server.create(pods, { namespace: "ns", name }, pod("ns", name, "n"), options);
+  await hold("a", "1");
+  change = () => hold("a", "2");
+  await create("kept");
+  change = () => hold("b", "3");
+  t.strictSame(await failureOf(create("late")), { code: "fenced" });
+  await hold("a", "4");
+  change = () => hold("b", "5");
+  const deletion = server.delete(pods, { namespace: "ns", name: "kept" }, undefined, options);
+  t.strictSame(await failureOf(deletion), { code: "fenced" });
+  t.strictSame(names(await other.list(pods)), ["ns/kept"]);
+  await Promise.all([server.close(), other.close()]);
+  await member.close();
+});

@@ -48,9 +48,9 @@ export type VirtualIpAction =
   | { readonly kind: "release"; readonly reason: string };
 
 /** A holder that cannot keep the address waits this long for a successor, so that there is no gap. */
-export const successorWaitMs = 1_000;
+const successorWaitMs = { inSight: 5_000, none: 1_000 } as const;
 /** A server that hears no majority may just have returned from a partition, and its connections need time (V2). */
-export const isolatedWaitMs = 3_000;
+const isolatedWaitMs = 3_000;
 
 export function planVirtualIp(view: VirtualIpView): VirtualIpAction {
   const rival = best([...directClaims(view.peers), ...hearsay(view)]);
@@ -61,7 +61,8 @@ export function planVirtualIp(view: VirtualIpView): VirtualIpAction {
   }
   if (rival !== undefined && (!view.canHold || outranks(rival, { holder: view.name, epoch: view.epoch })))
     return { kind: "release", reason: `${rival.holder} has taken it over` };
-  if (!view.canHold && view.unchangedMs >= successorWaitMs)
+  const waitMs = successorWaitMs[reports.some(({ canHold }) => canHold) ? "inSight" : "none"];
+  if (!view.canHold && view.unchangedMs >= waitMs)
     return { kind: "release", reason: "this server is stopping, is not ready or has no quorum" };
   return { kind: "keep", isContested: rival !== undefined || reports.some(({ epoch }) => epoch !== undefined) };
 }

@@ -4,15 +4,17 @@ import { checkServerIdentity } from "node:tls";
 import { readTls, type HostPaths } from "@triarch/data-dir";
 import { Poller, pollTicks, tickMs } from "./polling.ts";
 
-/** An election makes every server unready for a moment, and should not move the address. */
-const unreadyMsMax = 800;
-/** An API server that does not respond at all may only be busy. */
-const silentMsMax = 2_500;
+/**
+ * For how long a holder keeps the address, by the last result. A move resets every connection, so an election or a busy
+ * machine must not cause one. After "ready", the API server has not responded again.
+ */
+const patienceMs = { ready: 5_000, unready: 2_500, unreachable: 500 } as const;
+const freshMsMax = 1_000;
 
 export class ApiWatch {
   readonly #poller: Poller;
   #ticks = 0;
-  #lastResult: "ready" | "unready" = "unready";
+  #lastResult: keyof typeof patienceMs = "unreachable";
   #sinceReadyMs = Infinity;
 
   constructor(address: string, own: { readonly apiUrl: string; readonly paths: HostPaths }) {
@@ -24,19 +26,20 @@ export class ApiWatch {
 
   /** Enough to claim the address. */
   get isReady(): boolean {
-    return this.#lastResult === "ready" && this.#sinceReadyMs < unreadyMsMax;
+    return this.#lastResult === "ready" && this.#sinceReadyMs < freshMsMax;
   }
 
   /** Enough to keep it. */
   get wasReadyRecently(): boolean {
-    return this.#sinceReadyMs < (this.#lastResult === "ready" ? silentMsMax : unreadyMsMax);
+    return this.#sinceReadyMs < patienceMs[this.#lastResult];
   }
 
   tick(): void {
     this.#sinceReadyMs += tickMs;
     if (this.#ticks++ % pollTicks !== 0) return;
     this.#poller.poll((response) => {
-      this.#lastResult = response?.statusCode === 200 ? "ready" : "unready";
+      if (response === undefined) this.#lastResult = "unreachable";
+      else this.#lastResult = response.statusCode === 200 ? "ready" : "unready";
       if (this.#lastResult === "ready") this.#sinceReadyMs = 0;
     });
   }

@@ -6,16 +6,17 @@ import { runCommand, tryCommand } from "@triarch/machine";
 import { hostPort } from "@triarch/host-plan";
 import { announcementOf } from "./announcement.ts";
 import { hostRoute, type Link } from "./link.ts";
+import { sendFrame } from "./packet-socket.ts";
 
-export const lifetimeMs = 4_000;
-const renewalIntervalMs = 1_000;
+const lifetimeMs = 8_000;
+const renewalIntervalMs = 2_000;
 /** Announcements get lost, and a former holder may still answer requests, so the first ones follow quickly. */
-const announcementGapsMs = [100, 200, 400, 800, 1_000, 1_000, 1_000];
+const announcementGapsMs = [100, 200, 400, 800, ...Array<number>(lifetimeMs / 1_000).fill(1_000)];
 const announcementIntervalMs = 10_000;
 /** New connections wait for the successor meanwhile, so this is short. */
 const drainMsMax = 1_500;
 const drainCheckMs = 100;
-const quick = { timeoutMs: 3_000 };
+const quick = { timeoutMs: 5_000 };
 
 export class Assignment {
   readonly #address: string;
@@ -46,10 +47,9 @@ export class Assignment {
   }
 
   /** Sends an announcement, when one is due. */
-  async announce(): Promise<void> {
+  announce(): void {
     if (performance.now() < this.#announceAtMs) return;
     this.#announceAtMs = performance.now() + (announcementGapsMs[this.#announcements++] ?? announcementIntervalMs);
-    const { sendFrame } = await import("./packet-socket.ts");
     sendFrame(this.#link.device, announcementOf(this.#address, this.#link.mac));
   }
 

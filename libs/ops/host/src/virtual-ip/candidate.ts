@@ -2,11 +2,10 @@
 import { networkInterfaces } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { ownEndpoint } from "@triarch/data-dir";
+import { ownEndpoint, type HostPaths, type HostSpec } from "@triarch/data-dir";
 import { planVirtualIp, virtualIpReport, type VirtualIpView } from "@triarch/host-plan";
 import { messageOf, OperationError } from "@triarch/operation";
 import type { VirtualIpResponse } from "../peers/virtual-ip-probe.ts";
-import type { InstalledHost } from "../run/installed-host.ts";
 import { ApiWatch } from "./api-watch.ts";
 import { Assignment, removeLeftOverFilter } from "./assignment.ts";
 import { findLink } from "./link.ts";
@@ -14,14 +13,20 @@ import { PeerWatch } from "./peer-watch.ts";
 import { tickMs } from "./polling.ts";
 
 /** After a longer pause of this process, what it has heard from the other servers is out of date. */
-const pauseMsMax = 1_500;
+const pauseMsMax = 4_000;
 /** After a failure this server stands back, so that another one claims the address. */
 const failureBackoffMs = 5_000;
-const handOverMsMax = 5_000;
+const handOverMsMax = 6_000;
+
+/** `spec` is read each time, because servers and addresses change. */
+export interface CurrentHost {
+  readonly spec: HostSpec;
+  readonly paths: HostPaths;
+}
 
 export class Candidate {
   readonly address: string;
-  readonly #host: InstalledHost;
+  readonly #host: CurrentHost;
   readonly #say: (line: string) => void;
   readonly #peers = new Map<string, { readonly name: string; readonly watch: PeerWatch }>();
   readonly #closed = new AbortController();
@@ -33,7 +38,7 @@ export class Candidate {
   #epochSeen = 0;
   #withdrawal: "none" | "draining" | "withdrawn" = "none";
 
-  constructor(address: string, host: InstalledHost, say: (line: string) => void) {
+  constructor(address: string, host: CurrentHost, say: (line: string) => void) {
     this.address = address;
     this.#host = host;
     this.#say = say;
@@ -142,18 +147,21 @@ export class Candidate {
     await assignment.renew();
     if (action.isContested) assignment.restartAnnouncements();
     // An announcement must not follow the successor's.
-    if (this.#withdrawal === "none" && this.#canHold()) await assignment.announce();
+    if (this.#withdrawal === "none" && this.#canHold()) assignment.announce();
   }
 
   async #claim(epoch: number): Promise<void> {
     const link = findLink(this.address, this.#host.spec, networkInterfaces());
+    const gone = this.#view().peers.flatMap(({ name, report }) => (report === "gone" ? [name] : []));
     const assignment = new Assignment(this.address, link);
     this.#held = { epoch, assignment };
     this.#epochSeen = epoch;
     await assignment.renew();
-    await assignment.announce();
+    assignment.announce();
     this.#failure = undefined;
-    this.#say(`holding the virtual IP ${this.address} on ${link.device}`);
+    this.#say(
+      `holding the virtual IP ${this.address} on ${link.device}${gone.length > 0 ? `; no response from ${gone.join(", ")}` : ""}`,
+    );
   }
 
   async #release(reason: string): Promise<void> {

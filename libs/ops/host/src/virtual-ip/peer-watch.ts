@@ -9,7 +9,7 @@ import { knock, Poller, pollTicks, tickMs, type PollResponse } from "./polling.t
 /** A server whose port accepts no connection for this long has lost its power, its link or its supervisor. */
 const unreachableMsMax = 700;
 /** One whose kernel still accepts connections may only be busy. Its address expires soon after this time. */
-const silentMsMax = 3_000;
+const silentMsMax = 5_000;
 
 export class PeerWatch {
   readonly #address: string;

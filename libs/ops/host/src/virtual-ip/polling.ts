@@ -10,7 +10,7 @@ import { isCode } from "@triarch/operation";
 export const tickMs = 100;
 /** Each server, and this one's API server, is polled this often. */
 export const pollTicks = 2;
-const requestTimeoutMs = 3_000;
+const requestTimeoutMs = 5_000;
 
 export interface PollResponse {
   readonly statusCode: number;

@@ -2,17 +2,16 @@
 import { serialQueue } from "@triarch/base";
 import { setting } from "@triarch/host-plan";
 import type { VirtualIpResponse } from "../peers/virtual-ip-probe.ts";
-import type { InstalledHost } from "../run/installed-host.ts";
-import type { Candidate } from "./candidate.ts";
+import type { Candidate, CurrentHost } from "./candidate.ts";
 
 export class VirtualIp {
-  readonly #host: InstalledHost;
+  readonly #host: CurrentHost;
   readonly #say: (line: string) => void;
   readonly #inTurn = serialQueue();
   #candidate: Candidate | undefined;
   #isClosed = false;
 
-  constructor(host: InstalledHost, say: (line: string) => void) {
+  constructor(host: CurrentHost, say: (line: string) => void) {
     this.#host = host;
     this.#say = say;
   }

@@ -1,0 +1,28 @@
+import t from "tap";
+import { fencedResponseHeader, fencingTokenHeader } from "@triarch/apimachinery";
+import { seededRng, systemClock } from "@triarch/base";
+import { createKubeClient, resourceRefs } from "@triarch/client";
+import { fakeMaster, json } from "./support.ts";
+
+const pod = { metadata: { namespace: "default", name: "a" } };
+
+t.test("a fenced write passes over a master of an earlier release, and is never sent without its fence", async (t) => {
+  const earlier = await fakeMaster((_request, response) => json(response, 403, { message: "forbidden path" }));
+  const current = await fakeMaster((request, response) => {
+    response.setHeader(fencedResponseHeader, "true");
+    json(response, request.headers[fencingTokenHeader] === "token" && request.method === "POST" ? 201 : 404, pod);
+  });
+  const access = { servers: [earlier.url, current.url], insecureSkipTlsVerify: false };
+  const options = { access, clock: systemClock, rng: seededRng(1), userAgent: "test", requestTimeoutMs: 2_000 };
+  const client = createKubeClient(options);
+  t.teardown(() => Promise.all([client.close(), earlier.kill(), current.kill()]));
+  const fenced = client.fenced(() => "token");
+  for (let i = 0; i < 10; i++) t.same(await fenced.create(resourceRefs.pods, pod), pod);
+  await t.rejects(fenced.update(resourceRefs.pods, pod), { code: 404 }, "the 404 of a master that fences is final");
+  client.setServers([earlier.url]);
+  await t.rejects(fenced.create(resourceRefs.pods, pod), { notSent: true, message: /does not support fenced writes/ });
+  t.strictSame(
+    earlier.seen.filter((line) => !line.includes(" /fenced/")),
+    [],
+  );
+});
