@@ -144,23 +144,6 @@ await t.test("IPv4", options, async (t) => {
   const client = await site.add("c1", "192.0.2.50");
   const agent = await site.add("a1", "198.51.100.21");
 
-  await t.test("bad values fail with a remedy", async (t) => {
-    const init = (address: string) => s1.try("server", "--cluster-init", ...flags, "--virtual-ip", address);
-    t.match(await init("198.51.100.9"), { exitCode: 2, stderr: /is not in a subnet of s1[^]*triarch proxy/ });
-    t.match(await init(s1.address), { exitCode: 2, stderr: /is an address of s1[^]*choose an unused address/ });
-    t.match(await init(client.address), { exitCode: 2, stderr: /is in use[^]*choose an unused address/ });
-    const up = await client.try(
-      "up",
-      "--runtime",
-      "hollow",
-      "--data-dir",
-      client.dataDir,
-      "--virtual-ip",
-      site.address,
-    );
-    t.match(up, { exitCode: 2, stderr: /a local cluster has no virtual IP[^]*triarch server/ });
-  });
-
   await t.test("hosts join through the address", async (t) => {
     await s1.start("server", "--cluster-init", ...flags, "--virtual-ip", site.address);
     const created = await s1.try("token", "create", "--role", "server");
@@ -177,6 +160,25 @@ await t.test("IPv4", options, async (t) => {
 
   await t.test("the holder loses power", (t) => losePower(t, site));
   await t.test("the holder stops", (t) => stopGracefully(t, site));
+
+  const kubeconfig = join(client.folder, "kubeconfig");
+  await t.test("the server-loss drill", async (t) => {
+    await writeFile(kubeconfig, await s1.triarch("kubeconfig"));
+    const holder = await gatherRoles(site);
+    const { stdout, stderr } = await client.try(
+      "drill",
+      "run",
+      "server-loss",
+      "--kubeconfig",
+      kubeconfig,
+      "--yes",
+      "-o",
+      "json",
+    );
+    assert.ok(stdout, stderr);
+    checkDrill(t, JSON.parse(stdout) as DrillReport, holder.name);
+    await healthy(s1, 3);
+  });
 
   await t.test("the holder's supervisor hangs", async (t) => {
     const holder = await site.holder();
@@ -228,25 +230,6 @@ await t.test("IPv4", options, async (t) => {
     await healthy(s1, 3);
   });
 
-  const kubeconfig = join(client.folder, "kubeconfig");
-  await t.test("the server-loss drill", async (t) => {
-    await writeFile(kubeconfig, await s1.triarch("kubeconfig"));
-    const holder = await gatherRoles(site);
-    const { stdout, stderr } = await client.try(
-      "drill",
-      "run",
-      "server-loss",
-      "--kubeconfig",
-      kubeconfig,
-      "--yes",
-      "-o",
-      "json",
-    );
-    assert.ok(stdout, stderr);
-    checkDrill(t, JSON.parse(stdout) as DrillReport, holder.name);
-    await healthy(s1, 3);
-  });
-
   await t.test("the proxy follows the membership", async (t) => {
     // This kubeconfig names one server, and its user may not read the servers' endpoints.
     await writeFile(kubeconfig, await s1.triarch("kubeconfig", "--user", "ada", "--server", s1.address));
@@ -263,6 +246,23 @@ await t.test("IPv4", options, async (t) => {
     await s1.stop();
     t.match(await whoAmI(), { stdout: /Username +ada/ });
     t.equal(await client.stop(), 0);
+  });
+
+  await t.test("bad values fail with a remedy", async (t) => {
+    const init = (address: string) => client.try("server", "--cluster-init", ...flags, "--virtual-ip", address);
+    t.match(await init("198.51.100.9"), { exitCode: 2, stderr: /is not in a subnet of c1[^]*triarch proxy/ });
+    t.match(await init(client.address), { exitCode: 2, stderr: /is an address of c1[^]*choose an unused address/ });
+    t.match(await init(s2.address), { exitCode: 2, stderr: /is in use[^]*choose an unused address/ });
+    const up = await client.try(
+      "up",
+      "--runtime",
+      "hollow",
+      "--data-dir",
+      client.dataDir,
+      "--virtual-ip",
+      site.address,
+    );
+    t.match(up, { exitCode: 2, stderr: /a local cluster has no virtual IP[^]*triarch server/ });
   });
 });
 
