@@ -85,7 +85,9 @@ function otherFlags(name: string): string {
     settingNames.some((key) => key === flag && (name !== "up" || settingTable[key].local));
   return table(
     ["Flag", "Meaning"],
-    options.filter((option) => !isListed(option.name())).map(({ flags, description }) => [`\`${flags}\``, description]),
+    options
+      .filter((option) => !option.hidden && !isListed(option.name()))
+      .map(({ flags, description }) => [`\`${flags}\``, description]),
   );
 }
 
