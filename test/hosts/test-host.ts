@@ -69,6 +69,14 @@ export class TestHost {
     return this.run(...this.#triarch, ...args);
   }
 
+  /** For a command that waits for several hosts, such as `upgrade`. */
+  tryPatiently(...args: string[]): Promise<CommandResult> {
+    return runProgram("env", [...this.#enter, ...this.#triarch, ...args], {
+      timeoutMs: 5 * patienceMs,
+      cwd: this.folder,
+    });
+  }
+
   async triarch(...args: string[]): Promise<string> {
     return must(`${this.name}: triarch ${args.join(" ")}`, await this.try(...args)).trim();
   }

@@ -195,7 +195,10 @@ async function upgrade(t: Test): Promise<void> {
   const mainPid = (): Promise<string> => guest.run("systemctl show --property=MainPID --value triarch-server");
   const before = await mainPid();
   await guest.copyIn(await buildDeb(guest.folder, `1.0.${++upgrades}`), "/root/next.deb");
-  await guest.run("apt-get install -y /root/next.deb");
+  t.match(await guest.run("apt-get install -y /root/next.deb"), "keeps its version");
+  t.equal(await mainPid(), before, "the package restarts nothing");
+  // Only the package's version is new, so `triarch upgrade` would have nothing to do.
+  await guest.run("systemctl restart --no-block triarch-server");
   t.not(
     await eventually("the restart", async () => ([before, "0"].includes(await mainPid()) ? undefined : mainPid())),
     before,

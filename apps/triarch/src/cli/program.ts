@@ -7,6 +7,7 @@ import { registerDrillCommands } from "./drill.ts";
 import { registerHostAdminCommands } from "./host-admin.ts";
 import { registerHostCommands } from "./host.ts";
 import { registerImageCommands } from "./image.ts";
+import { registerLifecycleCommands } from "./lifecycle.ts";
 import { registerLocalCommands } from "./local.ts";
 import { registerMemberCommands } from "./member.ts";
 import { registerRelayCommands } from "./relay.ts";
@@ -27,6 +28,7 @@ export function buildProgram(): Command {
   registerConfigCommands(program);
   registerSnapshotCommands(program);
   registerMemberCommands(program);
+  registerLifecycleCommands(program);
   registerImageCommands(program);
   registerWalCommands(program);
   registerDrillCommands(program);

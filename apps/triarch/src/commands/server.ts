@@ -16,7 +16,7 @@ import { runProgram } from "./run-program.ts";
 /** Runs a server, or a bare master if --config names a master configuration. */
 export async function serverCommand(flags: HostFlags, signal: AbortSignal): Promise<number> {
   const config = await readConfigFile(flags.config);
-  if (!isMasterConfig(config)) return run(hostOptions("server", flags, config), signal);
+  if (!isMasterConfig(config)) return run(hostOptions("server", flags, config), flags, signal);
   const { config: file = "", logLevel = "info", ...others } = flags;
   if (Object.keys(others).length > 0)
     throw usageError(`${file} configures a bare master, which accepts only the flag --log-level`);
@@ -25,11 +25,11 @@ export async function serverCommand(flags: HostFlags, signal: AbortSignal): Prom
 
 /** Runs an agent. */
 export async function agentCommand(flags: HostFlags, signal: AbortSignal): Promise<number> {
-  return run(hostOptions("agent", flags, await readConfigFile(flags.config)), signal);
+  return run(hostOptions("agent", flags, await readConfigFile(flags.config)), flags, signal);
 }
 
-async function run(options: HostOptions, signal: AbortSignal): Promise<number> {
-  const context = { signal, say: hostLogger(hostPaths(options.dataDir)) };
+async function run(options: HostOptions, flags: HostFlags, signal: AbortSignal): Promise<number> {
+  const context = { signal, say: hostLogger(hostPaths(options.dataDir)), configFile: flags.config };
   await runHost(await enroll(options, context), context);
   return 0;
 }

@@ -70,6 +70,8 @@ export function renderStatus(status: ClusterStatus): string {
     const { address, holders } = status.virtualIp;
     parts.push(printable(`virtual IP ${address}: held by ${holders.join(", ") || "no server"}`));
   }
+  const standbys = status.hosts.filter(({ standby }) => standby).map(({ name, state }) => `${name} (${state})`);
+  if (standbys.length > 0) parts.push(printable(`standbys: ${standbys.join(", ")}`));
   if (status.components.length > 0) parts.push(components);
   if (status.nodes.length > 0) parts.push(nodes);
   const snapshots = status.snapshots === undefined ? undefined : snapshotLine(status.snapshots, Date.now());

@@ -5,6 +5,8 @@ export { issueKubeconfig, rotateCertificates, type KubeconfigOptions } from "./c
 export { createJoinToken, deleteJoinToken, listJoinTokens, type TokenRequest } from "./credentials/tokens.ts";
 export { diagnoseHost } from "./doctor/diagnose.ts";
 export { diagnoseCluster } from "./doctor/diagnose-cluster.ts";
+export { beginMaintenance, endMaintenance, type MaintenanceOptions } from "./lifecycle/maintenance.ts";
+export { cancelUpgrade, upgradeCluster, type UpgradeOptions, type UpgradeOutcome } from "./lifecycle/upgrade.ts";
 export { addBareMaster } from "./members/bare-master.ts";
 export { addMember, promoteMember, removeMember, replaceMaster } from "./members/change-members.ts";
 export { transferLeadership } from "./members/move-leader.ts";

@@ -17,8 +17,8 @@ export interface Machines {
   targetsOf(server: ServerEndpoint): Promise<readonly Target[]>;
   /** @param durationMs after which a server that cannot be reached heals itself */
   loseServer(server: ServerEndpoint, durationMs: number): Promise<ActiveFault>;
-  /** Absent where a drill cannot replace a member. */
-  readonly replaceMember?: (name: string) => Promise<unknown>;
+  /** Deletes a member's data, and resolves when the server votes again under a new id. */
+  replaceMember(name: string): Promise<unknown>;
 }
 
 /** The one machine of a cluster made by `triarch up`. */

@@ -3,6 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { Node } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
 import { isLoopback, type ClusterConnection } from "@triarch/data-dir";
+import { callPeer, type PeersResponse } from "@triarch/host";
 import { addressOf, hostPort } from "@triarch/host-plan";
 import { messageOf, OperationError } from "@triarch/operation";
 import { faultLeaseMs, requestJson, serverLossNoticeMs, type FaultCall, type MachineState } from "@triarch/supervisor";
@@ -10,13 +11,15 @@ import type { Machines } from "./machines.ts";
 import type { Target } from "./scenario.ts";
 
 const serverComponents = ["master", "scheduler", "controller-manager", "kubelet"] as const;
+const rejoinMsMax = 180_000;
+const rejoinPollMs = 500;
 const processName = ({ component }: Target): string => (component === "master" ? "apiserver" : component);
 
 /** Every server must allow faults. An agent that does not is left out of the restart count. */
 export async function remoteMachines(access: ClusterConnection): Promise<Machines> {
   const addresses = await supervisorAddresses(access);
   const { caPem: ca, certificatePem: cert, keyPem: key } = await access.adminTls();
-  const call = <T>(host: string, body: FaultCall): Promise<T> =>
+  const call = <T>(host: string, body: FaultCall | { readonly action: "discard-store" }): Promise<T> =>
     requestJson<T>(`https://${addresses.get(host) ?? ""}/v1/faults`, { body, ca, cert, key, timeoutMs: 30_000 }).catch(
       (cause: unknown) => {
         throw new OperationError("unavailable", `${host}: ${messageOf(cause)}`, {
@@ -65,6 +68,10 @@ export async function remoteMachines(access: ClusterConnection): Promise<Machine
       const ended = delay(durationMs);
       return { atMs, endsAtMs: atMs + durationMs, heal: () => ended };
     },
+    replaceMember: async (name) => {
+      const { id } = await call<{ id: string }>(name, { action: "discard-store" });
+      await awaitRejoin(access, name, id);
+    },
     inject: async (target, fault) => {
       const host = target.owner;
       if (!addresses.has(host)) throw new Error(`${host} is not a known host of this cluster`);
@@ -87,6 +94,16 @@ export async function remoteMachines(access: ClusterConnection): Promise<Machine
       };
     },
   };
+}
+
+/** The server rejoins by itself, also if the drill is interrupted. */
+async function awaitRejoin({ servers, adminTls }: ClusterConnection, name: string, formerId: string): Promise<void> {
+  const apiUrl = servers.find((server) => server.name === name)?.apiUrl ?? "";
+  for (const deadlineMs = performance.now() + rejoinMsMax; performance.now() < deadlineMs; await delay(rejoinPollMs)) {
+    const response = await callPeer<PeersResponse>(apiUrl, await adminTls(), "peers", {}).catch(() => undefined);
+    if (response?.report?.state.kind === "ready" && response.report.endpoint.id !== formerId) return;
+  }
+  throw new OperationError("timeout", `${name} has not rejoined`, { remedy: "see `triarch status`" });
 }
 
 /** The supervisor's port follows the API port. */

@@ -188,14 +188,20 @@ export class RunningDrill implements Drill {
   }
 
   async replaceMember(name: string): Promise<void> {
-    this.targets.push({ component: "master", owner: name });
+    const server = assertDefined(
+      this.servers.find((candidate) => candidate.name === name),
+      `${name} is a server`,
+    );
+    // A server without a store also stops its scheduler and controller manager.
+    const targets = await this.#parts.machines.targetsOf(server);
+    this.targets.push(...targets.filter(({ component }) => component !== "kubelet"));
     this.#active.push({
       target: name,
       kind: "replace",
       atMs: this.#parts.clock.nowMs(),
       heal: () => Promise.resolve(),
     });
-    await assertDefined(this.#parts.machines.replaceMember, "the scenario needs a local cluster")(name);
+    await this.#parts.machines.replaceMember(name);
     await this.heal();
   }
 

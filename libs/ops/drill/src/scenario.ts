@@ -13,8 +13,7 @@ export interface Target {
   readonly owner: string;
 }
 
-export type Requirement =
-  "three masters" | "two workers" | "iptables" | "zones" | "node pool" | "strace" | "faketime" | "local cluster";
+export type Requirement = "three masters" | "two workers" | "iptables" | "zones" | "node pool" | "strace" | "faketime";
 
 export interface Scenario {
   readonly name: string;

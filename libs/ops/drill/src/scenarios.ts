@@ -128,7 +128,7 @@ export const scenarios: readonly Scenario[] = [
   {
     name: "member-replace",
     description: "delete a follower's data and rebuild it under a new member id",
-    needs: ["three masters", "local cluster"],
+    needs: ["three masters"],
     run: (drill) => drill.replaceMember(drill.follower.name),
   },
 ];

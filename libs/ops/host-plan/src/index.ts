@@ -1,6 +1,7 @@
 export { planHost } from "./host/plan-host.ts";
 export { expectedStoreId, ownQuorum } from "./host/plan-incarnation.ts";
 export { mayRunMaster, storeOwner } from "./host/plan-membership.ts";
+export * from "./lifecycle/index.ts";
 export {
   type ActiveMembership,
   type DesiredHost,
@@ -17,6 +18,7 @@ export {
   isStarted,
   type CredentialPeriod,
   type GroupState,
+  type HostOrders,
   type ObservedHost,
   type ObservedStore,
   type Peer,
@@ -53,7 +55,6 @@ export {
 } from "./settings/shared-settings.ts";
 export { turnHolder, type OperationProgress, type OperationsStatus } from "./model/operations.ts";
 export { virtualIpUrl } from "./model/virtual-ip.ts";
-export { ConditionTimers } from "./lifecycle/condition-timers.ts";
 export {
   planVirtualIp,
   virtualIpReport,

@@ -17,5 +17,6 @@ export {
   type SupervisorPaths,
   type SupervisorState,
 } from "./processes/process-spec.ts";
-export { ownProgram, programCommand } from "./processes/programs.ts";
+export { keepPrograms } from "./processes/kept-programs.ts";
+export { installationFolder, ownProgram, programCommand } from "./processes/programs.ts";
 export { isRunning, processStartTime } from "./processes/running-process.ts";

@@ -23,6 +23,10 @@ export const MemberAddRequest = defineMessage(
     isLearner: f.bool(2),
     /** Of our own, far from etcd's numbers: the learner is to take this voter's place, which may be down. 0: none. */
     replacedId: f.id(1000),
+    /** Of our own: learners that have started, such as standbys, do not count against the limit of one. */
+    besideStandbys: f.bool(1001),
+    /** Of our own: the learner will not promote itself, so it may be added while voters are down. */
+    isStandby: f.bool(1002),
   },
   { jsonNames: { peerUrls: "peerURLs", isLearner: "isLearner" } },
 );

@@ -14,9 +14,13 @@ export function readClusterObject(client: KubeClient): Promise<ClusterObject | u
 }
 
 export async function readAgents(client: KubeClient): Promise<readonly NamedHostStatus[]> {
+  return (await readHosts(client)).filter(({ role }) => role === "agent");
+}
+
+export async function readHosts(client: KubeClient): Promise<readonly NamedHostStatus[]> {
   const hosts = await client.list<KubeObject & { readonly status?: HostStatus }>(hostsRef).catch(ignoreNotFound);
   return (hosts?.items ?? []).flatMap(({ metadata, status }) =>
-    status?.role === "agent" ? [{ name: metadata?.name ?? "", ...status }] : [],
+    status?.role === undefined ? [] : [{ name: metadata?.name ?? "", ...status }],
   );
 }
 

@@ -91,7 +91,7 @@ function noProgress({ message }: RolloutStatus, timeoutMs: number): OperationErr
   });
 }
 
-function isTransient(error: unknown): boolean {
+export function isTransient(error: unknown): boolean {
   return (
     error instanceof TransportError ||
     (error instanceof ApiError && (error.code >= 500 || error.code === 409 || error.code === 429))

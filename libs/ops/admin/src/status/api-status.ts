@@ -2,9 +2,9 @@
 import type { Lease, Node, Secret } from "@triarch/apimachinery";
 import { parseUntrustedJson } from "@triarch/base";
 import { resourceRefs, type KubeClient } from "@triarch/client";
-import type { RolloutStatus } from "@triarch/host-plan";
+import { lifecycleProgress, type LifecycleProgress, type RolloutStatus } from "@triarch/host-plan";
 import { messageOf } from "@triarch/operation";
-import { readAgents, readClusterObject, type NamedHostStatus } from "../cluster/objects.ts";
+import { readClusterObject, readHosts, type NamedHostStatus } from "../cluster/objects.ts";
 
 /** A join requires the clocks to agree this well. */
 const clockSkewMaxMs = 60_000;
@@ -23,22 +23,31 @@ export interface ApiStatus {
   readonly components: readonly { readonly name: string; readonly holder: string; readonly renewedAt: string }[];
   readonly nodes: readonly NodeStatus[];
   readonly agents: readonly NamedHostStatus[];
+  /** Both are absent on an agent. */
+  readonly standbys?: readonly NamedHostStatus[];
+  readonly lifecycle?: LifecycleProgress;
   readonly rollout: RolloutStatus | undefined;
   /** What each server with a manifests directory cannot apply. Absent on an agent. */
   readonly manifests?: readonly { readonly server: string; readonly problems: readonly string[] }[];
 }
 
 export async function readApiStatus(client: KubeClient): Promise<ApiStatus> {
-  const [status, agents, cluster, manifests] = await Promise.all([
+  const [status, hosts, cluster, manifests] = await Promise.all([
     componentsAndNodes(client),
-    readAgents(client),
+    readHosts(client),
     readClusterObject(client),
     // Secrets may be undecryptable, which must not hide the nodes.
     readManifestReports(client).catch((error: unknown) => [
       { server: "any server", problems: [`cannot read the reports: ${messageOf(error)}`] },
     ]),
   ]);
-  return { ...status, agents, rollout: cluster?.status?.rollout, manifests };
+  const lifecycle = lifecycleProgress(cluster?.status?.operations);
+  const agents = hosts.filter(({ role }) => role === "agent");
+  // The Host of a standby that does not respond no longer says that it is one.
+  const standbys = hosts
+    .filter(({ name, standby }) => standby ?? lifecycle.healing?.standbys.some((known) => known.name === name))
+    .map((host) => ({ ...host, standby: true as const }));
+  return { ...status, agents, standbys, lifecycle, rollout: cluster?.status?.rollout, manifests };
 }
 
 /** The API servers write these Secrets. */

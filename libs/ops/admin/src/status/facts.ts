@@ -15,7 +15,7 @@ export interface StatusFacts extends DirectReports {
   /** Empty on an agent. */
   readonly members: readonly Pick<MemberStatus, "name" | "role" | "errors" | "storeId" | "etcdUrl">[];
   /** Undefined without a quorum. */
-  readonly api: Pick<ApiStatus, "nodes" | "agents" | "rollout" | "manifests"> | undefined;
+  readonly api: Pick<ApiStatus, "nodes" | "agents" | "standbys" | "lifecycle" | "rollout" | "manifests"> | undefined;
   readonly backups: ScheduleReport | undefined;
   readonly virtualIp?: VirtualIpStatus | undefined;
   /** Reads that failed although there was a leader. */
@@ -48,6 +48,10 @@ export interface StatusProblem {
     | "nodeNotReady"
     | "rolloutFailed"
     | "rolloutStuck"
+    | "upgradeFailed"
+    | "maintenance"
+    | "standbyDown"
+    | "zoneMajority"
     | "manifestFailed"
     | "backupFailed"
     | "backupStale"

@@ -48,7 +48,8 @@ export function keyProblems({ reports, api }: StatusFacts): readonly StatusProbl
 /** Each host once. Its direct report is more recent than its Host object. */
 export function hostsOf({ reports, api }: Pick<StatusFacts, "reports" | "api">): readonly NamedHostStatus[] {
   const direct = reports.map((report) => ({ name: report.name, ...hostStatusOf(report) }));
-  return [...direct, ...(api?.agents ?? []).filter((agent) => !direct.some(({ name }) => name === agent.name))];
+  const stored = [...(api?.standbys ?? []), ...(api?.agents ?? [])];
+  return [...direct, ...stored.filter((host) => !direct.some(({ name }) => name === host.name))];
 }
 
 export function hostProblems({

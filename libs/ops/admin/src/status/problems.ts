@@ -3,6 +3,7 @@ import { failuresTolerated } from "@triarch/host-plan";
 import { isRollingOut } from "../cluster/objects.ts";
 import type { StatusFacts, StatusProblem } from "./facts.ts";
 import { hostProblems, hostsOf, keyProblems, splitProblems } from "./host-problems.ts";
+import { lifecycleProblems } from "./lifecycle-problems.ts";
 import { memberProblems } from "./members.ts";
 import { backupProblems } from "./snapshots.ts";
 import { virtualIpProblems } from "./virtual-ip.ts";
@@ -20,6 +21,7 @@ export function clusterProblems(facts: StatusFacts): readonly StatusProblem[] {
     ...hostsOf(facts).flatMap(hostProblems),
     ...nodeProblems(facts),
     ...rolloutProblems(facts),
+    ...lifecycleProblems(facts),
     ...manifestProblems(facts),
     ...backupProblems(facts),
   ];

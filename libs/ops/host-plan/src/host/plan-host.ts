@@ -12,6 +12,7 @@ import { starting, type HostPlan, type HostView } from "../model/plan.ts";
 import { planAddress, planCopy, planServerList } from "./plan-address.ts";
 import { planIncarnation } from "./plan-incarnation.ts";
 import { mayRunMaster, planMembership } from "./plan-membership.ts";
+import { planOrders } from "./plan-orders.ts";
 import { planRunning } from "./plan-running.ts";
 
 /** The first step that has something to say decides. Steps that stop a master come before those that may fail. */
@@ -25,6 +26,7 @@ const steps: readonly ((view: HostView) => HostPlan | undefined)[] = [
   planPort,
   planServerList,
   planMembership,
+  planOrders,
 ];
 
 /** @param nowMs the wall clock, which may be wrong. Only certificates depend on it. */

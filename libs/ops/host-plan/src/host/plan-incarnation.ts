@@ -40,7 +40,8 @@ export function planIncarnation({ desired, observed }: HostView): HostPlan | und
 function membershipAfter({ name, membership }: DesiredHost, { admitted }: Incarnation): Membership {
   if (membership.kind === "none" || membership.kind === "removed") return membership;
   const wasInvited = membership.kind === "joining" && membership.replaces === undefined;
-  return wasInvited || admitted.includes(name) ? { kind: "joining" } : { kind: "removed", cause: "superseded" };
+  if (wasInvited) return membership;
+  return admitted.includes(name) ? { kind: "joining" } : { kind: "removed", cause: "superseded" };
 }
 
 /** The peers that belong to this host's incarnation, without the host itself. */

@@ -30,7 +30,7 @@ export function planMembership(view: HostView): HostPlan | undefined {
     return refused(
       "removed",
       `${name} ${cause}`,
-      "to add it again, run `triarch server --rejoin`; its old store is kept",
+      "to add it again, run `triarch server --rejoin`, with --standby if it was replaced; its old store is kept",
     );
   }
   if (view.observed.store.isUnreachable) {
@@ -64,6 +64,11 @@ function planMember(view: HostView, membership: ActiveMembership): HostPlan | un
 
 /** The other servers remove a learner that stays away, so a returning server that was still a learner tries again. */
 function planRemoved({ name, isFirstJoin }: DesiredHost, membership: ActiveMembership): HostPlan {
+  if (!membership.isLearner && membership.staysLearner === true) {
+    const replaces = { id: membership.id, storeId: membership.storeId };
+    const announcement = "a standby has taken over its vote; rejoining as a standby";
+    return recording({ membership: { kind: "joining", replaces, staysLearner: true } }, announcement);
+  }
   if (!membership.isLearner || membership.staysLearner === true) {
     return recording({ membership: { kind: "removed", cause: "member removed" } });
   }

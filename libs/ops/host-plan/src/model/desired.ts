@@ -62,6 +62,7 @@ export interface ActiveMembership {
   readonly id: string;
   readonly storeId: string;
   readonly isLearner: boolean;
+  /** A learner does not promote itself. A voter joins again as such a learner when its member is removed. */
   readonly staysLearner?: boolean | undefined;
   /**
    * `new`: the only state in which it may create an empty store. `untagged`: 0.2.0 wrote the store.

@@ -27,6 +27,10 @@ export interface ObservedHost {
   readonly nodeProblem: string | undefined;
   /** What the Cluster object wants of it. */
   readonly target: SettingsTarget | undefined;
+  /** What upgrades and healing want of it. Undefined while that is unknown. */
+  readonly orders?: HostOrders | undefined;
+  /** Of triarch. Absent in a local cluster; `installed` is undefined while it cannot be read. */
+  readonly versions?: { readonly running: string; readonly installed: string | undefined } | undefined;
   /** Monotonic durations since its master was started, and since its settings went on trial. */
   readonly masterAgeMs: number;
   readonly trialAgeMs: number;
@@ -69,6 +73,8 @@ export interface Quorum {
   readonly members: readonly QuorumMember[];
   /** The voters that have started. */
   readonly servers: readonly ServerEndpoint[];
+  /** The learners that have started, standbys among them. */
+  readonly learners?: readonly ServerEndpoint[];
 }
 
 /** What another server says of itself. */
@@ -92,6 +98,13 @@ export interface SettingsTarget {
   readonly generation: number;
   /** Servers apply a change one at a time. */
   readonly mayApply: boolean;
+}
+
+export interface HostOrders {
+  /** It is this host's turn to restart, if this version is the installed one. */
+  readonly restartOn?: string | undefined;
+  /** Its vote is about to go to a standby, after which it becomes one itself. */
+  readonly isDemoted: boolean;
 }
 
 export function isStarted(state: GroupState): boolean {

@@ -15,6 +15,8 @@ export type HostAction =
   | { readonly kind: "promote" | "remove-member" | "update-member"; readonly id: string }
   /** Puts the settings on trial, or records why they cannot be applied. */
   | { readonly kind: "apply-settings"; readonly target: SettingsTarget }
+  /** Replaces the supervisor, and so every component, with the installed version. */
+  | { readonly kind: "restart"; readonly version: string }
   | { readonly kind: "confirm-join" };
 
 export type HostState =

@@ -10,6 +10,11 @@ export interface HostReport extends Peer {
   readonly address: string;
   readonly zone: string;
   readonly version: string;
+  /** What it would run after a restart. Absent if it cannot restart itself. */
+  readonly installedVersion?: string | undefined;
+  readonly isStandby?: boolean | undefined;
+  /** It votes, and has recorded that it returns as a standby when its member is removed. */
+  readonly acceptsDemotion?: boolean | undefined;
   readonly state: HostState;
   /** Of the store that its member belongs to. */
   readonly storeId: string | undefined;

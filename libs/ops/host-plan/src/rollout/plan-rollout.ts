@@ -73,6 +73,9 @@ function planReset({ spec, generation, storeId, own }: RolloutView): RolloutPlan
 function accept({ spec, generation, problem }: RolloutView, status: RolloutStatus): RolloutStatus {
   if (status.abandoned !== undefined && sameSettings(spec, status.abandoned))
     return { ...status, observedGeneration: generation };
+  // A request for an operation changes the generation too.
+  if (status.phase === "Complete" && sameSettings(spec, status.target))
+    return { ...status, observedGeneration: generation };
   const seen = { ...status, observedGeneration: generation, abandoned: undefined };
   if (problem === undefined) return { ...seen, phase: "Progressing", target: spec, message: "" };
   return { ...seen, phase: "Rejected", target: status.settled, message: problem };

@@ -74,6 +74,7 @@ export const settingTable = {
   "log-max-size": host("count", "size in MiB at which a log file is rotated", { default: "64", local, shareable }),
 
   worker: server("boolean", "also run pods on this server"),
+  standby: server("boolean", "join without a vote, and replace a voter that is dead"),
   "tls-san": server("names", "extra DNS name or IP address in the API server's certificate", { local, shareable }),
   "etcd-port": server("port", "etcd client port", { default: "2379", fixed }),
   "peer-port": server("port", "Raft peer port", { default: "2380", fixed }),
@@ -106,6 +107,9 @@ export const settingTable = {
     default: "default",
     choices: ["default", "fast"],
     local,
+  }),
+  "server-replace-after": cluster("duration", "how long a voter is down before a standby replaces it; 0: never", {
+    default: "5m",
   }),
   "certificate-lifetime": cluster("duration", "lifetime of component certificates", { default: "365d", local }),
   "encryption-provider-config": cluster("file", "EncryptionConfiguration for data at rest", { local }),

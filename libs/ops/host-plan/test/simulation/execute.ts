@@ -43,6 +43,9 @@ export function execute(world: World, machine: SimulatedMachine, action: HostAct
       run.trialSinceMs = world.nowMs;
       return record(machine, { settings: { values: action.target.values, shared: action.target.values, trial } });
     }
+    case "restart":
+      machine.run = undefined;
+      return world.boot(machine);
     case "confirm-join":
       return;
     default:
@@ -69,7 +72,7 @@ function startMaster(world: World, { desired, disk, run, isCopy }: SimulatedMach
 }
 
 function changeMembers(world: World, { desired }: SimulatedMachine, store: Store, action: HostAction): void {
-  const { name, incarnation, endpoint } = desired;
+  const { name, incarnation, endpoint, membership } = desired;
   if (store.id !== (incarnation.storeId || "first"))
     throw new Violation(`${name} changed the members of another incarnation`);
   const isUp = ({ id }: QuorumMember) =>
@@ -77,7 +80,9 @@ function changeMembers(world: World, { desired }: SimulatedMachine, store: Store
   const update = (id: string, change: Partial<QuorumMember>) =>
     (store.members = store.members.map((member) => (member.id === id ? { ...member, ...change } : member)));
   const isTaken = store.members.some(({ peerUrl }) => peerUrl === endpoint.peerUrl);
-  if (action.kind === "add-learner" && !isTaken && store.members.every((member) => !member.isLearner && isUp(member))) {
+  const isStandby = membership.kind === "joining" && membership.staysLearner === true;
+  const allowsLearner = (member: QuorumMember) => (member.isLearner ? member.name !== "" : isStandby || isUp(member));
+  if (action.kind === "add-learner" && !isTaken && store.members.every(allowsLearner)) {
     store.members = [
       ...store.members,
       { id: world.nextId("member"), name: "", peerUrl: endpoint.peerUrl, isLearner: true },

@@ -128,6 +128,8 @@ export function observe(
     isApiReady,
     nodeProblem: undefined,
     target: rollout && settingsTargetOf(rollout, desired),
+    orders: run.orders,
+    versions: run.version === undefined ? undefined : { running: run.version, installed: machine.installed },
     masterAgeMs: world.nowMs - (run.master?.sinceMs ?? world.nowMs),
     trialAgeMs: world.nowMs - run.trialSinceMs,
   };

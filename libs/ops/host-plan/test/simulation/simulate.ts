@@ -4,11 +4,12 @@ import { seededRng, type Rng } from "@triarch/base";
 import { accident, addHost, copyOf, operate } from "./accidents.ts";
 import { execute } from "./execute.ts";
 import { observe, peerOf } from "./observe.ts";
-import { Violation, World, type SimulatedMachine } from "./world.ts";
+import { Violation, World, type SimulatedMachine, type Store } from "./world.ts";
 import { planHost } from "../../src/host/plan-host.ts";
 import type { DesiredHost } from "../../src/model/desired.ts";
 import { compareIncarnations } from "../../src/model/incarnation.ts";
 import type { ObservedHost } from "../../src/model/observed.ts";
+import { turnHolder } from "../../src/model/operations.ts";
 import type { HostAction } from "../../src/model/plan.ts";
 import { planRollout } from "../../src/rollout/plan-rollout.ts";
 import { sameSettings } from "../../src/settings/shared-settings.ts";
@@ -21,14 +22,28 @@ const patienceRounds = 40;
 /** Changes what the plan sees, to plant a fault. */
 export type Plant = (desired: DesiredHost, observed: ObservedHost) => ObservedHost;
 
-class Simulation {
+export interface Hooks {
+  readonly plant?: Plant | undefined;
+  /** The leader's further tasks, after the rollout of settings. */
+  readonly lead?: (store: Store, leader: SimulatedMachine) => void;
+}
+
+export interface Failure {
+  readonly violation: string;
+  readonly trace: readonly string[];
+}
+
+export class Simulation {
+  /** After each action. */
+  crashChance = 0;
   readonly world = new World();
   readonly trace: string[] = [];
   readonly #rng: Rng;
   readonly #plant: Plant;
-  #crashChance = 0;
+  readonly #lead: Hooks["lead"];
 
-  constructor(seed: number, plant: Plant) {
+  constructor(seed: number, { plant = (_, observed) => observed, lead }: Hooks) {
+    this.#lead = lead;
     this.#rng = seededRng(seed);
     this.#plant = plant;
   }
@@ -37,20 +52,20 @@ class Simulation {
     const { world } = this;
     const servers = [1, 2, 3, 3, 3, 4, 5][this.#rng.int(7)]!;
     for (let n = 1; n <= Math.min(5, servers + 1); n++) addHost(world, `h${n}`, n <= servers ? "server" : "agent");
-    this.#crashChance = 0.05;
-    for (let rounds = this.#rng.int(30); rounds > 0; rounds--) this.#round({ boots: true });
+    this.crashChance = 0.05;
+    for (let rounds = this.#rng.int(30); rounds > 0; rounds--) this.round({ boots: true });
     for (let count = 0; count < accidentsPerRun; count++) {
       this.trace.push(accident(world, this.#rng));
       if (this.#rng.int(8) === 0) this.#startCopy();
       if (this.#rng.int(4) === 0) operate(world, { mayRestore: false });
-      for (let rounds = this.#rng.int(6); rounds > 0; rounds--) this.#round({ boots: this.#rng.int(2) === 0 });
+      for (let rounds = this.#rng.int(6); rounds > 0; rounds--) this.round({ boots: this.#rng.int(2) === 0 });
     }
     this.#converge();
   }
 
   #converge(): void {
     const { world } = this;
-    this.#crashChance = 0;
+    this.crashChance = 0;
     for (const machine of world.machines) Object.assign(machine, { side: 0, clockOffsetMs: 0 });
     for (let round = 1; !this.#hasConverged(); round++) {
       if (round > convergenceRoundsMax)
@@ -58,7 +73,7 @@ class Simulation {
       const mayRestore = round % patienceRounds === 0;
       if (mayRestore) this.#requireLostMajority();
       operate(world, { mayRestore });
-      this.#round({ boots: true });
+      this.round({ boots: true });
     }
   }
 
@@ -100,7 +115,7 @@ class Simulation {
     );
   }
 
-  #round({ boots }: { readonly boots: boolean }): void {
+  round({ boots }: { readonly boots: boolean }): void {
     const { world } = this;
     const order = world.machines
       .map((machine) => ({ machine, rank: this.#rng.next() }))
@@ -131,7 +146,7 @@ class Simulation {
       for (const action of actions) {
         this.trace.push(`  ${machine.desired.name}: ${JSON.stringify(action)}`);
         this.#executeSafely(machine, action, observed);
-        if (this.#rng.next() < this.#crashChance) machine.run = undefined;
+        if (this.#rng.next() < this.crashChance) machine.run = undefined;
       }
     }
   }
@@ -141,10 +156,10 @@ class Simulation {
     const { world } = this;
     const storeId = machine.desired.incarnation.storeId || "first";
     const voters = world.stores.get(storeId)?.members.filter(({ isLearner }) => !isLearner).length ?? 0;
-    const mayInterrupt = action.kind === "run" && voters <= 2;
-    const affectsQuorum = ["run", "stop", "promote", "remove-member", "update-member", "set-store-aside"].includes(
-      action.kind,
-    );
+    const isRestart = action.kind === "run" || action.kind === "restart";
+    const mayInterrupt = isRestart && voters <= 2;
+    const affectsQuorum =
+      isRestart || ["stop", "promote", "remove-member", "update-member", "set-store-aside"].includes(action.kind);
     const hadQuorum = affectsQuorum && !mayInterrupt && world.hasQuorum(storeId);
     execute(world, machine, action, observed);
     if (hadQuorum && !world.hasQuorum(storeId))
@@ -164,7 +179,8 @@ class Simulation {
     for (const store of world.stores.values()) {
       const isVoter = ({ run }: SimulatedMachine) =>
         store.members.some(({ id, isLearner }) => id === run?.master?.memberId && !isLearner);
-      const leader = world.machines.find((machine) => isVoter(machine) && world.quorumOf(machine) === store);
+      const electable = world.machines.filter((machine) => isVoter(machine) && world.quorumOf(machine) === store);
+      const leader = electable.find(({ run }) => run?.master?.memberId === store.leaderId) ?? electable[0];
       if (leader === undefined) continue;
       const voters = store.members
         .filter(({ isLearner }) => !isLearner)
@@ -182,10 +198,13 @@ class Simulation {
         voters,
         turnAgeMs: 0,
       });
-      if (plan.status !== undefined) store.cluster.status = plan.status;
+      const holder = turnHolder({ rollout: store.cluster.status, operations: store.cluster.operations });
+      const mustWait = plan.status?.turn !== undefined && (holder ?? "settings") !== "settings";
+      if (plan.status !== undefined && !mustWait) store.cluster.status = plan.status;
       if (plan.spec !== undefined)
         Object.assign(store.cluster, { spec: plan.spec, generation: store.cluster.generation + 1 });
       if (plan.spec ?? plan.status) this.trace.push(`  rollout in ${store.id}: ${JSON.stringify(plan)}`);
+      this.#lead?.(store, leader);
     }
   }
 
@@ -207,13 +226,14 @@ class Simulation {
 }
 
 /** @returns undefined if every promise held */
-export function simulate(
-  seed: number,
-  plant: Plant = (_, observed) => observed,
-): { violation: string; trace: string[] } | undefined {
-  const simulation = new Simulation(seed, plant);
+export function simulate(seed: number, plant?: Plant): Failure | undefined {
+  const simulation = new Simulation(seed, { plant });
+  return outcomeOf(seed, simulation, () => simulation.run());
+}
+
+export function outcomeOf(seed: number, simulation: Simulation, run: () => void): Failure | undefined {
   try {
-    simulation.run();
+    run();
     return undefined;
   } catch (error) {
     if (!(error instanceof Violation)) throw error;

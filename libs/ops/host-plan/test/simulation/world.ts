@@ -2,7 +2,10 @@
 import type { DesiredHost, QuorumMember } from "../../src/model/desired.ts";
 import type { ServerEndpoint } from "../../src/model/endpoint.ts";
 import type { Incarnation } from "../../src/model/incarnation.ts";
-import type { Peer, ProcessGroup, StoreTag } from "../../src/model/observed.ts";
+import type { UpgradeRequest } from "../../src/lifecycle/index.ts";
+import type { MaintenanceRequest } from "../../src/lifecycle/plan-maintenance.ts";
+import type { OperationsStatus } from "../../src/model/operations.ts";
+import type { HostOrders, Peer, ProcessGroup, StoreTag } from "../../src/model/observed.ts";
 import type { HostState } from "../../src/model/plan.ts";
 import type { RolloutStatus } from "../../src/rollout/plan-rollout.ts";
 import type { Settings } from "../../src/settings/settings.ts";
@@ -26,6 +29,9 @@ export interface SimulatedMachine {
   side: number;
   certificate?: { readonly issuedAtMs: number; readonly address: string };
   isCopy?: boolean;
+  zone?: string;
+  /** The version that its next start runs. */
+  installed?: string;
   joinUrl?: string | undefined;
   run?: Run | undefined;
 }
@@ -40,6 +46,8 @@ export interface Run {
   master?:
     | { readonly memberId: string; readonly storeId: string; readonly settings: Settings; readonly sinceMs: number }
     | undefined;
+  readonly version: string | undefined;
+  orders?: HostOrders | undefined;
   trialSinceMs: number;
   state: HostState;
 }
@@ -47,7 +55,15 @@ export interface Run {
 export interface Store {
   readonly id: string;
   members: QuorumMember[];
-  cluster: { spec: SharedSettings; generation: number; status: RolloutStatus | undefined };
+  /** It leads for as long as it can. Undefined: the first machine that can. */
+  leaderId?: string | undefined;
+  cluster: {
+    spec: SharedSettings;
+    generation: number;
+    status: RolloutStatus | undefined;
+    requests?: { upgrade?: UpgradeRequest; maintenance?: MaintenanceRequest | undefined };
+    operations?: OperationsStatus;
+  };
 }
 
 /** A broken promise. */
@@ -81,6 +97,7 @@ export class World {
       groups: new Map(),
       callers: new Map(),
       notices: [],
+      version: machine.installed,
       trialSinceMs: this.nowMs,
       state,
     };

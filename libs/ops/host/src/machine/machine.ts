@@ -4,6 +4,7 @@ import type {
   DesiredHost,
   GroupState,
   HostChange,
+  HostOrders,
   HostReport,
   Incarnation,
   ObservedHost,
@@ -30,6 +31,14 @@ export interface Machine {
   readonly localWorkers?: ((pool: string) => WorkerProvider) | undefined;
   /** Absent if all hosts are on this machine. */
   readonly network?: HostNetwork;
+  /** Absent if the supervisor cannot restart itself. */
+  readonly installation?: HostInstallation | undefined;
+}
+
+export interface HostInstallation {
+  versions(): Promise<NonNullable<ObservedHost["versions"]>>;
+  /** Begins the supervisor's shutdown, after which the installed version runs in its place. */
+  restart(version: string): Promise<void>;
 }
 
 /** How a server or an agent deals with the other hosts. */
@@ -55,4 +64,5 @@ export interface PeerNews {
   readonly notices: readonly Incarnation[];
   /** For an agent, which does not read the Cluster object itself. */
   readonly target?: SettingsTarget | undefined;
+  readonly orders?: HostOrders | undefined;
 }

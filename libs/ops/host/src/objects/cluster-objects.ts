@@ -84,7 +84,7 @@ export class ClusterObjects {
     const leader = own.find(({ memberRole }) => memberRole === "leader");
     let cluster = await this.#call(`${clustersPath}/${clusterName}`);
     if (leader === undefined) {
-      this.hosts.forget(quorum.servers.map(({ name }) => name));
+      this.hosts.forget([...quorum.servers, ...(quorum.learners ?? [])].map(({ name }) => name));
       return this.#take(cluster, quorum);
     }
     if (cluster === undefined || !this.#hasDefinitions) await this.#install();
@@ -157,7 +157,7 @@ export class ClusterObjects {
       status: rollout,
       storeId: quorum.storeId,
       own: leader,
-      voters,
+      voters: [...voters, ...standbysInRollout(reports, rollout)],
       turnAgeMs: this.#turnAgeMs(rollout),
     });
     const path = `${clustersPath}/${clusterName}`;
@@ -201,8 +201,18 @@ function problemOf(spec: SharedSettings, settled: SharedSettings): string | unde
   }
 }
 
-function hostStatuses({ servers }: Quorum, reports: readonly HostReport[]): ReadonlyMap<string, HostStatus> {
-  const silent = servers.map(({ name, peerUrl }): [string, HostStatus] => [
+/** A standby takes its turn like a voter, but one that is not ready holds up nothing, and catches up later. */
+function standbysInRollout(reports: readonly HostReport[], rollout: RolloutStatus | undefined) {
+  return reports
+    .filter(({ name, isStandby, state }) => isStandby === true && (state.kind === "ready" || name === rollout?.turn))
+    .map((report) => ({ name: report.name, report }));
+}
+
+function hostStatuses(
+  { servers, learners = [] }: Quorum,
+  reports: readonly HostReport[],
+): ReadonlyMap<string, HostStatus> {
+  const silent = [...servers, ...learners].map(({ name, peerUrl }): [string, HostStatus] => [
     name,
     { role: "server", address: addressOf(peerUrl), state: "Unreachable" },
   ]);

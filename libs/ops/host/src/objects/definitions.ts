@@ -77,7 +77,15 @@ export function objectDefinitions(): readonly { readonly metadata: { readonly na
     definition("Host", {
       description: "A server or an agent, as it last reported itself.",
       properties: { status: anything },
-      columns: { Role: ".role", State: ".state", Member: ".memberRole", Address: ".address", Version: ".version" },
+      columns: {
+        Role: ".role",
+        State: ".state",
+        Member: ".memberRole",
+        Address: ".address",
+        Version: ".version",
+        Installed: ".installedVersion",
+        Maintenance: ".maintenance",
+      },
     }),
     definition("NodePool", {
       description: "Workers that a provider creates, and that are replaced when they die.",

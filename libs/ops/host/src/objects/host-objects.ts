@@ -9,6 +9,11 @@ export interface HostStatus {
   readonly address: string;
   readonly zone?: string;
   readonly version?: string;
+  /** What it would run after a restart. Absent if it cannot restart itself. */
+  readonly installedVersion?: string;
+  readonly standby?: true;
+  /** The leader adds this phase to what the host reports. */
+  readonly maintenance?: string;
   readonly state: "Ready" | "Starting" | "Blocked" | "Unreachable";
   readonly message?: string;
   readonly memberRole?: HostReport["memberRole"];
@@ -27,6 +32,8 @@ export function hostStatusOf(report: HostReport): HostStatus {
     address,
     zone,
     version: report.version,
+    ...(report.installedVersion !== undefined && { installedVersion: report.installedVersion }),
+    ...(report.isStandby === true && { standby: true }),
     state: states[state.kind],
     message: state.kind === "ready" ? "" : [state.message, "remedy" in state ? state.remedy : []].flat().join("; "),
     ...(role === "server" ? { memberRole, keyFingerprints } : {}),

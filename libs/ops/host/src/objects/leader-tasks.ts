@@ -5,6 +5,9 @@ import { turnHolder, type OperationsStatus } from "@triarch/host-plan";
 import { messageOf } from "@triarch/operation";
 import { DrillTask } from "./drills/drill-task.ts";
 import { PoolTask } from "./pools/pool-task.ts";
+import { HealingTask } from "./lifecycle/healing-task.ts";
+import { MaintenanceTask } from "./lifecycle/maintenance-task.ts";
+import { UpgradeTask } from "./lifecycle/upgrade-task.ts";
 import { clusterName, clustersPath, type ClusterObject } from "./definitions.ts";
 import type { LeaderPass, LeaderTask } from "./leader-task.ts";
 
@@ -15,7 +18,9 @@ function allTasks(): readonly LeaderTask[] {
   return [
     // credentials
 
-    // lifecycle
+    new MaintenanceTask(),
+    new UpgradeTask(),
+    new HealingTask(),
 
     new PoolTask(),
     new DrillTask(),

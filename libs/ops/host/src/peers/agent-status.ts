@@ -1,4 +1,5 @@
 // An agent is not trusted, so the status that it reports is rebuilt field by field, within bounds.
+import { isVersion } from "@triarch/host-plan";
 import type { HostStatus } from "../objects/host-objects.ts";
 
 const textLengthMax = 500;
@@ -14,6 +15,7 @@ export function parseAgentStatus(value: unknown): HostStatus {
     address: text(fields["address"]),
     zone: text(fields["zone"]),
     version: text(fields["version"]),
+    ...(isVersion(fields["installedVersion"]) && { installedVersion: fields["installedVersion"] }),
     state: states.find((state) => state === fields["state"]) ?? "Starting",
     message: text(fields["message"]),
     certificatesExpireAt: text(fields["certificatesExpireAt"]),

@@ -1,6 +1,6 @@
 // Requests to a server's supervisor port with a client certificate: that of an administrator, a server or a kubelet.
 import type { ClientTls } from "@triarch/data-dir";
-import type { HostReport, Incarnation, Peer, SettingsTarget } from "@triarch/host-plan";
+import type { HostOrders, HostReport, Incarnation, Peer, SettingsTarget } from "@triarch/host-plan";
 import { callServer } from "../join/join-client.ts";
 import type { HostStatus } from "../objects/host-objects.ts";
 
@@ -17,6 +17,7 @@ export interface PeersResponse {
   readonly report?: HostReport | undefined;
   /** For an agent. */
   readonly target?: SettingsTarget | undefined;
+  readonly orders?: HostOrders | undefined;
 }
 
 /** POST /v1/files stores `content`, or returns the content of `digest`. Both are for administrators and servers only. */

@@ -4,9 +4,12 @@ import {
   compareIncarnations,
   firstIncarnation,
   type DesiredHost,
+  type HostOrders,
   type HostReport,
   type Incarnation,
   type Peer,
+  type Quorum,
+  type ServerEndpoint,
   type SettingsTarget,
 } from "@triarch/host-plan";
 import { HttpFailure } from "@triarch/supervisor";
@@ -35,11 +38,13 @@ interface Contact {
   readonly peer: Peer;
   readonly report?: HostReport;
   readonly target?: SettingsTarget | undefined;
+  readonly orders?: HostOrders | undefined;
 }
 
 export class PeerExchange {
   readonly #options: PeerExchangeOptions;
   readonly #callers = new Map<string, { readonly peer: Peer; readonly atMs: number }>();
+  #learners: readonly ServerEndpoint[] = [];
   #notice: Incarnation | undefined;
   #last: { readonly key: string; readonly atMs: number; readonly contacts: readonly Contact[] } | undefined;
   #formerCalledAtMs = -Infinity;
@@ -56,6 +61,7 @@ export class PeerExchange {
     const callers = [...this.#callers.values()].map(({ peer }) => peer);
     const endpoints = [
       ...desired.servers,
+      ...this.#learners,
       ...callers.map(({ endpoint }) => endpoint),
       ...(desired.role === "server" ? [desired.endpoint] : []),
     ];
@@ -74,7 +80,13 @@ export class PeerExchange {
       reports: current.flatMap(({ report }) => report ?? []),
       notices: this.#notice === undefined ? [] : [this.#notice],
       target: current.find(({ target }) => target !== undefined)?.target,
+      orders: current.find(({ orders }) => orders !== undefined)?.orders,
     };
+  }
+
+  /** The leader calls the learners too, so that a standby whose own calls come late still counts. */
+  follow({ leaderId, learners = [] }: Quorum): void {
+    this.#learners = leaderId === this.#options.desired().endpoint.id ? learners : [];
   }
 
   /** A server has called. What it says of its readiness would go stale, so only who and where it is counts. */
@@ -140,8 +152,8 @@ export class PeerExchange {
   ): Promise<Contact | undefined> {
     const isNamed = apiUrl === this.#options.joinUrl;
     try {
-      const { report, target } = await callPeer<PeersResponse>(apiUrl, tls, "peers", request);
-      return report && { peer: { ...report, isNamed }, report, target };
+      const { report, orders, target } = await callPeer<PeersResponse>(apiUrl, tls, "peers", request);
+      return report && { peer: { ...report, isNamed }, report, orders, target };
     } catch (error) {
       if (!(error instanceof HttpFailure) || error.statusCode !== 404) throw error;
       return releasedPeer(desired, apiUrl, await callServer<ClusterInfo>({ apiUrl, caPem: tls.caPem }, "info"));

@@ -51,7 +51,9 @@ export async function execute(
     case "update-member": {
       const { changeMember } = await import("./store-members.ts");
       const url = assertDefined(quorumUrl, "members change only with a quorum");
-      return changeMember(machine.topology, url, action, desired.endpoint.peerUrl);
+      const { membership } = desired;
+      const isStandby = !machine.topology.isLocal && membership.kind === "joining" && membership.staysLearner === true;
+      return changeMember(machine.topology, url, action, desired.endpoint.peerUrl, { isStandby });
     }
     case "apply-settings": {
       const { network } = machine;
@@ -65,6 +67,8 @@ export async function execute(
       if (settings.trial !== undefined) say("restarting components with new settings");
       return;
     }
+    case "restart":
+      return machine.installation?.restart(action.version);
     case "confirm-join":
       return machine.network?.confirmJoin();
     default:

@@ -6,12 +6,14 @@ import {
   expectedStoreId,
   isStarted,
   mayRunMaster,
+  ordersOf,
   settingsTargetOf,
   type CredentialPeriod,
   type DesiredHost,
   type HostReport,
   type ObservedHost,
   type ObservedStore,
+  type OperationsStatus,
   type Peer,
   type RolloutStatus,
 } from "@triarch/host-plan";
@@ -26,6 +28,7 @@ export interface ObserverOptions {
   /** The latest report of each host of this machine. */
   readonly reports: ReadonlyMap<string, HostReport>;
   readonly rollout: () => RolloutStatus | undefined;
+  readonly operations: () => OperationsStatus | undefined;
 }
 
 export interface Observation {
@@ -72,6 +75,7 @@ export class Observer {
     const isStarting = !isReady && states.master !== "failing" && mayRunMaster(desired, store) && !isLearner(desired);
     const members = news && master && !isStarting ? await this.#members(desired, news.peers, isReady) : undefined;
     const rollout = this.#options.rollout();
+    const operations = this.#options.operations();
     const observed: ObservedHost = {
       runId: this.#runIdOf(name),
       ...address,
@@ -86,6 +90,8 @@ export class Observer {
       nodeProblem,
       // An agent has its target from a server. A local worker has none, because it shares the masters' settings.
       target: desired.role === "agent" ? news?.target : rollout && settingsTargetOf(rollout, desired),
+      orders: desired.role === "agent" ? news?.orders : operations && ordersOf(operations, name),
+      versions: await machine.installation?.versions(),
       masterAgeMs: performance.now() - (groups.started(master?.process ?? "")?.startedAtMonotonicMs ?? Infinity),
       trialAgeMs: this.#trialAgeMs(desired),
     };

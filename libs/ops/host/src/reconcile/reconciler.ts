@@ -63,7 +63,7 @@ export class Reconciler {
     this.groups = new ProcessGroups(supervisor, processes);
     this.#credentials = new Credentials(machine);
     const parts = { machine, groups: this.groups, reports: this.reports };
-    this.#observer = new Observer({ ...parts, rollout: () => objects?.rollout });
+    this.#observer = new Observer({ ...parts, rollout: () => objects?.rollout, operations: () => objects?.operations });
   }
 
   /** Runs until the supervisor stops. @param afterPass may throw to end the loop */

@@ -22,11 +22,16 @@ export function hostReport(view: HostView, { state, inEffect, keyFingerprints, p
   const { desired, observed } = view;
   const { membership, settings } = desired;
   const quorum = ownQuorum(view);
+  // A local cluster lists no servers. Its learners that are not promoted are no standbys.
+  const staysLearner = membership.kind === "member" && membership.staysLearner === true && desired.servers.length > 0;
   return {
     name: desired.name,
     role: desired.role,
     runId: observed.runId,
     version,
+    installedVersion: observed.versions && (observed.versions.installed ?? version),
+    isStandby: staysLearner && membership.isLearner,
+    acceptsDemotion: staysLearner && !membership.isLearner,
     address: desired.address.current,
     zone: setting(settings.values, "zone"),
     incarnation: desired.incarnation,

@@ -17,13 +17,12 @@ export async function readQuorum(topology: Topology, etcdUrls: readonly string[]
 async function quorumAt(client: EtcdClient, topology: Topology): Promise<Quorum> {
   const { header, members } = await client.memberList();
   const { leader } = await client.status();
-  const started = members.filter(
-    ({ name, isLearner, clientUrls }) => name !== "" && !isLearner && clientUrls.length > 0,
-  );
-  const servers = started.map(({ id, name, peerUrls: [peerUrl = ""], clientUrls: [etcdUrl = ""] }) => {
+  const started = members.filter(({ name, clientUrls }) => name !== "" && clientUrls.length > 0);
+  const endpointOf = ({ id, name, peerUrls: [peerUrl = ""], clientUrls: [etcdUrl = ""] }: (typeof members)[number]) => {
     const apiUrl = `https://${hostPort(addressOf(peerUrl), setting(topology.settings, "port"))}`;
     return { name, apiUrl, etcdUrl, peerUrl, id: id.toString(16) };
-  });
+  };
+  const servers = started.filter(({ isLearner }) => !isLearner).map(endpointOf);
   return {
     storeId: (header?.clusterId ?? 0n).toString(16),
     leaderId: leader.toString(16),
@@ -34,6 +33,7 @@ async function quorumAt(client: EtcdClient, topology: Topology): Promise<Quorum>
       peerUrl,
     })),
     servers: servers.sort((left, right) => (left.name < right.name ? -1 : 1)),
+    learners: started.filter(({ isLearner }) => isLearner).map(endpointOf),
   };
 }
 
@@ -56,10 +56,12 @@ export async function changeMember(
   etcdUrl: string,
   action: MemberAction,
   peerUrl: string,
+  { isStandby = false } = {},
 ): Promise<void> {
+  const learner = { peerUrls: [peerUrl], isLearner: true, besideStandbys: !topology.isLocal, isStandby };
   const access = new MemberAccess([etcdUrl], await etcdTls(topology.paths));
   await access.request(async (client) => {
-    if (action.kind === "add-learner") return void (await client.memberAdd({ peerUrls: [peerUrl], isLearner: true }));
+    if (action.kind === "add-learner") return void (await client.memberAdd(learner));
     const id = BigInt(`0x${action.id}`);
     if (action.kind === "promote") return client.memberPromote(id);
     return action.kind === "remove-member" ? client.memberRemove(id) : client.memberUpdate(id, [peerUrl]);

@@ -20,7 +20,7 @@ import {
   type HostPaths,
   type HostSpec,
 } from "@triarch/data-dir";
-import { isList, setting, settingList, settingNames, settingTable, type Settings } from "@triarch/host-plan";
+import { isEnabled, isList, setting, settingList, settingNames, settingTable, type Settings } from "@triarch/host-plan";
 import { messageOf, OperationError, usageError } from "@triarch/operation";
 import { SupervisorClient } from "@triarch/supervisor";
 import { callServer, discoverCa, whenAvailable } from "../join/join-client.ts";
@@ -49,6 +49,8 @@ export async function enroll(options: HostOptions, context: HostContext): Promis
     const first = options.role === "server" ? "--cluster-init on the first server, or " : "";
     throw usageError(`there is no ${options.role} in ${paths.root} yet`, `pass ${first}--join URL --token TOKEN`);
   }
+  if (isEnabled(settings, "standby"))
+    throw usageError("the first server must vote, so it cannot be a standby", "pass --standby to a server that joins");
   const outline = await outlineOf({ ...options, settings: mergeSettings(undefined, settings) });
   await preflight(outline, paths, context);
   await requireUnused(outline, paths.pki);
@@ -113,6 +115,7 @@ async function joinCluster(
       servers,
       incarnation,
       joining: true,
+      staysLearner: isEnabled(settings, "standby") || undefined,
     };
     await writeHostSpec(paths, spec);
     const host = new InstalledHost(paths, spec, apiUrl);
@@ -181,6 +184,10 @@ async function reopen(host: InstalledHost, options: HostOptions, context: HostCo
   const next = { ...spec, settings, addressHistory, ...(isNew ? { storeState: "new" as const } : {}) };
   if (JSON.stringify(next) !== JSON.stringify(spec)) await host.update(next);
   if (options.rejoin) await prepareRejoin(host, context);
+  else if (isEnabled(settings, "standby") !== isEnabled(spec.settings, "standby"))
+    context.say(
+      "warning: --standby takes effect at the next --rejoin; `triarch member promote` gives a standby a vote",
+    );
   if (spec.role === "agent" && options.joinUrl !== undefined) {
     await registerAgain(host, options).catch((error: unknown) =>
       context.say(`continuing with the stored credentials: ${messageOf(error)}`),
@@ -217,10 +224,12 @@ async function registerAgain(host: InstalledHost, options: HostOptions): Promise
 async function prepareRejoin(host: InstalledHost, context: HostContext): Promise<void> {
   const { spec } = host;
   const servers = await whenAvailable({ ...context, timeoutMs: contactTimeoutMs }, () => host.fetchServers());
-  if (servers.some(({ name }) => name === spec.name)) {
+  const isStandby = spec.learner === true && spec.staysLearner === true;
+  if (isStandby || servers.some(({ name }) => name === spec.name)) {
     return context.say(
       `--rejoin has no effect: ${spec.name} is a member; to discard its store, run \`triarch member remove ${spec.name}\` first`,
     );
   }
-  await host.update({ ...noMemberState, servers, store: undefined, joining: undefined });
+  const staysLearner = isEnabled(spec.settings, "standby") || undefined;
+  await host.update({ ...noMemberState, staysLearner, servers, store: undefined, joining: undefined });
 }

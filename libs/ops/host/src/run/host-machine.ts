@@ -3,7 +3,7 @@ import { readTls, withHostChange } from "@triarch/data-dir";
 import { setting } from "@triarch/host-plan";
 import { hasFailed, messageOf, OperationError } from "@triarch/operation";
 import { detectAddress, isOwnAddress } from "../machine/checks.ts";
-import type { Machine } from "../machine/machine.ts";
+import type { HostInstallation, Machine } from "../machine/machine.ts";
 import { callPeer, type FilesMessage } from "../peers/peer-client.ts";
 import type { PeerExchange } from "../peers/peer-exchange.ts";
 import { requireUnused } from "../virtual-ip/validate.ts";
@@ -15,10 +15,11 @@ export interface HostMachineParts {
   readonly host: InstalledHost;
   readonly exchange: PeerExchange;
   readonly port: SupervisorPort;
+  readonly installation?: HostInstallation | undefined;
   readonly say: (line: string) => void;
 }
 
-export function hostMachine({ host, exchange, port, say }: HostMachineParts): Machine {
+export function hostMachine({ host, exchange, port, installation, say }: HostMachineParts): Machine {
   let chores: ServerChores | undefined;
   return {
     get topology() {
@@ -27,6 +28,7 @@ export function hostMachine({ host, exchange, port, say }: HostMachineParts): Ma
     get hosts() {
       return [host.desired];
     },
+    installation,
     keptStoreSuffix: "before-rejoin",
     record: (_name, change) => host.update((spec) => withHostChange(spec, change)),
     renewCertificates: (options) => host.renewCertificates(options),
@@ -56,6 +58,7 @@ export function hostMachine({ host, exchange, port, say }: HostMachineParts): Ma
         host.mustConfirm = false;
       },
       maintain: async (quorum) => {
+        exchange.follow(quorum);
         chores ??= new (await import("./server-chores.ts")).ServerChores(host, say);
         await chores.run(quorum);
       },

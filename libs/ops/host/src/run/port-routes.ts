@@ -8,6 +8,7 @@ import { sharedFileBytesMax } from "@triarch/data-dir";
 import {
   compareIncarnations,
   expectedStoreId,
+  ordersOf,
   settingsFor,
   settingsTargetOf,
   type HostReport,
@@ -102,14 +103,15 @@ export class PortRoutes {
     return { ...response, incarnation: await exchange.signedIncarnation() } satisfies JoinResponse;
   }
 
-  /** Read now, because a server that has just been promoted must count. */
+  /** Read now, because a server that has just been promoted must count. Standbys own their names and addresses too. */
   async #currentServers(): Promise<readonly ServerEndpoint[]> {
     const { topology, desired } = this.#options.host;
     const { readQuorum } = await import("../reconcile/store-members.ts");
-    const { servers = [] } =
-      (await readQuorum(topology, [desired.endpoint.etcdUrl], expectedStoreId(desired)))?.quorum ?? {};
+    const sources = this.#report()?.isStandby === true ? desired.servers : [desired.endpoint];
+    const urls = sources.map(({ etcdUrl }) => etcdUrl);
+    const { servers = [], learners = [] } = (await readQuorum(topology, urls, expectedStoreId(desired)))?.quorum ?? {};
     if (servers.length === 0) throw new HttpFailure(503, `${desired.name} has no quorum`);
-    return servers.map(
+    return [...servers, ...learners].map(
       (server) => desired.servers.find(({ id, moves = 0 }) => id === server.id && moves > 0) ?? server,
     );
   }
@@ -131,11 +133,12 @@ export class PortRoutes {
     if (notice !== undefined) exchange.heardOf(notice);
     if (body.agent?.status !== undefined && report?.hasQuorum === true)
       await this.#writeAgentStatus(request, body.agent.status).catch(() => undefined);
-    const rollout = supervised().objects?.rollout;
+    const { rollout, operations } = supervised().objects ?? {};
     const target = rollout && settingsTargetOf(rollout, { name: agent, role: "agent" });
     const settings = { inEffect: {}, shared: undefined, isOnTrial: false, failure: undefined };
     return {
       report: report && { ...report, settings, problems: [] },
+      orders: operations && ordersOf(operations, agent),
       target: target && { ...target, values: settingsFor("agent", target.values) },
     };
   }
@@ -170,6 +173,9 @@ export class PortRoutes {
     requireAdministrator(request, "faults");
     if (faults === undefined)
       throw new HttpFailure(403, `${host.spec.name} does not allow faults`, "start it with --allow-faults");
-    return faults.handle(await readJson(request, bodyBytesMax));
+    const body = await readJson(request, bodyBytesMax);
+    if ((Object(body) as { readonly action?: unknown }).action === "discard-store")
+      return (await import("./discard-store.ts")).discardStore(this.#options);
+    return faults.handle(body);
   }
 }

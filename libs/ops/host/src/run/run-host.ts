@@ -7,6 +7,7 @@ import { isEnabled } from "@triarch/host-plan";
 import { watchShutdown } from "@triarch/machine";
 import { messageOf, printable } from "@triarch/operation";
 import { Unavailable } from "../join/join-client.ts";
+import { SelfRestart } from "./self-restart.ts";
 import { ServiceNotifier } from "../machine/systemd-notify.ts";
 import { PeerExchange } from "../peers/peer-exchange.ts";
 import { supervise } from "../reconcile/supervise.ts";
@@ -20,10 +21,14 @@ import { SupervisorPort } from "./supervisor-port.ts";
 export interface HostContext {
   readonly signal: AbortSignal;
   readonly say: (line: string) => void;
+  /** The `--config` file, which the host reads again when it restarts for an upgrade. */
+  readonly configFile?: string | undefined;
 }
 
 /** Runs until the signal aborts or `triarch down` stops the supervisor. */
-export async function runHost(host: InstalledHost, { signal, say }: HostContext): Promise<void> {
+export async function runHost(host: InstalledHost, { signal, say, configFile }: HostContext): Promise<void> {
+  const installation = new SelfRestart({ host, configFile, say, stop: (reason) => void supervisor.stop(reason) });
+  await installation.keepPrograms();
   const notifier = new ServiceNotifier(process.env, say);
   const faults = isEnabled(host.spec.settings, "allow-faults")
     ? (await import("./faults.ts")).faultHandler(host.paths, say)
@@ -33,7 +38,7 @@ export async function runHost(host: InstalledHost, { signal, say }: HostContext)
   const routes = new PortRoutes({ host, exchange, faults, virtualIp, say, supervised: () => supervised });
   const port = new SupervisorPort(host, (request) => routes.handle(request));
   const supervised = supervise({
-    machine: hostMachine({ host, exchange, port, say }),
+    machine: hostMachine({ host, exchange, port, installation, say }),
     say,
     aroundMasterStop: (stop) => virtualIp.whileWithdrawn(stop),
   });
@@ -67,6 +72,7 @@ export async function runHost(host: InstalledHost, { signal, say }: HostContext)
   await supervisor.stop("the start failed");
   if (withdrawn) await discardJoin(host, say);
   if (failure !== undefined && !signal.aborted) throw failure.error;
+  if (!signal.aborted) installation.replaceProcessIfRequested();
 }
 
 /** Without logind, the master still hands over when it is stopped. */

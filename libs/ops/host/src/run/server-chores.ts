@@ -1,8 +1,9 @@
 // What each server does beside its plan while it has a quorum. Agents never load this module.
-import { isListening } from "@triarch/data-dir";
-import { addressOf, settingList, type Quorum, type QuorumMember } from "@triarch/host-plan";
+import { callApi, isListening } from "@triarch/data-dir";
+import { addressOf, lifecycleProgress, settingList, type Quorum, type QuorumMember } from "@triarch/host-plan";
 import { HostRegistry } from "../join/host-registry.ts";
 import { Reservations } from "../join/reservations.ts";
+import { clusterName, clustersPath, type ClusterObject } from "../objects/definitions.ts";
 import { changeMember } from "../reconcile/store-members.ts";
 import type { InstalledHost } from "./installed-host.ts";
 
@@ -13,6 +14,7 @@ export class ServerChores {
   readonly #host: InstalledHost;
   readonly #say: (line: string) => void;
   #announced = "";
+  #standbyIds: readonly string[] = [];
   #silentLearner: { readonly id: string; readonly sinceMs: number } | undefined;
 
   constructor(host: InstalledHost, say: (line: string) => void) {
@@ -22,7 +24,18 @@ export class ServerChores {
 
   async run({ members }: Quorum): Promise<void> {
     await this.#announce();
-    await this.#watchLearner(members.find(({ isLearner }) => isLearner));
+    const { membership } = this.#host.desired;
+    if (membership.kind === "member" && membership.isLearner) return; // Its member rejects changes of membership.
+    await this.#watchLearner(await this.#joiningLearner(members));
+  }
+
+  /** A standby may stay away for any time. */
+  async #joiningLearner(members: readonly QuorumMember[]): Promise<QuorumMember | undefined> {
+    const find = () => members.findLast(({ id, isLearner }) => isLearner && !this.#standbyIds.includes(id));
+    if (find() === undefined) return undefined;
+    const cluster = await callApi<ClusterObject>(this.#host.topology, `${clustersPath}/${clusterName}`);
+    this.#standbyIds = (lifecycleProgress(cluster?.status?.operations).healing?.standbys ?? []).map(({ id }) => id);
+    return find();
   }
 
   /** Reserves this server's address and API names against agents. */

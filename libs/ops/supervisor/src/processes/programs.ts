@@ -12,14 +12,26 @@ const heapFlags: Readonly<Record<string, readonly string[]>> = {
   scheduler: smallHeap,
   "controller-manager": smallHeap,
 };
+/** Where the bundled programs are started from. */
+let programsUrl = new URL("./", import.meta.url);
+
+/** The top folder of the installation, or of the checkout. */
+export const installationFolder = fileURLToPath(new URL(fromSource ? "../../../../../" : "../", import.meta.url));
+
+/** Starts programs from a copy of the bundle from now on. */
+export function startProgramsFrom(folderUrl: URL): void {
+  programsUrl = folderUrl;
+}
 
 /** The command that runs this command line, without arguments. */
 export function ownProgram(): readonly [string, ...string[]] {
-  return [...node, fileURLToPath(import.meta.resolve(fromSource ? "triarch" : "./cli.js"))];
+  return [...node, fileURLToPath(fromSource ? import.meta.resolve("triarch") : new URL("cli.js", programsUrl))];
 }
 
 /** The command that runs a component such as `apiserver` or `kubelet`, without arguments. */
 export function programCommand(name: string): readonly [string, ...string[]] {
-  const script = fileURLToPath(import.meta.resolve(fromSource ? `@triarch/${name}` : `./${name}.js`));
+  const script = fileURLToPath(
+    fromSource ? import.meta.resolve(`@triarch/${name}`) : new URL(`${name}.js`, programsUrl),
+  );
   return [...node, ...(heapFlags[name] ?? []), script];
 }

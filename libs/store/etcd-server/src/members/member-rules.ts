@@ -21,6 +21,8 @@ export interface ClusterView {
 
 /** More would slow the leader, which sends everything to each. */
 export const learnersMax = 1;
+/** For a request that expects standbys, which have caught up: so the leader sends its state to one at a time. */
+const learnersWithStandbysMax = 4;
 /** A learner whose log has this part of the leader's may become a voter. */
 export const readyLearnerShare = 0.9;
 
@@ -41,19 +43,26 @@ function isPeerUrl(text: string): boolean {
  * @throws EtcdServerError "notEnoughStartedMembers" | "unhealthyCluster" | "memberExists" | "peerUrlsExist" | "tooManyLearners" |
  * "memberNotFound"
  */
-export function checkAdd(view: ClusterView, member: StoreMember, replacedId: bigint): void {
+export function checkAdd(
+  view: ClusterView,
+  member: StoreMember,
+  replacedId: bigint,
+  { besideStandbys = false, isStandby = false } = {},
+): void {
   const voters = votersOf(view);
   const started = voters.filter(isStarted).length;
   // Else a lone member could never get a second one.
   const isSecond = started === 1 && voters.length === 1;
   if (!member.isLearner && !isSecond && started < quorumOf(voters.length + 1)) fail("notEnoughStartedMembers");
   if (replacedId !== 0n) memberOf(view, replacedId);
-  if (!voters.every(({ id }) => id === replacedId || isUp(view, id))) fail("unhealthyCluster");
+  const isHealthy = voters.every(({ id }) => id === replacedId || isUp(view, id));
+  if (!isHealthy && !(member.isLearner && isStandby)) fail("unhealthyCluster");
   // First, because an id is made of the URLs and the second: added twice within one, the id is there as well.
   if (sharesUrl(view.members, member)) fail("peerUrlsExist");
   if (view.isRemoved(member.id) || view.members.some(({ id }) => id === member.id)) fail("memberExists");
-  const learners = view.members.filter(({ isLearner }) => isLearner).length;
-  if (member.isLearner && learners >= learnersMax) fail("tooManyLearners");
+  const learners = view.members.filter(({ isLearner }) => isLearner);
+  const limit = besideStandbys && learners.every(isStarted) ? learnersWithStandbysMax : learnersMax;
+  if (member.isLearner && learners.length >= limit) fail("tooManyLearners");
 }
 
 /** @throws EtcdServerError "memberNotFound" | "notEnoughStartedMembers" | "unhealthyCluster" */

@@ -101,13 +101,13 @@ export class MembershipRequests {
     return this.#atLeader("memberReplace", request, (own) => this.#replace(own));
   }
 
-  async #add({ peerUrls, isLearner, replacedId }: MemberAddRequest): Promise<MemberAddResponse> {
+  async #add({ peerUrls, isLearner, replacedId, ...standbys }: MemberAddRequest): Promise<MemberAddResponse> {
     checkPeerUrls(peerUrls);
     const { clusterToken, clock } = this.#options;
     const id = joiningMemberIdOf(peerUrls, clusterToken, clock.nowMs());
     const member: StoreMember = { id, name: "", peerUrls: [...peerUrls].sort(), clientUrls: [], isLearner };
     const members = await this.#change((view) => {
-      checkAdd(view, member, isLearner ? replacedId : 0n);
+      checkAdd(view, member, isLearner ? replacedId : 0n, standbys);
       return [{ kind: "add", member }];
     });
     return MemberAddResponse.create({ member: { ...member }, members });

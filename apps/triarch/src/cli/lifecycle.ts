@@ -1,0 +1,31 @@
+import { Argument, Option, type Command } from "commander";
+import { lazy } from "./action.ts";
+import { duration, json } from "./options.ts";
+import { targeting } from "./target.ts";
+
+const commands = () => import("../commands/lifecycle.ts");
+
+/** Registers `triarch upgrade` and `host maintenance`. */
+export function registerLifecycleCommands(program: Command): void {
+  const timeout = (description: string, text: string): Option =>
+    new Option("--timeout <duration>", description).argParser(duration).default(duration(text), text);
+  targeting(program.command("upgrade"))
+    .description("restart the hosts on their newly installed version, one at a time")
+    .option("--dry-run", "only check the hosts and show the order")
+    .option("--snapshot <file>", "where to save the snapshot (default: this server's snapshots folder)")
+    .option("--no-snapshot", "do not save a snapshot first")
+    .option("--key-file <file>", "encrypt the snapshot with this key")
+    .addOption(timeout("how long one host may take to return", "5m"))
+    .option("--no-wait", "do not wait for the hosts to restart")
+    .addOption(new Option("--cancel", "restart no further host").conflicts("dryRun"))
+    .addOption(json())
+    .action(lazy(async () => (await commands()).upgradeCommand));
+
+  const host = program.command("host").description("manage single hosts");
+  targeting(host.command("maintenance"))
+    .description("drain a host and move leadership away so that it may be turned off, or end that")
+    .argument("<name>", "a server or an agent")
+    .addArgument(new Argument("<state>").choices(["on", "off"]))
+    .addOption(timeout("how long to wait for its pods to leave", "10m"))
+    .action(lazy(async () => (await commands()).maintenanceCommand));
+}

@@ -1,0 +1,60 @@
+// `triarch upgrade` and `triarch host maintenance`.
+import {
+  beginMaintenance,
+  cancelUpgrade,
+  endMaintenance,
+  upgradeCluster,
+  type UpgradeOptions,
+  type UpgradeOutcome,
+} from "@triarch/admin";
+import { assertNever } from "@triarch/base";
+import { openCluster, type ClusterTarget } from "@triarch/data-dir";
+import { printable, printableJson } from "@triarch/operation";
+import { terminalProgress } from "../output/progress.ts";
+
+interface UpgradeFlags extends Omit<UpgradeOptions, "timeoutMs"> {
+  readonly timeout: number;
+  readonly cancel?: boolean;
+  readonly output?: "json";
+}
+
+export async function upgradeCommand(flags: UpgradeFlags, signal: AbortSignal): Promise<number> {
+  const print = (value: object, text: string): void =>
+    console.log(flags.output === "json" ? printableJson(value) : printable(text));
+  if (flags.cancel === true) {
+    const cancelled = await cancelUpgrade(flags, signal);
+    print({ cancelled }, cancelled ? "Cancelled. A host that is restarting finishes." : "No upgrade is in progress.");
+    return 0;
+  }
+  const outcome = await upgradeCluster({ ...flags, timeoutMs: flags.timeout }, terminalProgress(), signal);
+  const snapshot = outcome.snapshot === undefined ? "" : ` The snapshot is ${outcome.snapshot}`;
+  print(outcome, describeUpgrade(outcome) + snapshot);
+  return 0;
+}
+
+function describeUpgrade({ state, version, hosts, skipped }: UpgradeOutcome): string {
+  switch (state) {
+    case "UpToDate":
+      return `Every ${skipped.length > 0 ? "other " : ""}host runs ${version}, the newest version installed on a server.`;
+    case "Planned":
+      return `Would restart on ${version}, in this order: ${hosts.join(", ")}.`;
+    case "Progressing":
+      return `The servers are upgrading to ${version}; \`kubectl get hosts\` shows the progress.`;
+    case "Complete":
+      return `Upgraded ${hosts.join(", ")} to ${version}.`;
+    default:
+      return assertNever(state);
+  }
+}
+
+export async function maintenanceCommand(
+  name: string,
+  state: "on" | "off",
+  flags: ClusterTarget & { readonly timeout: number },
+  signal: AbortSignal,
+): Promise<number> {
+  const change = state === "on" ? beginMaintenance : endMaintenance;
+  await change(await openCluster(flags), name, { timeoutMs: flags.timeout, progress: terminalProgress(), signal });
+  console.log(state === "on" ? `${name} is in maintenance and may be turned off.` : `${name} is not in maintenance.`);
+  return 0;
+}

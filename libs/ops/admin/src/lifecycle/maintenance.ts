@@ -1,0 +1,96 @@
+// `triarch host maintenance`: requests or ends a host's maintenance, and follows it. The leader decides and drains.
+import { randomUUID } from "node:crypto";
+import type { ClusterConnection } from "@triarch/data-dir";
+import { parseMaintenanceRequest, type HostMaintenance } from "@triarch/host-plan";
+import { durationText, OperationError, type Progress } from "@triarch/operation";
+import { readHosts } from "../cluster/objects.ts";
+import { explainInterruption, LifecycleObject, type LifecycleState } from "./lifecycle-object.ts";
+
+export interface MaintenanceOptions {
+  /** How long to wait for the leader. The request stays afterwards. */
+  readonly timeoutMs: number;
+  readonly progress: Progress;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/**
+ * Resolves when the host may be turned off: its pods are gone, and it does not lead.
+ * @throws OperationError "rejected", with nothing changed, if the quorum would be at risk
+ */
+export async function beginMaintenance(
+  cluster: ClusterConnection,
+  name: string,
+  { timeoutMs, progress, signal }: MaintenanceOptions,
+): Promise<void> {
+  await using object = await LifecycleObject.open(cluster, signal);
+  await requireHost(object, name);
+  const id = randomUUID();
+  await object.request("maintenance", (stored) => ({ hosts: [...requestedExcept(stored, name), { name, id }] }));
+  const remedy = `the request stays; repeat the command to wait, or run \`triarch host maintenance ${name} off\``;
+  const deadlineMs = performance.now() + timeoutMs;
+  const drained = progress.step(`Draining ${name}`, async (step) => {
+    const outcome = await object.until((state) => {
+      if (!isRequested(state, name)) throw new OperationError("rejected", "another client has ended the maintenance");
+      const host = entryOf(state, name);
+      // An earlier request's rejection says nothing about this one.
+      if (host?.phase === "Drained" || (host?.phase === "Rejected" && host.id === id)) return host;
+      step.detail(host?.message ?? "");
+      if (performance.now() < deadlineMs) return undefined;
+      const cause = host?.message ? `: ${host.message}` : "";
+      throw new OperationError("timeout", `${name} is not drained after ${durationText(timeoutMs)}${cause}`, {
+        remedy,
+      });
+    });
+    if (outcome.phase === "Drained") return;
+    await withdraw(object, name);
+    throw new OperationError("rejected", `${name} cannot go into maintenance: ${outcome.message}`, {
+      remedy: "bring the other servers back, end their maintenance, or join more servers",
+    });
+  });
+  await drained.catch(explainInterruption(remedy));
+}
+
+/** Resolves when the host accepts pods again. */
+export async function endMaintenance(
+  cluster: ClusterConnection,
+  name: string,
+  { timeoutMs, progress, signal }: MaintenanceOptions,
+): Promise<void> {
+  await using object = await LifecycleObject.open(cluster, signal);
+  // A host that was removed during its maintenance has no Host object.
+  if (!isRequested(await object.read(), name)) await requireHost(object, name);
+  await withdraw(object, name);
+  const deadlineMs = performance.now() + timeoutMs;
+  await progress.step(`Releasing ${name}`, () =>
+    object.until((state) => {
+      if (entryOf(state, name) === undefined) return true;
+      if (performance.now() < deadlineMs) return undefined;
+      throw new OperationError("timeout", `the leader has not released ${name}`, { remedy: "see `triarch status`" });
+    }),
+  );
+}
+
+async function requireHost(object: LifecycleObject, name: string): Promise<void> {
+  const hosts = await object.until((_, client) => readHosts(client));
+  if (!hosts.some((host) => host.name === name))
+    throw new OperationError("notFound", `there is no host ${name}`, { remedy: "see `kubectl get hosts`" });
+}
+
+function withdraw(object: LifecycleObject, name: string): Promise<void> {
+  return object.request("maintenance", (stored) => {
+    const hosts = requestedExcept(stored, name);
+    return hosts.length === 0 ? undefined : { hosts };
+  });
+}
+
+function requestedExcept(stored: unknown, name: string) {
+  return parseMaintenanceRequest(stored).hosts.filter((host) => host.name !== name);
+}
+
+function isRequested({ object }: LifecycleState, name: string): boolean {
+  return parseMaintenanceRequest(object.spec?.operations?.["maintenance"]).hosts.some((host) => host.name === name);
+}
+
+function entryOf({ maintenance }: LifecycleState, name: string): HostMaintenance | undefined {
+  return maintenance?.hosts.find((host) => host.name === name);
+}

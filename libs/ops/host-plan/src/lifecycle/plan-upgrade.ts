@@ -1,0 +1,105 @@
+// Gives each host its turn to restart on the installed version.
+//
+// Invariants, which test/lifecycle-simulation.test.ts checks:
+//  U1. A server gets its turn only while every voter is ready, and no other host has one.
+//  U2. Servers restart before agents, and the leader after the other servers.
+//  U3. After a host has failed to return, no other host restarts until the administrator repeats the command.
+import { durationText } from "@triarch/operation";
+import type { OperationProgress } from "../model/operations.ts";
+import { votersOf, type HostFacts } from "./hosts.ts";
+import { isVersion } from "./versions.ts";
+
+export interface UpgradeRequest {
+  readonly id: string;
+  readonly version: string;
+  readonly hosts: readonly string[];
+  /** How long a host may take to return, or a voter to become ready. */
+  readonly timeoutMs: number;
+}
+
+export interface UpgradeProgress extends OperationProgress {
+  readonly id: string;
+  readonly version: string;
+  readonly phase: "Progressing" | "Complete" | "Failed";
+  readonly message: string;
+  /** The voter that is not ready, or the host that failed. */
+  readonly host?: string | undefined;
+  readonly remedy?: string | undefined;
+}
+
+export interface UpgradeView {
+  readonly request: UpgradeRequest;
+  readonly progress: UpgradeProgress | undefined;
+  /** Every server. Of the agents, the one that has the turn; without a turn, all. */
+  readonly hosts: readonly HostFacts[];
+  readonly leader: string;
+  readonly mayTakeTurn: boolean;
+  /** The age of `upgradeCondition(progress)`. */
+  readonly waitedMs: number;
+}
+
+/** @returns undefined if it is malformed */
+export function parseUpgradeRequest(value: unknown): UpgradeRequest | undefined {
+  const { id, version, hosts, timeoutMs } = Object(value) as Readonly<Record<string, unknown>>;
+  if (typeof id !== "string" || !isVersion(version) || typeof timeoutMs !== "number") return undefined;
+  if (!Array.isArray(hosts) || !hosts.every((name) => typeof name === "string")) return undefined;
+  return { id, version, hosts, timeoutMs };
+}
+
+/** What the upgrade waits for. */
+export function upgradeCondition(progress: UpgradeProgress | undefined): string {
+  return JSON.stringify([progress?.id, progress?.turn, progress?.host]);
+}
+
+/** U2. Standbys are first, because their failure costs the least. */
+export function upgradeOrder(hosts: readonly HostFacts[], leader: string): readonly HostFacts[] {
+  const rank = ({ name, role }: HostFacts): number => (name === leader ? 2 : { learner: 0, voter: 1, agent: 3 }[role]);
+  return hosts.toSorted((left, right) => rank(left) - rank(right) || (left.name < right.name ? -1 : 1));
+}
+
+export function planUpgrade(view: UpgradeView): UpgradeProgress {
+  const { request, progress } = view;
+  const started: UpgradeProgress = { id: request.id, version: request.version, phase: "Progressing", message: "" };
+  if (progress?.id !== request.id) return started;
+  if (progress.phase !== "Progressing") return progress; // U3
+  if (progress.turn === undefined) return planNextTurn(view, started);
+  const host = view.hosts.find(({ name }) => name === progress.turn);
+  if (host === undefined || (host.version === request.version && host.isReady)) return started;
+  if (view.waitedMs <= request.timeoutMs) return progress;
+  const cause = `did not return on ${request.version} within ${durationText(request.timeoutMs)}`;
+  const remedy = `read logs/supervisor.log on ${host.name}, and start it there, if need be with the previous version installed`;
+  return failed(started, host, cause, remedy);
+}
+
+function planNextTurn(view: UpgradeView, started: UpgradeProgress): UpgradeProgress {
+  const { request, hosts } = view;
+  const requested = new Set(request.hosts);
+  const pending = hosts.filter(({ name, version }) => requested.has(name) && version !== request.version);
+  const [next] = upgradeOrder(pending, view.leader);
+  if (next === undefined) return { ...started, phase: "Complete" };
+  if (!view.mayTakeTurn) return { ...started, message: "waiting for another operation, or the end of a maintenance" };
+  const unready = next.role === "agent" ? undefined : [...votersOf(hosts), next].find(({ isReady }) => !isReady); // U1
+  if (unready !== undefined) {
+    if (view.progress?.host === unready.name && view.waitedMs > request.timeoutMs)
+      return failed(started, unready, "is not ready", "bring it back, or remove it");
+    return { ...started, host: unready.name, message: `waiting for ${unready.name} to be ready` };
+  }
+  if (next.installedVersion !== request.version)
+    return failed(started, next, `does not have ${request.version} installed`, "install it there");
+  return { ...started, turn: next.name, message: `restarting ${next.name}` };
+}
+
+function failed(
+  started: UpgradeProgress,
+  { name, problem }: HostFacts,
+  cause: string,
+  remedy: string,
+): UpgradeProgress {
+  return {
+    ...started,
+    phase: "Failed",
+    host: name,
+    message: `${name} ${cause}${problem ? `: ${problem}` : ""}`,
+    remedy: `${remedy}; then run \`triarch upgrade\` again`,
+  };
+}
