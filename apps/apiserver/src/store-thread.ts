@@ -5,6 +5,7 @@ import { assertDefined } from "@triarch/base";
 import { startEtcdGrpc, startWaitingPort, type EtcdGrpc } from "@triarch/etcd-grpc";
 import { serveStore, startStore } from "@triarch/etcd-server";
 import { createLogger, createRegistry, silentLogger } from "@triarch/telemetry";
+import { revokedFileBeside } from "@triarch/pki";
 import { CredentialReloader } from "./server/credential-reload.ts";
 import { movedPeerUrl } from "./server/moved-peers.ts";
 import type { StoreThreadOptions, StoreThreadOrder, StoreThreadReport } from "./server/store-worker.ts";
@@ -32,7 +33,12 @@ async function run(): Promise<() => Promise<void>> {
   // The API thread follows the same files and does the logging.
   const reloader = new CredentialReloader(options.credentialFiles, silentLogger);
   const peerTls = reloader.tls("peer", peer.tls, ["cert", "key", "ca"]);
-  const tls = reloader.tls("etcd", options.etcd?.tls, ["cert", "key", "clientCa"]);
+  const etcdCaFile = options.credentialFiles?.etcd?.caFile;
+  const etcdTls = options.etcd?.tls && {
+    ...options.etcd.tls,
+    revokedFile: etcdCaFile && revokedFileBeside(etcdCaFile),
+  };
+  const tls = reloader.tls("etcd", etcdTls, ["cert", "key", "clientCa"]);
   let waiting: Promise<EtcdGrpc> | undefined;
   const store = await startStore({
     name,

@@ -34,6 +34,8 @@ export interface ControllerOptions {
   readonly clusterCidr: string;
   /** PEM of the cluster's certificate authority, for pods; undefined: not published. */
   readonly rootCa: string | undefined;
+  /** Calls the listener after `rootCa` has changed. */
+  readonly onRootCaChange?: (listener: () => void) => void;
   readonly nodeMonitorGracePeriodMs: number;
   readonly evictionLimits?: EvictionLimits;
   readonly autoscalerSyncPeriodMs?: number;

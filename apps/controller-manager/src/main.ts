@@ -1,5 +1,4 @@
 // kube-controller-manager: one runs on each master, and the holder of the Lease runs the controllers.
-import { readFile } from "node:fs/promises";
 import { InvalidArgumentError, Option } from "commander";
 import type { TokenSource } from "@triarch/client";
 import {
@@ -18,6 +17,7 @@ import type { ControllerOptions } from "./controller.ts";
 import { addCredentialFlags, type CredentialFlags, validateCredentialFlags } from "./credentials/options.ts";
 import type { Manager } from "./manager.ts";
 import { addNetworkFlags, podRanges, type NetworkFlags } from "./network-flags.ts";
+import { withRootCa } from "./root-ca-file.ts";
 
 interface Flags extends ComponentFlags, LeaderElectionFlags, EvictionLimits, CredentialFlags, NetworkFlags {
   readonly kubeconfig: string;
@@ -70,17 +70,17 @@ addSecureMetricsFlags(command, 10_257);
 async function controllerOptions(flags: Flags): Promise<ControllerOptions> {
   await validateCredentialFlags(flags);
   podRanges(flags.clusterCidr, flags);
-  return {
+  const options = {
     credentials: flags,
     network: flags,
     clusterCidr: flags.clusterCidr,
-    rootCa: flags.rootCaFile === undefined ? undefined : await readFile(flags.rootCaFile, "utf8"),
     nodeMonitorGracePeriodMs: flags.nodeMonitorGracePeriod,
     evictionLimits: flags,
     autoscalerSyncPeriodMs: flags.horizontalPodAutoscalerSyncPeriod,
     autoscalerDownscaleStabilizationMs: flags.horizontalPodAutoscalerDownscaleStabilization,
     defaultStorageClass: flags.defaultStorageClass,
   };
+  return withRootCa(options, flags.rootCaFile);
 }
 
 await runComponent<Flags>(addLeaderElectionFlags(command), async (flags, component) => {

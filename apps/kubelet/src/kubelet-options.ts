@@ -22,7 +22,7 @@ export interface KubeletOptions extends Registration {
   readonly maxPods: number;
   readonly tls: { readonly cert: Buffer; readonly key: Buffer; readonly clientCa: Buffer };
   /** Where renewed serving certificates appear. */
-  readonly tlsFiles?: KeyPairPaths;
+  readonly tlsFiles?: KeyPairPaths & { readonly clientCaFile?: string };
   readonly registry?: Registry;
   readonly dns: ClusterDns;
   readonly statusPeriodMs: number;

@@ -129,7 +129,7 @@ async function run(options: Options, { logger, rng, registry, signal, connect }:
       shutdownGraceMs: options.shutdownGracePeriod,
       labels: options.nodeLabels,
       taints: options.registerWithTaints,
-      tlsFiles: { certificateFile: options.tlsCert, keyFile: options.tlsKey },
+      tlsFiles: { certificateFile: options.tlsCert, keyFile: options.tlsKey, clientCaFile: options.clientCa },
       dns: {
         resolvConf: options.resolvConf,
         domain: options.clusterDomain,

@@ -1,6 +1,7 @@
 // Tells aggregated API servers whom to believe: certificates of clients, and who stands before them. They read this
 // ConfigMap when they start, and follow it.
 import { deepEqual, objectAt } from "@triarch/api";
+import type { Logger } from "@triarch/telemetry";
 import { resourceOf, tryEnsure } from "./bootstrap.ts";
 import { authenticationConfigMap } from "./roles.ts";
 import type { Registry } from "../registry/registry.ts";
@@ -26,6 +27,30 @@ export async function publishTrust(registry: Registry, trust: Trust): Promise<vo
       ? { kind: "none" }
       : { kind: "put", object: { ...old, data: next } };
   });
+}
+
+const followIntervalMs = 1_000;
+
+/** Publishes again whenever a CA has been reloaded, until the signal aborts. */
+export function followTrust(
+  registry: Registry,
+  current: () => Trust,
+  { logger, signal }: { readonly logger: Logger; readonly signal: AbortSignal },
+): void {
+  const keyOf = ({ clientCaPem, frontProxy }: Trust): string => `${clientCaPem}${frontProxy?.caPem}`;
+  let published = keyOf(current());
+  const publish = async (): Promise<void> => {
+    const key = keyOf(current());
+    try {
+      if (key !== published) await publishTrust(registry, current());
+      published = key;
+    } catch (error) {
+      logger.warn({ error }, "cannot publish the reloaded CAs; retrying");
+    }
+    if (!signal.aborted) timer.refresh();
+  };
+  const timer = setTimeout(() => void publish(), followIntervalMs).unref();
+  signal.addEventListener("abort", () => clearTimeout(timer));
 }
 
 function trustData({ clientCaPem, frontProxy }: Trust): Record<string, string> {

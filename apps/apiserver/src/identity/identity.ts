@@ -21,6 +21,7 @@ import {
 import type { Clock } from "@triarch/base";
 import type { Logger } from "@triarch/telemetry";
 import type { ResourceStore } from "@triarch/api-storage";
+import type { ClientGuard } from "@triarch/pki";
 import { type AccessReason, accessReasons } from "./access-reasons.ts";
 import { AuthorizerChain } from "./authorizer-chain.ts";
 import { ConfiguredTokens } from "./configured-tokens.ts";
@@ -29,6 +30,7 @@ import { nodeGraph } from "./node-graph.ts";
 import { oidcLogin } from "./oidc-login.ts";
 import { rejectingRemovedHosts } from "./removed-hosts.ts";
 import { type StoredRoles, storedRoles } from "./stored-roles.ts";
+import { rejectingRevoked } from "./revoked-clients.ts";
 
 /** The keys of service account tokens. */
 export type ServiceAccountKeys = Pick<ServiceAccountTokensOptions, "signingKeyPem" | "verificationKeysPem">;
@@ -44,6 +46,7 @@ export interface IdentityOptions {
   readonly logger: Logger;
   /** The service accounts of the built-in controllers. Like the other components, they bypass authorization webhooks. */
   readonly controllerUsers: readonly string[];
+  readonly guard?: ClientGuard | undefined;
 }
 
 export interface Identity {
@@ -96,7 +99,10 @@ export function createIdentity(options: IdentityOptions): Identity {
   const graph = nodeGraph(store);
   const authorizer = createAuthorizer({ rulesFor: roles.rulesFor, nodeGraph: graph });
   return {
-    authenticator: rejectingRemovedHosts(createAuthenticator({ tokens, verifier, audiences }), store),
+    authenticator: rejectingRevoked(
+      rejectingRemovedHosts(createAuthenticator({ tokens, verifier, audiences }), store),
+      options.guard,
+    ),
     configuredTokens,
     authorizer,
     authorizers: new AuthorizerChain({

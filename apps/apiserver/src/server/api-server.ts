@@ -9,7 +9,7 @@ import { type Clock, systemClock, systemTimers } from "@triarch/base";
 import { type HealthCheck, HealthSlis, registerBuildInfo } from "@triarch/telemetry";
 import type { WebhookClient } from "../tunnel/webhook-client.ts";
 import { Audit } from "../audit/audit.ts";
-import { publishTrust } from "../bootstrap/publish-trust.ts";
+import { followTrust, publishTrust } from "../bootstrap/publish-trust.ts";
 import { type RemoteApis, remoteApis } from "../aggregation/remote-apis.ts";
 import { MetricsApi } from "../resource-metrics/metrics-api.ts";
 import { bootstrap } from "../bootstrap/bootstrap.ts";
@@ -44,6 +44,7 @@ import { proxyAgent } from "../handlers/proxy-upstream.ts";
 import type { ServeApiOptions } from "./serve-options.ts";
 import { buildRegistry } from "./build-registry.ts";
 import { openCaches, startCaches } from "./resource-caches.ts";
+import { startGuard } from "./start-guard.ts";
 
 export type { ServeApiOptions };
 
@@ -116,11 +117,9 @@ class RunningApiServer implements ApiServer {
     const cidrs = parseServiceCidrs(serviceCidr);
     const loadDeferred = await startCaches(this.#store);
     if (kubeletClient !== undefined) this.#kubelets = kubeletAccess(kubeletClient);
-    const identity = await startIdentity(this.#options, {
-      store: this.#store,
-      clock: this.#clock,
-      signal: this.#released.signal,
-    });
+    const parts = { store: this.#store, clock: this.#clock, signal: this.#released.signal };
+    const guard = startGuard(this.#options, parts);
+    const identity = await startIdentity(this.#options, { ...parts, guard });
     const { registry, webhooks } = await buildRegistry(this.#options, {
       store: this.#store,
       clock: this.#clock,
@@ -170,10 +169,13 @@ class RunningApiServer implements ApiServer {
       tls,
       logger,
       limits: this.#options.transportLimits,
+      guard,
       identify: identifyUser(api),
       handle,
     });
     const targetPort = this.#options.advertise?.port ?? this.addresses[0]?.port ?? 6443;
+    const trust = () => ({ clientCaPem: tls?.clientCaPem, frontProxy: this.#options.frontProxy });
+    followTrust(registry, trust, { logger, signal: this.#released.signal });
     await retryBootstrap(async () => {
       await Promise.all([
         this.#startup.track(
@@ -182,10 +184,7 @@ class RunningApiServer implements ApiServer {
         ),
         this.#startup.track("roles", reconcileRoles(registry)),
       ]);
-      await this.#startup.track(
-        "trust",
-        publishTrust(registry, { clientCaPem: tls?.clientCaPem, frontProxy: this.#options.frontProxy }),
-      );
+      await this.#startup.track("trust", publishTrust(registry, trust()));
     }, this.#options);
     await retryBootstrap(() => recordServiceAddresses(registry), this.#options);
     this.#ownStatus = keepOwnStatus({ registry, logger, serviceCidr, discovery: remote.discovery });

@@ -77,6 +77,7 @@ export async function startApiServer(options: MasterOptions, signal?: AbortSigna
     const serving = serveApi({
       ...options,
       ...liveCredentials(options, reloader),
+      clientCaFile: options.credentialFiles?.api?.caFile,
       logger,
       signal: stopWaiting,
       store: worker.store,

@@ -25,6 +25,8 @@ export interface ServeApiOptions extends SecurityOptions {
   readonly tokens: readonly StaticToken[];
   /** The current keys; overrides the fixed ones. */
   readonly serviceAccountKeys?: (() => ServiceAccountKeys) | undefined;
+  /** The file of `tls.clientCaPem`. The list of revoked certificates is beside it. */
+  readonly clientCaFile?: string | undefined;
   /** Cancels a start that is waiting for the store. */
   readonly signal?: AbortSignal | undefined;
   /** True: no controller manager makes what pods need in a namespace, so the first pod that misses it gets it made. */

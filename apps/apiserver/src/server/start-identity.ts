@@ -1,17 +1,24 @@
 // Builds a server's authentication and authorization, and keeps them in step with their configuration files.
 import type { ResourceStore } from "@triarch/api-storage";
 import type { Clock } from "@triarch/base";
-import { createSigningKey } from "@triarch/pki";
+import { createSigningKey, type ClientGuard } from "@triarch/pki";
 import { controllerUsers } from "../bootstrap/roles.ts";
 import { loadAuthentication, loadAuthorization } from "../configuration/access-control.ts";
 import { followFiles } from "../configuration/follow-files.ts";
 import { createIdentity, defaultIssuer, type Identity } from "../identity/identity.ts";
 import type { ServeApiOptions } from "./serve-options.ts";
 
+interface IdentityParts {
+  readonly store: ResourceStore;
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+  readonly guard: ClientGuard | undefined;
+}
+
 /** Everything that it starts ends with `signal`. @throws Error for an invalid file or key */
 export async function startIdentity(
   options: ServeApiOptions,
-  { store, clock, signal }: { readonly store: ResourceStore; readonly clock: Clock; readonly signal: AbortSignal },
+  { store, clock, signal, guard }: IdentityParts,
 ): Promise<Identity> {
   const {
     tokens,
@@ -35,6 +42,7 @@ export async function startIdentity(
     oidc,
     logger,
     controllerUsers: controllerUsers(),
+    guard,
   });
   const { configuredTokens, authorizers } = identity;
   await followFiles({

@@ -12,6 +12,7 @@ import { StalledReaders } from "@triarch/listener";
 import type { Logger } from "@triarch/telemetry";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import type { WebSocket } from "ws";
+import type { ClientGuard } from "@triarch/pki";
 import { type DocumentAnswer, statusAnswer, type StreamAnswer, type StreamSink, wholeBody } from "../request/answer.ts";
 import { Activity } from "./activity.ts";
 import { createApp, type ServerTls, transportStatus, warningHeaders } from "./app.ts";
@@ -33,6 +34,8 @@ import type { Handle, Identify, RawRequest } from "../request/raw-request.ts";
 export interface HttpServerOptions {
   readonly addresses: readonly ListenAddress[];
   readonly tls: ServerTls | undefined;
+  /** Closes the connections of clients whose certificates are revoked. */
+  readonly guard?: ClientGuard | undefined;
   readonly handle: Handle;
   /** Decides whose share of memory a large body takes. Default: every client is anonymous. */
   readonly identify?: Identify;
@@ -99,6 +102,7 @@ class HttpFront implements HttpServer {
   async start(): Promise<void> {
     const app = this.#app;
     const server = app.server as unknown as Http2SecureServer;
+    this.#options.guard?.watch(server, "keep");
     server.on("session", (session: ServerHttp2Session) => {
       this.#sessions.add(session);
       closeWhenIdle(session, this.#limits);

@@ -30,6 +30,7 @@ function subjectOf(socket: Partial<TLSSocket>): PeerCertificate {
   const shown = socket.getPeerCertificate() as {
     readonly subject?: Partial<Record<string, string | string[]>>;
     readonly valid_to: string;
+    readonly serialNumber: string;
   } | null;
   const subject = shown?.subject;
   if (shown === null || subject === undefined) return undefined;
@@ -38,6 +39,7 @@ function subjectOf(socket: Partial<TLSSocket>): PeerCertificate {
     commonName: listOf(subject["CN"])[0] ?? "",
     organizations: listOf(subject["O"]),
     organizationalUnits: listOf(subject["OU"]),
+    serialNumber: shown.serialNumber.toLowerCase(),
     notAfterMs: Date.parse(shown.valid_to),
   };
 }

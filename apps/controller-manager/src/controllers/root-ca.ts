@@ -6,13 +6,13 @@ import { queueController, type Controller, type ControllerContext } from "../con
 /** Without a certificate authority to publish it does nothing. */
 export function rootCaController(context: ControllerContext): Controller {
   const { client, informers } = context;
-  const { rootCa } = context.options;
   const namespaces = informers.get<Namespace>(resourceRefs.namespaces);
   const configMaps = informers.named<ConfigMap>(resourceRefs.configMaps, rootCaName);
 
   const controller = queueController(context, "root-ca-certificate-publisher", {
     concurrency: 1,
     async reconcile(name) {
+      const { rootCa } = context.options;
       const namespace = namespaces.lister.get(name);
       if (rootCa === undefined || namespace === undefined || isBeingDeleted(namespace)) return;
       const plan = planRootCa(name, configMaps.lister.get(`${name}/${rootCaName}`), rootCa);
@@ -22,5 +22,8 @@ export function rootCaController(context: ControllerContext): Controller {
   });
   namespaces.onChange((event) => controller.queue.add(event.object.metadata?.name ?? ""));
   configMaps.onChange((event) => controller.queue.add(event.object.metadata?.namespace ?? ""));
+  context.options.onRootCaChange?.(() => {
+    for (const { metadata } of namespaces.lister.list()) controller.queue.add(metadata?.name ?? "");
+  });
   return controller;
 }

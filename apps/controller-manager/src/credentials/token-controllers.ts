@@ -19,6 +19,7 @@ export function serviceAccountTokenController(context: ControllerContext): Contr
     const account = await accountOf(context, secret);
     await (account === undefined ? deleteSecret(context, secret) : populate(context, secret, account, keyFile));
   });
+  context.options.onRootCaChange?.(controller.enqueueAll);
   context.informers
     .get<ServiceAccount>(resourceRefs.serviceAccounts)
     .onChange(({ object }) => controller.enqueueNamespace(object.metadata?.namespace ?? ""));
@@ -80,7 +81,7 @@ function secretController(
   name: string,
   select: { readonly namespace?: string; readonly fieldSelector: string },
   reconcile: (secret: Secret) => Promise<number | void>,
-): Controller & { enqueueNamespace(namespace: string): void } {
+): Controller & { enqueueNamespace(namespace: string): void; readonly enqueueAll: () => void } {
   const { client, clock, rng, logger } = context;
   const secrets = createInformer<Secret>({ client, clock, rng, logger, ref: resourceRefs.secrets, select });
   const controller = queueController(context, name, {
@@ -94,6 +95,7 @@ function secretController(
   secrets.onChange(({ object }) => enqueue(object));
   return {
     name,
+    enqueueAll: () => secrets.lister.list().forEach(enqueue),
     enqueueNamespace: (namespace) => secrets.lister.byIndex(namespaceIndex, namespace).forEach(enqueue),
     run: async (signal) => {
       const synced = secrets.start(signal).catch((error: unknown) => {

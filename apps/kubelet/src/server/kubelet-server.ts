@@ -7,7 +7,7 @@ import { kubeletAttributes, type Credentials, type DelegatedAuth } from "@triarc
 import type { ContainerRuntime } from "@triarch/cri";
 import { limitConnections } from "@triarch/listener";
 import { createStreamingServer } from "@triarch/streaming";
-import { trustEveryCa, watchKeyPair, type KeyPairPaths } from "@triarch/pki";
+import { trustEveryCa } from "@triarch/pki";
 import type { Logger, Registry } from "@triarch/telemetry";
 import type { PodManager } from "../pods/pod-manager.ts";
 import type { Sample } from "../resources/usage-monitor.ts";
@@ -15,6 +15,7 @@ import { resourceMetrics, statsSummary, type MemoryDetails } from "../resources/
 import { LogRequestError, openLogs } from "./container-logs.ts";
 import { sendNodeLogs } from "./node-logs.ts";
 import { PodStreams } from "./streaming-target.ts";
+import { followTlsFiles, type TlsFiles } from "./tls-files.ts";
 
 export interface KubeletServerOptions {
   readonly host: string;
@@ -22,7 +23,7 @@ export interface KubeletServerOptions {
   readonly cert: string | Buffer;
   readonly key: string | Buffer;
   readonly clientCa: string | Buffer;
-  readonly tlsFiles?: KeyPairPaths | undefined;
+  readonly tlsFiles?: TlsFiles | undefined;
   readonly nodeName: string;
   readonly auth: DelegatedAuth;
   readonly pods: Pick<PodManager, "find" | "pods">;
@@ -97,15 +98,7 @@ export async function startKubeletServer(options: KubeletServerOptions): Promise
     server.once("error", reject);
     server.listen(options.port, options.host, resolve);
   });
-  const renewals =
-    options.tlsFiles &&
-    watchKeyPair(options.tlsFiles, {
-      onChange: ({ certificatePem, keyPem }) => {
-        server.setSecureContext({ cert: certificatePem, key: keyPem, ca: options.clientCa });
-        trustEveryCa(server);
-      },
-      onError: (error) => options.logger.warn({ error }, "cannot reload the serving certificate"),
-    });
+  const renewals = options.tlsFiles && followTlsFiles(server, options.tlsFiles, options);
   const address = server.address();
   return {
     port: typeof address === "object" && address !== null ? address.port : options.port,

@@ -14,6 +14,8 @@ export interface CertificateSubject {
   readonly organizations: readonly string[];
   /** Subject OU. They are not part of the user. */
   readonly organizationalUnits?: readonly string[];
+  /** In lower-case hexadecimal. */
+  readonly serialNumber?: string;
   /** When the certificate expires. It is only reported in metrics. */
   readonly notAfterMs?: number;
 }

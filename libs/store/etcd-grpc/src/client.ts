@@ -32,6 +32,7 @@ export interface EtcdClient {
   memberReplace(request: { readonly learnerId: bigint; readonly removedId: bigint }): Promise<void>;
   range(request: proto.RangeRequestInit): Promise<proto.RangeResponse>;
   put(request: proto.PutRequestInit): Promise<proto.PutResponse>;
+  txn(request: proto.TxnRequestInit): Promise<proto.TxnResponse>;
   moveLeader(targetId: bigint): Promise<void>;
   hashKv(revision: number): Promise<proto.HashKvResponse>;
   /** The whole snapshot file, its checksum included. Ends with an error when the stream ends early. */
@@ -155,6 +156,7 @@ export function connectEtcd(options: EtcdClientOptions): EtcdClient {
       await unary("/triarch.Cluster/MemberReplace", proto.MemberReplaceRequest, request, proto.MemberReplaceResponse);
     },
     range: (request) => unary("/etcdserverpb.KV/Range", proto.RangeRequest, request, proto.RangeResponse),
+    txn: (request) => unary("/etcdserverpb.KV/Txn", proto.TxnRequest, request, proto.TxnResponse),
     put: (request) => unary("/etcdserverpb.KV/Put", proto.PutRequest, request, proto.PutResponse),
     hashKv: (revision) =>
       unary("/etcdserverpb.Maintenance/HashKV", proto.HashKvRequest, { revision }, proto.HashKvResponse),

@@ -11,7 +11,7 @@ import {
 import { createServer, type AddressInfo, type Server, type Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { limitConnections } from "@triarch/listener";
-import { followSecureContext } from "@triarch/pki";
+import { ClientGuard, followSecureContext } from "@triarch/pki";
 import type { Logger } from "@triarch/telemetry";
 import { ConnectionTimeouts } from "./connection-timeouts.ts";
 import { defaultPortLimits, type PortLimits } from "./port-limits.ts";
@@ -28,6 +28,8 @@ export interface PortTls {
   readonly cert: string;
   readonly key: string;
   readonly clientCa: string;
+  /** Lists the serial numbers of revoked client certificates, whose connections are closed. */
+  readonly revokedFile?: string | undefined;
 }
 
 export interface PortHandlers {
@@ -117,6 +119,9 @@ function secureHttp2(tls: PortTls, limits: PortLimits, logger: Logger): Http2Ser
     handshakeTimeout: limits.handshakeTimeoutMs,
   });
   followSecureContext(server, context);
+  const guard = new ClientGuard({ revokedFile: tls.revokedFile, caPem: () => tls.clientCa });
+  guard.watch(server, "close");
+  server.once("close", () => guard.close());
   server.on("tlsClientError", (error: Error) =>
     logger.info({ error: error.message }, "rejected etcd client connection"),
   );

@@ -4,7 +4,15 @@
 // is the commit point: a reader that finds a pending certificate matching the key completes the rename.
 import { rename } from "node:fs/promises";
 import { join } from "node:path";
-import { certificateInfo, coversNames, isIssuedBy, isMatchingPair, isRenewalDue } from "./certificate-info.ts";
+import {
+  certificateInfo,
+  coversNames,
+  isIssuedBy,
+  isMatchingPair,
+  isRenewalDue,
+  splitCertificates,
+  withChain,
+} from "./certificate-info.ts";
 import {
   type CaRequest,
   type CertificateRequest,
@@ -65,29 +73,34 @@ export async function ensureCa(folder: string, name: string, request: CaRequest)
         `${paths.certificateFile} and ${paths.keyFile} are damaged or do not match; restore them from another master or a backup`,
       );
     }
-    const isDated = isRenewalDue(existing.certificatePem, request.nowMs) || request.nowMs < certificateInfo(existing.certificatePem).notBeforeMs;
+    const isDated =
+      isRenewalDue(existing.certificatePem, request.nowMs) ||
+      request.nowMs < certificateInfo(existing.certificatePem).notBeforeMs;
     if (!isDated || !isIssuedBy(existing.certificatePem, existing)) return existing;
   }
-  const ca = existing === undefined ? await createCa(request) : await renewCa(existing, request);
+  const signed = existing === undefined ? await createCa(request) : await renewCa(existing, request);
+  const alsoTrusted = splitCertificates(existing?.certificatePem ?? "").slice(1);
+  const ca = { ...signed, certificatePem: withChain(signed.certificatePem, alsoTrusted.join("")) };
   await writeKeyPair(paths, ca);
   return ca;
 }
 
 /**
  * Reads a leaf certificate, or issues one with a new key if it is missing, due, outside its validity, damaged, signed by
- * another CA or lacks a requested name. `force` always issues one.
+ * another CA or lacks a requested name. `force` always issues one. `chainPem` follows a new certificate in its file.
  */
 export async function ensureCertificate(
   folder: string,
   name: string,
   ca: KeyPair,
   request: CertificateRequest,
-  { force = false }: { readonly force?: boolean } = {},
+  { force = false, chainPem = "" }: { readonly force?: boolean; readonly chainPem?: string } = {},
 ): Promise<KeyPair> {
   const paths = keyPairPaths(folder, name);
   const existing = force ? undefined : await readKeyPair(paths);
   if (existing !== undefined && isCurrent(existing, ca, request)) return existing;
-  const pair = await issueCertificate(ca, request);
+  const issued = await issueCertificate(ca, request);
+  const pair = { ...issued, certificatePem: withChain(issued.certificatePem, chainPem) };
   await writeKeyPair(paths, pair);
   return pair;
 }

@@ -81,3 +81,19 @@ export function publicKeyPin(certificatePem: string): string {
   const der = new X509Certificate(certificatePem).publicKey.export({ type: "spki", format: "der" });
   return createHash("sha256").update(der).digest("hex");
 }
+
+/** Each certificate of a PEM string, ending in a newline. */
+export function splitCertificates(pem: string): readonly string[] {
+  const blocks = pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
+  return blocks.map((block) => `${block}\n`);
+}
+
+/** The serial number, in lower-case hexadecimal. */
+export function serialNumberOf(certificatePem: string): string {
+  return new X509Certificate(certificatePem).serialNumber.toLowerCase();
+}
+
+/** A certificate followed by others, such as those that lead to its CA. */
+export function withChain(certificatePem: string, chainPem: string): string {
+  return chainPem === "" ? certificatePem : `${certificatePem.trimEnd()}\n${chainPem}`;
+}

@@ -45,7 +45,7 @@ export interface CsrInfo extends Required<CertificateNames> {
 /** Milliseconds in a day, for `validityDays`. */
 export const dayMs = 86_400_000;
 
-/** Creates a self-signed certificate authority that may sign leaf certificates only. */
+/** Creates a self-signed certificate authority. */
 export async function createCa(request: CaRequest): Promise<KeyPair> {
   const keyPem = await createSigningKey();
   return { certificatePem: await (await import("./x509.ts")).selfSign(keyPem, request), keyPem };
@@ -54,6 +54,16 @@ export async function createCa(request: CaRequest): Promise<KeyPair> {
 /** Extends a self-signed CA. Its key and subject stay, so the old and the new certificate verify the same leaves. */
 export async function renewCa(ca: KeyPair, validity: Validity): Promise<KeyPair> {
   return { certificatePem: await (await import("./x509.ts")).extendCa(ca, validity), keyPem: ca.keyPem };
+}
+
+/** A cross-certificate, with which a client that trusts `ca` verifies the certificates of its successor. */
+export async function crossSign(ca: KeyPair, successorPem: string, nowMs: number): Promise<string> {
+  return (await import("./x509.ts")).signCa(ca, successorPem, nowMs);
+}
+
+/** Whether TLS clients accept a cross-certificate from this CA. The CAs that 0.2.0 created may sign only leaves. */
+export async function mayCrossSign(caPem: string): Promise<boolean> {
+  return (await import("./x509.ts")).pathLengthOf(caPem) !== 0;
 }
 
 /** Creates a key and a leaf certificate for it. @throws Error if the CA has expired */

@@ -15,14 +15,19 @@ export {
   isMatchingPair,
   isRenewalDue,
   publicKeyPin,
+  serialNumberOf,
+  splitCertificates,
+  withChain,
 } from "./certificate-info.ts";
 export type { CertificateInfo } from "./certificate-info.ts";
 export {
   createCa,
   createCsr,
   createSigningKey,
+  crossSign,
   dayMs,
   issueCertificate,
+  mayCrossSign,
   parseCsr,
   renewCa,
   signApprovedCsr,
@@ -33,3 +38,19 @@ export { ensurePrivateDirectory, readOptionalFile, writePrivateFile } from "./pr
 export { watchFiles, watchKeyPair } from "./watch-files.ts";
 export type { FileWatcher, WatchOptions } from "./watch-files.ts";
 export { followSecureContext, trustEveryCa } from "./secure-context.ts";
+export { clientCertificateOf, ClientGuard, isRevokedBy, revokedFileBeside } from "./client-guard.ts";
+export type { ClientCertificate } from "./client-guard.ts";
+export {
+  addToLedger,
+  encodeLedger,
+  foldLedger,
+  ledgerPaths,
+  mergeLedgers,
+  parseLedgerEntries,
+  pendingLedgerFiles,
+  readLedger,
+  revokedSerials,
+} from "./ledger.ts";
+export type { CertificateEntry, DeletedNodeEntry, LedgerEntry } from "./ledger.ts";
+export { chainOf, successorOf } from "./succession.ts";
+export type { Succession } from "./succession.ts";

@@ -32,7 +32,8 @@ export async function selfSign(keyPem: string, request: CaRequest): Promise<stri
     signingAlgorithm,
     keys,
     extensions: [
-      new x509.BasicConstraintsExtension(true, 0, true),
+      // No path length limit, so that it can certify its successor.
+      new x509.BasicConstraintsExtension(true, undefined, true),
       new x509.KeyUsagesExtension(keyCertSign | cRLSign | digitalSignature, true),
       await x509.SubjectKeyIdentifierExtension.create(keys.publicKey),
     ],
@@ -50,6 +51,31 @@ export async function extendCa(ca: KeyPair, validity: Validity): Promise<string>
     extensions,
   });
   return certificate.toString("pem");
+}
+
+/** Certifies another CA's name and key. */
+export async function signCa(ca: KeyPair, successorPem: string, nowMs: number): Promise<string> {
+  const [issuer, successor] = [new x509.X509Certificate(ca.certificatePem), new x509.X509Certificate(successorPem)];
+  const { keys, signingAlgorithm } = await importKeys(ca.keyPem);
+  const keyId = issuer.getExtension(x509.SubjectKeyIdentifierExtension)?.keyId;
+  const certificate = await x509.X509CertificateGenerator.create({
+    ...serialAndDates({ nowMs, validityDays: (successor.notAfter.getTime() - nowMs) / dayMs }),
+    subject: successor.subjectName,
+    issuer: issuer.subjectName,
+    publicKey: successor.publicKey,
+    signingKey: keys.privateKey,
+    signingAlgorithm,
+    extensions: [
+      ...successor.extensions,
+      ...(keyId === undefined ? [] : [new x509.AuthorityKeyIdentifierExtension(keyId)]),
+    ],
+  });
+  return certificate.toString("pem");
+}
+
+/** The number of CAs that may follow this one in a chain; undefined if there is no limit. */
+export function pathLengthOf(caPem: string): number | undefined {
+  return new x509.X509Certificate(caPem).getExtension(x509.BasicConstraintsExtension)?.pathLength;
 }
 
 /** Certifies the public half of a private key. */

@@ -22,13 +22,15 @@ import { TransferThread } from "../storage/transfer-thread.ts";
 import { leads, messageOf, type BackupOptions } from "./backup-store.ts";
 import { PolicyReview } from "./policy-review.ts";
 import { RecordWriter } from "./record-writer.ts";
-import { directoryOf, seriesOf } from "./series.ts";
+import { directoryOf, keysVersion, seriesOf } from "./series.ts";
 import { Session } from "./session.ts";
 
 const tickMs = 1_000;
 const reopenMs = 5_000;
 /** A new cluster's first snapshot waits this long after the API has begun to create its objects. */
 const bootstrapMs = 5_000;
+/** A rotation of the keys starts a new series within this time. */
+const keysIntervalMs = 2_000;
 const bootstrapKey = "/registry/namespaces/kube-system";
 
 interface Wanted {
@@ -50,6 +52,7 @@ export class BackupController {
   #sharing: { readonly key: string; readonly isShared: boolean } | undefined;
   #bootstrappedAtMs: number | undefined;
   #reconciling: Promise<void> | undefined;
+  #keys: { readonly schedule: SnapshotSchedule; readonly atMs: number; readonly version: string } | undefined;
   #isClosed = false;
 
   constructor(options: BackupOptions) {
@@ -124,7 +127,7 @@ export class BackupController {
     const directory = new BackupDirectory(directoryOf(schedule, installation), store.member);
     const historyId = await this.#historyId(isContinuous ? directory : undefined);
     if (historyId === undefined) return undefined;
-    const wanted = { key: policyKey + historyId, schedule, historyId };
+    const wanted = { key: policyKey + historyId + (await this.#keysVersion(schedule)), schedule, historyId };
     if (leads(store)) return wanted;
     if (!isContinuous) return undefined;
     const leader = store.leader() ?? "";
@@ -133,6 +136,13 @@ export class BackupController {
     if (this.#sharing?.key !== key)
       this.#sharing = { key, isShared: await directory.isSharedWith(leader, store.storeId) };
     return this.#sharing.isShared ? undefined : wanted;
+  }
+
+  async #keysVersion(schedule: SnapshotSchedule): Promise<string> {
+    const { installation, clock } = this.#options;
+    if (this.#keys?.schedule !== schedule || clock.monotonicMs() - this.#keys.atMs >= keysIntervalMs)
+      this.#keys = { schedule, atMs: clock.monotonicMs(), version: await keysVersion(schedule, installation) };
+    return this.#keys.version;
   }
 
   /** The leader starts a history if this store has none. */

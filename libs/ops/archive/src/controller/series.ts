@@ -1,7 +1,7 @@
 // Names the series that a policy's files belong to. A change of key, destination or credentials starts a new one, so that
 // it begins with a new snapshot and never takes up older files.
 import { createHash } from "node:crypto";
-import { readFile } from "node:fs/promises";
+import { readFile, stat } from "node:fs/promises";
 import { cipherOf, protectionId, readBundle, type BundleDescription } from "@triarch/backup";
 import type { BackupDirectory } from "../storage/backup-directory.ts";
 import type { TransferThread } from "../storage/transfer-thread.ts";
@@ -20,7 +20,7 @@ export interface SeriesContext extends BackupOptions {
 }
 
 /** The same on every server. Certificates are not: each server signs the CAs again with the same keys. */
-const sharedKeys = /^pki\/.*\.key$|^files\/encryption-provider-config/;
+const sharedKeys = /^pki\/.*\.key$|^pki\/keyring\.json$|^files\/encryption-provider-config/;
 
 /** @throws BackupError | EncryptionError if a key cannot be read */
 export async function seriesOf(
@@ -50,6 +50,13 @@ export async function bundleOf(
 ): Promise<BundleDescription | undefined> {
   if (installation === undefined || cipherOf(schedule) === undefined) return undefined;
   return JSON.parse(await readFile(installation.bundleFile, "utf8")) as BundleDescription;
+}
+
+/** Changes with each phase of a key rotation, which restarts no master. Empty if the backups carry no keys. */
+export async function keysVersion(schedule: SnapshotSchedule, installation: Installation | undefined): Promise<string> {
+  const keyring = (await bundleOf(schedule, installation).catch(() => undefined))?.files["pki/keyring.json"];
+  const stats = keyring === undefined ? undefined : await stat(keyring).catch(() => undefined);
+  return stats === undefined ? "" : `/${stats.mtimeMs}`;
 }
 
 export function directoryOf(schedule: SnapshotSchedule, installation: Installation | undefined): string {

@@ -1,0 +1,140 @@
+// TLS verifies a client once, when it connects. The guard closes the connections of clients whose certificate has been
+// revoked since, or whose CA is no longer trusted.
+import { X509Certificate } from "node:crypto";
+import { readFileSync, statSync } from "node:fs";
+import { dirname, join } from "node:path";
+import type { Server, TLSSocket } from "node:tls";
+import { isIssuedBy, publicKeyPin, splitCertificates } from "./certificate-info.ts";
+
+/** The parts of a verified client certificate that decide about its revocation. */
+export interface ClientCertificate {
+  readonly serialNumber: string;
+  readonly commonName: string;
+  readonly organizations: readonly string[];
+  readonly organizationalUnits: readonly string[];
+}
+
+export interface ClientGuardOptions {
+  /** From `revokedFileBeside`. It need not exist. */
+  readonly revokedFile: string | undefined;
+  /** The CAs that are trusted now. */
+  readonly caPem: () => string | undefined;
+  /** Default: 500. */
+  readonly intervalMs?: number;
+}
+
+/** Longer than a handshake that began before a CA was dropped. */
+const handshakeMsMax = 30_000;
+
+/** The list of revoked serial numbers, one in lower-case hexadecimal on each line, is in the folder of the client CA. */
+export function revokedFileBeside(caFile: string): string {
+  return join(dirname(caFile), "revoked-certificates");
+}
+
+/** A certificate that was obtained with another one has that one's serial number as an OU, and is revoked with it. */
+export function isRevokedBy(revoked: ReadonlySet<string>, certificate: Partial<ClientCertificate>): boolean {
+  if (revoked.size === 0) return false;
+  const { serialNumber = "", organizationalUnits = [] } = certificate;
+  return revoked.has(serialNumber) || organizationalUnits.some((unit) => revoked.has(unit));
+}
+
+/** Undefined unless TLS has verified one. */
+export function clientCertificateOf(socket: TLSSocket): ClientCertificate | undefined {
+  if (!socket.authorized || socket.destroyed) return undefined;
+  const { subject, serialNumber } = socket.getPeerCertificate();
+  if (subject === undefined) return undefined;
+  const { CN = [], O = [], OU = [] } = subject;
+  return {
+    serialNumber: serialNumber.toLowerCase(),
+    commonName: [CN].flat()[0] ?? "",
+    organizations: [O].flat(),
+    organizationalUnits: [OU].flat(),
+  };
+}
+
+export class ClientGuard {
+  readonly #options: ClientGuardOptions;
+  /** A certificate is parsed only when something has been revoked. */
+  readonly #sockets = new Map<TLSSocket, ClientCertificate | undefined>();
+  readonly #timer: NodeJS.Timeout;
+  #revoked: ReadonlySet<string> = new Set();
+  #fileVersion = "";
+  #caPem: string | undefined;
+  #dropped = { cas: [] as readonly string[], atMs: -Infinity };
+
+  constructor(options: ClientGuardOptions) {
+    this.#options = options;
+    this.#caPem = options.caPem();
+    this.#poll();
+    this.#timer = setInterval(() => this.#poll(), options.intervalMs ?? 500).unref();
+  }
+
+  /** @param onRevoked with `keep`, the server itself rejects the requests on a new connection of a revoked client */
+  watch(server: Server, onRevoked: "close" | "keep"): void {
+    server.on("secureConnection", (socket: TLSSocket) => {
+      if (!socket.authorized) return;
+      this.#sockets.set(socket, undefined);
+      socket.once("close", () => this.#sockets.delete(socket));
+      const isUntrusted = performance.now() - this.#dropped.atMs < handshakeMsMax && this.#hasDroppedIssuer(socket);
+      const isRevoked = onRevoked === "close" && this.#revoked.size > 0 && this.isRevoked(this.#certificateOf(socket));
+      if (isUntrusted || isRevoked) socket.destroy();
+    });
+  }
+
+  isRevoked(certificate: Partial<ClientCertificate> | undefined): boolean {
+    return certificate !== undefined && isRevokedBy(this.#revoked, certificate);
+  }
+
+  /** The open connections that have a verified certificate. */
+  connections(): readonly { readonly certificate: ClientCertificate; readonly close: () => void }[] {
+    return [...this.#sockets.keys()].flatMap((socket) => {
+      const certificate = this.#certificateOf(socket);
+      return certificate === undefined ? [] : [{ certificate, close: () => void socket.destroy() }];
+    });
+  }
+
+  close(): void {
+    clearInterval(this.#timer);
+  }
+
+  #certificateOf(socket: TLSSocket): ClientCertificate | undefined {
+    const certificate = this.#sockets.get(socket) ?? clientCertificateOf(socket);
+    this.#sockets.set(socket, certificate);
+    return certificate;
+  }
+
+  #poll(): void {
+    if (this.#reloadRevoked()) {
+      for (const { certificate, close } of this.connections()) if (this.isRevoked(certificate)) close();
+    }
+    const [before = "", now = ""] = [this.#caPem, this.#options.caPem()];
+    if (before === now) return;
+    this.#caPem = now;
+    const pins = splitCertificates(now).map(publicKeyPin);
+    const cas = splitCertificates(before).filter((pem) => !pins.includes(publicKeyPin(pem)));
+    this.#dropped = { cas, atMs: performance.now() };
+    for (const socket of this.#sockets.keys()) if (this.#hasDroppedIssuer(socket)) socket.destroy();
+  }
+
+  #hasDroppedIssuer(socket: TLSSocket): boolean {
+    const raw = this.#dropped.cas.length === 0 || socket.destroyed ? undefined : socket.getPeerCertificate().raw;
+    if (raw === undefined) return false;
+    const pem = new X509Certificate(raw).toString();
+    return this.#dropped.cas.some((certificatePem) => isIssuedBy(pem, { certificatePem }));
+  }
+
+  /** @returns whether the list has changed */
+  #reloadRevoked(): boolean {
+    const { revokedFile } = this.#options;
+    try {
+      const stats = revokedFile === undefined ? undefined : statSync(revokedFile, { throwIfNoEntry: false });
+      const version = stats === undefined ? this.#fileVersion : `${stats.ino}/${stats.size}/${stats.ctimeMs}`;
+      if (revokedFile === undefined || version === this.#fileVersion) return false;
+      this.#revoked = new Set(readFileSync(revokedFile, "utf8").toLowerCase().match(/\S+/g));
+      this.#fileVersion = version;
+      return true;
+    } catch {
+      return false; // The previous list stays in effect, and the next poll tries again.
+    }
+  }
+}

@@ -1,0 +1,148 @@
+// The record of the client certificates that a cluster has handed out, of their revocation, and of deleted Nodes. It is
+// kept beside the keys and not in the store, so that it needs no quorum and a restore does not rewind it.
+//
+// Invariants:
+//  I1. Entries and their marks are only added, so copies merge in any order and no revocation is undone.
+//  I2. Only the supervisor writes ledger.json. Other processes leave files in ledger.d, which it folds in.
+import { randomUUID } from "node:crypto";
+import { readdir, rm } from "node:fs/promises";
+import { join } from "node:path";
+import { readOptionalFile, writePrivateFile } from "./private-files.ts";
+
+export interface CertificateEntry {
+  readonly kind: "certificate";
+  /** The serial number, in lower-case hexadecimal. */
+  readonly id: string;
+  readonly user: string;
+  readonly groups: readonly string[];
+  readonly issuedAtMs: number;
+  readonly expiresAtMs: number;
+  /** Of the CA's public key. */
+  readonly issuerPin: string;
+  /** The certificate that this one renews. Revoking either revokes both. */
+  readonly renews?: string | undefined;
+  readonly revokedAtMs?: number | undefined;
+}
+
+export interface DeletedNodeEntry {
+  readonly kind: "node";
+  /** The Node's UID. */
+  readonly id: string;
+  readonly name: string;
+  readonly expiresAtMs: number;
+}
+
+export type LedgerEntry = CertificateEntry | DeletedNodeEntry;
+
+/** An expired entry is kept this long, so that a clock that is ahead does not end a revocation. */
+const keptAfterExpiryMs = 30 * 86_400_000;
+/** Past this, the deleted Nodes that expire first are dropped. Revocations never are. */
+const deletedNodesMax = 2_000;
+
+export function ledgerPaths(folder: string) {
+  return { file: join(folder, "ledger.json"), inbox: join(folder, "ledger.d") };
+}
+
+/** The union, sorted by id. Of two versions of an entry, the one that was revoked first counts (I1). */
+export function mergeLedgers(ledgers: readonly (readonly LedgerEntry[])[], nowMs: number): readonly LedgerEntry[] {
+  const byId = new Map<string, LedgerEntry>();
+  for (const entry of ledgers.flat()) {
+    const known = byId.get(entry.id);
+    if (known === undefined || precedes(entry, known)) byId.set(entry.id, entry);
+  }
+  const kept = [...byId.values()]
+    .filter(({ expiresAtMs }) => nowMs < expiresAtMs + keptAfterExpiryMs)
+    .sort((left, right) => (left.id < right.id ? -1 : 1));
+  const nodes = kept.filter(({ kind }) => kind === "node").sort((left, right) => right.expiresAtMs - left.expiresAtMs);
+  const dropped = new Set(nodes.slice(deletedNodesMax));
+  return kept.filter((entry) => !dropped.has(entry));
+}
+
+function precedes(left: LedgerEntry, right: LedgerEntry): boolean {
+  const revokedAtMs = (entry: LedgerEntry): number =>
+    (entry.kind === "certificate" ? entry.revokedAtMs : undefined) ?? Infinity;
+  if (revokedAtMs(left) !== revokedAtMs(right)) return revokedAtMs(left) < revokedAtMs(right);
+  return JSON.stringify(left) < JSON.stringify(right);
+}
+
+/** The serial numbers that are revoked, with every earlier and later renewal of each. */
+export function revokedSerials(ledger: readonly LedgerEntry[]): readonly string[] {
+  const certificates = ledger.filter((entry) => entry.kind === "certificate");
+  const revoked = new Set(certificates.filter((entry) => entry.revokedAtMs !== undefined).map(({ id }) => id));
+  for (let before = 0; before < revoked.size;) {
+    before = revoked.size;
+    for (const { id, renews } of certificates) {
+      if (renews !== undefined && (revoked.has(id) || revoked.has(renews))) revoked.add(id).add(renews);
+    }
+  }
+  return [...revoked].sort();
+}
+
+export function encodeLedger(entries: readonly LedgerEntry[]): string {
+  return JSON.stringify({ formatVersion: 1, entries });
+}
+
+/** @throws Error unless it is a list of entries */
+export function parseLedgerEntries(value: unknown): readonly LedgerEntry[] {
+  if (Array.isArray(value) && value.every(isEntry)) return value;
+  throw new Error("an entry of the ledger is invalid");
+}
+
+function isEntry(value: unknown): value is LedgerEntry {
+  const { kind, id, expiresAtMs, name, user, groups, issuerPin, issuedAtMs } = Object(value) as Record<string, unknown>;
+  if (typeof id !== "string" || !/^[\w-]{1,64}$/.test(id) || typeof expiresAtMs !== "number") return false;
+  if (kind === "node") return typeof name === "string";
+  const hasIssuer = typeof issuerPin === "string" && typeof issuedAtMs === "number";
+  return kind === "certificate" && typeof user === "string" && Array.isArray(groups) && hasIssuer;
+}
+
+/** May be called by any process (I2). */
+export function addToLedger(folder: string, entries: readonly LedgerEntry[]): Promise<void> {
+  return writePrivateFile(join(ledgerPaths(folder).inbox, `${randomUUID()}.json`), encodeLedger(entries));
+}
+
+/** The files that have not been folded in yet. */
+export async function pendingLedgerFiles(folder: string): Promise<readonly string[]> {
+  const { inbox } = ledgerPaths(folder);
+  const names = await readdir(inbox).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== "ENOENT") throw error;
+    return [];
+  });
+  return names.filter((name) => name.endsWith(".json")).map((name) => join(inbox, name));
+}
+
+/** Everything that this machine knows. The pending files are read first, because folding moves entries out of them. */
+export async function readLedger(folder: string, nowMs: number): Promise<readonly LedgerEntry[]> {
+  const ledgers: (readonly LedgerEntry[])[] = [];
+  for (const file of [...(await pendingLedgerFiles(folder)), ledgerPaths(folder).file])
+    ledgers.push(await readEntries(file));
+  return mergeLedgers(ledgers, nowMs);
+}
+
+/** Only for the supervisor (I2). @returns the new ledger */
+export async function foldLedger(
+  folder: string,
+  added: readonly LedgerEntry[],
+  nowMs: number,
+): Promise<readonly LedgerEntry[]> {
+  const pending = await pendingLedgerFiles(folder);
+  const ledger = mergeLedgers([await readLedger(folder, nowMs), added], nowMs);
+  const { file } = ledgerPaths(folder);
+  const content = encodeLedger(ledger);
+  if (content !== ((await readOptionalFile(file)) ?? encodeLedger([]))) await writePrivateFile(file, content);
+  for (const folded of pending) await rm(folded, { force: true });
+  return ledger;
+}
+
+async function readEntries(file: string): Promise<readonly LedgerEntry[]> {
+  const content = await readOptionalFile(file);
+  if (content === undefined) return [];
+  try {
+    const { formatVersion, entries } = JSON.parse(content) as { formatVersion?: unknown; entries?: unknown };
+    if (formatVersion !== 1) throw new Error(`unknown format version ${String(formatVersion)}`);
+    return parseLedgerEntries(entries);
+  } catch (cause) {
+    const remedy = "if it is damaged, delete it: the other servers send theirs";
+    throw new Error(`cannot use ${file}: ${(cause as Error).message}; ${remedy}`, { cause });
+  }
+}
