@@ -9,11 +9,11 @@ const coreFolders = workspacePackages(import.meta.dirname)
 
 /** In each of these, a folder imports only the folders after it. */
 const folderOrders = {
-  "libs/ops/host-plan": ["lifecycle", "rollout", "virtual-ip", "host", "model", "settings"],
+  "libs/ops/host-plan": ["lifecycle", "rollout", "virtual-ip", "keys", "host", "model", "settings"],
   "libs/ops/archive": ["controller", "replay", "storage", "format", "catalog", "policy"],
   "libs/ops/supervisor": ["faults", "control", "processes"],
   "libs/ops/data-dir": ["access", "processes", "credentials", "topology", "specs", "settings"],
-  "libs/ops/host": ["run", "virtual-ip", "reconcile", "peers", "objects", "join", "machine"],
+  "libs/ops/host": ["run", "virtual-ip", "reconcile", "keys", "peers", "objects", "join", "machine"],
   "apps/kubelet": [
     "server",
     "static",

@@ -32,6 +32,8 @@ export const masterKeys: Readonly<Record<string, string>> = {
   "admission.enable, admission.disable": "Lists of admission plugins.",
   "admission.configFile": "An `AdmissionConfiguration`.",
   "encryption.configFile": "An `EncryptionConfiguration`.",
+  "encryption.keysFile":
+    "A second one, which is reloaded when it changes. `configFile` decides for the resources that it names.",
   serviceCidr: "Service network. Default: 10.96.0.0/16.",
   defaultTolerationSeconds: "How long pods stay on a failed node. Default: 300.",
   "flowControl.seatsTotal": "Concurrency of priority and fairness. Default: 600.",

@@ -1,16 +1,12 @@
 // Ends the access of revoked client certificates and of removed hosts, also on the connections that they have open.
-import { existsSync } from "node:fs";
 import { failure, objectAt, StatusError, textAt } from "@triarch/api";
 import { followResource, type ResourceFollower, type ResourceStore } from "@triarch/api-storage";
 import { type Authenticator, hostOfCertificate, isCertificateRevoked } from "@triarch/auth";
-import type { Clock } from "@triarch/base";
-import { addToLedger, type ClientGuard, dayMs, ledgerPaths } from "@triarch/pki";
+import type { ClientGuard } from "@triarch/pki";
 import type { Logger } from "@triarch/telemetry";
 import { boundResource, readFresh } from "./bound-objects.ts";
 import { readHostRecord } from "./removed-hosts.ts";
 
-/** A restore of an older snapshot than this may bring a removed host back. */
-const deletionKeptMs = 365 * dayMs;
 const retryMs = 1_000;
 
 export function rejectingRevoked(authenticator: Authenticator, guard: ClientGuard | undefined): Authenticator {
@@ -29,28 +25,25 @@ export function rejectingRevoked(authenticator: Authenticator, guard: ClientGuar
 export interface RemovalOptions {
   readonly store: ResourceStore;
   readonly guard: ClientGuard;
-  /** Has the ledger, if a supervisor runs this master. */
-  readonly pkiFolder: string | undefined;
-  readonly clock: Clock;
   readonly logger: Logger;
   readonly signal: AbortSignal;
 }
 
-/** When a host's Node is deleted, records that outside the store and closes the host's connections. */
+/** When a host's Node is deleted, closes the host's connections. */
 export function followHostRemovals(options: RemovalOptions): ResourceFollower {
-  const attempt = (name: string, uid: string): void => {
-    endAccess(options, name, uid).catch((error: unknown) => {
+  const attempt = (name: string): void => {
+    endAccess(options, name).catch((error: unknown) => {
       if (options.signal.aborted) return;
       options.logger.warn({ node: name, error }, "cannot end the access of a removed host; retrying");
-      setTimeout(attempt, retryMs, name, uid).unref();
+      setTimeout(attempt, retryMs, name).unref();
     });
   };
   return followResource(options.store, boundResource("Node"), ({ type, object }) => {
-    if (type === "DELETED") attempt(object.name, textAt(objectAt(object.object(), "metadata"), "uid"));
+    if (type === "DELETED") attempt(object.name);
   });
 }
 
-async function endAccess({ store, guard, pkiFolder, clock }: RemovalOptions, name: string, id: string): Promise<void> {
+async function endAccess({ store, guard }: RemovalOptions, name: string): Promise<void> {
   const record = await readHostRecord(store, name);
   if (record === undefined) return;
   const successor = await readFresh(store, boundResource("Node"), "", name);
@@ -59,8 +52,4 @@ async function endAccess({ store, guard, pkiFolder, clock }: RemovalOptions, nam
     const host = hostOfCertificate(certificate);
     if (host?.name === name && isCertificateRevoked(host, record, nodeUid)) close();
   }
-  if (record.role === "server" || pkiFolder === undefined || !existsSync(ledgerPaths(pkiFolder).inbox)) return;
-  // Rounded, so that all masters write the same entry.
-  const expiresAtMs = Math.ceil(clock.nowMs() / dayMs) * dayMs + deletionKeptMs;
-  await addToLedger(pkiFolder, [{ kind: "node", id, name, expiresAtMs }]);
 }

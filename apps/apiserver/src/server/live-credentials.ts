@@ -3,13 +3,14 @@ import { signingKey, verificationKeys } from "@triarch/auth";
 import type { ServiceAccountKeys } from "../identity/identity.ts";
 import type { ServeApiOptions } from "./api-server.ts";
 import type { CredentialReloader } from "./credential-reload.ts";
+import { liveEncryption } from "./live-encryption.ts";
 import type { MasterOptions } from "./master.ts";
 
 /** Returns the options of the API server that follow their files. */
 export function liveCredentials(
   options: MasterOptions,
   reloader: CredentialReloader,
-): Pick<ServeApiOptions, "tls" | "kubeletClient" | "frontProxy" | "serviceAccountKeys"> {
+): Pick<ServeApiOptions, "tls" | "kubeletClient" | "frontProxy" | "serviceAccountKeys" | "transformerOf"> {
   // The store thread reloads these two itself. They are followed here for the expiry metric.
   reloader.tls("peer", options.peer.tls, ["cert", "key", "ca"]);
   reloader.tls("etcd", options.etcd?.tls, ["cert", "key", "clientCa"]);
@@ -17,6 +18,7 @@ export function liveCredentials(
     tls: reloader.tls("api", options.tls, ["certificatePem", "keyPem", "clientCaPem"]),
     kubeletClient: reloader.tls("kubeletClient", options.kubeletClient, ["certificatePem", "keyPem", "caPem"]),
     frontProxy: reloader.tls("frontProxy", options.frontProxy, ["certificatePem", "keyPem", "caPem"]),
+    transformerOf: liveEncryption(options, reloader),
     serviceAccountKeys: liveKeys(options, reloader),
   };
 }

@@ -25,7 +25,7 @@ export function openCaches(options: ServeApiOptions, clock: Clock): ResourceStor
   return openResourceStore({
     store: options.store,
     clock,
-    transformerOf: (resource) => transformerFor(options.encryption, resource),
+    transformerOf: options.transformerOf ?? ((resource) => transformerFor(options.encryption, resource)),
     decodeForeign: decodeStored,
     messageOf: (resource, json) => protobufMessage(apiVersionText(resource), resource.kind, json),
     fieldsOf: (resource, object) => {

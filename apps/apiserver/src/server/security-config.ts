@@ -14,6 +14,8 @@ export interface SecurityOptions extends AccessOptions {
   readonly serviceAccountIssuer?: string | undefined;
   readonly oidc?: OidcSettings | undefined;
   readonly encryption?: EncryptionConfiguration | undefined;
+  /** A second EncryptionConfiguration, which is reloaded. `encryption` takes precedence for the resources that it names. */
+  readonly encryptionKeysFile?: string | undefined;
 }
 
 /** Reads the sections. The TLS sections must already be validated. @throws UsageError naming the key */
@@ -32,7 +34,7 @@ export async function readSecurity(
     ...serviceAccounts,
     ...(await readAccessIfSet(reader, root, serviceAccounts.serviceAccountIssuer)),
     oidc: await readOidc(reader, root),
-    encryption: await readEncryption(reader, root),
+    ...(await readEncryption(reader, root)),
     credentialFiles: {
       api: tlsFiles("api", "clientCaFile"),
       kubeletClient: tlsFiles("kubeletClient", "caFile"),
@@ -107,16 +109,24 @@ async function readOidc(reader: ConfigReader, root: Section): Promise<OidcSettin
   };
 }
 
-async function readEncryption(reader: ConfigReader, root: Section): Promise<EncryptionConfiguration | undefined> {
-  if (root["encryption"] === undefined) return undefined;
-  const given = reader.section(root, "encryption", ["configFile"]);
-  const content = await reader.file(given, "encryption.configFile");
-  const { parseEncryptionConfiguration } = await import("@triarch/encryption");
-  try {
-    return parseEncryptionConfiguration(content, reader.text(given, "encryption.configFile"));
-  } catch (error) {
-    return reader.fail("encryption.configFile", `is invalid: ${(error as Error).message}`);
-  }
+async function readEncryption(reader: ConfigReader, root: Section): Promise<SecurityOptions> {
+  if (root["encryption"] === undefined) return { encryption: undefined };
+  const given = reader.section(root, "encryption", ["configFile", "keysFile"]);
+  const read = async (key: string): Promise<EncryptionConfiguration> => {
+    const content = await reader.file(given, key);
+    const { parseEncryptionConfiguration } = await import("@triarch/encryption");
+    try {
+      return parseEncryptionConfiguration(content, reader.text(given, key));
+    } catch (error) {
+      return reader.fail(key, `is invalid: ${(error as Error).message}`);
+    }
+  };
+  if (!("keysFile" in given)) return { encryption: await read("encryption.configFile") };
+  await read("encryption.keysFile");
+  return {
+    encryption: "configFile" in given ? await read("encryption.configFile") : undefined,
+    encryptionKeysFile: reader.resolve(reader.text(given, "encryption.keysFile")),
+  };
 }
 
 function isStringMap(value: unknown): value is Record<string, string> {

@@ -1,3 +1,5 @@
+import type { StoredResource } from "@triarch/api-storage";
+import type { Transformer } from "@triarch/encryption";
 import type { StaticToken } from "@triarch/auth";
 import type { Clock } from "@triarch/base";
 import type { StoreClient } from "@triarch/etcd-server";
@@ -25,6 +27,8 @@ export interface ServeApiOptions extends SecurityOptions {
   readonly tokens: readonly StaticToken[];
   /** The current keys; overrides the fixed ones. */
   readonly serviceAccountKeys?: (() => ServiceAccountKeys) | undefined;
+  /** Follows the current keys; overrides `encryption`. */
+  readonly transformerOf?: ((resource: StoredResource) => Transformer) | undefined;
   /** The file of `tls.clientCaPem`. The list of revoked certificates is beside it. */
   readonly clientCaFile?: string | undefined;
   /** Cancels a start that is waiting for the store. */

@@ -1,5 +1,4 @@
 // Connects a server to the revocation of client certificates and to the removal of hosts.
-import { dirname } from "node:path";
 import { ClientGuard, revokedFileBeside } from "@triarch/pki";
 import { followHostRemovals, type RemovalOptions } from "../identity/revoked-clients.ts";
 import type { ServeApiOptions } from "./serve-options.ts";
@@ -7,14 +6,14 @@ import type { ServeApiOptions } from "./serve-options.ts";
 /** It ends with the signal. @returns undefined if the server accepts no client certificates */
 export function startGuard(
   { tls, clientCaFile, logger }: ServeApiOptions,
-  parts: Pick<RemovalOptions, "store" | "clock" | "signal">,
+  parts: Pick<RemovalOptions, "store" | "signal">,
 ): ClientGuard | undefined {
   if (tls?.clientCaPem === undefined) return undefined;
   const guard = new ClientGuard({
     revokedFile: clientCaFile && revokedFileBeside(clientCaFile),
     caPem: () => tls.clientCaPem,
   });
-  const removals = followHostRemovals({ ...parts, guard, logger, pkiFolder: clientCaFile && dirname(clientCaFile) });
+  const removals = followHostRemovals({ ...parts, guard, logger });
   parts.signal.addEventListener("abort", () => {
     guard.close();
     removals.close();

@@ -2,14 +2,15 @@ import { Argument, Option, type Command } from "commander";
 import { settingTable } from "@triarch/host-plan";
 import { lazy } from "./action.ts";
 import { addHostFlags } from "./host.ts";
+import { registerCredentialCommands } from "./credentials.ts";
 import { dataDir, duration, json } from "./options.ts";
 import { collect, flagSyntax } from "./setting-flags.ts";
 
 /** Registers `kubeconfig`, `certs`, `doctor`, `support-bundle` and `service`. */
 export function registerHostAdminCommands(program: Command): void {
-  program
+  const kubeconfig = program
     .command("kubeconfig")
-    .description("print a kubeconfig with a new client certificate")
+    .description("print a kubeconfig with a new client certificate; or list, revoke and renew them")
     .addOption(dataDir())
     .option("--user <name>", "user name (default: an administrator)")
     .option("--group <name>", "group of the user (repeatable)", collect)
@@ -21,7 +22,9 @@ export function registerHostAdminCommands(program: Command): void {
     .option("--server <url>", "API address to use, such as a load balancer's")
     .action(lazy(async () => (await import("../commands/certs.ts")).kubeconfigCommand));
 
-  const certs = program.command("certs").description("inspect and replace this machine's certificates");
+  const certs = program
+    .command("certs")
+    .description("inspect and replace this machine's certificates, and the cluster's CAs");
   const subcommand = (name: string, description: string): Command =>
     certs.command(name).description(description).addOption(dataDir()).addOption(json());
   subcommand("check", "list expiry dates; exit code 1 if a certificate cannot be used").action(
@@ -30,6 +33,8 @@ export function registerHostAdminCommands(program: Command): void {
   subcommand("rotate", "replace all leaf certificates and keys, without a restart").action(
     lazy(async () => (await import("../commands/certs.ts")).certsRotateCommand),
   );
+
+  registerCredentialCommands(program, { certs, kubeconfig });
 
   const doctor = program
     .command("doctor")

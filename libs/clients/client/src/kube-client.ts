@@ -15,7 +15,6 @@ import type {
   WatchEvent,
   WatchOptions,
 } from "./types.ts";
-import type { ClusterAccess } from "./cluster-access.ts";
 
 export interface KubeClientOptions extends HttpClientOptions {
   /**
@@ -49,15 +48,11 @@ const patchContentTypes: Readonly<Record<PatchType, string>> = {
 /** A client that follows its kubeconfig: changed masters, certificates and tokens take effect within a second. */
 export async function kubeClientFromFile(
   file: string,
-  options: Omit<KubeClientOptions, "access"> & { readonly extraServers?: readonly string[] },
+  options: Omit<KubeClientOptions, "access">,
 ): Promise<BalancedKubeClient> {
-  const extended = (access: ClusterAccess): ClusterAccess => ({
-    ...access,
-    servers: [...new Set([...access.servers, ...(options.extraServers ?? [])])],
-  });
   const kubeconfig = new KubeconfigFile(file);
-  const http = new HttpClient({ ...options, access: extended(await kubeconfig.load()) });
-  kubeconfig.follow((access) => http.setAccess(extended(access)), options.logger);
+  const http = new HttpClient({ ...options, access: await kubeconfig.load() });
+  kubeconfig.follow((access) => http.setAccess(access), options.logger);
   return {
     ...balancedClient(http, options),
     close: () => {

@@ -53,7 +53,7 @@ export type { NodeGraph } from "./node-authorizer.ts";
 export { jwtVerifier, oidcVerifier, providerKeys } from "./oidc.ts";
 export type { JwtIssuer, OidcEnvironment, OidcSettings, ProviderKeys } from "./oidc.ts";
 export { secretTokenVerifier, signSecretToken } from "./secret-tokens.ts";
-export { issuerOf, signingKey, verificationKeys } from "./signing-keys.ts";
+export { issuerOf, keyIdOf, signingKey, verificationKeys } from "./signing-keys.ts";
 export type { SigningKey, VerificationKey } from "./signing-keys.ts";
 export {
   decodeHostRecord,

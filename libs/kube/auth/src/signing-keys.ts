@@ -1,6 +1,6 @@
 // The keys of service account tokens. One signs; it and any number of others verify, which allows rotation.
 import { createHash, createPrivateKey, createPublicKey, type KeyObject } from "node:crypto";
-import { decodeJwt, errors, type JWTPayload, jwtVerify, type JWTVerifyOptions } from "jose";
+import { decodeJwt, decodeProtectedHeader, errors, type JWTPayload, jwtVerify, type JWTVerifyOptions } from "jose";
 import { checkTokenDepth } from "./token-depth.ts";
 
 /** A public key with Kubernetes' key id. */
@@ -57,6 +57,16 @@ export function issuerOf(token: string): string | undefined {
   try {
     checkTokenDepth(token);
     return decodeJwt(token).iss;
+  } catch {
+    return undefined;
+  }
+}
+
+/** The unverified `kid` of a JWT's header. */
+export function keyIdOf(token: string): string | undefined {
+  try {
+    checkTokenDepth(token);
+    return decodeProtectedHeader(token).kid;
   } catch {
     return undefined;
   }

@@ -33,6 +33,22 @@ export function parseEncryptionConfiguration(content: string | Uint8Array, file:
   return { rules };
 }
 
+/** The first configuration decides for the resources that it names. The second's keys also decrypt those. */
+export function combineConfigurations(
+  first: EncryptionConfiguration | undefined,
+  second: EncryptionConfiguration | undefined,
+): EncryptionConfiguration | undefined {
+  if (first === undefined || second === undefined) return first ?? second;
+  const decrypting = second.rules.flatMap((rule) => rule.keys).filter(({ provider }) => provider !== "identity");
+  const isNamed = (resource: string): boolean =>
+    first.rules.some((rule) => rule.resources.some((pattern) => covers(pattern, resource)));
+  const others = second.rules.map((rule) => ({
+    ...rule,
+    resources: rule.resources.filter((resource) => !isNamed(resource)),
+  }));
+  return { rules: [...first.rules.map((rule) => ({ ...rule, keys: [...rule.keys, ...decrypting] })), ...others] };
+}
+
 /** Whether a pattern (`secrets.`, `*.apps`, `*.*`) covers `RESOURCE.GROUP`. */
 export function covers(pattern: string, resource: string): boolean {
   return pattern === "*.*" || pattern === resource || pattern === `*${resource.slice(resource.indexOf("."))}`;

@@ -2,6 +2,14 @@ export { writeSupportBundle } from "./bundle/write-bundle.ts";
 export { changeSettings, readSharedSettings } from "./config/change-settings.ts";
 export { sharedSettingName, type SettingChanges } from "./config/proposal.ts";
 export { issueKubeconfig, rotateCertificates, type KubeconfigOptions } from "./credentials/certificates.ts";
+export {
+  listKubeconfigs,
+  renewKubeconfig,
+  revokeKubeconfigs,
+  type IssuedKubeconfig,
+} from "./credentials/kubeconfigs.ts";
+export { describeWait, readRotation, rotateKeys, type RotationOptions } from "./credentials/rotation.ts";
+export { exportSecretsKeys, readEncryptionStatus, type EncryptionStatus } from "./credentials/secrets-encryption.ts";
 export { createJoinToken, deleteJoinToken, listJoinTokens, type TokenRequest } from "./credentials/tokens.ts";
 export { diagnoseHost } from "./doctor/diagnose.ts";
 export { diagnoseCluster } from "./doctor/diagnose-cluster.ts";

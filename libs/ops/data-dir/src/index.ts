@@ -19,6 +19,7 @@ export { type AccessGrant } from "./access/remote-access.ts";
 export { certificateStates } from "./credentials/certificate-states.ts";
 export {
   certificateLifetimeMs,
+  chainFor,
   ensureCredentials,
   kubeconfigText,
   removeCredentialsOf,
@@ -104,3 +105,17 @@ export { topologyOf } from "./topology/topology-of.ts";
 export { containerLogDir, criEndpointOf, type Topology, type WorkerPlan } from "./topology/topology.ts";
 export { caNames, describeBundle, fileSettings, rootCredentials, type BundleManifest } from "./specs/bundle.ts";
 export { readBackupRecords } from "./access/backup-records.ts";
+export {
+  keyringDigest,
+  keyringName,
+  newSecretsKey,
+  parseKeyring,
+  publicHalfOf,
+  readKeyring,
+  readTrust,
+  secretsKeysIn,
+  secretsKeysName,
+  secretsKeysText,
+  trustDigest,
+  writeKeyring,
+} from "./credentials/keyring-files.ts";

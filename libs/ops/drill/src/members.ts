@@ -58,10 +58,11 @@ export class MemberObserver {
 
   async #poll({ name, etcdUrl }: ServerEndpoint): Promise<void> {
     while (!this.#closed) {
-      const client = connectEtcd({ url: etcdUrl, tls: this.#access.etcdTls, timeoutMs });
+      const tls = this.#access.etcdTls;
+      const client = connectEtcd({ url: etcdUrl, tls, timeoutMs });
       let sentAtMs = this.#clock.nowMs();
       try {
-        for (; !this.#closed; sentAtMs = this.#clock.nowMs()) {
+        for (; !this.#closed && tls === this.#access.etcdTls; sentAtMs = this.#clock.nowMs()) {
           const { leader, header, isLearner } = await client.status();
           const role = leader === 0n ? "no leader" : leader === header?.memberId ? "leader" : "follower";
           this.#observe(name, isLearner ? "learner" : role, this.#clock.nowMs());

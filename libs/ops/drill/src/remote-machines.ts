@@ -18,16 +18,22 @@ const processName = ({ component }: Target): string => (component === "master" ?
 /** Every server must allow faults. An agent that does not is left out of the restart count. */
 export async function remoteMachines(access: ClusterConnection): Promise<Machines> {
   const addresses = await supervisorAddresses(access);
-  const { caPem: ca, certificatePem: cert, keyPem: key } = await access.adminTls();
-  const call = <T>(host: string, body: FaultCall | { readonly action: "discard-store" }): Promise<T> =>
-    requestJson<T>(`https://${addresses.get(host) ?? ""}/v1/faults`, { body, ca, cert, key, timeoutMs: 30_000 }).catch(
-      (cause: unknown) => {
-        throw new OperationError("unavailable", `${host}: ${messageOf(cause)}`, {
-          remedy: "the host must be running with --allow-faults",
-          cause,
-        });
-      },
-    );
+  const call = async <T>(host: string, body: FaultCall | { readonly action: "discard-store" }): Promise<T> => {
+    // Read for each call, because a drill may replace the CA.
+    const { caPem: ca, certificatePem: cert, keyPem: key } = await access.adminTls();
+    return requestJson<T>(`https://${addresses.get(host) ?? ""}/v1/faults`, {
+      body,
+      ca,
+      cert,
+      key,
+      timeoutMs: 30_000,
+    }).catch((cause: unknown) => {
+      throw new OperationError("unavailable", `${host}: ${messageOf(cause)}`, {
+        remedy: "the host must be running with --allow-faults",
+        cause,
+      });
+    });
+  };
   const stateOf = async (host: string): Promise<(MachineState & { host: string })[]> => {
     const state = call<MachineState>(host, { action: "describe" }).then((found) => [{ ...found, host }]);
     return access.servers.some(({ name }) => name === host) ? state : state.catch(() => []);

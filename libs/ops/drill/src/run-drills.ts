@@ -45,7 +45,8 @@ export function requireDrill(name: string): (typeof allDrills)[number] {
 }
 
 async function chooseDrills(name: string, planFile: string | undefined): Promise<typeof allDrills> {
-  if (planFile === undefined) return name === "all" ? allDrills : [requireDrill(name)];
+  if (planFile === undefined)
+    return name === "all" ? allDrills.filter((drill) => !("onlyByName" in drill)) : [requireDrill(name)];
   const plan = await readPlan(planFile);
   if ([...allDrills.map((drill) => drill.name), "all", "default"].includes(plan.name))
     throw new OperationError("usage", `${planFile}: the name ${plan.name} is taken`, { remedy: "choose another" });

@@ -6,8 +6,9 @@ import { assertDefined, type Clock } from "@triarch/base";
 import { resourceRefs, type KubeClient } from "@triarch/client";
 import { MemberAccess, type ClusterConnection } from "@triarch/data-dir";
 import type { ServerEndpoint } from "@triarch/host-plan";
-import { messageOf } from "@triarch/operation";
+import { messageOf, type Progress } from "@triarch/operation";
 import type { ActiveFault, Fault } from "@triarch/supervisor";
+import { rotateAuthorities } from "./ca-rotation.ts";
 import type { Evidence } from "./evidence.ts";
 import type { Machines } from "./machines.ts";
 import type { MemberObserver } from "./members.ts";
@@ -31,6 +32,7 @@ export interface DrillParts {
   readonly members: MemberObserver;
   readonly workload: Workload;
   readonly evidence: Evidence;
+  readonly progress: Progress;
   readonly signal: AbortSignal;
 }
 
@@ -203,6 +205,12 @@ export class RunningDrill implements Drill {
     });
     await this.#parts.machines.replaceMember(name);
     await this.heal();
+  }
+
+  async rotateAuthorities(): Promise<void> {
+    const { clock } = this.#parts;
+    this.#active.push({ target: "cluster", kind: "ca-rotation", atMs: clock.nowMs(), heal: () => Promise.resolve() });
+    await rotateAuthorities(this.#parts);
   }
 
   async awaitNewLeader(): Promise<void> {

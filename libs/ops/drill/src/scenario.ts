@@ -31,6 +31,8 @@ export interface Scenario {
   readonly probes?: readonly UrlProbe[];
   /** Default: 280 s. */
   readonly deadlineMs?: number;
+  /** Its change is permanent, so `all` leaves it out. */
+  readonly onlyByName?: true;
   /** Injects the fault and waits for the cluster's reaction. The engine heals whatever is still in effect afterwards. */
   readonly run: (drill: Drill) => Promise<void>;
 }
@@ -73,6 +75,7 @@ export interface Drill {
     probe: () => Promise<T | undefined | false> | T | undefined | false,
     timeoutMs?: number,
   ): Promise<T>;
+  rotateAuthorities(): Promise<void>;
   awaitNewLeader(): Promise<void>;
   awaitPodsMovedFrom(node: string): Promise<void>;
   /** Heals all faults and waits until every member and node is ready. */

@@ -1,6 +1,7 @@
 // The drills, in the order in which `drill run all` runs them.
 import type { ServerEndpoint } from "@triarch/host-plan";
 import type { Fault } from "@triarch/supervisor";
+import { caRotation } from "./ca-rotation.ts";
 import { clockSkew } from "./clock-skew.ts";
 import { apiTraffic, peerTraffic } from "./network-faults.ts";
 import type { Drill, ElectedComponent, Scenario, Target } from "./scenario.ts";
@@ -131,6 +132,7 @@ export const scenarios: readonly Scenario[] = [
     needs: ["three masters"],
     run: (drill) => drill.replaceMember(drill.follower.name),
   },
+  caRotation,
 ];
 
 async function depose(drill: Drill, fault: Fault): Promise<void> {

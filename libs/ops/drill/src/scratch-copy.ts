@@ -51,7 +51,15 @@ export class ScratchCopy implements AsyncDisposable {
     const encryption = encryptionFile && { encryptionProviderConfig: join(this.folder, "encryption.yaml") };
     if (encryption) await writeFile(encryption.encryptionProviderConfig, encryptionFile, { mode: 0o600 });
     const shape = { workers: 0, runtime: "hollow", basePort: await freeBasePort(source.masters) } as const;
-    const options = { ...source, ...shape, ...encryption, dataDir, copy: true, quotaBackendBytes };
+    const options = {
+      ...source,
+      ...shape,
+      ...encryption,
+      secretsKeys: await this.#access.readSecretsKeys(),
+      dataDir,
+      copy: true,
+      quotaBackendBytes,
+    };
     await restoreCluster(location, options, this.#options.progress, this.#options.signal);
   }
 

@@ -62,3 +62,31 @@ export {
   type VirtualIpReport,
   type VirtualIpView,
 } from "./virtual-ip/plan-virtual-ip.ts";
+export {
+  authorityNames,
+  emptyKeyring,
+  isEmptyKeyring,
+  issuing,
+  mergeKeyrings,
+  retiring,
+  rotatedKeys,
+  trustedCertificates,
+  withoutExpiredKeys,
+  withSecretsKeys,
+  type Authority,
+  type AuthorityName,
+  type Keyring,
+  type RotatedKey,
+  type SecretsKey,
+  type SecretsKeys,
+} from "./keys/keyring.ts";
+export {
+  hostsAwaited,
+  parseRotationRequest,
+  planRotation,
+  rotationOperation,
+  type RotationObstacle,
+  type RotationProgress,
+  type RotationRequest,
+  type RotationView,
+} from "./keys/plan-rotation.ts";

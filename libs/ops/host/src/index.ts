@@ -38,3 +38,5 @@ export { hostLogger, runHost } from "./run/run-host.ts";
 export { probeVirtualIp } from "./peers/virtual-ip-probe.ts";
 export { callServer } from "./join/join-client.ts";
 export type { ClusterInfo } from "./join/protocol.ts";
+export { countSecretsByKey } from "./objects/keys/stored-secrets.ts";
+export { type Renewal } from "./run/key-routes.ts";

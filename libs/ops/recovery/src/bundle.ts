@@ -3,9 +3,17 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { readBundle, type Attachments } from "@triarch/backup";
 import { utf8Text } from "@triarch/base";
-import { parseEncryptionConfiguration, type EncryptionConfiguration } from "@triarch/encryption";
-import { describeBundle, fileSettings, type BundleManifest, type DirectoryOf } from "@triarch/data-dir";
-import { isList, settingList, type Settings } from "@triarch/host-plan";
+import { combineConfigurations, parseEncryptionConfiguration, type EncryptionConfiguration } from "@triarch/encryption";
+import {
+  describeBundle,
+  fileSettings,
+  keyringName,
+  parseKeyring,
+  secretsKeysText,
+  type BundleManifest,
+  type DirectoryOf,
+} from "@triarch/data-dir";
+import { emptyKeyring, isList, settingList, type Keyring, type Settings } from "@triarch/host-plan";
 import { OperationError } from "@triarch/operation";
 
 /** Reads the credentials and the configuration that do not depend on this machine. */
@@ -39,16 +47,39 @@ export function bundledSettings(attachments: Attachments, root: string) {
   return { settings, files };
 }
 
-/** The keys for rows that are encrypted at rest: from the flag, else the bundle, else the cluster's settings. */
+/**
+ * The keys for rows that are encrypted at rest: those of `keyring`, and a configuration from the flag, else the bundle,
+ * else the cluster's settings.
+ */
 export async function encryptionConfiguration(
   flag: string | undefined,
   attachments: Attachments,
   settings: Settings = {},
+  keyring: Keyring = emptyKeyring,
 ): Promise<EncryptionConfiguration | undefined> {
-  const bundled = attachments.get("files/encryption-provider-config-0");
-  if (flag === undefined && bundled !== undefined) return parseEncryptionConfiguration(bundled, "the bundle");
+  const bundled = flag === undefined ? attachments.get("files/encryption-provider-config-0") : undefined;
   const file = flag ?? settingList(settings, "encryption-provider-config")[0];
-  return file === undefined ? undefined : parseEncryptionConfiguration(await readFile(file), file);
+  const own =
+    bundled !== undefined
+      ? parseEncryptionConfiguration(bundled, "the bundle")
+      : file === undefined
+        ? undefined
+        : parseEncryptionConfiguration(await readFile(file), file);
+  return withKeyring(own, keyring);
+}
+
+export function withKeyring(
+  configuration: EncryptionConfiguration | undefined,
+  { secrets }: Keyring,
+): EncryptionConfiguration | undefined {
+  if (secrets.keys.length === 0) return configuration;
+  return combineConfigurations(configuration, parseEncryptionConfiguration(secretsKeysText(secrets), "the keyring"));
+}
+
+/** Empty for a snapshot that is not a bundle, or whose cluster has none. */
+export function bundledKeyring(attachments: Attachments): Keyring {
+  const content = attachments.get(`pki/${keyringName}`);
+  return content === undefined ? emptyKeyring : parseKeyring(utf8Text(content), "the bundle's keyring");
 }
 
 function attachment(attachments: Attachments, name: string): Uint8Array {

@@ -1,6 +1,6 @@
 // `triarch snapshot restore` of a whole cluster, in place or into an empty directory.
 import { randomBytes } from "node:crypto";
-import { readdir, readFile } from "node:fs/promises";
+import { readFile } from "node:fs/promises";
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
@@ -11,7 +11,6 @@ import {
   newClusterSpec,
   openAdminAccess,
   requireDataDirectory,
-  rootCredentials,
   settingsFromFlags,
   type BundleManifest,
   type ClusterSpec,
@@ -22,16 +21,16 @@ import { firstIncarnation, setting, type ServerEndpoint, type Settings } from "@
 import { bytesText, isCode, OperationError, usageError, type Progress } from "@triarch/operation";
 import { bundledSettings, encryptionConfiguration, readManifest } from "./bundle.ts";
 import { ContentReview } from "./content-review.ts";
-import { importPki } from "./import-pki.ts";
 import { installStores, stageStores } from "./install.ts";
 import { memberWithQuorum } from "./live-members.ts";
+import { restoredKeys, type KeyOptions } from "./restored-keys.ts";
 import { workersFor } from "./row-validator.ts";
 import { openSnapshot, type SourceOptions } from "./source.ts";
 import { withStoreMembers } from "./store-servers.ts";
 import { localTarget, nextSteps, serverTarget, type Target } from "./target.ts";
 import { openWorkspace } from "./workspace.ts";
 
-export interface ClusterRestoreOptions extends SourceOptions {
+export interface ClusterRestoreOptions extends SourceOptions, KeyOptions {
   readonly dataDir: string;
   readonly masters?: number;
   readonly workers?: number;
@@ -39,9 +38,6 @@ export interface ClusterRestoreOptions extends SourceOptions {
   readonly basePort?: number;
   readonly name?: string;
   readonly advertiseAddress?: string;
-  readonly encryptionProviderConfig?: string;
-  readonly pkiDir?: string;
-  readonly newCredentials?: boolean;
   readonly dropUnreadable?: boolean;
   /** False omits the schedule that is stored in the snapshot. */
   readonly schedule?: boolean;
@@ -82,9 +78,9 @@ export async function restoreCluster(
     ({ source }) => bytesText(source.sizeBytes),
   );
   const { attachments, file } = snapshot;
-  const { settings, files, remove } = await configuration(directory, attachments, options);
+  const { settings, files, remove, keyring, ownConfiguration } = await configuration(directory, attachments, options);
   const target = targetOf(directory, readManifest(attachments), { ...settings, ...given }, options);
-  const encryption = await encryptionConfiguration(options.encryptionProviderConfig, attachments, current);
+  const encryption = await encryptionConfiguration(ownConfiguration, attachments, current, keyring);
   const keepsSchedule = options.schedule !== false && options.copy !== true;
   const ofSchedule = [snapshotScheduleKey, lastSnapshotKey, backupKeys.drill, backupKeys.gap];
   // The restored store begins a history of its own, and no unfinished change of the policy continues.
@@ -138,24 +134,16 @@ async function requireOthersStopped(dataDir: string, servers: readonly ServerEnd
 
 /** The settings and credentials after the restore. Flags override the bundle, which overrides the directory. */
 async function configuration(directory: Directory, attachments: Attachments, options: ClusterRestoreOptions) {
-  const { root, pki } = directory.paths;
+  const { root } = directory.paths;
   const { settings: bundled, files } = bundledSettings(attachments, root);
   const settings = { ...(directory.kind === "empty" ? {} : directory.spec.settings), ...bundled };
-  if (options.encryptionProviderConfig !== undefined) {
+  const keys = await restoredKeys(directory, attachments, options);
+  if (keys.ownConfiguration !== undefined) {
     const path = "pki/encryption-provider-config-0";
-    files.set(path, await readFile(options.encryptionProviderConfig));
+    files.set(path, await readFile(keys.ownConfiguration));
     settings["encryption-provider-config"] = join(root, path);
   }
-  if (options.newCredentials === true) {
-    const issued = (await readdir(pki).catch(() => [])).filter((name) => /\.(crt|key)$/.test(name));
-    return { settings, files, remove: issued.map((name) => `pki/${name}`) };
-  }
-  const imported = options.pkiDir === undefined ? undefined : await importPki(options.pkiDir);
-  for (const path of rootCredentials) {
-    const content = imported?.get(path) ?? attachments.get(path);
-    if (content !== undefined) files.set(path, content);
-  }
-  return { settings, files, remove: [] };
+  return { ...keys, settings, files: new Map([...files, ...keys.files]) };
 }
 
 function targetOf(

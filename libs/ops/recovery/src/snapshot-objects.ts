@@ -7,9 +7,10 @@ import { largeTemporaryDirectory } from "@triarch/backup";
 import { assertDefined } from "@triarch/base";
 import { parseEncryptionConfiguration } from "@triarch/encryption";
 import { liveRows, type LiveRow } from "@triarch/etcd-server";
-import { inspectDataDirectory, openAdminAccess, openCluster } from "@triarch/data-dir";
+import { inspectDataDirectory, openAdminAccess, openCluster, readKeyring } from "@triarch/data-dir";
+import { withSecretsKeys } from "@triarch/host-plan";
 import { OperationError } from "@triarch/operation";
-import { encryptionConfiguration } from "./bundle.ts";
+import { bundledKeyring, encryptionConfiguration, withKeyring } from "./bundle.ts";
 import { downloadSnapshot, newestMember } from "./live-members.ts";
 import { openSnapshot, type SourceOptions } from "./source.ts";
 import { namespaceOfKey, qualifiedName, resourceOfKey, RowDecoder, type KeyResource } from "./stored-objects.ts";
@@ -61,11 +62,15 @@ export async function openObjects(
   const settings = directory !== undefined && "spec" in directory ? directory.spec.settings : undefined;
   const configured = await encryptionConfiguration(options.encryptionProviderConfig, attachments, settings);
   const fetched = configured === undefined ? await remote?.readEncryptionFile() : undefined;
-  const decoder = new RowDecoder(
+  const known =
+    remote === undefined
+      ? directory && (await readKeyring(directory.paths.pki)).secrets
+      : await remote.readSecretsKeys();
+  const own =
     fetched === undefined
       ? configured
-      : parseEncryptionConfiguration(fetched, "the cluster's encryption-provider-config"),
-  );
+      : parseEncryptionConfiguration(fetched, "the cluster's encryption-provider-config");
+  const decoder = new RowDecoder(withKeyring(own, withSecretsKeys(bundledKeyring(attachments), known?.keys ?? [])));
   const held = cleanup.move();
   return {
     async *rows(select = () => true) {

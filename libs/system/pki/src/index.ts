@@ -44,13 +44,15 @@ export {
   addToLedger,
   encodeLedger,
   foldLedger,
+  ledgerEntryOf,
+  newestOfEach,
+  usableKubeconfigs,
   ledgerPaths,
   mergeLedgers,
   parseLedgerEntries,
-  pendingLedgerFiles,
   readLedger,
   revokedSerials,
 } from "./ledger.ts";
-export type { CertificateEntry, DeletedNodeEntry, LedgerEntry } from "./ledger.ts";
+export type { LedgerEntry } from "./ledger.ts";
 export { chainOf, successorOf } from "./succession.ts";
 export type { Succession } from "./succession.ts";

@@ -1,4 +1,4 @@
-// The record of the client certificates that a cluster has handed out, of their revocation, and of deleted Nodes. It is
+// The record of the client certificates that a cluster has handed out, and of their revocation. It is
 // kept beside the keys and not in the store, so that it needs no quorum and a restore does not rewind it.
 //
 // Invariants:
@@ -7,10 +7,10 @@
 import { randomUUID } from "node:crypto";
 import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
+import { backdateMs, certificateInfo, publicKeyPin, serialNumberOf } from "./certificate-info.ts";
 import { readOptionalFile, writePrivateFile } from "./private-files.ts";
 
-export interface CertificateEntry {
-  readonly kind: "certificate";
+export interface LedgerEntry {
   /** The serial number, in lower-case hexadecimal. */
   readonly id: string;
   readonly user: string;
@@ -19,28 +19,58 @@ export interface CertificateEntry {
   readonly expiresAtMs: number;
   /** Of the CA's public key. */
   readonly issuerPin: string;
-  /** The certificate that this one renews. Revoking either revokes both. */
+  /** The first certificate of the kubeconfig that this one renews. Revoking one of them revokes all. */
   readonly renews?: string | undefined;
+  /** Set in the certificates that a server issued to itself. `member` is `STORE/MEMBER`. */
+  readonly server?: { readonly name: string; readonly member: string } | undefined;
+  /** It was revoked because that member was removed. */
+  readonly isRemoved?: true | undefined;
   readonly revokedAtMs?: number | undefined;
 }
 
-export interface DeletedNodeEntry {
-  readonly kind: "node";
-  /** The Node's UID. */
-  readonly id: string;
-  readonly name: string;
-  readonly expiresAtMs: number;
-}
-
-export type LedgerEntry = CertificateEntry | DeletedNodeEntry;
-
-/** An expired entry is kept this long, so that a clock that is ahead does not end a revocation. */
+/** A revoked entry is kept this long after it expires, so that a clock that is ahead does not end a revocation. */
 const keptAfterExpiryMs = 30 * 86_400_000;
-/** Past this, the deleted Nodes that expire first are dropped. Revocations never are. */
-const deletedNodesMax = 2_000;
 
 export function ledgerPaths(folder: string) {
   return { file: join(folder, "ledger.json"), inbox: join(folder, "ledger.d") };
+}
+
+export function ledgerEntryOf(certificatePem: string, issuerPem: string): LedgerEntry {
+  const {
+    commonName: user,
+    organizations: groups,
+    notBeforeMs,
+    notAfterMs: expiresAtMs,
+  } = certificateInfo(certificatePem);
+  return {
+    id: serialNumberOf(certificatePem),
+    user,
+    groups,
+    issuedAtMs: notBeforeMs + backdateMs,
+    expiresAtMs,
+    issuerPin: publicKeyPin(issuerPem),
+  };
+}
+
+/** The newest certificate of each user's kubeconfig that is neither revoked nor expired. */
+export function usableKubeconfigs(ledger: readonly LedgerEntry[], nowMs: number): readonly LedgerEntry[] {
+  const revoked = new Set(revokedSerials(ledger));
+  return newestOfEach(ledger).filter(
+    ({ id, server, expiresAtMs }) => server === undefined && !revoked.has(id) && nowMs < expiresAtMs,
+  );
+}
+
+/** Leaves out the certificates that have been renewed. */
+export function newestOfEach(ledger: readonly LedgerEntry[]): readonly LedgerEntry[] {
+  const inOrder = ledger.toSorted(
+    (left, right) =>
+      Number(left.renews !== undefined) - Number(right.renews !== undefined) || left.issuedAtMs - right.issuedAtMs,
+  );
+  return [
+    ...new Map(
+      inOrder.map((entry) => [entry.server === undefined ? (entry.renews ?? entry.id) : `server ${entry.id}`, entry]),
+    ).values(),
+  ];
 }
 
 /** The union, sorted by id. Of two versions of an entry, the one that was revoked first counts (I1). */
@@ -50,28 +80,25 @@ export function mergeLedgers(ledgers: readonly (readonly LedgerEntry[])[], nowMs
     const known = byId.get(entry.id);
     if (known === undefined || precedes(entry, known)) byId.set(entry.id, entry);
   }
-  const kept = [...byId.values()]
-    .filter(({ expiresAtMs }) => nowMs < expiresAtMs + keptAfterExpiryMs)
+  const revoked = new Set(revokedSerials([...byId.values()]));
+  return [...byId.values()]
+    .filter(({ id, expiresAtMs }) => nowMs < expiresAtMs + (revoked.has(id) ? keptAfterExpiryMs : 0))
     .sort((left, right) => (left.id < right.id ? -1 : 1));
-  const nodes = kept.filter(({ kind }) => kind === "node").sort((left, right) => right.expiresAtMs - left.expiresAtMs);
-  const dropped = new Set(nodes.slice(deletedNodesMax));
-  return kept.filter((entry) => !dropped.has(entry));
 }
 
 function precedes(left: LedgerEntry, right: LedgerEntry): boolean {
-  const revokedAtMs = (entry: LedgerEntry): number =>
-    (entry.kind === "certificate" ? entry.revokedAtMs : undefined) ?? Infinity;
+  const revokedAtMs = (entry: LedgerEntry): number => entry.revokedAtMs ?? Infinity;
+  if (left.isRemoved !== right.isRemoved) return left.isRemoved === true;
   if (revokedAtMs(left) !== revokedAtMs(right)) return revokedAtMs(left) < revokedAtMs(right);
   return JSON.stringify(left) < JSON.stringify(right);
 }
 
 /** The serial numbers that are revoked, with every earlier and later renewal of each. */
 export function revokedSerials(ledger: readonly LedgerEntry[]): readonly string[] {
-  const certificates = ledger.filter((entry) => entry.kind === "certificate");
-  const revoked = new Set(certificates.filter((entry) => entry.revokedAtMs !== undefined).map(({ id }) => id));
+  const revoked = new Set(ledger.filter((entry) => entry.revokedAtMs !== undefined).map(({ id }) => id));
   for (let before = 0; before < revoked.size;) {
     before = revoked.size;
-    for (const { id, renews } of certificates) {
+    for (const { id, renews } of ledger) {
       if (renews !== undefined && (revoked.has(id) || revoked.has(renews))) revoked.add(id).add(renews);
     }
   }
@@ -89,11 +116,10 @@ export function parseLedgerEntries(value: unknown): readonly LedgerEntry[] {
 }
 
 function isEntry(value: unknown): value is LedgerEntry {
-  const { kind, id, expiresAtMs, name, user, groups, issuerPin, issuedAtMs } = Object(value) as Record<string, unknown>;
-  if (typeof id !== "string" || !/^[\w-]{1,64}$/.test(id) || typeof expiresAtMs !== "number") return false;
-  if (kind === "node") return typeof name === "string";
+  const { id, expiresAtMs, user, groups, issuerPin, issuedAtMs } = Object(value) as Record<string, unknown>;
+  if (typeof id !== "string" || !/^[\da-f]{1,64}$/.test(id) || typeof expiresAtMs !== "number") return false;
   const hasIssuer = typeof issuerPin === "string" && typeof issuedAtMs === "number";
-  return kind === "certificate" && typeof user === "string" && Array.isArray(groups) && hasIssuer;
+  return typeof user === "string" && Array.isArray(groups) && hasIssuer;
 }
 
 /** May be called by any process (I2). */
@@ -102,7 +128,7 @@ export function addToLedger(folder: string, entries: readonly LedgerEntry[]): Pr
 }
 
 /** The files that have not been folded in yet. */
-export async function pendingLedgerFiles(folder: string): Promise<readonly string[]> {
+async function pendingLedgerFiles(folder: string): Promise<readonly string[]> {
   const { inbox } = ledgerPaths(folder);
   const names = await readdir(inbox).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== "ENOENT") throw error;

@@ -4,7 +4,7 @@ import { open, readdir, readFile } from "node:fs/promises";
 import { arch, cpus, loadavg, release, totalmem } from "node:os";
 import { join } from "node:path";
 import { parseEnv } from "node:util";
-import { hostPaths, inspectDataDirectory, topologyOf } from "@triarch/data-dir";
+import { hostPaths, inspectDataDirectory, secretsKeysName, topologyOf } from "@triarch/data-dir";
 import { unitEnvironmentFile } from "@triarch/host";
 import { settingList } from "@triarch/host-plan";
 import { tryCommand } from "@triarch/machine";
@@ -70,7 +70,9 @@ export async function knownSecrets(dataDir: string, environmentFile = unitEnviro
   const read = (file: string): Promise<string> => readFile(file, "utf8").catch(() => "");
   const directory = await inspectDataDirectory(dataDir).catch(() => undefined);
   const settings = directory !== undefined && "spec" in directory ? topologyOf(directory).settings : {};
-  const encryption = await Promise.all(settingList(settings, "encryption-provider-config").map(read));
+  const encryption = await Promise.all(
+    [...settingList(settings, "encryption-provider-config"), join(hostPaths(dataDir).pki, secretsKeysName)].map(read),
+  );
   return [
     (await read(hostPaths(dataDir).secret)).trim(),
     ...encryption.flatMap((text) => [...text.matchAll(/secret"?\s*:\s*["']?([\w+/=]+)/g)].map(([, key = ""]) => key)),

@@ -1,5 +1,5 @@
 // This machine's certificates, and kubeconfigs for users.
-import { dayMs, issueCertificate } from "@triarch/pki";
+import { addToLedger, dayMs, issueCertificate, ledgerEntryOf } from "@triarch/pki";
 import { ensureCredentials, kubeconfigText, requireDataDirectory, requireKeyPair, topologyOf } from "@triarch/data-dir";
 import { InstalledHost, parseServerUrl } from "@triarch/host";
 import { usageError } from "@triarch/operation";
@@ -39,6 +39,7 @@ export async function issueKubeconfig(options: KubeconfigOptions): Promise<strin
     nowMs: Date.now(),
     validityDays: options.ttl / dayMs,
   });
+  await addToLedger(paths.pki, [ledgerEntryOf(pair.certificatePem, ca.certificatePem)]);
   const endpoints = server === undefined ? { server: urls.kubectl, servers: urls.api } : { server, servers: [server] };
   return kubeconfigText({ ...endpoints, user, caPem: ca.certificatePem }, pair);
 }

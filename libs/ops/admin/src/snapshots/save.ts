@@ -70,6 +70,10 @@ export async function saveSnapshot(
   const replaced = isS3Url(destination)
     ? await progress.step("Uploading", (step) => upload(part, s3Object(destination, options), step, signal))
     : await publish(part, destination);
+  if (options.bundle !== true && (await access.readSecretsKeys()).keys.length > 0)
+    progress.note(
+      "Secrets are encrypted, and this file has no keys: also keep `triarch secrets-encryption export`, or save a --bundle",
+    );
   if (replaced) progress.note(`replaced the existing ${destination}`);
   return { revision, totalKeys, sizeBytes: size, hash };
 }

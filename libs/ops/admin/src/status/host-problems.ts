@@ -26,7 +26,9 @@ export function splitProblems({ members, reports }: StatusFacts): readonly Statu
 export function keyProblems({ reports, api }: StatusFacts): readonly StatusProblem[] {
   const servers = reports.filter(({ role }) => role === "server");
   const short = (digest: string | undefined) => digest?.replace("sha256:", "").slice(0, fingerprintLength);
-  const keys = new Set(servers.flatMap(({ keyFingerprints }) => Object.keys(keyFingerprints)));
+  // The servers change their keys one after the other in a rotation, and exchange keyrings that differ by themselves.
+  const isRotating = new Set(servers.flatMap(({ installed }) => installed?.keyring ?? [])).size > 1;
+  const keys = new Set(isRotating ? [] : servers.flatMap(({ keyFingerprints }) => Object.keys(keyFingerprints)));
   const problems = [...keys].flatMap((key): StatusProblem[] => {
     const difference = describeDifference(servers, ({ keyFingerprints }) => short(keyFingerprints[key]));
     const remedy = `copy pki/${key}.* from a server that has the cluster's key, and restart the others`;

@@ -3,8 +3,9 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { seededRng, systemClock } from "@triarch/base";
 import { kubeClientFromFile, type BalancedKubeClient } from "@triarch/client";
-import { setting, settingList, type ServerEndpoint, type Settings } from "@triarch/host-plan";
+import { setting, settingList, type SecretsKeys, type ServerEndpoint, type Settings } from "@triarch/host-plan";
 import { etcdTls, readTls, type ClientTls } from "../credentials/client-tls.ts";
+import { readKeyring } from "../credentials/keyring-files.ts";
 import { etcdUrlOf, peerUrlOf } from "../specs/cluster-spec.ts";
 import { requireDataDirectory, type DirectoryOf, type SupervisedDirectory } from "../specs/data-directory.ts";
 
@@ -16,6 +17,7 @@ export interface ClusterTarget {
 
 /** What an administrator's commands need of a cluster, on one of its machines or on another. */
 export interface ClusterConnection {
+  readonly target: ClusterTarget;
   /** Undefined on another machine. */
   readonly directory: DirectoryOf<"local" | "server"> | undefined;
   readonly clusterId: string;
@@ -25,10 +27,14 @@ export interface ClusterConnection {
   readonly settings: Settings;
   readonly snapshotsDir: string;
   readonly etcdTls: ClientTls;
+  /** Replaces `etcdTls`, after a phase of a rotation. */
+  readonly renewEtcdTls: () => Promise<void>;
   /** For the API and the supervisors' ports. */
   readonly adminTls: () => Promise<ClientTls>;
   /** The content of the EncryptionConfiguration, if there is one. */
   readonly readEncryptionFile: () => Promise<Uint8Array | undefined>;
+  /** The keys that `triarch secrets-encryption` manages. */
+  readonly readSecretsKeys: () => Promise<SecretsKeys>;
   /** A balanced client that the caller closes. */
   readonly connect: (userAgent: string, requestTimeoutMs?: number) => Promise<BalancedKubeClient>;
 }
@@ -49,16 +55,22 @@ export async function openAdminAccess(dataDir: string): Promise<AdminAccess> {
   const { spec, paths } = directory;
   const { settings = {} } = spec;
   const [encryptionFile] = settingList(settings, "encryption-provider-config");
+  let storeTls = await etcdTls(paths);
   return {
+    target: { dataDir },
     directory,
     clusterId: spec.clusterId,
     runtime: "role" in spec ? setting(settings, "runtime") : spec.runtime,
     servers: serversOf(directory),
     settings,
     snapshotsDir: join(paths.root, "snapshots"),
-    etcdTls: await etcdTls(paths),
+    get etcdTls() {
+      return storeTls;
+    },
+    renewEtcdTls: async () => void (storeTls = await etcdTls(paths)),
     adminTls: () => readTls(paths, "admin"),
     readEncryptionFile: async () => (encryptionFile === undefined ? undefined : readFile(encryptionFile)),
+    readSecretsKeys: async () => (await readKeyring(paths.pki)).secrets,
     connect: (userAgent, requestTimeoutMs) => connectWith(paths.kubeconfig, userAgent, requestTimeoutMs),
   };
 }

@@ -3,6 +3,7 @@
 import { seededRng, systemClock } from "@triarch/base";
 import { createKubeClient, loadKubeconfig, type ClusterAccess } from "@triarch/client";
 import { createCsr } from "@triarch/pki";
+import type { SecretsKeys } from "@triarch/host-plan";
 import { messageOf, OperationError } from "@triarch/operation";
 import { HttpFailure, requestJson } from "@triarch/supervisor";
 import type { ClientTls } from "../credentials/client-tls.ts";
@@ -37,15 +38,28 @@ export async function openRemoteCluster(kubeconfig: string): Promise<ClusterConn
   const { etcdCaPem, certificatePem, encryptionDigest: digest, ...described } = grant;
   // The kubeconfig may be older than the current servers, or name only a load balancer.
   const servers = [...new Set([...access.servers, ...grant.servers.map(({ apiUrl }) => apiUrl)])];
+  let etcdTls = { caPem: etcdCaPem, certificatePem, keyPem };
   return {
     ...described,
+    target: { dataDir: ".", kubeconfig },
     directory: undefined,
-    etcdTls: { caPem: etcdCaPem, certificatePem, keyPem },
+    get etcdTls() {
+      return etcdTls;
+    },
+    renewEtcdTls: async () => {
+      const { grant: renewed } = await requestGrant(servers, tls, csrPem);
+      etcdTls = { caPem: renewed.etcdCaPem, certificatePem: renewed.certificatePem, keyPem };
+    },
     adminTls: async () => tls,
     readEncryptionFile: async () => {
       if (digest === undefined) return undefined;
       return Buffer.from((await post<{ content: string }>(`${url}/v1/files`, tls, { digest })).content, "base64");
     },
+    readSecretsKeys: () =>
+      post<SecretsKeys>(`${url}/v1/secrets-keys`, tls, {}).catch((error: unknown) => {
+        if (!(error instanceof HttpFailure && error.statusCode === 404)) throw error;
+        return { keys: [] }; // That server's version has none.
+      }),
     connect: async (userAgent, timeoutMs = 10_000) =>
       createKubeClient({
         access: { ...access, servers },
@@ -77,7 +91,7 @@ async function requestGrant(apiUrls: readonly string[], tls: ClientTls, csrPem: 
       return { url, grant: await post<AccessGrant>(`${url}/v1/access`, tls, { csrPem }) };
     } catch (cause) {
       const statusCode = cause instanceof HttpFailure ? cause.statusCode : undefined;
-      if (statusCode === 403)
+      if (statusCode === 401 || statusCode === 403)
         throw new OperationError("rejected", `${url}: ${messageOf(cause)}`, { remedy: kubeconfigRemedy, cause });
       lacksRoute ||= statusCode === 404;
       failures.push(`${url}: ${messageOf(cause)}`);

@@ -6,19 +6,21 @@ import {
   dayMs,
   ensureCa,
   ensureCertificate,
-  ensureSigningKey,
+  chainOf,
+  isMatchingPair,
   keyPairPaths,
   readKeyPair,
   readOptionalFile,
   writePrivateFile,
   type KeyPair,
 } from "@triarch/pki";
-import { setting, type Settings } from "@triarch/host-plan";
+import { setting, type Keyring, type Settings } from "@triarch/host-plan";
 import { OperationError } from "@triarch/operation";
 import type { ClusterPaths } from "../specs/cluster-spec.ts";
 import type { Topology } from "../topology/topology.ts";
 import { caNames } from "../specs/bundle.ts";
-import { identitiesOf, kubeconfigOf, workerIdentities } from "./identities.ts";
+import { identitiesOf, kubeconfigOf, workerIdentities, type Identity } from "./identities.ts";
+import { installKeyring, readKeyring } from "./keyring-files.ts";
 
 const caDays = 3_650;
 
@@ -26,18 +28,34 @@ const caDays = 3_650;
 export async function ensureCredentials(topology: Topology, nowMs: number, { force = false } = {}): Promise<void> {
   const { paths, settings } = topology;
   const validity = { nowMs, validityDays: certificateLifetimeMs(settings) / dayMs };
-  await ensureSigningKey(paths.pki, "sa");
+  const keyring = await readKeyring(paths.pki);
+  await installKeyring(paths.pki, keyring);
   await Promise.all(
     caNames.map(async (name) => {
       const ca = await ensureCa(paths.pki, name, { commonName: `triarch-${name}`, nowMs, validityDays: caDays });
       const leaves = identitiesOf(topology).filter((identity) => identity.ca === name);
       await Promise.all(
-        leaves.map((leaf) => ensureCertificate(paths.pki, leaf.name, ca, { ...leaf, ...validity }, { force })),
+        leaves.map((leaf) =>
+          ensureCertificate(
+            paths.pki,
+            leaf.name,
+            ca,
+            { ...leaf, ...validity },
+            { force, chainPem: chainFor(leaf, keyring, ca) },
+          ),
+        ),
       );
     }),
   );
   await writeKubeconfigs(topology);
   await writeIfChanged(paths.etcdEnv, etcdEnvironment(topology));
+}
+
+/** What follows a certificate in its file. Only the clients of the API and the kubelets may know just an earlier CA. */
+export function chainFor({ ca: name, usages }: Identity, { authorities }: Keyring, ca: KeyPair): string {
+  return name === "ca" && usages.includes("server")
+    ? chainOf(authorities.ca?.successions ?? [], ca.certificatePem)
+    : "";
 }
 
 /** Updates each kubeconfig with the current certificate and servers. Running components reload the files. */
@@ -84,7 +102,8 @@ export function kubeconfigText(
 export async function requireKeyPair(paths: ClusterPaths, name: string): Promise<KeyPair> {
   const files = keyPairPaths(paths.pki, name);
   const pair = await readKeyPair(files);
-  if (pair !== undefined) return pair;
+  // The two files are read one after the other, and a rotation may replace them in between.
+  if (pair !== undefined) return isMatchingPair(pair) ? pair : ((await readKeyPair(files)) ?? pair);
   throw new OperationError("missingCredentials", `${files.certificateFile} is missing`, {
     remedy: "restore it from another server or a backup",
   });

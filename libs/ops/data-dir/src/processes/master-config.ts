@@ -2,6 +2,7 @@
 import { join } from "node:path";
 import { assertDefined, parseDurationMs } from "@triarch/base";
 import { setting, settingList, settingNumber, type Settings } from "@triarch/host-plan";
+import { secretsKeysName } from "../credentials/keyring-files.ts";
 import type { MasterPlan, Topology } from "../topology/topology.ts";
 
 /** The configuration of a master that has its store identity. */
@@ -27,7 +28,7 @@ export function masterConfig(topology: Topology, master: MasterPlan): Readonly<R
     serviceAccounts: {
       keyFile: pki("sa.key"),
       issuer: settings["service-account-issuer"],
-      verificationKeyFiles: settings["service-account-key-file"],
+      verificationKeyFiles: [pki("sa.pub"), ...settingList(settings, "service-account-key-file")],
     },
     kubeletClient: { ...pair("kubelet-client"), caFile: pki("ca.crt") },
     frontProxy: { ...pair("front-proxy-client"), caFile: pki("front-proxy-ca.crt") },
@@ -40,7 +41,7 @@ export function masterConfig(topology: Topology, master: MasterPlan): Readonly<R
     },
     serviceCidr: setting(settings, "service-cidr"),
     defaultTolerationSeconds: settings.timing === "fast" ? 10 : undefined,
-    encryption: configFile && { configFile },
+    encryption: { configFile, keysFile: pki(secretsKeysName) },
     audit: policyFile && { policyFile, logFile: paths.log(`${master.name}-audit`) },
     oidc: settings["oidc-issuer-url"] && oidcSection(settings),
     ...accessSections(settings),

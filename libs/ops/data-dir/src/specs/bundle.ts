@@ -1,8 +1,8 @@
-// What a bundle carries beside the snapshot: manifest.json, pki/ with the CAs and the signing key, and files/ with the
+// What a bundle carries beside the snapshot: manifest.json, pki/ with the keys and the ledger, and files/ with the
 // files that settings name. Leaf certificates are left out: they are issued for the new addresses at the next start.
 import { join } from "node:path";
 import type { BundleDescription } from "@triarch/backup";
-import { settingList, settingNames, settingTable, type Settings } from "@triarch/host-plan";
+import { authorityNames, settingList, settingNames, settingTable, type Settings } from "@triarch/host-plan";
 import type { ClusterSpec, Runtime } from "./cluster-spec.ts";
 import type { HostSpec } from "./host-spec.ts";
 
@@ -22,7 +22,7 @@ export interface BundleManifest {
   };
 }
 
-export const caNames = ["ca", "etcd-ca", "peer-ca", "front-proxy-ca"] as const;
+export const caNames = authorityNames;
 /** The files of a data directory from which all other credentials derive. */
 export const rootCredentials = [...caNames.flatMap((name) => [`pki/${name}.crt`, `pki/${name}.key`]), "pki/sa.key"];
 export const fileSettings = settingNames.filter((name) => settingTable[name].type.startsWith("file"));
@@ -39,7 +39,9 @@ const machineSettings = [
 
 /** The credentials and the configuration that do not depend on this machine. */
 export function describeBundle(spec: ClusterSpec | HostSpec, root: string): BundleDescription {
-  const files = Object.fromEntries(rootCredentials.map((name) => [name, join(root, name)]));
+  const files = Object.fromEntries(
+    [...rootCredentials, "pki/keyring.json", "pki/ledger.json"].map((name) => [name, join(root, name)]),
+  );
   const settings = Object.fromEntries(
     Object.entries(spec.settings ?? {}).filter(([name]) => !machineSettings.includes(name)),
   );

@@ -43,7 +43,8 @@ function planMember(view: HostView, membership: ActiveMembership): HostPlan | un
   const { desired, observed } = view;
   const quorum = ownQuorum(view);
   const member = quorum?.members.find(({ id }) => id === membership.id);
-  if (quorum !== undefined && member === undefined) return planRemoved(desired, membership);
+  if (quorum === undefined ? observed.isRemoved === true : member === undefined)
+    return planRemoved(desired, membership);
   if (member !== undefined && member.isLearner !== membership.isLearner) {
     const changed = { ...membership, isLearner: member.isLearner, staysLearner: member.isLearner };
     return recording(

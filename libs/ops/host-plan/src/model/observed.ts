@@ -18,6 +18,8 @@ export interface ObservedHost {
   readonly peers: readonly Peer[] | undefined;
   /** Newer incarnations that agents have passed on. Like those of peers, their signatures are verified. */
   readonly notices: readonly Incarnation[];
+  /** A server has rejected its certificate as that of a removed member. */
+  readonly isRemoved?: boolean;
   /** A linearizable read of the members, made in this pass. */
   readonly quorum: Quorum | undefined;
   /** Entries by which its learner is behind the leader. */

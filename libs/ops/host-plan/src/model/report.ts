@@ -22,6 +22,8 @@ export interface HostReport extends Peer {
   readonly certificatesExpireAtMs: number;
   /** SHA-256 of the public keys that all servers must share, by name. */
   readonly keyFingerprints: Readonly<Record<string, string>>;
+  /** Digests of what it has installed: a server's keyring and ledger, and the CAs in ca.crt. */
+  readonly installed?: { readonly keyring?: string; readonly ledger?: string; readonly trust?: string } | undefined;
   readonly settings: {
     /** Every shareable setting as its processes have it. */
     readonly inEffect: SharedSettings;

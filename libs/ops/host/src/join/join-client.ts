@@ -1,7 +1,6 @@
 // Requests from a host to the servers' supervisors.
-import { X509Certificate } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
-import { publicKeyPin } from "@triarch/pki";
+import { publicKeyPin, splitCertificates, successorOf } from "@triarch/pki";
 import { serverCommonName } from "@triarch/data-dir";
 import { durationText, messageOf, OperationError } from "@triarch/operation";
 import { HttpFailure, requestJson, type JsonRequest } from "@triarch/supervisor";
@@ -19,7 +18,7 @@ export class Unavailable extends OperationError {
 
 /**
  * Fetches the CA without trusting the connection, and checks it against the pin. No secret is sent.
- * @returns the pinned certificate alone, so that another one appended to it is never trusted
+ * @returns the pinned certificate or its successor alone, so that another one appended to it is never trusted
  */
 export async function discoverCa(apiUrl: string, caPin: string, now: () => number = Date.now): Promise<string> {
   const info = await send<Partial<ClusterInfo>>(apiUrl, "info", { rejectUnauthorized: false, timeoutMs: 5_000 });
@@ -32,7 +31,10 @@ export async function discoverCa(apiUrl: string, caPin: string, now: () => numbe
       },
     );
   }
-  if (publicKeyPin(info.caPem) !== caPin) {
+  const caPem = successorOf(caPin, info.caPem, info.successions ?? []);
+  if (caPem === undefined) {
+    if (info.successions !== undefined && splitCertificates(info.caPem).map(publicKeyPin).includes(caPin))
+      throw new Unavailable(`${apiUrl} does not use the token's CA yet, because a rotation is in progress`);
     throw new OperationError("wrongCluster", `the CA of ${apiUrl} does not match the one that the token pins`, {
       remedy: "check that the address and the token belong to the same cluster",
     });
@@ -47,7 +49,13 @@ export async function discoverCa(apiUrl: string, caPin: string, now: () => numbe
       },
     );
   }
-  return new X509Certificate(info.caPem).toString();
+  return caPem;
+}
+
+/** Whether a call failed because this host could not verify the server's certificate. */
+export function isCertificateFailure(error: unknown): boolean {
+  const { code } = Object(error instanceof Unavailable ? error.cause : undefined) as { readonly code?: unknown };
+  return typeof code === "string" && /^UNABLE_TO_|^CERT_|^PATH_LENGTH_EXCEEDED$/.test(code);
 }
 
 /** Calls a server, identified by its common name: kubelets have serving certificates from the same CA. */

@@ -11,9 +11,19 @@ import {
   parseBootstrapToken,
   type HostRecord,
 } from "@triarch/auth";
-import { dayMs, parseCsr, signCsr } from "@triarch/pki";
-import { caNames, certificateLifetimeMs, requireKeyPair, workerIdentities, type Topology } from "@triarch/data-dir";
+import { dayMs, parseCsr, signCsr, withChain } from "@triarch/pki";
 import {
+  caNames,
+  certificateLifetimeMs,
+  chainFor,
+  keyringName,
+  readKeyring,
+  requireKeyPair,
+  workerIdentities,
+  type Topology,
+} from "@triarch/data-dir";
+import {
+  isEmptyKeyring,
   settingList,
   settingNames,
   settingTable,
@@ -55,6 +65,17 @@ export class JoinService {
     const { name, role, address, apiNames, secret } = request;
     const tokenId = await this.#checkToken(request);
     const servers = await this.#options.currentServers();
+    const { keyringVersion } = Object(body) as Pick<JoinRequest, "keyringVersion">;
+    if (
+      role === "server" &&
+      keyringVersion === undefined &&
+      !isEmptyKeyring(await readKeyring(this.#topology.paths.pki))
+    )
+      throw new HttpFailure(
+        409,
+        "this server's version cannot use the cluster's keys",
+        "install the same version of triarch on both",
+      );
     const shared = await this.#sharedWith(role);
     const claim = { name, role, address, apiNames, tokenId, secretHash: hashSecret(secret) };
     await this.#options.inTurn(() => this.#reservations.reserve(claim, { settings: this.#topology.settings, servers }));
@@ -83,7 +104,10 @@ export class JoinService {
       validityDays: certificateLifetimeMs(settings) / dayMs,
       organizationalUnits: [hostUnit(record)],
     };
-    const signing = identities.map((identity, i) => signCsr(ca, csrs[i] ?? "", { ...identity, ...common }));
+    const keyring = await readKeyring(paths.pki);
+    const signing = identities.map(async (identity, i) =>
+      withChain(await signCsr(ca, csrs[i] ?? "", { ...identity, ...common }), chainFor(identity, keyring, ca)),
+    );
     return { caPem: ca.certificatePem, certificates: await Promise.all(signing) };
   }
 
@@ -178,6 +202,9 @@ export class JoinService {
     const pki: Record<string, string> = {};
     for (const file of role === "server" ? serverPkiFiles : ["ca.crt"])
       pki[file] = await readFile(join(paths.pki, file), "utf8");
+    // Read last: the joining server corrects the other files from it.
+    const keyring = await readKeyring(paths.pki);
+    if (role === "server" && !isEmptyKeyring(keyring)) pki[keyringName] = JSON.stringify(keyring);
     const files: Record<string, string[]> = {};
     for (const name of role === "server" ? names.filter(isFile) : []) {
       files[name] = await Promise.all(settingList(settings, name).map((file) => readFile(file, "base64")));

@@ -2,6 +2,7 @@
 // must be able to renew certificates that have already expired.
 import { bootstrappersGroup, parseBootstrapToken, type BootstrapToken } from "@triarch/auth";
 import type { HostRole, Incarnation, ServerEndpoint, SettingName, Settings } from "@triarch/host-plan";
+import type { Succession } from "@triarch/pki";
 
 export const protocolVersion = 1;
 
@@ -9,6 +10,8 @@ export const protocolVersion = 1;
 export interface ClusterInfo {
   readonly protocolVersion: number;
   readonly caPem: string;
+  /** Leads from earlier CAs to the current one. */
+  readonly successions?: readonly Succession[] | undefined;
   readonly nowMs: number;
   /** Empty unless this server has just read the list from a quorum. */
   readonly servers: readonly ServerEndpoint[];
@@ -27,6 +30,8 @@ export interface JoinRequest extends HostCredentials {
   readonly address: string;
   /** A server's `--tls-san` values. 0.2.0 does not send them. */
   readonly apiNames?: readonly string[];
+  /** The newest format of keyring.json that it reads. 0.2.0 reads none. */
+  readonly keyringVersion?: number;
 }
 
 export interface JoinResponse {

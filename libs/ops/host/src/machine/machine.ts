@@ -65,4 +65,10 @@ export interface PeerNews {
   /** For an agent, which does not read the Cluster object itself. */
   readonly target?: SettingsTarget | undefined;
   readonly orders?: HostOrders | undefined;
+  /** For an agent: the digest of the CAs to trust, and the revoked serial numbers. */
+  readonly trust?: { readonly digest: string; readonly revoked: readonly string[] } | undefined;
+  /** No server accepted this host's certificate or was accepted by it, as after a rotation of the CA that it missed. */
+  readonly isUntrusted?: boolean;
+  /** A server says that this one's member has been removed. */
+  readonly isRemoved?: boolean;
 }

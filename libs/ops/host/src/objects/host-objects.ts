@@ -19,6 +19,8 @@ export interface HostStatus {
   readonly memberRole?: HostReport["memberRole"];
   readonly certificatesExpireAt?: string;
   readonly keyFingerprints?: Readonly<Record<string, string>>;
+  /** A digest of the CAs that it trusts. Equal on all hosts, except during a rotation. */
+  readonly trust?: string | undefined;
   /** The settings in which a flag of this host departs from the Cluster object. */
   readonly disagreesOn?: readonly string[];
   readonly problems?: readonly string[];
@@ -37,6 +39,7 @@ export function hostStatusOf(report: HostReport): HostStatus {
     state: states[state.kind],
     message: state.kind === "ready" ? "" : [state.message, "remedy" in state ? state.remedy : []].flat().join("; "),
     ...(role === "server" ? { memberRole, keyFingerprints } : {}),
+    ...(report.installed?.trust === undefined ? {} : { trust: report.installed.trust }),
     certificatesExpireAt: new Date(report.certificatesExpireAtMs).toISOString(),
     disagreesOn: settings.shared === undefined ? [] : disagreements(role, settings.inEffect, settings.shared),
     problems,

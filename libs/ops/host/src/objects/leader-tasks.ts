@@ -3,6 +3,8 @@ import { isDeepStrictEqual } from "node:util";
 import { callApi } from "@triarch/data-dir";
 import { turnHolder, type OperationsStatus } from "@triarch/host-plan";
 import { messageOf } from "@triarch/operation";
+import { RemovedServersTask } from "./keys/removed-servers.ts";
+import { RotationTask } from "./keys/rotation-task.ts";
 import { DrillTask } from "./drills/drill-task.ts";
 import { PoolTask } from "./pools/pool-task.ts";
 import { HealingTask } from "./lifecycle/healing-task.ts";
@@ -17,6 +19,8 @@ const path = `${clustersPath}/${clusterName}`;
 function allTasks(): readonly LeaderTask[] {
   return [
     // credentials
+    new RotationTask(),
+    new RemovedServersTask(),
 
     new MaintenanceTask(),
     new UpgradeTask(),

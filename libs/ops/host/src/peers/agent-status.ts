@@ -19,6 +19,7 @@ export function parseAgentStatus(value: unknown): HostStatus {
     state: states.find((state) => state === fields["state"]) ?? "Starting",
     message: text(fields["message"]),
     certificatesExpireAt: text(fields["certificatesExpireAt"]),
+    ...(fields["trust"] === undefined ? {} : { trust: text(fields["trust"]) }),
     disagreesOn: list(fields["disagreesOn"]),
     problems: list(fields["problems"]),
   };

@@ -2,6 +2,7 @@
 import type { ClientTls } from "@triarch/data-dir";
 import type { HostOrders, HostReport, Incarnation, Peer, SettingsTarget } from "@triarch/host-plan";
 import { callServer } from "../join/join-client.ts";
+import type { PeerNews } from "../machine/machine.ts";
 import type { HostStatus } from "../objects/host-objects.ts";
 
 /** POST /v1/peers. An administrator who only reads sends neither field. */
@@ -18,6 +19,7 @@ export interface PeersResponse {
   /** For an agent. */
   readonly target?: SettingsTarget | undefined;
   readonly orders?: HostOrders | undefined;
+  readonly trust?: PeerNews["trust"];
 }
 
 /** POST /v1/files stores `content`, or returns the content of `digest`. Both are for administrators and servers only. */

@@ -12,8 +12,9 @@ import {
   type ServerEndpoint,
   type SettingsTarget,
 } from "@triarch/host-plan";
+import { hasFailed } from "@triarch/operation";
 import { HttpFailure } from "@triarch/supervisor";
-import { callServer } from "../join/join-client.ts";
+import { callServer, isCertificateFailure } from "../join/join-client.ts";
 import type { ClusterInfo } from "../join/protocol.ts";
 import type { PeerNews } from "../machine/machine.ts";
 import { hostStatusOf } from "../objects/host-objects.ts";
@@ -39,6 +40,7 @@ interface Contact {
   readonly report?: HostReport;
   readonly target?: SettingsTarget | undefined;
   readonly orders?: HostOrders | undefined;
+  readonly trust?: PeersResponse["trust"];
 }
 
 export class PeerExchange {
@@ -49,9 +51,16 @@ export class PeerExchange {
   #last: { readonly key: string; readonly atMs: number; readonly contacts: readonly Contact[] } | undefined;
   #formerCalledAtMs = -Infinity;
   #turn = 0;
+  /** Why the calls of the last exchange failed. */
+  #failures: unknown[] = [];
 
   constructor(options: PeerExchangeOptions) {
     this.#options = options;
+  }
+
+  /** Of the servers that responded last. */
+  get reports(): readonly HostReport[] {
+    return (this.#last?.contacts ?? []).flatMap(({ report }) => report ?? []);
   }
 
   async exchange(own: HostReport | undefined): Promise<PeerNews> {
@@ -81,6 +90,13 @@ export class PeerExchange {
       notices: this.#notice === undefined ? [] : [this.#notice],
       target: current.find(({ target }) => target !== undefined)?.target,
       orders: current.find(({ orders }) => orders !== undefined)?.orders,
+      trust: current.find(({ trust }) => trust !== undefined)?.trust,
+      isUntrusted:
+        contacts.length === 0 &&
+        this.#failures.some(
+          (error) => isCertificateFailure(error) || (error instanceof HttpFailure && error.statusCode === 403),
+        ),
+      isRemoved: this.#failures.some((error) => hasFailed(error, "removed")),
     };
   }
 
@@ -131,10 +147,15 @@ export class PeerExchange {
     const request: PeersRequest = isServer
       ? { ...(own && { peer: { ...own, incarnation, endpoint, servers } }) }
       : { agent: { incarnation, status: own && hostStatusOf(own) } };
-    const call = (apiUrl: string) => this.#call(desired, { apiUrl, tls, request }).catch(() => undefined);
+    const failures: unknown[] = [];
+    this.#failures = failures;
+    const call = (apiUrl: string) =>
+      this.#call(desired, { apiUrl, tls, request }).catch((error: unknown) => void failures.push(error));
     if (performance.now() - this.#formerCalledAtMs > formerIntervalMs && own !== undefined) {
       this.#formerCalledAtMs = performance.now();
-      for (const { apiUrl } of desired.formerServers) void call(apiUrl); // They may be gone, and must not delay the pass.
+      // They may be gone, and must not delay the pass.
+      for (const { apiUrl } of desired.formerServers)
+        this.#call(desired, { apiUrl, tls, request }).catch(() => undefined);
     }
     if (isServer) return (await Promise.all(urls.map(call))).filter((contact) => contact !== undefined);
     const contacts: Contact[] = [];
@@ -152,8 +173,8 @@ export class PeerExchange {
   ): Promise<Contact | undefined> {
     const isNamed = apiUrl === this.#options.joinUrl;
     try {
-      const { report, orders, target } = await callPeer<PeersResponse>(apiUrl, tls, "peers", request);
-      return report && { peer: { ...report, isNamed }, report, orders, target };
+      const { report, orders, target, trust } = await callPeer<PeersResponse>(apiUrl, tls, "peers", request);
+      return report && { peer: { ...report, isNamed }, report, orders, target, trust };
     } catch (error) {
       if (!(error instanceof HttpFailure) || error.statusCode !== 404) throw error;
       return releasedPeer(desired, apiUrl, await callServer<ClusterInfo>({ apiUrl, caPem: tls.caPem }, "info"));

@@ -41,7 +41,7 @@ export class Credentials {
     return before !== undefined && (rotate || after.renewAtMs !== before.renewAtMs);
   }
 
-  /** Of the public halves of the keys that all servers share. They do not change while the supervisor runs. */
+  /** Of the public halves of the keys that all servers share. */
   keyFingerprints(): Promise<Readonly<Record<string, string>>> {
     const { paths, masters } = this.#machine.topology;
     const fingerprint = async (name: string): Promise<[string, string][]> => {
@@ -54,6 +54,11 @@ export class Credentials {
       Object.fromEntries(found.flat()),
     );
     return this.#fingerprints;
+  }
+
+  /** The shared keys may have been replaced. */
+  forgetFingerprints(): void {
+    this.#fingerprints = undefined;
   }
 
   #filesKey(): string {

@@ -37,6 +37,7 @@ export interface Observation {
   readonly quorumUrl: string | undefined;
   /** Of the other servers. */
   readonly reports: readonly HostReport[];
+  readonly news: PeerNews | undefined;
 }
 
 const noStore: ObservedStore = { isUnreachable: false, tag: undefined, hasLog: false, hasDatabase: false };
@@ -84,6 +85,7 @@ export class Observer {
       groups: states,
       peers: news?.peers,
       notices: news?.notices ?? [],
+      isRemoved: news?.isRemoved === true,
       quorum: members?.quorum,
       learnerLag: members?.lag,
       isApiReady: isReady,
@@ -95,7 +97,7 @@ export class Observer {
       masterAgeMs: performance.now() - (groups.started(master?.process ?? "")?.startedAtMonotonicMs ?? Infinity),
       trialAgeMs: this.#trialAgeMs(desired),
     };
-    return { observed, quorumUrl: members?.etcdUrl, reports: news?.reports ?? [] };
+    return { observed, quorumUrl: members?.etcdUrl, reports: news?.reports ?? [], news };
   }
 
   #runIdOf(host: string): string {

@@ -5,6 +5,7 @@ import { certificateLifetimeMs, type HostProcess, type SharedFiles } from "@tria
 import {
   planHost,
   type CredentialPeriod,
+  type DesiredHost,
   type HostAction,
   type HostReport,
   type HostState,
@@ -12,6 +13,9 @@ import {
 } from "@triarch/host-plan";
 import { messageOf, OperationError } from "@triarch/operation";
 import type { Supervisor } from "@triarch/supervisor";
+import { AgentTrust } from "../keys/agent-trust.ts";
+import { KeySync } from "../keys/key-sync.ts";
+import type { KeysMessage } from "../keys/keys-message.ts";
 import type { Machine } from "../machine/machine.ts";
 import type { ClusterObjects } from "../objects/cluster-objects.ts";
 import { Credentials } from "./credentials.ts";
@@ -51,6 +55,7 @@ export class Reconciler {
   readonly #options: ReconcilerOptions;
   readonly #credentials: Credentials;
   readonly #observer: Observer;
+  readonly #keys: KeySync | AgentTrust;
   readonly #inTurn = serialQueue();
   /** The last line logged for each subject, so that a lasting condition is logged once. */
   readonly #said = new Map<string, string>();
@@ -62,6 +67,7 @@ export class Reconciler {
     this.#options = options;
     this.groups = new ProcessGroups(supervisor, processes);
     this.#credentials = new Credentials(machine);
+    this.#keys = machine.topology.masters.length > 0 ? new KeySync(machine) : new AgentTrust(machine);
     const parts = { machine, groups: this.groups, reports: this.reports };
     this.#observer = new Observer({ ...parts, rollout: () => objects?.rollout, operations: () => objects?.operations });
   }
@@ -103,6 +109,16 @@ export class Reconciler {
   /** Runs `task` between two passes, and begins the next one at once. */
   change<T>(task: () => Promise<T>): Promise<T> {
     return this.#inTurn(task).finally(() => this.#wake.abort());
+  }
+
+  /** Begins a pass as soon as the current one has ended. */
+  wake(): void {
+    this.#wake.abort();
+  }
+
+  offerKeys(message: KeysMessage): void {
+    if (this.#keys instanceof KeySync) this.#keys.offer(message);
+    this.wake();
   }
 
   /** Replaces every leaf certificate. */
@@ -151,6 +167,8 @@ export class Reconciler {
       if (desired === undefined) throw new Error(`host ${name} left the machine during a pass`);
       this.#period ??= this.#credentials.period();
       const observation = await this.#observer.observe(desired, await this.#period);
+      const keys = await this.#syncKeys(desired, observation);
+      if (keys.hasChanged && step < stepsMax) continue;
       const view = { desired, observed: observation.observed, nowMs: Date.now() };
       const { actions, state } = planHost(desired, view.observed, view.nowMs);
       const isRepeated = JSON.stringify(actions) === previous;
@@ -171,6 +189,7 @@ export class Reconciler {
       if (actions.length > 0 && failures.length === 0 && !isRepeated && step < stepsMax) continue;
       const problems = [
         ...(await this.groups.problems(name)),
+        ...(keys.error === undefined ? [] : [`cannot update the keys: ${explain(keys.error)}`]),
         ...failures.map(({ action, error }) => `cannot ${action.replaceAll("-", " ")}: ${explain(error)}`),
       ];
       const report = await this.#publish(view, state, problems);
@@ -181,12 +200,28 @@ export class Reconciler {
     }
   }
 
+  /** The hosts of one machine share their keys, so the first does it for all. */
+  async #syncKeys(desired: DesiredHost, { news }: Observation): Promise<{ hasChanged: boolean; error?: unknown }> {
+    if (news === undefined || desired.name !== this.#options.machine.hosts[0]?.name) return { hasChanged: false };
+    let hasChanged = false;
+    const error = await this.#attempt("update the keys", async () => {
+      hasChanged = await (this.#keys instanceof KeySync
+        ? this.#keys.sync(desired, news.reports)
+        : this.#keys.sync(desired, news));
+      if (!hasChanged) return;
+      this.#period = undefined;
+      this.#credentials.forgetFingerprints();
+    });
+    return { hasChanged, error };
+  }
+
   async #publish(view: HostView, state: HostState, problems: readonly string[]): Promise<HostReport> {
     const inEffect = await this.#options.files.shared(view.desired.settings.values);
     const report = hostReport(view, {
       state,
       inEffect,
       problems,
+      installed: this.#keys.installed,
       keyFingerprints: await this.#credentials.keyFingerprints(),
     });
     this.reports.set(report.name, report);

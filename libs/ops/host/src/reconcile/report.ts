@@ -15,10 +15,14 @@ export interface ReportParts {
   readonly state: HostState;
   readonly inEffect: SharedSettings;
   readonly keyFingerprints: Readonly<Record<string, string>>;
+  readonly installed: HostReport["installed"];
   readonly problems: readonly string[];
 }
 
-export function hostReport(view: HostView, { state, inEffect, keyFingerprints, problems }: ReportParts): HostReport {
+export function hostReport(
+  view: HostView,
+  { state, inEffect, keyFingerprints, installed, problems }: ReportParts,
+): HostReport {
   const { desired, observed } = view;
   const { membership, settings } = desired;
   const quorum = ownQuorum(view);
@@ -45,6 +49,7 @@ export function hostReport(view: HostView, { state, inEffect, keyFingerprints, p
     memberRole: memberRoleOf(membership, quorum),
     certificatesExpireAtMs: observed.credentials?.notAfterMs ?? 0,
     keyFingerprints,
+    installed,
     settings: { inEffect, shared: settings.shared, isOnTrial: settings.trial !== undefined, failure: settings.failure },
     problems,
   };

@@ -46,7 +46,15 @@ async function grantAccess(
   const remainingMs = Date.parse((request.socket as TLSSocket).getPeerCertificate().valid_to) - nowMs;
   const validityDays = Math.max(1_000, Math.min(grantLifetimeMs, remainingMs)) / dayMs;
   const ca = await requireKeyPair(host.paths, "etcd-ca");
-  const certificatePem = await signCsr(ca, csrPem, { commonName: "root", usages: ["client"], nowMs, validityDays });
+  // With the caller's serial number as its OU, it is revoked together with the caller's.
+  const organizationalUnits = [callerOf(request)?.serialNumber ?? ""];
+  const certificatePem = await signCsr(ca, csrPem, {
+    commonName: "root",
+    organizationalUnits,
+    usages: ["client"],
+    nowMs,
+    validityDays,
+  });
   say(`granted store access to ${JSON.stringify(callerOf(request)?.commonName)} from ${request.socket.remoteAddress}`);
   const { clusterId, servers, settings } = host.spec;
   return {

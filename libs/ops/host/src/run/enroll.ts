@@ -94,7 +94,15 @@ async function joinCluster(
   const server = { apiUrl, caPem: await whenAvailable(patience, () => discoverCa(apiUrl, token.caPin)) };
   const secret = randomBytes(32).toString("hex");
   const apiNames = settingList(options.settings, "tls-san");
-  const request: JoinRequest = { role, name, address, apiNames, secret, token: token.bootstrap.token };
+  const request: JoinRequest = {
+    role,
+    name,
+    address,
+    apiNames,
+    secret,
+    keyringVersion: 1,
+    token: token.bootstrap.token,
+  };
   const response = await whenAvailable(patience, () => callServer<JoinResponse>(server, "join", request));
   try {
     const own = Object.entries(options.settings).filter(([key]) =>

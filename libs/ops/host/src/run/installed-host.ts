@@ -8,6 +8,9 @@ import {
   caNames,
   desiredHostOf,
   ensureCredentials,
+  hasNeverStarted,
+  newSecretsKey,
+  writeKeyring,
   hostTopology,
   identitiesOf,
   requireKeyPair,
@@ -18,8 +21,8 @@ import {
   type HostSpec,
   type Topology,
 } from "@triarch/data-dir";
-import type { DesiredHost, ServerEndpoint } from "@triarch/host-plan";
-import { callServer, discoverCa, firstAvailable, Unavailable } from "../join/join-client.ts";
+import { emptyKeyring, type DesiredHost, type ServerEndpoint } from "@triarch/host-plan";
+import { callServer, discoverCa, firstAvailable, isCertificateFailure, Unavailable } from "../join/join-client.ts";
 import type { ClusterInfo, SignResponse } from "../join/protocol.ts";
 import { isOwnAddress } from "../machine/checks.ts";
 
@@ -111,7 +114,17 @@ export class InstalledHost {
       for (const name of caNames) await requireKeyPair(this.paths, name);
       await access(join(this.paths.pki, "sa.key"));
     }
+    await this.#encryptNewCluster();
     await ensureCredentials(this.topology, Date.now(), { force });
+  }
+
+  /** The first server of a new cluster creates a key for Secrets before it creates anything else. */
+  async #encryptNewCluster(): Promise<void> {
+    const { storeState, settings, store } = this.#spec;
+    const isNew = storeState === "new" && store?.joined !== true && hasNeverStarted(this.paths, []);
+    if (!isNew || "encryption-provider-config" in settings) return;
+    const key = newSecretsKey();
+    await writeKeyring(this.paths.pki, { ...emptyKeyring, serial: 1, secrets: { keys: [key], current: key.name } });
   }
 
   /** The private keys never leave the agent. */
@@ -138,7 +151,15 @@ export class InstalledHost {
       // The servers sign the CA again with the same key, so a copy with other dates still identifies it.
       const { notBeforeMs, notAfterMs } = certificateInfo(caPem);
       const isValid = notBeforeMs <= Date.now() && Date.now() < notAfterMs;
-      const result = await call({ apiUrl, caPem: isValid ? caPem : await discoverCa(apiUrl, publicKeyPin(caPem)) });
+      const discovering = async (): Promise<T> =>
+        call({ apiUrl, caPem: await discoverCa(apiUrl, publicKeyPin(caPem)) });
+      // After a rotation that this host has missed, TLS may not accept the chain to the new CA.
+      const result = await (isValid
+        ? call({ apiUrl, caPem }).catch((error: unknown) => {
+            if (!isCertificateFailure(error)) throw error;
+            return discovering().catch(() => Promise.reject(error as Unavailable));
+          })
+        : discovering());
       this.#lastResponder = apiUrl;
       return result;
     });

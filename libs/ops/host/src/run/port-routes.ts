@@ -4,7 +4,7 @@ import type { IncomingMessage } from "node:http";
 import { join } from "node:path";
 import { hostOfCertificate, isCertificateRevoked, nodeNameOf } from "@triarch/auth";
 import { serialQueue } from "@triarch/base";
-import { sharedFileBytesMax } from "@triarch/data-dir";
+import { readKeyring, sharedFileBytesMax } from "@triarch/data-dir";
 import {
   compareIncarnations,
   expectedStoreId,
@@ -14,12 +14,14 @@ import {
   type HostReport,
   type ServerEndpoint,
 } from "@triarch/host-plan";
+import { readOptionalFile, revokedFileBeside } from "@triarch/pki";
 import { HttpFailure, readJson } from "@triarch/supervisor";
 import { protocolVersion, type ClusterInfo, type JoinRequest, type JoinResponse } from "../join/protocol.ts";
 import { parseAgentStatus } from "../peers/agent-status.ts";
 import { verifiedIncarnation } from "../peers/incarnation-signature.ts";
 import type { FilesMessage, PeersRequest, PeersResponse } from "../peers/peer-client.ts";
 import type { PeerExchange } from "../peers/peer-exchange.ts";
+import type { RemovedAgents } from "../peers/removed-agents.ts";
 import type { Supervised } from "../reconcile/supervise.ts";
 import type { VirtualIp } from "../virtual-ip/virtual-ip.ts";
 import type { InstalledHost } from "./installed-host.ts";
@@ -45,6 +47,7 @@ export interface PortRoutesOptions {
 export class PortRoutes {
   readonly #options: PortRoutesOptions;
   readonly #inTurn = serialQueue();
+  #removedAgents: RemovedAgents | undefined;
 
   constructor(options: PortRoutesOptions) {
     this.#options = options;
@@ -62,6 +65,8 @@ export class PortRoutes {
     if (route === "POST /v1/files") return this.#files(request);
     if (route === "POST /v1/access" || route === "POST /v1/snapshots")
       return (await import("./admin-routes.ts")).handleAdminRoute(request, this.#options);
+    if (["keys", "secrets-keys", "certificates", "renew"].some((name) => route === `POST /v1/${name}`))
+      return (await import("./key-routes.ts")).handleKeyRoute(request, this.#options);
     const action = (["join", "sign", "finish", "abort"] as const).find((name) => route === `POST /v1/${name}`);
     if (action === undefined)
       throw new HttpFailure(404, "not found: this is the supervisor port, not the Kubernetes API");
@@ -81,6 +86,7 @@ export class PortRoutes {
     return {
       protocolVersion,
       caPem: await this.#caPem(),
+      successions: (await readKeyring(this.#options.host.paths.pki)).authorities.ca?.successions,
       nowMs: Date.now(),
       servers: report?.hasQuorum === true ? report.servers : [],
     };
@@ -131,6 +137,8 @@ export class PortRoutes {
     }
     const notice = verifiedIncarnation(body.agent?.incarnation, await this.#caPem());
     if (notice !== undefined) exchange.heardOf(notice);
+    if (report?.hasQuorum === true && (await this.#isRemovedAgent(request)))
+      throw new HttpFailure(401, `${agent} was removed from the cluster`);
     if (body.agent?.status !== undefined && report?.hasQuorum === true)
       await this.#writeAgentStatus(request, body.agent.status).catch(() => undefined);
     const { rollout, operations } = supervised().objects ?? {};
@@ -139,8 +147,30 @@ export class PortRoutes {
     return {
       report: report && { ...report, settings, problems: [] },
       orders: operations && ordersOf(operations, agent),
+      trust: await this.#trustForAgents(),
       target: target && { ...target, values: settingsFor("agent", target.values) },
     };
+  }
+
+  async #isRemovedAgent(request: IncomingMessage): Promise<boolean> {
+    const caller = callerOf(request);
+    const host = caller && hostOfCertificate(caller);
+    this.#removedAgents ??= new (await import("../peers/removed-agents.ts")).RemovedAgents();
+    return host !== undefined && this.#removedAgents.has(this.#options.host.topology, host);
+  }
+
+  /** Only while the servers agree, so that an agent does not go back and forth between two of them. */
+  async #trustForAgents(): Promise<PeersResponse["trust"]> {
+    const { exchange, host } = this.#options;
+    const { installed, hasQuorum = false } = this.#report() ?? {};
+    if (
+      installed?.trust === undefined ||
+      !hasQuorum ||
+      !exchange.reports.every((peer) => peer.installed?.trust === installed.trust)
+    )
+      return undefined;
+    const revoked = await readOptionalFile(revokedFileBeside(join(host.paths.pki, "ca.crt")));
+    return { digest: installed.trust, revoked: revoked?.match(/\S+/g) ?? [] };
   }
 
   /** The Host's name comes from the certificate, so an agent writes only its own status. */

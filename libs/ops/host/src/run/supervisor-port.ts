@@ -3,10 +3,17 @@ import { once } from "node:events";
 import type { IncomingMessage } from "node:http";
 import { createServer, type Server } from "node:https";
 import type { TLSSocket } from "node:tls";
-import type { CertificateSubject } from "@triarch/auth";
 import { limitConnections } from "@triarch/listener";
 import { bindAddress, readTls, supervisorPort, type ClientTls } from "@triarch/data-dir";
 import type { GroupState } from "@triarch/host-plan";
+import {
+  clientCertificateOf,
+  ClientGuard,
+  keyPairPaths,
+  readLedger,
+  revokedFileBeside,
+  type ClientCertificate,
+} from "@triarch/pki";
 import { HttpFailure, jsonListener } from "@triarch/supervisor";
 import type { InstalledHost } from "./installed-host.ts";
 
@@ -24,6 +31,7 @@ export class SupervisorPort {
   readonly #host: InstalledHost;
   readonly #handle: (request: IncomingMessage) => Promise<unknown>;
   readonly #requestsBySource = new Map<string, number>();
+  #guard: ClientGuard | undefined;
   #open: { readonly server: Server; readonly address: string; readonly tls: ClientTls } | undefined;
 
   constructor(host: InstalledHost, handle: (request: IncomingMessage) => Promise<unknown>) {
@@ -58,10 +66,14 @@ export class SupervisorPort {
     );
     limitConnections(server, connectionsMax);
     await once(server.listen(supervisorPort(spec), address), "listening");
+    const revokedFile = revokedFileBeside(keyPairPaths(this.#host.paths.pki, "ca").certificateFile);
+    this.#guard = new ClientGuard({ revokedFile, caPem: () => this.#open?.tls.caPem ?? tls.caPem });
+    this.#guard.watch(server, "keep");
     this.#open = { server, address, tls };
   }
 
   close(): void {
+    this.#guard?.close();
     this.#open?.server.close().closeAllConnections();
     this.#open = undefined;
   }
@@ -71,6 +83,19 @@ export class SupervisorPort {
     return readTls(paths, `${spec.name}-${spec.role === "server" ? "apiserver" : "kubelet-server"}`);
   }
 
+  /** A removed server can no longer read the members, so this is where it learns of its removal. */
+  async #rejectRevoked(caller: ClientCertificate | undefined): Promise<void> {
+    if (this.#guard?.isRevoked(caller) !== true) return;
+    const ledger = await readLedger(this.#host.paths.pki, Date.now());
+    const isRemoved = ledger.some((entry) => entry.id === caller?.serialNumber && entry.isRemoved === true);
+    throw new HttpFailure(
+      401,
+      "the client certificate has been revoked",
+      undefined,
+      isRemoved ? "removed" : "rejected",
+    );
+  }
+
   async #handleWithinLimit(request: IncomingMessage): Promise<unknown> {
     const source = request.socket.remoteAddress ?? "";
     const inFlight = (): number => this.#requestsBySource.get(source) ?? 0;
@@ -78,6 +103,7 @@ export class SupervisorPort {
       throw new HttpFailure(503, `too many requests from ${source} are in flight`);
     this.#requestsBySource.set(source, inFlight() + 1);
     try {
+      await this.#rejectRevoked(callerOf(request));
       return await this.#handle(request);
     } finally {
       this.#requestsBySource.set(source, inFlight() - 1);
@@ -87,11 +113,8 @@ export class SupervisorPort {
 }
 
 /** The caller's client certificate, if the cluster's CA has signed it. */
-export function callerOf(request: IncomingMessage): CertificateSubject | undefined {
-  const socket = request.socket as TLSSocket;
-  if (!socket.authorized) return undefined;
-  const { CN = [], O = [], OU = [] } = socket.getPeerCertificate().subject;
-  return { commonName: [CN].flat()[0] ?? "", organizations: [O].flat(), organizationalUnits: [OU].flat() };
+export function callerOf(request: IncomingMessage): ClientCertificate | undefined {
+  return clientCertificateOf(request.socket as TLSSocket);
 }
 
 export function isAdministrator(request: IncomingMessage): boolean {

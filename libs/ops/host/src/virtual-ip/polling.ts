@@ -11,6 +11,7 @@ export const tickMs = 100;
 /** Each server, and this one's API server, is polled this often. */
 export const pollTicks = 2;
 const requestTimeoutMs = 5_000;
+const requestsPerTlsRead = 1_000 / (pollTicks * tickMs);
 
 export interface PollResponse {
   readonly statusCode: number;
@@ -23,9 +24,10 @@ export class Poller {
   readonly #tls: () => Promise<RequestOptions>;
   readonly #agent = new Agent({ keepAlive: true, maxCachedSessions: 0 });
   #options: RequestOptions | undefined;
+  #requests = 0;
   #inFlight: AbortController | undefined;
 
-  /** @param tls is called again after a failure, so that renewed certificates are used */
+  /** @param tls is called again after a failure and each second, so that a connection is replaced before its CA is retired */
   constructor(url: string, tls: () => Promise<RequestOptions>) {
     this.#url = url;
     this.#tls = tls;
@@ -56,6 +58,7 @@ export class Poller {
   }
 
   async #send(signal: AbortSignal): Promise<PollResponse> {
+    if (this.#requests++ % requestsPerTlsRead === 0) this.#options = undefined;
     this.#options ??= await this.#tls();
     const options = { ...this.#options, agent: this.#agent, allowPartialTrustChain: true, signal };
     const response = await new Promise<IncomingMessage>((resolve, reject) => {

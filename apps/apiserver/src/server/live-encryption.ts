@@ -1,0 +1,48 @@
+// Follows `encryption.keysFile`, so that the keys of Secrets change without a restart.
+import { readFileSync } from "node:fs";
+import type { StoredResource } from "@triarch/api-storage";
+import {
+  combineConfigurations,
+  parseEncryptionConfiguration,
+  transformerFor,
+  type Transformer,
+} from "@triarch/encryption";
+import type { CredentialReloader } from "./credential-reload.ts";
+import type { SecurityOptions } from "./security-config.ts";
+
+/** Unreadable values cause at most one extra read of the file in this time. */
+const rereadIntervalMs = 100;
+
+/** @returns undefined if there is no file to follow */
+export function liveEncryption(
+  { encryption, encryptionKeysFile: file }: SecurityOptions,
+  reloader: Pick<CredentialReloader, "watch">,
+): ((resource: StoredResource) => Transformer) | undefined {
+  if (file === undefined) return undefined;
+  const load = () => combineConfigurations(encryption, parseEncryptionConfiguration(readFileSync(file), file));
+  let configuration = load();
+  let rereadAtMs = -Infinity;
+  reloader.watch([file], () => void (configuration = load()));
+  return (resource) => {
+    let cached = { configuration, transformer: transformerFor(configuration, resource) };
+    const current = (): Transformer => {
+      if (cached.configuration !== configuration)
+        cached = { configuration, transformer: transformerFor(configuration, resource) };
+      return cached.transformer;
+    };
+    return {
+      toStorage: (storeKey, plaintext) => current().toStorage(storeKey, plaintext),
+      fromStorage: (storeKey, stored) => {
+        try {
+          return current().fromStorage(storeKey, stored);
+        } catch (error) {
+          // The key may have arrived since the last poll, and the watch cache would keep this failure.
+          if (performance.now() - rereadAtMs < rereadIntervalMs) throw error;
+          rereadAtMs = performance.now();
+          configuration = load();
+          return current().fromStorage(storeKey, stored);
+        }
+      },
+    };
+  };
+}

@@ -1,0 +1,75 @@
+import { Argument, Option, type Command } from "commander";
+import { authorityNames } from "@triarch/host-plan";
+import { lazy } from "./action.ts";
+import { duration, json } from "./options.ts";
+import { targeting } from "./target.ts";
+
+const commands = () => import("../commands/credentials.ts");
+
+/** Registers `secrets-encryption`, and the subcommands of `certs` and `kubeconfig` that concern the whole cluster. */
+export function registerCredentialCommands(
+  program: Command,
+  { certs, kubeconfig }: Record<"certs" | "kubeconfig", Command>,
+): void {
+  rotating(certs.command("rotate-ca"))
+    .description("replace CAs on all hosts, in phases and without a restart")
+    .addArgument(new Argument("[names...]", "the CAs to replace (default: all)").choices(authorityNames))
+    .addOption(
+      new Option("--stop-after <phase>", "hold the rotation; repeat the command to continue").choices([
+        "trust",
+        "issue",
+      ]),
+    )
+    .option("--force", "do not wait for agents that are off, and invalidate kubeconfigs that were not renewed")
+    .action(lazy(async () => (await commands()).rotateCaCommand));
+  rotating(certs.command("rotate-service-account-key"))
+    .description("replace the key that signs service account tokens")
+    .addOption(
+      new Option("--grace <duration>", "how long tokens of the old key keep working")
+        .argParser(duration)
+        .default(duration("24h"), "24h"),
+    )
+    .action(lazy(async () => (await commands()).rotateServiceAccountKeyCommand));
+
+  // The parent has this option too, and commander lets it take the value.
+  kubeconfig.hook("preSubcommand", (parent, subcommand) => {
+    if (parent.getOptionValueSource("dataDir") === "cli")
+      subcommand.setOptionValueWithSource("dataDir", parent.getOptionValue("dataDir"), "cli");
+  });
+  targeting(kubeconfig.command("list"))
+    .description("list the kubeconfigs that have been issued and have not expired")
+    .addOption(json())
+    .action(lazy(async () => (await commands()).kubeconfigListCommand));
+  targeting(kubeconfig.command("revoke <serial|user|file>"))
+    .description("end the access of a kubeconfig, or of all of a user's, also on open connections")
+    .action(lazy(async () => (await commands()).kubeconfigRevokeCommand));
+  kubeconfig
+    .command("renew <file>")
+    .description("give a kubeconfig a certificate from the current CA")
+    .action(lazy(async () => (await commands()).kubeconfigRenewCommand));
+
+  const encryption = program.command("secrets-encryption").description("encrypt Secrets at rest, and replace the key");
+  targeting(encryption.command("status"))
+    .description("show the keys and the Secrets that each encrypts; exit code 1 if some lack the current key")
+    .addOption(json())
+    .action(lazy(async () => (await commands()).encryptionStatusCommand));
+  rotating(encryption.command("enable"))
+    .description("create a key on every server and encrypt all Secrets, unless they are")
+    .action(lazy(async () => (await commands()).encryptionEnableCommand));
+  rotating(encryption.command("rotate"))
+    .description("create a new key on every server and encrypt all Secrets with it")
+    .action(lazy(async () => (await commands()).encryptionRotateCommand));
+  targeting(encryption.command("export"))
+    .description("print the keys, for `snapshot restore --encryption-provider-config`")
+    .action(lazy(async () => (await commands()).encryptionExportCommand));
+}
+
+function rotating(command: Command): Command {
+  return targeting(command)
+    .option("--no-wait", "do not wait for the servers to finish")
+    .addOption(
+      new Option("--timeout <duration>", "how long to wait for one phase")
+        .argParser(duration)
+        .default(duration("10m"), "10m"),
+    );
+}

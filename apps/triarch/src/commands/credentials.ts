@@ -1,0 +1,157 @@
+// `triarch certs rotate-ca`, `triarch secrets-encryption`, and `triarch kubeconfig list|revoke|renew`.
+import {
+  describeWait,
+  exportSecretsKeys,
+  listKubeconfigs,
+  readEncryptionStatus,
+  renewKubeconfig,
+  revokeKubeconfigs,
+  rotateKeys,
+  type EncryptionStatus,
+} from "@triarch/admin";
+import { openCluster, type ClusterTarget } from "@triarch/data-dir";
+import { authorityNames, type AuthorityName, type RotationRequest } from "@triarch/host-plan";
+import { durationText, printable, printableJson, renderTable } from "@triarch/operation";
+import { terminalProgress } from "../output/progress.ts";
+
+interface RotateOptions extends ClusterTarget {
+  readonly wait: boolean;
+  readonly timeout: number;
+}
+
+interface ShowOptions extends ClusterTarget {
+  readonly output?: "json";
+}
+
+const fingerprintLength = 12;
+
+export function rotateCaCommand(
+  names: readonly AuthorityName[],
+  options: RotateOptions & Pick<RotationRequest, "stopAfter" | "force">,
+  signal: AbortSignal,
+): Promise<number> {
+  const { stopAfter, force } = options;
+  const keys = names.length === 0 ? authorityNames : names;
+  return rotate(
+    { keys, stopAfter, force },
+    options,
+    signal,
+    `Replaced ${keys.join(", ")}. Save a new bundle: older ones have the old CAs.`,
+  );
+}
+
+export function rotateServiceAccountKeyCommand(
+  options: RotateOptions & { readonly grace: number },
+  signal: AbortSignal,
+): Promise<number> {
+  const done = `Replaced the service account key. Tokens of the old one stop working in ${durationText(options.grace)}.`;
+  return rotate({ keys: ["service-account"], graceSeconds: options.grace / 1_000 }, options, signal, done);
+}
+
+export function encryptionRotateCommand(options: RotateOptions, signal: AbortSignal): Promise<number> {
+  return rotate(
+    { keys: ["secrets"] },
+    options,
+    signal,
+    "Secrets are encrypted with a new key. Save a new bundle, or `triarch secrets-encryption export`.",
+  );
+}
+
+export async function encryptionEnableCommand(options: RotateOptions, signal: AbortSignal): Promise<number> {
+  const status = await readEncryptionStatus(await openCluster(options));
+  const isFinished = (status.rotation?.phase ?? "complete") === "complete";
+  if (status.mode !== "enabled" || staleSecrets(status) > 0 || !isFinished)
+    return encryptionRotateCommand(options, signal);
+  console.log("Secrets are already encrypted.");
+  return 0;
+}
+
+async function rotate(
+  request: Omit<RotationRequest, "id">,
+  options: RotateOptions,
+  signal: AbortSignal,
+  done: string,
+): Promise<number> {
+  const outcome = await rotateKeys(options, request, {
+    wait: options.wait,
+    timeoutMs: options.timeout,
+    signal,
+    progress: terminalProgress(),
+  });
+  if (outcome === undefined) console.log("Requested the rotation; repeat the command to follow it.");
+  else if (outcome.phase === "complete") console.log(done);
+  else console.log(`Stopped after the phase ${outcome.phase}; repeat the command without --stop-after to continue.`);
+  const { unreadable = 0 } = outcome?.secrets ?? {};
+  if (unreadable > 0)
+    console.error(
+      `${unreadable} Secrets have a key that the cluster lacks, and are unchanged; see \`triarch secrets-encryption status\`.`,
+    );
+  return unreadable > 0 ? 1 : 0;
+}
+
+export async function encryptionStatusCommand(options: ShowOptions): Promise<number> {
+  const status = await readEncryptionStatus(await openCluster(options));
+  const { mode, currentKey, keys, servers, rotation } = status;
+  const stale = staleSecrets(status);
+  if (options.output === "json") {
+    console.log(printableJson(status));
+    return stale > 0 ? 1 : 0;
+  }
+  console.log(`Encryption of Secrets: ${mode === "custom" ? "configured by encryption-provider-config" : mode}`);
+  if (rotation !== undefined && rotation.phase !== "complete")
+    console.log(printable(`Rotation: ${rotation.phase} ${describeWait(rotation)}`.trimEnd()));
+  const keyRows = keys.map(({ name, secrets }) => [
+    name || "(plaintext)",
+    name === currentKey ? "yes" : "no",
+    String(secrets),
+  ]);
+  console.log(`\n${renderTable(["KEY", "CURRENT", "SECRETS"], keyRows)}`);
+  const serverRows = servers.map(({ name, keyring }) => [name, keyring?.slice(0, fingerprintLength) ?? "no response"]);
+  console.log(`\n${renderTable(["SERVER", "KEYRING"], serverRows)}`);
+  if (stale > 0) console.error(`${stale} Secrets lack the current key; run \`triarch secrets-encryption rotate\`.`);
+  return stale > 0 ? 1 : 0;
+}
+
+function staleSecrets({ mode, currentKey, keys }: EncryptionStatus): number {
+  const others = mode === "enabled" ? keys.filter(({ name }) => name !== currentKey) : [];
+  return others.reduce((sum, { secrets }) => sum + secrets, 0);
+}
+
+export async function encryptionExportCommand(options: ClusterTarget): Promise<number> {
+  process.stdout.write(await exportSecretsKeys(await openCluster(options)));
+  return 0;
+}
+
+export async function kubeconfigListCommand(options: ShowOptions): Promise<number> {
+  const kubeconfigs = await listKubeconfigs(await openCluster(options));
+  const rows = kubeconfigs.map(({ serial, user, groups, server, issuedAt, expiresAt, state }) => [
+    serial,
+    user,
+    groups.join(",") || "-",
+    server ?? "-",
+    issuedAt,
+    expiresAt,
+    state,
+  ]);
+  console.log(
+    options.output === "json"
+      ? printableJson({ kubeconfigs })
+      : renderTable(["SERIAL", "USER", "GROUPS", "SERVER", "ISSUED", "EXPIRES", "STATE"], rows),
+  );
+  return 0;
+}
+
+export async function kubeconfigRevokeCommand(which: string, options: ClusterTarget): Promise<number> {
+  const { revoked, unreached } = await revokeKubeconfigs(await openCluster(options), which);
+  for (const { serial, user, server } of revoked)
+    console.log(printable(`Revoked ${serial} of ${user}.${server === undefined ? "" : " Its server replaces it."}`));
+  if (unreached.length > 0)
+    console.error(`${unreached.join(", ")} did not respond, and will learn of it from the other servers.`);
+  return 0;
+}
+
+export async function kubeconfigRenewCommand(file: string): Promise<number> {
+  await renewKubeconfig(file);
+  console.log(printable(`Renewed ${file}.`));
+  return 0;
+}

@@ -1,0 +1,219 @@
+// Requests a rotation of shared keys, and follows it. The servers carry it out, with or without this caller.
+import { randomUUID } from "node:crypto";
+import { setTimeout as delay } from "node:timers/promises";
+import { ApiError, TransportError, type KubeClient } from "@triarch/client";
+import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/data-dir";
+import type { ClusterObject } from "@triarch/host";
+import {
+  rotatedKeys,
+  rotationOperation,
+  setting,
+  type RotationProgress,
+  type RotationRequest,
+} from "@triarch/host-plan";
+import { durationText, hasFailed, messageOf, OperationError, usageError, type Progress } from "@triarch/operation";
+import { mayCrossSign } from "@triarch/pki";
+import { clustersRef, readClusterObject } from "../cluster/objects.ts";
+import { readReports } from "../cluster/reports.ts";
+import { renewKubeconfig } from "./kubeconfigs.ts";
+
+export interface RotationOptions {
+  /** False returns as soon as the request is stored. */
+  readonly wait: boolean;
+  /** For how long one phase may wait. Default: 10 minutes. */
+  readonly timeoutMs?: number | undefined;
+  readonly progress: Progress;
+  readonly signal?: AbortSignal | undefined;
+  /** Called when `trust` or `issue` is in effect everywhere. The next phase begins when it has returned. */
+  readonly afterPhase?: (() => Promise<void>) | undefined;
+}
+
+const pollMs = 250;
+/** Covers an election, and the first seconds of a cluster. */
+const requestPatienceMs = 30_000;
+const phaseTitles = {
+  pending: "Creating the new keys",
+  trust: "Trusting the new keys",
+  issue: "Using the new keys",
+  retire: "Retiring the old keys",
+} as const;
+const continues = "the servers continue the rotation; repeat the command to follow it";
+
+/** The latest rotation, finished or not. */
+export async function readRotation(cluster: ClusterConnection): Promise<RotationProgress | undefined> {
+  const client = await cluster.connect("triarch-rotation", 5_000);
+  return progressOf(await readClusterObject(client).finally(() => client.close()));
+}
+
+/**
+ * Continues an unfinished rotation of the same keys. A kubeconfig that names the cluster is renewed on the way.
+ * @returns undefined without `wait`
+ */
+export async function rotateKeys(
+  target: ClusterTarget,
+  wanted: Omit<RotationRequest, "id">,
+  options: RotationOptions,
+): Promise<RotationProgress | undefined> {
+  const keys = rotatedKeys.filter((key) => wanted.keys.includes(key));
+  const renewed = keys.includes("ca") ? target.kubeconfig : undefined;
+  const stages = (["trust", "issue", undefined] as const).slice(
+    0,
+    { trust: 1, issue: 2, none: 3 }[wanted.stopAfter ?? "none"],
+  );
+  const mustPause = options.wait && (renewed !== undefined || options.afterPhase !== undefined);
+  let id: string | undefined;
+  let outcome: RotationProgress | undefined;
+  for (const stopAfter of mustPause ? stages : [wanted.stopAfter]) {
+    await using cleanup = new AsyncDisposableStack();
+    const cluster = await openCluster(target);
+    const client = cleanup.adopt(await cluster.connect("triarch-rotation", 5_000), (opened) => opened.close());
+    id ??= await chooseId(cluster, client, { ...wanted, keys }, options);
+    const request = { ...wanted, id, keys, stopAfter };
+    await poll(client, { timeoutMs: requestPatienceMs, signal: options.signal }, (object) => {
+      const spec = { ...object.spec, operations: { ...object.spec?.operations, [rotationOperation]: request } };
+      return client.update<ClusterObject>(clustersRef, { ...object, spec });
+    });
+    if (!options.wait) return undefined;
+    outcome = await follow(client, request, options).catch((cause: unknown) => {
+      throw hasFailed(cause, "interrupted")
+        ? new OperationError("interrupted", "interrupted", { remedy: continues, cause })
+        : cause;
+    });
+    if (outcome.phase === "complete") break;
+    if (renewed !== undefined) await options.progress.step(`Renewing ${renewed}`, () => renewKubeconfig(renewed));
+    await options.afterPhase?.();
+  }
+  return outcome;
+}
+
+async function chooseId(
+  cluster: ClusterConnection,
+  client: KubeClient,
+  { keys, stopAfter }: Omit<RotationRequest, "id">,
+  { signal }: RotationOptions,
+): Promise<string> {
+  const { reports, outdated } = await readReports(cluster);
+  if (outdated.length > 0)
+    throw new OperationError(
+      "unsupported",
+      `a rotation needs a newer version than 0.2.0, which still runs on ${outdated.join(", ")}`,
+      { remedy: "upgrade every server" },
+    );
+  if (reports.length === 0)
+    throw new OperationError("notRunning", "no server's supervisor responds", { remedy: "see `triarch status`" });
+  const current = progressOf(await poll(client, { timeoutMs: requestPatienceMs, signal }, async (object) => object));
+  if (current !== undefined && current.phase !== "complete" && current.phase !== "rejected") {
+    if (current.keys.join() === keys.join()) return current.id;
+    if (current.phase !== "pending")
+      throw new OperationError("unfinished", `the rotation of ${current.keys.join(", ")} has not finished`, {
+        remedy: "repeat the command that began it; nothing was changed",
+      });
+  }
+  if (keys.includes("secrets") && setting(cluster.settings, "encryption-provider-config") !== "") {
+    throw usageError(
+      "this cluster's keys for Secrets come from encryption-provider-config",
+      "change that file with `triarch config set`",
+    );
+  }
+  if (keys.includes("ca") && stopAfter !== "trust" && !(await mayCrossSign((await cluster.adminTls()).caPem))) {
+    throw usageError(
+      "this CA may not certify its successor, so a pod that reads ca.crt only when it starts would lose the API",
+      "pass --stop-after trust, restart such pods and renew the kubeconfigs, then repeat the command without it",
+    );
+  }
+  return randomUUID();
+}
+
+/** Shows each phase as a step. */
+async function follow(
+  client: KubeClient,
+  { id, stopAfter }: RotationRequest,
+  { progress, signal, timeoutMs = 600_000 }: RotationOptions,
+): Promise<RotationProgress> {
+  const isHeld = ({ phase, isPaused }: RotationProgress): boolean =>
+    isPaused === true && stopAfter !== undefined && (phase === stopAfter || phase === "issue");
+  const next = (isReached: (state: RotationProgress) => boolean) =>
+    poll(client, { timeoutMs, signal }, async (object) => {
+      const request = Object(object.spec?.operations?.[rotationOperation]) as Partial<RotationRequest>;
+      if (request.id !== id)
+        throw new OperationError("rejected", "the request has been replaced or dropped", {
+          remedy: "repeat the command",
+        });
+      const state = progressOf(object);
+      return state?.id === id && isReached(state) ? state : undefined;
+    });
+  let state = await next(() => true);
+  while (state.phase !== "complete" && !isHeld(state)) {
+    const { phase, message = "" } = state;
+    if (phase === "rejected") throw new OperationError("rejected", `the rotation was rejected: ${message}`);
+    const hasEnded = (latest: RotationProgress): boolean => latest.phase !== phase || isHeld(latest);
+    // An earlier stage has shown this phase.
+    if (state.isPaused === true)
+      state = await next((latest) => hasEnded(latest) || (latest.waitingFor ?? []).length > 0);
+    if (hasEnded(state)) continue;
+    state = await progress.step(phaseTitles[phase], (step) =>
+      next((latest) => {
+        step.detail(describeWait(latest));
+        return hasEnded(latest);
+      }),
+    );
+  }
+  return state;
+}
+
+/** What a rotation is waiting for; empty if nothing. */
+export function describeWait({ waitingFor = [], secrets, phase }: RotationProgress): string {
+  if (waitingFor.length > 0) return `waiting for ${waitingFor.map(({ kind, name }) => `${kind} ${name}`).join(", ")}`;
+  return secrets === undefined || phase !== "issue" ? "" : `${secrets.rewritten} Secrets encrypted`;
+}
+
+function progressOf(object: ClusterObject | undefined): RotationProgress | undefined {
+  return object?.status?.operations?.progress[rotationOperation] as RotationProgress | undefined;
+}
+
+/** Reads the Cluster object until `probe` returns a value, through conflicts and unavailable servers. */
+async function poll<T>(
+  client: KubeClient,
+  { timeoutMs, signal }: { readonly timeoutMs: number; readonly signal: AbortSignal | undefined },
+  probe: (object: ClusterObject) => Promise<T | undefined>,
+): Promise<T> {
+  const deadlineMs = performance.now() + timeoutMs;
+  for (;;) {
+    signal?.throwIfAborted();
+    let failure: OperationError;
+    try {
+      const object = await readClusterObject(client);
+      // Until the leader has taken the object into this store, it would drop a request as a restored one.
+      const result = object?.status?.operations === undefined ? undefined : await probe(object);
+      if (result !== undefined) return result;
+      failure = stalled(progressOf(object), timeoutMs);
+    } catch (cause) {
+      if (!(
+        cause instanceof TransportError ||
+        (cause instanceof ApiError && (cause.code === 409 || cause.code >= 429))
+      ))
+        throw cause;
+      failure = new OperationError("unavailable", `cannot use the API: ${messageOf(cause)}`, {
+        remedy: "see `triarch status`",
+        cause,
+      });
+    }
+    if (performance.now() > deadlineMs) throw failure;
+    await delay(pollMs);
+  }
+}
+
+function stalled(state: RotationProgress | undefined, timeoutMs: number): OperationError {
+  const remedies = {
+    server: "start the server, or remove it with `triarch member remove`",
+    agent: "start the agent, or pass --force to let it catch up when it returns",
+    kubeconfig: "run `triarch kubeconfig renew` or `revoke` for each, or pass --force to invalidate them",
+  };
+  const kinds = [...new Set(state?.waitingFor?.map(({ kind }) => kind))];
+  const cause = (state && describeWait(state)) || "making no progress";
+  const remedy =
+    kinds.length === 0 ? "see `triarch status` and the leader's log" : kinds.map((kind) => remedies[kind]).join("; ");
+  return new OperationError("timeout", `after ${durationText(timeoutMs)} the rotation is still ${cause}`, {
+    remedy: `${remedy}; ${continues}`,
+  });
+}

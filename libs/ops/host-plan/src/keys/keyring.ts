@@ -1,0 +1,131 @@
+// The keys that all servers share, and the phases in which they are replaced. The servers pass the keyring to each other
+// and keep the newest; it is never in the store.
+//
+//   trust: the new key is accepted ──► issue: the new key is used ──► retire: the old CA is no longer accepted
+//
+// Invariants, which test/rotation.test.ts checks:
+//  I1. A phase begins only when every server has installed the previous one, so each accepts what any other uses.
+//  I2. A key that encrypts Secrets is never dropped, so every older backup stays readable.
+
+export const authorityNames = ["ca", "etcd-ca", "peer-ca", "front-proxy-ca"] as const;
+export type AuthorityName = (typeof authorityNames)[number];
+export const rotatedKeys = [...authorityNames, "service-account", "secrets"] as const;
+export type RotatedKey = (typeof rotatedKeys)[number];
+export type KeyPhase = "trust" | "issue" | "retire";
+
+interface Issuer {
+  readonly certificatePem: string;
+  readonly keyPem: string;
+}
+
+export interface Authority {
+  readonly issuer: Issuer;
+  readonly next?: Issuer | undefined;
+  readonly alsoTrusted: readonly string[];
+  /** Oldest first. In each, a former CA certifies its successor. */
+  readonly successions: readonly { readonly formerPem: string; readonly crossPem: string }[];
+}
+
+export interface SigningKeys {
+  readonly keyPem: string;
+  readonly nextPem?: string | undefined;
+  /** Public keys that still verify tokens. `untilMs` is set when their rotation ends. */
+  readonly former: readonly { readonly publicKeyPem: string; readonly untilMs?: number | undefined }[];
+}
+
+export interface SecretsKey {
+  readonly name: string;
+  /** Base64. */
+  readonly secret: string;
+}
+
+export interface SecretsKeys {
+  readonly keys: readonly SecretsKey[];
+  /** The name of the key that encrypts. Undefined: Secrets are written as plaintext. */
+  readonly current?: string | undefined;
+  readonly next?: string | undefined;
+}
+
+export interface Keyring {
+  readonly formatVersion: 1;
+  /** Rises with each change. */
+  readonly serial: number;
+  /** The latest rotation. */
+  readonly rotation?:
+    { readonly id: string; readonly keys: readonly RotatedKey[]; readonly phase: KeyPhase } | undefined;
+  /** A key that has never been rotated is only in its own file. */
+  readonly authorities: { readonly [Name in AuthorityName]?: Authority };
+  readonly serviceAccount?: SigningKeys | undefined;
+  readonly secrets: SecretsKeys;
+}
+
+export const emptyKeyring: Keyring = { formatVersion: 1, serial: 0, authorities: {}, secrets: { keys: [] } };
+
+/** Such a keyring has no file, so that the backups of all servers carry the same files. */
+export function isEmptyKeyring({ serial, secrets }: Keyring): boolean {
+  return serial === 0 && secrets.keys.length === 0;
+}
+
+/** The certificates of NAME.crt: the issuer's first. */
+export function trustedCertificates({ issuer, alsoTrusted, next }: Authority): readonly string[] {
+  return [issuer.certificatePem, ...alsoTrusted, ...(next === undefined ? [] : [next.certificatePem])];
+}
+
+/** The keyring in which the new keys are used. */
+export function issuing(keyring: Keyring): Keyring {
+  const { serviceAccount: signing, secrets } = keyring;
+  const promote = ({ issuer, next, alsoTrusted, successions }: Authority): Authority =>
+    next === undefined
+      ? { issuer, alsoTrusted, successions }
+      : { issuer: next, alsoTrusted: [issuer.certificatePem, ...alsoTrusted], successions };
+  return {
+    ...inPhase(keyring, "issue", promote),
+    serviceAccount: signing && { keyPem: signing.nextPem ?? signing.keyPem, former: signing.former },
+    secrets: { keys: secrets.keys, current: secrets.next ?? secrets.current },
+  };
+}
+
+/** The keyring without the old CAs. @param untilMs when the tokens of the old service account key stop working */
+export function retiring(keyring: Keyring, untilMs: number): Keyring {
+  const { serviceAccount: signing, rotation } = keyring;
+  const isRotated = rotation?.keys.includes("service-account") === true;
+  const former = (signing?.former ?? []).map((key) =>
+    isRotated ? { ...key, untilMs: Math.min(key.untilMs ?? untilMs, untilMs) } : key,
+  );
+  return {
+    ...inPhase(keyring, "retire", (authority) => ({ ...authority, alsoTrusted: [] })),
+    serviceAccount: signing && { ...signing, former },
+  };
+}
+
+/** @returns undefined if no former service account key has expired */
+export function withoutExpiredKeys(keyring: Keyring, nowMs: number): Keyring | undefined {
+  const { serviceAccount: signing } = keyring;
+  const former = signing?.former.filter(({ untilMs = Infinity }) => nowMs < untilMs) ?? [];
+  if (signing === undefined || former.length === signing.former.length) return undefined;
+  return { ...keyring, serial: keyring.serial + 1, serviceAccount: { ...signing, former } };
+}
+
+/** The newer of two, with the Secrets' keys of both (I2). Two leaders may have written the same serial. */
+export function mergeKeyrings(left: Keyring, right: Keyring): Keyring {
+  const order = left.serial - right.serial || (JSON.stringify(left) < JSON.stringify(right) ? -1 : 1);
+  return order < 0 ? withSecretsKeys(right, left.secrets.keys) : withSecretsKeys(left, right.secrets.keys);
+}
+
+/** Adds keys that only decrypt. */
+export function withSecretsKeys(keyring: Keyring, keys: readonly SecretsKey[]): Keyring {
+  const { secrets, serial } = keyring;
+  const added = keys.filter(({ name }) => !secrets.keys.some((known) => known.name === name));
+  if (added.length === 0) return keyring;
+  return { ...keyring, serial: serial + 1, secrets: { ...secrets, keys: [...secrets.keys, ...added] } };
+}
+
+function inPhase(keyring: Keyring, phase: KeyPhase, change: (authority: Authority) => Authority): Keyring {
+  const { rotation, serial } = keyring;
+  const authorities = { ...keyring.authorities };
+  for (const name of authorityNames) {
+    const authority = authorities[name];
+    if (authority !== undefined && rotation?.keys.includes(name) === true) authorities[name] = change(authority);
+  }
+  return { ...keyring, serial: serial + 1, rotation: rotation && { ...rotation, phase }, authorities };
+}

@@ -1,0 +1,117 @@
+// The routes of a server's port that deal with keys and with the ledger of certificates. None needs a quorum.
+import type { IncomingMessage } from "node:http";
+import type { TLSSocket } from "node:tls";
+import { readKeyring, requireKeyPair } from "@triarch/data-dir";
+import { expectedStoreId, mergeKeyrings } from "@triarch/host-plan";
+import { messageOf } from "@triarch/operation";
+import {
+  addToLedger,
+  dayMs,
+  ledgerEntryOf,
+  mergeLedgers,
+  parseCsr,
+  parseLedgerEntries,
+  readLedger,
+  signCsr,
+  type LedgerEntry,
+} from "@triarch/pki";
+import { HttpFailure, readJson } from "@triarch/supervisor";
+import { parseKeysMessage, type KeysMessage } from "../keys/keys-message.ts";
+import { readQuorum } from "../reconcile/store-members.ts";
+import type { PortRoutesOptions } from "./port-routes.ts";
+import { callerOf, isAdministrator, requireAdministrator } from "./supervisor-port.ts";
+
+/** The response to POST /v1/renew, whose request is `{ csrPem }`. */
+export interface Renewal {
+  readonly caPem: string;
+  readonly certificatePem: string;
+}
+
+const csrBytesMax = 16 * 1024;
+/** Bounds what the holder of one kubeconfig can add to the ledger. */
+const renewalsMax = 32;
+
+export async function handleKeyRoute(request: IncomingMessage, options: PortRoutesOptions): Promise<unknown> {
+  if (request.url === "/v1/renew") return renew(request, options);
+  requireAdministrator(request, "keys and certificates");
+  if (request.url === "/v1/secrets-keys") return (await readKeyring(options.host.paths.pki)).secrets;
+  const body = await readJson(request);
+  return request.url === "/v1/keys" ? exchangeKeys(body, options) : exchangeLedger(body, options);
+}
+
+/** Only for members, so that a removed server which still runs does not receive the keys that are to shut it out. */
+async function exchangeKeys(body: unknown, { host, supervised }: PortRoutesOptions): Promise<KeysMessage> {
+  const { member } = Object(body) as { readonly member?: unknown };
+  const { topology, desired, paths } = host;
+  const found = await readQuorum(topology, [desired.endpoint.etcdUrl], expectedStoreId(desired));
+  if (typeof member !== "string" || !(found?.quorum.members ?? desired.servers).some(({ id }) => id === member))
+    throw new HttpFailure(403, "only a member of the store receives the keys");
+  const offered = parseKeysMessage(body);
+  const nowMs = Date.now();
+  const own = { keyring: await readKeyring(paths.pki), ledger: await readLedger(paths.pki, nowMs) };
+  const merged = {
+    keyring: mergeKeyrings(own.keyring, offered.keyring),
+    ledger: mergeLedgers([own.ledger, offered.ledger], nowMs),
+  };
+  // An offer begins a pass, so two servers that took every one would keep each other busy.
+  if (JSON.stringify(merged) !== JSON.stringify(own)) supervised().reconciler.offerKeys(offered);
+  return own;
+}
+
+/** POST /v1/certificates adds `entries` to the ledger, and returns all of it. */
+async function exchangeLedger(
+  body: unknown,
+  { host, supervised }: PortRoutesOptions,
+): Promise<{ readonly ledger: readonly LedgerEntry[] }> {
+  const { entries = [] } = Object(body) as { readonly entries?: unknown };
+  let added: readonly LedgerEntry[];
+  try {
+    added = parseLedgerEntries(entries);
+  } catch (error) {
+    throw new HttpFailure(400, messageOf(error));
+  }
+  if (added.length > 0) {
+    await addToLedger(host.paths.pki, added);
+    supervised().reconciler.wake();
+  }
+  return { ledger: await readLedger(host.paths.pki, Date.now()) };
+}
+
+/** The new certificate has the caller's names and expiry, and is revoked with the caller's. */
+async function renew(request: IncomingMessage, { host, supervised }: PortRoutesOptions): Promise<Renewal> {
+  const caller = callerOf(request);
+  const nowMs = Date.now();
+  const ledger = await readLedger(host.paths.pki, nowMs);
+  const own = ledger.find(({ id }) => id === caller?.serialNumber);
+  if (caller === undefined || !(isAdministrator(request) || (own !== undefined && own.server === undefined)))
+    throw new HttpFailure(
+      403,
+      "only a certificate from `triarch kubeconfig` can be renewed",
+      "ask an administrator for a new kubeconfig",
+    );
+  const expiresAtMs = Date.parse((request.socket as TLSSocket).getPeerCertificate().valid_to);
+  const renews = own?.renews ?? caller.serialNumber;
+  if (ledger.filter((entry) => entry.renews === renews).length >= renewalsMax)
+    throw new HttpFailure(
+      429,
+      `this kubeconfig has been renewed ${renewalsMax} times`,
+      "ask an administrator for a new one",
+    );
+  const csrPem = String((Object(await readJson(request, csrBytesMax)) as Record<string, unknown>)["csrPem"]);
+  await parseCsr(csrPem).catch((error: unknown) => {
+    throw new HttpFailure(400, messageOf(error));
+  });
+  const ca = await requireKeyPair(host.paths, "ca");
+  const { commonName, organizations } = caller;
+  const validityDays = Math.max(1_000, expiresAtMs - nowMs) / dayMs;
+  const certificatePem = await signCsr(ca, csrPem, {
+    commonName,
+    organizations,
+    usages: ["client"],
+    nowMs,
+    validityDays,
+  });
+  await addToLedger(host.paths.pki, [{ ...ledgerEntryOf(certificatePem, ca.certificatePem), renews }]);
+  supervised().reconciler.wake();
+  return { caPem: ca.certificatePem, certificatePem };
+}
