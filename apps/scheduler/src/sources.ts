@@ -93,7 +93,7 @@ function ownerSelector(sources: Sources, namespace: string, owner: OwnerReferenc
 }
 
 const identityFields = ["name", "namespace", "uid", "resourceVersion"] as const;
-const podMetadataFields = [...identityFields, "labels", "ownerReferences", "deletionTimestamp"] as const;
+const podMetadataFields = [...identityFields, "generation", "labels", "ownerReferences", "deletionTimestamp"] as const;
 const podSpecFields = [
   "nodeName",
   "schedulerName",
