@@ -87,7 +87,7 @@ async function renew(request: IncomingMessage, { host, supervised }: PortRoutesO
     throw new HttpFailure(
       403,
       "only a certificate from `triarch kubeconfig` can be renewed",
-      "ask an administrator for a new kubeconfig",
+      "get a new kubeconfig from an administrator",
     );
   const expiresAtMs = Date.parse((request.socket as TLSSocket).getPeerCertificate().valid_to);
   const renews = own?.renews ?? caller.serialNumber;
@@ -95,7 +95,7 @@ async function renew(request: IncomingMessage, { host, supervised }: PortRoutesO
     throw new HttpFailure(
       429,
       `this kubeconfig has been renewed ${renewalsMax} times`,
-      "ask an administrator for a new one",
+      "get a new one from an administrator",
     );
   const csrPem = String((Object(await readJson(request, csrBytesMax)) as Record<string, unknown>)["csrPem"]);
   await parseCsr(csrPem).catch((error: unknown) => {
