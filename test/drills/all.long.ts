@@ -10,7 +10,10 @@ t.test("drill run all", { skip: await needs(needsContainers()) }, async (t) => {
   await cluster.up(["--timing", "fast"]);
   await cluster.mustTriarch(["snapshot", "schedule", "--continuous"]);
   const { stdout, exitCode } = await cluster.triarch(["drill", "run", "all", "-o", "json"], { timeoutMs: 1_800_000 });
-  for (const { drill, checks } of JSON.parse(stdout) as DrillReport[]) {
+  const reports = JSON.parse(stdout) as DrillReport[];
+  const skipped = reports.filter(({ result }) => result === "skipped").map(({ drill }) => drill);
+  t.strictSame(skipped, ["zone-loss", "worker-replace"], "this cluster has no zones and no NodePool");
+  for (const { drill, checks } of reports.filter(({ result }) => result !== "skipped")) {
     t.strictSame(
       checks.filter(({ result }) => result !== "passed"),
       [],

@@ -24,6 +24,7 @@ t.test("an address that a server cannot hold is rejected with a remedy", async (
     ["198.51.100.11", {}, /is an address of s1/],
     ["192.0.2.100", { address: "192.0.2.100" }, /is an address of s1/],
     ["192.0.3.1", {}, /is not in a subnet of s1, which has 192.0.2.11\/24/],
+    ["192.0.3.1", { address: "192.0.3.11" }, /no subnet of an interface of s1 that is up/],
     ["192.0.2.0", {}, /is reserved/],
     ["192.0.2.255", {}, /is reserved/],
     ["2001:db8::9", {}, /IP family/],

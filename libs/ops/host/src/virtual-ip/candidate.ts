@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { ownEndpoint, type HostPaths, type HostSpec } from "@triarch/data-dir";
 import { planVirtualIp, virtualIpReport, type VirtualIpView } from "@triarch/host-plan";
-import { messageOf, OperationError } from "@triarch/operation";
+import { hasFailed, messageOf, OperationError } from "@triarch/operation";
 import type { VirtualIpResponse } from "../peers/virtual-ip-probe.ts";
 import { ApiWatch } from "./api-watch.ts";
 import { Assignment, removeLeftOverFilter } from "./assignment.ts";
@@ -34,7 +34,7 @@ export class Candidate {
   #api: { readonly url: string; readonly watch: ApiWatch } | undefined;
   #held: { readonly epoch: number; readonly assignment: Assignment } | undefined;
   #standing = { canHold: false, sinceMs: performance.now() };
-  #failure: { readonly problem: string; readonly untilMs: number } | undefined;
+  #failure: { readonly problem: string; readonly untilMs: number; readonly isOfLink: boolean } | undefined;
   #epochSeen = 0;
   #withdrawal: "none" | "draining" | "withdrawn" = "none";
 
@@ -139,6 +139,7 @@ export class Candidate {
 
   async #step(): Promise<void> {
     if (this.#held?.assignment.hasExpired === true) await this.#release("it expired while this supervisor was paused");
+    this.#recheckLink();
     const action = planVirtualIp(this.#view());
     if (action.kind === "claim") return this.#claim(action.epoch);
     if (action.kind === "release") return this.#release(action.reason);
@@ -148,6 +149,13 @@ export class Candidate {
     if (action.isContested) assignment.restartAnnouncements();
     // An announcement must not follow the successor's.
     if (this.#withdrawal === "none" && this.#canHold()) assignment.announce();
+  }
+
+  /** A link that was down has no addresses. Without this, only a successful claim would clear the problem. */
+  #recheckLink(): void {
+    if (this.#failure?.isOfLink !== true || performance.now() < this.#failure.untilMs) return;
+    findLink(this.address, this.#host.spec, networkInterfaces());
+    this.#failure = undefined;
   }
 
   async #claim(epoch: number): Promise<void> {
@@ -175,7 +183,7 @@ export class Candidate {
     const remedy = error instanceof OperationError ? error.remedy : undefined;
     const problem = [messageOf(error), remedy ?? []].flat().join("; ");
     if (problem !== this.#failure?.problem) this.#say(`cannot hold the virtual IP: ${problem}`);
-    this.#failure = { problem, untilMs: performance.now() + failureBackoffMs };
+    this.#failure = { problem, untilMs: performance.now() + failureBackoffMs, isOfLink: hasFailed(error, "usage") };
     await this.#release("it could not be assigned or announced");
   }
 }

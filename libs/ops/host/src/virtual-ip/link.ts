@@ -30,7 +30,9 @@ export function findLink(address: string, host: HostOutline, interfaces: Interfa
     throw reject(`is not served with --bind-address on ${host.name}`, 'use --advertise-address and --bind-address ""');
   const subnet = assigned.find(({ cidr }) => containsAddress(cidr, address));
   if (subnet === undefined) {
-    const own = assigned.find((info) => info.address === host.address)?.cidr ?? host.address;
+    const own = assigned.find((info) => info.address === host.address)?.cidr;
+    if (own === undefined)
+      throw reject(`is in no subnet of an interface of ${host.name} that is up`, `check its link, or ${unusedRemedy}`);
     throw reject(`is not in a subnet of ${host.name}, which has ${own}`, `${unusedRemedy}, or ${proxyRemedy}`);
   }
   if (isReservedIn(subnet.cidr, address)) throw reject(`is reserved in the subnet ${subnet.cidr}`, unusedRemedy);
