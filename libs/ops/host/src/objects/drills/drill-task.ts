@@ -63,13 +63,14 @@ export class DrillTask implements LeaderTask {
   }
 
   /** The drill may run on the server that led before. */
-  async #awaitResult({ topology, writeProgress }: LeaderPass, turn: DrillTurn): Promise<void> {
+  async #awaitResult(pass: LeaderPass, turn: DrillTurn): Promise<void> {
+    const { topology } = pass;
     const key = `${turn.drill} ${turn.window}`;
     if (this.#turn.key !== key) this.#turn = { key, sinceMs: performance.now() };
     if (performance.now() - this.#turn.sinceMs > scheduledDrillMsMax)
       await ensureRecord(topology, turn, "the server that ran it reported no result");
     const drill = await callApi<DrillObject>(topology, `${drillsPath}/${turn.drill}`);
-    if (drill === undefined || hasRecord(drill, turn.window)) await writeProgress(undefined);
+    if (drill === undefined || hasRecord(drill, turn.window)) await pass.writeProgress(undefined);
   }
 }
 
