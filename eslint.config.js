@@ -11,6 +11,7 @@ const coreFolders = workspacePackages(import.meta.dirname)
 const folderOrders = {
   "libs/ops/host-plan": ["lifecycle", "rollout", "virtual-ip", "keys", "host", "model", "settings"],
   "libs/ops/archive": ["controller", "replay", "storage", "format", "catalog", "policy"],
+  "libs/ops/console": ["server", "topics", "actions", "cluster"],
   "libs/ops/supervisor": ["faults", "control", "processes"],
   "libs/ops/data-dir": ["access", "processes", "credentials", "topology", "specs", "settings"],
   "libs/ops/host": ["run", "virtual-ip", "reconcile", "keys", "peers", "objects", "join", "machine"],
@@ -71,7 +72,7 @@ export default tseslint.config(
     ],
   },
   {
-    files: ["**/*.ts"],
+    files: ["**/*.{ts,tsx}"],
     extends: [tseslint.configs.recommendedTypeChecked],
     languageOptions: { parserOptions: { projectService: true, tsconfigRootDir: import.meta.dirname } },
     plugins: { layers: layersPlugin, imports: importOrderPlugin },

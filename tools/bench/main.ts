@@ -15,9 +15,11 @@
 //   memory       a master's resident memory per stored byte, after writing and after a restart
 //   controllers  pods created and collected per second, CPU and memory, beside kube-controller-manager if on the PATH
 //   scheduler    pods bound per second, CPU and memory, beside Kubernetes if on the PATH; cost per pod as the cluster fills
+//   console      first paint and response times of the console in Chromium, with 1,000 nodes and 10,000 pods
 // Each figure is a median of the rounds. Machines are shared and noisy: compare only within one run.
 import { parseArgs } from "node:util";
 import { benchApi } from "./api/bench-api.ts";
+import { benchConsole } from "./console.ts";
 import { benchControllers } from "./controllers/bench-controllers.ts";
 import { benchDrills } from "./drills.ts";
 import { benchEtcd } from "./etcd/bench-etcd.ts";
@@ -57,6 +59,7 @@ const benchmarks: Readonly<Record<string, () => Promise<string>>> = {
   node: () => benchNode(options),
   proxy: () => benchProxy(options),
   raft: () => benchRaft(options),
+  console: () => benchConsole(options),
   controllers: () => benchControllers(options),
   drills: () => benchDrills(options),
   etcd: () => benchEtcd(options),

@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, renameSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { build, type BuildOptions, type OutputFile } from "esbuild";
-import { commandEntries, programEntries, testingEntry } from "./entries.ts";
+import { commandEntries, pageEntries, programEntries, testingEntry } from "./entries.ts";
 import { deferredDockerModules, lazyBuiltins, lazyUndici, pureLibraries } from "./plugins.ts";
 
 /** Bundled CommonJS dependencies still call `require` for Node's modules. */
@@ -42,6 +42,15 @@ export async function bundle(top: string): Promise<string[]> {
     build({ ...programs, entryPoints: programEntries }),
     build({ ...programs, entryPoints: commandEntries, define: { ...programs.define, "import.meta.main": "false" } }),
     build({ ...common, target: "node18", entryPoints: { testing: testingEntry } }),
+    build({
+      ...common,
+      platform: "browser",
+      target: ["chrome123", "firefox120", "safari17.5"],
+      entryPoints: [...pageEntries],
+      loader: { ".html": "copy", ".svg": "copy" },
+      minify: true,
+      legalComments: "none",
+    }),
   ]);
   const files = results.flatMap((result) => result.outputFiles);
   checkWorkerEntries(files);

@@ -22,5 +22,12 @@ export const commandEntries: Readonly<Record<string, string>> = {
   "test-server": "apps/triarch/src/testing/test-server.ts",
 };
 
+/** The console's page, for the browser. Its stylesheet is imported by the script, and gets the same name. */
+export const pageEntries: readonly { readonly in: string; readonly out: string }[] = [
+  { in: "apps/console/src/main.tsx", out: "console-page" },
+  { in: "apps/console/src/index.html", out: "console-page" },
+  { in: "apps/console/src/icon.svg", out: "console-icon" },
+];
+
 /** Runs in the user's own process, on Node 18 or later. */
 export const testingEntry = "apps/triarch/src/testing/index.ts";

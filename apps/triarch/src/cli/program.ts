@@ -3,6 +3,7 @@ import { version } from "@triarch/operation";
 import { releaseSignals } from "./action.ts";
 import { registerCompletionCommand } from "./completion.ts";
 import { registerConfigCommands } from "./config.ts";
+import { registerConsoleCommand } from "./console.ts";
 import { registerDrillCommands } from "./drill.ts";
 import { registerHostAdminCommands } from "./host-admin.ts";
 import { registerHostCommands } from "./host.ts";
@@ -32,6 +33,7 @@ export function buildProgram(): Command {
   registerImageCommands(program);
   registerWalCommands(program);
   registerDrillCommands(program);
+  registerConsoleCommand(program);
   registerRelayCommands(program);
   registerCompletionCommand(program);
   program.command("supervise <plan>", { hidden: true }).action(async (plan: string) => {

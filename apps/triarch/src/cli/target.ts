@@ -8,9 +8,12 @@ import { dataDir } from "./options.ts";
  * Adds --data-dir and --kubeconfig. $KUBECONFIG applies when no data directory is given or found.
  * @param needsCluster false for a call that works on files alone, which $KUBECONFIG must not redirect
  */
-export function targeting(command: Command, needsCluster: (command: Command) => boolean = () => true): Command {
-  const description =
-    "an administrator's kubeconfig, to work from another machine (default: $KUBECONFIG, if there is no data directory)";
+export function targeting(
+  command: Command,
+  needsCluster: (command: Command) => boolean = () => true,
+  kubeconfig = "an administrator's kubeconfig",
+): Command {
+  const description = `${kubeconfig}, to work from another machine (default: $KUBECONFIG, if there is no data directory)`;
   return command
     .addOption(dataDir())
     .addOption(new Option("--kubeconfig <file>", description).conflicts(["dataDir", "endpoints"]))

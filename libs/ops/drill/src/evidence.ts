@@ -10,6 +10,8 @@ export interface Evidence {
   readonly cluster: DrillReport["cluster"];
   readonly startedAtMs: number;
   readonly faults: FaultSpan[];
+  /** Those that are in effect. Each moves to `faults` when it is healed. */
+  activeFaults?: readonly Omit<FaultSpan, "healedAtMs">[];
   /** Steps that failed. */
   readonly errors: string[];
   endedAtMs: number;

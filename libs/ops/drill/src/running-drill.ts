@@ -71,6 +71,7 @@ export class RunningDrill implements Drill {
 
   constructor(parts: DrillParts, leader: ServerEndpoint) {
     this.#parts = parts;
+    parts.evidence.activeFaults = this.#active;
     this.servers = parts.servers;
     this.leader = leader;
     this.voterCount = parts.members.withRole("follower").length + 1;

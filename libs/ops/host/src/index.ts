@@ -40,3 +40,4 @@ export { callServer } from "./join/join-client.ts";
 export type { ClusterInfo } from "./join/protocol.ts";
 export { countSecretsByKey } from "./objects/keys/stored-secrets.ts";
 export { type Renewal } from "./run/key-routes.ts";
+export { needsEviction } from "./objects/drain.ts";

@@ -16,7 +16,7 @@ export {
   type SnapshotObjects,
 } from "./snapshot-objects.ts";
 export { objectHistory, type HistoryEntry, type HistoryOptions } from "./object-history.ts";
-export { namesPoint, type PointOptions } from "./point-options.ts";
+export { namesPoint, parseTime, systemNow, type PointOptions } from "./point-options.ts";
 export { s3Location, s3Object, type S3Options } from "./s3-options.ts";
 export { snapshotFailure } from "./snapshot-file.ts";
 export { archiveFailure, openArchive, openSnapshot, type OpenSnapshot, type SourceOptions } from "./source.ts";

@@ -52,7 +52,7 @@ export const testPackages: readonly SystemPackage[] = [
   { name: "docker-registry", purpose: "image pulls", present: () => hasCommand("docker-registry") },
   { name: "strace", purpose: "disk faults in drills", present: () => hasCommand("strace") },
   { name: "faketime", purpose: "wrong clocks in drills", present: () => hasCommand("faketime") },
-  { name: "chromium", purpose: "drill reports", present: () => hasCommand("chromium") },
+  { name: "chromium", purpose: "the console and drill reports", present: () => hasCommand("chromium") },
   { name: "prometheus", purpose: "promtool", present: () => hasCommand("promtool") },
   { name: "etcd-server", purpose: "a real etcd to compare with", present: () => hasCommand("etcd") },
 ];

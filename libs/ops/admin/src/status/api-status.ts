@@ -71,7 +71,7 @@ export async function readOwnNode(client: KubeClient, name: string): Promise<Api
 }
 
 /** The holders of the components' Leases, and every node. */
-async function componentsAndNodes(client: KubeClient): Promise<Pick<ApiStatus, "components" | "nodes">> {
+export async function componentsAndNodes(client: KubeClient): Promise<Pick<ApiStatus, "components" | "nodes">> {
   const leasesIn = async (namespace: string) =>
     new Map(
       (await client.list<Lease>(resourceRefs.leases, { namespace })).items.map((lease) => [

@@ -65,7 +65,8 @@ export function statusReader(target: ClusterTarget): () => Promise<ClusterStatus
   };
 }
 
-async function clusterStatus(cluster: ClusterConnection): Promise<ClusterStatus> {
+/** The status through a connection that the caller keeps. */
+export async function clusterStatus(cluster: ClusterConnection): Promise<ClusterStatus> {
   const { directory } = cluster;
   const machine = directory && (await machineFacts(directory));
   const masters = directory === undefined ? [] : topologyOf(directory).masters;

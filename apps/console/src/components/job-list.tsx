@@ -1,0 +1,59 @@
+// The running actions, and the last one that has ended.
+import { useState, type ReactNode } from "react";
+import type { Job } from "@triarch/console-model";
+import { useShell } from "../live/shell-context.ts";
+import { useConnection } from "../live/use-topic.ts";
+import { Badge, Message, ProblemText } from "./text.tsx";
+
+const states = {
+  running: { tone: "accent", text: "Running" },
+  succeeded: { tone: "good", text: "Done" },
+  failed: { tone: "bad", text: "Failed" },
+  stopped: { tone: "neutral", text: "Stopped" },
+} as const;
+const dismissedKey = "dismissed-job";
+
+export function JobList(): ReactNode {
+  const { jobs } = useShell();
+  const [dismissed, setDismissed] = useState(() => sessionStorage.getItem(dismissedKey));
+  const dismiss = (id: string): void => {
+    sessionStorage.setItem(dismissedKey, id);
+    setDismissed(id);
+  };
+  const lastEnded = jobs.find(({ state }) => state !== "running");
+  const shown = jobs.filter((job) => job.state === "running" || (job === lastEnded && job.id !== dismissed));
+  return (
+    <div className="jobs" role="status" aria-label="Actions">
+      {shown.map((job) => (
+        <JobLine key={job.id} job={job} onDismiss={() => dismiss(job.id)} />
+      ))}
+    </div>
+  );
+}
+
+function JobLine({ job, onDismiss }: { readonly job: Job; readonly onDismiss: () => void }): ReactNode {
+  const connection = useConnection();
+  const { tone, text } = states[job.state];
+  const isRunning = job.state === "running";
+  return (
+    <div className="job">
+      <Badge tone={tone}>{text}</Badge>
+      <div>
+        <strong>{job.title}</strong> <span className="muted">{job.summary}</span>
+        {job.problem && (
+          <p>
+            <ProblemText problem={job.problem} />
+          </p>
+        )}
+        {job.notes.map((note, i) => (
+          <p key={i} className="muted">
+            <Message text={note} />
+          </p>
+        ))}
+      </div>
+      <button className="small" onClick={isRunning ? () => void connection.stop(job.id) : onDismiss}>
+        {isRunning ? "Stop" : "Dismiss"}
+      </button>
+    </div>
+  );
+}

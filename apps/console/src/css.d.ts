@@ -1,0 +1,2 @@
+// The build bundles the stylesheets that a module imports.
+declare module "*.css";

@@ -1,0 +1,24 @@
+// `triarch console`.
+import { once } from "node:events";
+import { createInterface } from "node:readline";
+import { startConsole, type ConsoleOptions } from "@triarch/console";
+import type { ClusterTarget } from "@triarch/data-dir";
+import { openInBrowser } from "../output/browser.ts";
+
+type ConsoleFlags = ClusterTarget & ConsoleOptions["backups"] & { readonly port?: number; readonly open: boolean };
+
+export async function consoleCommand(flags: ConsoleFlags, signal: AbortSignal): Promise<number> {
+  const { dataDir, kubeconfig, port = 0, open, ...backups } = flags;
+  await using cleanup = new AsyncDisposableStack();
+  const options = { target: { dataDir, kubeconfig }, backups, port, assetsFolder: import.meta.dirname };
+  const running = cleanup.adopt(await startConsole(options), (started) => started.close());
+  const printLink = (): void => console.log(running.newLink());
+  console.error(
+    "This link signs one browser in, within ten minutes. Enter prints another, and Ctrl-C ends the console.",
+  );
+  printLink();
+  if (open) await openInBrowser(() => running.newLink(), cleanup);
+  cleanup.adopt(createInterface({ input: process.stdin }).on("line", printLink), (lines) => lines.close());
+  if (!signal.aborted) await once(signal, "abort");
+  return 0;
+}

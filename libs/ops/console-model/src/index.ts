@@ -1,0 +1,13 @@
+export { describeAction, type Action, type ActionDescription, type CommandContext } from "./actions.ts";
+export { diffCommand, historyCommand, pointOptionsOf, previewCommand } from "./backup-commands.ts";
+export type { PointOptions } from "./backup-commands.ts";
+export { commandLine } from "./command-line.ts";
+export { sessionRejectedCode, socketProtocol } from "./protocol.ts";
+export type { ClientMessage, Problem, ServerMessage, TopicName, Topics } from "./protocol.ts";
+export type * from "./views/backups.ts";
+export type * from "./views/drills.ts";
+export type * from "./views/hosts.ts";
+export type * from "./views/jobs.ts";
+export type * from "./views/overview.ts";
+export type * from "./views/page.ts";
+export type * from "./views/workloads.ts";

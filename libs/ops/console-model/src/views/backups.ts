@@ -1,0 +1,45 @@
+export interface Backups {
+  readonly location: string;
+  /** Newest first, like `snapshots`. */
+  readonly windows: readonly { readonly server: string; readonly fromMs: number; readonly untilMs: number }[];
+  readonly snapshots: readonly {
+    readonly name: string;
+    readonly server: string;
+    readonly atMs: number;
+    readonly revision: number;
+    readonly size: string;
+  }[];
+  readonly notes: readonly string[];
+}
+
+/** The first rows of a result, with what the source reported while it was read. */
+export interface Findings<Row> {
+  readonly rows: readonly Row[];
+  readonly omitted: number;
+  readonly notes: readonly string[];
+}
+
+export type Comparison = Findings<{
+  readonly change: "added" | "deleted" | "changed";
+  readonly resource: string;
+  readonly namespace: string;
+  readonly name: string;
+  /** Shortened JSON. The values of a Secret are hidden. */
+  readonly fields: readonly { readonly path: string; readonly before: string; readonly after: string }[];
+}>;
+
+/** Newest first. */
+export type ObjectHistory = Findings<{
+  readonly atMs: number;
+  readonly isExact: boolean;
+  readonly revision: number;
+  readonly change: string;
+  readonly namespace: string;
+  readonly manager: string;
+  readonly fields: readonly string[];
+}>;
+
+export interface RestorePreview extends Findings<{ readonly label: string; readonly outcome: string }> {
+  /** The point that was read, in a form that does not move as time passes. */
+  readonly point: string;
+}

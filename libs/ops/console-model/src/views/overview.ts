@@ -1,0 +1,39 @@
+import type { Problem } from "../protocol.ts";
+import type { Tone } from "./page.ts";
+
+export interface Overview {
+  readonly isAdministrator: boolean;
+  readonly isAvailable: boolean;
+  readonly tone: Tone;
+  readonly headline: string;
+  /** What to type while the cluster is not available, the safest first. */
+  readonly nextSteps: readonly { readonly when: string; readonly command: string }[];
+  readonly servers: readonly ServerCard[];
+  /** Absent if the nodes cannot be read. */
+  readonly workers?: { readonly ready: number; readonly notReady: number } | undefined;
+  readonly problems: readonly Problem[];
+  readonly problemsOmitted: number;
+  /** One line, if there have ever been backups. */
+  readonly backups?: string | undefined;
+}
+
+export interface ServerCard {
+  readonly name: string;
+  readonly address: string;
+  /** `serving` and `not ready` are all that a user may learn who cannot read the Host objects. */
+  readonly role: "leader" | "follower" | "learner" | "no leader" | "unreachable" | "serving" | "not ready";
+  readonly zone: string;
+  /** Known only to an administrator. */
+  readonly log?: { readonly term: number; readonly lag: number } | undefined;
+  /** The Leases and the virtual IP that it holds. */
+  readonly holds: readonly string[];
+  readonly maintenance?: string | undefined;
+}
+
+/** All API servers together, without watches and streams. Latencies are null if there was no request. */
+export interface TrafficPoint {
+  readonly atMs: number;
+  readonly requestsPerSecond: number;
+  readonly p50Ms: number | null;
+  readonly p99Ms: number | null;
+}

@@ -1,0 +1,96 @@
+// Carries out an action with the functions that the CLI calls, and with the user's credentials.
+import { existsSync } from "node:fs";
+import { resolve } from "node:path";
+import {
+  beginMaintenance,
+  cordonNode,
+  drainNode,
+  endMaintenance,
+  saveSnapshot,
+  transferLeadership,
+} from "@triarch/admin";
+import { assertNever } from "@triarch/base";
+import { resourceRefs } from "@triarch/client";
+import { pointOptionsOf, type Action } from "@triarch/console-model";
+import { MemberAccess } from "@triarch/data-dir";
+import { bytesText, OperationError } from "@triarch/operation";
+import { restoreNamespace, type ObjectOutcome } from "@triarch/recovery";
+import { findBackups } from "../cluster/backup-source.ts";
+import type { Connection } from "../cluster/connection.ts";
+import type { ConsoleSettings } from "../cluster/settings.ts";
+import type { DrillRunner } from "./drill-runner.ts";
+import type { JobContext } from "./jobs.ts";
+
+export interface ActionContext extends JobContext {
+  readonly connection: Connection;
+  readonly settings: ConsoleSettings;
+  readonly drills: DrillRunner;
+}
+
+const drainTimeoutMs = 600_000;
+
+/** @returns the outcome as a sentence */
+export async function runAction(action: Action, context: ActionContext): Promise<string> {
+  const { connection, progress, signal } = context;
+  const waiting = { timeoutMs: drainTimeoutMs, progress, signal };
+  switch (action.kind) {
+    case "moveLeader": {
+      const { target } = await transferLeadership(MemberAccess.of(await connection.administration()), action.server);
+      return `${target.name} leads.`;
+    }
+    case "maintenance":
+      await (action.isOn ? beginMaintenance : endMaintenance)(await connection.administration(), action.host, waiting);
+      return action.isOn ? `${action.host} may be turned off.` : `${action.host} is not in maintenance.`;
+    case "cordon":
+      await cordonNode(await connection.client(), action.node, action.isOn);
+      return `${action.node} is ${action.isOn ? "cordoned" : "schedulable"}.`;
+    case "drain":
+      await drainNode(await connection.client(), action.node, waiting);
+      return `${action.node} is drained.`;
+    case "scale": {
+      const { resource, namespace, name, replicas } = action;
+      const ref = resource === "deployments" ? resourceRefs.deployments : resourceRefs.statefulSets;
+      const client = await connection.client();
+      await client.patch(ref, { namespace, name }, { spec: { replicas } }, { type: "merge", subresource: "scale" });
+      return `${name} is set to ${replicas} replicas.`;
+    }
+    case "drill":
+      await connection.administration();
+      return context.drills.run(action.name, context.settings, context);
+    case "save":
+      return save(resolve(action.file), context);
+    case "restore":
+      return restore(action, context);
+    default:
+      return assertNever(action);
+  }
+}
+
+async function save(file: string, { connection, settings, progress, signal }: ActionContext): Promise<string> {
+  await connection.administration();
+  if (existsSync(file)) throw new OperationError("alreadyExists", `${file} exists`, { remedy: "choose another name" });
+  const { keyFile } = settings.backups;
+  const options = { ...connection.target, ...(keyFile !== undefined && { keyFile }) };
+  const { revision, sizeBytes } = await saveSnapshot(file, options, progress, signal);
+  return `Saved revision ${revision} to ${file} (${bytesText(sizeBytes)}).`;
+}
+
+async function restore(
+  { namespace, point }: Extract<Action, { kind: "restore" }>,
+  { connection, settings, progress, signal }: ActionContext,
+): Promise<string> {
+  const { location, options } = await findBackups(connection, settings.backups);
+  let created = 0;
+  const { failed } = await progress.step("Restoring", (step) => {
+    const report = ({ label, outcome }: ObjectOutcome): void => {
+      step.detail(label);
+      if (outcome.startsWith("created")) created += 1;
+      if (outcome.startsWith("FAILED") || outcome.includes(";")) progress.note(`${label} ${outcome}`);
+    };
+    return restoreNamespace(location, { ...options, ...pointOptionsOf(point), namespace }, report, signal);
+  });
+  if (failed === 0) return `Created ${created} objects in ${namespace}.`;
+  throw new OperationError("rejected", `${failed} objects could not be created, and ${created} were`, {
+    remedy: "correct the causes and restore again; existing objects stay as they are",
+  });
+}

@@ -1,0 +1,24 @@
+// What the overview and the hosts view are made from.
+import type { NamedHostStatus } from "@triarch/admin";
+import type { Problem, ServerCard } from "@triarch/console-model";
+import type { ClusterObject } from "@triarch/host";
+
+export interface ClusterFacts {
+  /** `remote`: an administrator's on another machine. `api`: only what the Kubernetes API lets this user read. */
+  readonly access: "local" | "server" | "remote" | "api";
+  readonly isAvailable: boolean;
+  readonly failuresTolerated: number | undefined;
+  readonly servers: readonly ServerFacts[];
+  /** Undefined, like `nodes` and `object`, where it could not be read. */
+  readonly hosts: readonly NamedHostStatus[] | undefined;
+  readonly nodes: readonly { readonly ready: boolean }[] | undefined;
+  readonly object: ClusterObject | undefined;
+  readonly components: readonly { readonly name: string; readonly holder: string }[];
+  readonly virtualIpHolders: readonly string[];
+  readonly problems: readonly Problem[];
+  readonly backups: string | undefined;
+  /** Every API server that the user can reach directly. */
+  readonly apiUrls: readonly string[];
+}
+
+export type ServerFacts = Pick<ServerCard, "name" | "address" | "role" | "log">;

@@ -1,0 +1,55 @@
+// Reads the state of the cluster as `triarch status` does, which needs no quorum. A user who may not do that gets what
+// the API allows.
+import { clusterStatus, readClusterObject, snapshotLine } from "@triarch/admin";
+import { systemClock } from "@triarch/base";
+import type { ClusterConnection } from "@triarch/data-dir";
+import { ApiFacts } from "./api-facts.ts";
+import type { Connection } from "./connection.ts";
+import type { ClusterFacts } from "./facts.ts";
+import { cachedRead } from "./lifetime.ts";
+
+/** Each read lists the nodes, so a large cluster is read less often: every 5 s with 1,000 nodes. */
+const ageMsMin = 900;
+const ageMsPerNode = 4;
+
+export function factsReader(connection: Connection): () => Promise<ClusterFacts> {
+  const fromApi = new ApiFacts(connection);
+  let nodeCount = 0;
+  const read = async (): Promise<ClusterFacts> => {
+    const isRemote = connection.target.kubeconfig !== undefined;
+    const cluster = await connection.administration().catch((error: unknown) => {
+      if (!isRemote) throw error;
+      return undefined;
+    });
+    const facts = cluster === undefined ? await fromApi.read() : await administratorFacts(cluster, connection);
+    nodeCount = facts.nodes?.length ?? 0;
+    return facts;
+  };
+  return cachedRead(systemClock, () => ageMsMin + nodeCount * ageMsPerNode, read);
+}
+
+async function administratorFacts(cluster: ClusterConnection, connection: Connection): Promise<ClusterFacts> {
+  const status = await clusterStatus(cluster);
+  const hasApi = status.components.length > 0;
+  const hasLeader = status.members.some(({ role }) => role === "leader");
+  return {
+    access: cluster.directory?.kind ?? "remote",
+    isAvailable: status.available,
+    failuresTolerated: status.failuresTolerated ?? undefined,
+    servers: status.members.map(({ name, apiUrl, role, term, lag }) => ({
+      name,
+      address: new URL(apiUrl).host,
+      role: role === "follower" && !hasLeader ? "no leader" : role,
+      log: role === "unreachable" ? undefined : { term, lag },
+    })),
+    hosts: status.hosts,
+    nodes: hasApi ? status.nodes : undefined,
+    // The status has its own line about an API that fails.
+    object: hasApi ? await readClusterObject(await connection.client()).catch(() => undefined) : undefined,
+    components: status.components,
+    virtualIpHolders: status.virtualIp?.holders ?? [],
+    problems: status.problemDetails,
+    backups: status.snapshots && snapshotLine(status.snapshots, systemClock.nowMs()),
+    apiUrls: status.members.filter(({ role }) => role !== "unreachable").map(({ apiUrl }) => apiUrl),
+  };
+}

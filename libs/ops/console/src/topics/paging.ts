@@ -1,0 +1,33 @@
+import type { Page, Selection } from "@triarch/console-model";
+
+const rowsPerPage = 50;
+const collator = new Intl.Collator("en", { numeric: true });
+
+export interface Listing<Row> {
+  /** What a search looks in. Every word of the search must appear. */
+  readonly text: (row: Row) => string;
+  readonly order: (left: Row, right: Row) => number;
+}
+
+export function pageOf<Row>(rows: readonly Row[], { search, page }: Selection, listing: Listing<Row>): Page<Row> {
+  const words = search.toLowerCase().split(/\s+/).filter(Boolean);
+  const matches = (row: Row): boolean => {
+    const text = listing.text(row).toLowerCase();
+    return words.every((word) => text.includes(word));
+  };
+  const matching = (words.length === 0 ? rows : rows.filter(matches)).toSorted(listing.order);
+  const pages = Math.max(1, Math.ceil(matching.length / rowsPerPage));
+  const shown = Math.min(page, pages - 1);
+  const start = shown * rowsPerPage;
+  return { rows: matching.slice(start, start + rowsPerPage), total: matching.length, page: shown, pages };
+}
+
+/** `w2` comes before `w10`. */
+export function byName<Row extends { readonly namespace?: string; readonly name: string }>(
+  left: Row,
+  right: Row,
+): number {
+  const [leftNamespace, rightNamespace] = [left.namespace ?? "", right.namespace ?? ""];
+  if (leftNamespace !== rightNamespace) return collator.compare(leftNamespace, rightNamespace);
+  return collator.compare(left.name, right.name);
+}

@@ -1,0 +1,53 @@
+// Everything that the page can subscribe to.
+import { z } from "zod";
+import { findBackups } from "../cluster/backup-source.ts";
+import { none, selection } from "../cluster/schemas.ts";
+import { commandContextOf } from "../cluster/settings.ts";
+import { backupTopics } from "./backup-topics.ts";
+import { drillTopics } from "./drill-topics.ts";
+import { hostsOf } from "./hosts.ts";
+import { overviewOf } from "./overview.ts";
+import type { TopicTable } from "./topic.ts";
+import { workloadTopics } from "./workload-topics.ts";
+
+/** These read a cache, which decides how often the cluster is read. */
+const intervalMs = 250;
+
+export const topics: TopicTable = {
+  context: {
+    params: none,
+    intervalMs: 30_000,
+    open:
+      (_params, { cluster, settings }) =>
+      async () =>
+        commandContextOf(settings, await findBackups(cluster.connection, settings.backups).catch(() => undefined)),
+  },
+  jobs: {
+    params: none,
+    intervalMs,
+    open:
+      (_params, { jobs }) =>
+      async () =>
+        jobs.list(),
+  },
+  overview: {
+    params: none,
+    intervalMs,
+    open:
+      (_params, { cluster, settings }) =>
+      async () =>
+        overviewOf(await cluster.facts(), commandContextOf(settings).triarchFlags),
+  },
+  traffic: { params: none, intervalMs, open: (_params, { cluster }) => cluster.traffic },
+  hosts: {
+    params: z.object(selection),
+    intervalMs: 1_000,
+    open:
+      (params, { cluster }) =>
+      async () =>
+        hostsOf(await cluster.facts(), params),
+  },
+  ...workloadTopics,
+  ...drillTopics,
+  ...backupTopics,
+};
