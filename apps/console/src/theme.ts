@@ -7,15 +7,16 @@ const key = "theme";
 const prefersDark = matchMedia("(prefers-color-scheme: dark)");
 const changes = new EventTarget();
 
-function currentTheme(): Theme {
-  const chosen = localStorage.getItem(key) ?? (prefersDark.matches ? "dark" : "light");
-  return chosen === "dark" ? "dark" : "light";
-}
-
+/** Reading `prefersDark.matches` anywhere else can make Chromium drop its change event. */
 export function applyTheme(): void {
-  document.documentElement.dataset["theme"] = currentTheme();
+  const chosen = localStorage.getItem(key) ?? (prefersDark.matches ? "dark" : "light");
+  document.documentElement.dataset["theme"] = chosen;
   prefersDark.addEventListener("change", applyTheme);
   changes.dispatchEvent(new Event("change"));
+}
+
+function currentTheme(): Theme {
+  return document.documentElement.dataset["theme"] === "dark" ? "dark" : "light";
 }
 
 export function chooseTheme(theme: Theme): void {

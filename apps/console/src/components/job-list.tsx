@@ -39,7 +39,8 @@ function JobLine({ job, onDismiss }: { readonly job: Job; readonly onDismiss: ()
     <div className="job">
       <Badge tone={tone}>{text}</Badge>
       <div>
-        <strong>{job.title}</strong> <span className="muted">{job.summary}</span>
+        <strong>{job.title}</strong>
+        {job.summary !== "" && <span className="muted"> · {job.summary}</span>}
         {job.problem && (
           <p>
             <ProblemText problem={job.problem} />

@@ -84,7 +84,7 @@ export function describeAction(action: Action, context: CommandContext): ActionD
     case "drill":
       return {
         title: `Run the drill ${action.name}`,
-        effect: "Its faults are real. They are removed when the drill ends or is stopped.",
+        effect: "Its faults are real, and are removed when it ends or is stopped. What it replaces stays replaced.",
         command: triarch("drill", "run", action.name, "--yes"),
         confirmation: action.name,
       };

@@ -20,7 +20,7 @@ const healthy: ClusterFacts = {
   hosts: [],
   nodes: [],
   object: undefined,
-  components: [{ name: "kube-scheduler", holder: "s2_1234" }],
+  components: [{ name: "kube-scheduler", server: "s2" }],
   virtualIpHolders: ["s2"],
   problems: [],
   backups: undefined,
@@ -48,7 +48,7 @@ t.test("an outage has a cause and a command, and `recover` is offered only witho
   const lost = servers("no leader", "unreachable", "unreachable", "learner");
   t.match(
     outage({ servers: lost }),
-    /1 of 3 servers.*\nOn s2, s3.*systemctl restart.*\n.*On s1: triarch recover --data-dir \/d$/,
+    /1 of 3 servers.*\nOn s2, s3.*systemctl restart.*\n.*on s1: triarch recover --data-dir \/d$/,
   );
   t.match(
     outage({ servers: lost, access: "remote" }),

@@ -62,7 +62,7 @@ function Changes({
                 cell: ({ revision, isExact }) =>
                   isExact && (
                     <a href={hrefOf("backups/restore")} onClick={() => onChoose(String(revision - 1))}>
-                      Restore from just before
+                      Use the point before
                     </a>
                   ),
               },

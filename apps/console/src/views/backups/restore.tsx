@@ -18,6 +18,10 @@ export function Restore({ commands, point, onChoose }: TabProps): ReactNode {
   );
   return (
     <Panel title="Restore a namespace">
+      <p className="muted">
+        Choose a point before its deletion began. The history of the resource <code>namespace</code> shows when that
+        was.
+      </p>
       <QueryForm params={{ namespace: namespace.trim(), point }} button="Preview" fields={fields}>
         {(params) => <Preview params={params} commands={commands} />}
       </QueryForm>

@@ -3,9 +3,9 @@ import type { DrillScenario } from "@triarch/console-model";
 import { ActionButton } from "../../components/action-dialog.tsx";
 import { Loaded, Panel } from "../../components/panel.tsx";
 import { Table, type Column } from "../../components/table.tsx";
-import { ProblemText } from "../../components/text.tsx";
+import { Message, ProblemText } from "../../components/text.tsx";
 import { counted, milliseconds, roughDuration } from "../../format.ts";
-import { useAdministratorDenial } from "../../live/shell-context.ts";
+import { useAdministratorDenial, useShell } from "../../live/shell-context.ts";
 import { useNow, useTopic } from "../../live/use-topic.ts";
 import { hrefOf, useRoute } from "../../route.ts";
 import { CurrentRun } from "./current-run.tsx";
@@ -19,6 +19,8 @@ export function DrillsView(): ReactNode {
   const scenario = live.value?.scenarios.find(({ name }) => name === chosen);
   const denial = useAdministratorDenial();
   const nowMs = useNow();
+  const serverCount = useShell().overview.value?.servers.length ?? 0;
+  const notable = (needs: readonly string[]) => needs.filter((need) => need !== "three masters" || serverCount < 3);
   const columns: readonly Column<DrillScenario>[] = [
     { title: "Drill", cell: ({ name }) => <strong>{name}</strong> },
     {
@@ -26,8 +28,8 @@ export function DrillsView(): ReactNode {
       kind: "text",
       cell: ({ description, needs, schedule }) => (
         <>
-          {description}
-          {needs.length > 0 && <span className="muted"> · needs {needs.join(", ")}</span>}
+          <Message text={description} />
+          {notable(needs).length > 0 && <span className="muted"> · needs {notable(needs).join(", ")}</span>}
           {schedule !== undefined && (
             <span className="muted">
               {" "}

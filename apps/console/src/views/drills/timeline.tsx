@@ -12,10 +12,13 @@ const roleTones: Readonly<Record<string, string>> = {
 };
 /** The axis of a drill that has just begun leaves room to grow. */
 const spanMsMin = 8_000;
+/** A shorter span has no room for its label. */
+const labelledShareMin = 0.07;
 const seconds = (ms: number): string => `${Number((ms / 1_000).toFixed(1))} s`;
 
 export function TimelineChart({ timeline: { lanes, intervals, untilMs } }: { readonly timeline: Timeline }): ReactNode {
   const spanMs = Math.max(spanMsMin, untilMs);
+  const isWide = (span: Span): boolean => (span.untilMs - span.fromMs) / spanMs > labelledShareMin;
   const bar = (span: Span, className: string): ReactNode => (
     <li
       key={`${className} ${span.fromMs}`}
@@ -23,7 +26,7 @@ export function TimelineChart({ timeline: { lanes, intervals, untilMs } }: { rea
       title={`${span.label}, from ${seconds(span.fromMs)} to ${seconds(span.untilMs)}`}
       style={{ left: `${(100 * span.fromMs) / spanMs}%`, width: `${(100 * (span.untilMs - span.fromMs)) / spanMs}%` }}
     >
-      {span.label}
+      <span className={className === "fault" || isWide(span) ? undefined : "visually-hidden"}>{span.label}</span>
     </li>
   );
   return (

@@ -60,7 +60,7 @@ function Server({ server, isAvailable }: { readonly server: ServerCard; readonly
       </div>
       <p className="muted">
         {address}
-        {log && role !== "leader" && <span>{log.lag === 0 ? "up to date" : `${log.lag} behind`}</span>}
+        {log && isAvailable && role !== "leader" && <span>{log.lag === 0 ? "up to date" : `${log.lag} behind`}</span>}
       </p>
       <div className="chips">
         {holds.map((held) => (

@@ -4,7 +4,7 @@ import { componentsAndNodes, hostProblems, readClusterObject, readHosts, type Na
 import { loadKubeconfig } from "@triarch/client";
 import type { Problem } from "@triarch/console-model";
 import type { Connection } from "./connection.ts";
-import type { ClusterFacts, ServerFacts } from "./facts.ts";
+import { identityOf, type ClusterFacts, type ServerFacts } from "./facts.ts";
 import { ignoreForbidden, problemOf } from "./problem.ts";
 
 type Objects = Pick<ClusterFacts, "hosts" | "nodes" | "object" | "components" | "problems">;
@@ -61,7 +61,8 @@ export class ApiFacts {
       ...(hosts ?? []).flatMap(hostProblems),
       ...notReady.map(({ name }) => ({ code: "nodeNotReady", message: `node ${name} is not ready`, remedy })),
     ];
-    return { hosts, object, nodes: api?.nodes, components: api?.components ?? [], problems };
+    const components = (api?.components ?? []).map(({ name, holder }) => ({ name, server: identityOf(holder) }));
+    return { hosts, object, nodes: api?.nodes, components, problems };
   }
 }
 

@@ -13,7 +13,8 @@ export interface ClusterFacts {
   readonly hosts: readonly NamedHostStatus[] | undefined;
   readonly nodes: readonly { readonly ready: boolean }[] | undefined;
   readonly object: ClusterObject | undefined;
-  readonly components: readonly { readonly name: string; readonly holder: string }[];
+  /** The Leases of the scheduler and the controller manager, and the servers that hold them. */
+  readonly components: readonly { readonly name: string; readonly server: string }[];
   readonly virtualIpHolders: readonly string[];
   readonly problems: readonly Problem[];
   readonly backups: string | undefined;
@@ -22,3 +23,8 @@ export interface ClusterFacts {
 }
 
 export type ServerFacts = Pick<ServerCard, "name" | "address" | "role" | "log">;
+
+/** A Lease's holder is its component's identity and a random suffix. On a server, the identity is the server's name. */
+export function identityOf(holder: string): string {
+  return holder.split("_")[0] ?? "";
+}

@@ -2,10 +2,10 @@
 // the API allows.
 import { clusterStatus, readClusterObject, snapshotLine } from "@triarch/admin";
 import { systemClock } from "@triarch/base";
-import type { ClusterConnection } from "@triarch/data-dir";
+import { topologyOf, type ClusterConnection } from "@triarch/data-dir";
 import { ApiFacts } from "./api-facts.ts";
 import type { Connection } from "./connection.ts";
-import type { ClusterFacts } from "./facts.ts";
+import { identityOf, type ClusterFacts } from "./facts.ts";
 import { cachedRead } from "./lifetime.ts";
 
 /** Each read lists the nodes, so a large cluster is read less often: every 5 s with 1,000 nodes. */
@@ -46,10 +46,18 @@ async function administratorFacts(cluster: ClusterConnection, connection: Connec
     nodes: hasApi ? status.nodes : undefined,
     // The status has its own line about an API that fails.
     object: hasApi ? await readClusterObject(await connection.client()).catch(() => undefined) : undefined,
-    components: status.components,
+    components: status.components.map(({ name, holder }) => ({ name, server: serverOf(identityOf(holder), cluster) })),
     virtualIpHolders: status.virtualIp?.holders ?? [],
     problems: status.problemDetails,
     backups: status.snapshots && snapshotLine(status.snapshots, systemClock.nowMs()),
     apiUrls: status.members.filter(({ role }) => role !== "unreachable").map(({ apiUrl }) => apiUrl),
   };
+}
+
+function serverOf(identity: string, { directory }: ClusterConnection): string {
+  const masters = directory?.kind === "local" ? topologyOf(directory).masters : [];
+  const master = masters.find(({ scheduler, controllerManager }) =>
+    [scheduler.identity, controllerManager.identity].includes(identity),
+  );
+  return master?.name ?? identity;
 }

@@ -34,7 +34,7 @@ export function maintenanceOf(name: string, { object }: Pick<ClusterFacts, "obje
 
 function cardOf(server: ServerFacts, facts: ClusterFacts): ServerCard {
   const { name } = server;
-  const leases = facts.components.filter(({ holder }) => holder.split("_")[0] === name);
+  const leases = facts.components.filter(({ server }) => server === name);
   return {
     ...server,
     zone: facts.hosts?.find((host) => host.name === name)?.zone ?? "",
@@ -79,7 +79,7 @@ function outageVerdict(facts: ClusterFacts, flags: readonly string[]): Verdict {
       triarch("status"),
     ]);
   if (access === "local" && problems.some(({ code }) => code === "notRunning"))
-    return verdict("The cluster is not running.", ["Start it", triarch("up", "--detach")]);
+    return verdict("The cluster is not running.", ["Start it", triarch("up", "--detach", "--no-example")]);
   const voters = servers.filter(({ role }) => role !== "learner");
   const [reachable, needed] = [voters.length - down.length, Math.floor(voters.length / 2) + 1];
   if (reachable >= needed)
@@ -91,13 +91,16 @@ function outageVerdict(facts: ClusterFacts, flags: readonly string[]): Verdict {
   const survivor = voters.find(({ role }) => role !== "unreachable")?.name;
   const restart =
     access === "local"
-      ? (["Restart the processes", `${triarch("down")} && ${triarch("up", "--detach")}`] as const)
+      ? ([
+          "Restart the processes, and with them the pods",
+          `${triarch("down")} && ${triarch("up", "--detach", "--no-example")}`,
+        ] as const)
       : ([`On ${names}, once they are powered and connected`, "systemctl restart triarch-server"] as const);
-  const where = access === "local" || survivor === undefined ? "" : ` On ${survivor}`;
+  const where = access === "local" || survivor === undefined ? "" : `, on ${survivor}`;
   return verdict(
     `The quorum is lost: ${reachable} of ${voters.length} servers respond, and ${needed} must. Running pods continue.`,
     restart,
-    [`Only if the data of ${names} is gone for good.${where}`.replace(/\.$/, ""), triarch("recover")],
+    [`Only if the data of ${names} is gone for good${where}`, triarch("recover")],
   );
 }
 
