@@ -151,6 +151,17 @@ t.test("the console", { timeout, skip: needsChromium || (await needs(needsKubect
     t.equal(await leader(), after);
   });
 
+  await t.test("a drill that is stopped removes its fault", async (t) => {
+    await go(page, "Drills");
+    await button("Run: follower-hang").click();
+    await confirm(page, "follower-hang");
+    await page.locator(".lane .fault").getByText("hang").waitFor();
+    await button("Stop").click();
+    await untilJob(page, "Stopped");
+    t.same((await cluster.status()).members.filter(({ role }) => role === "unreachable"), []);
+    await button("Dismiss").click();
+  });
+
   await t.test("a deleted namespace is restored from a point in time", async (t) => {
     await inShop("patch", "secret", "login", "-p", JSON.stringify({ stringData: { password: passwords[1] } }));
     const time = new Date().toISOString();
@@ -288,7 +299,7 @@ t.test("the console", { timeout, skip: needsChromium || (await needs(needsKubect
       await headline("The quorum is lost: 1 of 3 servers respond, and 2 must.");
       const target = `--data-dir ${cluster.dataDir}`;
       t.same(await page.locator(".next-step code").allInnerTexts(), [
-        `triarch down ${target} && triarch up --detach ${target}`,
+        `triarch down ${target} && triarch up --detach --no-example ${target}`,
         `triarch recover ${target}`,
       ]);
       await t.resolves(ada.page.getByRole("heading", { name: /^No server (is ready|responds)/ }).waitFor());

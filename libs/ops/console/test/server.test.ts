@@ -118,9 +118,9 @@ t.test("it explains a cluster of which no server responds", async (t) => {
 
 t.test("a taken port and a missing kubeconfig fail with a remedy", async (t) => {
   await t.rejects(startConsole({ ...options, port: Number(port) }), {
-    failure: { code: "portInUse" },
+    message: /cannot listen/,
     remedy: /--port/,
   });
   const target = { dataDir: ".", kubeconfig: join(folder.path, "absent") };
-  await t.rejects(startConsole({ ...options, target }), { failure: { code: "unreadable" }, remedy: String });
+  await t.rejects(startConsole({ ...options, target }), { message: /cannot use/, remedy: String });
 });
