@@ -6,9 +6,11 @@ import {
   parseMaintenanceRequest,
   parseUpgradeRequest,
   planHealing,
+  planUpgrade,
   reviewUpgrade,
   zoneWithMajority,
   type ServerFacts,
+  type UpgradeProgress,
 } from "../src/index.ts";
 import { compareVersions, isWithinSkew } from "../src/lifecycle/versions.ts";
 
@@ -41,6 +43,20 @@ t.test("the review of an upgrade", async (t) => {
   t.same(obstacles({ ...agent, version: "1.3.0" }), ["downgrade"]);
   t.same(obstacles({ ...agent, version: "1.0.0", isReady: false }), ["skew"], "an agent that is off counts for skew");
   t.match(review(host("s1"), { ...agent, isReady: false }), { skipped: [{ host: "a1" }], pausesApi: true });
+});
+
+t.test("a voter that fails after another has got the turn is named as the cause", async (t) => {
+  const request = { id: "a", version: "1.2.0", hosts: ["s1", "s2", "s3"], timeoutMs: 100 };
+  const plan = (progress: UpgradeProgress, isReady: boolean, waitedMs: number) => {
+    const hosts = [host("s1"), host("s2"), host("s3", { isReady })];
+    return planUpgrade({ request, progress, hosts, leader: "s2", mayTakeTurn: true, waitedMs });
+  };
+  const turn = { id: "a", version: "1.2.0", phase: "Progressing", message: "restarting s1", turn: "s1" } as const;
+  const waiting = plan(turn, false, 0);
+  t.same(waiting, { ...turn, host: "s3", message: "waiting for s3 to be ready" });
+  t.match(plan(waiting, false, 101), { phase: "Failed", message: "s3 is not ready" });
+  t.same(plan(waiting, true, 101), turn, "the time of the restart begins again");
+  t.match(plan(turn, true, 101), { phase: "Failed", message: "s1 did not return" });
 });
 
 t.test("malformed requests are ignored", async (t) => {

@@ -65,7 +65,13 @@ export function planUpgrade(view: UpgradeView): UpgradeProgress {
   if (progress.turn === undefined) return planNextTurn(view, started);
   const host = view.hosts.find(({ name }) => name === progress.turn);
   if (host === undefined || (host.version === request.version && host.isReady)) return started;
-  if (view.waitedMs <= request.timeoutMs) return progress;
+  const restarting = { ...started, turn: host.name, message: `restarting ${host.name}` };
+  // A server that has not begun postpones its restart while another voter is down. It keeps the turn, because it may
+  // have begun since its last report.
+  const isPostponed = host.role !== "agent" && host.isReady;
+  const unready = isPostponed ? votersOf(view.hosts).find(({ isReady }) => !isReady) : undefined;
+  if (unready !== undefined) return waitingFor(view, started, unready, host.name);
+  if (progress.host !== undefined || view.waitedMs <= request.timeoutMs) return restarting;
   const cause = `did not return on ${request.version} within ${durationText(request.timeoutMs)}`;
   const remedy = `read logs/supervisor.log on ${host.name}, and start it there, if need be with the previous version installed`;
   return failed(started, host, cause, remedy);
@@ -79,14 +85,17 @@ function planNextTurn(view: UpgradeView, started: UpgradeProgress): UpgradeProgr
   if (next === undefined) return { ...started, phase: "Complete" };
   if (!view.mayTakeTurn) return { ...started, message: "waiting for another operation, or the end of a maintenance" };
   const unready = next.role === "agent" ? undefined : [...votersOf(hosts), next].find(({ isReady }) => !isReady); // U1
-  if (unready !== undefined) {
-    if (view.progress?.host === unready.name && view.waitedMs > request.timeoutMs)
-      return failed(started, unready, "is not ready", "bring it back, or remove it");
-    return { ...started, host: unready.name, message: `waiting for ${unready.name} to be ready` };
-  }
+  if (unready !== undefined) return waitingFor(view, started, unready);
   if (next.installedVersion !== request.version)
     return failed(started, next, `does not have ${request.version} installed`, "install it there");
   return { ...started, turn: next.name, message: `restarting ${next.name}` };
+}
+
+function waitingFor(view: UpgradeView, started: UpgradeProgress, unready: HostFacts, turn?: string): UpgradeProgress {
+  if (view.progress?.host === unready.name && view.waitedMs > view.request.timeoutMs)
+    return failed(started, unready, "is not ready", "bring it back, or remove it");
+  const waiting = { ...started, host: unready.name, message: `waiting for ${unready.name} to be ready` };
+  return turn === undefined ? waiting : { ...waiting, turn };
 }
 
 function failed(
