@@ -89,7 +89,7 @@ function untilRotation(host: TestHost, what: string, isReached: (progress: Rotat
 
 t.setTimeout(options.timeout);
 t.test("credentials of an installed cluster", options, async (t) => {
-  const { s1, s2, s3, a1 } = await startLoopbackCluster(t, "127.0.93", ["--allow-faults"]);
+  const { s1, s2, s3, a1 } = await startLoopbackCluster(t, "127.0.93", ["--allow-faults", "--worker"]);
   const servers = [s1, s2, s3];
   const api = (host: TestHost, path = "/api/v1/namespaces/default"): string => `https://${host.address}:6443${path}`;
   const peersUrl = (host: TestHost): string => `https://${host.address}:6444/v1/peers`;
