@@ -14,6 +14,7 @@ const drills = [
   "rolling-restart",
   "scheduler-kill",
   "controller-manager-kill",
+  "server-loss",
 ];
 
 export async function benchDrills(options: {

@@ -1,6 +1,6 @@
 // kube-controller-manager: one runs on each master, and the holder of the Lease runs the controllers.
 import { InvalidArgumentError, Option } from "commander";
-import type { TokenSource } from "@triarch/client";
+import type { BalancedKubeClient, TokenSource } from "@triarch/client";
 import {
   addLeaderElectionFlags,
   addSecureMetricsFlags,
@@ -93,13 +93,15 @@ await runComponent<Flags>(addLeaderElectionFlags(command), async (flags, compone
       check: () => (manager?.informers.synced === false ? "informers are not synced" : undefined),
     },
   ]);
-  await runElected(component, client, flags, async (signal, fenced) => {
-    // Loaded only now, to keep a standby small.
-    const { createManager } = await import("./manager.ts");
+  // A standby stays small: it loads the controllers only when it leads or is about to.
+  const loadControllers = () => import("./manager.ts");
+  const lead = async (signal: AbortSignal, fenced: BalancedKubeClient): Promise<void> => {
+    const { createManager } = await loadControllers();
     const withToken = flags.useServiceAccountCredentials
       ? (tokens: TokenSource) => fenced.withToken(tokens)
       : undefined;
     manager = createManager({ ...component, client: fenced, withToken, options });
     await manager.run(signal);
-  });
+  };
+  await runElected(component, client, flags, lead, () => void loadControllers().catch(() => undefined));
 });

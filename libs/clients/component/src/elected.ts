@@ -43,6 +43,7 @@ export function addLeaderElectionFlags(command: Command): Command {
 /**
  * Runs `lead` while this process holds the Lease, and returns when the component is stopped. `lead` must write
  * only through the client that it is given, which carries the fencing token.
+ * @param prepare is called when a takeover is likely
  * @throws Error when leadership is lost: the process must exit, because its caches may be stale
  */
 export async function runElected(
@@ -50,6 +51,7 @@ export async function runElected(
   client: BalancedKubeClient,
   flags: LeaderElectionFlags,
   lead: (signal: AbortSignal, client: BalancedKubeClient) => Promise<void>,
+  prepare?: () => void,
 ): Promise<void> {
   if (!flags.leaderElect) return lead(component.signal, client);
   const name = flags.leaderElectResourceName;
@@ -74,6 +76,7 @@ export async function runElected(
       renewDeadlineMs: flags.leaderElectRenewDeadline,
       retryPeriodMs: flags.leaderElectRetryPeriod,
       fencing,
+      onHolderLost: prepare,
       lead: (signal) => {
         leading.set(1);
         return lead(signal, fencing?.client ?? client);

@@ -3,8 +3,11 @@
 import type { Lease } from "@triarch/apimachinery";
 import type { BalancedKubeClient, KubeClient } from "@triarch/client";
 
-/** A standby takes over when the holder's server has been lost, and the Lease unchanged, for this long. */
-export const takeoverAfterMs = 2_000;
+/**
+ * A standby takes over when the holder's server has been lost, and the Lease unchanged, for this long. A
+ * server counts as lost after half a second of silence, which makes two seconds in all.
+ */
+export const takeoverAfterMs = 1_500;
 /** While its server is lost, the holder renews and standbys read the Lease at this interval. */
 export const alertPeriodMs = 250;
 

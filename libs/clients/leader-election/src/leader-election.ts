@@ -38,6 +38,8 @@ export interface LeaderElectionOptions {
   readonly lead: (signal: AbortSignal) => Promise<void>;
   /** Lets this candidate take over early from a fenced holder whose server is lost, and others from it. */
   readonly fencing?: Fencing | undefined;
+  /** The server of a fenced holder is lost, so this candidate may soon lead. */
+  readonly onHolderLost?: (() => void) | undefined;
   readonly onNewLeader?: (identity: string) => void;
 }
 
@@ -95,7 +97,7 @@ export async function runLeaderElection(
 
 /** The pause between attempts. It is short while the holder's server is lost, and ends when that begins. */
 function pacing(
-  { fencing, rng }: LeaderElectionOptions,
+  { fencing, rng, onHolderLost }: LeaderElectionOptions,
   record: LeaseRecord,
   retryPeriodMs: number,
 ): (signal: AbortSignal) => Promise<void> {
@@ -103,6 +105,7 @@ function pacing(
   fencing?.onMasterEvent(() => {
     record.noteServerHealth();
     if (!record.isHolderServerLost) return;
+    onHolderLost?.();
     alert.abort();
     alert = new AbortController();
   });
