@@ -158,7 +158,10 @@ t.test("the console", { timeout, skip: needsChromium || (await needs(needsKubect
     await page.locator(".lane .fault").getByText("hang").waitFor();
     await button("Stop").click();
     await untilJob(page, "Stopped");
-    t.same((await cluster.status()).members.filter(({ role }) => role === "unreachable"), []);
+    t.same(
+      (await cluster.status()).members.filter(({ role }) => role === "unreachable"),
+      [],
+    );
     await button("Dismiss").click();
   });
 
