@@ -16,6 +16,7 @@
 //   controllers  pods created and collected per second, CPU and memory, beside kube-controller-manager if on the PATH
 //   scheduler    pods bound per second, CPU and memory, beside Kubernetes if on the PATH; cost per pod as the cluster fills
 //   console      first paint and response times of the console in Chromium, with 1,000 nodes and 10,000 pods
+//   idle         CPU, wake-ups, disk writes and memory at rest, beside Kubernetes and etcd if on the PATH; 30 s a round
 // Each figure is a median of the rounds. Machines are shared and noisy: compare only within one run.
 import { parseArgs } from "node:util";
 import { benchApi } from "./api/bench-api.ts";
@@ -24,6 +25,7 @@ import { benchControllers } from "./controllers/bench-controllers.ts";
 import { benchDrills } from "./drills.ts";
 import { benchEtcd } from "./etcd/bench-etcd.ts";
 import { benchFootprint } from "./footprint.ts";
+import { benchIdle } from "./idle.ts";
 import { benchNode } from "./node/bench-node.ts";
 import { benchProxy } from "./proxy/bench-proxy.ts";
 import { benchRaft } from "./raft/bench-raft.ts";
@@ -64,6 +66,7 @@ const benchmarks: Readonly<Record<string, () => Promise<string>>> = {
   drills: () => benchDrills(options),
   etcd: () => benchEtcd(options),
   footprint: () => benchFootprint({ ...options, baseline: values.baseline }),
+  idle: () => benchIdle(options),
   regression: () => benchRegression({ ...options, baseline: values.baseline }),
   memory: () => benchMemory(options),
   backup: () => benchBackup(options),

@@ -30,6 +30,28 @@ export async function residentBytes(pid: number): Promise<number> {
   return Number((await readFile(`/proc/${pid}/statm`, "utf8")).split(" ")[1]) * 4_096;
 }
 
+/** Resident memory, with each shared page divided among the processes that map it. */
+export async function proportionalBytes(pid: number): Promise<number> {
+  return (await numberAfter("Pss", `/proc/${pid}/smaps_rollup`)) * 1_024;
+}
+
+/** The pages that the process has made dirty so far, in bytes. */
+export function writtenBytes(pid: number): Promise<number> {
+  return numberAfter("write_bytes", `/proc/${pid}/io`);
+}
+
+/** How often the threads that still run have gone to sleep, and so woken up. */
+export async function contextSwitches(pid: number): Promise<number> {
+  const threads = await readdir(`/proc/${pid}/task`);
+  const ofThread = (thread: string): Promise<number> =>
+    numberAfter("voluntary_ctxt_switches", `/proc/${pid}/task/${thread}/status`).catch(() => 0);
+  return (await Promise.all(threads.map(ofThread))).reduce((sum, count) => sum + count, 0);
+}
+
+async function numberAfter(name: string, file: string): Promise<number> {
+  return Number(new RegExp(`^${name}:\\s+(\\d+)`, "m").exec(await readFile(file, "utf8"))?.[1]);
+}
+
 /** Since the last minute, of the whole machine: figures taken beside other work mean little. */
 export async function loadAverage(): Promise<number> {
   return Number((await readFile("/proc/loadavg", "utf8")).split(" ")[0]);
