@@ -1,5 +1,6 @@
 // `triarch console`.
 import { once } from "node:events";
+import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { startConsole, type ConsoleOptions } from "@triarch/console";
 import type { ClusterTarget } from "@triarch/data-dir";
@@ -7,10 +8,15 @@ import { openInBrowser } from "../output/browser.ts";
 
 type ConsoleFlags = ClusterTarget & ConsoleOptions["backups"] & { readonly port?: number; readonly open: boolean };
 
+/** The page's files are built into dist/, beside the bundle. */
+const assetsFolder = import.meta.url.endsWith(".ts")
+  ? join(import.meta.dirname, "../../../../dist")
+  : import.meta.dirname;
+
 export async function consoleCommand(flags: ConsoleFlags, signal: AbortSignal): Promise<number> {
   const { dataDir, kubeconfig, port = 0, open, ...backups } = flags;
   await using cleanup = new AsyncDisposableStack();
-  const options = { target: { dataDir, kubeconfig }, backups, port, assetsFolder: import.meta.dirname };
+  const options = { target: { dataDir, kubeconfig }, backups, port, assetsFolder };
   const running = cleanup.adopt(await startConsole(options), (started) => started.close());
   const printLink = (): void => console.log(running.newLink());
   console.error(
