@@ -89,7 +89,9 @@ function rollingRound(
 ): readonly DeploymentAction[] {
   const prepared = [...revisionActions(deployment, newSet, old)];
   const upTo = sizeOfNewSet(deployment, newSet, old);
-  if ((newSet === undefined || upTo > replicasOf(newSet)) && old.some(isShrinking)) return [];
+  // After a rollback the new set itself may be shrinking. If it grew, the deleted pods in its status would count again.
+  const all = newSet === undefined ? old : [...old, newSet];
+  if ((newSet === undefined || upTo > replicasOf(newSet)) && all.some(isShrinking)) return [];
   if (newSet === undefined) return [...prepared, { kind: "create", set: makeSet(deployment, old, upTo) }];
   if (upTo !== replicasOf(newSet)) return [...prepared, scale(deployment, newSet, upTo)];
   const down = scaleDownOld(deployment, newSet, old);

@@ -144,22 +144,23 @@ t.test("back to an old template takes its set again, with a new revision", async
   t.equal(third.deployment.metadata?.annotations?.["deployment.kubernetes.io/revision"], "3");
 });
 
+const sized = (image: string, replicas: number, status: ReplicaSet["status"]): ReplicaSet => ({
+  metadata: {
+    name: image,
+    uid: image,
+    labels,
+    annotations: {
+      "deployment.kubernetes.io/desired-replicas": "5",
+      "deployment.kubernetes.io/revision": image.slice(4),
+    },
+    ownerReferences: [{ apiVersion: "apps/v1", kind: "Deployment", name: "web", uid: "web", controller: true }],
+  },
+  spec: { replicas, selector: {}, template: web(image).spec?.template ?? {} },
+  ...(status === undefined ? {} : { status }),
+});
+
 t.test("a size that a set's status does not show yet is not spent twice", async (t) => {
   const bounds = { replicas: 5, strategy: { rollingUpdate: { maxSurge: 3, maxUnavailable: 2 } } };
-  const sized = (image: string, replicas: number, status: ReplicaSet["status"]): ReplicaSet => ({
-    metadata: {
-      name: image,
-      uid: image,
-      labels,
-      annotations: {
-        "deployment.kubernetes.io/desired-replicas": "5",
-        "deployment.kubernetes.io/revision": image.slice(4),
-      },
-      ownerReferences: [{ apiVersion: "apps/v1", kind: "Deployment", name: "web", uid: "web", controller: true }],
-    },
-    spec: { replicas, selector: {}, template: web(image).spec?.template ?? {} },
-    ...(status === undefined ? {} : { status }),
-  });
   // Scaled from 8 to 5 a moment ago: its status still counts 8.
   const old = sized("img:1", 5, { replicas: 8, availableReplicas: 8 });
   const bad = sized("img:2", 5, { replicas: 5 });
@@ -168,6 +169,17 @@ t.test("a size that a set's status does not show yet is not spent twice", async 
     one.kind === "scale" ? [`${one.set.metadata?.name} ${one.from}>${one.to}`] : [],
   );
   t.same(scaled, ["img:1 5>3"], "three of five must stay available");
+});
+
+t.test("a rollback does not count the pods that its set has just lost", async (t) => {
+  const rolledBack = web("img:1", { replicas: 5, strategy: { rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } } });
+  const current = sized("img:2", 5, { replicas: 5, availableReplicas: 5 });
+  const sizesWith = (status: ReplicaSet["status"]) =>
+    planDeployment(rolledBack, [sized("img:1", 0, status), current], now).actions.flatMap((action) =>
+      action.kind === "scale" ? [action.to] : [],
+    );
+  t.same(sizesWith({ replicas: 1, availableReplicas: 1 }), [], "at size 1, that status would show an available pod");
+  t.same(sizesWith({ replicas: 0 }), [1]);
 });
 
 t.test("endpoints follow readiness; an endpoint stays in its slice", async (t) => {
