@@ -17,9 +17,9 @@ export const fixtureKey = createHash("sha256").update("compatibility fixture").d
 export function packageExports(checkout: string): Surface {
   const entries = globSync(join(checkout, "{libs,libs/*,apps}/*/package.json"))
     .sort()
-    .map((file) => {
-      const { name, exports } = JSON.parse(readFileSync(file, "utf8")) as { name: string; exports: { ".": string } };
-      return { name, file: join(dirname(file), exports["."]) };
+    .flatMap((file) => {
+      const { name, exports } = JSON.parse(readFileSync(file, "utf8")) as { name: string; exports?: { ".": string } };
+      return exports === undefined ? [] : [{ name, file: join(dirname(file), exports["."]) }];
     });
   const program = ts.createProgram(
     entries.map(({ file }) => file),

@@ -78,7 +78,10 @@ t.test("the hosts view has silent servers, and the progress of operations", asyn
   const spec = { settings: { "oidc-issuer-url": "https://ada:secret@example.com" } };
   const object = { apiVersion: "", kind: "Cluster", metadata: { name: "default" }, spec, status } as const;
   const agent = { ...host, name: "a1", role: "agent", version: "0.3.0", installedVersion: "0.4.0" } as const;
-  const view = hostsOf({ ...healthy, hosts: [agent, host], object }, { search: "", page: 0 });
+  const view = hostsOf(
+    { ...healthy, servers: servers("leader", "unreachable", "unreachable"), hosts: [agent, host], object },
+    { search: "", page: 0 },
+  );
   t.same(
     view.hosts.rows.map(({ name, state }) => `${name} ${state}`),
     ["s1 Ready", "s2 Unreachable", "s3 Unreachable", "a1 Ready"],

@@ -17,7 +17,7 @@ export function hostsOf(facts: ClusterFacts, selection: Selection): Hosts {
     throw new OperationError("unavailable", "the Host objects cannot be read", { remedy });
   }
   const silent = facts.servers
-    .filter(({ name }) => !hosts.some((host) => host.name === name))
+    .filter(({ name, role }) => role === "unreachable" && !hosts.some((host) => host.name === name))
     .map(({ name, address }): NamedHostStatus => ({ name, address, role: "server", state: "Unreachable" }));
   const rows = [...hosts, ...silent].map((host) => rowOf(host, facts));
   return {

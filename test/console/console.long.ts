@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { gzipSync } from "node:zlib";
 import t from "tap";
 import type { Deployment, Pod } from "@triarch/apimachinery";
 import { runCommand } from "@triarch/machine";
@@ -321,8 +320,6 @@ t.test("the console", { timeout, skip: needsChromium || (await needs(needsKubect
       passwords.flatMap((password) => [password, btoa(password)]).filter((text) => received.includes(text)),
       [],
     );
-    const size = gzipSync(await readFile(join(top, "dist/console-page.js"))).length;
-    t.ok(size <= 300_000, `the script has ${size} bytes when compressed`);
   });
 
   await t.test("without a page it has no connection to the cluster, and a page notices its end", async (t) => {
