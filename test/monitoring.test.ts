@@ -1,5 +1,5 @@
 // The alert rules and the dashboard's queries are valid PromQL over metrics that a cluster really exposes.
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import { Agent, request } from "undici";
@@ -9,6 +9,7 @@ import dashboard from "../deploy/monitoring/dashboard.json" with { type: "json" 
 import { TestCluster, top } from "./support/cluster.ts";
 import { runProgram } from "./support/command.ts";
 import { needsKubectl } from "./support/requirements.ts";
+import { until } from "./support/until.ts";
 
 const alertsFile = join(top, "deploy/monitoring/alerts.yaml");
 const alerts = parse(readFileSync(alertsFile, "utf8")) as { groups: { rules: { expr: string }[] }[] };
@@ -32,6 +33,18 @@ t.test(
   },
 );
 
+/** A drill has series only once it has run. */
+async function recordDrill(cluster: TestCluster): Promise<void> {
+  const file = cluster.file("drill.json");
+  writeFileSync(
+    file,
+    JSON.stringify({ apiVersion: "triarch.dev/v1alpha1", kind: "Drill", metadata: { name: "recorded" } }),
+  );
+  await until("the Drill kind", 60_000, () => cluster.mustKubectl(["apply", "-f", file]));
+  const patch = JSON.stringify({ status: { history: [{ startedAt: "2026-01-01T00:00:00Z", result: "passed" }] } });
+  await cluster.mustKubectl(["patch", "drill", "recorded", "--subresource=status", "--type=merge", "-p", patch]);
+}
+
 t.test("every metric in use is exposed", { skip: await needsKubectl() }, async (t) => {
   const basePort = 19_600;
   const cluster = await TestCluster.create({ runtime: "hollow", basePort, masters: 1, workers: 0 });
@@ -42,7 +55,11 @@ t.test("every metric in use is exposed", { skip: await needsKubectl() }, async (
   );
   const dispatcher = new Agent({ connect: { ca, cert, key } });
   t.teardown(() => dispatcher.destroy());
-  let exposed = await cluster.mustKubectl(["get", "--raw", "/metrics"]);
+  await recordDrill(cluster);
+  let exposed = await until("the drill's series", 60_000, async () => {
+    const metrics = await cluster.mustKubectl(["get", "--raw", "/metrics"]);
+    return metrics.includes('drill="recorded"') ? metrics : undefined;
+  });
   for (const origin of [`https://127.0.0.1:${basePort + 10}`, `http://127.0.0.1:${basePort + 40}`]) {
     exposed += await (await request(`${origin}/metrics`, { dispatcher })).body.text();
   }

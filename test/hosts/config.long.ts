@@ -1,4 +1,4 @@
-// `triarch config` beyond config.test.ts: encryption keys under load, and a local cluster.
+// `triarch config` beyond config-rollout.long.ts: encryption keys under load, and a local cluster.
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import t from "tap";
