@@ -176,7 +176,7 @@ async function census({ machines, workload }: Run): Promise<Census> {
   return { runs: (await machines.state()).runs, pods: await workload.pods() };
 }
 
-async function verify(run: Run, load: ApiLoad, { targets }: RunningDrill, before: Census): Promise<void> {
+async function verify(run: Run, load: ApiLoad, { targets, destroyed }: RunningDrill, before: Census): Promise<void> {
   const { evidence, machines, members } = run;
   await load.stop();
   const stored = await load.stored();
@@ -186,8 +186,11 @@ async function verify(run: Run, load: ApiLoad, { targets }: RunningDrill, before
   evidence.leaderAfter ??= members.withRole("leader")[0]?.name ?? "";
   const after = await census(run);
   const targeted = new Set(targets.map((target) => machines.processOf(target)));
+  // A worker's other processes are named after it, and are deleted with it.
+  const wasDestroyed = (name: string): boolean =>
+    after.runs[name] === undefined && [...destroyed].some((node) => name.includes(node));
   evidence.restarted = Object.keys(before.runs).filter(
-    (name) => !targeted.has(name) && after.runs[name] !== before.runs[name],
+    (name) => !targeted.has(name) && !wasDestroyed(name) && after.runs[name] !== before.runs[name],
   );
   const containerOf = (pod: Pod): string | undefined => pod.status?.containerStatuses?.[0]?.containerID;
   evidence.disturbedPods = before.pods

@@ -64,9 +64,9 @@ export class RunningDrill implements Drill {
   /** Everything that a fault was aimed at. */
   readonly targets: Target[] = [];
   readonly voterCount: number;
-  readonly #parts: DrillParts;
   /** Nodes that are not expected to return. */
-  readonly #destroyed = new Set<string>();
+  readonly destroyed = new Set<string>();
+  readonly #parts: DrillParts;
   readonly #active: (ActiveFault & { readonly target: string; readonly kind: string })[] = [];
 
   constructor(parts: DrillParts, leader: ServerEndpoint) {
@@ -174,7 +174,7 @@ export class RunningDrill implements Drill {
     await this.inject({ component: "kubelet", owner: node }, { kind: "kill" });
     const fault = assertDefined(this.#active.pop(), "the fault was injected");
     this.#active.push({ ...fault, heal: () => fault.heal().catch(() => undefined) });
-    this.#destroyed.add(node);
+    this.destroyed.add(node);
   }
 
   async serverOf(component: ElectedComponent): Promise<ServerEndpoint | undefined> {
@@ -235,7 +235,7 @@ export class RunningDrill implements Drill {
     if (this.#active.length === 0) return;
     const { client, members } = this.#parts;
     const kubelets = this.targets.filter(
-      ({ component, owner }) => component === "kubelet" && !this.#destroyed.has(owner),
+      ({ component, owner }) => component === "kubelet" && !this.destroyed.has(owner),
     );
     await this.recovery(async () => {
       await this.removeFaults();
