@@ -19,6 +19,8 @@ export class Callers {
   readonly #server: EtcdServer;
   readonly #servicesOf: (server: EtcdServer) => Methods;
   readonly #known = new Map<string, Methods>();
+  /** The last entry of `#known`. Most ports have one caller, whose calls need no lookup. */
+  #latest: { readonly credentials: Credentials; readonly methods: Methods } | undefined;
 
   constructor(server: EtcdServer, servicesOf: (server: EtcdServer) => Methods) {
     this.#server = server;
@@ -32,14 +34,22 @@ export class Callers {
   }
 
   #methodsFor(credentials: Credentials): Methods {
+    if (this.#latest !== undefined && isSameCaller(this.#latest.credentials, credentials)) return this.#latest.methods;
     const id = JSON.stringify([credentials.token, credentials.commonName]);
     const methods = this.#known.get(id) ?? this.#servicesOf(this.#server.as(credentials));
     this.#known.delete(id);
     this.#known.set(id, methods); // move it to the most recently used position
-    const [oldest] = this.#known.keys();
-    if (this.#known.size > callersMax && oldest !== undefined) this.#known.delete(oldest);
+    this.#latest = { credentials, methods };
+    if (this.#known.size > callersMax) {
+      const [oldest = ""] = this.#known.keys();
+      this.#known.delete(oldest);
+    }
     return methods;
   }
+}
+
+function isSameCaller(left: Credentials, right: Credentials): boolean {
+  return left.token === right.token && left.commonName === right.commonName;
 }
 
 /** Reads a gRPC call's token or, failing that, its certificate's common name. The JSON gateway uses only tokens. */

@@ -43,8 +43,9 @@ export class Call {
     this.stream = stream;
     this.#mayWrite = mayWrite(path);
     this.#onFinished = onFinished;
-    stream.once("aborted", () => stream.destroy()); // a paused stream would otherwise never close
-    stream.once("close", () => {
+    // These events are emitted once. `once` would cost a wrapper and a removal for each, in every call.
+    stream.on("aborted", () => stream.destroy()); // a paused stream would otherwise never close
+    stream.on("close", () => {
       clearTimeout(this.#deadline);
       clearTimeout(this.#linger);
       this.#abort?.abort();
@@ -76,7 +77,7 @@ export class Call {
     if (this.stream.headersSent || this.stream.destroyed) return;
     responseSent(this.stream.session);
     this.stream.respond({ ":status": 200, "content-type": "application/grpc" }, { waitForTrailers: true });
-    this.stream.once("wantTrailers", () => this.stream.sendTrailers(this.#trailers ?? { "grpc-status": "0" }));
+    this.stream.on("wantTrailers", () => this.stream.sendTrailers(this.#trailers ?? { "grpc-status": "0" }));
   }
 
   outgoing<T>(encode: Encode): Outgoing<T> {

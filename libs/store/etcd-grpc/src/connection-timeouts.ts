@@ -61,7 +61,7 @@ export class ConnectionTimeouts {
     session.on("stream", (stream) => {
       this.#stalledReaders.watch(stream);
       idle.begin();
-      stream.once("close", idle.end);
+      stream.on("close", idle.end);
     });
     session.once("close", () => {
       clearTimeout(preface);

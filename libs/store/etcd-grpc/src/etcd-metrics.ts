@@ -2,21 +2,9 @@
 // sync duration, to the same registry.
 import type { Socket } from "node:net";
 import type { EtcdServer } from "@triarch/etcd-server";
-import { Counter, Gauge, Histogram, type Registry } from "@triarch/telemetry";
+import { Counter, Gauge, type Registry } from "@triarch/telemetry";
+import { CallMetrics } from "./call-metrics.ts";
 import type { Method } from "./grpc-server.ts";
-import { grpcCodes } from "./status.ts";
-
-/** Status code names as gRPC's own interceptors write them. */
-const codeNames = new Map<number, string>(
-  Object.entries(grpcCodes).map(([name, code]) => [
-    code,
-    code === grpcCodes.ok ? "OK" : name.charAt(0).toUpperCase() + name.slice(1),
-  ]),
-);
-
-const typeNames = { unary: "unary", serverStream: "server_stream", bidi: "bidi_stream" } as const;
-/** Calls of all methods that are not served share these labels. */
-const unknownMethod = { grpc_service: "unknown", grpc_method: "unknown", grpc_type: "unknown" };
 
 export interface EtcdMetrics {
   callStarted(path: string): void;
@@ -33,32 +21,7 @@ export function etcdMetrics(
   methods: ReadonlyMap<string, Method>,
 ): EtcdMetrics {
   const registers = [registry];
-  const labelsByPath = new Map(
-    [...methods].map(([path, { kind }]) => {
-      const [, service = "", method = ""] = path.split("/");
-      return [path, { grpc_service: service, grpc_method: method, grpc_type: typeNames[kind] }];
-    }),
-  );
-  const labelNames = Object.keys(unknownMethod);
-  const started = new Counter({
-    name: "grpc_server_started_total",
-    help: "started calls, by method",
-    labelNames,
-    registers,
-  });
-  const handled = new Counter({
-    name: "grpc_server_handled_total",
-    help: "completed calls, by method and status",
-    registers,
-    labelNames: [...labelNames, "grpc_code"],
-  });
-  const duration = new Histogram({
-    name: "grpc_server_handling_seconds",
-    help: "time from a call's headers to its status",
-    registers,
-    labelNames,
-    buckets: [0.0005, 0.001, 0.002, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 7],
-  });
+  const calls = new CallMetrics(registry, methods);
   const counter = (name: string, help: string): Counter => new Counter({ name, help, registers });
   const healthy = counter("etcd_server_health_success", "successful health checks");
   const unhealthy = counter("etcd_server_health_failures", "failed health checks");
@@ -77,12 +40,8 @@ export function etcdMetrics(
     leaderChangedAt.setToCurrentTime();
   });
   return {
-    callStarted: (path) => started.inc(labelsByPath.get(path) ?? unknownMethod),
-    callFinished(path, code, seconds) {
-      const names = labelsByPath.get(path) ?? unknownMethod;
-      handled.inc({ ...names, grpc_code: codeNames.get(code) ?? String(code) });
-      duration.observe(names, seconds);
-    },
+    callStarted: (path) => calls.started(path),
+    callFinished: (path, code, seconds) => calls.finished(path, code, seconds),
     healthChecked: (isHealthy) => (isHealthy ? healthy : unhealthy).inc(),
     socketOpened(socket) {
       socket.once("close", () => {

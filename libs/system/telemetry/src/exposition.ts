@@ -26,10 +26,15 @@ export interface Family {
   readonly help: string;
 }
 
+/** The HELP and TYPE lines of a metric. */
+export function familyHead({ name, type, help }: Family): string {
+  return `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n`;
+}
+
 /** A metric with its lines. A metric without any is left out. */
-export function familyText({ name, type, help }: Family, samples: readonly string[]): string {
+export function familyText(family: Family, samples: readonly string[]): string {
   const body = samples.join("");
-  return body === "" ? "" : `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n${body}`;
+  return body === "" ? "" : familyHead(family) + body;
 }
 
 /** One series of a histogram. */

@@ -3,7 +3,7 @@ export type { HealthCheck, HealthServer, HealthServerOptions } from "./health-se
 export { createLogger, logFd, logLevels, parseLogLevels, silentLogger } from "./logger.ts";
 export type { Logger, LoggerOptions, LogLevel } from "./logger.ts";
 export { Counter, createRegistry, Gauge, Histogram, registerBuildInfo, Registry } from "./metrics.ts";
-export { Buckets, exponentialBuckets, familyText, labelText, sampleText } from "./exposition.ts";
+export { Buckets, exponentialBuckets, familyHead, familyText, labelText, sampleText } from "./exposition.ts";
 export type { Family, Labels } from "./exposition.ts";
 export { HealthSlis } from "./health-slis.ts";
 export { workQueueMetrics } from "./workqueue-metrics.ts";
