@@ -66,6 +66,10 @@ export class RawNode {
     return this.#raft.term;
   }
 
+  get commitIndex(): number {
+    return this.#raft.log.committed;
+  }
+
   /** The index of the last entry, which may not be on disk yet. */
   get lastIndex(): number {
     return this.#raft.log.lastIndex();

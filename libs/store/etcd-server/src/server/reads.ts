@@ -14,6 +14,8 @@ export class Reads {
   readonly #consensus: Consensus;
   readonly #applied: AppliedWaiter;
   readonly #gate: Gate;
+  /** Reads that share a read index also share the wait for it to be applied. */
+  #lastBarrier: { readonly index: Promise<number>; readonly passed: Promise<void> } | undefined;
 
   constructor(options: {
     readonly mvcc: MvccStore;
@@ -57,10 +59,16 @@ export class Reads {
   }
 
   /** Resolves once everything committed before the call is applied here. @throws EtcdServerError */
-  async barrier(): Promise<void> {
+  barrier(): Promise<void> {
+    const index = this.#consensus.readIndex();
+    if (this.#lastBarrier?.index !== index) this.#lastBarrier = { index, passed: this.#appliedUpTo(index) };
+    return this.#lastBarrier.passed;
+  }
+
+  async #appliedUpTo(readIndex: Promise<number>): Promise<void> {
     let index: number;
     try {
-      index = await this.#consensus.readIndex();
+      index = await readIndex;
     } catch (error) {
       throw fromRaftError(error);
     }

@@ -226,8 +226,8 @@ export class Driver implements RaftNode {
     return outcome === "tooManyUncommittedBytes" ? "overloaded" : "noLeader";
   }
 
-  async readIndex(): Promise<number> {
-    if (this.#state === "stopped") throw new RaftNodeError("stopped", "the node has stopped");
+  readIndex(): Promise<number> {
+    if (this.#state === "stopped") return Promise.reject(new RaftNodeError("stopped", "the node has stopped"));
     const index = this.#reads.read();
     this.#schedule();
     return index;
@@ -364,7 +364,7 @@ export class Driver implements RaftNode {
   /** Called when the loop has run out of work, so a member that lags or waits for its disk reports nothing. */
   #reportContact(): void {
     const { id, onQuorumContact } = this.#options;
-    if (onQuorumContact === undefined || this.#applier.applied.index < this.#raw.status().commit) return;
+    if (onQuorumContact === undefined || this.#applier.applied.index < this.#raw.commitIndex) return;
     if (this.#contact.take({ id, leader: this.#leader, voters: this.#confState.voters })) onQuorumContact();
   }
 

@@ -7,11 +7,13 @@ import type { Clock, Rng } from "@triarch/base";
 import type { MemberId, ReadState } from "@triarch/raft";
 import { RaftNodeError } from "../types.ts";
 
-interface WaitingRead {
+/** Reads that arrived at about the same time, and share a promise and a deadline. */
+interface WaitingRead extends PromiseWithResolvers<number> {
   readonly deadlineMs: number;
-  readonly resolve: (index: number) => void;
-  readonly reject: (error: Error) => void;
 }
+
+/** A read may time out this much early, because it takes the deadline of an earlier one. */
+const sharedDeadlineMs = 10;
 
 export class ReadRequests {
   readonly #clock: Clock;
@@ -44,9 +46,13 @@ export class ReadRequests {
 
   /** @throws RaftNodeError "noLeader" | "timeout" | "stopped" */
   read(): Promise<number> {
-    return new Promise((resolve, reject) => {
-      this.#waiting.push({ deadlineMs: this.#clock.monotonicMs() + this.#timeoutMs, resolve, reject });
-    });
+    const deadlineMs = this.#clock.monotonicMs() + this.#timeoutMs;
+    // Only a read that waits for the next request may be joined. The index of one in flight could be too old.
+    const last = this.#waiting.at(-1);
+    if (last !== undefined && deadlineMs - last.deadlineMs < sharedDeadlineMs) return last.promise;
+    const { promise, resolve, reject } = Promise.withResolvers<number>();
+    this.#waiting.push({ deadlineMs, promise, resolve, reject });
+    return promise;
   }
 
   /** @returns the context of the next ReadIndex request, or undefined if none should be sent now */
