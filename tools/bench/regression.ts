@@ -9,7 +9,8 @@ import { freeBasePort } from "./masters.ts";
 
 const clients = 64;
 const connectionsPerMember = 5;
-const warmUpMs = 6_000;
+/** On two cores, V8 spends a fifth of the CPU on compiling for the first ten seconds or more of a new load. */
+const warmUpMs = 20_000;
 
 /** Applies a load for this long, and returns requests per second. */
 type Run = (durationMs: number) => Promise<number>;
