@@ -12,7 +12,7 @@ import { silentLogger } from "@triarch/telemetry";
 import type { Logger } from "@triarch/telemetry";
 import { defaultLimits, defaultTiming } from "../limits.ts";
 import type { ReceivedSnapshot } from "../transport/snapshot-spool.ts";
-import { Transport } from "../transport/transport.ts";
+import type { TransportHandlers } from "../transport/transport.ts";
 import { RaftNodeError } from "../types.ts";
 import type { LeaderChange, ProposeOutcome, RaftNode, RaftNodeOptions, RaftTiming } from "../types.ts";
 import type { RaftNodeStatus } from "../types.ts";
@@ -21,19 +21,17 @@ import { CommitNotices } from "./commit-notices.ts";
 import { membersOf } from "./conf-states.ts";
 import { EarlyHeartbeats } from "./early-heartbeats.ts";
 import { FastElection } from "./fast-election.ts";
-import { LeadershipTransfer } from "./leadership-transfer.ts";
 import { HeartbeatDelay } from "./heartbeat-delay.ts";
+import { LeadershipTransfer } from "./leadership-transfer.ts";
 import type { RecoveredLog } from "./log-recovery.ts";
 import { LogRetention } from "./log-retention.ts";
+import { openTransport } from "./open-transport.ts";
 import type { PeerTransport } from "./peer-transport.ts";
 import { Proposals } from "./proposals.ts";
 import { QuorumContact } from "./quorum-contact.ts";
 import { openRawNode } from "./raw-node.ts";
 import { ReadRequests } from "./read-requests.ts";
 import { ReadyWork } from "./ready-work.ts";
-
-/** A log starts at term 1, or at term 0 for a joining member. The first leader's term is 2. */
-const firstLogTerm = 1;
 
 export class Driver implements RaftNode {
   readonly #options: RaftNodeOptions;
@@ -81,7 +79,7 @@ export class Driver implements RaftNode {
     const timers = (this.#timers = options.timers ?? systemTimers);
     this.#holdLogAfterSnapshotMs = limits.holdLogAfterSnapshotMs;
     const logger = (this.#logger = options.logger ?? silentLogger);
-    const { id, clusterId, rng, stateMachine } = options;
+    const { id, rng, stateMachine } = options;
     const { storage, wal, snapshot } = log;
     const mode = options.readOnlyOption ?? "safe";
 
@@ -121,44 +119,8 @@ export class Driver implements RaftNode {
       forgetLeader: () => this.#step(() => this.#raw.forgetLeader()),
       campaign: () => this.#step(() => this.#raw.campaign()),
     });
-    const urls = new Map(options.initialMembers.map((member) => [member.id, member.peerUrl]));
-    const createTransport = options.transport ?? ((own, handlers) => new Transport(own, handlers));
-    this.#transport = createTransport(
-      {
-        own: { clusterId, memberId: id },
-        listen: options.listen,
-        tls: options.tls,
-        limits,
-        clock,
-        timers,
-        rng,
-        logger,
-        peerUrlOf: options.peerUrlOf ?? ((peer) => urls.get(peer)),
-        isRemoved: (peer) => options.isRemoved?.(peer) ?? false,
-        isFresh: () => this.#raw.status().term <= firstLogTerm,
-        hasStarted: (peer) => options.hasStarted?.(peer) ?? false,
-        spoolPath: `${options.dir}/incoming-snapshot`,
-      },
-      {
-        onMessages: (messages) => this.#receive(messages),
-        onSnapshot: (arrived) => this.#receiveSnapshot(arrived),
-        onQuestion: async (from, payload) => {
-          if (options.onQuestion === undefined) throw new RaftNodeError("unreachable", "no handler for peer requests");
-          return options.onQuestion(from, payload);
-        },
-        onStateWanted: (peer) => this.#readyWork.stateFor(peer, this.#term),
-        onUnreachable: (peer) => this.#step(() => this.#raw.reportUnreachable(peer)),
-        onSnapshotSent: (peer, ok) => this.#snapshotSent(peer, ok),
-        onPeerLost: (peer) => {
-          if (this.#state === "running") this.#election.peerLost(peer);
-        },
-        onTurnedAway: (why, refusal) => this.#onRejectedByCluster(why, refusal),
-        onPeerConnected: () => {
-          const connected = this.#confState.voters.filter((voter) => this.#transport.isConnected(voter)).length;
-          if ((connected + 1) * 2 > this.#confState.voters.length) this.#election.quorumConnected();
-        },
-      },
-    );
+    const parts = { raw: this.#raw, limits, clock, timers, logger };
+    this.#transport = openTransport(options, parts, this.#transportHandlers());
     this.#early = new EarlyHeartbeats(this.#raw, timing.electionTicks, (messages) =>
       this.#transport.send(messages, this.#term),
     );
@@ -178,6 +140,29 @@ export class Driver implements RaftNode {
       onReadStates: (states) => this.#reads.resolve(states),
       onInstalled: ({ confState }) => this.#membersChanged(confState),
     });
+  }
+
+  #transportHandlers(): TransportHandlers {
+    return {
+      onMessages: (messages) => this.#receive(messages),
+      onSnapshot: (arrived) => this.#receiveSnapshot(arrived),
+      onQuestion: async (from, payload) => {
+        const options = this.#options;
+        if (options.onQuestion === undefined) throw new RaftNodeError("unreachable", "no handler for peer requests");
+        return options.onQuestion(from, payload);
+      },
+      onStateWanted: (peer) => this.#readyWork.stateFor(peer, this.#term),
+      onUnreachable: (peer) => this.#step(() => this.#raw.reportUnreachable(peer)),
+      onSnapshotSent: (peer, ok) => this.#snapshotSent(peer, ok),
+      onPeerLost: (peer) => {
+        if (this.#state === "running") this.#election.peerLost(peer);
+      },
+      onTurnedAway: (why, refusal) => this.#onRejectedByCluster(why, refusal),
+      onPeerConnected: () => {
+        const connected = this.#confState.voters.filter((voter) => this.#transport.isConnected(voter)).length;
+        if ((connected + 1) * 2 > this.#confState.voters.length) this.#election.quorumConnected();
+      },
+    };
   }
 
   async start(): Promise<void> {
