@@ -45,6 +45,6 @@ t.test("errors carry the plugin's code and words", async (t) => {
   await t.rejects(runCniPlugin(folder, { type: "none" }, call), /CNI plugin none ADD: .*ENOENT.* \(code 127\)/);
 });
 
-t.test("no answer is fine for DEL", async (t) => {
+t.test("DEL may print no result", async (t) => {
   t.equal(await runCniPlugin(folder, await plugin("quiet", "true"), { ...call, command: "DEL" }), undefined);
 });

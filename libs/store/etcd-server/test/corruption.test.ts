@@ -96,7 +96,7 @@ t.test("flipped bytes in a stopped member's files: it takes another member's sta
   await cluster.close();
 });
 
-t.test("flipped bytes in a running member's files: it ends, and the next start mends it", async (t) => {
+t.test("flipped bytes in a running member's files: it exits, and the next start repairs them", async (t) => {
   const cluster = await LocalCluster.start(t, 3);
   await fill(cluster, 300, "k");
   const victim = (await cluster.followers())[0] ?? "";
