@@ -5,6 +5,27 @@ export function median(values: readonly number[]): number {
   return sorted[sorted.length >> 1] ?? 0;
 }
 
+/**
+ * A 95 % confidence interval of the median, from the sign test, which assumes no distribution.
+ *
+ * @returns undefined for fewer than six values, whose whole range has a lower confidence
+ */
+export function medianInterval(values: readonly number[]): readonly [number, number] | undefined {
+  const sorted = values.toSorted((left, right) => left - right);
+  // The number of values below the true median is binomial. `rank` grows while its lower tail is within 2.5 %.
+  let rank = 0;
+  let probability = 0.5 ** sorted.length;
+  let tail = probability;
+  while (tail <= 0.025 && rank < sorted.length / 2) {
+    rank++;
+    probability *= (sorted.length - rank + 1) / rank;
+    tail += probability;
+  }
+  const low = sorted[rank - 1];
+  const high = sorted[sorted.length - rank];
+  return low === undefined || high === undefined ? undefined : [low, high];
+}
+
 export function worst(values: readonly number[]): number {
   return Math.max(...values);
 }

@@ -29,7 +29,10 @@ const columns = [
   { title: "PSS, MiB", read: async (pid: number) => (await proportionalBytes(pid)) / 2 ** 20, perMs: undefined },
 ] as const;
 
-export async function benchIdle(options: { readonly rounds: number; readonly only: string | undefined }): Promise<string> {
+export async function benchIdle(options: {
+  readonly rounds: number;
+  readonly only: string | undefined;
+}): Promise<string> {
   const { rounds, only } = options;
   if (only !== undefined && only !== "agent") throw new Error("--only must be agent");
   await using resources = new AsyncDisposableStack();

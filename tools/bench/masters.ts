@@ -75,7 +75,7 @@ export async function freeBasePort(basePorts: readonly number[]): Promise<number
     });
     if (isFree) return basePort;
   }
-  throw new Error(`somebody listens at each of the ports ${basePorts.join(", ")}`);
+  throw new Error(`all of the ports ${basePorts.join(", ")} are in use`);
 }
 
 interface ClusterFile {

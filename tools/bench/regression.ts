@@ -1,9 +1,9 @@
 // API and store throughput beside another checkout. Both clusters run at once and get the same load in alternating rounds.
-import { ApiFixture } from "./api/fixture.ts";
+import { ApiFixture, type CpuUse } from "./api/fixture.ts";
 import { fillFor, loopCases, orderOf, ratePerSecond } from "./api/loops.ts";
 import { LoadConnection } from "./etcd/grpc-load.ts";
 import { loads } from "./etcd/loads.ts";
-import { median, progress, short, table } from "./figures.ts";
+import { median, medianInterval, progress, short, table } from "./figures.ts";
 import { closedLoop } from "./load.ts";
 import { freeBasePort } from "./masters.ts";
 
@@ -54,27 +54,96 @@ interface Options {
   readonly baseline: string | undefined;
 }
 
-/** A ratio is the median of the rounds' ratios. */
+/** One round on one cluster. CPU is in microseconds per request, summed over the servers. */
+interface Sample {
+  readonly perSecond: number;
+  readonly apiCpuUs: number;
+  readonly storeCpuUs: number;
+  readonly otherCpuUs: number;
+}
+
+type Measure = (durationMs: number) => Promise<Sample>;
+
+interface Round {
+  readonly current: Sample;
+  readonly baseline: Sample;
+}
+
 export async function benchRegression(options: Options): Promise<string> {
   if (options.baseline === undefined) throw new Error("pass --baseline DIR, a checkout in which `npm ci` has run");
   await using resources = new AsyncDisposableStack();
   const ours = await startFixture(resources, undefined);
   const theirs = await startFixture(resources, options.baseline);
-  const rows = [];
+  const rows: Row[] = [];
   // Reads come first, while both stores are small.
   const cases = [...storeCases.toReversed(), ...apiCases.toReversed()];
   for (const { name, prepare } of cases.filter((entry) => entry.name.includes(options.only ?? ""))) {
-    const pairs = await alternate(await prepare(ours, resources), await prepare(theirs, resources), options);
-    const ratios = pairs.map(({ current, baseline }) => current / baseline);
-    progress(`${name}: ${ratios.map(short).join(" ")}`);
-    const [current, baseline] = [pairs.map((pair) => pair.current), pairs.map((pair) => pair.baseline)];
-    rows.push({ name, current: median(current), baseline: median(baseline), ratio: median(ratios) });
+    const current = withCpu(ours, await prepare(ours, resources));
+    const baseline = withCpu(theirs, await prepare(theirs, resources));
+    const rounds = await alternate({ current, baseline }, options);
+    progress(`${name}: ${rounds.map(ratioOf).map(short).join(" ")}`);
+    rows.push(rowOf(name, rounds));
   }
   if (options.json) return JSON.stringify(rows);
-  return table(
-    ["", "this checkout, /s", "baseline, /s", "ratio"],
-    rows.map(({ name, current, baseline, ratio }) => [name, ...[current, baseline, ratio].map(short)]),
-  );
+  const head = ["", "this checkout, /s", "baseline, /s", "ratio", "95 % interval"];
+  return table([...head, "CPU us: API, store, other threads", "baseline"], rows.map(cellsOf));
+}
+
+interface Row {
+  readonly name: string;
+  readonly current: number;
+  readonly baseline: number;
+  /** The median of the rounds' ratios. */
+  readonly ratio: number;
+  readonly ratioInterval: readonly [number, number] | undefined;
+  readonly currentCpuUs: readonly number[];
+  readonly baselineCpuUs: readonly number[];
+}
+
+const ratioOf = ({ current, baseline }: Round): number => current.perSecond / baseline.perSecond;
+
+function rowOf(name: string, rounds: readonly Round[]): Row {
+  const medianOf = (side: keyof Round, figure: keyof Sample): number =>
+    median(rounds.map((round) => round[side][figure]));
+  const cpuFigures = ["apiCpuUs", "storeCpuUs", "otherCpuUs"] as const;
+  const ratios = rounds.map(ratioOf);
+  return {
+    name,
+    current: medianOf("current", "perSecond"),
+    baseline: medianOf("baseline", "perSecond"),
+    ratio: median(ratios),
+    ratioInterval: medianInterval(ratios),
+    currentCpuUs: cpuFigures.map((figure) => medianOf("current", figure)),
+    baselineCpuUs: cpuFigures.map((figure) => medianOf("baseline", figure)),
+  };
+}
+
+function cellsOf(row: Row): string[] {
+  return [
+    row.name,
+    short(row.current),
+    short(row.baseline),
+    short(row.ratio),
+    row.ratioInterval?.map(short).join(" to ") ?? "too few rounds",
+    row.currentCpuUs.map(short).join(", "),
+    row.baselineCpuUs.map(short).join(", "),
+  ];
+}
+
+function withCpu(fixture: ApiFixture, run: Run): Measure {
+  return async (durationMs) => {
+    const before = await fixture.cpuUse();
+    const perSecond = await run(durationMs);
+    const after = await fixture.cpuUse();
+    const requests = (perSecond * durationMs) / 1_000;
+    const perRequestUs = (part: keyof CpuUse): number => ((after[part] - before[part]) * 1_000) / requests;
+    return {
+      perSecond,
+      apiCpuUs: perRequestUs("api"),
+      storeCpuUs: perRequestUs("store"),
+      otherCpuUs: perRequestUs("rest"),
+    };
+  };
 }
 
 async function startFixture(resources: AsyncDisposableStack, checkout: string | undefined): Promise<ApiFixture> {
@@ -85,14 +154,16 @@ async function startFixture(resources: AsyncDisposableStack, checkout: string | 
   return fixture;
 }
 
-async function alternate(ours: Run, theirs: Run, { rounds, seconds }: Options) {
-  for (const run of [ours, theirs]) await run(warmUpMs);
-  const pairs: { current: number; baseline: number }[] = [];
+async function alternate(sides: Record<keyof Round, Measure>, { rounds, seconds }: Options): Promise<Round[]> {
+  await sides.current(warmUpMs);
+  await sides.baseline(warmUpMs);
+  const durationMs = seconds * 1_000;
+  const done: Round[] = [];
   for (let round = 0; round < rounds; round++) {
     // Each side goes first in turn, because a cluster still flushes after its round.
-    const [first, second] = round % 2 === 0 ? [ours, theirs] : [theirs, ours];
-    const [a, b] = [await first(seconds * 1_000), await second(seconds * 1_000)];
-    pairs.push(first === ours ? { current: a, baseline: b } : { current: b, baseline: a });
+    if (round % 2 === 0)
+      done.push({ current: await sides.current(durationMs), baseline: await sides.baseline(durationMs) });
+    else done.push({ baseline: await sides.baseline(durationMs), current: await sides.current(durationMs) });
   }
-  return pairs;
+  return done;
 }
