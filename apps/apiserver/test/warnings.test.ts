@@ -1,6 +1,6 @@
 // `Warning` headers: their size limit, and the warning about dependents that a delete leaves behind.
 import t from "tap";
-import { warningHeaders } from "../src/transport/app.ts";
+import { warningHeaders } from "../src/transport/warnings.ts";
 import { startTestServer } from "./support/test-server.ts";
 
 t.test("warnings are deduplicated, then truncated, then dropped as the limit is reached", async (t) => {

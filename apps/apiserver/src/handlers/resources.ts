@@ -58,7 +58,7 @@ const objectHandlers: Readonly<Record<string, Handler>> = lookupTable({
 });
 
 /** Virtual resources, which are handled but never stored. */
-const unstoredHandlers: Readonly<Record<string, Readonly<Record<string, Handler>>>> = {
+const unstoredHandlers = byResource<Readonly<Record<string, Handler>>>({
   "/bindings": { create: handleNamelessBinding },
   "/componentstatuses": { get: handleComponentStatus, list: handleComponentStatuses },
   "authentication.k8s.io/selfsubjectreviews": { create: handleSelfSubjectReview },
@@ -67,7 +67,7 @@ const unstoredHandlers: Readonly<Record<string, Readonly<Record<string, Handler>
   "authorization.k8s.io/selfsubjectaccessreviews": { create: handleSelfSubjectAccessReview },
   "authorization.k8s.io/selfsubjectrulesreviews": { create: handleSelfSubjectRulesReview },
   "authorization.k8s.io/subjectaccessreviews": { create: handleSubjectAccessReview },
-};
+});
 
 const subresourceHandlers: Readonly<Record<string, Readonly<Record<string, Handler>>>> = lookupTable({
   status: {
@@ -102,10 +102,15 @@ function confined(rules: SubresourceRules): Readonly<Record<string, Handler>> {
 }
 
 /** Deprecated kinds: requests for them get a warning. */
-const deprecations: Readonly<Record<string, string>> = {
+const deprecations = byResource({
   "/componentstatuses": "v1 ComponentStatus is deprecated in v1.19+",
   "/endpoints": "v1 Endpoints is deprecated in v1.33+; use discovery.k8s.io/v1 EndpointSlice",
-};
+});
+
+/** Resolves a table's `GROUP/RESOURCE` keys once, so that a request builds no key. */
+function byResource<T>(table: Readonly<Record<string, T>>): ReadonlyMap<ResourceInfo, T | undefined> {
+  return new Map(resources.map((info) => [info, table[`${info.group}/${info.resource}`]]));
+}
 
 const spanningVerbs: ReadonlySet<string> = new Set(["list", "watch"]);
 const groupVersions: ReadonlySet<string> = new Set(resources.map(({ group, version }) => `${group}/${version}`));
@@ -132,7 +137,7 @@ export async function handleResource(api: Api, request: ApiRequest, info: Resour
   }
   const own = resource.namespaced ? info : { ...info, namespace: "" };
   const handler = handlerFor({ api, request, info: own, resource });
-  const deprecation = resource.custom?.deprecation ?? deprecations[`${resource.group}/${resource.resource}`];
+  const deprecation = resource.custom?.deprecation ?? deprecations.get(resource);
   if (deprecation !== undefined) request.warnings.push(deprecation);
   return handler({ api, request, info: own, resource });
 }
@@ -168,7 +173,7 @@ function handlerFor({ request, info, resource }: ResourceCall): Handler {
     if (handler === undefined || !resource.verbs.includes(verb) || isMisplaced) {
       throw new StatusError(methodNotAllowed());
     }
-    return unstoredHandlers[`${resource.group}/${resource.resource}`]?.[verb] ?? handler;
+    return unstoredHandlers.get(resource)?.[verb] ?? handler;
   }
   const served = resource.subresources.find((candidate) => candidate.name === subresource);
   const handlers = subresourceHandlers[subresource];

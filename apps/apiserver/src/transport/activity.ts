@@ -2,13 +2,13 @@
 
 export class Activity {
   /** Requests whose body is still being received. */
-  readonly #arriving = new Set<object>();
+  #uploads = 0;
   readonly #waiters = new Set<() => void>();
   #requests = 0;
   #streams = 0;
 
-  get arriving(): number {
-    return this.#arriving.size;
+  get uploads(): number {
+    return this.#uploads;
   }
 
   get requests(): number {
@@ -20,15 +20,13 @@ export class Activity {
   }
 
   /** Counts a request from the moment its headers arrive, so that a stop waits for its body. */
-  arrives(request: object, response: Closing): void {
-    this.#arriving.add(request);
-    response.once("close", () => {
-      if (this.#arriving.delete(request)) this.changed();
-    });
+  uploadStarted(): void {
+    this.#uploads += 1;
   }
 
-  arrived(request: object): void {
-    this.#arriving.delete(request);
+  uploadEnded(): void {
+    this.#uploads -= 1;
+    this.changed();
   }
 
   /** Counts a request as in flight until the returned function is called. */

@@ -58,7 +58,8 @@ class BodyReader implements Upload {
 
   start(): void {
     const { timeoutMs } = this.#options;
-    this.#timer = setTimeout(() => this.#finish(timedOut(timeoutMs)), timeoutMs);
+    // Without `unref`, Node deletes and rebuilds its list of the timers of this duration for nearly every request.
+    this.#timer = setTimeout(() => this.#finish(timedOut(timeoutMs)), timeoutMs).unref();
     const onBroken = (): void => {
       if (this.#done !== undefined) this.#finish(incomplete());
     };

@@ -6,7 +6,7 @@ import { internalError, tooManyRequests } from "@triarch/apimachinery";
 import type { Logger } from "@triarch/telemetry";
 import { type TunnelEnd, tunnelsMax } from "../request/tunnel.ts";
 import { statusResponse } from "../request/response.ts";
-import { warningHeaders } from "./app.ts";
+import { warningHeaders } from "./warnings.ts";
 import { ClientSignal } from "./client-signal.ts";
 import type { Handle } from "../request/raw-request.ts";
 import { certificateOf } from "./peer.ts";

@@ -19,12 +19,13 @@ export const resources: readonly ResourceInfo[] = discovered.map((row): Resource
   };
 });
 
-const byPath = new Map(resources.map((info) => [`${info.group}/${info.version}/${info.resource}`, info]));
+/** Few resources share a plural name, and a combined key would have to be built and hashed for every request. */
+const byPlural = Map.groupBy(resources, (info) => info.resource);
 const byKind = new Map(resources.map((info) => [`${info.group}/${info.version}/${info.kind}`, info]));
 
 /** @param resource the plural name as in a URL */
 export function findResource(group: string, version: string, resource: string): ResourceInfo | undefined {
-  return byPath.get(`${group}/${version}/${resource}`);
+  return byPlural.get(resource)?.find((info) => info.group === group && info.version === version);
 }
 
 /** @param apiVersion as in an object: `v1`, `apps/v1` */
