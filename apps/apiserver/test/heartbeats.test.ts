@@ -27,7 +27,7 @@ function subscriber(streams: HeartbeatStreams) {
 t.test("a stream ends when its client leaves or stops reading, or the master is no longer ready", async (t) => {
   const timers = new ManualTimers();
   let problem: string | undefined = undefined;
-  const streams = new HeartbeatStreams([{ name: "etcd", check: () => problem }], timers);
+  const streams = new HeartbeatStreams([{ name: "etcd", check: () => problem }], timers, { nowMs: () => 0 });
   const [steady, leaving, stalled] = [subscriber(streams), subscriber(streams), subscriber(streams)];
   timers.advance(heartbeatPeriodMs);
   leaving.disconnect.abort();
@@ -47,6 +47,26 @@ t.test("a stream ends when its client leaves or stops reading, or the master is 
   t.match(steady, { heartbeats: 3, ended: true });
   t.equal(streams.subscribe(), undefined);
   t.equal(timers.size, 0);
+});
+
+t.test("heartbeats fall on multiples of the period, and a clock that jumps delays none", async (t) => {
+  const timers = new ManualTimers();
+  let nowMs = 1_000 * heartbeatPeriodMs + 100;
+  const client = subscriber(new HeartbeatStreams([], timers, { nowMs: () => nowMs }));
+  const nextGapMs = (): number => {
+    const before = client.heartbeats;
+    for (let gapMs = 1; gapMs < 10 * heartbeatPeriodMs; gapMs++) {
+      nowMs += 1;
+      timers.advance(1);
+      if (client.heartbeats > before) return gapMs;
+    }
+    return Infinity;
+  };
+  t.same([nextGapMs(), nextGapMs()], [heartbeatPeriodMs - 100, heartbeatPeriodMs]);
+  nowMs -= 1;
+  t.same([nextGapMs(), nextGapMs()], [heartbeatPeriodMs, heartbeatPeriodMs + 1], "after a timer that fired early");
+  nowMs -= 500 * heartbeatPeriodMs + 200;
+  t.same([nextGapMs(), nextGapMs(), nextGapMs()], [heartbeatPeriodMs, 200, heartbeatPeriodMs]);
 });
 
 t.test("the number of subscribers is bounded", async (t) => {

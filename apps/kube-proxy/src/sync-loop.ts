@@ -57,8 +57,11 @@ export class SyncLoop {
         dueAtMs = clock.monotonicMs() + retryMs;
         retryMs = nextBackoffMs(retryMs, { firstMs: retryFirstMs, maxMs: retryMaxMs });
       }
-      await sleep(pauseMs, signal);
-      await sleep(Math.max(0, dueAtMs - clock.monotonicMs()) + 2, this.#requested.signal);
+      const endedAtMs = clock.monotonicMs();
+      await sleep(Math.max(0, dueAtMs - endedAtMs) + 2, this.#requested.signal);
+      // The pause comes second, so that an idle loop wakes up once per period.
+      const pauseLeftMs = endedAtMs + pauseMs - clock.monotonicMs();
+      if (pauseLeftMs > 0) await sleep(pauseLeftMs, signal);
     }
   }
 }

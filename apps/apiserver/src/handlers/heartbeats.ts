@@ -1,22 +1,28 @@
 // Streams readiness to subscribed clients, so that they need not poll /readyz. One timer serves all of them.
+// Heartbeats are sent at multiples of the period on the wall clock, so a client receives those of all servers together
+// and wakes up less often. A wrong clock only loses that saving.
 import { heartbeatPeriodMs, heartbeatsContentType } from "@triarch/apimachinery";
-import type { Timer, Timers } from "@triarch/base";
+import { type Clock, systemClock, type Timer, type Timers } from "@triarch/base";
 import type { HealthCheck } from "@triarch/telemetry";
 import type { StreamResponse, StreamSink } from "../request/response.ts";
 
 /** A quarter of the server's streams. Further clients get the ordinary response, and keep polling. */
 export const subscribersMax = 5_000;
 const heartbeat = Uint8Array.of(0x0a);
+/** A timer can fire slightly early, which must not cause a second heartbeat for the same multiple. */
+const earlyMaxMs = 5;
 
 export class HeartbeatStreams {
   readonly #checks: readonly HealthCheck[];
   readonly #timers: Timers;
+  readonly #clock: Pick<Clock, "nowMs">;
   readonly #sinks = new Set<StreamSink>();
   #timer: Timer | undefined;
 
-  constructor(checks: readonly HealthCheck[], timers: Timers) {
+  constructor(checks: readonly HealthCheck[], timers: Timers, clock: Pick<Clock, "nowMs"> = systemClock) {
     this.#checks = checks;
     this.#timers = timers;
+    this.#clock = clock;
   }
 
   /** Undefined when this master is not ready, or has too many subscribers. */
@@ -34,11 +40,17 @@ export class HeartbeatStreams {
     if (sink.signal.aborted) return sink.end();
     this.#sinks.add(sink);
     sink.signal.addEventListener("abort", () => this.#end(sink), { once: true });
-    this.#timer ??= this.#timers.every(heartbeatPeriodMs, () => this.#sendHeartbeats());
+    if (this.#timer === undefined) this.#schedule();
+  }
+
+  #schedule(): void {
+    const sinceMultipleMs = ((this.#clock.nowMs() + earlyMaxMs) % heartbeatPeriodMs) - earlyMaxMs;
+    this.#timer = this.#timers.after(heartbeatPeriodMs - sinceMultipleMs, () => this.#sendHeartbeats());
   }
 
   #sendHeartbeats(): void {
     if (!this.#isReady()) return this.endAll();
+    this.#schedule();
     for (const sink of this.#sinks) {
       const isReading = sink.write(heartbeat);
       if (!isReading) this.#end(sink);

@@ -2,6 +2,7 @@
 // namespace cannot come between the two.
 import { readdirSync, readFileSync } from "node:fs";
 import { connect, type Socket } from "node:net";
+import { systemTimers, type Timers } from "@triarch/base";
 import { probeIntervalMs, type HangDetector, type SilentInterval } from "./hang-detector.ts";
 
 export interface LivenessProbeOptions {
@@ -10,6 +11,7 @@ export interface LivenessProbeOptions {
   readonly pid: number;
   readonly detector: HangDetector;
   readonly onHang: (silentMs: number) => void;
+  readonly timers?: Pick<Timers, "every">;
 }
 
 interface ThreadSample {
@@ -19,20 +21,30 @@ interface ThreadSample {
 
 /**
  * One probe is in flight at a time, without a timeout. Anything but silence counts as a response, including
- * ECONNREFUSED from a component that is still starting.
+ * ECONNREFUSED from a component that is still starting. Probes share a connection, which costs both sides less at rest.
  *
  * @returns a function that stops probing
  */
-export function probeLiveness({ socketPath, pid, detector, onHang }: LivenessProbeOptions): () => void {
-  let inFlight: Socket | undefined;
+export function probeLiveness(options: LivenessProbeOptions): () => void {
+  const { socketPath, pid, detector, onHang, timers = systemTimers } = options;
+  let socket: Socket | undefined;
+  let isInFlight = false;
+  const open = (): Socket =>
+    connect(socketPath)
+      .on("error", () => undefined)
+      .on("data", () => (isInFlight = false))
+      .on("close", () => {
+        socket = undefined;
+        isInFlight = false;
+      });
   let previous: { readonly atMs: number; readonly threads: ReadonlyMap<string, ThreadSample> } | undefined;
-  const timer = setInterval(() => {
-    if (inFlight === undefined) {
+  const timer = timers.every(probeIntervalMs, () => {
+    if (!isInFlight) {
       previous = undefined;
       detector.responded();
-      inFlight = connect(socketPath).on("error", () => undefined);
-      inFlight.on("close", () => (inFlight = undefined)).resume();
-      inFlight.write("GET /livez HTTP/1.0\r\n\r\n");
+      isInFlight = true;
+      socket ??= open();
+      socket.write("GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n");
       return;
     }
     const current = { atMs: performance.now(), threads: sampleThreads(pid) };
@@ -44,10 +56,10 @@ export function probeLiveness({ socketPath, pid, detector, onHang }: LivenessPro
       });
     previous = current;
     if (silentMs !== undefined) onHang(silentMs);
-  }, probeIntervalMs).unref();
+  });
   return () => {
-    clearInterval(timer);
-    inFlight?.destroy();
+    timer.cancel();
+    socket?.destroy();
   };
 }
 
