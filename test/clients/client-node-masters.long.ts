@@ -11,7 +11,7 @@ const fileTimeoutMs = 300_000;
 
 t.setTimeout(fileTimeoutMs);
 
-t.test("an informer goes on when masters die", { timeout: fileTimeoutMs }, async (t) => {
+t.test("an informer continues when masters die", { timeout: fileTimeoutMs }, async (t) => {
   const cluster = await TestCluster.create({ runtime: "hollow", basePort: 18_800, workers: 1 });
   t.teardown(() => cluster.destroy());
   await cluster.up();

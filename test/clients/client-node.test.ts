@@ -186,7 +186,7 @@ t.test("a rejection includes the reason", async (t) => {
   t.equal((await failure(secrets)).code, 401);
 });
 
-t.test("a watch sees each change once and in order, and goes on where another ended", async (t) => {
+t.test("a watch sees each change once and in order, and resumes where another ended", async (t) => {
   const before = await core.listNamespacedConfigMap({ namespace });
   const path = `/api/v1/namespaces/${namespace}/configmaps`;
   const start = before.metadata?.resourceVersion ?? "";

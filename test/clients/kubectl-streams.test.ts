@@ -194,7 +194,7 @@ t.test("kubectl proxy, and a node through it", { skip }, async (t) => {
   t.equal(await read("/api/v1/nodes/n1/proxy/stats/summary?x=1"), "kubelet /stats/summary?x=1");
 });
 
-t.test("a client that is killed takes its command along, and nothing stays", { skip }, async (t) => {
+t.test("killing a client ends its command and releases the session", { skip }, async (t) => {
   const env = { KUBECONFIG: kubeconfig, HOME: folder };
   const endless = startProgram(kubectl ?? "", ["exec", "p", "--", "sh", "-c", "echo begun; sleep 1000"], { env });
   await endless.waitForOutput("begun", 20_000);

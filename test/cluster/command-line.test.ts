@@ -19,7 +19,7 @@ function errorOf(stderr: string): string {
   return stderr.split("\n").find((line) => line.startsWith("error: ")) ?? stderr;
 }
 
-t.test("wrong usage ends with code 2 and names what is wrong", async (t) => {
+t.test("wrong usage exits with code 2 and names the problem", async (t) => {
   const cases = [
     [["up", "--frobnicate"], "unknown option '--frobnicate'"],
     [["frobnicate"], "unknown command 'frobnicate'"],

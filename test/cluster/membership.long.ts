@@ -21,7 +21,7 @@ const skip = (await needsKubectl()) || (!(await hasCommand("etcdctl")) && "needs
 
 t.setTimeout(fileTimeoutMs);
 
-t.test("masters come and go while a writer goes on", { skip, timeout: fileTimeoutMs }, async (t) => {
+t.test("masters join and leave during writes", { skip, timeout: fileTimeoutMs }, async (t) => {
   const cluster = await TestCluster.create({ runtime: "hollow", basePort: 18_600, workers: 1 });
   t.teardown(() => cluster.destroy());
   await cluster.up(["--no-example"]);

@@ -70,7 +70,7 @@ t.test("JSON", async (t) => {
   await stillServes(t, target, "hostile JSON");
 });
 
-t.test("duplicate and unknown fields are bounded in what they say", async (t) => {
+t.test("reports of duplicate and unknown fields have a bounded size", async (t) => {
   const many = Array.from({ length: 99_000 }, (_, i) => `"unknown${i}":1`).join(",");
   const strict = { ...json(configMap(`,${many}`)), path: `${maps}?fieldValidation=Strict` };
   await expectRejection(t, target, "a hundred thousand unknown fields", strict, 400);
@@ -213,7 +213,7 @@ t.test("patches", async (t) => {
   await stillServes(t, target, "hostile patches");
 });
 
-t.test("long lists cost what they hold, not its square", async (t) => {
+t.test("the cost of a long list is linear", async (t) => {
   const many = (count: number, make: (i: number) => unknown): readonly unknown[] =>
     Array.from({ length: count }, (_, i) => make(i));
   const ok = async (what: string, attack: Attack, ...codes: number[]): Promise<void> => {

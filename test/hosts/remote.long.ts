@@ -66,7 +66,7 @@ t.test("remote administration", { timeout }, async (t) => {
     t.match(await attempt("snapshot", "restore", "saved.db"), { exitCode: 2, stderr: /on its own machine/ });
   });
 
-  await t.test("a drill reaches every supervisor, and wants confirmation", async (t) => {
+  await t.test("a drill reaches every supervisor, and requires confirmation", async (t) => {
     t.match(await attempt("drill", "run", "follower-kill"), { exitCode: 2, stderr: /disrupts the cluster of .*s3/ });
   });
 

@@ -98,7 +98,7 @@ t.test("a long list is converted in batches that fit the response limit", async 
   t.equal(hook.requests.length, 4);
 });
 
-t.test("parameters of policies are converted; definitions go without their webhook", async (t) => {
+t.test("parameters of policies are converted; definitions can be deleted without their webhook", async (t) => {
   const call = await startShop(t);
   await call("POST", carts, cart("limits"));
   const hook = await addSecondVersion(t, call);

@@ -104,7 +104,7 @@ t.test("the scale subresource follows the current definition", async (t) => {
   t.match((await call("GET", `${carts}/one/scale`)).body, { spec: { replicas: 3 } });
 });
 
-t.test("objects go with their definition, also when no version of it is served", async (t) => {
+t.test("objects are deleted with their definition, also when no version of it is served", async (t) => {
   const call = await startShop(t);
   await call("POST", carts, cart("one"));
   await changeDefinition(call, { versions: [{ ...(await firstVersion(call)), served: false }] });

@@ -27,7 +27,7 @@ async function endpoints({ call }: TestServer): Promise<readonly string[]> {
     .map((address) => textOf(address["ip"]));
 }
 
-t.test("masters come and go", async (t) => {
+t.test("masters join and leave", async (t) => {
   // A clock that can be pushed forward: a dead master's lease ends without waiting for it.
   let aheadMs = 0;
   const clock: Clock = {

@@ -148,7 +148,7 @@ t.test("bodies larger than any object stream both ways", { skip }, async (t) => 
   t.same([statusCode, got.digest("hex")], [200, expected.digest("hex")]);
 });
 
-t.test("a stream comes as it is written, and ends with the client", { skip }, async (t) => {
+t.test("a stream is relayed as it is written, and ends when the client disconnects", { skip }, async (t) => {
   const gone = Promise.withResolvers<void>();
   handler = (_incoming, response) => {
     response.on("close", () => gone.resolve());

@@ -52,7 +52,7 @@ const ready = (object: Node | Pod | undefined): string | undefined =>
 const taintsOf = (node: Node | undefined): readonly string[] =>
   (node?.spec?.taints ?? []).map((taint) => `${taint.key}:${taint.effect}`).sort();
 
-t.test("a node falls silent and comes back", async (t) => {
+t.test("a node stops reporting and recovers", async (t) => {
   const dataDir = mkdtempSync(join(tmpdir(), "node-lifecycle-"));
   const cluster = await startCluster({
     dataDir,

@@ -23,7 +23,7 @@ const get = (path: string, by: "server" | "node" | "nobody" = "server"): Promise
       .end();
   });
 
-t.test("the node says what it is", async (t) => {
+t.test("the node reports its properties", async (t) => {
   const { status, metadata } = await client.get<Node>(resourceRefs.nodes, { name: node.name });
   t.match(status?.nodeInfo?.containerRuntimeVersion, /^hollow:\/\//);
   t.equal(metadata?.labels?.["kubernetes.io/hostname"], node.name);
@@ -34,7 +34,7 @@ t.test("the node says what it is", async (t) => {
   t.same([lease.spec?.holderIdentity, lease.spec?.leaseDurationSeconds], [node.name, 8]);
 });
 
-t.test("a pod comes and goes", async (t) => {
+t.test("a pod is created and deleted", async (t) => {
   const pod: Pod = {
     apiVersion: "v1",
     kind: "Pod",

@@ -231,7 +231,7 @@ for (const [name, given, observed, expected] of cases) {
   });
 }
 
-t.test("back-off tells when to look again", (t) => {
+t.test("back-off reports the next retry time", (t) => {
   const plan = planPod(pod(), observe([sandbox()], [record("a", 0, exited(1))], { waitUntilMs: 77 }));
   t.equal(plan.wakeAtMs, 77);
   t.end();

@@ -23,7 +23,7 @@ function folder(t: Test): string {
   return made;
 }
 
-t.test("tables align whatever colours say, with nothing behind the last column", async (t) => {
+t.test("table alignment ignores colour codes, and leaves no trailing spaces", async (t) => {
   const red = `${String.fromCharCode(27)}[31mdown${String.fromCharCode(27)}[39m`;
   t.equal(
     renderTable(
@@ -66,7 +66,7 @@ t.test("a busy port is named", async (t) => {
   await t.rejects(requireFreePorts([port]), new RegExp(`port ${port} on 127.0.0.1 is in use`));
 });
 
-t.test("what the network plan makes the other plan takes away, and every name carries the cluster id", async (t) => {
+t.test("the teardown plan undoes the network plan, and every name carries the cluster id", async (t) => {
   const spec = newClusterSpec({ masters: 3, workers: 2, runtime: "docker", basePort: 7000 });
   const up = setUpPlan(spec).map((words) => words.join(" "));
   const down = tearDownPlan(spec).map((words) => words.join(" "));

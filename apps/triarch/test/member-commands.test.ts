@@ -13,7 +13,7 @@ const member = (id: bigint, name: string): MemberView => {
   return { id, name, role: "follower", peerUrls: [], clientUrls: [], lag: 0 };
 };
 
-t.test("a member is found by name or id; an unclear name says so", (t) => {
+t.test("a member is found by name or id; an ambiguous name is an error", (t) => {
   const view: ClusterView = {
     clusterId: 1n,
     members: [member(0xaan, "m1"), member(0xbbn, "m2"), member(0xccn, "m2"), member(0xddn, "")],
@@ -29,7 +29,7 @@ t.test("a member is found by name or id; an unclear name says so", (t) => {
   t.end();
 });
 
-t.test("a master's slot gives it ports that no other has, and comes back from them", (t) => {
+t.test("a master's slot gives it unique ports, and can be derived from them", (t) => {
   const spec = newClusterSpec({ masters: 7, workers: 3, runtime: "hollow", basePort: 7000 });
   t.strictSame(
     spec.masters.map((master) => slotOf(spec, master)),

@@ -19,7 +19,7 @@ t.test("a time counts only between the start of the run and now", async (t) => {
   t.equal(currentReadyCondition(node("12:00:03"), run)?.status, "True");
 });
 
-t.test("the example is not available on the word of a restored status", async (t) => {
+t.test("a restored status does not make the example count as available", async (t) => {
   const deployment = { spec: { replicas: 3 }, status: { availableReplicas: 3 } } as Deployment;
   const pod = (nodeName: string, startedAt: string) =>
     ({

@@ -30,7 +30,7 @@ t.test("scenario steps keep their line, input and blank lines in doubled separat
   ]);
 });
 
-t.test("a flat text is the same text", async (t) => {
+t.test("flattening preserves a string", async (t) => {
   for (const text of ["", "a", "ab", "\u{1f600}x", `long enough to be ${"kept".repeat(3)} in parts`])
     t.equal(flatText(text), text);
 });

@@ -1,7 +1,7 @@
 import t from "tap";
 import { BytePool, seededRng } from "../src/index.ts";
 
-t.test("arrays come as zeros of their length, and none shares a byte with another", async (t) => {
+t.test("arrays are zero-filled, have the requested length and do not overlap", async (t) => {
   const rng = seededRng(5);
   const pool = new BytePool();
   const lengths = [0, 16_384, 16_384, 16_384, 16_384, 1, ...Array.from({ length: 200 }, () => rng.int(20_000))];

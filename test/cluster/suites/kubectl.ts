@@ -74,7 +74,7 @@ export function kubectlWorks(t: Test, cluster: TestCluster): void {
   const kubectl = (args: readonly string[], input?: string): Promise<string> =>
     cluster.mustKubectl(["-n", namespace, ...args], { timeoutMs: 60_000, ...(input === undefined ? {} : { input }) });
 
-  t.test("kubectl apply makes every kind, and again changes nothing", async (t) => {
+  t.test("kubectl apply creates every kind, and is idempotent", async (t) => {
     t.equal(await cluster.mustKubectl(["create", "namespace", namespace]), `namespace/${namespace} created\n`);
     const list = manifests.map((doc) => stringify(doc)).join("---\n");
     const first = (await kubectl(["apply", "-f", "-"], list)).trim().split("\n");
@@ -112,7 +112,7 @@ export function kubectlWorks(t: Test, cluster: TestCluster): void {
     t.match(await kubectl(["get", "pods", "-o", "wide"]), /^NAME .* IP +NODE +NOMINATED NODE +READINESS GATES$/m);
   });
 
-  t.test("kubectl describe tells of every kind", async (t) => {
+  t.test("kubectl describe works for every kind", async (t) => {
     const objects = [
       ...["namespace/shop", "node/w1", "pod/lone", "deployment/till", "replicaset/drawer", "service/till"],
       ...["endpointslice/outside", "configmap/till", "secret/till"],

@@ -97,7 +97,7 @@ t.test("a ConfigMap's change arrives, also after another volume's has been delet
   t.match(await pods.logged("follower", "-2"), "stays-2");
 });
 
-t.test("mounts nest, and all go with the pod", async (t) => {
+t.test("mounts nest, and are all removed with the pod", async (t) => {
   await pods.object(configMaps, "files", { data: { a: "A", b: "B" } });
   const volumes = [
     { name: "files", configMap: { name: "files" } },

@@ -43,7 +43,7 @@ t.test("a create whose connection broke after it was sent is not sent again", as
   t.equal(masters.flatMap((master) => master.seen).length, 1);
 });
 
-t.test("a create goes to another master when it was provably not taken", async (t) => {
+t.test("a create is retried on another master when it was provably not accepted", async (t) => {
   const { masters, client } = await threeMasters(t, (_, response) => json(response, 201, pod));
   const [first, second] = masters;
   await first.kill();
@@ -115,7 +115,7 @@ t.test("a delete that an earlier try carried out is done, not missing", async (t
   await client.close();
 });
 
-t.test("a master that is about to stop gets nothing new, and what runs on it ends in order", async (t) => {
+t.test("a draining master gets no new requests, and those in flight complete", async (t) => {
   const { masters, client } = await threeMasters(t, (_, response) => json(response, 200, pod));
   const [stopping] = masters;
   const running = Promise.withResolvers<() => void>();

@@ -9,7 +9,7 @@ const access = {
   insecureSkipTlsVerify: false,
 };
 
-t.test("what was rendered is read again, all masters included", async (t) => {
+t.test("a rendered kubeconfig can be parsed again, with all masters", async (t) => {
   const text = renderKubeconfig({ cluster: "triarch", user: "admin" }, "https://127.0.0.1:6443", access);
   t.match(text, "server: https://127.0.0.1:6443");
   t.same(await parseKubeconfig(text, "f"), access);

@@ -17,7 +17,7 @@ async function echo(name: string): Promise<{ url: string; server: Server; socket
   return { url: `https://127.0.0.1:${(server.address() as AddressInfo).port}`, server, sockets };
 }
 
-t.test("connections go to a living backend; those of a dead one are broken at once", async (t) => {
+t.test("connections go to a healthy backend; those of a dead one are closed immediately", async (t) => {
   const [one, two] = [await echo("one"), await echo("two")];
   const relay = await startRelay({
     host: "127.0.0.1",
@@ -51,7 +51,7 @@ t.test("connections go to a living backend; those of a dead one are broken at on
   for (const link of [...links, ...after]) link.socket.destroy();
 });
 
-t.test("what runs on a master that is busy or about to stop goes on; a silent one is given up", async (t) => {
+t.test("requests continue on a busy or draining master, and leave an unresponsive one", async (t) => {
   const busy = await echo("busy");
   const looks: PromiseWithResolvers<boolean>[] = [];
   const changes: boolean[] = [];

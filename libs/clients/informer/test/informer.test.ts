@@ -70,7 +70,7 @@ async function run(api: ReturnType<typeof scripted>, t: { teardown(fn: () => voi
   return { informer, events, log };
 }
 
-t.test("pages are joined; a broken watch goes on from the last revision, bookmarks included", async (t) => {
+t.test("pages are joined; a broken watch resumes from the last revision, bookmarks included", async (t) => {
   const api = scripted(
     [[map("a", "1"), map("b", "2"), map("c", "3")]],
     [
@@ -89,7 +89,7 @@ t.test("pages are joined; a broken watch goes on from the last revision, bookmar
   t.same(informer.lister.byIndex("namespace", "ns").length, 2);
 });
 
-t.test("410 relists and tells the difference, a replaced object as deleted and added", async (t) => {
+t.test("a 410 causes a relist, which reports a replaced object as deleted and added", async (t) => {
   const api = scripted(
     [
       [map("a", "1"), map("b", "2")],

@@ -1,7 +1,7 @@
 import t from "tap";
 import { createWorkQueue, runWorkers } from "@triarch/informer";
 
-t.test("a key waits once, is never worked on twice at a time, and comes again when added meanwhile", async (t) => {
+t.test("a key is queued once, is never processed concurrently, and is requeued if added meanwhile", async (t) => {
   const queue = createWorkQueue();
   queue.add("a");
   queue.add("a");

@@ -138,7 +138,7 @@ t.test("a leader whose renewal gets no response steps down before another leads"
   t.equal(await first.ended, "lost");
 });
 
-t.test("one that hears of its win when the lease is another's already does not lead", async (t) => {
+t.test("a candidate whose win is reported after another has taken the lease does not lead", async (t) => {
   const store = leaseStore();
   const written = Promise.withResolvers<void>();
   const result = Promise.withResolvers<void>();

@@ -120,7 +120,7 @@ t.test("demand: average, deviation and high watermark of a period, smoothed over
   t.equal(demand.sample(410_000).smoothed, demand.last.average + demand.last.deviation, "rises at once");
 });
 
-t.test("what lists and writes cost", async (t) => {
+t.test("the cost of lists and writes", async (t) => {
   const seats = (stored: number, limit: number, hasSelectors: boolean, most = 10): number =>
     listWork({ stored, limit, hasSelectors }, most).seats;
   t.equal(seats(0, 0, false), 1);

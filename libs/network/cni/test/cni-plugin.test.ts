@@ -32,7 +32,7 @@ t.test("the order is in the environment, the configuration on standard input", a
   t.same(result, { seen, stdin: config });
 });
 
-t.test("errors carry the plugin's code and words", async (t) => {
+t.test("errors carry the plugin's code and message", async (t) => {
   const config = await plugin("no", `echo '{"code":11,"msg":"try again","details":"busy"}'; exit 1`);
   const error = await runCniPlugin(folder, config, call).then(
     () => undefined,

@@ -88,7 +88,7 @@ t.test("every form of the channels carries the three streams and the exit code",
   }
 });
 
-t.test("v5 closes stdin by itself, and the command goes on to its end", async (t) => {
+t.test("v5 closes stdin separately, and the command runs to completion", async (t) => {
   const at = await startTestKubelet(t, { run: talk });
   const { socket, texts, closed, send } = await open(t, at, all, "v5.channel.k8s.io");
   send(0, "all of it");

@@ -36,7 +36,7 @@ async function readAll(bytes: Uint8Array): Promise<Uint8Array> {
   return source.read(0, source.sizeBytes);
 }
 
-t.test("what was sealed is read back, whole and in parts, whatever its size", async (t) => {
+t.test("sealed data of any size can be read back, whole and in parts", async (t) => {
   for (const size of [0, 1, chunk - 1, chunk, chunk + 1, 3 * chunk, 1_000_000]) {
     const plain = randomBytes(size);
     const file = await sealAll(plain, size > 100_000 ? 300_000 : 777);

@@ -29,7 +29,7 @@ t.test("inside transactions, nested ones too, every part is looked at", async (t
   }
 });
 
-t.test("what concerns the whole cluster is for administrators", async (t) => {
+t.test("cluster-wide operations require an administrator", async (t) => {
   await port.server.put(keyRangeOf("a"));
   t.match(await client.callAs("anna", "compact", { revision: 2 }), denied);
   t.match(await client.callAs("anna", "alarm", { action: 1, alarm: 1, memberId: 1n }), denied);

@@ -99,7 +99,7 @@ t.test("a snapshot stream ends when it is cancelled", async (t) => {
   t.equal((await client.status()).errors.length, 0);
 });
 
-t.test("a certificate of another CA, a closed port, a silent one: an error that says where", async (t) => {
+t.test("an untrusted certificate, a closed port and a silent port give errors that name the endpoint", async (t) => {
   await t.rejects(connect(t, port.url, port.untrustedClient).status(), {
     code: 14,
     message: new RegExp(`^${port.url}: `),

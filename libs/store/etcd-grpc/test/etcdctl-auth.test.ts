@@ -69,7 +69,7 @@ async function all(t: Test, expected: readonly (readonly [string | RegExp, Promi
   for (const [wanted, run] of expected) t.match(await run, wanted);
 }
 
-t.test("auth enable, and what each may do", needsEtcdctl, async (t) => {
+t.test("auth enable, and each user's permissions", needsEtcdctl, async (t) => {
   for (const key of ["/a/1", "/b", "/w", "/x1"]) await server.put({ key: utf8(key), value: utf8("v") });
   t.equal(await etcdctl("auth", "enable"), "Authentication Enabled", "etcdctl grants root the role root itself");
   const denied = /^Error: etcdserver: permission denied$/;

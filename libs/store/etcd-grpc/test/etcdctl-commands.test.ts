@@ -89,7 +89,7 @@ t.test("get: ranges, order, formats", needsEtcdctl, async (t) => {
   t.match(await etcdctl("endpoint", "status", "-w", "table"), /\| +ENDPOINT +\| +ID +\| VERSION \|/);
 });
 
-t.test("put and del: what is there stays, leases, what was there before", needsEtcdctl, async (t) => {
+t.test("put and del: unchanged values, leases and previous values", needsEtcdctl, async (t) => {
   await server.leaseGrant({ id: 0x77n, ttl: 600 });
   t.equal(await etcdctl("put", "/l", "1", "--lease=77"), "OK");
   t.equal(await etcdctl("put", "/l", "--ignore-value"), "OK");

@@ -48,7 +48,7 @@ t.test("put and get: prefix, range, revision, limit, order, keys only, count", n
   });
 });
 
-t.test("del: one, with what was there, a prefix, nothing", needsEtcdctl, async (t) => {
+t.test("del: one key, with its previous value, a prefix, a missing key", needsEtcdctl, async (t) => {
   for (const key of ["/d/1", "/d/2", "/d/3"]) await put(key, "v");
   t.equal(await text(etcdctl("del", "/d/2", "--prev-kv")), "1 /d/2 v");
   const revision = revisionNow();
@@ -70,7 +70,7 @@ t.test("txn: the branch that the comparisons choose", needsEtcdctl, async (t) =>
   t.equal(await text(port.etcdctlWith({ input: create }, "txn")), "FAILURE /t/new 1");
 });
 
-t.test("errors carry etcd's texts, which clients match", needsEtcdctl, async (t) => {
+t.test("errors carry etcd's messages, which clients match", needsEtcdctl, async (t) => {
   await put("/e", "1");
   const past = revisionNow();
   await put("/e", "2");
@@ -109,7 +109,7 @@ t.test("a request past the bound of the store, and one past the bound of the por
   // etcdctl itself does not send more than 2 MiB. client.test.ts has a client that does.
 });
 
-t.test("watch: history, then live events, with what was there before", needsEtcdctl, async (t) => {
+t.test("watch: history, then live events, with previous values", needsEtcdctl, async (t) => {
   await put("/w/1", "a");
   const start = revisionNow();
   await put("/w/1", "b");

@@ -173,7 +173,7 @@ t.test("every response matches etcd's", needsEtcd, async (t) => {
   }
 });
 
-t.test("failures carry their text under the names of both generations of the gateway", async (t) => {
+t.test("failures carry their message under the field names of both gateway versions", async (t) => {
   const port = await startPlainPort(t.testdir({}));
   t.teardown(() => port.close());
   const { json } = await responseOf(port.url, post("kv/range"), "");

@@ -58,7 +58,7 @@ t.test("KV", async (t) => {
   t.match(await post("/v3/kv/compaction", { revision: 2 }), { status: 200, json: { header } });
 });
 
-t.test("failures: etcd's texts, gRPC's codes, and what HTTP calls them", async (t) => {
+t.test("failures have etcd's messages, gRPC codes and the matching HTTP statuses", async (t) => {
   t.match(await post("/v3/kv/range", {}), { status: 400, json: failure(3, "etcdserver: key is not provided") });
   const future = failure(11, "etcdserver: mvcc: required revision is a future revision");
   t.match(await post("/v3/kv/range", { key: base64("a"), revision: "999" }), { status: 400, json: future });

@@ -109,7 +109,7 @@ t.test("a client that requires a leader is served while there is one", async (t)
   t.equal(call.received.length, 1);
 });
 
-t.test("a client that goes away ends its watches", async (t) => {
+t.test("a client that disconnects ends its watches", async (t) => {
   const before = await handled(watchPath);
   const call = new RawCall(session(t), watchPath, watch);
   call.send({ createRequest: everything });

@@ -53,14 +53,14 @@ const optimisticDelete = (key: Uint8Array, revision: number) =>
     failure: [{ requestRange: { key } }],
   });
 
-t.test("health, and what it decides features by: a version that can report watch progress", async (t) => {
+t.test("health, and a version that supports watch progress requests", async (t) => {
   t.match(await read({ key: utf8("/registry/health") }), { count: 0, header: { revision: Number } });
   const status = { input: proto.StatusRequest, output: proto.StatusResponse };
   const { received } = await callOnce(session, "/etcdserverpb.Maintenance/Status", status, {});
   t.match(received[0], { version: /^3\.6\./, dbSize: Number });
 });
 
-t.test("create, update, delete by revision; the loser is shown what is there", async (t) => {
+t.test("create, update and delete by revision; a conflict returns the current value", async (t) => {
   const key = podKey("a");
   const created = await optimisticPut(key, stored("1"), 0);
   t.equal(created.succeeded, true);

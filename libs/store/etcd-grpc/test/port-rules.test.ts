@@ -150,7 +150,7 @@ t.test("pings during a long response, which Go clients send to estimate bandwidt
   t.equal(goaway, false);
 });
 
-t.test("health, downgrade, and a client version that is no text", async (t) => {
+t.test("health, downgrade, and a client version that is not valid text", async (t) => {
   const port = await startEtcdPort(t.testdir({}));
   t.teardown(() => port.close());
   const session = openSession(port);

@@ -31,7 +31,7 @@ const joined = (pieces: readonly proto.RangeStreamResponse[]): readonly proto.Ke
 const digest = (kvs: readonly proto.KeyValue[]): string =>
   createHash("sha256").update(proto.RangeResponse.encode({ kvs })).digest("hex");
 
-t.test("a whole range of megabytes, to a client that reads it slowly and to one that goes away", async (t) => {
+t.test("a range of megabytes is sent to a slow client and to one that disconnects", async (t) => {
   const range = { input: proto.RangeRequest, output: proto.RangeResponse };
   const call = new RawCall(session, "/etcdserverpb.KV/Range", range);
   call.send(all);
@@ -90,7 +90,7 @@ t.test("one revision for all pieces, whatever is written meanwhile", async (t) =
   await server.put({ key: utf8("/r/02998"), value });
 });
 
-t.test("a compaction that overtakes the stream ends it with etcd's text", async (t) => {
+t.test("a compaction that overtakes the stream ends it with etcd's message", async (t) => {
   const call = new RawCall(session, path, rangeStream, {});
   call.send(all);
   call.stream.pause();

@@ -103,7 +103,7 @@ const texts = (responses: readonly WatchResponse[]): string[] =>
   responses.flatMap((each) => each.events.map(eventText));
 const all = { key: utf8("\0"), rangeEnd: utf8("\0") };
 
-t.test("created goes before the events; what was there before on request; filters", async (t) => {
+t.test("the created response precedes events; previous values on request; filters", async (t) => {
   const f = await Fixture.open(t);
   f.put("a", "1");
   f.send({ createRequest: { ...all, prevKv: true, startRevision: 2 } });

@@ -69,7 +69,7 @@ t.test("a write never ends with CANCELLED or DEADLINE_EXCEEDED, whatever its han
   }
 });
 
-t.test("an unknown outcome is UNAVAILABLE with a text that clientv3 does not resend on", async (t) => {
+t.test("an unknown outcome is UNAVAILABLE with a message that clientv3 does not retry", async (t) => {
   const failures: EtcdServerFailure[] = [
     { code: "timeout", cause: "none" },
     { code: "timeout", cause: "leaderFailure" },

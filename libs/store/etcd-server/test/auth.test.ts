@@ -120,7 +120,7 @@ t.test("signed tokens: unsuitable keys are rejected at startup", async (t) => {
   t.throws(() => reader.issue(anna), /verify-only key/);
 });
 
-t.test("passwords: bcrypt as Go writes it, beside this thread, bounded", async (t) => {
+t.test("passwords use Go's bcrypt format, and are hashed off this thread within a bound", async (t) => {
   const passwords = new Passwords();
   const hash = await passwords.hash("pw");
   t.match(hash, /^\$2a\$10\$/);

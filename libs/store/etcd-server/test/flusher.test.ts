@@ -26,7 +26,7 @@ class SlowDisk {
 const row = (key: string): BucketRow => ({ bucket: "key", key: utf8(key), value: utf8("12345678") });
 const at = (index: number): AppliedPosition => ({ index, term: 1, revision: index });
 
-t.test("what gathers during a write makes the next batch, in order, with its position", async (t) => {
+t.test("changes that accumulate during a write form the next batch, in order, with its position", async (t) => {
   const disk = new SlowDisk();
   const flushed: number[] = [];
   const flusher = new Flusher({

@@ -32,7 +32,7 @@ storeClientContract("store without a log", async () => {
   serveStore(port1, running.server);
   return { store: connectStore(port2), passTime: () => undefined, end: () => running.close() };
 });
-t.test("what was applied is there after a restart, leases and history too", async (t) => {
+t.test("applied state survives a restart, including leases and history", async (t) => {
   const dataDir = t.testdir({});
   const first = await open(dataDir);
   const key = utf8("/a");

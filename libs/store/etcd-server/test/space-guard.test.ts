@@ -5,7 +5,7 @@ import { clearHoldMs, costOfTxn, SpaceGuard, type SpaceReading } from "../src/se
 const disk = { freeBytes: 1e12, diskBytes: 2e12 };
 const size = (databaseBytes: number): SpaceReading => ({ databaseBytes, ...disk });
 
-t.test("warns once on the way up, raises at the quota, takes back below nine tenths and only after a while", (t) => {
+t.test("warns once, raises the alarm at the quota, and clears it after a delay below 90 %", (t) => {
   const clock = new ManualClock();
   const guard = new SpaceGuard({ quotaBytes: 1000, clock });
   t.equal(guard.measured(size(700), false).kind, "fine");

@@ -119,7 +119,7 @@ t.test("leases are listed by expiry; taking the expired is bounded", async (t) =
   t.same(lessor.takeExpired(2), [1n]);
 });
 
-t.test("a promotion spreads what would fall due together", async (t) => {
+t.test("a promotion spreads out leases that would expire together", async (t) => {
   const clock = new ManualClock();
   const lessor = new Lessor({ clock });
   for (let id = 1n; id <= 2500n; id++) lessor.grant({ id, ttlSeconds: 10 });

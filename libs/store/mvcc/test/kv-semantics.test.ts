@@ -215,7 +215,7 @@ t.test("a transaction is rejected before it has any effect", async (t) => {
   t.equal(isReadOnlyTxn(TxnRequest.create({ success: [getOp("a")], failure: [delOp("a")] })), false);
 });
 
-t.test("compaction: moves at once, keeps what its revision shows, deletes in steps", async (t) => {
+t.test("compaction takes effect immediately, keeps its revision readable, and deletes in steps", async (t) => {
   const { store, backend, apply } = await fixture();
   apply(store.put({ key: b("a"), value: b("1") })); // 2
   apply(store.put({ key: b("a"), value: b("2") })); // 3
@@ -250,7 +250,7 @@ t.test("compaction: moves at once, keeps what its revision shows, deletes in ste
   t.equal(keys(store, all), "a=3 c2 m8 v3");
 });
 
-t.test("errors are values with a code, etcd's text and a gRPC status", async (t) => {
+t.test("errors are values with a code, etcd's message and a gRPC status", async (t) => {
   const error = new MvccError({ code: "duplicateKey" });
   t.equal(error.message, "etcdserver: duplicate key given in txn request");
   t.equal(error.grpcStatus, 3);

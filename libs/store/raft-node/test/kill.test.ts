@@ -48,7 +48,7 @@ class Member {
 
 t.setTimeout(100_000); // nine processes are started
 
-t.test("kill -9 of the leader, again and again: a new one at once, nothing committed is lost", async (t) => {
+t.test("repeated kill -9 of the leader: each is replaced promptly, and no committed entry is lost", async (t) => {
   const dir = tempDir(t);
   const ports = { 1: await freePort(), 2: await freePort(), 3: await freePort() };
   const members = ([1, 2, 3] as const).map(
@@ -90,7 +90,7 @@ t.test("kill -9 of the leader, again and again: a new one at once, nothing commi
   }
 });
 
-t.test("kill -9 of all three at once: what was committed is there again", async (t) => {
+t.test("committed entries survive kill -9 of all three members", async (t) => {
   const dir = tempDir(t);
   const ports = { 1: await freePort(), 2: await freePort(), 3: await freePort() };
   const members = ([1, 2, 3] as const).map(

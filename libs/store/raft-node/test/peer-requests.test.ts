@@ -67,7 +67,7 @@ t.test("replies match their requests in any order, and late or foreign ones are 
   t.equal(await failureOf(pending[2]), "unreachable");
 });
 
-t.test("past questionsMax a question fails at once, on either side", async (t) => {
+t.test("beyond questionsMax a peer request fails immediately, on either side", async (t) => {
   const clock = new ManualClock();
   const questions = new PeerRequests(clock);
   const send = (): Promise<Uint8Array> =>

@@ -3,7 +3,7 @@ import { utf8 } from "@triarch/base";
 import { defaultLimits } from "../src/limits.ts";
 import { ProposalQueue } from "../src/node/proposal-queue.ts";
 
-t.test("what came in an earlier term is given back whole and goes into no log", async (t) => {
+t.test("proposals from an earlier term are all rejected and never appended", async (t) => {
   const queue = new ProposalQueue(defaultLimits);
   const all = [utf8("a"), utf8("b"), utf8("c")] as const;
   queue.push(all[0], 3);

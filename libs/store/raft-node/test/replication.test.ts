@@ -41,7 +41,7 @@ t.test("three members agree, whichever member receives the proposals", async (t)
   );
 });
 
-t.test("the leader goes; what was committed stays, and it catches up when it is back", async (t) => {
+t.test("committed entries survive the leader's loss, and it catches up when it returns", async (t) => {
   const cluster = new TestCluster(t, ids, { timing: { electionTicks: 600 } });
   await cluster.start();
   const old = await cluster.leader();

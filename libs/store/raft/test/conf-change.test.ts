@@ -36,7 +36,7 @@ t.test("the wire form is raftpb's", (t) => {
   t.end();
 });
 
-t.test("what is encoded is decoded", (t) => {
+t.test("encoding and decoding round-trip", (t) => {
   const changes: readonly ConfChange[] = [
     leaveJointChange,
     { version: 1, id: 7n, type: "updateNode", nodeId: largestId, context: some },

@@ -106,7 +106,7 @@ t.test("log: the hint skips terms", (t) => {
   t.end();
 });
 
-t.test("log: reads join storage and what is not yet there, within the bound", (t) => {
+t.test("log: reads combine stable and unstable entries, within the size limit", (t) => {
   const storage = new MemoryStorage();
   storage.append(entries(1, 1, 1));
   const log = new RaftLog(storage, unbounded);

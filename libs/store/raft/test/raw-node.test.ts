@@ -135,7 +135,7 @@ t.test("a rejected configuration change does not block the next one", (t) => {
   t.end();
 });
 
-t.test("a learner gets the log but counts for nothing", (t) => {
+t.test("a learner gets the log but does not count towards a quorum", (t) => {
   const cluster = elected(1);
   const change: ConfChangeV2 = {
     version: 2,
@@ -267,7 +267,7 @@ t.test("a lagging follower is caught up by a snapshot, and a lost one is sent ag
   t.end();
 });
 
-t.test("what was applied counts as committed at a restart", (t) => {
+t.test("applied entries count as committed after a restart", (t) => {
   const cluster = elected(3);
   cluster.member(1n).raft.propose(utf8("x"));
   cluster.run();

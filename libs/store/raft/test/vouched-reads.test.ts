@@ -62,7 +62,7 @@ t.test("a relayed request does not confirm the leader", (t) => {
   t.end();
 });
 
-t.test("a learner's word counts for nothing", (t) => {
+t.test("a learner's read request does not confirm the leader", (t) => {
   const cluster = elected(3);
   const demote: ConfChangeV2 = {
     version: 2,

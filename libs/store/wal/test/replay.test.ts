@@ -5,7 +5,7 @@ import { nodeWalDisk, openWal, walExists } from "../src/index.ts";
 import type { CatchUpBounds } from "../src/index.ts";
 import { create, entries, metadata, replayOf, segmentFiles, start, tempDir } from "./support.ts";
 
-t.test("an empty log gives back where it starts", async (t) => {
+t.test("an empty log reports its starting position", async (t) => {
   const dir = tempDir(t);
   t.equal(await walExists(nodeWalDisk(dir)), false);
   await (await create(dir)).close();

@@ -33,7 +33,7 @@ t.test("one source may fill an unused port, and yields up to half of it to a sec
   t.equal(budget.size, 6);
 });
 
-t.test("a closed connection frees its place, and a source's only connection is never displaced", async (t) => {
+t.test("a closed connection frees its slot, and a source's only connection is never displaced", async (t) => {
   const budget = new ConnectionBudget(2);
   const [first] = open(budget, "127.0.0.2", 1);
   open(budget, "127.0.0.3", 1);

@@ -12,7 +12,7 @@ import {
   runCommand,
 } from "@triarch/machine";
 
-t.test("a failing command says its code and its own words", async (t) => {
+t.test("a failing command reports its exit code and output", async (t) => {
   await t.rejects(
     runCommand("sh", ["-c", "echo broken >&2; exit 3"]),
     new CommandError("sh -c echo broken >&2; exit 3", { exitCode: 3, stdout: "", stderr: "broken\n" }),

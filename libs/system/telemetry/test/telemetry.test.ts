@@ -43,7 +43,7 @@ t.test("health endpoints respond, name the failed check, and serve metrics", asy
 });
 
 // Regression: `etcdctl check datascale` could not read a labelled metric.
-t.test("a registry without a component: figures stand without labels, as etcdctl reads them", async (t) => {
+t.test("a registry without a component exports unlabelled metrics, as etcdctl expects", async (t) => {
   t.match(await createRegistry().metrics(), /\nprocess_resident_memory_bytes \d+\n/);
   t.match(await createRegistry("c").metrics(), /\nprocess_resident_memory_bytes\{component="c"\} \d+\n/);
 });
