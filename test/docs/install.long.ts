@@ -1,8 +1,7 @@
 // Runs the commands of docs/guides/install.md for the life of an agent: check, join, serve, diagnose, remove, join again.
-// test/hosts/five-hosts.long.ts follows the guide for servers, and test/install for packages and systemd.
+// test/hosts/five-hosts.long.ts follows the guide for servers, and install-systemd.long.ts for packages and systemd.
 // TRIARCH_INSTALLED names a `triarch` command to use instead of this checkout's.
-import assert from "node:assert/strict";
-import { mkdir, readdir, readFile, symlink } from "node:fs/promises";
+import { mkdir, readdir, symlink } from "node:fs/promises";
 import { join } from "node:path";
 import t from "tap";
 import { findKubectl } from "../../tools/test/client-programs.ts";
@@ -11,16 +10,10 @@ import { Lab } from "../hosts/lab.ts";
 import type { TestHost } from "../hosts/test-host.ts";
 import { must, top } from "../support/cluster.ts";
 import { needs, needsContainers, needsKubectl } from "../support/requirements.ts";
-import { shellBlocks } from "./shell-blocks.ts";
+import { blockWith, fromGuide } from "./install-guide.ts";
 
 const timeout = 600_000;
-const guide = await readFile(join(top, "docs/guides/install.md"), "utf8");
 const program = process.env["TRIARCH_INSTALLED"] ?? triarchProgram(top);
-
-function fromGuide(command: string): string {
-  assert.ok(guide.includes(command), `docs/guides/install.md has: ${command}`);
-  return command;
-}
 
 async function addHost(lab: Lab, name: string, address: string): Promise<TestHost> {
   const host = await lab.addHost(name, address, program);
@@ -61,9 +54,11 @@ t.test(
     t.match(await shell(s1, fromGuide("triarch doctor")), /^name and address +ok +s1, 192\.0\.2\.11$/m);
     await s1.start(...fromGuide("triarch server --cluster-init").split(" ").slice(1));
     await joinAgent(s1, a1);
-    const workload = shellBlocks(guide).find(({ commands }) => commands.includes("create deployment hello"));
-    assert.ok(workload !== undefined, "the guide runs a workload");
-    t.match(await shell(s1, workload.commands), /successfully rolled out\nhello-\S+\n$/, "a pod responds");
+    t.match(
+      await shell(s1, blockWith("create deployment hello")),
+      /successfully rolled out\nhello-\S+\n$/,
+      "a pod responds",
+    );
 
     t.match(await shell(s1, fromGuide("triarch doctor --cluster")), /^s1 to a1 +ok +ports, pod traffic, MTU$/m);
     await shell(s1, fromGuide("triarch support-bundle"));

@@ -4,18 +4,16 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import t, { type Test } from "tap";
 import type { Pod } from "@triarch/apimachinery";
-import { hasCommand, withBusyboxArchive } from "@triarch/machine";
+import { withBusyboxArchive } from "@triarch/machine";
 import { findKubectl } from "../../tools/test/client-programs.ts";
 import { top } from "../support/cluster.ts";
+import { needs, needsKubectl } from "../support/requirements.ts";
 import { until } from "../support/until.ts";
 import { buildDeb } from "./build-packages.ts";
-import { Guest, guestAddress, patienceMs } from "./guest.ts";
+import { Guest, guestAddress, needsGuest, patienceMs } from "./guest.ts";
 import { attempt } from "./run.ts";
 
-const tools = ["qemu-system-x86_64", "mmdebstrap", "mke2fs", "ssh"];
 const kubectlProgram = await findKubectl(top);
-const hasTools = (await Promise.all(tools.map(hasCommand))).every(Boolean) && kubectlProgram !== undefined;
-const canRun = hasTools && process.getuid?.() === 0 && process.arch === "x64";
 const timeout = 5_300_000;
 const image = "triarch/busybox:local";
 const runtimes = {
@@ -255,7 +253,7 @@ async function steps(t: Test, runtime: keyof typeof runtimes): Promise<void> {
 
 /** One guest per process. Without KVM it takes one core for most of an hour. */
 export async function testGuest(runtime: keyof typeof runtimes): Promise<void> {
-  const skip = !canRun && `needs root, x86-64, kubectl and ${tools.join(", ")}`;
+  const skip = await needs(needsGuest(), needsKubectl());
   t.setTimeout(timeout);
   await t.test(`Debian 13 with --runtime ${runtime}`, { timeout, skip }, (t) => steps(t, runtime));
 }

@@ -4,6 +4,7 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { hasCommand } from "@triarch/machine";
 import { until } from "../support/until.ts";
 import { cacheFolder, debianRoot } from "./debian-root.ts";
 import { attempt, run, type Result } from "./run.ts";
@@ -12,6 +13,7 @@ export const guestAddress = "10.0.2.15";
 /** For any one step. */
 export const patienceMs = 1_800_000;
 
+const usesKvm = existsSync("/dev/kvm") && process.env["TRIARCH_GUEST_EMULATED"] !== "1";
 const accelerated = "-accel kvm -cpu host -smp 2";
 /**
  * Emulation is some 25 times slower than the machine, which no timeout allows for. With -icount the guest's clock
@@ -20,10 +22,18 @@ const accelerated = "-accel kvm -cpu host -smp 2";
 const emulated = "-accel tcg,tb-size=1024 -cpu Westmere -smp 1 -icount shift=0,sleep=on";
 const packages = [
   ..."systemd systemd-sysv systemd-resolved udev dbus kmod procps openssh-server curl jq apparmor e2fsprogs".split(" "),
-  ..."linux-image-amd64 docker.io docker-cli containerd".split(" "),
+  ..."linux-image-amd64 docker.io docker-cli containerd ufw firewalld".split(" "),
   // What apt would install with the .deb, which the guest cannot download.
   ..."libatomic1 ca-certificates iproute2 iptables conntrack containernetworking-plugins busybox-static".split(" "),
 ];
+
+/** @returns the reason to skip a test that needs a guest, or false */
+export async function needsGuest(): Promise<string | false> {
+  const tools = ["qemu-system-x86_64", "mmdebstrap", "mke2fs", "ssh"];
+  const hasTools = (await Promise.all(tools.map(hasCommand))).every(Boolean);
+  const canRun = hasTools && process.getuid?.() === 0 && process.arch === "x64";
+  return !canRun && `needs root, x86-64 and ${tools.join(", ")}`;
+}
 
 export class Guest {
   readonly folder: string;
@@ -53,7 +63,7 @@ export class Guest {
     const forwards = `hostfwd=tcp:127.0.0.1:${this.#sshPort}-:22,hostfwd=tcp:${new URL(this.apiUrl).host}-:6443`;
     const kernelOptions = "root=LABEL=guest rw console=ttyS0 systemd.default_timeout_start_sec=600";
     const args = [
-      ...`${existsSync("/dev/kvm") ? accelerated : emulated} -m 3072 -nodefaults -display none`.split(" "),
+      ...`${usesKvm ? accelerated : emulated} -m 3072 -nodefaults -display none`.split(" "),
       ...["-serial", `file:${join(this.folder, "console.log")}`, "-append", `${kernelOptions} mitigations=off`],
       ...["-kernel", join(this.#root, "vmlinuz"), "-initrd", join(this.#root, "initrd.img")],
       ...["-drive", `file=${join(this.folder, "disk.img")},format=raw,if=virtio`, "-device", "virtio-rng-pci"],
@@ -141,6 +151,7 @@ async function buildDisk(root: string): Promise<void> {
   }
   await run("ln", ["-sf", "../run/systemd/resolve/stub-resolv.conf", join(tree, "etc/resolv.conf")]);
   await run("chroot", [tree, "systemctl", "enable", "systemd-networkd"]);
+  await run("chroot", [tree, "systemctl", "disable", "firewalld"]);
   // apparmor.service compiles unrelated profiles for minutes. The engines load their own.
   await run("chroot", [tree, "systemctl", "mask", "apparmor.service", "timers.target", "e2scrub_reap.service"]);
   await run("mke2fs", ["-q", "-F", "-t", "ext4", "-L", "guest", "-d", tree, `${root}.img.partial`, "10G"]);
