@@ -2,7 +2,7 @@
 // members of etcd. Both have their default settings, and are measured in the same intervals.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempDisposable, readFile, writeFile } from "node:fs/promises";
+import { mkdtempDisposable, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
@@ -88,14 +88,12 @@ async function startTriarch(resources: AsyncDisposableStack): Promise<Groups> {
     started.close(),
   );
   const processes = [...(await masters.processes())];
-  const state = await readFile(join(masters.dataDir, "run/processes.json"), "utf8");
-  const { supervisor } = JSON.parse(state) as { readonly supervisor: { readonly pid: number } };
   const named = (pattern: RegExp): number[] => processes.filter(([name]) => pattern.test(name)).map(([, pid]) => pid);
   return new Map([
     ["masters", named(/^m\d/)],
     ["schedulers", named(/^scheduler/)],
     ["controller managers", named(/^controller-manager/)],
-    ["supervisor", [supervisor.pid]],
+    ["supervisor", [await masters.supervisorPid()]],
   ]);
 }
 

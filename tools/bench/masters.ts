@@ -20,6 +20,7 @@ export interface MasterCluster {
   readonly etcdTls: LoadTls;
   /** Process ids by name: m1, scheduler-1, controller-manager-1, ... */
   processes(): Promise<ReadonlyMap<string, number>>;
+  supervisorPid(): Promise<number>;
   /** Resolves once the process is stopped or started. A started process may not be ready yet. */
   order(order: "stop" | "start", processName: string): Promise<void>;
   close(): Promise<void>;
@@ -44,6 +45,8 @@ export async function startMasters(
   const pki = (file: string): Promise<string> => readFile(join(dataDir, "pki", file), "utf8");
   const { masters } = JSON.parse(await readFile(join(dataDir, "cluster.json"), "utf8")) as ClusterFile;
   const kubeconfig = join(dataDir, "kubeconfig");
+  const readState = async (): Promise<ProcessesFile> =>
+    JSON.parse(await readFile(join(dataDir, "run/processes.json"), "utf8")) as ProcessesFile;
   return {
     dataDir,
     kubeconfig,
@@ -52,9 +55,10 @@ export async function startMasters(
     etcdUrls: masters.map(({ etcdPort }) => `https://127.0.0.1:${etcdPort}`),
     etcdTls: { ca: await pki("etcd-ca.crt"), cert: await pki("etcd-client.crt"), key: await pki("etcd-client.key") },
     async processes() {
-      const state = JSON.parse(await readFile(join(dataDir, "run/processes.json"), "utf8")) as ProcessesFile;
+      const state = await readState();
       return new Map(state.processes.map(({ name, pid }) => [name, pid]));
     },
+    supervisorPid: async () => (await readState()).supervisor.pid,
     order: (order, processName) => orderSupervisor(join(dataDir, "run/supervisor.sock"), `/${order}/${processName}`),
     async close() {
       await runCommand(process.execPath, [program, "down", "--data-dir", dataDir, "--delete-data"], {
@@ -83,6 +87,7 @@ interface ClusterFile {
 }
 
 interface ProcessesFile {
+  readonly supervisor: { readonly pid: number };
   readonly processes: readonly { readonly name: string; readonly pid: number }[];
 }
 

@@ -1,4 +1,6 @@
-// API and store throughput beside another checkout. Both clusters run at once and get the same load in alternating rounds.
+// API and store throughput beside another checkout. Two clusters get the same load in alternating rounds.
+// The one that is not measured is suspended. Otherwise each side would pay for the other's work at rest, and a change
+// that saves such work would look like a regression.
 import { ApiFixture, type CpuUse } from "./api/fixture.ts";
 import { fillFor, loopCases, orderOf, ratePerSecond } from "./api/loops.ts";
 import { LoadConnection } from "./etcd/grpc-load.ts";
@@ -78,8 +80,12 @@ export async function benchRegression(options: Options): Promise<string> {
   // Reads come first, while both stores are small.
   const cases = [...storeCases.toReversed(), ...apiCases.toReversed()];
   for (const { name, prepare } of cases.filter((entry) => entry.name.includes(options.only ?? ""))) {
-    const current = withCpu(ours, await prepare(ours, resources));
-    const baseline = withCpu(theirs, await prepare(theirs, resources));
+    const runOurs = await prepare(ours, resources);
+    const runTheirs = await prepare(theirs, resources);
+    await runOurs(warmUpMs);
+    await runTheirs(warmUpMs);
+    const current = suspending(theirs, withCpu(ours, runOurs));
+    const baseline = suspending(ours, withCpu(theirs, runTheirs));
     const rounds = await alternate({ current, baseline }, options);
     progress(`${name}: ${rounds.map(ratioOf).map(short).join(" ")}`);
     rows.push(rowOf(name, rounds));
@@ -146,6 +152,18 @@ function withCpu(fixture: ApiFixture, run: Run): Measure {
   };
 }
 
+function suspending(other: ApiFixture, measure: Measure): Measure {
+  return async (durationMs) => {
+    const pids = [await other.cluster.supervisorPid(), ...(await other.masterPids())];
+    using suspended = new DisposableStack();
+    for (const pid of pids) {
+      process.kill(pid, "SIGSTOP");
+      suspended.defer(() => process.kill(pid, "SIGCONT"));
+    }
+    return await measure(durationMs);
+  };
+}
+
 async function startFixture(resources: AsyncDisposableStack, checkout: string | undefined): Promise<ApiFixture> {
   const fixture = await ApiFixture.start(await freeBasePort([23_100, 23_200, 23_300, 23_400]), checkout);
   resources.defer(() => fixture.close());
@@ -155,12 +173,10 @@ async function startFixture(resources: AsyncDisposableStack, checkout: string | 
 }
 
 async function alternate(sides: Record<keyof Round, Measure>, { rounds, seconds }: Options): Promise<Round[]> {
-  await sides.current(warmUpMs);
-  await sides.baseline(warmUpMs);
   const durationMs = seconds * 1_000;
   const done: Round[] = [];
   for (let round = 0; round < rounds; round++) {
-    // Each side goes first in turn, because a cluster still flushes after its round.
+    // Each side goes first in turn, so that a drift in the machine's speed favours neither.
     if (round % 2 === 0)
       done.push({ current: await sides.current(durationMs), baseline: await sides.baseline(durationMs) });
     else done.push({ baseline: await sides.baseline(durationMs), current: await sides.current(durationMs) });
