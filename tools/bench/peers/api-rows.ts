@@ -8,7 +8,7 @@ import { runCommand } from "@triarch/machine";
 import { ApiFixture } from "../api/fixture.ts";
 import { Peer } from "../api/peer.ts";
 import { freeBasePort } from "../masters.ts";
-import { compare, type Comparison, type ComparisonOptions, type LoadResult } from "./comparison.ts";
+import { compare, warmUp, type Comparison, type ComparisonOptions, type LoadResult } from "./comparison.ts";
 import { startBareServers } from "./floors.ts";
 
 const namespace = "bench";
@@ -56,7 +56,7 @@ export async function apiRows(dir: string, { rounds, seconds }: ComparisonOption
     const pki = join(fixture.cluster.dataDir, "pki");
     const files = { cert: join(pki, "m1-apiserver.crt"), key: join(pki, "m1-apiserver.key") };
     await using bare = await startBareServers("https", files);
-    await run({ ...ours, urls: bare.urls });
+    await warmUp(() => run({ ...ours, urls: bare.urls }));
     rows.push({ ...row, floor: (await run({ ...ours, urls: bare.urls })).perSecond });
   }
   return rows;

@@ -33,10 +33,17 @@ export interface Comparison {
   readonly floor?: number;
 }
 
-/** The first round is a warm-up and is not counted. */
+/** V8 is still compiling for about this long after a load begins. Both sides get the same warm-up. */
+const warmUpMs = 10_000;
+
+export async function warmUp(run: Side["run"]): Promise<void> {
+  const endMs = performance.now() + warmUpMs;
+  while (performance.now() < endMs) await run();
+}
+
 export async function compare(name: string, ours: Side, peer: Side, rounds: number): Promise<Comparison> {
-  await ours.run();
-  await peer.run();
+  await warmUp(ours.run);
+  await warmUp(peer.run);
   const pairs: { readonly ours: Round; readonly peer: Round }[] = [];
   for (let round = 0; round < rounds; round++) pairs.push({ ours: await measure(ours), peer: await measure(peer) });
   const ratios = pairs.map((pair) => pair.ours.perSecond / pair.peer.perSecond);

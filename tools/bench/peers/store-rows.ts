@@ -3,7 +3,7 @@ import { utf8 } from "@triarch/base";
 import { PutRequest } from "@triarch/etcd-proto";
 import { runCommand } from "@triarch/machine";
 import { BenchCluster } from "../etcd/clusters.ts";
-import { compare, type Comparison, type ComparisonOptions, type LoadResult } from "./comparison.ts";
+import { compare, warmUp, type Comparison, type ComparisonOptions, type LoadResult } from "./comparison.ts";
 import { startBareServers } from "./floors.ts";
 
 const basePort = 23_600;
@@ -38,7 +38,7 @@ export async function storeRows(dir: string, { rounds, seconds }: ComparisonOpti
     }
     await using bare = await startBareServers("grpc", ours.files);
     const target = { urls: bare.urls, files: ours.files };
-    await run(target);
+    await warmUp(() => run(target));
     rows.push({ ...row, floor: (await run(target)).perSecond });
   }
   return rows;
