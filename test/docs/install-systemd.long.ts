@@ -19,9 +19,8 @@ async function prepare(t: Test, guest: Guest): Promise<void> {
   await guest.copyIn(deb, `/root/${basename(deb)}`);
   const kubectlFile = await run("which", [(await findKubectl(top)) ?? "kubectl"]);
   await guest.copyIn(kubectlFile.trim(), "/usr/local/bin/kubectl");
-  await guest.run(
-    fromGuide("apt-get install ./triarch_*_amd64.deb docker.io containernetworking-plugins busybox-static"),
-  );
+  const install = "apt-get install ./triarch_*_amd64.deb docker.io containernetworking-plugins busybox-static";
+  await guest.run(`echo y | ${fromGuide(install)}`);
   t.match(await guest.run(fromGuide("triarch doctor")), /Docker Engine +ok/);
 }
 
@@ -66,6 +65,7 @@ t.test("the install guide on Debian 13", { timeout, skip: await needs(needsGuest
   const guest = await Guest.create(19_647);
   t.teardown(() => guest.destroy());
   await t.test("prepare the machine", { timeout }, (t) => prepare(t, guest));
+  if (!t.passing()) return;
   await t.test("run a workload under systemd", { timeout }, (t) => serve(t, guest));
   await t.test("ufw", { timeout }, (t) => withUfw(t, guest));
   await t.test("firewalld", { timeout }, (t) => withFirewalld(t, guest));
