@@ -75,7 +75,8 @@ t.test("only a stalled watcher is disconnected, and it resumes without losing ev
     const key = `/registry/configmaps/default/${name}`;
     const outcome = await server.store.put({ key, value: utf8(JSON.stringify(object)), expectedModRevision: 0 });
     if (outcome.kind === "written") revisions.push(outcome.revision);
-    if (n % 100 === 0) await new Promise((resolve) => setImmediate(resolve));
+    // The reader shares this thread. If the writes outran it by a whole buffer, it would be disconnected too.
+    if (n % 100 === 0) await until("the reader to keep up", () => seen.length >= revisions.length, 30_000);
   }
   await until("the reader to have everything", () => (seen.at(-1) ?? 0) >= (revisions.at(-1) ?? 0), 30_000);
   t.same(seen, revisions, `a client that reads gets all ${revisions.length} changes, once and in order`);
