@@ -65,7 +65,9 @@ t.test("only a stalled watcher is disconnected, and it resumes without losing ev
   const slow = await request(`${url}${maps}?watch=1&resourceVersion=${start}`, { headers: { authorization } });
   const stop = new AbortController();
   const seen: number[] = [];
-  const reading = readWatch(start, stop.signal, seen).catch(() => undefined);
+  const reading = readWatch(start, stop.signal, seen).catch((error: unknown) => {
+    if (!stop.signal.aborted) t.fail(`the reader failed after ${seen.length} events: ${String(error)}`);
+  });
   // Write directly to the store, to simulate many clients.
   const revisions: number[] = [];
   const value = "x".repeat(valueBytes);
