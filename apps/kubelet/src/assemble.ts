@@ -23,6 +23,7 @@ import { machineFacts, type MachineFacts, type NodeStatusInput } from "./node/no
 import type { PodContext } from "./pods/pod-context.ts";
 import type { StatusReporter } from "./pods/status-reporter.ts";
 import { defaultThresholds, parseThresholds, reservedBy, type Threshold } from "./resources/eviction-plan.ts";
+import type { DeletedVolumes } from "./volumes/deleted-volumes.ts";
 import { NodeDirectories } from "./volumes/node-directories.ts";
 import { ObjectWatches } from "./volumes/object-watches.ts";
 import { VolumeManager } from "./volumes/volume-manager.ts";
@@ -37,7 +38,12 @@ export async function assemble(
     isSynced: () => boolean;
     metrics: KubeletMetrics;
   },
-): Promise<{ context: PodContext; agent: NodeAgent; thresholds: readonly Threshold[]; root: string }> {
+): Promise<{
+  context: PodContext;
+  agent: NodeAgent;
+  thresholds: readonly Threshold[];
+  deletedVolumes: DeletedVolumes;
+}> {
   const { client, runtime, clock, rng, logger, nodeName, dataDir, allowedUnsafeSysctls = [] } = options;
   const isReal = runtime.simulated !== true;
   const directories = new NodeDirectories(dataDir);
@@ -97,7 +103,7 @@ export async function assemble(
     reservedPorts: [options.port, options.healthPort, ...(options.reservedPorts ?? [])],
     admission: new PodAdmission({ node: () => agent.view(), freshNode, allowedUnsafeSysctls }),
   };
-  return { context, agent, thresholds, root: directories.localPath };
+  return { context, agent, thresholds, deletedVolumes: directories.deletedVolumes };
 }
 
 async function deviceManager(

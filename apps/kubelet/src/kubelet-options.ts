@@ -38,6 +38,8 @@ export interface KubeletOptions extends Registration {
   readonly evictionThresholds?: readonly Threshold[] | undefined;
   readonly pressureTransitionMs?: number | undefined;
   readonly housekeepingMs?: number | undefined;
+  /** How long the directory of a deleted local-path volume is kept. Default: 24 hours. */
+  readonly deletedVolumeRetentionMs?: number | undefined;
   /** Served at /logs/. Absent: nothing is. */
   readonly logDir?: string | undefined;
   /** What CSI drivers see as /var/lib/kubelet. Default: `kubelet` in the data directory. */

@@ -53,7 +53,7 @@ export async function runKubelet(given: KubeletOptions, signal: AbortSignal): Pr
   const isSynced = (): boolean => synced;
 
   const reporter = new StatusReporter({ client, logger, mirrorOf: (pod) => mirrorOf(pods.lister, pod) });
-  const { context, agent, thresholds, root } = await assemble(options, {
+  const { context, agent, thresholds, deletedVolumes } = await assemble(options, {
     nodes,
     persistentVolumes: volumes,
     services,
@@ -81,7 +81,7 @@ export async function runKubelet(given: KubeletOptions, signal: AbortSignal): Pr
     synced = true;
     followPods(pods, manager, statics);
     await volumes.start(signal);
-    await runLocalPathReclaimer({ client, logger, nodeName, root, volumes, nodes }, signal);
+    await runLocalPathReclaimer({ ...options, deletedVolumes, volumes, nodes }, signal);
   };
   const parts = Promise.all([agent.run(signal), reporter.run(signal), followApi()]);
   // Requests in flight to an unreachable API must not delay the exit.
@@ -131,6 +131,7 @@ function startHousekeeping(
     ...parts,
     monitor,
     images,
+    deletedVolumes: directories.deletedVolumes,
     clock,
     logger,
     transitionPeriodMs: pressureTransitionMs,

@@ -10,7 +10,7 @@ import {
   type ComponentFlags,
 } from "@triarch/component";
 import { readFile } from "node:fs/promises";
-import { systemClock } from "@triarch/base";
+import { parseDurationMs, systemClock } from "@triarch/base";
 import { findCniPluginDir, localImage } from "@triarch/machine";
 import { runKubelet } from "./kubelet.ts";
 import { labelsFlag, taintsFlag } from "./node/registration-flags.ts";
@@ -22,6 +22,7 @@ interface Options extends ComponentFlags, RuntimeFlags {
   readonly devicePluginDir?: string;
   readonly csiRootDir?: string;
   readonly shutdownGracePeriod?: number;
+  readonly deletedVolumeRetention?: number;
   readonly nodeLabels?: Record<string, string>;
   readonly registerWithTaints?: Taint[];
   readonly resolvConf?: string;
@@ -64,7 +65,12 @@ const command = componentCommand({ name: "kubelet", description: "runs the pods 
   .option(
     "--shutdown-grace-period <duration>",
     "time to stop pods when the machine shuts down (default: 0)",
-    (value) => (/^0s?$/.test(value) ? 0 : durationFlag(value)),
+    durationOrZeroFlag,
+  )
+  .option(
+    "--deleted-volume-retention <duration>",
+    "how long the data of a deleted local-path volume is kept (default: 24h)",
+    durationOrZeroFlag,
   )
   .option("--max-pods <count>", "maximum number of pods", "110")
   .option("--pause-image <image>", "image of pod sandboxes on Docker; it needs a `sleep`", localImage)
@@ -91,6 +97,10 @@ const command = componentCommand({ name: "kubelet", description: "runs the pods 
   )
   .option("--housekeeping-interval <duration>", "time between usage samples (default: 10s)", durationFlag)
   .option("--runtime-request-timeout <duration>", "timeout of each call to the runtime (default: 2m)", durationFlag);
+
+function durationOrZeroFlag(value: string): number {
+  return value === "0" || parseDurationMs(value) === 0 ? 0 : durationFlag(value);
+}
 
 async function run(options: Options, { logger, rng, registry, signal, connect }: Component): Promise<void> {
   const [cert, key, clientCa] = await Promise.all(
@@ -127,6 +137,7 @@ async function run(options: Options, { logger, rng, registry, signal, connect }:
       csiRootDir: options.csiRootDir,
       devicePluginDir: options.devicePluginDir,
       shutdownGraceMs: options.shutdownGracePeriod,
+      deletedVolumeRetentionMs: options.deletedVolumeRetention,
       labels: options.nodeLabels,
       taints: options.registerWithTaints,
       tlsFiles: { certificateFile: options.tlsCert, keyFile: options.tlsKey, clientCaFile: options.clientCa },

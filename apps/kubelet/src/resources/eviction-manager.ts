@@ -1,10 +1,11 @@
-// Protects the node: enforces storage limits, collects images, reports pressure and evicts one pod in each round.
+// Protects the node: enforces storage limits, frees disk space, reports pressure and evicts one pod in each round.
 import type { Pod } from "@triarch/apimachinery";
 import type { Clock } from "@triarch/base";
 import type { Logger } from "@triarch/telemetry";
 import type { PulledImages } from "../images/pulled-images.ts";
 import { allContainers, isCritical, uidOf } from "../model/pod-containers.ts";
 import type { PodManager } from "../pods/pod-manager.ts";
+import type { DeletedVolumes } from "../volumes/deleted-volumes.ts";
 import {
   chooseVictim,
   crossedSignals,
@@ -24,9 +25,10 @@ export interface Pressure {
 }
 
 export interface EvictionManagerOptions {
-  readonly monitor: Pick<UsageMonitor, "sample" | "levels" | "diskUsage">;
+  readonly monitor: Pick<UsageMonitor, "sample" | "levels" | "localPathLevels" | "diskUsage">;
   readonly manager: Pick<PodManager, "pods" | "evict">;
   readonly images: Pick<PulledImages, "collect">;
+  readonly deletedVolumes: Pick<DeletedVolumes, "removeWhile">;
   readonly thresholds: readonly Threshold[];
   /** A pressure condition stays this long after its threshold was last crossed, so that it does not flap. */
   readonly transitionPeriodMs: number;
@@ -51,7 +53,8 @@ export class EvictionManager {
     const { monitor, manager, thresholds } = this.#options;
     const sample = await monitor.sample();
     const collected = await this.#collectImages(sample.levels);
-    const levels = collected ? await monitor.levels() : sample.levels;
+    const freed = await this.#freeDeletedVolumes();
+    const levels = collected || freed ? await monitor.levels() : sample.levels;
     const crossed = crossedSignals(thresholds, levels);
     this.#notePressure(crossed);
     // An eviction in progress may already free enough.
@@ -76,6 +79,19 @@ export class EvictionManager {
     const wanted = new Set([...manager.pods("admitting"), ...manager.pods("running")].flatMap(imagesOf));
     const removed = await images.collect(wanted, async () => isLow(await monitor.levels()));
     if (removed.length > 0) logger.info({ images: removed }, "removed unused images");
+    return removed.length > 0;
+  }
+
+  /** It runs after image collection, because an image can be pulled again. A failure must not prevent evictions. */
+  async #freeDeletedVolumes(): Promise<boolean> {
+    const { deletedVolumes, monitor, thresholds, logger } = this.#options;
+    const isLow = async (): Promise<boolean> =>
+      crossedSignals(thresholds, await monitor.localPathLevels()).some((signal) => signal !== "memory.available");
+    const removed = await deletedVolumes.removeWhile(isLow).catch((error: unknown) => {
+      logger.warn({ error }, "failed to remove deleted volumes");
+      return [];
+    });
+    if (removed.length > 0) logger.warn({ volumes: removed }, "removed deleted volumes early because of disk pressure");
     return removed.length > 0;
   }
 

@@ -68,8 +68,18 @@ export class UsageMonitor {
   }
 
   async levels(): Promise<Levels> {
-    const nodeFs = await statfs(this.#directories.root);
     const { storageDir = this.#directories.root } = await this.#runtime.features();
+    return this.#levelsOf({ nodeDir: this.#directories.root, storageDir });
+  }
+
+  /** With every disk signal measured on the file system of the local-path volumes, which may be a disk of its own. */
+  localPathLevels(): Promise<Levels> {
+    const { localPath } = this.#directories;
+    return this.#levelsOf({ nodeDir: localPath, storageDir: localPath });
+  }
+
+  async #levelsOf({ nodeDir, storageDir }: { nodeDir: string; storageDir: string }): Promise<Levels> {
+    const nodeFs = await statfs(nodeDir);
     const imageFs = await statfs(storageDir).catch(() => nodeFs);
     const bytes = ({ bavail, blocks, bsize }: typeof nodeFs): Level => ({
       available: bavail * bsize,

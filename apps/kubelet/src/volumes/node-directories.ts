@@ -1,7 +1,7 @@
 // The kubelet's data directory.
 //   pods/UID/           on disk: volumes/NAME, subpaths/CONTAINER/INDEX, messages/CONTAINER.ATTEMPT, etc/, csi/
 //   memory/UID/         on a tmpfs: volumes/NAME of Secrets, ConfigMaps and tokens, and the pod's checkpoint
-//   local-path/VOLUME/  persistent volumes
+//   local-path/VOLUME/  persistent volumes; see deleted-volumes.ts for local-path/.deleted/
 //   nfs/UID/NAME        mounted NFS volumes
 //   kubelet/            sockets and mounts of CSI drivers, unless the node has /var/lib/kubelet; see plugin-directory.ts
 //   seccomp/            profiles that the operator provides
@@ -11,10 +11,12 @@ import { chmod, mkdir, readdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { confinedNames, isFileName } from "@triarch/base";
 import { mountTmpfs, removeMountedTree } from "@triarch/machine";
+import { DeletedVolumes } from "./deleted-volumes.ts";
 
 export class NodeDirectories {
   readonly root: string;
   readonly localPath: string;
+  readonly deletedVolumes: DeletedVolumes;
   readonly seccomp: string;
   readonly #disk: string;
   readonly #memory: string;
@@ -23,6 +25,7 @@ export class NodeDirectories {
   constructor(dataDir: string) {
     this.root = resolve(dataDir);
     this.localPath = join(this.root, "local-path");
+    this.deletedVolumes = new DeletedVolumes(this.localPath);
     this.seccomp = join(this.root, "seccomp");
     this.#disk = join(this.root, "pods");
     this.#memory = join(this.root, "memory");

@@ -1,5 +1,5 @@
 // Local-path volumes: a directory on the node that the scheduler selected. The kubelet creates it at the first mount.
-// When the volume is released, the kubelet removes the data and reports that on its Node; only then is the volume deleted.
+// When the volume is released, the kubelet sets the data aside and reports that on its Node; only then is the volume deleted.
 import {
   localPath,
   type Node,
@@ -76,7 +76,7 @@ export function localPathVolume(
   };
 }
 
-/** Whether the node's kubelet has removed the volume's data. */
+/** Whether the node's kubelet has removed the volume's data or set it aside. */
 export function hasReclaimed(node: Node, volume: PersistentVolume): boolean {
   return node.metadata?.annotations?.[reclaimedAnnotation]?.split(",").includes(nameOf(volume)) === true;
 }

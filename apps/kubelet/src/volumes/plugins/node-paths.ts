@@ -20,6 +20,8 @@ export function localPathPlugin(directories: NodeDirectories): VolumePlugin {
       requirePlainDirectory(request);
       // Found by name, so that the data directory can move.
       const path = confinedNames(directories.localPath, persistentVolume?.metadata?.name ?? "");
+      // After a restore of the whole cluster, a pod can start before the reclaimer has seen its volume.
+      await directories.deletedVolumes.restore(persistentVolume ?? {});
       const isNew = (await mkdir(path, { recursive: true })) !== undefined;
       if (isNew) await chmod(path, 0o777);
       const readOnly = isReadOnlyClaim(request);

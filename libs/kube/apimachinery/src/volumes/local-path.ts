@@ -1,13 +1,17 @@
-// What the local-path provisioner and the kubelet agree on.
-import type { PersistentVolume } from "../generated/types.generated.ts";
+// What the local-path provisioner, the kubelet and a namespace restore agree on.
+import type { Node, PersistentVolume } from "../generated/types.generated.ts";
 import { volumeAnnotation } from "./matching.ts";
 
 export const localPath = {
   provisioner: "triarch.dev/local-path",
   /** On a Node: the directory that holds its volumes. */
   rootAnnotation: "triarch.dev/local-path-root",
-  /** On a Node: the released volumes whose data it has removed, separated by commas. */
+  /** On a Node: the released volumes whose data it has removed or set aside, separated by commas. */
   reclaimedAnnotation: "triarch.dev/reclaimed-volumes",
+  /** On a PersistentVolume that a restore has created again: requests a report on its data from its node. */
+  restoreAnnotation: "triarch.dev/restore-data",
+  /** On a Node: `UID=found` or `UID=missing` for each such volume, separated by commas. */
+  restoredAnnotation: "triarch.dev/restored-volumes",
 } as const;
 
 export function isLocalPathVolume(volume: PersistentVolume): boolean {
@@ -21,4 +25,15 @@ export function reclaimingNode(volume: PersistentVolume): string | undefined {
     volume.status?.phase === "Released" &&
     volume.spec?.persistentVolumeReclaimPolicy === "Delete";
   return due ? volumeAnnotation(volume, "selectedNode") : undefined;
+}
+
+/** The node that has the volume's directory; undefined for any other kind of volume. */
+export function localPathNode(volume: PersistentVolume): string | undefined {
+  return isLocalPathVolume(volume) ? volumeAnnotation(volume, "selectedNode") : undefined;
+}
+
+/** The node's report on a volume with `restoreAnnotation`; undefined until it has made one. */
+export function restoredDataOf(node: Node, volume: PersistentVolume): "found" | "missing" | undefined {
+  const reports = node.metadata?.annotations?.[localPath.restoredAnnotation]?.split(",") ?? [];
+  return (["found", "missing"] as const).find((data) => reports.includes(`${volume.metadata?.uid}=${data}`));
 }

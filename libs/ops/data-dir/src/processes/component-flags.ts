@@ -78,6 +78,7 @@ export function kubeletFlags(topology: Topology, worker: WorkerPlan): Flags {
     "resolv-conf": settings["resolv-conf"],
     "reserved-ports": reservedPorts(topology, worker),
     "vxlan-port": settings["vxlan-port"],
+    "deleted-volume-retention": settings["deleted-volume-retention"],
     "node-labels": [...zone, ...settingList(settings, "node-label")],
     "register-with-taints": worker.registration?.taints ?? settings["node-taint"],
     ...(settings.timing === "fast" ? { "lease-period": 1 } : {}),

@@ -69,6 +69,11 @@ export const settingTable = {
   "kubelet-port": host("port", "port of the kubelet", { default: "10250" }),
   "kubelet-arg": host("strings", "extra kubelet flag, NAME=VALUE", { local, shareable }),
   "resolv-conf": host("file", "upstream DNS configuration (default: the host's)", { local }),
+  "deleted-volume-retention": host("duration", "how long a deleted local-path volume's data is kept; 0: not at all", {
+    default: "24h",
+    local,
+    shareable,
+  }),
   "allow-faults": host("boolean", "let administrators run drills that disrupt this host"),
   "log-level": host("levels", "log level, optionally per component: info,raft=debug", { default: "info", shareable }),
   "log-max-size": host("count", "size in MiB at which a log file is rotated", { default: "64", local, shareable }),

@@ -1,0 +1,91 @@
+// The directories of deleted local-path volumes, kept as local-path/.deleted/TIME_DIGEST_VOLUME. TIME is the deletion in
+// Unix milliseconds, and DIGEST covers the volume's name and its claim's namespace and name.
+//
+// Every change of state is one rename, so callers need no lock, and a partly removed directory is never restored.
+import { createHash } from "node:crypto";
+import { existsSync } from "node:fs";
+import { mkdir, readdir, rename } from "node:fs/promises";
+import { join } from "node:path";
+import type { PersistentVolume } from "@triarch/apimachinery";
+import { confinedNames, isFileName } from "@triarch/base";
+import { removeMountedTree } from "@triarch/machine";
+
+/** Replaces the time of a directory that is being removed, which makes it the oldest and matches no volume. */
+const removingPrefix = "0_removing-";
+/** Keeps an entry within the length of a file name. */
+const nameLengthMax = 128;
+
+export class DeletedVolumes {
+  readonly #root: string;
+  readonly #folder: string;
+
+  /** @param root holds the directories of the volumes that exist */
+  constructor(root: string) {
+    this.#root = root;
+    this.#folder = join(root, ".deleted");
+  }
+
+  /** Sets the volume's directory aside, if it has one. A disk that is too full for a rename is freed instead. */
+  async keep(volume: PersistentVolume, nowMs: number): Promise<void> {
+    const path = this.#pathOf(volume);
+    if (path === undefined || !existsSync(path)) return;
+    try {
+      await mkdir(this.#folder, { recursive: true, mode: 0o700 });
+      await rename(path, join(this.#folder, `${Math.floor(nowMs)}_${identityOf(volume)}`));
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== "ENOSPC") throw error;
+      await removeMountedTree(path);
+    }
+  }
+
+  /** Moves back the directory that was kept for this volume and claim. @returns whether the volume has a directory */
+  async restore(volume: PersistentVolume): Promise<boolean> {
+    const path = this.#pathOf(volume);
+    if (path === undefined) return false;
+    if (existsSync(path)) return true;
+    const identity = identityOf(volume);
+    const kept = (await this.#oldestFirst()).findLast((entry) => withoutTime(entry) === identity);
+    if (kept !== undefined) await rename(join(this.#folder, kept), path).catch(ignoreMissing);
+    return existsSync(path);
+  }
+
+  /** Removes directories, the oldest first, until `isDue` is false. @returns their names */
+  async removeWhile(isDue: (deletedAtMs: number) => boolean | Promise<boolean>): Promise<readonly string[]> {
+    const removed: string[] = [];
+    for (const entry of await this.#oldestFirst()) {
+      if (!(await isDue(timeOf(entry)))) break;
+      const removing = join(this.#folder, entry.startsWith(removingPrefix) ? entry : removingPrefix + entry);
+      await rename(join(this.#folder, entry), removing).catch(ignoreMissing);
+      await removeMountedTree(removing);
+      removed.push(entry);
+    }
+    return removed;
+  }
+
+  async #oldestFirst(): Promise<readonly string[]> {
+    const entries = (await readdir(this.#folder).catch(ignoreMissing)) ?? [];
+    return entries.filter((entry) => /^\d+_/.test(entry)).sort((left, right) => timeOf(left) - timeOf(right));
+  }
+
+  /** A volume whose name is not a file name never got a directory. */
+  #pathOf({ metadata: { name = "" } = {} }: PersistentVolume): string | undefined {
+    return isFileName(name) ? confinedNames(this.#root, name) : undefined;
+  }
+}
+
+function identityOf({ metadata: { name = "" } = {}, spec }: PersistentVolume): string {
+  const names = JSON.stringify([name, spec?.claimRef?.namespace, spec?.claimRef?.name]);
+  return `${createHash("sha256").update(names).digest("hex").slice(0, 32)}_${name.slice(0, nameLengthMax)}`;
+}
+
+function timeOf(entry: string): number {
+  return parseInt(entry, 10);
+}
+
+function withoutTime(entry: string): string {
+  return entry.slice(entry.indexOf("_") + 1);
+}
+
+function ignoreMissing(error: NodeJS.ErrnoException): undefined {
+  if (error.code !== "ENOENT") throw error;
+}
