@@ -22,12 +22,19 @@ const promises: readonly (readonly [command: string, ...results: RegExp[]])[] = 
   ["export KUBECONFIG", /^m\d +leader /m, /tolerates 1 more server failure/, /^w1 +Ready .*\nw2 +Ready /m],
   ["snapshot schedule", /^continuous +yes/m],
   ["create deployment", /successfully rolled out/, /(^web-\S+ +1\/1 +Running .*\n){2}/m],
+  ["orders.txt", /pod\/orders condition met/],
   ["kill -9", /web scaled/, /successfully rolled out/, /^m\d +leader /m],
   ["drill run", /leader-kill: passed/, /^longest write gap +\d+ ms/m, /^lost writes +0/m],
   ["delete namespace", /namespace "shop" deleted/, /No resources found in shop/],
   ["sleep 2", / deleted /, /before the deletion began is --to-revision \d+\.\n$/],
-  ["snapshot restore", /configmap\S*[ /]+prices/i, /deployment\S*[ /]+web/i, /service\S*[ /]+web/i],
-  ["tea costs", /^web +3\/3 /m, /^tea costs 4$/m],
+  [
+    "snapshot restore",
+    /orders created; bound to volume/,
+    /configmap\S*[ /]+prices/i,
+    /deployment\S*[ /]+web/i,
+    /service\S*[ /]+web/i,
+  ],
+  ["tea costs", /^web +3\/3 /m, /^tea costs 4$/m, /^2 teas for Ada$/m],
   ["triarch down", /^✓ Deleting data/m],
 ];
 

@@ -74,6 +74,7 @@ export async function snapshotRestoreCommand(
     if (namespace !== undefined) {
       const print = ({ label, outcome }: ObjectOutcome): void => console.log(printable(`${label} ${outcome}`));
       const { failed } = await restoreNamespace(file, withNotes({ ...options, namespace }), print, signal);
+      if (failed > 0) console.error(`Objects that are not as in the backup: ${failed}. See the lines with FAILED.`);
       return failed > 0 ? 1 : 0;
     }
     if (options.dryRun === true)

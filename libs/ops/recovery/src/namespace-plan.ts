@@ -6,6 +6,7 @@ import {
   listAt,
   objectAt,
   textAt,
+  volumeAnnotations,
   type JsonObject,
   type MutableObject,
 } from "@triarch/apimachinery";
@@ -16,21 +17,30 @@ export interface SavedObject {
   readonly object: JsonObject;
 }
 
-/** What pods depend on comes first; what could reject the other objects comes last. */
+/** On a Namespace that a restore has created, until its configuration is restored. */
+export const restoringAnnotation = "triarch.dev/restoring";
+/** On a restored object that still lacks an owner reference. */
+export const unlinkedAnnotation = "triarch.dev/restoring-owners";
+
+const configurationKinds = ["ServiceAccount", "Secret", "ConfigMap"];
+const otherBuiltIn = "(built-in)";
+const custom = "(custom)";
+/** Whatever a controller would generate precedes the object that it acts on. What could reject the others comes last. */
 const kindOrder = [
   "Namespace",
-  "ServiceAccount",
-  "Secret",
-  "ConfigMap",
+  ...configurationKinds,
   "Role",
   "RoleBinding",
   "NetworkPolicy",
   "PersistentVolumeClaim",
   "Service",
   "LimitRange",
-  "*",
+  "ControllerRevision",
+  otherBuiltIn,
+  custom,
   "ResourceQuota",
 ];
+const ownerDepthMax = 32;
 const serverFields = ["uid", "resourceVersion", "creationTimestamp", "generation", "selfLink", "ownerReferences"];
 
 /** `deployments.apps/web` */
@@ -43,37 +53,93 @@ export function ownersOf(object: JsonObject): readonly JsonObject[] {
   return listAt(objectAt(object, "metadata") ?? {}, "ownerReferences").filter(isObject);
 }
 
-/** Every owner precedes its dependents, except within a cycle. */
-export function inCreationOrder(saved: readonly SavedObject[]): readonly SavedObject[] {
-  const byUid = new Map(saved.map((item) => [metadataField(item.object, "uid"), item]));
-  const rank = ({ resource: { kind = "*" } }: SavedObject): number =>
-    kindOrder.indexOf(kindOrder.includes(kind) ? kind : "*");
-  const visited = new Set<SavedObject>();
-  const ordered: SavedObject[] = [];
-  const visit = (item: SavedObject | undefined): void => {
-    if (item === undefined || visited.has(item)) return;
-    visited.add(item);
-    for (const owner of ownersOf(item.object)) visit(byUid.get(textAt(owner, "uid")));
-    ordered.push(item);
-  };
-  for (const item of saved.toSorted(
-    (left, right) => rank(left) - rank(right) || (labelOf(left) < labelOf(right) ? -1 : 1),
-  ))
-    visit(item);
-  return ordered;
+export function isControlled(object: JsonObject): boolean {
+  return ownersOf(object).some((owner) => owner["controller"] === true);
 }
 
-/** @returns why the object is not recreated */
-export function skipReason(
+export function isClaim({ resource }: SavedObject): boolean {
+  return resource.kind === "PersistentVolumeClaim";
+}
+
+export function volumeNameOf(claim: JsonObject): string {
+  return textAt(objectAt(claim, "spec"), "volumeName");
+}
+
+/** Controllers create such objects in every new namespace, which no order can prevent. */
+export function isConfiguration({ resource: { kind = custom } }: SavedObject): boolean {
+  return configurationKinds.includes(kind);
+}
+
+/** Whether a controller's replacement for the object would lack its content. */
+export function holdsData(item: SavedObject): boolean {
+  return isClaim(item) || item.resource.kind === "Secret" || item.resource.kind === "ConfigMap";
+}
+
+/** Whether the object's controller may create claims, Secrets or ConfigMaps that it does not find. */
+export function mayGenerateData({ resource: { kind } }: SavedObject): boolean {
+  return kind === undefined || kind === "StatefulSet";
+}
+
+/** By `kindOrder`. Within one of its entries every dependent precedes its owners, except in a cycle. */
+export function inCreationOrder(saved: readonly SavedObject[]): readonly SavedObject[] {
+  const rank = ({ resource: { kind = custom } }: SavedObject): number =>
+    kindOrder.indexOf(kindOrder.includes(kind) ? kind : otherBuiltIn);
+  const depths = ownerDepths(saved);
+  const depth = (item: SavedObject): number => depths.get(item) ?? 0;
+  return saved.toSorted(
+    (left, right) =>
+      rank(left) - rank(right) || depth(right) - depth(left) || (labelOf(left) < labelOf(right) ? -1 : 1),
+  );
+}
+
+/** The length of each object's longest chain of owners, up to `ownerDepthMax`. */
+function ownerDepths(saved: readonly SavedObject[]): ReadonlyMap<SavedObject, number> {
+  const depths = new Map<SavedObject, number>();
+  let level = saved;
+  for (let depth = 1; depth <= ownerDepthMax; depth++) {
+    const uids = new Set(level.map(({ object }) => metadataField(object, "uid")));
+    level = level.filter(({ object }) => ownersOf(object).some((owner) => uids.has(textAt(owner, "uid"))));
+    for (const item of level) depths.set(item, depth);
+  }
+  return depths;
+}
+
+/** The objects that are not recreated, each with the reason. */
+export function skipReasons(saved: readonly SavedObject[]): ReadonlyMap<SavedObject, string> {
+  const selecting = saved.filter(
+    ({ resource, object }) => resource.kind === "Service" && objectAt(object, "spec")?.["selector"] !== undefined,
+  );
+  const services = new Set(selecting.map(({ object }) => metadataField(object, "name")));
+  const reasons = new Map<SavedObject, string>();
+  for (const item of saved) {
+    const reason = skipReason(item, services);
+    if (reason !== undefined) reasons.set(item, reason);
+  }
+  const ephemeral = new Set(reasons.keys().flatMap(ephemeralClaimsOf));
+  for (const claim of saved.filter(isClaim)) {
+    if (isControlled(claim.object) && ephemeral.has(metadataField(claim.object, "name")))
+      reasons.set(claim, "it is an ephemeral volume of a pod that is not restored");
+  }
+  return reasons;
+}
+
+function ephemeralClaimsOf({ resource, object }: SavedObject): readonly string[] {
+  if (resource.kind !== "Pod") return [];
+  return listAt(objectAt(object, "spec") ?? {}, "volumes")
+    .filter(isObject)
+    .filter((volume) => volume["ephemeral"] !== undefined)
+    .map((volume) => `${metadataField(object, "name")}-${textAt(volume, "name")}`);
+}
+
+function skipReason(
   { resource: { kind }, object }: SavedObject,
   selectingServices: ReadonlySet<string>,
 ): string | undefined {
   const status = objectAt(object, "status") ?? {};
-  const isControlled = ownersOf(object).some((owner) => owner["controller"] === true);
   const hasEnded = (condition: JsonObject): boolean =>
     condition["status"] === "True" && ["Complete", "Failed"].includes(textAt(condition, "type"));
   if (metadataField(object, "deletionTimestamp") !== "") return "it was being deleted";
-  if ((kind === "Pod" || kind === "EndpointSlice") && isControlled) return "its controller recreates it";
+  if ((kind === "Pod" || kind === "EndpointSlice") && isControlled(object)) return "its controller recreates it";
   if (kind === "Endpoints" && selectingServices.has(metadataField(object, "name")))
     return "its controller recreates it";
   if (kind === "Pod" && ["Succeeded", "Failed"].includes(textAt(status, "phase"))) return "it had finished";
@@ -86,14 +152,16 @@ export function forCreation({ resource: { kind }, object }: SavedObject, owners:
   const body = deepCopy(object);
   const metadata = childOf(body, "metadata");
   removeFields(metadata, serverFields);
+  if (isObject(metadata["annotations"]))
+    removeFields(childOf(metadata, "annotations"), [restoringAnnotation, unlinkedAnnotation]);
   if (owners.length > 0) metadata["ownerReferences"] = owners.map(deepCopy);
   if (kind !== undefined) delete body["status"];
   if (kind === "Pod") removeFields(childOf(body, "spec"), ["nodeName", "ephemeralContainers"]);
   if (kind === "PersistentVolumeClaim")
-    removeFields(childOf(metadata, "annotations"), ["pv.kubernetes.io/bind-completed"]);
+    removeFields(childOf(metadata, "annotations"), [volumeAnnotations.bindCompleted]);
   if (kind === "Secret" && body["type"] === "kubernetes.io/service-account-token") {
     removeFields(childOf(metadata, "annotations"), ["kubernetes.io/service-account.uid"]);
-    removeFields(childOf(body, "data"), ["token"]);
+    removeFields(childOf(body, "data"), ["token", "ca.crt"]);
   }
   if (kind === "Job" && childOf(body, "spec")["manualSelector"] !== true) {
     const spec = childOf(body, "spec");
@@ -103,6 +171,24 @@ export function forCreation({ resource: { kind }, object }: SavedObject, owners:
     }
   }
   return body;
+}
+
+/** A claim that is provisioned and scheduled like a new one. */
+export function withoutVolume(claim: JsonObject): JsonObject {
+  const body = deepCopy(claim);
+  removeFields(childOf(body, "spec"), ["volumeName"]);
+  removeFields(childOf(childOf(body, "metadata"), "annotations"), Object.values(volumeAnnotations));
+  return body;
+}
+
+export function annotated(object: JsonObject, annotation: string): JsonObject {
+  const body = deepCopy(object);
+  childOf(childOf(body, "metadata"), "annotations")[annotation] = "true";
+  return body;
+}
+
+export function hasAnnotation(object: JsonObject, annotation: string): boolean {
+  return objectAt(objectAt(object, "metadata") ?? {}, "annotations")?.[annotation] !== undefined;
 }
 
 /** A Service without the addresses or the node ports that the API server's rejection names. */

@@ -90,7 +90,7 @@ async function restore(
     return restoreNamespace(location, { ...options, ...pointOptionsOf(point), namespace }, report, signal);
   });
   if (failed === 0) return `Created ${created} objects in ${namespace}.`;
-  throw new OperationError("rejected", `${failed} objects could not be created, and ${created} were`, {
+  throw new OperationError("rejected", `${failed} objects are not as in the backup; ${created} were created`, {
     remedy: "correct the causes and restore again; existing objects stay as they are",
   });
 }

@@ -1,0 +1,74 @@
+import t from "tap";
+import { localPath, volumeAnnotations, type JsonObject, type ObjectReference } from "@triarch/apimachinery";
+import { differenceOf } from "../src/namespace-differences.ts";
+import { inCreationOrder, skipReasons, type SavedObject } from "../src/namespace-plan.ts";
+import { planVolumeStep, type VolumeFacts } from "../src/namespace-volume-plan.ts";
+import { metadataField } from "../src/stored-objects.ts";
+
+function saved(kind: string | undefined, name: string, owner?: string, fields: JsonObject = {}): SavedObject {
+  const ownerReferences = owner === undefined ? [] : [{ uid: owner, controller: true }];
+  return {
+    resource: { group: "", resource: "objects", storagePrefix: "", ...(kind && { kind }) },
+    object: { metadata: { name, uid: name, ownerReferences }, ...fields },
+  };
+}
+const namesOf = (items: Iterable<SavedObject>) => [...items].map(({ object }) => metadataField(object, "name"));
+
+t.test("data precedes every controller's object, and dependents precede their owners", async (t) => {
+  const ordered = [
+    saved("Secret", "password", "database"),
+    saved("ConfigMap", "release"),
+    saved("PersistentVolumeClaim", "unowned"),
+    saved("ReplicaSet", "web-1", "web"),
+    saved("Deployment", "web", "release"),
+    saved(undefined, "cycle", "cycle"),
+    saved(undefined, "database", "app"),
+    saved(undefined, "app"),
+    saved("ResourceQuota", "quota", "app"),
+  ];
+  t.same(namesOf(inCreationOrder(ordered.toReversed())), namesOf(ordered));
+});
+
+t.test("an ephemeral claim is skipped with its pod, whose successor could not use it", async (t) => {
+  const pod = saved("Pod", "db-0", "db", { spec: { volumes: [{ name: "tmp", ephemeral: {} }] } });
+  const claims = ["db-0-tmp", "data-db-0"].map((name) => saved("PersistentVolumeClaim", name, "db-0"));
+  t.same(namesOf(skipReasons([pod, ...claims]).keys()), ["db-0", "db-0-tmp"]);
+});
+
+t.test("only lost content matters", async (t) => {
+  const spec = { replicas: 1, paused: true };
+  const item = saved("Deployment", "web", undefined, { spec });
+  const matters = (change: JsonObject) => differenceOf(item, { ...item.object, spec: { ...spec, ...change } })?.matters;
+  t.strictSame([{}, { replicas: 2 }, { added: 1 }, { paused: false }].map(matters), [undefined, false, false, true]);
+  t.equal(differenceOf(saved("ReplicaSet", "pruned", "web"), undefined)?.matters, false);
+  t.equal(differenceOf(saved("Secret", "password", "database"), undefined)?.matters, true);
+});
+
+t.test("a volume goes back to its own claim only", async (t) => {
+  const own = { namespace: "shop", name: "data", uid: "saved" };
+  const volumeOf = (claimRef: ObjectReference, persistentVolumeReclaimPolicy = "Retain") => ({
+    spec: { claimRef, persistentVolumeReclaimPolicy },
+  });
+  const annotations = { [volumeAnnotations.bindCompleted]: "yes", [localPath.restoreAnnotation]: "true" };
+  const savedClaim = { metadata: { ...own, annotations }, spec: { volumeName: "pv" } };
+  const step = (facts: Partial<VolumeFacts>) =>
+    planVolumeStep({ savedClaim, savedVolume: volumeOf(own), claim: undefined, volume: undefined, node: {}, ...facts })
+      .kind;
+
+  t.equal(step({}), "recreate");
+  t.equal(step({ node: undefined }), "gone");
+  t.equal(step({ volume: volumeOf({ ...own, uid: "of-the-first-restore" }) }), "reserve");
+  t.equal(step({ volume: volumeOf(own, "Delete") }), "wait");
+  t.equal(step({ volume: volumeOf({ ...own, namespace: "bank" }) }), "gone");
+  t.equal(step({ volume: volumeOf(own), claim: savedClaim }), "none");
+  t.equal(step({ savedVolume: undefined }), "gone", "the claim named a volume that was deleted already");
+  for (const other of [{ namespace: "bank" }, { name: "other" }, { uid: "earlier" }]) {
+    const savedVolume = volumeOf({ ...own, ...other });
+    t.same([step({ savedVolume }), step({ savedVolume, volume: savedVolume })], ["gone", "none"]);
+  }
+
+  const volume = { ...volumeOf({ ...own, uid: "" }, "Delete"), metadata: { uid: "new", annotations } };
+  const after = (report: string) =>
+    step({ volume, node: { metadata: { annotations: { [localPath.restoredAnnotation]: report } } } });
+  t.same(["old=found", "old=missing,new=found", "new=missing"].map(after), ["wait", "reserve", "discard"]);
+});
