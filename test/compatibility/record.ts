@@ -7,6 +7,7 @@ import { basename, join, resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { runCommand } from "@triarch/machine";
 import { triarchProgram } from "../../tools/test/test-clusters.ts";
+import { recordDefaults } from "./record-defaults.ts";
 import { recordFiles } from "./record-files.ts";
 import { recordHosts } from "./record-hosts.ts";
 import {
@@ -54,6 +55,7 @@ async function sealedSnapshot(): Promise<string> {
 
 mkdirSync(out, { recursive: true });
 await recordFiles(checkout, out);
+await recordDefaults(checkout, out);
 const hostJson = await recordHosts(checkout, out);
 try {
   await onCluster(`up --detach --runtime hollow --workers 1 --base-port ${fixtureBasePort}`);

@@ -1,4 +1,4 @@
-// Data stored by the server, agent and kubelet of 0.2.0 still opens, and members of 0.2.0 are still accepted as peers.
+// Data stored by the server, agent and kubelet of each release still opens, and its members are still accepted as peers.
 import { once } from "node:events";
 import { cp, mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { connect } from "node:net";
@@ -15,81 +15,86 @@ import { NodeDirectories } from "../../apps/kubelet/src/volumes/node-directories
 import { CompactionProgressFile } from "../../libs/store/etcd-server/src/server/compaction-progress.ts";
 import { TestHost } from "../hosts/test-host.ts";
 import { needsKubectl } from "../support/requirements.ts";
-import released from "./fixtures/0.2.0/surface.json" with { type: "json" };
+import second from "./fixtures/0.2.0/surface.json" with { type: "json" };
+import third from "./fixtures/0.3.0/surface.json" with { type: "json" };
 import { agentShape, encryptionConfiguration, peerCluster, secretValue, serverShape } from "./host-fixture.ts";
 import { checkpoint, compactionProgress, pulledImage } from "./record-files.ts";
 import { hostJsonFields } from "./record-hosts.ts";
 import { missingFrom } from "./surface.ts";
 
-const fixture = (name: string) => join(import.meta.dirname, "fixtures/0.2.0", name);
+const skip = await needsKubectl();
 const timeout = 240_000;
-t.setTimeout(timeout);
+t.setTimeout(2 * timeout);
 
-t.test("the kubelet's checkpoint and pulled images, and compaction.json", async (t) => {
-  const directories = new NodeDirectories(t.testdir());
-  const { uid } = checkpoint.pod.metadata;
-  await mkdir(directories.disk(uid), { recursive: true });
-  await cp(fixture("checkpoint.json"), directories.memory(uid, "checkpoint.json"));
-  t.match(await readCheckpoints(directories), [checkpoint]);
+for (const [version, released] of Object.entries({ "0.2.0": second, "0.3.0": third })) {
+  const fixture = (name: string) => join(import.meta.dirname, "fixtures", version, name);
 
-  const file = join(directories.root, "pulled-images.json");
-  await cp(fixture("pulled-images.json"), file);
-  const runtime = { imageId: async () => pulledImage.id, removeImage: async () => true };
-  const images = new PulledImages(runtime as unknown as NodeRuntime, file);
-  await images.load();
-  t.strictSame(await images.collect(new Set(), async () => true), [pulledImage.image]);
+  t.test(`${version}: the kubelet's checkpoint and pulled images, and compaction.json`, async (t) => {
+    const directories = new NodeDirectories(t.testdir());
+    const { uid } = checkpoint.pod.metadata;
+    await mkdir(directories.disk(uid), { recursive: true });
+    await cp(fixture("checkpoint.json"), directories.memory(uid, "checkpoint.json"));
+    t.match(await readCheckpoints(directories), [checkpoint]);
 
-  t.strictSame(new CompactionProgressFile(fixture("compaction.json"), logger).read(20), compactionProgress);
-});
+    const file = join(directories.root, "pulled-images.json");
+    await cp(fixture("pulled-images.json"), file);
+    const runtime = { imageId: async () => pulledImage.id, removeImage: async () => true };
+    const images = new PulledImages(runtime as unknown as NodeRuntime, file);
+    await images.load();
+    t.strictSame(await images.collect(new Set(), async () => true), [pulledImage.image]);
 
-t.test("the peer handshake", async (t) => {
-  const listenPeer = { host: "127.0.68.2", port: 18_790 };
-  const options = { ...peerCluster, name: "m2", dataDir: t.testdir(), listenPeer, logger };
-  const store = await startStore({ ...options, onFatal: (error) => t.error(error) });
-  const socket = connect(listenPeer);
-  socket.write(await readFile(fixture("peer-hello.bin")));
-  t.match(String(await once(socket, "data")), '"refusal":""');
-  socket.destroy();
-  await store.close();
-});
+    t.strictSame(new CompactionProgressFile(fixture("compaction.json"), logger).read(20), compactionProgress);
+  });
 
-t.test("hosts, encrypted rows, a restore journal and a bundle", { timeout, skip: await needsKubectl() }, async (t) => {
-  const server = await TestHost.create(serverShape);
-  const agent = await TestHost.create(agentShape);
-  t.teardown(() => Promise.all([server.destroy(), agent.destroy()]));
-  const recorded = join(server.folder, "recorded");
-  await mkdir(recorded);
-  await runCommand("tar", ["-xzf", fixture("hosts.tar.gz"), "-C", recorded]);
-  await writeFile(join(server.folder, "encryption.json"), encryptionConfiguration);
-  const keyFlag = "--encryption-provider-config=encryption.json";
-  const storedValue = async () => {
-    const encoded = await server.kubectl("get", "secret", "kept", "-o", "jsonpath={.data.greeting}");
-    return Buffer.from(encoded, "base64").toString();
-  };
-  const replaceServer = async (name: string | undefined) => {
-    await server.stop();
-    await rm(server.dataDir, { recursive: true, force: true });
-    if (name !== undefined) await cp(join(recorded, name), server.dataDir, { recursive: true });
-  };
+  t.test(`${version}: the peer handshake`, async (t) => {
+    const listenPeer = { host: "127.0.68.2", port: 18_790 };
+    const options = { ...peerCluster, name: "m2", dataDir: t.testdir(), listenPeer, logger };
+    const store = await startStore({ ...options, onFatal: (error) => t.error(error) });
+    const socket = connect(listenPeer);
+    socket.write(await readFile(fixture("peer-hello.bin")));
+    t.match(String(await once(socket, "data")), '"refusal":""');
+    socket.destroy();
+    await store.close();
+  });
 
-  // The fixture has no CA: a lone server creates one, and the agent's secret obtains certificates from it.
-  await replaceServer("server");
-  await server.start("server", keyFlag);
-  t.equal(await storedValue(), secretValue, "the server's host.json and store");
-  await cp(join(recorded, "agent"), agent.dataDir, { recursive: true });
-  await cp(join(server.dataDir, "pki/ca.crt"), join(agent.dataDir, "pki/ca.crt"));
-  await t.resolves(agent.start("agent"), "the agent's host.json, secret and host record");
-  t.strictSame(missingFrom(released.hostJson, await hostJsonFields(server)), []);
-  await agent.stop();
+  t.test(`${version}: hosts, encrypted rows, a restore journal and a bundle`, { timeout, skip }, async (t) => {
+    const server = await TestHost.create(serverShape);
+    const agent = await TestHost.create(agentShape);
+    t.teardown(() => Promise.all([server.destroy(), agent.destroy()]));
+    const recorded = join(server.folder, "recorded");
+    await mkdir(recorded);
+    await runCommand("tar", ["-xzf", fixture("hosts.tar.gz"), "-C", recorded]);
+    await writeFile(join(server.folder, "encryption.json"), encryptionConfiguration);
+    const keyFlag = "--encryption-provider-config=encryption.json";
+    const storedValue = async () => {
+      const encoded = await server.kubectl("get", "secret", "kept", "-o", "jsonpath={.data.greeting}");
+      return Buffer.from(encoded, "base64").toString();
+    };
+    const replaceServer = async (name: string | undefined) => {
+      await server.stop();
+      await rm(server.dataDir, { recursive: true, force: true });
+      if (name !== undefined) await cp(join(recorded, name), server.dataDir, { recursive: true });
+    };
 
-  await replaceServer("interrupted");
-  t.equal(await finishReplacement(server.dataDir), true);
-  await server.start("server", keyFlag);
-  t.equal(await storedValue(), secretValue, "the restore journal");
+    // The fixture has no CA: a lone server creates one, and the agent's secret obtains certificates from it.
+    await replaceServer("server");
+    await server.start("server", keyFlag);
+    t.equal(await storedValue(), secretValue, "the server's host.json and store");
+    await cp(join(recorded, "agent"), agent.dataDir, { recursive: true });
+    await cp(join(server.dataDir, "pki/ca.crt"), join(agent.dataDir, "pki/ca.crt"));
+    await t.resolves(agent.start("agent"), "the agent's host.json, secret and host record");
+    t.strictSame(missingFrom(released.hostJson, await hostJsonFields(server)), []);
+    await agent.stop();
 
-  await replaceServer(undefined);
-  const target = ["--name", server.name, "--advertise-address", server.address];
-  await server.triarch("snapshot", "restore", "recorded/bundle", "--key-file=recorded/bundle.key", ...target);
-  await server.start("server");
-  t.equal(await storedValue(), secretValue, "the bundle, with its encryption key");
-});
+    await replaceServer("interrupted");
+    t.equal(await finishReplacement(server.dataDir), true);
+    await server.start("server", keyFlag);
+    t.equal(await storedValue(), secretValue, "the restore journal");
+
+    await replaceServer(undefined);
+    const target = ["--name", server.name, "--advertise-address", server.address];
+    await server.triarch("snapshot", "restore", "recorded/bundle", "--key-file=recorded/bundle.key", ...target);
+    await server.start("server");
+    t.equal(await storedValue(), secretValue, "the bundle, with its encryption key");
+  });
+}

@@ -8,6 +8,7 @@ import { TestCluster, top } from "../support/cluster.ts";
 import { needsKubectl } from "../support/requirements.ts";
 import first from "./fixtures/0.1.0/surface.json" with { type: "json" };
 import second from "./fixtures/0.2.0/surface.json" with { type: "json" };
+import third from "./fixtures/0.3.0/surface.json" with { type: "json" };
 import {
   fixtureBasePort,
   fixtureKey,
@@ -19,7 +20,7 @@ import {
   type Surface,
 } from "./surface.ts";
 
-const releases = Object.entries({ "0.1.0": first, "0.2.0": second });
+const releases = Object.entries({ "0.1.0": first, "0.2.0": second, "0.3.0": third });
 const node: Run = (args) => runCommand(process.execPath, args, { timeoutMs: 180_000 });
 const triarch: Run = (args) => node([triarchProgram(top), ...args]);
 t.setTimeout(400_000);
@@ -37,7 +38,7 @@ t.test("every command and program keeps its flags", async (t) => {
     commands[command] = flagsOf(help);
   }
   const programs: Surface = {};
-  for (const name of Object.keys(second.programs)) {
+  for (const name of Object.keys(third.programs)) {
     programs[name] = flagsOf(await node([join(top, "dist", `${name}.js`), "--help"]));
   }
   for (const [version, released] of releases) {
