@@ -11,11 +11,12 @@ import {
   ListMultipartUploadsCommand,
   ListObjectsV2Command,
   PutObjectCommand,
+  S3ServiceException,
   UploadPartCommand,
   type CompletedPart,
   type S3Client,
 } from "@aws-sdk/client-s3";
-import { explaining } from "./errors.ts";
+import { BackupError, explaining } from "./errors.ts";
 import { writeChunks, type Chunks, type WriteLimits } from "./files.ts";
 import { createS3Client } from "./s3-client.ts";
 import { parseS3Location, type S3Location } from "./s3-location.ts";
@@ -27,6 +28,8 @@ const abortTimeoutMs = 5_000;
 const putTimeoutMs = 10_000;
 /** For each page. */
 const listTimeoutMs = 20_000;
+/** A policy or a retention lock forbids the request. Some services report a lock as a conflict. */
+const denialStatusCodes = [403, 409];
 
 /** Every method throws BackupError. Each request is attempted at most three times. */
 export class S3Folder implements Disposable {
@@ -105,12 +108,13 @@ export class S3Folder implements Disposable {
   }
 
   /** Uploads a small object in one request. */
-  async put(name: string, Body: Uint8Array): Promise<void> {
+  async put(name: string, Body: Uint8Array): Promise<{ readonly isVersioned: boolean }> {
     const ContentMD5 = createHash("md5").update(Body).digest("base64");
     const options = this.#within(putTimeoutMs + Math.ceil(Body.length / 50));
-    await explaining(`cannot upload ${this.urlOf(name)}`, () =>
+    const { VersionId = "null" } = await explaining(`cannot upload ${this.urlOf(name)}`, () =>
       this.#client.send(new PutObjectCommand({ ...this.#object(name), Body, ContentMD5 }), options),
     );
+    return { isVersioned: VersionId !== "null" };
   }
 
   /** Downloads a small object into memory. */
@@ -154,6 +158,19 @@ export class S3Folder implements Disposable {
     await explaining(`cannot delete ${this.urlOf(name)}`, () =>
       this.#client.send(new DeleteObjectCommand(this.#object(name)), this.#options),
     );
+  }
+
+  /** @returns false if a lock or a policy forbids it */
+  async removeUnlessDenied(name: string): Promise<boolean> {
+    try {
+      await this.remove(name);
+      return true;
+    } catch (error) {
+      const cause = error instanceof BackupError ? error.cause : undefined;
+      if (cause instanceof S3ServiceException && denialStatusCodes.includes(cause.$metadata.httpStatusCode ?? 0))
+        return false;
+      throw error;
+    }
   }
 
   [Symbol.dispose](): void {

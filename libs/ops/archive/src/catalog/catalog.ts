@@ -1,7 +1,14 @@
 // The backups in one directory or bucket, and which of them connect. Pure.
 //
 // Segments of one series may overlap, because each server cuts its own and merges small ones. They agree where they do.
-import { parseSegmentName, parseSnapshotName, type SavedSegment, type SavedSnapshot } from "./names.ts";
+import {
+  parseRecoveryFileName,
+  parseSegmentName,
+  parseSnapshotName,
+  type SavedRecoveryFile,
+  type SavedSegment,
+  type SavedSnapshot,
+} from "./names.ts";
 
 export interface StoredFile {
   readonly name: string;
@@ -10,6 +17,7 @@ export interface StoredFile {
 
 export type Snapshot = SavedSnapshot & StoredFile;
 export type Segment = SavedSegment & StoredFile;
+export type RecoveryFile = SavedRecoveryFile & StoredFile;
 
 export interface Point {
   readonly revision: number;
@@ -26,6 +34,9 @@ export interface RestorableWindow {
 export class Catalog {
   readonly #snapshots = new Map<string, Snapshot>();
   readonly #segments = new Map<string, Segment>();
+  readonly #recoveryFiles = new Map<string, RecoveryFile>();
+  /** The sizes that truncated files had when they were whole. */
+  readonly #truncated = new Map<string, number>();
 
   /** Files with other names are ignored. */
   constructor(files: Iterable<StoredFile> = []) {
@@ -36,12 +47,49 @@ export class Catalog {
     const segment = parseSegmentName(name);
     if (segment !== undefined) return void this.#segments.set(name, { ...segment, sizeBytes });
     const snapshot = parseSnapshotName(name);
-    if (snapshot !== undefined) this.#snapshots.set(name, { ...snapshot, sizeBytes });
+    if (snapshot !== undefined) return void this.#snapshots.set(name, { ...snapshot, sizeBytes });
+    const recoveryFile = parseRecoveryFileName(name);
+    if (recoveryFile !== undefined) this.#recoveryFiles.set(name, { ...recoveryFile, sizeBytes });
   }
 
   remove(name: string): void {
     this.#snapshots.delete(name);
     this.#segments.delete(name);
+    this.#recoveryFiles.delete(name);
+  }
+
+  has(name: string): boolean {
+    return this.#segments.has(name) || this.#snapshots.has(name) || this.#recoveryFiles.has(name);
+  }
+
+  files(): (Snapshot | Segment | RecoveryFile)[] {
+    return [...this.#snapshots.values(), ...this.#segments.values(), ...this.#recoveryFiles.values()];
+  }
+
+  /**
+   * Takes in a new listing. What the owner added or removed while it was being made stays so.
+   * @param known `files()` when the listing began
+   * @returns the files that are missing or truncated, which are no longer in the catalog
+   */
+  reconcile(known: readonly StoredFile[], listed: readonly StoredFile[]): StoredFile[] {
+    const sizes = new Map(listed.map(({ name, sizeBytes }) => [name, sizeBytes]));
+    const lost = known.filter(({ name, sizeBytes }) => this.has(name) && (sizes.get(name) ?? -1) < sizeBytes);
+    for (const { name, sizeBytes } of lost) {
+      this.remove(name);
+      this.#truncated.set(name, sizeBytes);
+    }
+    for (const [name, wholeBytes] of this.#truncated)
+      if ((sizes.get(name) ?? Infinity) >= wholeBytes) this.#truncated.delete(name);
+    const knownNames = new Set(known.map(({ name }) => name));
+    for (const file of listed) if (!knownNames.has(file.name) && !this.#truncated.has(file.name)) this.add(file);
+    return lost;
+  }
+
+  /** Newest first. @param series default: all */
+  recoveryFiles(series?: string): RecoveryFile[] {
+    return [...this.#recoveryFiles.values()]
+      .filter((file) => series === undefined || file.series === series)
+      .sort((left, right) => right.revision - left.revision || right.atMs - left.atMs);
   }
 
   /** Newest first. Revisions decide, because a clock may have been wrong. @param series default: all */
@@ -69,9 +117,11 @@ export class Catalog {
     return last ? { revision: last.lastRevision, atMs: Math.max(last.atMs, snapshot.atMs) } : pointOf(snapshot);
   }
 
-  /** The start of the window that contains the newest snapshot of a series. */
+  /** The start of the window that contains the newest snapshot of a series, unless it ends before the newest change. */
   restorableFromMs(series: string): number | undefined {
-    return this.windows().findLast((window) => window.series === series)?.from.atMs;
+    const newest = this.windows().findLast((window) => window.series === series);
+    const tipRevision = tipOf(this.segments(series))?.revision ?? 0;
+    return newest !== undefined && newest.to.revision >= tipRevision ? newest.from.atMs : undefined;
   }
 
   /** Oldest first. */

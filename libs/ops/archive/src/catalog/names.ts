@@ -2,11 +2,13 @@
 //
 //   triarch-20261121T180509Z-r77-SERIES.db.gz.age              a snapshot; 0.2.0 wrote no series
 //   changes/triarch-SERIES-r78-r90-20261121T180511.250Z.seg.age   the changes of revisions 78 to 90
+//   recovery/triarch-SERIES-r90-20261121T180512.000Z.keys.age     the keys, revocations and settings at revision 90
 //
 // A series is CLUSTER-HISTORY-VARIANT. Files of different series are never combined.
 import type { Cipher } from "@triarch/backup";
 
 export const changesFolder = "changes/";
+export const recoveryFolder = "recovery/";
 
 export interface SavedSnapshot {
   readonly name: string;
@@ -30,6 +32,14 @@ export interface SavedSegment extends SegmentRange {
   readonly cipher: Cipher | undefined;
 }
 
+export interface SavedRecoveryFile {
+  readonly name: string;
+  readonly series: string;
+  readonly revision: number;
+  readonly atMs: number;
+  readonly cipher: Cipher;
+}
+
 const seriesPattern = String.raw`[\da-f]{6}-[\da-f]{8}-[\da-f]{8}`;
 const timePattern = String.raw`\d{8}T\d{6}(?:\.\d{3})?Z`;
 const snapshotPattern = new RegExp(
@@ -37,6 +47,9 @@ const snapshotPattern = new RegExp(
 );
 const segmentPattern = new RegExp(
   String.raw`^${changesFolder}triarch-(${seriesPattern})-r(\d{1,16})-r(\d{1,16})-(${timePattern})\.seg(?:\.(sealed|age))?$`,
+);
+const recoveryPattern = new RegExp(
+  String.raw`^${recoveryFolder}triarch-(${seriesPattern})-r(\d{1,16})-(${timePattern})\.keys\.(sealed|age)$`,
 );
 
 export function clusterOfSeries(series: string): string {
@@ -70,6 +83,16 @@ export function parseSegmentName(name: string): SavedSegment | undefined {
   const [atMs, firstRevision, lastRevision] = [parseCompactTime(time), Number(first), Number(last)];
   if (Number.isNaN(atMs) || firstRevision > lastRevision) return undefined;
   return { name, series, firstRevision, lastRevision, atMs, cipher: cipher as Cipher | undefined };
+}
+
+export function recoveryFileName({ series, revision, atMs, cipher }: Omit<SavedRecoveryFile, "name">): string {
+  return `${recoveryFolder}triarch-${series}-r${revision}-${compactTime(atMs)}.keys.${cipher}`;
+}
+
+export function parseRecoveryFileName(name: string): SavedRecoveryFile | undefined {
+  const [, series = "", revision, time = "", cipher] = recoveryPattern.exec(name) ?? [];
+  const atMs = parseCompactTime(time);
+  return Number.isNaN(atMs) ? undefined : { name, series, revision: Number(revision), atMs, cipher: cipher as Cipher };
 }
 
 function compactTime(atMs: number): string {

@@ -4,6 +4,7 @@
 //  I1. Only files whose name carries this cluster's id are deleted, and those of 0.2.0 in a server's own folder.
 //  I2. Nothing is deleted before the current series has a snapshot here. That snapshot and the changes after it stay.
 //  I3. Neither a burst of extra snapshots nor one run with a wrong clock shortens the period that is covered.
+//  I4. A series keeps its newest recovery files for as long as it has a snapshot.
 import type { SnapshotSchedule } from "../policy/schedule.ts";
 import { totalBytes, type Catalog, type Segment, type Snapshot } from "./catalog.ts";
 import { clusterOfSeries } from "./names.ts";
@@ -17,8 +18,12 @@ export interface RetentionScope {
   readonly segmentBytesMax?: number;
   /** The newest segments of the last day stay up to this total, because the bucket may still lack them. */
   readonly backlogBytesMax?: number;
+  /** The retention is that of a restored snapshot, and may be outdated. Nothing expires. */
+  readonly isHeld?: boolean;
 }
 
+/** More than one, because a new leader may not yet know of every revocation. A restore merges them. */
+const recoveryFilesKept = 3;
 const hourMs = 3_600_000;
 const dayMs = 24 * hourMs;
 /** Weeks begin on Monday, and 1970 began on a Thursday. */
@@ -28,7 +33,8 @@ const weekOffsetMs = 3 * dayMs;
 export function expiredFiles(catalog: Catalog, schedule: SnapshotSchedule, scope: RetentionScope): string[] {
   const [newest] = catalog.snapshots(scope.series);
   if (newest === undefined) return []; // I2
-  const isOwn = ({ series }: Snapshot | Segment): boolean =>
+  if (scope.isHeld === true) return [];
+  const isOwn = ({ series }: { readonly series?: string }): boolean =>
     series === undefined ? scope.isPrivate === true : clusterOfSeries(series) === clusterOfSeries(scope.series);
   const snapshots = [newest, ...catalog.snapshots().filter((snapshot) => snapshot !== newest && isOwn(snapshot))];
   const recent = recentSnapshots(snapshots, schedule, scope.nowMs);
@@ -45,11 +51,23 @@ export function expiredFiles(catalog: Catalog, schedule: SnapshotSchedule, scope
   const segments = catalog.segments().filter(isOwn);
   const backlog = possibleBacklog(catalog, scope);
   const isNeeded = ({ series, lastRevision }: Segment): boolean => lastRevision > (oldestBases.get(series) ?? Infinity);
+  const keptSeries = new Set([...kept].map(({ series }) => series));
+  const recoveryFiles = catalog.recoveryFiles(scope.series).length > 0 ? catalog.recoveryFiles().filter(isOwn) : [];
+  // A newer series has its recovery file before its first snapshot.
+  const orphaned = recoveryFiles.filter(
+    ({ series, revision }) => !keptSeries.has(series) && revision < newest.revision,
+  );
   return [
     ...snapshots.filter((snapshot) => !kept.has(snapshot)),
+    ...orphaned, // I4
     ...segments.filter((segment) => !isNeeded(segment) && !isCurrent(segment, newest) && !backlog.has(segment)),
     ...overLimit(segments.filter(isNeeded), newest, scope.segmentBytesMax),
   ].map(({ name }) => name);
+}
+
+export function supersededRecoveryFiles(catalog: Catalog, series: string): string[] {
+  const byCipher = Map.groupBy(catalog.recoveryFiles(series), ({ cipher }) => cipher);
+  return [...byCipher.values()].flatMap((files) => files.slice(recoveryFilesKept)).map(({ name }) => name);
 }
 
 /** The newest snapshots, and the last of as many intervals (I3). */

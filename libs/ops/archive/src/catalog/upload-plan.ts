@@ -12,7 +12,7 @@ import {
   type Segment,
   type Snapshot,
 } from "./catalog.ts";
-import { expiredFiles } from "./retention.ts";
+import { expiredFiles, supersededRecoveryFiles } from "./retention.ts";
 
 export interface UploadView {
   readonly local: Catalog;
@@ -83,8 +83,9 @@ export function planSnapshotUploads(
   return missing.filter(({ name }) => !expired.includes(name));
 }
 
-/** What retention deletes, and the small segments that a merged one has replaced. */
+/** What retention deletes, and the small segments and recovery files that others have replaced. */
 export function obsoleteFiles(...[catalog, schedule, scope]: Parameters<typeof expiredFiles>): string[] {
   const contained = containedSegments(catalog.segments(scope.series)).map(({ name }) => name);
-  return [...new Set([...expiredFiles(catalog, schedule, scope), ...contained])];
+  const superseded = supersededRecoveryFiles(catalog, scope.series);
+  return [...new Set([...expiredFiles(catalog, schedule, scope), ...contained, ...superseded])];
 }

@@ -15,14 +15,17 @@ import {
   type DestinationRecord,
   type HistoryRecord,
   type LastSnapshot,
+  type LeaderRecord,
 } from "../policy/records.ts";
 import { continuousTargets, decodeSchedule, type SnapshotSchedule } from "../policy/schedule.ts";
 import { BackupDirectory } from "../storage/backup-directory.ts";
 import { TransferThread } from "../storage/transfer-thread.ts";
 import { leads, type BackupOptions } from "./backup-store.ts";
+import { ClusterKeys } from "./cluster-keys.ts";
+import { DirectoryGuard } from "./directory-guard.ts";
 import { PolicyReview } from "./policy-review.ts";
 import { RecordWriter } from "./record-writer.ts";
-import { directoryOf, keysVersion, seriesOf } from "./series.ts";
+import { directoryOf, keysVersion, seriesOf, withRecoveryRecipient } from "./series.ts";
 import { Session } from "./session.ts";
 
 const tickMs = 1_000;
@@ -37,6 +40,7 @@ interface Wanted {
   /** A session with another key is replaced. */
   readonly key: string;
   readonly schedule: SnapshotSchedule;
+  readonly policyRevision: number;
   readonly historyId: string;
 }
 
@@ -44,9 +48,10 @@ export class BackupController {
   readonly records: RecordWriter;
   readonly #options: BackupOptions;
   readonly #review: PolicyReview;
+  readonly #clusterKeys: ClusterKeys | undefined;
   readonly #timer: Timer;
   readonly #unsubscribe: () => void;
-  #open: { readonly key: string; readonly session: Session } | undefined;
+  #open: { readonly key: string; readonly session: Session; readonly guard: DirectoryGuard } | undefined;
   #failed: { readonly key: string; readonly retryAtMs: number; readonly error: string } | undefined;
   #policy: { readonly revision: number; readonly schedule: SnapshotSchedule | undefined } | undefined;
   #sharing: { readonly key: string; readonly isShared: boolean } | undefined;
@@ -59,6 +64,7 @@ export class BackupController {
     this.#options = options;
     this.records = new RecordWriter(options);
     this.#review = new PolicyReview(options, this.records);
+    this.#clusterKeys = options.installation && new ClusterKeys(options.installation);
     this.#timer = options.timers.every(tickMs, () => this.#tick());
     this.#unsubscribe = options.store.onLeaderChange(() => queueMicrotask(() => this.#tick()));
   }
@@ -106,34 +112,64 @@ export class BackupController {
   async #reconcile(): Promise<void> {
     const { store, clock } = this.#options;
     const { schedule } = this;
-    const policyKey = `${store.read(snapshotScheduleKey)?.modRevision ?? 0}/`;
+    const policyRevision = store.read(snapshotScheduleKey)?.modRevision ?? 0;
     // Before any wait, so that no later change is written under a key that has been replaced.
-    if (this.#open?.key.startsWith(policyKey) === false) await this.#closeSession();
+    if (this.#open?.key.startsWith(`${policyRevision}/`) === false) await this.#closeSession();
     // Without a leader, this member's state may be out of date. An open session continues.
     if (store.leader() === undefined) return this.#open?.session.tick();
     this.records.flush();
     this.#review.tick();
-    const wanted = schedule && (await this.#wanted(schedule, policyKey));
+    const wanted = schedule && (await this.#wanted(schedule, policyRevision));
     if (this.#open?.key !== wanted?.key) await this.#closeSession();
     if (this.#failed?.key !== wanted?.key) this.#failed = undefined;
     if (wanted !== undefined && this.#open === undefined && clock.monotonicMs() >= (this.#failed?.retryAtMs ?? 0))
       await this.#openSession(wanted);
-    if (!this.#isClosed) this.#open?.session.tick();
+    if (this.#isClosed) return;
+    this.#open?.session.tick();
+    if (wanted === undefined) this.#withdrawDestination();
+    await this.#reportAsLeader();
   }
 
-  async #wanted(schedule: SnapshotSchedule, policyKey: string): Promise<Wanted | undefined> {
+  /** Without a session, this member no longer knows the state of its directory. */
+  #withdrawDestination(): void {
+    const key = backupKeys.directory(this.#options.store.member);
+    const record = this.records.get<DestinationRecord>(key);
+    if (record === undefined) return;
+    const { series, member, location } = record;
+    this.records.set(key, { series, member, location } satisfies DestinationRecord);
+  }
+
+  async #reportAsLeader(): Promise<void> {
+    const { store, installation, clock } = this.#options;
+    if (installation?.isServer !== true || !leads(store)) return;
+    const record: LeaderRecord = {
+      member: store.member,
+      recoveryKey: (await this.#clusterKeys?.read(clock.nowMs()))?.recoveryKey,
+      isDirectoryRemote: this.#open?.guard.isRemote === true,
+    };
+    this.records.set(backupKeys.leader, record);
+  }
+
+  #directory(schedule: SnapshotSchedule): { directory: BackupDirectory; guard: DirectoryGuard } {
+    const path = directoryOf(schedule, this.#options.installation);
+    const guard = new DirectoryGuard(path, this.#options, this.records);
+    return { directory: new BackupDirectory(path, this.#options.store.member, () => guard.require()), guard };
+  }
+
+  async #wanted(schedule: SnapshotSchedule, policyRevision: number): Promise<Wanted | undefined> {
     const { store, installation } = this.#options;
     const isContinuous = continuousTargets(schedule, installation?.isServer === true).directory;
-    const directory = new BackupDirectory(directoryOf(schedule, installation), store.member);
+    const { directory } = this.#directory(schedule);
     const historyId = await this.#historyId(isContinuous ? directory : undefined);
     if (historyId === undefined) return undefined;
-    const wanted = { key: policyKey + historyId + (await this.#keysVersion(schedule)), schedule, historyId };
+    const version = await this.#keysVersion(schedule);
+    const wanted = { key: `${policyRevision}/${historyId}${version}`, schedule, policyRevision, historyId };
     if (leads(store)) return wanted;
     if (!isContinuous) return undefined;
     const leader = store.leader() ?? "";
     // The leader's first snapshot proves that its marker is there, if the directory is shared.
     const key = `${wanted.key}/${leader}/${store.read(lastSnapshotKey)?.modRevision}`;
-    if (this.#sharing?.key !== key)
+    if (this.#sharing?.key !== key || this.isFailing)
       this.#sharing = { key, isShared: await directory.isSharedWith(leader, store.storeId) };
     return this.#sharing.isShared ? undefined : wanted;
   }
@@ -168,17 +204,27 @@ export class BackupController {
     return clock.monotonicMs() - (this.#bootstrappedAtMs ?? Infinity) >= bootstrapMs;
   }
 
-  async #openSession({ key, schedule, historyId }: Wanted): Promise<void> {
+  async #openSession({ key, schedule, policyRevision, historyId }: Wanted): Promise<void> {
     const { store, installation, clock } = this.#options;
-    const directory = new BackupDirectory(directoryOf(schedule, installation), store.member);
+    const { directory, guard } = this.#directory(schedule);
     const continuous = continuousTargets(schedule, installation?.isServer === true);
     try {
       const series = await seriesOf(schedule, historyId, installation);
       if (continuous.directory) await directory.mark(store.storeId);
       await directory.adoptCheckpoints((other) => clusterOfSeries(other) === clusterOfSeries(series));
       await directory.reload();
-      const parts = { schedule, series, continuous, directory, transfers: new TransferThread(), records: this.records };
-      this.#open = { key, session: new Session({ ...this.#options, ...parts }, () => this.#tick()) };
+      const context = {
+        ...this.#options,
+        schedule: await withRecoveryRecipient(schedule, installation),
+        policyRevision,
+        series,
+        continuous,
+        directory,
+        keys: this.#clusterKeys,
+        transfers: new TransferThread(),
+        records: this.records,
+      };
+      this.#open = { key, guard, session: new Session(context, () => this.#tick()) };
       this.#failed = undefined;
     } catch (error) {
       const isNew = this.#failed?.error !== messageOf(error);

@@ -66,6 +66,11 @@ export const backupLimitsDefault = {
   mergeCount: 300,
   /** Below the shortest history that automatic compaction keeps by default, five minutes. */
   checkpointIntervalMs: 120_000,
+  /** The directory and the bucket are listed this often, so that `status` notices a loss within a minute. */
+  directoryAuditMs: 15_000,
+  bucketAuditMs: 45_000,
+  /** Between a snapshot and one that a broken or long chain calls for. */
+  extraSnapshotPauseMs: 10_000,
   /** Changes that wait in memory for the directory. Further ones wait in the store's history. */
   bufferBytesMax: 32 * 1024 * 1024,
   /** Segments that wait in the directory for the bucket. */

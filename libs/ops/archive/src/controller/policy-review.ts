@@ -1,6 +1,7 @@
 // A proposed policy takes effect only after every voter has tried it, with its own files, environment and network.
 // Each member stores the result of its check, and the leader decides.
-import { mkdir, rm, writeFile } from "node:fs/promises";
+import { randomUUID } from "node:crypto";
+import { rm, writeFile } from "node:fs/promises";
 import { BackupError, encrypterOf, protectionId, recipientsOf } from "@triarch/backup";
 import { messageOf } from "@triarch/base";
 import {
@@ -15,7 +16,9 @@ import {
 import { checkSchedule, encodeSchedule, type BackupPolicy } from "../policy/schedule.ts";
 import { BackupDirectory } from "../storage/backup-directory.ts";
 import { TransferThread } from "../storage/transfer-thread.ts";
+import type { BucketTraits } from "../storage/transfers.ts";
 import { leads, type BackupOptions } from "./backup-store.ts";
+import { DirectoryGuard } from "./directory-guard.ts";
 import type { RecordWriter } from "./record-writer.ts";
 import { directoryOf, seriesOf } from "./series.ts";
 
@@ -30,7 +33,7 @@ export interface ReviewView {
 }
 
 /** Pure. @returns undefined while results are outstanding */
-export function decideProposal(view: ReviewView): Pick<Proposal, "outcome" | "reason"> | undefined {
+export function decideProposal(view: ReviewView): Pick<Proposal, "outcome" | "reason" | "notes"> | undefined {
   const { proposal, checks } = view;
   const rejected = (reason: string) => ({ outcome: "rejected", reason }) as const;
   if (proposal.basedOn !== view.policyRevision) return rejected("the policy was changed at the same time; try again");
@@ -40,7 +43,9 @@ export function decideProposal(view: ReviewView): Pick<Proposal, "outcome" | "re
   const silent = [...checks.keys()].filter((member) => checks.get(member) === undefined);
   if (silent.length > 0 && view.waitedMs < reviewMsMax) return undefined;
   if (silent.length > 0) return rejected(`${silent.join(", ")} did not check it; start, upgrade or remove that server`);
-  if (new Set([...checks.values()].map((check) => check?.keyId)).size === 1) return { outcome: "accepted" };
+  const notes = [...new Set([...checks.values()].flatMap((check) => check?.notes ?? []))];
+  if (new Set([...checks.values()].map((check) => check?.keyId)).size === 1)
+    return { outcome: "accepted", ...(notes.length > 0 && { notes }) };
   return rejected(`${proposal.policy.keyFile} holds different keys on the servers; copy one file to all of them`);
 }
 
@@ -99,7 +104,8 @@ export class PolicyReview {
     if (await store.write(values, unchanged)) logger.info(decision, "reviewed a backup policy");
   }
 
-  #startCheck({ id: proposalId, policy }: Proposal): void {
+  #startCheck(proposal: Proposal): void {
+    const { id: proposalId, policy } = proposal;
     const { store, timers } = this.#options;
     if (policy.stopped === true) return;
     const transfers = new TransferThread();
@@ -109,9 +115,9 @@ export class PolicyReview {
       void transfers.close();
     });
     const late = `${policy.s3?.url} did not respond within ${checkMsMax / 1000} s`;
-    const ended = this.#check(policy, transfers)
+    const ended = this.#check(proposal, transfers)
       .then(
-        (keyId): PolicyCheck => ({ proposalId, keyId }),
+        (result): PolicyCheck => ({ proposalId, ...result }),
         (error: unknown): PolicyCheck => ({ proposalId, error: isLate ? late : messageOf(error) }),
       )
       .then(async (check) => {
@@ -123,23 +129,40 @@ export class PolicyReview {
     this.#checking = { transfers, ended };
   }
 
-  /** @returns the id of the key */
-  async #check(policy: BackupPolicy, transfers: TransferThread): Promise<string> {
+  async #check(proposal: Proposal, transfers: TransferThread): Promise<Pick<PolicyCheck, "keyId" | "notes">> {
+    const { policy } = proposal;
     const { store, installation } = this.#options;
     const { s3, drill, recipients = [] } = checkSchedule(policy);
     await encrypterOf(policy);
     await seriesOf(policy, "", installation);
-    const directory = new BackupDirectory(directoryOf(policy, installation), store.member);
-    await mkdir(directory.path, { recursive: true, mode: 0o700 });
-    await writeFile(directory.temporaryPath("check"), "check", { mode: 0o600, flush: true });
-    await rm(directory.temporaryPath("check"));
+    const path = directoryOf(policy, installation);
+    const guard = new DirectoryGuard(path, this.#options, this.#records);
+    const current = decodeRecord<BackupPolicy>(store.read(snapshotScheduleKey)?.value);
+    const isNamed =
+      proposal.namesDirectory === true || current === undefined || directoryOf(current, installation) !== path;
+    const notes = isNamed ? await guard.accept() : [];
+    if (!isNamed) await guard.require();
+    const directory = new BackupDirectory(path, store.member, () => Promise.resolve());
+    const sample = directory.temporaryPath("check");
+    await using cleanup = new AsyncDisposableStack();
+    await writeFile(sample, "check", { mode: 0o600, flush: true });
+    cleanup.defer(() => rm(sample));
     if (policy.continuous ?? installation?.isServer) await directory.mark(store.storeId);
     if (drill?.keyFile !== undefined && recipients.length > 0) {
       const own = await recipientsOf(drill.keyFile);
       if (!own.some((recipient) => recipients.includes(recipient)))
         throw new BackupError(`the key in ${drill.keyFile} cannot decrypt these backups`);
     }
-    if (s3 !== undefined) await transfers.call("probe", s3, `triarch-check-${store.storeId}-${store.member}`);
-    return protectionId(policy);
+    if (s3 !== undefined)
+      notes.push(...bucketNotes(s3.url, await transfers.call("probe", s3, `triarch-check-${randomUUID()}`, sample)));
+    return { keyId: await protectionId(policy), notes };
   }
+}
+
+function bucketNotes(url: string, { isVersioned, deniesDeletion }: BucketTraits): string[] {
+  if (deniesDeletion)
+    return [`${url} denies deletions, so expired backups stay until its lock ends or a lifecycle rule removes them`];
+  if (!isVersioned) return [];
+  const rule = "add a lifecycle rule with NoncurrentVersionExpiration and ExpiredObjectDeleteMarker";
+  return [`${url} is versioned, so deleting expired backups frees no space; ${rule}`];
 }

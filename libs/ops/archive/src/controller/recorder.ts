@@ -162,7 +162,9 @@ export class Recorder {
     this.#watch?.resume();
     // Retention keeps the total at half of this, but only while snapshots succeed.
     if (totalBytes(directory.catalog.segments(series)) > 2 * limits.segmentBytesMax)
-      throw new BackupError(`the changes in ${directory.path} have reached their limit, because no snapshot succeeds`);
+      throw new BackupError(
+        `the changes in ${directory.path} have reached their limit, because nothing is being pruned`,
+      );
     await directory.writeSegment(...(await this.#encode(batch)));
     if (this.#batch === batch) {
       this.#batch = undefined;

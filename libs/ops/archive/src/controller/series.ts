@@ -1,18 +1,24 @@
 // Names the series that a policy's files belong to. A change of key, destination or credentials starts a new one, so that
 // it begins with a new snapshot and never takes up older files.
 import { createHash } from "node:crypto";
-import { readFile, stat } from "node:fs/promises";
+import { stat } from "node:fs/promises";
 import { cipherOf, protectionId, readBundle, type BundleDescription } from "@triarch/backup";
+import type { RetentionScope } from "../catalog/retention.ts";
+import { isRetentionHeld } from "../policy/records.ts";
 import type { BackupDirectory } from "../storage/backup-directory.ts";
 import type { TransferThread } from "../storage/transfer-thread.ts";
 import { continuousTargets, type SnapshotSchedule } from "../policy/schedule.ts";
 import type { BackupOptions, Installation } from "./backup-store.ts";
+import { readDescription, recoveryKeyIn, type ClusterKeys } from "./cluster-keys.ts";
 import type { RecordWriter } from "./record-writer.ts";
 
 /** What the parts of a session share. */
 export interface SeriesContext extends BackupOptions {
   readonly schedule: SnapshotSchedule;
+  readonly policyRevision: number;
   readonly series: string;
+  /** Undefined for a master without a supervisor. */
+  readonly keys: ClusterKeys | undefined;
   readonly continuous: ReturnType<typeof continuousTargets>;
   readonly directory: BackupDirectory;
   readonly transfers: TransferThread;
@@ -21,6 +27,8 @@ export interface SeriesContext extends BackupOptions {
 
 /** The same on every server. Certificates are not: each server signs the CAs again with the same keys. */
 const sharedKeys = /^pki\/.*\.key$|^pki\/keyring\.json$|^files\/encryption-provider-config/;
+/** Unlike the keyring, this file may lose keys, so each version needs the recovery files of a series of its own. */
+const ownEncryptionKeys = /^files\/encryption-provider-config/;
 
 /** @throws BackupError | EncryptionError if a key cannot be read */
 export async function seriesOf(
@@ -37,9 +45,9 @@ export async function seriesOf(
       [s3?.url, s3?.endpoint],
     ]),
   );
-  const bundle = await bundleOf(schedule, installation);
-  for (const [name, content] of bundle === undefined ? [] : await readBundle(bundle))
-    if (sharedKeys.test(name)) variant.update(content);
+  const distinguishing = cipherOf(schedule) === undefined ? ownEncryptionKeys : sharedKeys;
+  for (const [name, content] of installation === undefined ? [] : await readBundle(await readDescription(installation)))
+    if (distinguishing.test(name)) variant.update(content);
   return `${installation?.clusterId ?? historyId.slice(0, 6)}-${historyId}-${variant.digest("hex").slice(0, 8)}`;
 }
 
@@ -49,7 +57,22 @@ export async function bundleOf(
   installation: Installation | undefined,
 ): Promise<BundleDescription | undefined> {
   if (installation === undefined || cipherOf(schedule) === undefined) return undefined;
-  return JSON.parse(await readFile(installation.bundleFile, "utf8")) as BundleDescription;
+  return readDescription(installation);
+}
+
+/** Once it has been exported, the recovery key also opens the backups that are encrypted for the operator's keys. */
+export async function withRecoveryRecipient(
+  schedule: SnapshotSchedule,
+  installation: Installation | undefined,
+): Promise<SnapshotSchedule> {
+  if (installation === undefined || cipherOf(schedule) !== "age") return schedule;
+  const key = recoveryKeyIn(await readBundle(await readDescription(installation)));
+  if (key?.isExported !== true) return schedule;
+  return { ...schedule, recipients: [...new Set(schedule.recipients).add(key.recipient)] };
+}
+
+export function retentionScope({ series, clock, store }: SeriesContext): RetentionScope {
+  return { series, nowMs: clock.nowMs(), isHeld: isRetentionHeld((key) => store.read(key)) };
 }
 
 /** Changes with each phase of a key rotation, which restarts no master. Empty if the backups carry no keys. */

@@ -1,11 +1,13 @@
-// One member's backups under one policy: the recorder, the snapshots, the directory's retention, and on the leader the
+// One member's backups under one policy: the recorder, the snapshots, the recovery files, and on the leader the
 // uploads. It reports the state of each destination to the store.
+import { basename } from "node:path";
 import { cipherOf } from "@triarch/backup";
 import { totalBytes } from "../catalog/catalog.ts";
-import { obsoleteFiles } from "../catalog/upload-plan.ts";
-import { backupKeys, type DestinationRecord } from "../policy/records.ts";
+import { backupKeys, lastSnapshotKey, type DestinationRecord, type LastSnapshot } from "../policy/records.ts";
 import { leads } from "./backup-store.ts";
+import { DirectoryAudit } from "./directory-audit.ts";
 import { Recorder } from "./recorder.ts";
+import { RecoveryWriter } from "./recovery-writer.ts";
 import type { SeriesContext } from "./series.ts";
 import { Snapshotter } from "./snapshotter.ts";
 import { Uploader } from "./uploader.ts";
@@ -13,27 +15,33 @@ import { Uploader } from "./uploader.ts";
 /** An error is reported once it has lasted this long, so that one lost connection causes no alert. */
 const reportAfterMs = 3_000;
 
+/** "broken": the changes have no snapshot to start from. "long": they would take too long to replay. */
+type ChainState = "whole" | "broken" | "long";
+type DestinationState = Pick<DestinationRecord, "location" | "restorableFromMs" | "error" | "deniesDeletion">;
+
 export class Session {
   readonly #context: SeriesContext;
   readonly #recorder: Recorder | undefined;
   readonly #snapshotter: Snapshotter;
+  readonly #recovery: RecoveryWriter;
+  readonly #audit: DirectoryAudit;
   readonly #failingSince = new Map<string, { readonly atMs: number; readonly monotonicMs: number }>();
   #uploader: Uploader | undefined;
   /** Derived from the directory's catalog; undefined after a change. */
-  #needsSnapshot: boolean | undefined;
-  #restorableFromMs: number | undefined;
+  #chain: ChainState | undefined;
 
   /** @param context its directory has been listed */
   constructor(context: SeriesContext, onPolicyChange: () => void) {
     this.#context = context;
-    this.#restorableFromMs = context.directory.catalog.restorableFromMs(context.series);
+    this.#audit = new DirectoryAudit(context, () => (this.#chain = undefined));
+    this.#recovery = new RecoveryWriter(context, () => this.#uploader?.recoveryFilesChanged());
     const onWritten = (): void => {
-      this.#needsSnapshot = undefined;
+      this.#chain = undefined;
       this.#uploader?.segmentsChanged();
     };
     this.#recorder = context.continuous.directory ? new Recorder(context, { onWritten, onPolicyChange }) : undefined;
     this.#snapshotter = new Snapshotter(context, {
-      isNeeded: () => (this.#needsSnapshot ??= this.#isChainUnfit()) || this.#uploader?.needsSnapshot === true,
+      isNeeded: () => this.#chainState() !== "whole" || this.#uploader?.needsSnapshot === true,
       onTaken: (name) => this.#afterSnapshot(name),
     });
   }
@@ -51,78 +59,99 @@ export class Session {
   }
 
   tick(): void {
-    const { store, schedule, directory, transfers } = this.#context;
-    if (leads(store) && schedule.s3 !== undefined) {
-      const onSnapshotUploaded = (name: string): void => this.#snapshotter.uploaded(name);
-      this.#uploader ??= new Uploader(this.#context, schedule.s3, { onSnapshotUploaded });
-      const { restorableFromMs, error } = this.#uploader;
-      this.#report(backupKeys.bucket, { location: schedule.s3.url, restorableFromMs, error });
-    } else {
-      this.#uploader?.close();
-      this.#uploader = undefined;
-      this.#failingSince.delete(backupKeys.bucket);
-    }
+    this.#tickBucket();
+    this.#recovery.tick();
     this.#recorder?.tick();
-    this.#snapshotter.tick();
-    if (this.#recorder !== undefined) {
-      // The leader's failed snapshot has a record of its own.
-      const error = this.#recorder.error ?? (leads(store) ? undefined : this.#snapshotter.error);
-      const state = { location: directory.path, restorableFromMs: this.#restorableFromMs, error };
-      this.#report(backupKeys.directory(store.member), state);
-    }
-    if (!this.#needsThread()) void transfers.release();
+    this.#audit.tick();
+    // A snapshot that fails for want of the directory would be retried only a minute after its return.
+    if (this.#audit.error === undefined) this.#snapshotter.tick();
+    this.#report(backupKeys.directory(this.#context.store.member), this.#directoryState());
+    if (!this.#needsThread()) void this.#context.transfers.release();
   }
 
   /** Takes no more changes from the moment of the call. */
   async close(): Promise<void> {
     this.#uploader?.close();
     const cancelled = this.#snapshotter.close();
-    await this.#recorder?.close();
+    await Promise.all([this.#recorder?.close(), this.#recovery.close()]);
     await this.#context.transfers.close();
     await cancelled;
   }
 
-  #needsThread(): boolean {
-    const { schedule, continuous } = this.#context;
-    if (this.#snapshotter.isBusy || (continuous.directory && cipherOf(schedule) !== undefined)) return true;
-    return this.#uploader !== undefined && (continuous.bucket || this.#uploader.isBusy);
+  #tickBucket(): void {
+    const { store, schedule } = this.#context;
+    if (!leads(store) || schedule.s3 === undefined) {
+      this.#uploader?.close();
+      this.#uploader = undefined;
+      this.#failingSince.delete(backupKeys.bucket);
+      return;
+    }
+    if (this.#uploader === undefined) {
+      this.#recovery.renew();
+      this.#uploader = new Uploader(this.#context, schedule.s3, {
+        onSnapshotUploaded: (name) => this.#snapshotter.uploaded(name),
+        recoveryFiles: () => this.#recovery.files,
+      });
+    }
+    const { state } = this.#uploader;
+    // The bucket gets everything through the directory.
+    const isFed = this.#recorder?.error === undefined && this.#recovery.error === undefined;
+    if (state !== undefined) this.#report(backupKeys.bucket, isFed ? state : { ...state, restorableFromMs: undefined });
   }
 
-  /** The changes have no snapshot to start from, do not connect to it, or would take too long to replay. */
-  #isChainUnfit(): boolean {
+  #directoryState(): DestinationState {
+    const { store, directory } = this.#context;
+    // The leader's failed snapshot has a record of its own.
+    const snapshotError = leads(store) ? undefined : this.#snapshotter.error;
+    const error = this.#audit.error ?? this.#recorder?.error ?? this.#recovery.error ?? snapshotError;
+    const hasKeys = this.#recovery.files?.every(({ name }) => directory.catalog.has(name)) === true;
+    const isRestorable = this.#recorder !== undefined && this.#chainState() !== "broken" && hasKeys;
+    const restorableFromMs = isRestorable ? this.#audit.restorableFromMs : undefined;
+    return { location: directory.path, restorableFromMs, error };
+  }
+
+  #needsThread(): boolean {
+    const { schedule, continuous } = this.#context;
+    const encryptsChanges = continuous.directory && cipherOf(schedule) !== undefined;
+    return this.#snapshotter.isBusy || encryptsChanges || this.#uploader !== undefined;
+  }
+
+  #chainState(): ChainState {
+    if (this.#recorder === undefined) return this.#isLastSnapshotLost() ? "broken" : "whole";
+    this.#chain ??= this.#inspectChain(this.#recorder);
+    return this.#chain;
+  }
+
+  #inspectChain({ writtenRevision }: Recorder): ChainState {
     const { directory, series, limits } = this.#context;
-    if (this.#recorder === undefined) return false;
     const [base] = directory.catalog.snapshots(series);
-    if (base === undefined || directory.catalog.reach(base).revision < this.#recorder.writtenRevision) return true;
+    if (base === undefined || directory.catalog.reach(base).revision < writtenRevision) return "broken";
     const since = directory.catalog.segments(series).filter(({ firstRevision }) => firstRevision > base.revision);
-    return totalBytes(since) > Math.max(limits.chainBytesMax, base.sizeBytes);
+    return totalBytes(since) > Math.max(limits.chainBytesMax, base.sizeBytes) ? "long" : "whole";
+  }
+
+  #isLastSnapshotLost(): boolean {
+    const { directory, records, store } = this.#context;
+    const last = records.get<LastSnapshot>(lastSnapshotKey);
+    return last?.member === store.member && last.file !== undefined && !directory.catalog.has(basename(last.file));
   }
 
   async #afterSnapshot(name: string): Promise<void> {
-    const { directory, schedule, series, clock, limits, installation, logger } = this.#context;
     this.#recorder?.flush();
-    this.#needsSnapshot = undefined;
-    const isPrivate = directory.path === installation?.directory;
-    const backlogBytesMax = this.#context.continuous.bucket ? limits.backlogBytesMax : 0;
-    const scope = { series, nowMs: clock.nowMs(), isPrivate, backlogBytesMax, segmentBytesMax: limits.segmentBytesMax };
-    // Files that were deleted by hand must not count as kept.
-    await directory.reload();
-    const obsolete = obsoleteFiles(directory.catalog, schedule, scope);
-    await directory.remove(obsolete);
-    if (obsolete.length > 0) logger.info({ files: obsolete.length }, "deleted expired backups");
-    this.#restorableFromMs = directory.catalog.restorableFromMs(series);
+    this.#chain = undefined;
+    await this.#audit.prune();
     await this.#uploader?.upload(name);
   }
 
-  #report(key: string, state: Pick<DestinationRecord, "location" | "restorableFromMs" | "error">): void {
+  #report(key: string, state: DestinationState): void {
     const { clock, records, series, store, logger } = this.#context;
     const now = { atMs: clock.nowMs(), monotonicMs: clock.monotonicMs() };
     if (state.error === undefined) this.#failingSince.delete(key);
     else if (!this.#failingSince.has(key)) this.#failingSince.set(key, now);
     const since = this.#failingSince.get(key);
-    const isUnknown = state.error === undefined && state.restorableFromMs === undefined;
-    if (isUnknown || (since !== undefined && now.monotonicMs - since.monotonicMs < reportAfterMs)) return;
     const previous = records.get<DestinationRecord>(key);
+    const isEmpty = previous === undefined && state.error === undefined && state.restorableFromMs === undefined;
+    if (isEmpty || (since !== undefined && now.monotonicMs - since.monotonicMs < reportAfterMs)) return;
     if (state.error !== previous?.error) logger.warn(state, state.error ? "backups are failing" : "backups work again");
     const record: DestinationRecord = { series, member: store.member, ...state, failingSinceMs: since?.atMs };
     records.set(key, record);

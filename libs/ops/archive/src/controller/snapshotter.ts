@@ -4,7 +4,6 @@ import { basename, join } from "node:path";
 import { messageOf } from "@triarch/base";
 import { isSnapshotDue, nextDueMs, retryAfterFailureMs } from "../policy/due.ts";
 import { lastSnapshotKey, type LastSnapshot } from "../policy/records.ts";
-import { intervalMsMin } from "../policy/schedule.ts";
 import { leads } from "./backup-store.ts";
 import type { SeriesContext } from "./series.ts";
 import { takeSnapshot } from "./take-snapshot.ts";
@@ -99,7 +98,7 @@ export class Snapshotter {
       if (result.file === undefined) [this.error, this.#failed] = [result.error, { atMs, monotonicMs: startMs }];
       logger.error({ error: result.error, directory: directory.path }, "the scheduled snapshot failed");
     }
-    this.#nextExtraMs = clock.monotonicMs() + intervalMsMin;
+    this.#nextExtraMs = clock.monotonicMs() + this.#context.limits.extraSnapshotPauseMs;
     const durationMs = Math.round(clock.monotonicMs() - startMs);
     if (wasLeading && leads(store)) records.set(lastSnapshotKey, { ...result, durationMs });
   }

@@ -25,7 +25,7 @@ export async function takeSnapshot(context: SeriesContext, signal: AbortSignal):
   // The plaintext of an encrypted backup stays off the backup medium.
   const scratchDir = cipher === undefined ? directory.temporaryPath("scratch") : store.scratchDir;
   const [snapshotFile, output] = [join(scratchDir, "snapshot.db"), directory.temporaryPath("part")];
-  await mkdir(directory.path, { recursive: true, mode: 0o700 });
+  await directory.prepare();
   await rm(scratchDir, { recursive: true, force: true });
   await mkdir(scratchDir, { recursive: true, mode: 0o700 });
   try {

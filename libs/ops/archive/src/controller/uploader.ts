@@ -1,55 +1,70 @@
-// Copies the leader's directory to the bucket. Segments, snapshots and deletions have a lane each, so that neither a large
-// snapshot nor a clean-up delays the newest changes.
+// Copies the leader's directory to the bucket. Each kind of work has a lane of its own, so that neither a large snapshot,
+// nor a clean-up, nor a slow listing delays the newest changes and revocations.
 import { join } from "node:path";
 import { BackupError, type S3Location } from "@triarch/backup";
-import { Catalog, chainAfter, tipOf } from "../catalog/catalog.ts";
-import { obsoleteFiles, planSegmentUploads, planSnapshotUploads } from "../catalog/upload-plan.ts";
-import { backupKeys, type GapRecord } from "../policy/records.ts";
-import type { SeriesContext } from "./series.ts";
+import type { Timer } from "@triarch/base";
+import { Catalog, chainAfter, tipOf, type StoredFile } from "../catalog/catalog.ts";
+import { lostPeriod, neededAmongLost } from "../catalog/loss.ts";
+import { planSegmentUploads, planSnapshotUploads } from "../catalog/upload-plan.ts";
+import { backupKeys, type DestinationRecord, type GapRecord } from "../policy/records.ts";
+import { BucketPruner } from "./bucket-pruner.ts";
+import { retentionScope, type SeriesContext } from "./series.ts";
 import { UploadLane } from "./upload-lane.ts";
 
 export interface UploaderEvents {
   readonly onSnapshotUploaded: (name: string) => void;
+  /** The current ones in the directory; undefined until they have been written. */
+  readonly recoveryFiles: () => readonly StoredFile[] | undefined;
 }
+
+type BucketState = Pick<DestinationRecord, "location" | "restorableFromMs" | "error" | "deniesDeletion">;
 
 export class Uploader {
   /** The bucket's chain can continue only from a new snapshot. */
   needsSnapshot = false;
-  /** As of the last upload or deletion of a snapshot. */
-  restorableFromMs: number | undefined;
   readonly #context: SeriesContext;
   readonly #location: S3Location;
   readonly #events: UploaderEvents;
-  readonly #lanes: Readonly<Record<"segments" | "snapshots" | "deletions", UploadLane>>;
-  /** Kept current by this member's own requests, and listed again after a failure and with each snapshot. */
+  readonly #lanes: Readonly<Record<"segments" | "recovery" | "snapshots" | "audit" | "deletions", UploadLane>>;
+  readonly #pruner: BucketPruner;
+  readonly #auditTimer: Timer;
+  readonly #stop = new AbortController();
+  /** Kept current by this member's own requests and by the audit. Only the first listing delays an upload. */
   #remote: Promise<Catalog> | undefined;
+  /** Undefined until the bucket has been listed. */
+  #window: { readonly fromMs: number | undefined } | undefined;
   #uploadedRevision: number | undefined;
   /** The chain's base, and this member's last scheduled snapshot. */
   #required: { base?: string; scheduled?: string } = {};
-  #isClosed = false;
 
   constructor(context: SeriesContext, location: S3Location, events: UploaderEvents) {
     this.#context = context;
     this.#location = location;
     this.#events = events;
+    this.#pruner = new BucketPruner(context, location);
     const lane = (task: (remote: Catalog) => Promise<void>, retryMsMax: number): UploadLane =>
-      new UploadLane(() => this.#withListing(task), context.timers, retryMsMax);
+      new UploadLane(async () => task(await this.#catalog()), context.timers, retryMsMax);
     this.#lanes = {
       segments: lane((remote) => this.#uploadSegments(remote), 4_000),
+      recovery: lane((remote) => this.#uploadRecoveryFiles(remote), 4_000),
       snapshots: lane((remote) => this.#uploadSnapshots(remote), 30_000),
-      deletions: lane((remote) => this.#delete(remote), 300_000),
+      audit: lane((remote) => this.#audit(remote), 10_000),
+      deletions: lane((remote) => this.#prune(remote), 300_000),
     };
-    this.segmentsChanged();
-    this.#lanes.snapshots.request();
+    this.#auditTimer = context.timers.every(context.limits.bucketAuditMs, () => this.#lanes.audit.request());
+    this.#requestUploads();
   }
 
-  get error(): string | undefined {
-    const { segments, snapshots, deletions } = this.#lanes;
-    return segments.error ?? snapshots.error ?? deletions.error;
-  }
-
-  get isBusy(): boolean {
-    return Object.values(this.#lanes).some((lane) => lane.isBusy);
+  /** Undefined while nothing is known. */
+  get state(): BucketState | undefined {
+    const error = Object.values(this.#lanes).find((lane) => lane.error !== undefined)?.error;
+    if (error === undefined && this.#window === undefined) return undefined;
+    return {
+      location: this.#location.url,
+      restorableFromMs: this.needsSnapshot ? undefined : this.#window?.fromMs,
+      error,
+      deniesDeletion: this.#pruner.isDenied || undefined,
+    };
   }
 
   /** The wall-clock time of the oldest segment that waits for its upload. */
@@ -65,11 +80,17 @@ export class Uploader {
     if (this.#context.continuous.bucket) this.#lanes.segments.request();
   }
 
+  recoveryFilesChanged(): void {
+    this.#lanes.recovery.request();
+  }
+
   /** Uploads a new snapshot and applies the retention. @throws BackupError; the upload is then retried */
   async upload(name: string): Promise<void> {
-    const { snapshots, deletions } = this.#lanes;
+    const { audit, snapshots, deletions } = this.#lanes;
+    // Files that were deleted by hand must not count as kept.
+    await audit.runNow();
     this.#required.scheduled = name;
-    this.#remote = undefined;
+    if (this.needsSnapshot) this.#window = { fromMs: undefined };
     this.needsSnapshot = false;
     this.segmentsChanged();
     await snapshots.runNow();
@@ -79,24 +100,64 @@ export class Uploader {
 
   /** A request in flight may still complete, which is harmless. */
   close(): void {
-    this.#isClosed = true;
+    this.#stop.abort();
+    this.#auditTimer.cancel();
     for (const lane of Object.values(this.#lanes)) lane.close();
   }
 
-  async #withListing(task: (remote: Catalog) => Promise<void>): Promise<void> {
-    const listing = (this.#remote ??= this.#context.transfers
-      .call("list", this.#location)
-      .then((files) => new Catalog(files)));
+  #catalog(): Promise<Catalog> {
+    this.#remote ??= this.#context.transfers.call("list", this.#location).then(
+      (files) => new Catalog(files),
+      (error: unknown) => {
+        this.#remote = undefined;
+        throw error;
+      },
+    );
+    return this.#remote;
+  }
+
+  #requestUploads(): void {
+    this.segmentsChanged();
+    this.#lanes.recovery.request();
+    this.#lanes.snapshots.request();
+  }
+
+  /** What the bucket has lost is uploaded again if the directory has it, and is otherwise a gap. */
+  async #audit(remote: Catalog): Promise<void> {
+    const { directory, schedule, series, transfers, records, logger } = this.#context;
+    const known = remote.files();
+    const lost = remote.reconcile(known, await transfers.call("list", this.#location));
+    this.#assess(remote);
+    const view = { catalog: remote, lost, schedule, scope: retentionScope(this.#context) };
+    const needed = neededAmongLost(view);
+    if (needed.length === 0) return;
+    const location = this.#location.url;
+    logger.warn({ location, files: needed.length, first: needed[0]?.name }, "backups are missing or truncated");
+    const available = new Catalog(needed.filter(({ name }) => directory.catalog.has(name)));
     try {
-      await task(await listing);
-    } catch (error) {
-      if (this.#remote === listing) this.#remote = undefined;
-      throw error;
+      for (const snapshot of available.snapshots(series)) await this.#uploadSnapshot(remote, snapshot);
+      for (const segment of available.segments(series)) await this.#put(remote, segment);
+    } finally {
+      const period = lostPeriod(view);
+      if (period !== undefined) records.set(backupKeys.gap, { location, ...period } satisfies GapRecord);
+      if (period !== undefined && !this.#context.continuous.bucket) this.needsSnapshot = true;
+      this.#requestUploads();
     }
   }
 
+  #assess(remote: Catalog): void {
+    const { series, installation } = this.#context;
+    const hasKeys = installation?.isServer !== true || remote.recoveryFiles(series).length > 0;
+    this.#window = { fromMs: hasKeys ? remote.restorableFromMs(series) : undefined };
+  }
+
+  async #uploadRecoveryFiles(remote: Catalog): Promise<void> {
+    for (const file of this.#events.recoveryFiles() ?? []) if (!remote.has(file.name)) await this.#put(remote, file);
+    this.#lanes.deletions.request();
+  }
+
   async #uploadSegments(remote: Catalog): Promise<void> {
-    const { directory, series, limits, transfers, records } = this.#context;
+    const { directory, series, limits, records } = this.#context;
     this.#uploadedRevision = tipOf(remote.segments(series))?.revision;
     const { segments, gap, base } = planSegmentUploads(
       { local: directory.catalog, remote, series },
@@ -105,6 +166,7 @@ export class Uploader {
     this.needsSnapshot = base === "new";
     if (typeof base === "object") {
       this.#required.base = base.name;
+      this.#window = { fromMs: undefined };
       this.#lanes.snapshots.request();
     }
     if (gap !== undefined) {
@@ -118,41 +180,53 @@ export class Uploader {
       records.set(backupKeys.gap, record);
     }
     for (const segment of segments) {
-      if (this.#isClosed) return;
-      if (!(await transfers.call("uploadSegment", this.#location, segment.name, join(directory.path, segment.name)))) {
-        directory.catalog.remove(segment.name);
-        return this.#lanes.segments.request();
-      }
-      remote.add(segment);
+      if (!(await this.#put(remote, segment))) return this.#lanes.segments.request();
       if (segment.lastRevision <= (this.#uploadedRevision ?? 0)) this.#lanes.deletions.request();
       this.#uploadedRevision = Math.max(segment.lastRevision, this.#uploadedRevision ?? 0);
     }
   }
 
   async #uploadSnapshots(remote: Catalog): Promise<void> {
-    const { directory, series, schedule, clock, transfers } = this.#context;
+    const { directory, series, schedule, clock } = this.#context;
     const wanted = { schedule, nowMs: clock.nowMs(), required: Object.values(this.#required) };
-    for (const snapshot of planSnapshotUploads({ local: directory.catalog, remote, series }, wanted)) {
-      if (this.#isClosed) return;
-      const file = join(directory.path, snapshot.name);
-      await transfers.call("uploadSnapshot", this.#location, snapshot.name, file).catch(async (error: unknown) => {
-        await directory.forgetIfMissing(snapshot.name);
-        throw error;
-      });
-      remote.add(snapshot);
-      (await this.#remote?.catch(() => undefined))?.add(snapshot);
-      this.#events.onSnapshotUploaded(snapshot.name);
-    }
+    for (const snapshot of planSnapshotUploads({ local: directory.catalog, remote, series }, wanted))
+      await this.#uploadSnapshot(remote, snapshot);
+    // Also if its response was lost, and only the audit has found it.
+    const { scheduled } = this.#required;
+    if (scheduled !== undefined && remote.has(scheduled)) this.#events.onSnapshotUploaded(scheduled);
+    this.#assess(remote);
     this.#lanes.deletions.request();
   }
 
-  async #delete(remote: Catalog): Promise<void> {
-    const { schedule, series, clock, transfers } = this.#context;
-    for (const name of obsoleteFiles(remote, schedule, { series, nowMs: clock.nowMs() })) {
-      if (this.#isClosed) return;
-      await transfers.call("remove", this.#location, name);
-      remote.remove(name);
-    }
-    this.restorableFromMs = remote.restorableFromMs(series);
+  async #uploadSnapshot(remote: Catalog, snapshot: StoredFile): Promise<void> {
+    const { directory, transfers } = this.#context;
+    if (this.#stop.signal.aborted) return;
+    const file = join(directory.path, snapshot.name);
+    await transfers.call("uploadSnapshot", this.#location, snapshot.name, file).catch(async (error: unknown) => {
+      await directory.forgetIfMissing(snapshot.name);
+      throw error;
+    });
+    remote.add(snapshot);
+    this.#events.onSnapshotUploaded(snapshot.name);
+  }
+
+  /** @returns false if the file has left the directory, or the uploader is closed */
+  async #put(remote: Catalog, file: StoredFile): Promise<boolean> {
+    const { directory, transfers } = this.#context;
+    if (this.#stop.signal.aborted) return false;
+    const isUploaded = await transfers.call(
+      "uploadSmallFile",
+      this.#location,
+      file.name,
+      join(directory.path, file.name),
+    );
+    if (isUploaded) remote.add(file);
+    else await directory.forgetIfMissing(file.name);
+    return isUploaded;
+  }
+
+  async #prune(remote: Catalog): Promise<void> {
+    await this.#pruner.prune(remote, this.#stop.signal);
+    this.#assess(remote);
   }
 }

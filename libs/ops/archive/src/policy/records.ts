@@ -12,6 +12,10 @@ export const backupKeys = {
   bucket: `${backupKeyPrefix}bucket`,
   gap: `${backupKeyPrefix}gap`,
   drill: `${backupKeyPrefix}drill`,
+  leader: `${backupKeyPrefix}leader`,
+  /** A restore that does not know the current policy writes it. See `isRetentionHeld`. */
+  hold: `${backupKeyPrefix}hold`,
+  mount: (member: string): string => `${backupKeyPrefix}mounts/${member}`,
   check: (member: string): string => `${backupKeyPrefix}checks/${member}`,
   directory: (member: string): string => `${backupKeyPrefix}directories/${member}`,
 } as const;
@@ -47,8 +51,12 @@ export interface Proposal {
   readonly policy: BackupPolicy;
   /** The modification revision of the schedule that it was derived from; 0 if there was none. */
   readonly basedOn: number;
+  /** The operator has named the directory, so it is created, and accepted on whichever disk it is now. */
+  readonly namesDirectory?: boolean | undefined;
   readonly outcome?: "accepted" | "rejected";
   readonly reason?: string | undefined;
+  /** What the checks found that the operator should know. */
+  readonly notes?: readonly string[];
 }
 
 /** A voter without a result after this time is down, or runs a version without checks. */
@@ -59,6 +67,7 @@ export interface PolicyCheck {
   readonly error?: string;
   /** Must be equal on all members. */
   readonly keyId?: string;
+  readonly notes?: readonly string[];
 }
 
 /** The state of one member's directory, or of the bucket. It is written only when it changes. */
@@ -70,11 +79,57 @@ export interface DestinationRecord {
   readonly restorableFromMs?: number | undefined;
   readonly error?: string | undefined;
   readonly failingSinceMs?: number | undefined;
+  /** The bucket denies the deletion of expired backups, which is no failure. */
+  readonly deniesDeletion?: true | undefined;
 }
 
-/** The latest period whose changes were not archived. */
+/** Where a member's directory was when it was first used. */
+export interface MountRecord {
+  readonly directory: string;
+  /** "/" unless the directory is on a disk or share that does not also hold the store. */
+  readonly mountPoint: string;
+}
+
+/** What the leading server knows of the loss that the backups would survive. */
+export interface LeaderRecord {
+  readonly member: string;
+  readonly recoveryKey?: RecoveryKeyState | undefined;
+  /** Its directory is on a network file system. */
+  readonly isDirectoryRemote: boolean;
+}
+
+export interface RecoveryKeyState {
+  readonly recipient: string;
+  readonly isExported: boolean;
+  /** The private half. */
+  readonly isOnServers: boolean;
+}
+
+export type RowReader = (key: string) => { readonly value: Uint8Array; readonly modRevision: number } | undefined;
+
+/** Nothing is pruned from the restore that wrote the hold until the next change of the policy. */
+export function isRetentionHeld(read: RowReader): boolean {
+  const hold = read(backupKeys.hold);
+  return hold !== undefined && hold.modRevision >= (read(snapshotScheduleKey)?.modRevision ?? 0);
+}
+
+/** What a restore carries over from the newest state of the cluster that it can find. */
+export interface PolicyState {
+  /** The stored policy as JSON. Absent if the servers' settings apply. */
+  readonly policy?: string | undefined;
+  readonly isHeld: boolean;
+}
+
+export function policyStateOf(read: RowReader): PolicyState {
+  const stored = read(snapshotScheduleKey);
+  return { policy: stored && utf8Text(stored.value), isHeld: isRetentionHeld(read) };
+}
+
+/** The latest period whose changes were not archived, or whose files were lost. */
 export interface GapRecord {
   readonly location: string;
+  /** The member whose directory lost files. */
+  readonly member?: string;
   readonly afterRevision: number;
   readonly fromMs: number;
   readonly untilMs: number;

@@ -3,12 +3,14 @@ import { utf8Text } from "@triarch/base";
 import {
   backupKeys,
   decodeRecord,
+  isRetentionHeld,
   lastSnapshotKey,
   snapshotScheduleKey,
   type DestinationRecord,
   type DrillRecord,
   type GapRecord,
   type LastSnapshot,
+  type LeaderRecord,
   type Proposal,
 } from "./records.ts";
 import { decodePolicy, type BackupPolicy } from "./schedule.ts";
@@ -29,6 +31,8 @@ export interface BackupRecords {
   readonly destinations: readonly DestinationRecord[];
   readonly gap: GapRecord | undefined;
   readonly drill: DrillRecord | undefined;
+  readonly leader?: LeaderRecord | undefined;
+  readonly isRetentionHeld?: boolean;
 }
 
 /** @param rows every key with the prefix `backupKeyPrefix`. @throws RangeError | SyntaxError for an invalid policy */
@@ -48,5 +52,7 @@ export function backupRecordsOf(rows: readonly StoredRow[]): BackupRecords {
       .filter(({ series }) => series === last?.series),
     gap: read(backupKeys.gap),
     drill: read(backupKeys.drill),
+    leader: read(backupKeys.leader),
+    isRetentionHeld: isRetentionHeld((key) => byKey.get(key)),
   };
 }

@@ -18,7 +18,7 @@ export function catalogOfCluster(catalog: Catalog, cluster: string | undefined, 
   if (cluster === undefined && clusters.length > 1)
     throw new ArchiveError("severalClusters", `${location} holds backups of the clusters ${clusters.join(", ")}`);
   const chosen = cluster ?? clusters[0] ?? "";
-  const own = new Catalog([...catalog.snapshots(), ...catalog.segments()].filter((file) => clusterOf(file) === chosen));
+  const own = new Catalog(catalog.files().filter((file) => clusterOf(file) === chosen));
   if (own.snapshots().length > 0) return own;
   throw new ArchiveError("noBackups", `${location} holds no scheduled snapshot${chosen && ` of cluster ${chosen}`}`);
 }

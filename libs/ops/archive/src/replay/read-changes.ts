@@ -1,12 +1,11 @@
 // Reads the changes that follow a snapshot, in order, each once, and up to a target.
-import { ageDecrypter, readSnapshotKey, unsealed } from "@triarch/backup";
 import { toByteString, type ByteString } from "@triarch/base";
 import { KeyValue } from "@triarch/etcd-proto";
-import { chainAfter, tipOf, type Catalog, type Point, type Segment, type Snapshot } from "../catalog/catalog.ts";
-import { decodeSegment, recordKinds, SegmentError, type SegmentRecord } from "../format/segment.ts";
-import type { ArchiveFolder } from "../storage/archive-folder.ts";
+import { chainAfter, tipOf, type Point, type Segment, type Snapshot } from "../catalog/catalog.ts";
+import { recordKinds, SegmentError, type SegmentRecord } from "../format/segment.ts";
 import type { RestoreTarget } from "./choose-base.ts";
 import { ArchiveError } from "./errors.ts";
+import { ArchiveReader, type ChangeSource } from "./file-reader.ts";
 
 export interface ArchivedChange {
   readonly key: ByteString;
@@ -18,14 +17,6 @@ export interface ArchivedChange {
   readonly row: Uint8Array;
   /** An encoded leasepb.Lease, if the key has one. */
   readonly lease: Uint8Array | undefined;
-}
-
-export interface ChangeSource {
-  readonly folder: ArchiveFolder;
-  /** Of one cluster. */
-  readonly catalog: Catalog;
-  readonly keyFile: string | undefined;
-  readonly signal?: AbortSignal | undefined;
 }
 
 export interface ReachedPoint extends Point {
@@ -50,7 +41,7 @@ export async function readChanges(
   { base, target }: { readonly base: Snapshot; readonly target: RestoreTarget },
   take: (changes: readonly ArchivedChange[]) => Promise<void> | void,
 ): Promise<ReachedPoint> {
-  const reader = new SegmentReader(source);
+  const reader = new ArchiveReader(source);
   const progress = new Progress(base, target);
   const unusable = new Map<string, unknown>();
   const series = base.series ?? "none";
@@ -68,7 +59,7 @@ export async function readChanges(
 }
 
 async function readChain(
-  reader: SegmentReader,
+  reader: ArchiveReader,
   chain: readonly Segment[],
   progress: Progress,
   take: (changes: readonly ArchivedChange[]) => Promise<void> | void,
@@ -79,7 +70,7 @@ async function readChain(
     while (ahead.length === 0 || (ahead.length < prefetchCountMax && aheadBytes < prefetchBytesMax)) {
       const next = chain[index + ahead.length];
       if (next === undefined) break;
-      ahead.push(reader.read(next).catch((error: unknown) => ({ error })));
+      ahead.push(reader.segment(next).catch((error: unknown) => ({ error })));
       aheadBytes += next.sizeBytes;
     }
     const records = (await ahead.shift()) ?? [];
@@ -167,29 +158,5 @@ class Progress {
     this.point = { revision, atMs: last.atMs, nextAtMs: next?.atMs, changes: this.point.changes + changes.length };
     this.isDone = next !== undefined || (target.kind === "revision" && revision === target.revision);
     return changes;
-  }
-}
-
-class SegmentReader {
-  readonly #source: ChangeSource;
-  #ageDecrypter: ReturnType<typeof ageDecrypter> | undefined;
-
-  constructor(source: ChangeSource) {
-    this.#source = source;
-  }
-
-  async read(segment: Segment): Promise<SegmentRecord[]> {
-    this.#source.signal?.throwIfAborted();
-    return decodeSegment(await this.#decrypt(segment, await this.#source.folder.readSegment(segment.name)), segment);
-  }
-
-  async #decrypt({ cipher }: Segment, content: Uint8Array): Promise<Uint8Array> {
-    const { keyFile } = this.#source;
-    if (cipher === undefined) return content;
-    if (keyFile === undefined) throw new ArchiveError("needsKey", "the backups are encrypted");
-    if (cipher === "age") return (await (this.#ageDecrypter ??= ageDecrypter(keyFile)))(content);
-    const read = async (offset: number, length: number) => content.subarray(offset, offset + length);
-    const plain = await unsealed({ sizeBytes: content.length, read }, await readSnapshotKey(keyFile));
-    return plain.read(0, plain.sizeBytes);
   }
 }

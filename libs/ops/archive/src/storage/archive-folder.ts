@@ -3,17 +3,19 @@ import { readdir, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { openS3Folder, type S3Folder, type S3Location } from "@triarch/backup";
 import type { StoredFile } from "../catalog/catalog.ts";
-import { changesFolder, parseSnapshotName, type SavedSnapshot } from "../catalog/names.ts";
+import { changesFolder, parseSnapshotName, recoveryFolder, type SavedSnapshot } from "../catalog/names.ts";
 import { segmentBytesMax } from "../format/segment.ts";
 
 export interface ArchiveFolder extends Disposable {
   /** A path or an s3:// URL. */
   locationOf(name: string): string;
   list(): Promise<StoredFile[]>;
+  /** Also reads a recovery file. */
   readSegment(name: string): Promise<Uint8Array>;
 }
 
 const statsAtOnce = 64;
+const folders = ["", changesFolder, recoveryFolder];
 
 export function directoryArchive(directory: string): ArchiveFolder {
   return {
@@ -36,13 +38,14 @@ export async function bucketArchive(location: S3Location, signal?: AbortSignal):
 }
 
 export async function listBucket(folder: S3Folder): Promise<StoredFile[]> {
-  return [...(await folder.list()), ...(await folder.list({ startingWith: changesFolder }))];
+  const listings = await Promise.all(folders.map((name) => folder.list({ startingWith: `${name}triarch-` })));
+  return listings.flat();
 }
 
 /** The files that may be backups. A missing directory is empty. */
 export async function listDirectory(directory: string): Promise<StoredFile[]> {
   const names: string[] = [];
-  for (const folder of ["", changesFolder]) {
+  for (const folder of folders) {
     const entries = await namesIn(join(directory, folder));
     for (const name of entries) if (name.startsWith("triarch-")) names.push(folder + name);
   }

@@ -3,7 +3,7 @@ import { mkdir, readFile, rename, rm, stat, statfs, writeFile } from "node:fs/pr
 import { dirname, join } from "node:path";
 import { BackupError, syncPath } from "@triarch/backup";
 import { Catalog, type StoredFile } from "../catalog/catalog.ts";
-import { changesFolder, parseSegmentName } from "../catalog/names.ts";
+import { changesFolder, parseSegmentName, recoveryFolder } from "../catalog/names.ts";
 import { ignoreMissing, listDirectory, namesIn } from "./archive-folder.ts";
 
 /** The directory is often on the store's disk, which backups must never fill. */
@@ -13,14 +13,25 @@ const checkpointPrefix = ".quiet-";
 export class BackupDirectory {
   readonly path: string;
   /** As last listed, with this member's changes since. */
-  catalog = new Catalog();
+  readonly catalog = new Catalog();
   readonly #member: string;
+  readonly #guard: () => Promise<void>;
   #checkpoint: string | undefined;
-  #publishedMeanwhile: StoredFile[] | undefined;
 
-  constructor(path: string, member: string) {
+  /** @param guard throws unless the directory exists and may be used */
+  constructor(path: string, member: string, guard: () => Promise<void>) {
     this.path = path;
     this.#member = member;
+    this.#guard = guard;
+  }
+
+  /** Precedes every write. It creates a folder in the directory, and never the directory itself. */
+  async prepare(folder?: string): Promise<void> {
+    await this.#guard();
+    if (folder === undefined) return;
+    await mkdir(join(this.path, folder), { mode: 0o700 }).catch((error: NodeJS.ErrnoException) => {
+      if (error.code !== "EEXIST") throw error;
+    });
   }
 
   /** A hidden name that no other member uses. */
@@ -28,15 +39,16 @@ export class BackupDirectory {
     return join(this.path, `.triarch-${this.#member}.${purpose}`);
   }
 
-  async reload(): Promise<void> {
-    const published: StoredFile[] = (this.#publishedMeanwhile = []);
-    const listed = await listDirectory(this.path).finally(() => (this.#publishedMeanwhile = undefined));
-    this.catalog = new Catalog([...listed, ...published]);
+  /** @returns the files that have disappeared or been truncated */
+  async reload(): Promise<StoredFile[]> {
+    await this.#guard();
+    const known = this.catalog.files();
+    return this.catalog.reconcile(known, await listDirectory(this.path));
   }
 
   /** Leaves a marker by which the other members recognise that they share this directory. */
   async mark(storeId: string): Promise<void> {
-    await mkdir(join(this.path, changesFolder), { recursive: true, mode: 0o700 });
+    await this.prepare(changesFolder);
     await writeFile(this.#markerOf(this.#member), storeId, { mode: 0o600 });
   }
 
@@ -50,7 +62,17 @@ export class BackupDirectory {
     await syncPath(this.path);
   }
 
+  /** It is small and may carry a revocation, so it is written however little space is left. */
+  async writeRecoveryFile(name: string, content: Uint8Array): Promise<void> {
+    await this.prepare(recoveryFolder);
+    const temporary = this.temporaryPath("keys");
+    await writeFile(temporary, content, { mode: 0o600, flush: true });
+    await this.#publish(temporary, { name, sizeBytes: content.length });
+    await syncPath(join(this.path, recoveryFolder));
+  }
+
   async forgetIfMissing(name: string): Promise<void> {
+    await this.#guard();
     if ((await stat(join(this.path, name)).catch(ignoreMissing)) === undefined) this.catalog.remove(name);
   }
 
@@ -91,11 +113,10 @@ export class BackupDirectory {
   async #publish(temporary: string, file: StoredFile): Promise<void> {
     await rename(temporary, join(this.path, file.name));
     this.catalog.add(file);
-    this.#publishedMeanwhile?.push(file);
   }
 
   async #writeTemporary(content: Uint8Array): Promise<string> {
-    await mkdir(join(this.path, changesFolder), { recursive: true, mode: 0o700 });
+    await this.prepare(changesFolder);
     await requireFreeSpace(this.path, content.length + freeBytesMin);
     const temporary = this.temporaryPath("segment");
     await writeFile(temporary, content, { mode: 0o600, flush: true });

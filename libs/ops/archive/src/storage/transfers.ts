@@ -28,6 +28,11 @@ export interface PackRequest {
   readonly bundle: BundleDescription | undefined;
 }
 
+export interface BucketTraits {
+  readonly isVersioned: boolean;
+  readonly deniesDeletion: boolean;
+}
+
 /** Arguments and results are cloned between threads. Methods throw BackupError or EncryptionError. */
 export class Transfers {
   #bucket: { readonly key: string; readonly folder: Promise<S3Folder> } | undefined;
@@ -45,46 +50,58 @@ export class Transfers {
     return sizeBytes;
   }
 
-  /** Reads credentials and CAs again, so that a corrected file takes effect after a failure. */
-  async list(location: S3Location): Promise<StoredFile[]> {
-    this.#bucket = undefined;
-    return listBucket(await this.#open(location));
+  list(location: S3Location): Promise<StoredFile[]> {
+    return this.#using(location, listBucket);
   }
 
   /** @returns false if the file has been merged or deleted meanwhile */
-  async uploadSegment(location: S3Location, name: string, file: string): Promise<boolean> {
+  async uploadSmallFile(location: S3Location, name: string, file: string): Promise<boolean> {
     const content = await readFile(file).catch(ignoreMissing);
-    if (content !== undefined) await (await this.#open(location)).put(name, content);
+    if (content !== undefined) await this.#using(location, (folder) => folder.put(name, content));
     return content !== undefined;
   }
 
   async uploadSnapshot(location: S3Location, name: string, file: string): Promise<void> {
-    const folder = await this.#open(location);
-    await folder.upload(name, file);
+    await this.#using(location, (folder) => folder.upload(name, file));
     const { series = "", revision = 0 } = parseSnapshotName(name) ?? {};
     const isAbandoned = (other: string): boolean => {
       const parsed = parseSnapshotName(other);
       return clusterOfSeries(parsed?.series ?? "") === clusterOfSeries(series) && (parsed?.revision ?? 0) <= revision;
     };
     // Listing unfinished uploads is a permission of its own, which backups do not depend on.
-    await folder.abortUploads(isAbandoned).catch(() => undefined);
+    await this.#using(location, (folder) => folder.abortUploads(isAbandoned).catch(() => undefined));
   }
 
-  async remove(location: S3Location, name: string): Promise<void> {
-    await (await this.#open(location)).remove(name);
+  /** @returns false if the bucket denies it */
+  remove(location: S3Location, name: string): Promise<boolean> {
+    return this.#using(location, (folder) => folder.removeUnlessDenied(name));
   }
 
-  /** Uses each permission that backups need. */
-  async probe(location: S3Location, name: string): Promise<void> {
-    const folder = await this.#open(location);
-    await folder.list({ startingWith: name });
-    await folder.put(name, new Uint8Array(1));
-    await folder.remove(name);
+  /**
+   * Uses each permission that backups need. A multipart upload needs more than a small one under SSE-KMS.
+   * @param name never used before, because a locked object cannot be replaced
+   */
+  probe(location: S3Location, name: string, file: string): Promise<BucketTraits> {
+    return this.#using(location, async (folder) => {
+      await folder.list({ startingWith: name });
+      const { isVersioned } = await folder.put(name, new Uint8Array(1));
+      const deniesDeletion = !(await folder.removeUnlessDenied(name));
+      await folder.upload(`${name}-parts`, file);
+      await folder.removeUnlessDenied(`${name}-parts`);
+      return { isVersioned, deniesDeletion };
+    });
   }
 
-  #open(location: S3Location): Promise<S3Folder> {
+  /** After a failure the credentials and CAs are read again, so that a corrected file takes effect. */
+  async #using<T>(location: S3Location, request: (folder: S3Folder) => Promise<T>): Promise<T> {
     const key = JSON.stringify(location);
     if (this.#bucket?.key !== key) this.#bucket = { key, folder: openS3Folder(location) };
-    return this.#bucket.folder;
+    const bucket = this.#bucket;
+    try {
+      return await request(await bucket.folder);
+    } catch (error) {
+      if (this.#bucket === bucket) this.#bucket = undefined;
+      throw error;
+    }
   }
 }

@@ -1,0 +1,44 @@
+// Downloads and decrypts the small files of an archive.
+import { ageDecrypter, readSnapshotKey, unsealed, type Cipher } from "@triarch/backup";
+import type { Catalog, RecoveryFile, Segment } from "../catalog/catalog.ts";
+import { decodeRecoveryFile, type RecoveryContent } from "../format/recovery-file.ts";
+import { decodeSegment, type SegmentRecord } from "../format/segment.ts";
+import type { ArchiveFolder } from "../storage/archive-folder.ts";
+import { ArchiveError } from "./errors.ts";
+
+export interface ChangeSource {
+  readonly folder: ArchiveFolder;
+  /** Of one cluster. */
+  readonly catalog: Catalog;
+  readonly keyFile: string | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+export class ArchiveReader {
+  readonly #source: ChangeSource;
+  #ageDecrypter: ReturnType<typeof ageDecrypter> | undefined;
+
+  constructor(source: ChangeSource) {
+    this.#source = source;
+  }
+
+  async segment(segment: Segment): Promise<SegmentRecord[]> {
+    return decodeSegment(await this.#read(segment.name, segment.cipher), segment);
+  }
+
+  async recoveryFile({ name, cipher }: RecoveryFile): Promise<RecoveryContent> {
+    return decodeRecoveryFile(name, await this.#read(name, cipher));
+  }
+
+  async #read(name: string, cipher: Cipher | undefined): Promise<Uint8Array> {
+    const { keyFile, folder, signal } = this.#source;
+    signal?.throwIfAborted();
+    const content = await folder.readSegment(name);
+    if (cipher === undefined) return content;
+    if (keyFile === undefined) throw new ArchiveError("needsKey", "the backups are encrypted");
+    if (cipher === "age") return (await (this.#ageDecrypter ??= ageDecrypter(keyFile)))(content);
+    const read = async (offset: number, length: number) => content.subarray(offset, offset + length);
+    const plain = await unsealed({ sizeBytes: content.length, read }, await readSnapshotKey(keyFile));
+    return plain.read(0, plain.sizeBytes);
+  }
+}
