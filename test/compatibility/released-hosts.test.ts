@@ -13,8 +13,9 @@ import { PulledImages } from "../../apps/kubelet/src/images/pulled-images.ts";
 import { readCheckpoints } from "../../apps/kubelet/src/pods/checkpoint.ts";
 import { NodeDirectories } from "../../apps/kubelet/src/volumes/node-directories.ts";
 import { CompactionProgressFile } from "../../libs/store/etcd-server/src/server/compaction-progress.ts";
-import { TestHost } from "../hosts/test-host.ts";
+import { patienceMs, TestHost } from "../hosts/test-host.ts";
 import { needsKubectl } from "../support/requirements.ts";
+import { until } from "../support/until.ts";
 import second from "./fixtures/0.2.0/surface.json" with { type: "json" };
 import third from "./fixtures/0.3.0/surface.json" with { type: "json" };
 import { agentShape, encryptionConfiguration, peerCluster, secretValue, serverShape } from "./host-fixture.ts";
@@ -98,3 +99,30 @@ for (const [version, released] of Object.entries({ "0.2.0": second, "0.3.0": thi
     t.equal(await storedValue(), secretValue, "the bundle, with its encryption key");
   });
 }
+
+t.test("0.3.0: keyring, ledger and segments, and a recovery key for them", { timeout, skip }, async (t) => {
+  const server = await TestHost.create(serverShape);
+  t.teardown(() => server.destroy());
+  await mkdir(server.dataDir, { mode: 0o700 });
+  await runCommand("tar", ["-xzf", join(import.meta.dirname, "fixtures/0.3.0/defaults.tar.gz"), "-C", server.dataDir]);
+  const [backups, old] = [join(server.dataDir, "snapshots"), join(server.folder, "old")];
+  await cp(backups, old, { recursive: true });
+  await server.start("server");
+  const encoded = Buffer.from(secretValue).toString("base64");
+  t.equal(await server.kubectl("get", "secret", "kept", "-o", "jsonpath={.data.greeting}"), encoded);
+  t.equal(await server.kubectl("get", "cluster", "default", "-o", "jsonpath={.spec.backup.keep}"), "7");
+  t.match(await server.triarch("kubeconfig", "list"), /carol.*revoked/);
+
+  await until(
+    "a recovery key",
+    patienceMs,
+    async () => /NOT exported/.exec(await server.triarch("snapshot", "schedule"))?.[0],
+  );
+  await server.triarch("recovery-key", "export", "key");
+  await server.stop();
+  await cp(join(backups, "recovery"), join(old, "recovery"), { recursive: true });
+  t.match(
+    await server.triarch("snapshot", "get", old, "secret", "kept", "--latest", "--key-file=key", "-o", "json"),
+    encoded,
+  );
+});

@@ -36,7 +36,7 @@ t.test("doctor --cluster", { timeout, skip }, async (t) => {
   };
   const problems = (checks: readonly Check[]): string[] =>
     checks
-      .filter(({ result }) => result !== "ok")
+      .filter(({ name, result }) => result !== "ok" && name !== "backups")
       .map(({ name, detail }) => `${name}: ${detail}`)
       .sort();
   const on = (host: string, script: string) => runCommand("env", [...lab.enter(host), "sh", "-ec", script]);
@@ -49,6 +49,10 @@ t.test("doctor --cluster", { timeout, skip }, async (t) => {
 
   const healthy = await diagnose();
   t.same(problems(healthy), []);
+  t.match(
+    healthy.find(({ name }) => name === "backups"),
+    { result: "warning", detail: /recovery key/ },
+  );
   t.equal(healthy.filter(({ name }) => name.includes(" to ")).length, 4 * 3, "every pair, in both directions");
   t.match(await on("a1", "ip route"), /10\.244\.\d+\.0\/24 via 246\.51\.100\.22 dev triarch-vx/);
   const acrossSubnets = ["a1 to a2", "a2 to a1", "s1 to a2", "s2 to a1"];

@@ -6,7 +6,7 @@ import { targeting } from "./target.ts";
 
 const commands = () => import("../commands/credentials.ts");
 
-/** Registers `secrets-encryption`, and the subcommands of `certs` and `kubeconfig` that concern the whole cluster. */
+/** Registers `recovery-key`, `secrets-encryption`, and the subcommands of `certs` and `kubeconfig` that concern the whole cluster. */
 export function registerCredentialCommands(
   program: Command,
   { certs, kubeconfig }: Record<"certs" | "kubeconfig", Command>,
@@ -47,6 +47,13 @@ export function registerCredentialCommands(
     .command("renew <file>")
     .description("give a kubeconfig a certificate from the current CA")
     .action(lazy(async () => (await commands()).kubeconfigRenewCommand));
+
+  const recoveryKey = program.command("recovery-key").description("the key that rebuilds the cluster from its backups");
+  targeting(recoveryKey.command("export <file>"))
+    .description("write the key to a file, and remove its private half from the servers")
+    .option("--keep", "leave the private half on the servers, for scheduled drills")
+    .option("--new", "replace the key, if it is lost or exposed")
+    .action(lazy(async () => (await import("../commands/recovery-key.ts")).recoveryKeyExportCommand));
 
   const encryption = program.command("secrets-encryption").description("encrypt Secrets at rest, and replace the key");
   targeting(encryption.command("status"))

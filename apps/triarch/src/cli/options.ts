@@ -24,7 +24,8 @@ export function duration(text: string): number {
 }
 
 export const dataDir = (): Option => new Option("--data-dir <dir>", "data directory").default(defaultDataDir());
-export const keyFile = (): Option => new Option("--key-file <file>", "the key of an encrypted snapshot");
+export const keyFile = (): Option =>
+  new Option("--key-file <file>", "the recovery key, or the key of an encrypted snapshot");
 export const json = (): Option => new Option("-o, --output <format>", "output format").choices(["json"]);
 export const shape = (name: "masters" | "workers") => (text: string) => parseShape(text, name);
 

@@ -76,8 +76,11 @@ function registerRestore(snapshot: Command): void {
       "--new-credentials",
       "replace the CAs and the signing key; old kubeconfigs and tokens stop working",
     ).conflicts("pkiDir"),
-    new Option("--no-schedule", "omit the snapshot's backup schedule"),
-    new Option("--copy", "create a separate cluster that never supersedes the original; implies --no-schedule"),
+    new Option("--no-schedule", "omit the backup policy"),
+    new Option(
+      "--copy",
+      "create a separate cluster that has no virtual IP, pools or schedules, and leaves the original alone",
+    ),
   ];
   for (const option of wholeCluster) command.addOption(option.conflicts("namespace"));
   command.hook("preAction", () => {
@@ -98,6 +101,11 @@ function registerInspection(snapshot: Command): void {
   pointing(readingObjects(targeting(snapshot.command("check [source]"), ({ args }) => args.length === 0)))
     .description("list the rows that cannot be served, in a snapshot or in the running cluster")
     .addOption(json())
+    .hook("preAction", (check) => {
+      // A backup is verified without this machine's keys, which a disaster would take, unless --data-dir names them.
+      if (check.args.length > 0 && check.getOptionValueSource("dataDir") !== "cli")
+        check.setOptionValue("dataDir", undefined);
+    })
     .action(lazy(async () => (await objects()).snapshotCheckCommand));
   pointing(readingObjects(snapshot.command("get <source> <resource> [name]")))
     .description("read objects from a snapshot without a cluster")

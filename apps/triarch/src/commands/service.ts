@@ -16,6 +16,7 @@ import {
   enroll,
   hostOptions,
   readConfigFile,
+  recoveryKeyNotice,
   startUnit,
   systemctl,
   systemdUnit,
@@ -75,6 +76,8 @@ export async function serviceInstallCommand(
   await systemctl("daemon-reload");
   await systemctl("enable", unitName(role));
   await startHost(options, flags.wait ?? 0, signal);
+  const notice = role === "server" ? await recoveryKeyNotice(paths) : undefined;
+  if (notice !== undefined) console.log(printable(`Next, ${notice}.`));
   return 0;
 }
 

@@ -96,7 +96,7 @@ export async function snapshotCheckCommand(
     );
   }
   console.log(options.output === "json" ? printableJson({ objects, unreadable }) : lines.map(printable).join("\n"));
-  return unreadable.length > 0 ? 1 : 0;
+  return unreadable.length > 0 || snapshot.recoveryProblem !== undefined ? 1 : 0;
 }
 
 /** Prints what changed from `file` to `other` or the running cluster, or between two points of `file`. */

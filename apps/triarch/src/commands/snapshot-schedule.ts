@@ -92,7 +92,13 @@ function renderSchedule(report: ScheduleReport): string {
     rows.push(["last good", last.goodAtMs === undefined ? "never" : time(last.goodAtMs)]);
   }
   const window = continuousWindow(report);
-  if (window !== undefined) rows.push(["restorable", `any second since ${time(window.fromMs)}`]);
+  if (window !== undefined) rows.push(["restorable", window.text]);
+  const key = report.leader?.recoveryKey;
+  if (key !== undefined) {
+    const exported = key.isOnServers ? "exported, and kept on the servers" : "exported";
+    rows.push(["recovery key", `${key.recipient}, ${key.isExported ? exported : "NOT exported"}`]);
+  }
+  for (const { message, remedy } of report.risks ?? []) rows.push(["warning", `${message}; ${remedy}`]);
   for (const { member, location, error } of destinations)
     if (error !== undefined) rows.push(["FAILING", `${member} to ${location}: ${error}`]);
   if (gap !== undefined) rows.push(["last gap", `${time(gap.fromMs)} to ${time(gap.untilMs)} in ${gap.location}`]);
@@ -116,7 +122,7 @@ function policyRows(schedule: SnapshotSchedule, { continuous, last }: ScheduleRe
   ];
   if (keepAgeMs !== undefined) rows.push(["keep at most", durationText(keepAgeMs)]);
   if (recipients.length > 0) rows.push(["encrypted for", recipients.join(", ")]);
-  else rows.push(["key file", schedule.keyFile ?? "none: not encrypted, and without the CAs"]);
+  else rows.push(["key file", schedule.keyFile ?? "none: the snapshots are not encrypted"]);
   rows.push(["compression", schedule.compress === true ? "gzip" : "none"], ["upload to", s3?.url ?? "none"]);
   if (drill !== undefined) rows.push(["drill every", durationText(drill.intervalMs)]);
   return [...rows, ["next", dueMs <= Date.now() ? "now" : time(dueMs)]];

@@ -33,3 +33,4 @@ export { readClusterObject, readHosts, type NamedHostStatus } from "./cluster/ob
 export { cordonNode, drainNode } from "./nodes/drain.ts";
 export { componentsAndNodes } from "./status/api-status.ts";
 export { hostProblems } from "./status/host-problems.ts";
+export { exportRecoveryKey, readRecoveryKey, type RecoveryExportOptions } from "./credentials/recovery-key.ts";

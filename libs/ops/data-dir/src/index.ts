@@ -108,6 +108,7 @@ export { readBackupRecords } from "./access/backup-records.ts";
 export {
   keyringDigest,
   keyringName,
+  isRecoveryKey,
   newSecretsKey,
   parseKeyring,
   publicHalfOf,

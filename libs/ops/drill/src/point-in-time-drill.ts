@@ -1,4 +1,5 @@
 // Proves the stored backup: restores it into a scratch cluster, and compares it with what the real cluster held.
+// The restore takes nothing from the running cluster.
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
@@ -8,7 +9,7 @@ import { utf8 } from "@triarch/base";
 import { snapshotStatus } from "@triarch/bbolt";
 import type { ClusterConnection } from "@triarch/data-dir";
 import { liveRows } from "@triarch/etcd-server";
-import { durationText, messageOf } from "@triarch/operation";
+import { durationText, messageOf, OperationError } from "@triarch/operation";
 import {
   downloadSnapshot,
   newestMember,
@@ -19,6 +20,7 @@ import {
   type OpenSnapshot,
   type SourceOptions,
 } from "@triarch/recovery";
+import { findDrillKey } from "./drill-key.ts";
 import type { DrillCheck, DrillReport, Thresholds } from "./report.ts";
 import { passedIf, recoveryReport, recoveryTimeCheck } from "./recovery-report.ts";
 import { lostObjectsOf, objectKeys, ScratchCopy, type RunOptions } from "./scratch-copy.ts";
@@ -30,12 +32,14 @@ export const pointInTimeDrill = {
 } as const;
 
 export interface PointInTimeOptions extends RunOptions {
-  /** The private key of encrypted backups. */
+  /** The recovery key, or the private key of encrypted backups. */
   readonly keyFile?: string | undefined;
 }
 
 /** Archived changes are at most this far behind. */
 const lagMsMax = 2_000;
+const notExported =
+  "the recovery key is only on the servers, so after their loss the backups restore no Secret; run `triarch recovery-key export FILE`";
 
 /** The result is also stored in the cluster, for `triarch status` and the alerts. */
 export async function runPointInTimeDrill(
@@ -52,15 +56,16 @@ export async function runPointInTimeDrill(
   if (schedule === undefined || last?.goodAtMs === undefined) return skipped("needs a backup schedule with a snapshot");
   if (schedule.s3 === undefined && access.directory === undefined)
     return skipped("needs a bucket, or to run on a server");
-  const keyFile =
-    options.keyFile ?? [schedule.drill?.keyFile, schedule.keyFile].find((file) => file && existsSync(file));
-  if (keyFile === undefined && (schedule.keyFile !== undefined || Boolean(schedule.recipients?.length)))
-    return skipped("needs --key-file, because the backups are encrypted");
-  const source = sourceOf(schedule, { keyFile, cluster: access.clusterId });
+  const stored = sourceOf(schedule, { cluster: access.clusterId });
   const isContinuous = (schedule.s3 === undefined ? continuous?.directory : continuous?.bucket) === true;
   let report: DrillReport;
   try {
-    const { catchUpMs, lostChanges, ageMs, objects, lostObjects } = await rehearse(access, source, options);
+    await using copy = await ScratchCopy.create(access, options);
+    const key = await findDrillKey(access, schedule, { given: options.keyFile, scratchDir: copy.folder });
+    if (key.kind === "elsewhere") return skipped(key.reason);
+    if (key.kind === "notExported") throw new OperationError("missingCredentials", notExported);
+    const source = { ...stored, keyFile: key.keyFile };
+    const { catchUpMs, lostChanges, ageMs, objects, lostObjects, keys } = await rehearse(access, source, copy, options);
     const lost = `${lostChanges} keys differ from the cluster's; the last stored change was ${durationText(ageMs)} old`;
     const lostMax = thresholds.lostWrites ?? (isContinuous ? 0 : undefined);
     const checks: DrillCheck[] = [
@@ -68,9 +73,10 @@ export async function runPointInTimeDrill(
       { name: "data lost", result: lostMax === undefined ? "skipped" : passedIf(lostChanges <= lostMax), detail: lost },
       { name: "objects", result: passedIf(lostObjects === 0), detail: `${lostObjects} of ${objects} lost` },
     ];
+    if (key.keyFile !== undefined) checks.push(keysCheck(keys));
     report = recoveryReport(run, checks, { catchUpMs, lostWrites: lostChanges + lostObjects });
   } catch (error) {
-    const detail = messageOf(archiveFailure(source.location, error));
+    const detail = messageOf(archiveFailure(stored.location, error));
     report = recoveryReport(run, [{ name: "recovery", result: "failed", detail }]);
   }
   if (!options.signal.aborted) await storeResult(access, report);
@@ -95,9 +101,8 @@ function sourceOf({ s3, directory }: SnapshotSchedule, options: SourceOptions): 
   };
 }
 
-async function rehearse(access: ClusterConnection, given: Source, options: RunOptions) {
+async function rehearse(access: ClusterConnection, given: Source, copy: ScratchCopy, options: RunOptions) {
   const { signal, progress } = options;
-  await using copy = await ScratchCopy.create(access, options);
   const source = { ...given, quotaBackendBytes: copy.quotaBackendBytes };
   const file = join(copy.folder, "live.db");
   const takenAtMs = Date.now();
@@ -117,7 +122,23 @@ async function rehearse(access: ClusterConnection, given: Source, options: RunOp
   const catchUpMs = Math.round(performance.now() - sinceMs);
   const lostObjects = await lostObjectsOf(objectKeys(stored.byKey.keys()), copy);
   const ageMs = takenAtMs - (stored.point?.atMs ?? takenAtMs);
-  return { catchUpMs, lostChanges, ageMs, objects: objectKeys(stored.byKey.keys()).length, lostObjects };
+  return {
+    catchUpMs,
+    lostChanges,
+    ageMs,
+    objects: objectKeys(stored.byKey.keys()).length,
+    lostObjects,
+    keys: stored.recovery,
+  };
+}
+
+function keysCheck(recovery: OpenSnapshot["recovery"]): DrillCheck {
+  const problem = recovery === undefined ? "the backups have no recovery file" : recovery.problem;
+  return {
+    name: "keys and revocations",
+    result: passedIf(problem === undefined),
+    detail: problem ?? "read from the backups",
+  };
 }
 
 /** The cluster's revision if the backup has it, so that later writes do not count as differences. */
@@ -135,7 +156,12 @@ async function revisionsIn(opening: Promise<OpenSnapshot>) {
   const byKey = new Map<string, number>();
   for await (const { key, modRevision } of liveRows(snapshot.reader, (key) => !isQuietKey(key)))
     byKey.set(key, modRevision);
-  return { byKey, point: snapshot.point, newest: (await snapshotStatus(snapshot.source, undefined)).revision };
+  return {
+    byKey,
+    point: snapshot.point,
+    recovery: snapshot.recovery,
+    newest: (await snapshotStatus(snapshot.source, undefined)).revision,
+  };
 }
 
 async function storeResult(access: ClusterConnection, { startedAt, passed, checks }: DrillReport): Promise<void> {

@@ -53,7 +53,7 @@ async function rehearse({ name, masters }: RecoveryDrill, access: ClusterConnect
   const file = join(copy.folder, "snapshot.db");
   await downloadSnapshot(access, await newestMember(access), file, { signal });
   let sinceMs = performance.now();
-  await copy.restore(file, { masters });
+  await copy.restore(file, { masters, ...(await copy.survivingKeys()) });
   const scratch = await copy.start();
   const acknowledged = name === "quorum-recovery" ? writeCount : 0;
   if (acknowledged > 0) {

@@ -7,11 +7,12 @@ import { settingList } from "@triarch/host-plan";
 import type { Progress } from "@triarch/operation";
 import {
   freeBasePort,
+  isLeftOutOfCopy,
   openObjects,
   resourceOfKey,
   restoreCluster,
   startMasters,
-  type SourceOptions,
+  type ClusterRestoreOptions,
 } from "@triarch/recovery";
 
 export interface RunOptions {
@@ -45,21 +46,24 @@ export class ScratchCopy implements AsyncDisposable {
     return new ScratchCopy(path, access, options, cleanup);
   }
 
-  async restore(location: string, source: SourceOptions & { readonly masters: number }): Promise<void> {
-    const { dataDir, quotaBackendBytes } = this;
+  /** The keys of the running cluster, for the rehearsal of a loss that leaves one server's keys intact. */
+  async survivingKeys(): Promise<Pick<ClusterRestoreOptions, "secretsKeys" | "encryptionProviderConfig">> {
+    const secretsKeys = await this.#access.readSecretsKeys();
     const encryptionFile = await this.#access.readEncryptionFile();
-    const encryption = encryptionFile && { encryptionProviderConfig: join(this.folder, "encryption.yaml") };
-    if (encryption) await writeFile(encryption.encryptionProviderConfig, encryptionFile, { mode: 0o600 });
+    if (encryptionFile === undefined) return { secretsKeys };
+    const encryptionProviderConfig = join(this.folder, "encryption.yaml");
+    await writeFile(encryptionProviderConfig, encryptionFile, { mode: 0o600 });
+    return { secretsKeys, encryptionProviderConfig };
+  }
+
+  /** Uses no key but those in `source`. */
+  async restore(
+    location: string,
+    source: Omit<ClusterRestoreOptions, "dataDir"> & { readonly masters: number },
+  ): Promise<void> {
+    const { dataDir, quotaBackendBytes } = this;
     const shape = { workers: 0, runtime: "hollow", basePort: await freeBasePort(source.masters) } as const;
-    const options = {
-      ...source,
-      ...shape,
-      ...encryption,
-      secretsKeys: await this.#access.readSecretsKeys(),
-      dataDir,
-      copy: true,
-      quotaBackendBytes,
-    };
+    const options = { ...source, ...shape, dataDir, copy: true, quotaBackendBytes };
     await restoreCluster(location, options, this.#options.progress, this.#options.signal);
   }
 
@@ -77,7 +81,7 @@ export class ScratchCopy implements AsyncDisposable {
 export function objectKeys(keys: Iterable<string>): readonly string[] {
   return [...keys].filter((key) => {
     const resource = resourceOfKey(key);
-    return resource !== undefined && !transientKinds.includes(resource.kind ?? "");
+    return resource !== undefined && !transientKinds.includes(resource.kind ?? "") && !isLeftOutOfCopy(key);
   });
 }
 

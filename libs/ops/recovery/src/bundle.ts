@@ -15,6 +15,7 @@ import {
 } from "@triarch/data-dir";
 import { emptyKeyring, isList, settingList, type Keyring, type Settings } from "@triarch/host-plan";
 import { OperationError } from "@triarch/operation";
+import { parseLedgerEntries, type LedgerEntry } from "@triarch/pki";
 
 /** Reads the credentials and the configuration that do not depend on this machine. */
 export function collectAttachments({ paths, spec }: DirectoryOf<"local" | "server">): Promise<Attachments> {
@@ -34,8 +35,9 @@ export function readManifest(attachments: Attachments): BundleManifest | undefin
 }
 
 /** The bundle's settings for the data directory `root`, and the files to put there for them. */
-export function bundledSettings(attachments: Attachments, root: string) {
-  const settings = { ...readManifest(attachments)?.settings };
+export function bundledSettings(attachments: Attachments, root: string, isTaken: (name: string) => boolean) {
+  const all = Object.entries(readManifest(attachments)?.settings ?? {});
+  const settings = { ...(Object.fromEntries(all.filter(([name]) => isTaken(name))) as Settings) };
   const files = new Map<string, Uint8Array | string>();
   for (const name of fileSettings.filter((candidate) => candidate in settings)) {
     const installed = settingList(settings, name).map((bundled, i) => {
@@ -80,6 +82,19 @@ export function withKeyring(
 export function bundledKeyring(attachments: Attachments): Keyring {
   const content = attachments.get(`pki/${keyringName}`);
   return content === undefined ? emptyKeyring : parseKeyring(utf8Text(content), "the bundle's keyring");
+}
+
+/** Empty for a snapshot that is not a bundle. @throws OperationError */
+export function bundledLedger(attachments: Attachments): readonly LedgerEntry[] {
+  const content = attachments.get("pki/ledger.json");
+  try {
+    return content === undefined
+      ? []
+      : parseLedgerEntries((JSON.parse(utf8Text(content)) as { entries: unknown }).entries);
+  } catch (cause) {
+    const remedy = "use another backup; nothing was changed";
+    throw new OperationError("damaged", "the bundle's ledger of certificates is damaged", { remedy, cause });
+  }
 }
 
 function attachment(attachments: Attachments, name: string): Uint8Array {

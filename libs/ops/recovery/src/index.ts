@@ -1,4 +1,5 @@
 export { collectAttachments } from "./bundle.ts";
+export { isLeftOutOfCopy } from "./copy/copy-rows.ts";
 export { describeEntry, type EntryDescription } from "./describe-entry.ts";
 export { downloadSnapshot, liveMembers, newestMember, withMember } from "./live-members.ts";
 export { diffObjects, type FieldChange } from "./object-diff.ts";

@@ -4,9 +4,6 @@ import { readFile } from "node:fs/promises";
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { backupKeys, lastSnapshotKey, snapshotScheduleKey } from "@triarch/archive";
-import type { Attachments } from "@triarch/backup";
-import { salvageMember } from "@triarch/etcd-server";
 import {
   newClusterSpec,
   openAdminAccess,
@@ -18,14 +15,19 @@ import {
   type Runtime,
 } from "@triarch/data-dir";
 import { firstIncarnation, setting, type ServerEndpoint, type Settings } from "@triarch/host-plan";
-import { bytesText, isCode, OperationError, usageError, type Progress } from "@triarch/operation";
+import { bytesText, isCode, OperationError, printable, usageError, type Progress } from "@triarch/operation";
 import { bundledSettings, encryptionConfiguration, readManifest } from "./bundle.ts";
 import { ContentReview } from "./content-review.ts";
+import { settingsOfCopy } from "./copy/copy-configuration.ts";
+import { copyEditors } from "./copy/copy-rows.ts";
 import { installStores, stageStores } from "./install.ts";
 import { memberWithQuorum } from "./live-members.ts";
+import { presentEditors } from "./present/editors.ts";
+import { readOldStore, type OldStore } from "./present/present-state.ts";
 import { restoredKeys, type KeyOptions } from "./restored-keys.ts";
+import { EditingReview } from "./row-edits.ts";
 import { workersFor } from "./row-validator.ts";
-import { openSnapshot, type SourceOptions } from "./source.ts";
+import { openSnapshot, type OpenSnapshot, type SourceOptions } from "./source.ts";
 import { withStoreMembers } from "./store-servers.ts";
 import { localTarget, nextSteps, serverTarget, type Target } from "./target.ts";
 import { openWorkspace } from "./workspace.ts";
@@ -39,9 +41,9 @@ export interface ClusterRestoreOptions extends SourceOptions, KeyOptions {
   readonly name?: string;
   readonly advertiseAddress?: string;
   readonly dropUnreadable?: boolean;
-  /** False omits the schedule that is stored in the snapshot. */
+  /** False omits the backup policy, so that the servers' settings apply. */
   readonly schedule?: boolean;
-  /** The result is another cluster, which never supersedes the original and omits its schedule. */
+  /** The result is another cluster, which neither supersedes nor touches the original. */
   readonly copy?: boolean;
 }
 
@@ -63,7 +65,8 @@ export async function restoreCluster(
   await using workspace = await openWorkspace(options.dataDir);
   const found = await requireDataDirectory(options.dataDir, ["local", "server", "empty"]);
   await workspace.lockStores();
-  const directory = found.kind === "server" ? await withStoreServers(found, workspace.scratch) : found;
+  const oldStore = found.kind === "empty" ? undefined : await readOldStore(found, workspace.scratch);
+  const directory = found.kind === "server" ? withStoreServers(found, oldStore) : found;
   if (directory.kind === "server") await requireOthersStopped(options.dataDir, directory.spec.servers);
   const current = directory.kind === "empty" ? {} : directory.spec.settings;
   const quotaBackendBytes = setting({ ...current, ...given }, "quota-backend-bytes");
@@ -78,20 +81,26 @@ export async function restoreCluster(
     ({ source }) => bytesText(source.sizeBytes),
   );
   const { attachments, file } = snapshot;
-  const { settings, files, remove, keyring, ownConfiguration } = await configuration(directory, attachments, options);
+  const { settings, files, remove, keyring, ownConfiguration, leftOut } = await configuration(
+    directory,
+    snapshot,
+    options,
+  );
   const target = targetOf(directory, readManifest(attachments), { ...settings, ...given }, options);
   const encryption = await encryptionConfiguration(ownConfiguration, attachments, current, keyring);
-  const keepsSchedule = options.schedule !== false && options.copy !== true;
-  const ofSchedule = [snapshotScheduleKey, lastSnapshotKey, backupKeys.drill, backupKeys.gap];
-  // The restored store begins a history of its own, and no unfinished change of the policy continues.
-  const omit = [...electionLeases, backupKeys.history, backupKeys.proposal, ...(keepsSchedule ? [] : ofSchedule)];
+  const facts = { directory, oldStore, snapshot, keyring, ownConfiguration };
+  const editors =
+    options.copy === true
+      ? copyEditors
+      : await presentEditors(facts, { ...options, quotaBackendBytes }, { scratchDir: workspace.scratch, signal });
   const workers = workersFor(snapshot.source.sizeBytes);
   await using review = new ContentReview({
     encryption,
     workers,
     dropUnreadable: options.dropUnreadable === true,
-    omit,
+    omit: electionLeases,
   });
+  const editing = new EditingReview(review, editors, encryption);
   await progress.step(
     "Validating and writing rows",
     (step) => {
@@ -99,7 +108,7 @@ export async function restoreCluster(
         signal?.throwIfAborted();
         step.detail(`${rows} rows`);
       };
-      return stageStores(workspace, target, { file, review, onProgress });
+      return stageStores(workspace, target, { file, review: editing, onProgress });
     },
     (result) => `${result.rows} rows, revision ${result.snapshotRevision} continues at ${result.revision}`,
   );
@@ -107,13 +116,18 @@ export async function restoreCluster(
   signal?.throwIfAborted();
   const fromRows = review.serviceCidr === undefined ? {} : { "service-cidr": review.serviceCidr };
   const kept = await installStores(workspace, target, { operation: "restore", settings: fromRows, files, remove });
-  return `Restored into ${workspace.root}.\n${nextSteps(target, options.dataDir, kept)}`;
+  const report =
+    options.copy === true
+      ? ["The copy leaves out:", ...[...leftOut, ...editing.report].map((line) => `  ${line}`)]
+      : editing.report;
+  return [`Restored into ${workspace.root}.`, ...report.map(printable), nextSteps(target, options.dataDir, kept)].join(
+    "\n",
+  );
 }
 
 /** Adds the servers that only the old store knows, if it can still be read. */
-async function withStoreServers(directory: DirectoryOf<"server">, scratchDir: string): Promise<DirectoryOf<"server">> {
-  const { paths, spec } = directory;
-  const old = await salvageMember({ dataDir: paths.store, scratchDir }).catch(() => undefined);
+function withStoreServers(directory: DirectoryOf<"server">, old: OldStore | undefined): DirectoryOf<"server"> {
+  const { spec } = directory;
   return { ...directory, spec: { ...spec, servers: withStoreMembers(spec.servers, old?.members ?? []) } };
 }
 
@@ -132,18 +146,28 @@ async function requireOthersStopped(dataDir: string, servers: readonly ServerEnd
   );
 }
 
-/** The settings and credentials after the restore. Flags override the bundle, which overrides the directory. */
-async function configuration(directory: Directory, attachments: Attachments, options: ClusterRestoreOptions) {
+/** The settings and credentials after the restore. Flags override the backup, which overrides the directory. */
+async function configuration(
+  directory: Directory,
+  { attachments, recovery }: OpenSnapshot,
+  options: ClusterRestoreOptions,
+) {
   const { root } = directory.paths;
-  const { settings: bundled, files } = bundledSettings(attachments, root);
-  const settings = { ...(directory.kind === "empty" ? {} : directory.spec.settings), ...bundled };
+  const own = directory.kind === "empty" ? undefined : directory.spec;
+  // The recovery files may be another server's. A server of the same cluster takes only the keys of the rows from them.
+  const hasOwnSettings = recovery !== undefined && own?.clusterId === readManifest(attachments)?.clusterId;
+  const isTaken = (name: string): boolean =>
+    hasOwnSettings ? name === "encryption-provider-config" : name !== "standby";
+  const { settings: bundled, files } = bundledSettings(attachments, root, isTaken);
+  const settings = { ...own?.settings, ...bundled };
   const keys = await restoredKeys(directory, attachments, options);
   if (keys.ownConfiguration !== undefined) {
     const path = "pki/encryption-provider-config-0";
     files.set(path, await readFile(keys.ownConfiguration));
     settings["encryption-provider-config"] = join(root, path);
   }
-  return { ...keys, settings, files: new Map([...files, ...keys.files]) };
+  const taken = options.copy === true ? settingsOfCopy(settings) : { settings, leftOut: [] };
+  return { ...keys, ...taken, files: new Map([...files, ...keys.files]) };
 }
 
 function targetOf(
@@ -177,6 +201,7 @@ function targetOf(
   return serverTarget(
     {
       ...old,
+      ...(options.copy === true && { sharedSettings: undefined }),
       formatVersion: 1,
       role: "server",
       name: options.name ?? old?.name ?? hostname().toLowerCase(),

@@ -1,18 +1,28 @@
 // The keys that a restore leaves in the data directory. It brings back the objects of the past, but no key that has been
 // replaced since, and it loses no key of Secrets and no revocation.
+import { hash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { Attachments } from "@triarch/backup";
 import { keyringName, readKeyring, rootCredentials, secretsKeysIn, type DirectoryOf } from "@triarch/data-dir";
-import { emptyKeyring, isEmptyKeyring, withSecretsKeys, type Keyring, type SecretsKeys } from "@triarch/host-plan";
+import {
+  emptyKeyring,
+  isEmptyKeyring,
+  withRecoveryKey,
+  withSecretsKeys,
+  type Keyring,
+  type SecretsKeys,
+} from "@triarch/host-plan";
 import { bundledKeyring, readManifest } from "./bundle.ts";
+import { keyringOfCopy } from "./copy/copy-configuration.ts";
 import { importPki } from "./import-pki.ts";
 
 export interface KeyOptions {
   readonly encryptionProviderConfig?: string;
   readonly pkiDir?: string;
   readonly newCredentials?: boolean;
+  readonly copy?: boolean;
   /** Of the cluster that the snapshot is from. */
   readonly secretsKeys?: SecretsKeys;
 }
@@ -59,16 +69,20 @@ export async function restoredKeys(
   );
   const secrets = { ...merged.secrets, current: sources.find(({ current }) => current !== undefined)?.current };
   const isReplacing = options.newCredentials === true || pkiDir !== undefined;
-  const keyring: Keyring = isReplacing
-    ? { ...emptyKeyring, serial: merged.serial, secrets: { ...secrets, next: undefined } }
+  const restored: Keyring = isReplacing
+    ? { ...emptyKeyring, serial: merged.serial, secrets: { ...secrets, next: undefined }, recovery: merged.recovery }
     : { ...merged, secrets };
+  // An older backup does not bring back the private half of a recovery key that has been exported since.
+  const recoveryKeys = isSameCluster ? [present.recovery, bundled.recovery] : [];
+  const keyring = options.copy === true ? keyringOfCopy(restored) : recoveryKeys.reduce(withRecoveryKey, restored);
 
   const files = new Map<string, Uint8Array | string>();
   const remove: string[] = [];
   if (!isEmptyKeyring(keyring)) files.set(`pki/${keyringName}`, JSON.stringify(keyring));
   else if (existsSync(join(pki, keyringName))) remove.push(`pki/${keyringName}`);
+  // Named by its content, so that a second restore before the next start does not replace it.
   const ledger = attachments.get("pki/ledger.json");
-  if (ledger !== undefined) files.set("pki/ledger.d/restored.json", ledger);
+  if (ledger !== undefined) files.set(`pki/ledger.d/restored-${hash("sha256", ledger).slice(0, 12)}.json`, ledger);
   const ownConfiguration = exported === undefined ? flag : undefined;
   if (options.newCredentials === true) {
     const issued = (await readdir(pki).catch(() => [])).filter((name) => /\.(crt|key)$/.test(name));

@@ -29,6 +29,8 @@ export interface ObjectRow extends LiveRow {
 }
 
 export interface SnapshotObjects extends AsyncDisposable {
+  /** Why the newest recovery file beside it cannot be read. */
+  readonly recoveryProblem?: string | undefined;
   rows(select?: (key: string, resource: KeyResource) => boolean): AsyncIterable<ObjectRow>;
   /** Decodes another value of a key that the API serves, with this snapshot's keys. */
   decode(key: string, value: Uint8Array): JsonObject | string;
@@ -54,7 +56,7 @@ export async function openObjects(
     );
     await downloadSnapshot(access, await newestMember(access), file, { signal });
   }
-  const { reader, attachments } = cleanup.use(
+  const { reader, attachments, recovery } = cleanup.use(
     await openSnapshot(file, location === undefined ? {} : options, { signal }),
   );
   const directory =
@@ -73,6 +75,7 @@ export async function openObjects(
   const decoder = new RowDecoder(withKeyring(own, withSecretsKeys(bundledKeyring(attachments), known?.keys ?? [])));
   const held = cleanup.move();
   return {
+    recoveryProblem: recovery?.problem,
     async *rows(select = () => true) {
       for await (const row of liveRows(reader, (key) => key.startsWith("/registry/"))) {
         signal?.throwIfAborted();

@@ -1,13 +1,15 @@
 // Opens what a command names as its source: a snapshot file, or a point in a directory or bucket of backups.
-import { mkdir, mkdtempDisposable, stat } from "node:fs/promises";
-import { join } from "node:path";
+import { mkdir, mkdtempDisposable, stat, writeFile } from "node:fs/promises";
+import { basename, dirname, join } from "node:path";
 import {
   ArchiveError,
   basesFor,
   bucketArchive,
   Catalog,
   catalogOfCluster,
+  clusterOfSeries,
   directoryArchive,
+  parseSnapshotName,
   PointWriter,
   readChanges,
   type ChangeSource,
@@ -16,9 +18,10 @@ import {
   type Snapshot,
 } from "@triarch/archive";
 import { BackupError, isS3Url, largeTemporaryDirectory } from "@triarch/backup";
-import { hasFailed, messageOf, OperationError, usageError } from "@triarch/operation";
+import { durationText, hasFailed, messageOf, OperationError, usageError } from "@triarch/operation";
 import { fullDiskFailure } from "./full-disk.ts";
 import { namesPoint, systemNow, targetOf, type PointOptions } from "./point-options.ts";
+import { readRecoveryFiles, sealingKeyOf, withRecoveryFiles, type RecoveryFiles } from "./recovery-files.ts";
 import { s3Location } from "./s3-options.ts";
 import {
   openSnapshotFile,
@@ -36,6 +39,11 @@ export interface SourceOptions extends FileOptions, PointOptions {
 export interface OpenSnapshot extends OpenFile {
   /** Absent for a snapshot file. */
   readonly point?: ReachedPoint;
+  /** The directory or bucket prefix, if it is a scheduled backup. */
+  readonly archive?:
+    { readonly location: string; readonly cluster: string; readonly newestRevision: number } | undefined;
+  /** They are already part of `attachments`. */
+  readonly recovery?: RecoveryFiles | undefined;
 }
 
 /** A base that cannot be read is replaced by an older one this many times. */
@@ -48,25 +56,88 @@ export async function openSnapshot(
   context: OpenContext = {},
 ): Promise<OpenSnapshot> {
   const found = isS3Url(location) ? undefined : await stat(location).catch(() => undefined);
-  if (!namesPoint(options) && found?.isDirectory() !== true) return openSnapshotFile(location, options, context);
+  if (!namesPoint(options) && found?.isDirectory() !== true) return openOneFile(location, options, context);
   if (found?.isFile() === true)
     throw usageError(`${location} is one snapshot, which has only one point`, "name its directory instead");
   const { note = () => undefined } = options;
   const target = targetOf(options, systemNow(), note);
   try {
     using archive = await openArchive(location, options, context.signal);
-    const { base, opened } = await openBase(archive, basesFor(archive.catalog, target), options, context);
-    const snapshot = await applyChanges(archive, { base, opened, target }, context);
+    const bases = basesFor(archive.catalog, target);
+    const [{ series }] = bases;
+    await using keys = await openKeys(archive, series, options, context);
+    const { keyFile } = keys;
+    const { base, opened } = await openBase(archive, bases, { ...options, keyFile }, context);
+    const snapshot = await applyChanges({ ...archive, keyFile }, { base, opened, target }, context);
     note(describePoint(snapshot.point, base));
+    const { atMs, nextAtMs } = snapshot.point;
+    if (target.kind === "time" && nextAtMs === undefined && target.atMs > atMs)
+      note(describeShortfall(atMs, target.atMs));
     const newer = archive.catalog
       .segments()
       .find(({ series, firstRevision }) => series !== base.series && firstRevision > snapshot.point.revision);
     if (target.kind === "latest" && newer !== undefined)
       note(`the changes from ${newer.name} on cannot be used, because no snapshot precedes them`);
-    return snapshot;
+    return await withArchive(snapshot, { ...archive, location, series, recovery: keys.recovery });
   } catch (error) {
     throw archiveFailure(location, error);
   }
+}
+
+/** A scheduled snapshot that is named by itself still gets the recovery files beside it. */
+async function openOneFile(file: string, options: SourceOptions, context: OpenContext): Promise<OpenSnapshot> {
+  const series = parseSnapshotName(basename(file))?.series;
+  if (series === undefined) return openSnapshotFile(file, options, context);
+  const location = dirname(file);
+  using archive = await openArchive(location, { ...options, cluster: clusterOfSeries(series) }, context.signal).catch(
+    (error: unknown) => void options.note?.(`the backups beside it are not used: ${messageOf(error)}`),
+  );
+  if (archive === undefined) return openSnapshotFile(file, options, context);
+  await using keys = await openKeys(archive, series, options, context);
+  const opened = await openSnapshotFile(file, { ...options, keyFile: keys.keyFile }, context);
+  return await withArchive(opened, { ...archive, location, series, recovery: keys.recovery });
+}
+
+/** Reads the recovery files. @returns with them the key file that opens the series */
+async function openKeys(
+  archive: ChangeSource,
+  series: string | undefined,
+  options: SourceOptions,
+  context: OpenContext,
+) {
+  const recovery = await readRecoveryFiles(archive, series);
+  if (recovery?.problem !== undefined) options.note?.(`warning: ${recovery.problem}`);
+  await using cleanup = new AsyncDisposableStack();
+  let { keyFile } = options;
+  const sealingKey = sealingKeyOf(recovery, series);
+  if (sealingKey !== undefined) {
+    keyFile = join(cleanup.use(await scratchFolder(context)).path, "key");
+    await writeFile(keyFile, sealingKey, { mode: 0o600 });
+  }
+  const held = cleanup.move();
+  return { recovery, keyFile, [Symbol.asyncDispose]: () => held.disposeAsync() };
+}
+
+/** Takes over `opened`. */
+async function withArchive(
+  opened: OpenSnapshot,
+  found: { location: string; catalog: Catalog; series: string | undefined; recovery: RecoveryFiles | undefined },
+): Promise<OpenSnapshot> {
+  const { location, catalog, series, recovery } = found;
+  if (series === undefined) return opened;
+  const newestRevision = catalog.windows().at(-1)?.to.revision ?? 0;
+  const archive = { location, cluster: clusterOfSeries(series), newestRevision };
+  try {
+    return { ...opened, archive, recovery, attachments: withRecoveryFiles(opened.attachments, recovery, series) };
+  } catch (error) {
+    await opened[Symbol.asyncDispose]();
+    throw error;
+  }
+}
+
+async function scratchFolder({ scratchDir = largeTemporaryDirectory() }: OpenContext) {
+  await mkdir(scratchDir, { recursive: true, mode: 0o700 });
+  return mkdtempDisposable(join(scratchDir, "triarch-point-"));
 }
 
 /** Lists the backups of one cluster. @throws ArchiveError | BackupError */
@@ -128,13 +199,12 @@ async function applyChanges(
   archive: ChangeSource,
   { base, opened, target }: { readonly base: Snapshot; readonly opened: OpenFile; readonly target: RestoreTarget },
   context: OpenContext,
-): Promise<Required<OpenSnapshot>> {
+): Promise<OpenFile & { readonly point: ReachedPoint }> {
   await using source = opened;
   await using cleanup = new AsyncDisposableStack();
   const parent = context.scratchDir ?? largeTemporaryDirectory();
   try {
-    await mkdir(parent, { recursive: true, mode: 0o700 });
-    const scratch = cleanup.use(await mkdtempDisposable(join(parent, "triarch-point-"))).path;
+    const scratch = cleanup.use(await scratchFolder(context)).path;
     await using writer = await PointWriter.open(join(scratch, "changes"));
     const point = await readChanges(archive, { base, target }, (changes) => writer.add(changes));
     const file = join(scratch, "snapshot.db");
@@ -152,4 +222,11 @@ function describePoint({ revision, atMs, nextAtMs, changes }: ReachedPoint, base
   const time = (ms: number): string => new Date(ms).toISOString();
   const next = nextAtMs === undefined ? "" : `; the next change was at ${time(nextAtMs)}`;
   return `revision ${revision} of ${time(atMs)}, from ${base.name} and ${changes} changes${next}`;
+}
+
+/** An idle cluster archives nothing, so the files cannot tell whether anything happened in that period. */
+function describeShortfall(endMs: number, wantedMs: number): string {
+  const missing = wantedMs - endMs < 1_000 ? `${wantedMs - endMs}ms` : durationText(wantedMs - endMs);
+  const end = new Date(endMs).toISOString();
+  return `warning: the archived changes end at ${end}, ${missing} before the requested time; any change of that period is missing`;
 }

@@ -86,7 +86,7 @@ export class RowDecoder {
       const used = encryptionOf(stored);
       if (used === undefined) return stored;
       throw new Error(
-        `encrypted at rest with key ${JSON.stringify(`${used.provider}:${used.keyName}`)}; pass --encryption-provider-config${used.keyName.startsWith("triarch-") ? " with the output of `triarch secrets-encryption export`" : ""}`,
+        `encrypted at rest with key ${JSON.stringify(`${used.provider}:${used.keyName}`)}; pass --encryption-provider-config${used.keyName.startsWith("triarch-") ? " with the output of `triarch secrets-encryption export`" : ""}, or for a scheduled backup --key-file with the recovery key`,
       );
     }
     const transformer = this.#transformers.get(resource.storagePrefix) ?? transformerFor(this.#configuration, resource);

@@ -20,6 +20,7 @@ export function OverviewView(): ReactNode {
               <Diagram overview={overview} />
             </Panel>
             {overview.problems.length > 0 && <Problems overview={overview} />}
+            {overview.backupRisks.length > 0 && <BackupRisks overview={overview} />}
             {overview.isAvailable ? (
               <Traffic />
             ) : (
@@ -50,6 +51,20 @@ function Verdict({ overview: { tone, headline, nextSteps, backups } }: { readonl
         </div>
       ))}
     </div>
+  );
+}
+
+function BackupRisks({ overview: { backupRisks } }: { readonly overview: Overview }): ReactNode {
+  return (
+    <Panel title="Backup warnings">
+      <ul className="problems">
+        {backupRisks.map((risk) => (
+          <li key={risk.code}>
+            <ProblemText problem={risk} />
+          </li>
+        ))}
+      </ul>
+    </Panel>
   );
 }
 

@@ -16,6 +16,7 @@ import {
   type ProbedCluster,
   type ProbedNode,
 } from "./cluster-plan.ts";
+import { checkBackups } from "./backup-checks.ts";
 import { clientScript, parseReport, runPods, serverScript, type PodOptions } from "./probe-pods.ts";
 
 export interface ClusterDiagnosisOptions extends ClusterTarget, Pick<PodOptions, "image" | "timeoutMs" | "signal"> {}
@@ -23,6 +24,11 @@ export interface ClusterDiagnosisOptions extends ClusterTarget, Pick<PodOptions,
 /** Without a quorum, only the servers are tested. */
 export async function diagnoseCluster(options: ClusterDiagnosisOptions): Promise<readonly Check[]> {
   const cluster = await openCluster(options);
+  const network = await checkNetwork(cluster, options);
+  return cluster.directory?.kind === "local" ? network : [...network, ...(await checkBackups(async () => cluster))];
+}
+
+async function checkNetwork(cluster: ClusterConnection, options: ClusterDiagnosisOptions): Promise<readonly Check[]> {
   const client = await cluster.connect("triarch-doctor", 30_000);
   try {
     let nodes: readonly Node[];

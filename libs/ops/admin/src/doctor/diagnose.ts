@@ -5,6 +5,7 @@ import { publicKeyPin } from "@triarch/pki";
 import {
   certificateStates,
   isListening,
+  openAdminAccess,
   requireDataDirectory,
   topologyOf,
   type DirectoryOf,
@@ -26,6 +27,7 @@ import {
 import type { HostRole, Settings } from "@triarch/host-plan";
 import { messageOf, OperationError } from "@triarch/operation";
 import { SupervisorClient } from "@triarch/supervisor";
+import { checkBackups } from "./backup-checks.ts";
 
 /** What a host that has not joined yet is to become. Without a role: a server with a worker. */
 export interface IntendedHost {
@@ -81,6 +83,8 @@ async function checkInstalled(directory: SupervisedDirectory): Promise<readonly 
     return [...checks, ...(await checkSystem({ role: "agent", name: "local", address: "127.0.0.1", settings }, root))];
   }
   const ports = processes === undefined ? await checkPorts(directory.spec) : [];
+  if (directory.kind === "server" && processes !== undefined)
+    checks.push(...(await checkBackups(() => openAdminAccess(root))));
   return [...checks, ...ports, ...(await checkMachine(directory.spec, root)), ...(await checkServers(directory))];
 }
 

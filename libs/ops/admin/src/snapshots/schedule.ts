@@ -36,12 +36,16 @@ export async function scheduleSnapshots(
   let records = await readRecords(cluster);
   const policy = await asUsage(async () => wantedPolicy(cluster, records, options, protection));
   if (policy !== undefined) {
-    const proposal = { id: randomUUID(), policy, basedOn: records.policyRevision };
+    const namesDirectory = options.directory !== undefined;
+    const proposal = { id: randomUUID(), policy, basedOn: records.policyRevision, namesDirectory };
     records = await progress.step("Checking on every server", () => propose(cluster, proposal, signal));
     // The leading server does the same within seconds, so a failure here is of no consequence.
     await mirrorToObject(cluster, records).catch(() => undefined);
+    for (const note of records.proposal?.notes ?? []) progress.note(note);
     if (policy.s3 !== undefined && policy.stopped !== true && cipherOf(policy) === undefined)
-      progress.note("the bucket gets Secrets unencrypted, and no CAs; pass --recipient or --key-file");
+      progress.note(
+        "the bucket gets every object unencrypted, unless it is encrypted at rest; pass --recipient or --key-file",
+      );
   }
   return scheduleReportOf(records, cluster);
 }

@@ -8,12 +8,15 @@ import {
   type DrillRecord,
   type GapRecord,
   type LastSnapshot,
+  type LeaderRecord,
   type SnapshotSchedule,
 } from "@triarch/archive";
+import { cipherOf } from "@triarch/backup";
 import { parseDurationMs } from "@triarch/base";
 import type { ClusterConnection } from "@triarch/data-dir";
 import { setting, settingNumber } from "@triarch/host-plan";
 import { durationText } from "@triarch/operation";
+import { backupRisks, type BackupRisk } from "./backup-risks.ts";
 import type { StatusFacts, StatusProblem } from "./facts.ts";
 
 export interface ScheduleReport {
@@ -25,6 +28,9 @@ export interface ScheduleReport {
   readonly destinations?: readonly DestinationRecord[];
   readonly gap?: GapRecord | undefined;
   readonly drill?: DrillRecord | undefined;
+  /** Absent in a local cluster. */
+  readonly leader?: LeaderRecord | undefined;
+  readonly risks?: readonly BackupRisk[];
 }
 
 /** A backup is stale when two in a row are missing. This covers the time that one takes. */
@@ -43,18 +49,23 @@ export function policyInEffect(records: BackupRecords, cluster: ClusterConnectio
 }
 
 export function scheduleReportOf(records: BackupRecords, cluster: ClusterConnection): ScheduleReport {
-  const { last, gap, drill } = records;
+  const { last, gap, drill, leader } = records;
+  const isLocal = cluster.directory?.kind === "local";
   const policy = policyInEffect(records, cluster);
-  if (policy === undefined || policy.stopped === true) return { schedule: undefined, last };
+  if (policy === undefined || policy.stopped === true)
+    return { schedule: undefined, last, leader, risks: backupRisks(undefined, records, isLocal) };
+  const schedule = policy.usesDataDirectory === true ? { ...policy, directory: cluster.snapshotsDir } : policy;
   return {
-    schedule: policy.usesDataDirectory === true ? { ...policy, directory: cluster.snapshotsDir } : policy,
+    schedule,
     last,
-    continuous: continuousTargets(policy, cluster.directory?.kind !== "local"),
+    continuous: continuousTargets(policy, !isLocal),
     destinations: records.destinations.filter(
       ({ member, location }) => location === policy.s3?.url || cluster.servers.some(({ name }) => name === member),
     ),
     gap,
     drill,
+    leader,
+    risks: backupRisks(schedule, records, isLocal),
   };
 }
 
@@ -67,18 +78,34 @@ export function snapshotLine(report: ScheduleReport, nowMs: number): string | un
   const good = last.goodAtMs === undefined ? "never" : ageText(nowMs - last.goodAtMs);
   if (last.error !== undefined) return `${every}, the last one FAILED: ${last.error}; last good one: ${good}`;
   const window = continuousWindow(report);
-  const changes =
-    window === undefined ? "" : `; restorable to any second since ${new Date(window.fromMs).toISOString()}`;
+  const changes = window === undefined ? "" : `; restorable to ${window.text}`;
   return `${every}, last ${good} by ${last.member}: revision ${last.revision ?? 0}, verified${changes}`;
 }
 
-/** The newest window of the bucket, or else the longest in a directory, unless archiving there is failing. */
-export function continuousWindow({ schedule, continuous, destinations = [] }: ScheduleReport) {
-  const isBucket = ({ location }: DestinationRecord): boolean => location === schedule?.s3?.url;
-  const starts = destinations
-    .filter((destination) => isBucket(destination) === continuous?.bucket && destination.error === undefined)
-    .flatMap(({ restorableFromMs }) => restorableFromMs ?? []);
-  return continuous?.directory === true && starts.length > 0 ? { fromMs: Math.min(...starts) } : undefined;
+/**
+ * The newest window of the bucket, or else of the leader's directory, unless archiving there is failing. The record of
+ * another server may have outlived its disk.
+ */
+export function continuousWindow(report: ScheduleReport): { fromMs: number; text: string } | undefined {
+  const { schedule, continuous, leader, destinations = [] } = report;
+  if (schedule === undefined || continuous?.directory !== true) return undefined;
+  for (const { member, location, restorableFromMs: fromMs, error } of destinations) {
+    const isBucket = location === schedule.s3?.url;
+    if (isBucket !== continuous.bucket || fromMs === undefined || error !== undefined) continue;
+    if (!isBucket && leader !== undefined && member !== leader.member) continue;
+    const source = isBucket || leader === undefined ? location : `${location} on ${member}`;
+    return {
+      fromMs,
+      text: `any second since ${new Date(fromMs).toISOString()} from ${source}${keyText(schedule, leader)}`,
+    };
+  }
+  return undefined;
+}
+
+function keyText(schedule: SnapshotSchedule, leader: LeaderRecord | undefined): string {
+  if (cipherOf(schedule) !== undefined) return ", with the schedule's key";
+  if (leader?.recoveryKey?.isExported === true) return ", with the recovery key";
+  return ", with keys that only the servers have";
 }
 
 export function backupProblems({ backups, nowMs }: Pick<StatusFacts, "backups" | "nowMs">): readonly StatusProblem[] {
@@ -107,7 +134,7 @@ export function backupProblems({ backups, nowMs }: Pick<StatusFacts, "backups" |
     problems.push({ code: "backupFailed", message, remedy: "correct the cause; they continue by themselves" });
   }
   if (gap !== undefined && nowMs - gap.untilMs < gapShownMs) {
-    const message = `${gap.location} has a gap: no point between ${time(gap.fromMs)} and ${time(gap.untilMs)} can be restored from it`;
+    const message = `${gap.location}${gap.member === undefined ? "" : ` on ${gap.member}`} has a gap: no point between ${time(gap.fromMs)} and ${time(gap.untilMs)} can be restored from it`;
     problems.push({ code: "backupGap", message, remedy: "`triarch snapshot list` shows the restorable windows" });
   }
   if (drill?.passed === false) {

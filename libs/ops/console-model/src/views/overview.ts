@@ -13,6 +13,8 @@ export interface Overview {
   readonly workers?: { readonly ready: number; readonly notReady: number } | undefined;
   readonly problems: readonly Problem[];
   readonly problemsOmitted: number;
+  /** What the loss of all servers would cost. */
+  readonly backupRisks: readonly Problem[];
   /** One line, if there have ever been backups. */
   readonly backups?: string | undefined;
 }

@@ -17,6 +17,7 @@ export interface ClusterFacts {
   readonly components: readonly { readonly name: string; readonly server: string }[];
   readonly virtualIpHolders: readonly string[];
   readonly problems: readonly Problem[];
+  readonly backupRisks?: readonly Problem[] | undefined;
   readonly backups: string | undefined;
   /** Every API server that the user can reach directly. */
   readonly apiUrls: readonly string[];

@@ -49,6 +49,7 @@ async function administratorFacts(cluster: ClusterConnection, connection: Connec
     components: status.components.map(({ name, holder }) => ({ name, server: serverOf(identityOf(holder), cluster) })),
     virtualIpHolders: status.virtualIp?.holders ?? [],
     problems: status.problemDetails,
+    backupRisks: status.snapshots?.risks,
     backups: status.snapshots && snapshotLine(status.snapshots, systemClock.nowMs()),
     apiUrls: status.members.filter(({ role }) => role !== "unreachable").map(({ apiUrl }) => apiUrl),
   };

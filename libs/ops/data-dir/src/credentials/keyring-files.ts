@@ -9,6 +9,7 @@ import {
   trustedCertificates,
   type Authority,
   type Keyring,
+  type RecoveryKey,
   type SecretsKey,
   type SecretsKeys,
 } from "@triarch/host-plan";
@@ -155,7 +156,17 @@ function validated(keyring: Keyring): Keyring {
     trustDigest(bundleOf(authority));
   }
   if (serviceAccount !== undefined) publicHalfOf(serviceAccount.keyPem);
+  if (keyring.recovery !== undefined && !isRecoveryKey(keyring.recovery))
+    throw new Error("the recovery key is invalid");
   return keyring;
+}
+
+export function isRecoveryKey(value: unknown): value is RecoveryKey {
+  const { version, recipient, identity = "", isExported } = Object(value) as Record<string, unknown>;
+  const hasRecipient = typeof recipient === "string" && /^age1[\da-z]{58}$/.test(recipient);
+  return (
+    Number.isSafeInteger(version) && hasRecipient && typeof identity === "string" && typeof isExported === "boolean"
+  );
 }
 
 function isSecretsKey(value: unknown): value is SecretsKey {

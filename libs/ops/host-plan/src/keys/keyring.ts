@@ -6,6 +6,7 @@
 // Invariants, which test/rotation.test.ts checks:
 //  I1. A phase begins only when every server has installed the previous one, so each accepts what any other uses.
 //  I2. A key that encrypts Secrets is never dropped, so every older backup stays readable.
+//  I3. The recovery key merges by its own version, so an export neither disturbs a rotation nor is undone by one.
 
 export const authorityNames = ["ca", "etcd-ca", "peer-ca", "front-proxy-ca"] as const;
 export type AuthorityName = (typeof authorityNames)[number];
@@ -46,6 +47,16 @@ export interface SecretsKeys {
   readonly next?: string | undefined;
 }
 
+/** The key of age for which the keys and revocations beside the backups are encrypted. */
+export interface RecoveryKey {
+  /** 1 as the leader created it. Rises with each export. */
+  readonly version: number;
+  readonly recipient: string;
+  /** The private half, as the content of a key file. An export removes it, unless the operator keeps it. */
+  readonly identity?: string | undefined;
+  readonly isExported: boolean;
+}
+
 export interface Keyring {
   readonly formatVersion: 1;
   /** Rises with each change. */
@@ -57,13 +68,15 @@ export interface Keyring {
   readonly authorities: { readonly [Name in AuthorityName]?: Authority };
   readonly serviceAccount?: SigningKeys | undefined;
   readonly secrets: SecretsKeys;
+  /** Absent in a local cluster, and in the keyring of 0.3.0. */
+  readonly recovery?: RecoveryKey | undefined;
 }
 
 export const emptyKeyring: Keyring = { formatVersion: 1, serial: 0, authorities: {}, secrets: { keys: [] } };
 
 /** Such a keyring has no file, so that the backups of all servers carry the same files. */
-export function isEmptyKeyring({ serial, secrets }: Keyring): boolean {
-  return serial === 0 && secrets.keys.length === 0;
+export function isEmptyKeyring({ serial, secrets, recovery }: Keyring): boolean {
+  return serial === 0 && secrets.keys.length === 0 && recovery === undefined;
 }
 
 /** The certificates of NAME.crt: the issuer's first. */
@@ -108,8 +121,27 @@ export function withoutExpiredKeys(keyring: Keyring, nowMs: number): Keyring | u
 
 /** The newer of two, with the Secrets' keys of both (I2). Two leaders may have written the same serial. */
 export function mergeKeyrings(left: Keyring, right: Keyring): Keyring {
-  const order = left.serial - right.serial || (JSON.stringify(left) < JSON.stringify(right) ? -1 : 1);
-  return order < 0 ? withSecretsKeys(right, left.secrets.keys) : withSecretsKeys(left, right.secrets.keys);
+  const withoutRecovery = (keyring: Keyring): Keyring => ({ ...keyring, recovery: undefined });
+  const order =
+    left.serial - right.serial ||
+    compareJson(withoutRecovery(left), withoutRecovery(right)) ||
+    compareJson(left, right);
+  const [newer, older] = order < 0 ? [right, left] : [left, right];
+  return withRecoveryKey(withSecretsKeys(newer, older.secrets.keys), older.recovery);
+}
+
+/** Takes `offered` if it is the newer recovery key (I3). */
+export function withRecoveryKey(keyring: Keyring, offered: RecoveryKey | undefined): Keyring {
+  const { recovery: own } = keyring;
+  if (offered === undefined) return keyring;
+  const order = own === undefined ? 1 : offered.version - own.version || compareJson(offered, own);
+  return order > 0 ? { ...keyring, recovery: offered } : keyring;
+}
+
+function compareJson(left: object, right: object): number {
+  const [leftText, rightText] = [JSON.stringify(left), JSON.stringify(right)];
+  if (leftText === rightText) return 0;
+  return leftText < rightText ? -1 : 1;
 }
 
 /** Adds keys that only decrypt. */

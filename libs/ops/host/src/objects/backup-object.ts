@@ -65,9 +65,11 @@ export class BackupObject {
     const args = [...start, "drill", "run", "point-in-time-restore", "--data-dir", pass.topology.paths.root, ...key];
     this.#isDrilling = true;
     void promisify(execFile)(program, args, { signal: this.#signal(), timeout: drillMsMax })
-      .catch(async (error: { readonly stderr?: string }) => {
+      .catch((error: { readonly stderr?: string }) => error)
+      // A drill that was skipped has stored no result either.
+      .then(async ({ stderr }) => {
         if (this.#signal().aborted || ((await withClient(pass, readBackupRecords)).drill?.atMs ?? 0) >= atMs) return;
-        const detail = `it did not finish: ${error.stderr?.trim().split("\n").at(-1) ?? ""}`;
+        const detail = `it did not finish: ${stderr?.trim().split("\n").at(-1) ?? ""}`;
         await put(pass, backupKeys.drill, { atMs, passed: false, detail });
       })
       .catch(() => undefined) // Without a stored result, the drill is due again.

@@ -51,10 +51,12 @@ export function planBackup(view: BackupView): BackupPlan {
     const seen = { storeId, observedSpec: spec ?? {}, policyRevision, proposalId };
     return { kind: "report", status: { phase, message, ...seen, ...healthOf(records) } } as const;
   };
-  if (isDeepStrictEqual(spec, effective)) return report("Accepted");
+  const notes = proposal?.notes?.join("; ");
+  if (isDeepStrictEqual(spec, effective)) return report("Accepted", notes);
   if (spec === undefined) return { kind: "mirror", spec: effective };
   const wanted = wantedPolicy(spec, view);
-  if (typeof wanted === "object" && isDeepStrictEqual(specOfPolicy(wanted), effective)) return report("Accepted");
+  if (typeof wanted === "object" && isDeepStrictEqual(specOfPolicy(wanted), effective))
+    return report("Accepted", notes);
   if (status !== undefined && status.storeId !== storeId) return { kind: "mirror", spec: effective };
   if (status === undefined || !isDeepStrictEqual(spec, status.observedSpec)) {
     if (typeof wanted === "string") return report("Rejected", wanted);

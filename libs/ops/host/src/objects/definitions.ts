@@ -10,9 +10,11 @@ import {
   type SettingName,
   type SharedSettings,
 } from "@triarch/host-plan";
+import type { NodePool } from "@triarch/pool-plan";
 import type { BackupStatus } from "./backup-plan.ts";
 import { backupSchema } from "./backup-schema.ts";
-import { drillProperties } from "./drill-object.ts";
+import { drillProperties, type DrillObject } from "./drill-object.ts";
+import type { HostStatus } from "./host-status.ts";
 import { nodePoolProperties } from "./node-pool-schema.ts";
 
 export const objectsGroup = "triarch.dev";
@@ -47,6 +49,14 @@ export interface ClusterHealth {
   readonly failuresTolerated: number;
   readonly leader: string;
   readonly incarnation: number;
+}
+
+/** A new kind or field needs a decision on whether `snapshot restore --copy` takes it along. */
+export interface ObjectKinds {
+  readonly Cluster: ClusterObject;
+  readonly Host: { readonly spec?: Record<never, never>; readonly status?: HostStatus };
+  readonly NodePool: NodePool;
+  readonly Drill: DrillObject;
 }
 
 const anything = { type: "object", "x-kubernetes-preserve-unknown-fields": true };
@@ -115,7 +125,7 @@ interface DefinitionParts {
   readonly columns: Readonly<Record<string, string>>;
 }
 
-function definition(kind: string, { columns: paths, ...schema }: DefinitionParts) {
+function definition(kind: keyof ObjectKinds, { columns: paths, ...schema }: DefinitionParts) {
   const singular = kind.toLowerCase();
   const columns = Object.entries(paths).map(([name, path]) => ({
     name,

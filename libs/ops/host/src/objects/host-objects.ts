@@ -1,30 +1,11 @@
 // Mirrors the hosts' reports into Host objects, for kubectl and for monitoring. Nothing reads them back.
 import { callApi, type Topology } from "@triarch/data-dir";
-import { disagreements, type HostReport, type HostRole } from "@triarch/host-plan";
+import { disagreements, type HostReport } from "@triarch/host-plan";
 import { OperationError } from "@triarch/operation";
 import { hostsPath, objectsApiVersion, objectsGroup } from "./definitions.ts";
+import type { HostStatus } from "./host-status.ts";
 
-export interface HostStatus {
-  readonly role: HostRole;
-  readonly address: string;
-  readonly zone?: string;
-  readonly version?: string;
-  /** What it would run after a restart. Absent if it cannot restart itself. */
-  readonly installedVersion?: string;
-  readonly standby?: true;
-  /** The leader adds this phase to what the host reports. */
-  readonly maintenance?: string;
-  readonly state: "Ready" | "Starting" | "Blocked" | "Unreachable";
-  readonly message?: string;
-  readonly memberRole?: HostReport["memberRole"];
-  readonly certificatesExpireAt?: string;
-  readonly keyFingerprints?: Readonly<Record<string, string>>;
-  /** A digest of the CAs that it trusts. Equal on all hosts, except during a rotation. */
-  readonly trust?: string | undefined;
-  /** The settings in which a flag of this host departs from the Cluster object. */
-  readonly disagreesOn?: readonly string[];
-  readonly problems?: readonly string[];
-}
+export type { HostStatus };
 
 export function hostStatusOf(report: HostReport): HostStatus {
   const { role, address, zone, state, memberRole, keyFingerprints, settings, problems } = report;

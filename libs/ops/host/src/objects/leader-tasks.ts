@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import { callApi } from "@triarch/data-dir";
 import { turnHolder, type OperationsStatus } from "@triarch/host-plan";
 import { messageOf } from "@triarch/operation";
+import { RecoveryKeyTask } from "./keys/recovery-key-task.ts";
 import { RemovedServersTask } from "./keys/removed-servers.ts";
 import { RotationTask } from "./keys/rotation-task.ts";
 import { DrillTask } from "./drills/drill-task.ts";
@@ -19,6 +20,7 @@ const path = `${clustersPath}/${clusterName}`;
 function allTasks(): readonly LeaderTask[] {
   return [
     // credentials
+    new RecoveryKeyTask(),
     new RotationTask(),
     new RemovedServersTask(),
 

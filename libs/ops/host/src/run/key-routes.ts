@@ -1,8 +1,9 @@
 // The routes of a server's port that deal with keys and with the ledger of certificates. None needs a quorum.
 import type { IncomingMessage } from "node:http";
 import type { TLSSocket } from "node:tls";
-import { readKeyring, requireKeyPair } from "@triarch/data-dir";
-import { expectedStoreId, mergeKeyrings } from "@triarch/host-plan";
+import { ageEncrypter } from "@triarch/backup";
+import { isRecoveryKey, readKeyring, requireKeyPair, writeKeyring } from "@triarch/data-dir";
+import { expectedStoreId, mergeKeyrings, withRecoveryKey, type RecoveryKey } from "@triarch/host-plan";
 import { messageOf } from "@triarch/operation";
 import {
   addToLedger,
@@ -36,6 +37,7 @@ export async function handleKeyRoute(request: IncomingMessage, options: PortRout
   requireAdministrator(request, "keys and certificates");
   if (request.url === "/v1/secrets-keys") return (await readKeyring(options.host.paths.pki)).secrets;
   const body = await readJson(request);
+  if (request.url === "/v1/recovery-key") return exchangeRecoveryKey(body, callerOf(request)?.commonName, options);
   return request.url === "/v1/keys" ? exchangeKeys(body, options) : exchangeLedger(body, options);
 }
 
@@ -56,6 +58,29 @@ async function exchangeKeys(body: unknown, { host, supervised }: PortRoutesOptio
   // An offer begins a pass, so two servers that took every one would keep each other busy.
   if (JSON.stringify(merged) !== JSON.stringify(own)) supervised().reconciler.offerKeys(offered);
   return own;
+}
+
+/** POST /v1/recovery-key takes `key` if it is newer than this server's, and returns the one in effect. */
+async function exchangeRecoveryKey(
+  body: unknown,
+  user: string | undefined,
+  { host, supervised, say }: PortRoutesOptions,
+): Promise<{ readonly key: RecoveryKey | undefined }> {
+  const { pki } = host.paths;
+  const { key: offered } = Object(body) as { readonly key?: unknown };
+  if (offered !== undefined) {
+    if (!isRecoveryKey(offered)) throw new HttpFailure(400, "the recovery key is invalid");
+    await ageEncrypter([offered.recipient]).catch((error: unknown) => {
+      throw new HttpFailure(400, messageOf(error));
+    });
+    await supervised().reconciler.change(async () =>
+      writeKeyring(pki, withRecoveryKey(await readKeyring(pki), offered)),
+    );
+    say(`${user} exported the recovery key ${offered.recipient}`);
+  }
+  const { recovery: key } = await readKeyring(pki);
+  if (offered === undefined && key?.identity !== undefined) say(`${user} read the private recovery key`);
+  return { key };
 }
 
 /** POST /v1/certificates adds `entries` to the ledger, and returns all of it. */

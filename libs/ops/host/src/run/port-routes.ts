@@ -65,7 +65,7 @@ export class PortRoutes {
     if (route === "POST /v1/files") return this.#files(request);
     if (route === "POST /v1/access" || route === "POST /v1/snapshots")
       return (await import("./admin-routes.ts")).handleAdminRoute(request, this.#options);
-    if (["keys", "secrets-keys", "certificates", "renew"].some((name) => route === `POST /v1/${name}`))
+    if (["keys", "secrets-keys", "recovery-key", "certificates", "renew"].some((name) => route === `POST /v1/${name}`))
       return (await import("./key-routes.ts")).handleKeyRoute(request, this.#options);
     const action = (["join", "sign", "finish", "abort"] as const).find((name) => route === `POST /v1/${name}`);
     if (action === undefined)

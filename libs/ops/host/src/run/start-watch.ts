@@ -2,6 +2,7 @@
 import { isListening } from "@triarch/data-dir";
 import { hasFailed, OperationError } from "@triarch/operation";
 import { requireNoCrashLoop, type Supervisor } from "@triarch/supervisor";
+import { recoveryKeyNotice } from "../keys/recovery-key-notice.ts";
 import type { HostOutcome } from "../reconcile/reconciler.ts";
 import type { InstalledHost } from "./installed-host.ts";
 
@@ -36,10 +37,12 @@ export class StartWatch {
     this.#said.add(state.message);
   }
 
-  #announceReady(): void {
+  async #announceReady(): Promise<void> {
     const { spec, topology, paths } = this.#host;
     this.#wasReady = true;
     const address = spec.role === "server" ? ` at ${topology.urls.kubectl}; kubeconfig: ${paths.kubeconfig}` : "";
+    const notice = spec.role === "server" ? await recoveryKeyNotice(paths) : undefined;
+    if (notice !== undefined) this.#say(notice);
     this.#say(`${spec.role} ${spec.name} is ready${address}`);
   }
 

@@ -47,6 +47,8 @@ export interface RowReview {
   readonly visit: RowVisitor;
   /** Called after the last row. Throws to reject the file. @returns the keys to omit, which needs a revision bump */
   readonly finish: () => ReadonlySet<string> | Promise<ReadonlySet<string>>;
+  /** Called after `finish`. @returns values to write in place of the snapshot's, which also needs a revision bump */
+  readonly replacements?: () => ReadonlyMap<string, Uint8Array>;
 }
 
 export interface RestoreResult {
@@ -142,14 +144,17 @@ async function fillDatabase(reader: BboltReader, level: LevelStore, options: Res
     review?.visit(key, value);
   };
   const checked = await checkRestorable(reader, review && visit, (bucket, rows) => loader.load(bucket, rows));
-  const omitted = (await review?.finish()) ?? new Set<string>();
+  const omitted = new Set(await review?.finish());
+  const replacements = review?.replacements?.() ?? new Map<string, Uint8Array>();
+  for (const key of replacements.keys()) omitted.add(key);
   if (!Number.isSafeInteger(bump) || bump < 0 || !Number.isSafeInteger(checked.revision + bump)) {
     throw new RangeError(`revisions cannot go on at ${checked.revision} + ${bump}`);
   }
   if (bump === 0 && omitted.size > 0) throw new RangeError("keys can be omitted only with a revision bump");
-  const rows = await loader.finish(omitted);
   const old = await compactRevisions(reader);
   const snapshotRevision = Math.max(loader.lastRevision, revisionOf(old.scheduled));
+  await loader.append(replacements, snapshotRevision + 1);
+  const rows = await loader.finish(omitted);
   const revision = continueAtRevision > snapshotRevision ? continueAtRevision : snapshotRevision + bump;
   const scheduled = revision > snapshotRevision ? encodeRevisionKey(revision, 0) : old.scheduled;
   const meta: BucketRow[] = [];

@@ -1,7 +1,8 @@
 // Loads the rows of a snapshot into a new database while the file is still being validated. Which keys to omit is known
 // only after the last row, so their rows are loaded like all others and deleted at the end.
-import { assertDefined } from "@triarch/base";
+import { assertDefined, utf8 } from "@triarch/base";
 import type { Row } from "@triarch/bbolt";
+import { KeyValue } from "@triarch/etcd-proto";
 import { decodeRevisionKey, encodeRevisionKey } from "@triarch/mvcc";
 import { buckets, type Bucket, type LevelStore } from "@triarch/store-level";
 import { BulkWriter } from "../server/bulk-writer.ts";
@@ -42,6 +43,22 @@ export class RowLoader {
       if (!this.#writer.add({ bucket, key, value })) continue;
       await this.#writer.submit();
       this.#onProgress?.(this.#count);
+    }
+  }
+
+  /** Creates keys at a revision after the last row. The caller omits their earlier rows. */
+  async append(values: ReadonlyMap<string, Uint8Array>, revision: number): Promise<void> {
+    for (const [sub, [key, value]] of [...values].entries()) {
+      const row = KeyValue.encode({
+        key: utf8(key),
+        value,
+        createRevision: revision,
+        modRevision: revision,
+        version: 1,
+      });
+      this.#count += 1;
+      if (this.#writer.add({ bucket: "key", key: encodeRevisionKey(revision, sub), value: row }))
+        await this.#writer.submit();
     }
   }
 

@@ -5,7 +5,7 @@ import { existsSync } from "node:fs";
 import { cp, rm } from "node:fs/promises";
 import { basename } from "node:path";
 import { writeChunks } from "@triarch/backup";
-import { systemClock } from "@triarch/base";
+import { prefixEnd, systemClock, utf8, utf8Text } from "@triarch/base";
 import { AuthError } from "@triarch/etcd-auth";
 import { InternalRaftRequest } from "@triarch/etcd-proto";
 import { LeaseError } from "@triarch/lease";
@@ -21,6 +21,7 @@ import { MemberDatabase } from "../server/database.ts";
 import { EtcdServerError } from "../server/errors.ts";
 import { pause } from "../server/pause.ts";
 import type { StoreMember } from "../store-client.ts";
+import type { LiveRow } from "./live-rows.ts";
 import { snapshotFile } from "./snapshot-file.ts";
 
 export interface SalvagedMember {
@@ -44,6 +45,8 @@ export async function salvageMember(options: {
   readonly dataDir: string;
   readonly scratchDir: string;
   readonly output?: string;
+  /** Receives the live rows below these prefixes. */
+  readonly inspect?: { readonly prefixes: readonly string[]; readonly visit: (row: LiveRow) => void };
 }): Promise<SalvagedMember> {
   const [original, copy] = [memberDataDir(options.dataDir), memberDataDir(options.scratchDir)];
   const source = [original.ready, original.database].find((path) => existsSync(path));
@@ -64,6 +67,10 @@ export async function salvageMember(options: {
   const committed = entries.filter((entry) => entry.index <= commitIndex);
   for (const entry of committed) if (entry.type !== "normal") changeMembers(state.membership, entry);
   const { revision } = state.mvcc;
+  for (const prefix of options.inspect?.prefixes ?? []) {
+    const { kvs } = state.mvcc.range({ key: utf8(prefix), rangeEnd: prefixEnd(utf8(prefix)) });
+    for (const { key, value, modRevision } of kvs) options.inspect?.visit({ key: utf8Text(key), value, modRevision });
+  }
   if (options.output !== undefined) {
     await database.level.write(rows, { index, term });
     const confState = { voters: [], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };

@@ -65,7 +65,10 @@ export class PoolController {
       return false;
     }
     this.#calls.refreshList(context);
-    const machines = await this.#withoutUsedTokens(topology, pool.status?.machines ?? []);
+    // A restore into another cluster brings the original's machines, which this cluster must never drain or delete.
+    const prefix = machinePrefix(pool.metadata.name, topology.clusterId);
+    const own = (pool.status?.machines ?? []).filter(({ name }) => isMachineName(name, prefix));
+    const machines = await this.#withoutUsedTokens(topology, own);
     const { status, created } = this.#plan(pool, machines, pass);
     await writeStatus(pass, pool, status);
 

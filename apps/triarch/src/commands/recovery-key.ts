@@ -1,0 +1,25 @@
+// `triarch recovery-key export`.
+import { exportRecoveryKey, type RecoveryExportOptions } from "@triarch/admin";
+import { openCluster, type ClusterTarget } from "@triarch/data-dir";
+import { OperationError, printable } from "@triarch/operation";
+
+export async function recoveryKeyExportCommand(
+  file: string,
+  options: ClusterTarget & RecoveryExportOptions,
+): Promise<number> {
+  const { recipient, unreached } = await exportRecoveryKey(await openCluster(options), file, options);
+  console.log(printable(`The recovery key ${recipient} is in ${file}.`));
+  console.log("Keep that file off the servers and apart from the backups: together they rebuild the cluster.");
+  if (options.new === true) console.log("Backups and copies of them from before now may need the former key.");
+  if (unreached.length > 0) {
+    throw new OperationError("unavailable", `these servers may still have the private half: ${unreached.join("; ")}`, {
+      remedy: `keep the file; they follow once they run this version, which \`triarch recovery-key export ${file}\` confirms`,
+    });
+  }
+  console.log(
+    options.keep === true
+      ? "The servers keep the private half for scheduled drills."
+      : "The servers no longer have the private half. For scheduled drills, repeat the command with --keep.",
+  );
+  return 0;
+}

@@ -1,0 +1,150 @@
+// Exports the recovery key. The file is on disk before any server forgets the private half, and repeating an
+// interrupted export with the same file finishes it.
+import { existsSync } from "node:fs";
+import { readFile, realpath, writeFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+import { generateAgeKey, recipientsOf, syncPath } from "@triarch/backup";
+import { decodeText } from "@triarch/base";
+import type { ClusterConnection } from "@triarch/data-dir";
+import { callPeer } from "@triarch/host";
+import { emptyKeyring, withRecoveryKey, type RecoveryKey } from "@triarch/host-plan";
+import { messageOf, OperationError, usageError } from "@triarch/operation";
+import { readRecords } from "../snapshots/schedule.ts";
+
+export interface RecoveryExportOptions {
+  /** The servers keep the private half, for scheduled drills. */
+  readonly keep?: boolean;
+  /** Replaces the key. */
+  readonly new?: boolean;
+}
+
+export interface RecoveryExport {
+  readonly recipient: string;
+  /** The servers that have not confirmed it, each with the reason. */
+  readonly unreached: readonly string[];
+}
+
+interface KeyPair {
+  readonly recipient: string;
+  readonly content: string;
+}
+
+/** A server writes its keyring between two passes of its reconciler. */
+const requestTimeoutMs = 30_000;
+const statusWaitMsMax = 5_000;
+const pollMs = 200;
+
+export async function exportRecoveryKey(
+  cluster: ClusterConnection,
+  file: string,
+  options: RecoveryExportOptions,
+): Promise<RecoveryExport> {
+  if (cluster.directory?.kind === "local") {
+    throw new OperationError("unsupported", "a local cluster has no recovery key", {
+      remedy: "give its backups their keys with `triarch snapshot schedule --key-file`",
+    });
+  }
+  await requireOutsideDataDirectory(cluster, file);
+  const { key: current } = await exchange(cluster, undefined);
+  const { recipient, content } = existsSync(file)
+    ? await exportedBefore(file, current, options)
+    : await writeKeyFile(file, await keyToExport(current, options));
+  const identity = options.keep === true ? content : undefined;
+  const exported: RecoveryKey = { version: (current?.version ?? 1) + 1, recipient, identity, isExported: true };
+  const { key, unreached } = await exchange(cluster, exported);
+  if (key?.recipient !== recipient) {
+    throw new OperationError("rejected", `another export replaced the recovery key, so ${file} opens no new backup`, {
+      remedy: "use the file of that export, or repeat this one with --new and another file",
+    });
+  }
+  await untilInStatus(cluster, exported);
+  return { recipient, unreached };
+}
+
+/** The newest that a responding server has. */
+export async function readRecoveryKey(cluster: ClusterConnection): Promise<RecoveryKey | undefined> {
+  return (await exchange(cluster, undefined)).key;
+}
+
+async function requireOutsideDataDirectory({ directory }: ClusterConnection, file: string): Promise<void> {
+  const folder = await realpath(dirname(file)).catch((cause: unknown) => {
+    throw cannotWrite(file, cause);
+  });
+  if (directory !== undefined && join(folder, "/").startsWith(join(await realpath(directory.paths.root), "/")))
+    throw usageError(`${file} would be lost with the data directory`, "name a file outside it");
+}
+
+async function keyToExport(current: RecoveryKey | undefined, options: RecoveryExportOptions): Promise<KeyPair> {
+  if (current === undefined || options.new === true) {
+    const created = await generateAgeKey();
+    // Older backups need the former key, which the servers are about to forget.
+    return { ...created, content: created.content + (current?.identity ?? "") };
+  }
+  if (current.identity !== undefined) return { recipient: current.recipient, content: current.identity };
+  throw new OperationError(
+    "notFound",
+    `the recovery key ${current.recipient} has been exported and has left the servers`,
+    {
+      remedy: "copy the exported file; if that is lost, pass --new",
+    },
+  );
+}
+
+async function exportedBefore(file: string, current: RecoveryKey | undefined, options: RecoveryExportOptions) {
+  const recipients = await recipientsOf(file).catch((): string[] => []);
+  if (options.new !== true && current !== undefined && recipients.includes(current.recipient))
+    return { recipient: current.recipient, content: decodeText(await readFile(file)) };
+  throw new OperationError("alreadyExists", `${file} exists`, {
+    remedy: "choose another name; backups may depend on that key",
+  });
+}
+
+async function writeKeyFile(file: string, key: KeyPair): Promise<KeyPair> {
+  try {
+    await writeFile(file, key.content, { flag: "wx", mode: 0o600, flush: true });
+    await syncPath(dirname(file));
+    return key;
+  } catch (cause) {
+    throw cannotWrite(file, cause);
+  }
+}
+
+function cannotWrite(file: string, cause: unknown): OperationError {
+  const remedy = "name another file; nothing was changed";
+  return new OperationError("unwritable", `cannot write ${file}: ${messageOf(cause)}`, { remedy, cause });
+}
+
+async function exchange({ servers, adminTls }: ClusterConnection, offered: RecoveryKey | undefined) {
+  const tls = await adminTls();
+  let merged = emptyKeyring;
+  const unreached: string[] = [];
+  const calls = servers.map(async ({ name, apiUrl }) => {
+    try {
+      const { key } = await callPeer<{ key?: RecoveryKey }>(
+        apiUrl,
+        tls,
+        "recovery-key",
+        { key: offered },
+        requestTimeoutMs,
+      );
+      merged = withRecoveryKey(merged, key);
+    } catch (error) {
+      unreached.push(`${name}: ${messageOf(error)}`);
+    }
+  });
+  await Promise.all(calls);
+  if (unreached.length < servers.length) return { key: merged.recovery, unreached };
+  throw new OperationError("unavailable", `no server provides the recovery key: ${unreached.join("; ")}`, {
+    remedy: "start the servers, upgrade those of 0.3.0, and repeat the command",
+  });
+}
+
+/** So that a `status` that follows shows it. Without a quorum it does not, and the export is valid all the same. */
+async function untilInStatus(cluster: ClusterConnection, { recipient, identity }: RecoveryKey): Promise<void> {
+  for (const endMs = performance.now() + statusWaitMsMax; performance.now() < endMs; await delay(pollMs)) {
+    const shown = (await readRecords(cluster).catch(() => undefined))?.leader?.recoveryKey;
+    if (shown?.isExported === true && shown.recipient === recipient && shown.isOnServers === (identity !== undefined))
+      return;
+  }
+}

@@ -1,0 +1,37 @@
+// The key with which the restore drill opens the backups: one that the operator would have after the loss of all servers.
+import { existsSync } from "node:fs";
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { readRecoveryKey } from "@triarch/admin";
+import type { SnapshotSchedule } from "@triarch/archive";
+import { cipherOf } from "@triarch/backup";
+import type { ClusterConnection } from "@triarch/data-dir";
+
+export type DrillKey =
+  | { readonly kind: "found"; readonly keyFile: string | undefined }
+  /** The operator has it, but not here. */
+  | { readonly kind: "elsewhere"; readonly reason: string }
+  | { readonly kind: "notExported" };
+
+/** @param scratchDir private, and removed by the caller */
+export async function findDrillKey(
+  access: ClusterConnection,
+  schedule: SnapshotSchedule,
+  { given, scratchDir }: { readonly given: string | undefined; readonly scratchDir: string },
+): Promise<DrillKey> {
+  const named = given ?? [schedule.drill?.keyFile, schedule.keyFile].find((file) => file && existsSync(file));
+  if (named !== undefined) return { kind: "found", keyFile: named };
+  const isLocal = access.directory?.kind === "local";
+  const recovery = isLocal ? undefined : await readRecoveryKey(access);
+  if (recovery?.isExported === true && recovery.identity !== undefined) {
+    const keyFile = join(scratchDir, "recovery.key");
+    await writeFile(keyFile, recovery.identity, { mode: 0o600 });
+    return { kind: "found", keyFile };
+  }
+  if (cipherOf(schedule) !== undefined)
+    return { kind: "elsewhere", reason: "needs --key-file, because the backups are encrypted" };
+  if (isLocal) return { kind: "found", keyFile: undefined };
+  if (recovery?.isExported !== true) return { kind: "notExported" };
+  const reason = "needs the recovery key: pass --key-file, or run `triarch recovery-key export FILE --keep` with it";
+  return { kind: "elsewhere", reason };
+}

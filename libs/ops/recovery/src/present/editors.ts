@@ -1,0 +1,50 @@
+// Finds the present state of the cluster, and what a restore must therefore change in the snapshot's rows.
+import { snapshotStatus } from "@triarch/bbolt";
+import type { DirectoryOf } from "@triarch/data-dir";
+import type { Keyring } from "@triarch/host-plan";
+import { mergeLedgers, readLedger } from "@triarch/pki";
+import { bundledLedger, encryptionConfiguration, readManifest } from "../bundle.ts";
+import { recordedPolicy } from "../recovery-files.ts";
+import type { RowEditor } from "../row-edits.ts";
+import type { OpenContext } from "../snapshot-file.ts";
+import type { OpenSnapshot, SourceOptions } from "../source.ts";
+import { keepAccess } from "./keep-access.ts";
+import { keepPolicy, policyFromArchive } from "./keep-policy.ts";
+import { newestOf, readArchiveEnd, type OldStore } from "./present-state.ts";
+
+export interface RestoreFacts {
+  readonly directory: DirectoryOf<"local" | "server" | "empty">;
+  readonly oldStore: OldStore | undefined;
+  readonly snapshot: OpenSnapshot;
+  readonly keyring: Keyring;
+  readonly ownConfiguration: string | undefined;
+}
+
+export async function presentEditors(
+  { directory, oldStore, snapshot, keyring, ownConfiguration }: RestoreFacts,
+  options: SourceOptions & { readonly schedule?: boolean },
+  context: OpenContext,
+): Promise<RowEditor[]> {
+  const { archive, attachments, recovery } = snapshot;
+  const spec = directory.kind === "empty" ? undefined : directory.spec;
+  const clusterId = readManifest(attachments)?.clusterId ?? spec?.clusterId;
+  const isInPlace = spec !== undefined && spec.clusterId === clusterId;
+  const revision =
+    snapshot.point?.revision ?? (oldStore && (await snapshotStatus(snapshot.source, undefined)).revision);
+  const own = isInPlace && (oldStore?.revision ?? 0) >= (revision ?? 0) ? oldStore : undefined;
+
+  const isArchiveNewer = (archive?.newestRevision ?? 0) > (own?.revision ?? 0);
+  const encryptionOf = (opened: OpenSnapshot) =>
+    encryptionConfiguration(ownConfiguration, opened.attachments, spec?.settings, keyring);
+  const end = isArchiveNewer ? await readArchiveEnd(snapshot, encryptionOf, options, context) : undefined;
+  const recorded = recordedPolicy(recovery);
+  // Without a recovery file, the policy may have changed after the last snapshot.
+  const archived = recorded === undefined ? end && { ...end, isHeld: true } : newestOf([recorded, end]);
+  const found = newestOf([own, archived && policyFromArchive(archived, archive?.location ?? "")]);
+
+  const ownLedger = isInPlace ? await readLedger(directory.paths.pki, 0).catch(() => []) : [];
+  return [
+    keepPolicy({ found, isWanted: options.schedule !== false, continuesCluster: clusterId !== undefined }),
+    keepAccess((end ?? own)?.access, mergeLedgers([ownLedger, bundledLedger(attachments)], 0)),
+  ];
+}

@@ -1,0 +1,85 @@
+// A restore brings back the objects of the past, but not its backup policy or its access. Those are read from the newest
+// state of the cluster that can still be found: in the store that is replaced, or at the end of the archive.
+import { backupKeyPrefix, policyStateOf, type PolicyState } from "@triarch/archive";
+import { readKeyring, type DirectoryOf } from "@triarch/data-dir";
+import type { EncryptionConfiguration } from "@triarch/encryption";
+import { liveRows, salvageMember, type LiveRow, type SalvagedMember } from "@triarch/etcd-server";
+import { messageOf } from "@triarch/operation";
+import { encryptionConfiguration } from "../bundle.ts";
+import { EditableRows } from "../row-edits.ts";
+import type { OpenContext } from "../snapshot-file.ts";
+import { openSnapshot, type OpenSnapshot, type SourceOptions } from "../source.ts";
+import { accessIn, accessPrefixes, type Access } from "./keep-access.ts";
+
+export interface PresentState extends PolicyState {
+  readonly revision: number;
+  readonly access: Access;
+}
+
+export type OldStore = PresentState & Pick<SalvagedMember, "members">;
+
+const prefixes = [backupKeyPrefix, ...accessPrefixes];
+
+/** The most recent of the directory's stores that can still be read. */
+export async function readOldStore(
+  directory: DirectoryOf<"local" | "server">,
+  scratchDir: string,
+): Promise<OldStore | undefined> {
+  const { kind, paths, spec } = directory;
+  // Damaged keys must not block the restore that replaces them.
+  const encryption = await readKeyring(paths.pki)
+    .then((keyring) => encryptionConfiguration(undefined, new Map(), spec.settings, keyring))
+    .catch(() => undefined);
+  const stores: OldStore[] = [];
+  for (const dataDir of kind === "server" ? [paths.store] : spec.masters.map(({ name }) => paths.member(name))) {
+    const rows = new Map<string, LiveRow>();
+    const inspect = { prefixes, visit: (row: LiveRow) => void rows.set(row.key, row) };
+    const salvaged = await salvageMember({ dataDir, scratchDir, inspect }).catch(() => undefined);
+    if (salvaged !== undefined)
+      stores.push({ ...stateOf(salvaged.revision, rows, encryption), members: salvaged.members });
+  }
+  return newestOf(stores);
+}
+
+/** Cost: a second pass over the archive, unless `snapshot` is its end. */
+export async function readArchiveEnd(
+  snapshot: OpenSnapshot,
+  encryptionOf: (opened: OpenSnapshot) => Promise<EncryptionConfiguration | undefined>,
+  options: SourceOptions,
+  context: OpenContext,
+): Promise<PresentState | undefined> {
+  if (snapshot.archive === undefined) return undefined;
+  const { location, cluster, newestRevision } = snapshot.archive;
+  const { toTime: _time, note, ...access } = options;
+  try {
+    const end = { ...access, cluster, latest: false, toRevision: newestRevision };
+    await using later =
+      snapshot.point?.revision === newestRevision ? undefined : await openSnapshot(location, end, context);
+    const rows = new Map<string, LiveRow>();
+    for await (const row of liveRows((later ?? snapshot).reader, (key) =>
+      prefixes.some((prefix) => key.startsWith(prefix)),
+    ))
+      rows.set(row.key, { ...row, value: new Uint8Array(row.value) });
+    return stateOf(newestRevision, rows, await encryptionOf(later ?? snapshot));
+  } catch (error) {
+    context.signal?.throwIfAborted();
+    note?.(`warning: agents and join tokens that were removed after this point may be back: ${messageOf(error)}`);
+    return undefined;
+  }
+}
+
+/** Revisions never go back, also across restores. */
+export function newestOf<State extends { readonly revision: number }>(
+  states: readonly (State | undefined)[],
+): State | undefined {
+  return states.filter((state) => state !== undefined).sort((left, right) => right.revision - left.revision)[0];
+}
+
+function stateOf(
+  revision: number,
+  rows: ReadonlyMap<string, LiveRow>,
+  encryption: EncryptionConfiguration | undefined,
+): PresentState {
+  const values = new Map([...rows].map(([key, { value }]) => [key, value]));
+  return { revision, ...policyStateOf((key) => rows.get(key)), access: accessIn(new EditableRows(values, encryption)) };
+}

@@ -1,0 +1,90 @@
+// Changes that a restore makes to single rows. The rows of interest are collected while the snapshot is validated.
+import { exactJson, type JsonObject } from "@triarch/apimachinery";
+import { assertDefined, utf8 } from "@triarch/base";
+import { transformerFor, type EncryptionConfiguration } from "@triarch/encryption";
+import type { RowReview } from "@triarch/etcd-server";
+import { resourceOfKey, RowDecoder } from "./stored-objects.ts";
+
+export interface RowEditor {
+  /** Of the keys that it reads. */
+  readonly prefixes: readonly string[];
+  /** @returns lines for the operator */
+  edit(rows: EditableRows): readonly string[];
+}
+
+export class EditableRows {
+  /** Undefined omits the key. */
+  readonly changes = new Map<string, Uint8Array | undefined>();
+  readonly #values: ReadonlyMap<string, Uint8Array>;
+  readonly #encryption: EncryptionConfiguration | undefined;
+  readonly #decoder: RowDecoder;
+
+  constructor(values: ReadonlyMap<string, Uint8Array>, encryption: EncryptionConfiguration | undefined) {
+    this.#values = values;
+    this.#encryption = encryption;
+    this.#decoder = new RowDecoder(encryption);
+  }
+
+  /** As in the snapshot, like all reads. */
+  keys(prefix: string): string[] {
+    return [...this.#values.keys()].filter((key) => key.startsWith(prefix)).sort();
+  }
+
+  /** Leaves out those that cannot be decoded. */
+  *objects(prefix: string): Generator<[key: string, object: JsonObject]> {
+    for (const key of this.keys(prefix)) {
+      const [resource, value] = [resourceOfKey(key), this.#values.get(key)];
+      const object = resource && value && this.#decoder.tryDecode(resource, key, value);
+      if (typeof object === "object") yield [key, object];
+    }
+  }
+
+  omit(key: string): void {
+    this.changes.set(key, undefined);
+  }
+
+  put(key: string, value: Uint8Array): void {
+    this.changes.set(key, value);
+  }
+
+  putObject(key: string, object: object): void {
+    const resource = assertDefined(resourceOfKey(key), "the API serves the key");
+    this.put(key, transformerFor(this.#encryption, resource).toStorage(key, utf8(exactJson(object))));
+  }
+}
+
+/** Runs the editors once `review` has accepted the snapshot. */
+export class EditingReview implements RowReview {
+  readonly report: string[] = [];
+  readonly #review: RowReview;
+  readonly #editors: readonly RowEditor[];
+  readonly #prefixes: readonly string[];
+  readonly #values = new Map<string, Uint8Array>();
+  readonly #rows: EditableRows;
+
+  constructor(review: RowReview, editors: readonly RowEditor[], encryption: EncryptionConfiguration | undefined) {
+    this.#review = review;
+    this.#editors = editors;
+    this.#prefixes = editors.flatMap(({ prefixes }) => prefixes);
+    this.#rows = new EditableRows(this.#values, encryption);
+  }
+
+  readonly visit = (key: string, value: Uint8Array | undefined): void => {
+    this.#review.visit(key, value);
+    if (!this.#prefixes.some((prefix) => key.startsWith(prefix))) return;
+    if (value === undefined) this.#values.delete(key);
+    else this.#values.set(key, new Uint8Array(value));
+  };
+
+  async finish(): Promise<ReadonlySet<string>> {
+    const omitted = await this.#review.finish();
+    for (const editor of this.#editors) this.report.push(...editor.edit(this.#rows));
+    return new Set([...omitted, ...this.#rows.changes.keys()]);
+  }
+
+  replacements(): ReadonlyMap<string, Uint8Array> {
+    const values = new Map<string, Uint8Array>();
+    for (const [key, value] of this.#rows.changes) if (value !== undefined) values.set(key, value);
+    return values;
+  }
+}

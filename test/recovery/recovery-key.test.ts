@@ -1,0 +1,168 @@
+// A server with the default settings loses its disk. Its backups and the exported key are all that is left.
+import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
+import { globSync } from "node:fs";
+import { cp, readFile, rm, stat, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import t from "tap";
+import type { ScheduleReport } from "@triarch/admin";
+import { loadKubeconfig } from "@triarch/client";
+import { callPeer } from "@triarch/host";
+import { configMaps } from "../hosts/servers.ts";
+import { patienceMs, TestHost } from "../hosts/test-host.ts";
+import { needsKubectl } from "../support/requirements.ts";
+import { until } from "../support/until.ts";
+
+const timeout = 480_000;
+t.setTimeout(timeout);
+
+t.test("the recovery key", { timeout, skip: await needsKubectl() }, async (t) => {
+  const server = await TestHost.create({ name: "s1", address: "127.0.44.1" });
+  const agent = await TestHost.create({ name: "a1", address: "127.0.44.2" });
+  t.teardown(() => Promise.all([server.destroy(), agent.destroy()]));
+  const step = (name: string, body: (test: typeof t) => Promise<void>) => t.test(name, { timeout }, body);
+  const file = (name: string) => join(server.folder, name);
+  const run = (line: string) => server.triarch(...line.split(" "));
+  const attempt = (line: string) => server.try(...line.split(" "));
+  const report = async () => JSON.parse(await run("snapshot schedule -o json")) as ScheduleReport;
+  const statusMatches = (pattern: RegExp) =>
+    until(
+      `${pattern} in the status`,
+      patienceMs,
+      async () => {
+        const status = await run("status");
+        assert.match(status, pattern);
+        return status;
+      },
+      500,
+    );
+  const password = async () => atob(await server.kubectl("get", "secret", "db", "-o", "jsonpath={.data.password}"));
+  const issue = async (user: string, group: string) =>
+    writeFile(file(user), await run(`kubeconfig --user ${user} --group ${group}`));
+  const listAs = (kubeconfig: string, resource: string) => server.kubectl("get", resource, "--kubeconfig", kubeconfig);
+  const drill = "drill run point-in-time-restore";
+  const asServer = `--name s1 --advertise-address ${server.address}`;
+  let early = "";
+
+  await step("until it is exported, everything says what would be lost", async (t) => {
+    await server.start("server", "--cluster-init", ...server.onLoopback);
+    t.match(await readFile(join(server.dataDir, "logs/supervisor.log"), "utf8"), "triarch recovery-key export");
+    await server.kubectl("create", "secret", "generic", "db", "--from-literal=password=swordfish");
+    await agent.start(
+      "agent",
+      "--join",
+      server.address,
+      "--token",
+      await run("token create --role agent"),
+      ...agent.onLoopback,
+    );
+    await Promise.all([issue("carol", "system:masters"), issue("vera", "viewers")]);
+    const warnings = /not been exported.*no Secret[^]*only on the servers/;
+    t.match(await statusMatches(/restorable to any second.*keys that only the servers have/), warnings);
+    t.match((await attempt("doctor")).stdout, warnings);
+    t.match(await attempt(drill), { exitCode: 1, stdout: /restore no Secret/ });
+    t.match(await attempt("snapshot check data/snapshots --latest"), { exitCode: 1, stdout: /recovery key/ });
+  });
+
+  await step("only an administrator exports it, and it then leaves the server", async (t) => {
+    const { caPem, clientCertificatePem, clientKeyPem } = await loadKubeconfig(file("vera"));
+    const tls = { caPem: caPem!, certificatePem: clientCertificatePem!, keyPem: clientKeyPem! };
+    await t.rejects(callPeer(`https://${server.address}:6443`, tls, "recovery-key", {}, patienceMs), {
+      statusCode: 403,
+    });
+    t.match(await attempt("recovery-key export data/key"), { exitCode: 2, stderr: /lost with the data directory/ });
+    t.match(await attempt("recovery-key export missing/key"), { exitCode: 1, stderr: /nothing was changed/ });
+    t.match(await attempt("recovery-key export carol"), { exitCode: 1, stderr: /exists/ });
+    await run("recovery-key export key --keep --kubeconfig carol");
+    t.equal((await stat(file("key"))).mode & 0o777, 0o600);
+    t.match(await run(drill), /keys and revocations/, "a key that is kept serves the drill");
+    await run("recovery-key export key");
+    t.match(await server.run("grep", "-rl", "AGE-SECRET-KEY", "data"), { stdout: /^$/ });
+    t.notMatch(await statusMatches(/with the recovery key/), "not been exported");
+    t.match(await attempt("recovery-key export again"), { exitCode: 1, stderr: /has left the servers[^]*--new/ });
+    t.match((await attempt(drill)).stderr, "skipped: needs the recovery key");
+  });
+
+  await step("a rebuild of an earlier point has its Secrets, and today's keys, access and policy", async (t) => {
+    await run("snapshot schedule --keep 1");
+    early = new Date().toISOString();
+    await run("snapshot schedule --keep 100");
+    await server.kubectl("create", "configmap", "later");
+    await run("secrets-encryption rotate");
+    await agent.stop();
+    await server.kubectl("delete", "node", "a1");
+    await server.kubectl(
+      "delete",
+      "secrets",
+      "-n",
+      "kube-system",
+      "--field-selector=type=bootstrap.kubernetes.io/token",
+    );
+    await issue("dave", "system:masters");
+    await run("kubeconfig revoke carol");
+    await run("snapshot save plain.db");
+    await server.stop();
+    await cp(join(server.dataDir, "snapshots"), file("offsite"), { recursive: true });
+    await rm(server.dataDir, { recursive: true });
+
+    await run("snapshot keygen other");
+    t.match(await attempt(`snapshot restore offsite --latest --key-file other ${asServer}`), {
+      exitCode: 1,
+      stderr: /does not decrypt it/,
+    });
+    // As Windows saves it.
+    await writeFile(file("key"), `\ufeff${(await readFile(file("key"), "utf8")).replaceAll("\n", "\r\n")}`, "utf16le");
+    const late = await attempt(`snapshot check offsite --to-time ${new Date().toISOString()} --key-file key`);
+    t.match(late, { exitCode: 0, stderr: /changes end at .*, \w+ before the requested time/ });
+    t.match(
+      await run(`snapshot restore offsite --to-time ${early} --key-file key ${asServer}`),
+      /current backup policy[^]*join token: a1/,
+    );
+    await server.start("server", "--bind-address", server.address);
+    t.equal(await password(), "swordfish");
+    t.same(await configMaps(server), []);
+    await t.resolves(listAs(file("dave"), "secrets"), "the CA is the same");
+    await t.rejects(listAs(file("carol"), "secrets"));
+    t.match(await run("kubeconfig list"), /dave/);
+    t.notMatch(await run("token list"), /agent/);
+    const [kubelet] = globSync(join(agent.dataDir, "**/a1-kubelet.crt"));
+    const asAgent = ["--cert", kubelet!, "--key", kubelet!.replace(/crt$/, "key"), "--cacert", "data/pki/ca.crt"];
+    t.match(
+      (await server.run("curl", "-s", "--noproxy", "*", ...asAgent, `https://${server.address}:6443/api/v1/services`))
+        .stdout,
+      /"code": ?401/,
+    );
+    await statusMatches(/with the recovery key/);
+    t.match(await report(), { schedule: { keepCount: 100 }, leader: { recoveryKey: { isOnServers: false } } });
+  });
+
+  await step("it also opens the backups that are encrypted for the operator's key", async (t) => {
+    await writeFile(file("hex"), randomBytes(32).toString("hex"), { mode: 0o600 });
+    await run("recovery-key export second --new");
+    for (const own of ["other", "hex"]) {
+      await run(`snapshot schedule --directory ${own}-backups --key-file ${own}`);
+      await statusMatches(new RegExp(`restorable.*${own}-backups`));
+      for (const key of [own, "second"])
+        t.match(
+          await run(`snapshot check ${own}-backups --latest --key-file ${key}`),
+          / 0 unreadable/,
+          `${own}, ${key}`,
+        );
+    }
+    t.match(await attempt("snapshot check hex-backups --latest --key-file key"), { exitCode: 1 }, "the replaced key");
+  });
+
+  await step("a restore in place keeps the policy, and prunes nothing if the store that had it is lost", async (t) => {
+    await server.stop();
+    t.match(await run("snapshot restore plain.db"), "current backup policy");
+    await server.start("server");
+    await statusMatches(/restorable.*hex-backups.*the schedule's key/);
+    await server.stop();
+    await rm(join(server.dataDir, "store"), { recursive: true });
+    t.match(await run("snapshot restore plain.db"), "No backup is pruned");
+    await server.start("server");
+    t.match(await run("status"), "no backups are pruned");
+    t.notMatch(await run("snapshot schedule --keep 5"), "no backups are pruned");
+    t.equal(await password(), "swordfish");
+  });
+});
