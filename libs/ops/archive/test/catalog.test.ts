@@ -1,7 +1,8 @@
 import t from "tap";
 import { seededRng } from "@triarch/base";
 import { Catalog, chainAfter } from "../src/catalog/catalog.ts";
-import { parseSnapshotName, segmentName, snapshotName } from "../src/catalog/names.ts";
+import { lostPeriod } from "../src/catalog/loss.ts";
+import { parseSnapshotName, recoveryFileName, segmentName, snapshotName } from "../src/catalog/names.ts";
 import { expiredFiles } from "../src/catalog/retention.ts";
 import { obsoleteFiles, planSegmentUploads, planSnapshotUploads } from "../src/catalog/upload-plan.ts";
 import { basesFor, catalogOfCluster } from "../src/replay/choose-base.ts";
@@ -107,4 +108,44 @@ t.test("a restore stays within one cluster and one history", async (t) => {
   t.same(namesOf(basesFor(own, { kind: "time", atMs: nowMs - 1.5 * hourMs })), [base(20, 2), base(10, 3)]);
   t.throws(() => basesFor(own, { kind: "revision", revision: 9 }), { code: "tooEarly", restorable: { revision: 10 } });
   t.match(own.windows(), [{ from: { revision: 10 }, to: { revision: 30 } }, { series: restored }]);
+});
+
+t.test("recovery files stay as long as their series has a snapshot", async (t) => {
+  const keys = (revision: number, of = series): string =>
+    recoveryFileName({ series: of, revision, atMs: nowMs, cipher: "age" });
+  const files = catalog(
+    base(5, 1, plain),
+    keys(1, plain),
+    keys(1, foreign),
+    base(20),
+    ...[11, 12, 13, 14].map((n) => keys(n)),
+  );
+  t.same(obsoleteFiles(files, schedule, scope), [keys(11)]);
+  t.same(expiredFiles(files, { ...schedule, keepCount: 1 }, scope), [base(5, 1, plain), keys(1, plain)]);
+  t.same(expiredFiles(files, { ...schedule, keepCount: 1 }, { ...scope, isHeld: true }), []);
+});
+
+t.test("a listing does not undo what happened while it was made", async (t) => {
+  const files = catalog(base(1), segment(2, 3), segment(4, 5));
+  const known = files.files();
+  files.remove(segment(2, 3));
+  files.add({ name: segment(6, 7), sizeBytes: 10 });
+  t.same(namesOf(files.reconcile(known, catalog(base(1), segment(2, 3)).files())), [segment(4, 5)]);
+  t.same(namesOf(files.segments()), [segment(6, 7)]);
+  t.equal(files.restorableFromMs(series), undefined);
+});
+
+t.test("a lost file is a gap unless it had expired, or others cover it", async (t) => {
+  const all = [base(1, 2), segment(2, 5), base(5, 1), segment(6, 9), base(9)];
+  const without = (name: string, keepCount: number) =>
+    lostPeriod({
+      catalog: catalog(...all.filter((other) => other !== name)),
+      lost: catalog(name).files(),
+      schedule: { ...schedule, keepCount },
+      scope,
+    });
+  t.same(without(base(1, 2), 3), { afterRevision: 1, fromMs: nowMs - 2 * hourMs, untilMs: nowMs - hourMs });
+  t.equal(without(base(1, 2), 2), undefined);
+  t.equal(without(base(5, 1), 3), undefined);
+  t.match(without(segment(6, 9), 3), { afterRevision: 5, untilMs: nowMs });
 });

@@ -9,6 +9,7 @@ const prefixes = {
   own: "/registry/triarch.dev/",
   services: "/registry/services/specs/",
   nodes: "/registry/minions/",
+  pods: "/registry/pods/",
   volumes: "/registry/persistentvolumes/",
 };
 /** The original's API servers, and the attachments that the copy would detach from the original's machines. */
@@ -27,6 +28,7 @@ export const copyEditors: readonly RowEditor[] = [
   { prefixes: [prefixes.services], edit: releaseAddresses },
   { prefixes: [prefixes.nodes, ...omittedPrefixes], edit: forgetMachines },
   { prefixes: [prefixes.volumes], edit: fenceVolumes },
+  { prefixes: [prefixes.pods], edit: unbindClaimants },
 ];
 
 /** Whether a copy may lack this key of the original. */
@@ -108,6 +110,20 @@ function fenceVolumes(rows: EditableRows): string[] {
     names.push(metadataField(volume, "name"));
   }
   return listing(`the deletion, and the use on nodes without the label ${volumesLabel}, of the volumes`, names);
+}
+
+/** A node of the copy may have the name of one of the original's, and would start its pods without the scheduler. */
+function unbindClaimants(rows: EditableRows): string[] {
+  for (const [key, pod] of rows.objects(prefixes.pods)) {
+    const spec = objectAt(pod, "spec") ?? {};
+    const hasClaim = listAt(spec, "volumes")
+      .filter(isObject)
+      .some((volume) => "persistentVolumeClaim" in volume || "ephemeral" in volume);
+    const hasFinished = ["Succeeded", "Failed"].includes(textAt(objectAt(pod, "status"), "phase"));
+    if (hasClaim && !hasFinished)
+      rows.putObject(key, { ...pod, spec: { ...spec, nodeName: undefined }, status: { phase: "Pending" } });
+  }
+  return [];
 }
 
 function listing(what: string, names: readonly string[]): string[] {

@@ -46,7 +46,10 @@ export function keepAccess(present: Access | undefined, ledger: readonly LedgerE
   const isGone = (past: HostRecord): boolean => {
     if (past.role === "server" && isServerRemoved(past.name, ledger)) return true;
     const now = present?.hosts.get(past.name);
-    return now !== undefined && (now.isRemoved || (past.secretHash !== "" && now.secretHash !== past.secretHash));
+    if (now === undefined) return false;
+    // A server that has rejoined a restored store has a record without a secret, and is the same host.
+    const isAnotherHost = now.secretHash !== past.secretHash && (now.secretHash !== "" || now.replaced === true);
+    return now.isRemoved || isAnotherHost;
   };
   const edit = (rows: EditableRows): string[] => {
     const past = accessIn(rows);

@@ -41,7 +41,10 @@ export function keepPolicy({ found, isWanted, continuesCluster }: PolicyChoice):
     }
     if (!hadBackups) return [];
     rows.put(backupKeys.hold, encodeRecord({}));
-    return ["No backup is pruned until you set the policy with `triarch snapshot schedule --keep N`."];
+    return [
+      "The backup policy may not be the last one that was set: check its destination and key with `triarch snapshot schedule`.",
+      "No backup is pruned until you set it, for example with --keep N.",
+    ];
   };
   return { prefixes: [backupKeyPrefix, clusterPrefix], edit };
 }

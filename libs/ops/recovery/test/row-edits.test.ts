@@ -1,0 +1,178 @@
+// What a restore takes from the present, and what a copy leaves out.
+import t from "tap";
+import { backupKeys, lastSnapshotKey, snapshotScheduleKey } from "@triarch/archive";
+import { decodeHostRecord, encodeHostRecord, type HostRecord } from "@triarch/auth";
+import { utf8, utf8Text } from "@triarch/base";
+import { emptyKeyring } from "@triarch/host-plan";
+import { keyringOfCopy, settingsOfCopy } from "../src/copy/copy-configuration.ts";
+import { copyEditors } from "../src/copy/copy-rows.ts";
+import { accessIn, keepAccess } from "../src/present/keep-access.ts";
+import { keepPolicy, policyFromArchive } from "../src/present/keep-policy.ts";
+import { EditableRows, EditingReview, type RowEditor } from "../src/row-edits.ts";
+
+type Rows = Record<string, Record<string, unknown>>;
+
+const encoded = (rows: Rows) => new Map(Object.entries(rows).map(([key, value]) => [key, utf8(JSON.stringify(value))]));
+const core = (kind: string, name: string, rest: object = {}) => ({
+  apiVersion: "v1",
+  kind,
+  metadata: { name, uid: name },
+  ...rest,
+});
+const own = (kind: string, name: string, rest: object) => ({
+  ...core(kind, name, rest),
+  apiVersion: "triarch.dev/v1alpha1",
+});
+
+async function edited(before: Rows, ...editors: readonly RowEditor[]) {
+  const review = new EditingReview({ visit: () => undefined, finish: () => new Set() }, editors, undefined);
+  for (const [key, value] of encoded(before)) review.visit(key, value);
+  const rows = { ...before };
+  for (const key of await review.finish()) delete rows[key];
+  for (const [key, value] of review.replacements()) rows[key] = JSON.parse(utf8Text(value)) as Rows[string];
+  return { rows, report: review.report.join("\n") };
+}
+
+t.test("a copy has nothing that leads to the original", async (t) => {
+  const original = "203.0.113.7";
+  const { rows, report } = await edited(
+    {
+      [snapshotScheduleKey]: { s3: { endpoint: original } },
+      [backupKeys.proposal]: { policy: { s3: { endpoint: original } } },
+      [`/registry/masterleases/${original}`]: {},
+      "/registry/volumeattachments/a": { spec: { nodeName: original } },
+      "/registry/services/endpoints/default/kubernetes": { subsets: [original] },
+      "/registry/triarch.dev/clusters/default": own("Cluster", "default", {
+        spec: { settings: { "virtual-ip": original }, operations: { upgrade: {} } },
+      }),
+      "/registry/triarch.dev/hosts/s1": own("Host", "s1", { status: { address: original } }),
+      "/registry/triarch.dev/nodepools/web": own("NodePool", "web", {
+        spec: { size: 1 },
+        status: { machines: [original] },
+      }),
+      "/registry/triarch.dev/drills/d": own("Drill", "d", {
+        spec: { schedule: "* * * * *", thresholds: { a: 1 }, later: original },
+      }),
+      "/registry/services/specs/shop/web": core("Service", "web", {
+        spec: { type: "LoadBalancer", loadBalancerIP: original },
+        status: { loadBalancer: { ingress: [{ ip: original }] } },
+      }),
+      "/registry/minions/a1": core("Node", "a1", { status: { addresses: [{ address: original }] } }),
+      "/registry/pods/shop/db": core("Pod", "db", {
+        spec: { nodeName: original, volumes: [{ persistentVolumeClaim: {} }] },
+      }),
+      "/registry/persistentvolumes/v": core("PersistentVolume", "v", {
+        spec: { persistentVolumeReclaimPolicy: "Delete" },
+      }),
+    },
+    ...copyEditors,
+  );
+  t.notMatch(JSON.stringify(rows), original);
+  t.equal(Object.keys(rows).length, 6);
+  t.strictSame(rows[snapshotScheduleKey], { stopped: true });
+  t.strictSame(rows["/registry/triarch.dev/drills/d"]?.["spec"], { thresholds: { a: 1 } });
+  t.match(JSON.stringify(rows["/registry/persistentvolumes/v"]), /"Retain".*original-volumes/);
+  t.match(report, /backup schedule.*NodePools web.*drills d.*operations upgrade.*shop\/web.*Nodes a1.*volumes v/s);
+
+  t.strictSame(settingsOfCopy({ "virtual-ip": original, timing: "fast" }), {
+    settings: { timing: "fast" },
+    leftOut: [`the setting virtual-ip (${original})`],
+  });
+  const pair = (keyPem: string) => ({ certificatePem: "", keyPem });
+  const keyring = keyringOfCopy({
+    ...emptyKeyring,
+    rotation: { id: original, keys: ["ca"], phase: "trust" },
+    authorities: { ca: { issuer: pair("current"), next: pair(original), alsoTrusted: [], successions: [] } },
+    recovery: { version: 1, recipient: original, identity: original, isExported: false },
+  });
+  t.notMatch(JSON.stringify(keyring), original);
+  t.equal(keyring.authorities.ca?.issuer.keyPem, "current");
+});
+
+t.test("the current policy replaces the snapshot's, and an unknown one prunes nothing", async (t) => {
+  const clusterKey = "/registry/triarch.dev/clusters/default";
+  const past = {
+    [snapshotScheduleKey]: { keepCount: 1 },
+    [lastSnapshotKey]: {},
+    [backupKeys.hold]: {},
+    [clusterKey]: own("Cluster", "default", { spec: { backup: { keep: 1 } } }),
+  };
+  const after = async (found: Parameters<typeof keepPolicy>[0]["found"], isWanted = true) => {
+    const { [clusterKey]: cluster, ...rest } = (
+      await edited(past, keepPolicy({ found, isWanted, continuesCluster: true }))
+    ).rows;
+    t.strictSame(cluster?.["spec"], {});
+    return rest;
+  };
+  const current = { policy: '{"keepCount":100}', isHeld: false };
+  t.strictSame(await after(current), { [snapshotScheduleKey]: { keepCount: 100 } });
+  t.strictSame(await after({ isHeld: false }), {}, "the servers' settings");
+  t.strictSame(await after(undefined), { [snapshotScheduleKey]: { keepCount: 1 }, [backupKeys.hold]: {} });
+  t.strictSame(await after({ isHeld: true }), { [backupKeys.hold]: {} }, "a hold survives the next restore");
+  t.strictSame(await after(current, false), { [backupKeys.hold]: {} }, "--no-schedule");
+  const imported = await edited({}, keepPolicy({ found: undefined, isWanted: true, continuesCluster: false }));
+  t.strictSame(imported.rows, {}, "an imported cluster has no backups to protect");
+
+  const state = {
+    isHeld: false,
+    policy: JSON.stringify({ intervalMs: 1e6, keepCount: 1, directory: "/nas", s3: { url: "s3://vault/a" } }),
+  };
+  t.strictSame(
+    ["/nas/", "s3://vault/a/", "/old-copy"].map((source) => policyFromArchive(state, source).isHeld),
+    [false, false, true],
+  );
+});
+
+t.test("hosts that were removed or replaced stay out, and the others stay in", async (t) => {
+  const recordKey = (name: string) => `/registry/secrets/kube-system/triarch-host-${name}`;
+  const host = (name: string, change: Partial<HostRecord> = {}, hasNode = true): Rows => ({
+    [recordKey(name)]: core("Secret", name, {
+      data: encodeHostRecord({ name, role: "agent", address: "", secretHash: "1", nodeUid: name, ...change }),
+    }),
+    ...(hasNode && { [`/registry/minions/${name}`]: core("Node", name) }),
+  });
+  const token = (id: string): Rows => ({ [`/registry/secrets/kube-system/bootstrap-token-${id}`]: core("Secret", id) });
+  const server = { role: "server" } as const;
+  const merged = (...parts: Rows[]): Rows => Object.fromEntries(parts.flatMap((part) => Object.entries(part)));
+  const past = merged(
+    host("kept"),
+    host("deleted"),
+    host("replaced"),
+    host("unknown"),
+    host("s2", server),
+    host("s3", server),
+    token("a"),
+    token("b"),
+  );
+  const now = merged(
+    host("kept"),
+    host("deleted", {}, false),
+    host("replaced", { secretHash: "2" }),
+    host("s3", { ...server, secretHash: "" }),
+    token("a"),
+  );
+  const entry = (name: string, issuedAtMs: number, isRemoved?: true) => ({
+    id: "1",
+    user: "",
+    groups: [],
+    expiresAtMs: 9,
+    issuerPin: "",
+    issuedAtMs,
+    isRemoved,
+    server: { name, member: "" },
+  });
+  const ledger = [entry("s2", 1, true), entry("s3", 1, true), entry("s3", 2)];
+  const { rows, report } = await edited(past, keepAccess(accessIn(new EditableRows(encoded(now), undefined)), ledger));
+  const { hosts, tokens } = accessIn(new EditableRows(encoded(rows), undefined));
+  t.strictSame(
+    [...hosts.values()].filter(({ isRemoved }) => !isRemoved).map(({ name }) => name),
+    ["kept", "s3", "unknown"],
+  );
+  t.strictSame([...tokens], Object.keys(token("a")));
+  t.match(report, "deleted, replaced, s2.");
+  t.equal(
+    decodeHostRecord((rows[recordKey("deleted")]?.["data"] as { host: string }).host)?.nodeUid,
+    "",
+    "no new Node admits it",
+  );
+});
