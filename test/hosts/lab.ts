@@ -1,10 +1,16 @@
 // Hosts in network namespaces, on two subnets joined by a router. Nothing connects them to the machine's own network.
 import { randomBytes } from "node:crypto";
-import { runCommand } from "@triarch/machine";
+import { hasCommand, runCommand } from "@triarch/machine";
 import { TestHost } from "./test-host.ts";
 
 const subnets = ["192.0.2", "198.51.100"];
 const subnets6 = ["2001:db8:1::", "2001:db8:2::"];
+
+/** @returns false, or the reason why a test with a lab is skipped */
+export async function needsLab(): Promise<string | false> {
+  const canIsolate = process.getuid?.() === 0 && (await hasCommand("ip")) && (await hasCommand("iptables"));
+  return canIsolate ? false : "needs root, ip and iptables";
+}
 
 export class Lab {
   readonly #prefix = `lab${randomBytes(3).toString("hex")}`;

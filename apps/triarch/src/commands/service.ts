@@ -68,7 +68,7 @@ export async function serviceInstallCommand(
   // A unit that keeps failing would start again during the enrolment.
   if (managed && existsSync(file)) await systemctl("stop", unitName(role));
   const hasChanges = Object.keys(options.settings).length > 0 || options.rejoin || options.joinUrl !== undefined;
-  if (kind === "empty" || hasChanges) await enroll(options, { signal, say: console.error });
+  if (kind === "empty" || hasChanges) await (await enroll(options, { signal, say: console.error })).deferStart();
   // The enrolment may have detected the runtime.
   await writePrivateFile(file, await unitOf(options, flags.config), 0o644);
   console.log(`Wrote ${file}.`);

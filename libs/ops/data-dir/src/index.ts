@@ -97,6 +97,7 @@ export {
   isLoopback,
   managesNetwork,
   supervisorPort,
+  usableVirtualIpUrl,
   type HostOutline,
 } from "./topology/host-topology.ts";
 export { localTopology, namespaceName } from "./topology/local-topology.ts";

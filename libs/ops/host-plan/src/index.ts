@@ -1,5 +1,6 @@
 export { planHost } from "./host/plan-host.ts";
 export { expectedStoreId, ownQuorum } from "./host/plan-incarnation.ts";
+export { otherCasObstacle } from "./host/plan-return.ts";
 export { mayRunMaster, storeOwner } from "./host/plan-membership.ts";
 export * from "./lifecycle/index.ts";
 export {

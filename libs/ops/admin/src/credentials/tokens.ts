@@ -3,9 +3,16 @@ import type { Secret } from "@triarch/apimachinery";
 import { bootstrapSecretName, bootstrapSecretType, bootstrapTokenSecret, generateBootstrapToken } from "@triarch/auth";
 import { resourceRefs, type KubeClient } from "@triarch/client";
 import { publicKeyPin } from "@triarch/pki";
-import { connectWith, ownEndpoint, readTls, requireDataDirectory, type DirectoryOf } from "@triarch/data-dir";
+import {
+  connectWith,
+  ownEndpoint,
+  readTls,
+  requireDataDirectory,
+  usableVirtualIpUrl,
+  type DirectoryOf,
+} from "@triarch/data-dir";
 import { formatJoinToken, joinGroup, parseJoinToken } from "@triarch/host";
-import { virtualIpUrl, type HostRole } from "@triarch/host-plan";
+import type { HostRole } from "@triarch/host-plan";
 
 const namespace = "kube-system";
 
@@ -31,7 +38,7 @@ export function createJoinToken(dataDir: string, { role, ttl, description }: Tok
       bootstrapTokenSecret(bootstrap, { groups: [joinGroup(role)], expiresAtMs, description }),
     );
     const token = formatJoinToken({ bootstrap, caPin: publicKeyPin((await readTls(paths, "admin")).caPem) });
-    return { token, joinUrl: virtualIpUrl(spec.settings) ?? ownEndpoint(spec).apiUrl, expiresAtMs };
+    return { token, joinUrl: usableVirtualIpUrl(spec) ?? ownEndpoint(spec).apiUrl, expiresAtMs };
   });
 }
 

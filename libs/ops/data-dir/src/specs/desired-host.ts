@@ -34,6 +34,7 @@ export function desiredHostOf(spec: HostSpec, mustConfirm: boolean): DesiredHost
     settings: { values: spec.settings, ...spec.sharedSettings },
     isFirstJoin: spec.joining === true,
     mustConfirm,
+    mayRejoin: spec.mayRejoin,
   };
 }
 

@@ -47,6 +47,12 @@ export interface HostSpec extends MemberState, SettingsState {
   readonly store?: StoreIdentity | undefined;
   /** The first join has not finished; the next start resumes it. */
   readonly joining?: true | undefined;
+  /** `--rejoin` was passed, and the server has not read the members since. */
+  readonly mayRejoin?: true | undefined;
+  /** What `service install` passes on to the unit, whose command has no `--join`. It is kept until the host is ready. */
+  readonly nextStart?: { readonly joinUrl: string | undefined; readonly mustConfirm: boolean } | undefined;
+  /** A virtual IP that has not responded to this server, which gives clients its own address meanwhile. */
+  readonly silentVirtualIp?: string | undefined;
   /** Absent until the address has been seen on an interface, or has changed. */
   readonly addressHistory?: Omit<HostAddress, "current"> | undefined;
   /** Absent for the first one. */

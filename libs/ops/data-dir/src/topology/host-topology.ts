@@ -50,12 +50,17 @@ export function hostTopology(spec: HostSpec, paths: HostPaths, busyHealthPorts: 
     workers: hasWorker(spec) ? [worker] : [],
     hostProxy: !hasWorker(spec) && managesNetwork(spec) ? { ...component("kube-proxy"), ip } : undefined,
     urls: {
-      kubectl: virtualIpUrl(settings) ?? api[0] ?? "",
+      kubectl: usableVirtualIpUrl(spec) ?? api[0] ?? "",
       api,
       apiFromWorkers: api,
       etcd: servers.map((server) => server.etcdUrl),
     },
   };
+}
+
+/** The API's URL at the virtual IP, unless this server has found that it does not respond. */
+export function usableVirtualIpUrl({ settings, silentVirtualIp }: HostSpec): string | undefined {
+  return setting(settings, "virtual-ip") === silentVirtualIp ? undefined : virtualIpUrl(settings);
 }
 
 /** Hosts on loopback addresses share one machine, so none of them takes the usual ports. */

@@ -1,11 +1,12 @@
 // The lifecycle of a server, an agent, or a master or worker of a local cluster, as one level-based function.
 //
-// Invariants, which test/simulation.test.ts checks:
+// Invariants, which test/simulation.test.ts and test/return.test.ts check:
 //  I1. An empty store is created only for a member that has never had one.
 //  I2. A host that knows of a newer incarnation does not serve an older one, and never goes back to it.
 //  I3. A host joins only the store of its incarnation, and a removed server stays out.
 //  I4. A working master is restarted only while the other voters are ready.
 //  I5. Of two copies of a data directory, at most one starts its member while they reach each other.
+//  I6. A server has the cluster's encryption configuration and keyring before its new member starts.
 import type { DesiredHost } from "../model/desired.ts";
 import { isStarted, type ObservedHost } from "../model/observed.ts";
 import { starting, type HostPlan, type HostView } from "../model/plan.ts";
@@ -13,6 +14,7 @@ import { planAddress, planCopy, planServerList } from "./plan-address.ts";
 import { planIncarnation } from "./plan-incarnation.ts";
 import { mayRunMaster, planMembership } from "./plan-membership.ts";
 import { planOrders } from "./plan-orders.ts";
+import { planJoinKeys, planRejoin } from "./plan-return.ts";
 import { planRunning } from "./plan-running.ts";
 
 /** The first step that returns a plan decides. Steps that stop a master come before those that may fail. */
@@ -25,7 +27,9 @@ const steps: readonly ((view: HostView) => HostPlan | undefined)[] = [
   planCredentials,
   planPort,
   planServerList,
+  planRejoin,
   planMembership,
+  planJoinKeys,
   planOrders,
 ];
 

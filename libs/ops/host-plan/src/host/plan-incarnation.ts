@@ -9,8 +9,10 @@ const formerServersMax = 16;
 /** The change is recorded before the master is stopped, so that a crash in between cannot make the host forget it. */
 export function planIncarnation({ desired, observed }: HostView): HostPlan | undefined {
   const peers = observed.peers ?? [];
-  // A copy of a cluster has another id. Only an operator can send a host there, and never a member.
-  const mayFollow = (peer: Peer): boolean => peer.isNamed === true && desired.membership.kind !== "member";
+  // A copy of a cluster has another id. Only an operator can send a host there, and never a voter.
+  const { membership, mayRejoin = false } = desired;
+  const mayLeave = membership.kind !== "member" || (membership.isLearner && mayRejoin);
+  const mayFollow = (peer: Peer): boolean => peer.isNamed === true && mayLeave;
   const candidates = [
     ...peers.filter(mayFollow).map((peer) => peer.incarnation),
     ...[...peers.map((peer) => peer.incarnation), ...observed.notices].filter(
@@ -41,7 +43,8 @@ function membershipAfter({ name, membership }: DesiredHost, { admitted }: Incarn
   if (membership.kind === "none" || membership.kind === "removed") return membership;
   const wasInvited = membership.kind === "joining" && membership.replaces === undefined;
   if (wasInvited) return membership;
-  return admitted.includes(name) ? { kind: "joining" } : { kind: "removed", cause: "superseded" };
+  const staysLearner = (membership.kind === "joining" || membership.isLearner) && membership.staysLearner;
+  return admitted.includes(name) ? { kind: "joining", staysLearner } : { kind: "removed", cause: "superseded" };
 }
 
 /** The peers that belong to this host's incarnation, without the host itself. */

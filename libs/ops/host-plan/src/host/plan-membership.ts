@@ -3,6 +3,7 @@ import type { ActiveMembership, DesiredHost, JoiningMembership } from "../model/
 import type { ObservedStore, StoreTag } from "../model/observed.ts";
 import { blocked, recording, refused, starting, type HostPlan, type HostView } from "../model/plan.ts";
 import { ownQuorum } from "./plan-incarnation.ts";
+import { planJoinSettings, planOtherCas } from "./plan-return.ts";
 
 export function storeOwner({ storeId, id }: Pick<ActiveMembership, "storeId" | "id">): string {
   return `${storeId}/${id}`;
@@ -92,7 +93,10 @@ function planLostStore(view: HostView, { id, storeId, staysLearner }: ActiveMemb
   }
   const remedy =
     "mount its disk or start the other servers; if a majority is lost, run `triarch recover` or `triarch snapshot restore`";
-  return blocked("storeMissing", `${cause}, and the other servers have no quorum to copy it from`, remedy);
+  return (
+    planOtherCas(view) ??
+    blocked("storeMissing", `${cause}, and the other servers have no quorum to copy it from`, remedy)
+  );
 }
 
 function describeLoss({ tag }: ObservedStore, owner: string): string {
@@ -104,8 +108,10 @@ function planJoin(view: HostView, { replaces, staysLearner }: JoiningMembership)
   const quorum = ownQuorum(view);
   if (quorum === undefined) {
     const remedy = "start a majority of the servers, or pass --join with the address of one";
-    return blocked("noQuorum", `${name} cannot join: it reaches no quorum`, remedy);
+    return planOtherCas(view) ?? blocked("noQuorum", `${name} cannot join: it reaches no quorum`, remedy);
   }
+  const settings = planJoinSettings(view);
+  if (settings !== undefined) return settings;
   // Nothing is set aside before there is a quorum to copy from: the old store may still be needed for a recovery.
   if (!isEmpty(view.observed.store)) return starting("setting its old store aside", { kind: "set-store-aside" });
   const { members, storeId } = quorum;

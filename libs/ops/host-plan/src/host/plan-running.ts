@@ -2,6 +2,7 @@
 import type { ProcessGroup } from "../model/observed.ts";
 import { starting, type HostAction, type HostPlan, type HostState, type HostView } from "../model/plan.ts";
 import { ownQuorum } from "./plan-incarnation.ts";
+import { planOtherCas } from "./plan-return.ts";
 import { mayInterruptMaster, planSettings } from "./plan-settings.ts";
 
 /** The other components start when the API is ready, or after this time. */
@@ -53,7 +54,7 @@ function memberActions(view: HostView): readonly HostAction[] {
 
 function stateOf(view: HostView): HostState {
   const message = obstacleToReadiness(view);
-  return message === undefined ? { kind: "ready" } : { kind: "starting", message };
+  return message === undefined ? { kind: "ready" } : (planOtherCas(view)?.state ?? { kind: "starting", message });
 }
 
 function obstacleToReadiness({ desired: { name, membership }, observed }: HostView): string | undefined {

@@ -23,11 +23,13 @@ export interface DesiredHost {
   readonly isFirstJoin: boolean;
   /** The servers hold a reservation that it confirms when it is ready. */
   readonly mustConfirm: boolean;
+  /** An operator has passed `--rejoin`, and the server does not know yet whether it is still a member. */
+  readonly mayRejoin?: true | undefined;
 }
 
 /** The fields that a plan may change. They are written together, atomically. */
 export type HostChange = Partial<
-  Pick<DesiredHost, "address" | "incarnation" | "membership" | "servers" | "formerServers" | "settings">
+  Pick<DesiredHost, "address" | "incarnation" | "membership" | "servers" | "formerServers" | "settings" | "mayRejoin">
 >;
 
 export interface HostAddress {

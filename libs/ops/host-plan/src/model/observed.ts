@@ -20,6 +20,11 @@ export interface ObservedHost {
   readonly notices: readonly Incarnation[];
   /** A server has rejected its certificate as that of a removed member. */
   readonly isRemoved?: boolean;
+  /** The API URL of a server that has a quorum and other CAs than this one. */
+  readonly otherCasAt?: string | undefined;
+  /** Its own shareable settings, and the digest of its installed keyring. */
+  readonly inEffect?: SharedSettings | undefined;
+  readonly keyring?: string | undefined;
   /** A linearizable read of the members, made in this pass. */
   readonly quorum: Quorum | undefined;
   /** Entries by which its learner is behind the leader. */
@@ -93,6 +98,14 @@ export interface Peer {
   readonly isApiReady: boolean;
   /** The operator named it with `--join`. */
   readonly isNamed?: boolean;
+  /** These parts of its report are absent if it has only called, or runs 0.2.0. */
+  readonly memberRole?: "leader" | "voter" | "learner" | "none";
+  readonly installed?: { readonly keyring?: string } | undefined;
+  readonly settings?: {
+    readonly inEffect: SharedSettings;
+    readonly shared: SharedSettings | undefined;
+    readonly isOnTrial: boolean;
+  };
 }
 
 export interface SettingsTarget {

@@ -1,4 +1,6 @@
 import type { FailureCode } from "@triarch/operation";
+import type { SettingName } from "../settings/settings.ts";
+import type { SharedSettings } from "../settings/shared-settings.ts";
 import type { DesiredHost, HostChange } from "./desired.ts";
 import type { ObservedHost, ProcessGroup, SettingsTarget, StoreTag } from "./observed.ts";
 
@@ -15,6 +17,8 @@ export type HostAction =
   | { readonly kind: "promote" | "remove-member" | "update-member"; readonly id: string }
   /** Puts the settings on trial, or records why they cannot be applied. */
   | { readonly kind: "apply-settings"; readonly target: SettingsTarget }
+  /** Gives a server without a member the cluster's values of `names`. Nothing runs yet, so there is no trial. */
+  | { readonly kind: "adopt-settings"; readonly names: readonly SettingName[]; readonly values: SharedSettings }
   /** Replaces the supervisor, and so every component, with the installed version. */
   | { readonly kind: "restart"; readonly version: string }
   | { readonly kind: "confirm-join" };

@@ -120,7 +120,7 @@ export function operate(world: World, { mayRestore }: { readonly mayRestore: boo
   if (serving === undefined) return mayRestore ? restore(world, newest[0]!) : undefined;
   const store = world.quorumOf(serving)!;
   for (const machine of servers) {
-    if (machine.desired.membership.kind === "removed") record(machine, { membership: { kind: "joining" } });
+    if (machine.desired.membership.kind === "removed") record(machine, { mayRejoin: true });
     // The servers remove a learner that stays away.
     const isOwned = ({ id, peerUrl }: QuorumMember) =>
       servers.some(({ desired }) => desired.endpoint.id === id || desired.endpoint.peerUrl === peerUrl);

@@ -43,6 +43,8 @@ export function execute(world: World, machine: SimulatedMachine, action: HostAct
       run.trialSinceMs = world.nowMs;
       return record(machine, { settings: { values: action.target.values, shared: action.target.values, trial } });
     }
+    case "adopt-settings":
+      return record(machine, { settings: { values: action.values, shared: action.values } });
     case "restart":
       machine.run = undefined;
       return world.boot(machine);

@@ -130,6 +130,7 @@ export function observe(
     quorum: mayCall && store !== undefined ? quorumView(store) : undefined,
     learnerLag: isApiReady ? 0 : undefined,
     isApiReady,
+    inEffect: desired.settings.values,
     nodeProblem: undefined,
     target: rollout && settingsTargetOf(rollout, desired),
     orders: run.orders,

@@ -9,6 +9,9 @@ import { protocolVersion, supervisorUrl, type ClusterInfo } from "./protocol.ts"
 /** Certificates tolerate five minutes; tokens and Leases need clocks that agree better. */
 const clockSkewMaxMs = 60_000;
 
+/** How long a join waits for the server that --join names. */
+export const contactTimeoutMs = 15_000;
+
 /** A transient failure: the server is down, is starting or has no quorum. */
 export class Unavailable extends OperationError {
   constructor(message: string, options?: { readonly remedy?: string; readonly cause?: unknown }) {
@@ -55,7 +58,7 @@ export async function discoverCa(apiUrl: string, caPin: string, now: () => numbe
 /** Whether a call failed because this host could not verify the server's certificate. */
 export function isCertificateFailure(error: unknown): boolean {
   const { code } = Object(error instanceof Unavailable ? error.cause : undefined) as { readonly code?: unknown };
-  return typeof code === "string" && /^UNABLE_TO_|^CERT_|^PATH_LENGTH_EXCEEDED$/.test(code);
+  return typeof code === "string" && /^UNABLE_TO_|^CERT_|^SELF_SIGNED_|^PATH_LENGTH_EXCEEDED$/.test(code);
 }
 
 /** Calls a server, identified by its common name: kubelets have serving certificates from the same CA. */

@@ -69,6 +69,8 @@ export interface PeerNews {
   readonly trust?: { readonly digest: string; readonly revoked: readonly string[] } | undefined;
   /** No server accepted this host's certificate or was accepted by it, as after a rotation of the CA that it missed. */
   readonly isUntrusted?: boolean;
+  /** For a server: the API URL of another one that has a quorum and other CAs. */
+  readonly otherCasAt?: string | undefined;
   /** A server says that this one's member has been removed. */
   readonly isRemoved?: boolean;
 }

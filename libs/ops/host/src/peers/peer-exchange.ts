@@ -20,6 +20,7 @@ import type { ClusterInfo } from "../join/protocol.ts";
 import type { PeerNews } from "../machine/machine.ts";
 import { hostStatusOf } from "../objects/host-objects.ts";
 import { signIncarnation } from "./incarnation-signature.ts";
+import { serverWithOtherCas } from "./other-cas.ts";
 import { callPeer, type PeersRequest, type PeersResponse } from "./peer-client.ts";
 
 /** Steps that follow each other share one exchange. */
@@ -54,6 +55,7 @@ export class PeerExchange {
   #turn = 0;
   /** Why the calls of the last exchange failed. */
   #failures: unknown[] = [];
+  #otherCasAt: string | undefined;
 
   constructor(options: PeerExchangeOptions) {
     this.#options = options;
@@ -92,12 +94,9 @@ export class PeerExchange {
       target: current.find(({ target }) => target !== undefined)?.target,
       orders: current.find(({ orders }) => orders !== undefined)?.orders,
       trust: current.find(({ trust }) => trust !== undefined)?.trust,
-      isUntrusted:
-        contacts.length === 0 &&
-        this.#failures.some(
-          (error) => isCertificateFailure(error) || (error instanceof HttpFailure && error.statusCode === 403),
-        ),
+      isUntrusted: contacts.length === 0 && this.#failures.some(isDistrust),
       isRemoved: this.#failures.some((error) => hasFailed(error, "removed")),
+      otherCasAt: this.#otherCasAt ?? withOtherStoreCa(desired, own, current),
     };
   }
 
@@ -150,15 +149,25 @@ export class PeerExchange {
       : { agent: { incarnation, status: own && hostStatusOf(own) } };
     const failures: unknown[] = [];
     this.#failures = failures;
+    const distrusted = new Set<string>();
     const call = (apiUrl: string) =>
-      this.#call(desired, { apiUrl, tls, request }).catch((error: unknown) => void failures.push(error));
+      this.#call(desired, { apiUrl, tls, request }).catch((error: unknown) => {
+        failures.push(error);
+        if (isDistrust(error)) distrusted.add(apiUrl);
+        return undefined;
+      });
     if (performance.now() - this.#formerCalledAtMs > formerIntervalMs && own !== undefined) {
       this.#formerCalledAtMs = performance.now();
       // They may be gone, and must not delay the pass.
       for (const { apiUrl } of desired.formerServers)
         this.#call(desired, { apiUrl, tls, request }).catch(() => undefined);
     }
-    if (isServer) return (await Promise.all(urls.map(call))).filter((contact) => contact !== undefined);
+    if (isServer) {
+      const responding = (await Promise.all(urls.map(call))).filter((contact) => contact !== undefined);
+      const hasQuorum = own?.hasQuorum === true || responding.some(({ peer }) => peer.hasQuorum);
+      this.#otherCasAt = hasQuorum ? undefined : await serverWithOtherCas([...distrusted].sort(), tls.caPem);
+      return responding;
+    }
     const contacts: Contact[] = [];
     for (let count = 0; count < urls.length; count++) {
       const contact = await call(urls[this.#turn++ % urls.length] ?? "");
@@ -181,6 +190,20 @@ export class PeerExchange {
       return releasedPeer(desired, apiUrl, await callServer<ClusterInfo>({ apiUrl, caPem: tls.caPem }, "info"));
     }
   }
+}
+
+function isDistrust(error: unknown): boolean {
+  return isCertificateFailure(error) || (error instanceof HttpFailure && error.statusCode === 403);
+}
+
+/** `etcd-ca` may have been replaced alone. A member receives it from the others, but a join already needs it. */
+function withOtherStoreCa({ membership }: DesiredHost, own: HostReport | undefined, contacts: readonly Contact[]) {
+  const fingerprint = own?.keyFingerprints["etcd-ca"];
+  if (membership.kind !== "joining" || fingerprint === undefined) return undefined;
+  const differing = contacts.find(
+    ({ report }) => report?.hasQuorum && report.keyFingerprints["etcd-ca"] !== fingerprint,
+  );
+  return differing?.peer.endpoint.apiUrl;
 }
 
 /** What can be known of a server of 0.2.0, which has only /v1/info. It lists the servers only while it has a quorum. */

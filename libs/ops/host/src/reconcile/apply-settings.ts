@@ -52,8 +52,22 @@ export async function settingsAfter(
   }
 }
 
+type FileSource = Pick<SettingsSource, "files" | "fetchFile">;
+
+/** The settings of a server that is about to join. Even fixed ones may change, because it gets a new store. */
+export async function adoptedSettings(
+  { settings }: DesiredHost,
+  { names, values }: { readonly names: readonly SettingName[]; readonly values: SharedSettings },
+  source: FileSource,
+): Promise<HostSettings> {
+  await source.files.keepCopies();
+  const given: Record<string, string | readonly string[]> = {};
+  for (const name of names) given[name] = await localValue(name, values, source);
+  return { values: mergeSettings(undefined, { ...settings.values, ...given }), shared: values };
+}
+
 /** An empty value resets the setting. */
-async function localValue(name: SettingName, shared: SharedSettings, { files, fetchFile }: SettingsSource) {
+async function localValue(name: SettingName, shared: SharedSettings, { files, fetchFile }: FileSource) {
   if (!isFileSetting(name)) return shared[name] ?? "";
   const paths: string[] = [];
   for (const digest of settingList(shared, name)) {

@@ -3,7 +3,7 @@ import { assertDefined, assertNever } from "@triarch/base";
 import { localVirtualIpError, setStoreAside, writeStoreTag, type SharedFiles } from "@triarch/data-dir";
 import type { DesiredHost, HostAction } from "@triarch/host-plan";
 import type { Machine } from "../machine/machine.ts";
-import { settingsAfter } from "./apply-settings.ts";
+import { adoptedSettings, settingsAfter } from "./apply-settings.ts";
 import type { Credentials } from "./credentials.ts";
 import type { Observation } from "./observer.ts";
 import type { ProcessGroups } from "./process-groups.ts";
@@ -24,6 +24,8 @@ export async function execute(
 ): Promise<void> {
   const { machine, groups, credentials, files, say } = executor;
   const { name } = desired;
+  const { network } = machine;
+  const fetchFile = network && ((digest: string) => network.fetchFile(digest));
   const storeFolder = (): string =>
     assertDefined(
       machine.topology.masters.find((master) => master.name === name),
@@ -56,10 +58,9 @@ export async function execute(
       return changeMember(machine.topology, url, action, desired.endpoint.peerUrl, { isStandby });
     }
     case "apply-settings": {
-      const { network } = machine;
       const settings = await settingsAfter(desired, action.target, {
         files,
-        fetchFile: network && ((digest) => network.fetchFile(digest)),
+        fetchFile,
         validateVirtualIp: (next) => network?.validateVirtualIp(next) ?? Promise.reject(localVirtualIpError()),
       });
       await machine.record(name, { settings });
@@ -67,6 +68,11 @@ export async function execute(
       if (settings.trial !== undefined) say("restarting components with new settings");
       return;
     }
+    case "adopt-settings":
+      await machine.record(name, { settings: await adoptedSettings(desired, action, { files, fetchFile }) });
+      return say(
+        `took the cluster's ${action.names.join(", ")}; remove other values from this server's flags and configuration file`,
+      );
     case "restart":
       return machine.installation?.restart(action.version);
     case "confirm-join":

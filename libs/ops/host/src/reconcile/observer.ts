@@ -86,6 +86,7 @@ export class Observer {
       peers: news?.peers,
       notices: news?.notices ?? [],
       isRemoved: news?.isRemoved === true,
+      otherCasAt: news?.otherCasAt,
       quorum: members?.quorum,
       learnerLag: members?.lag,
       isApiReady: isReady,

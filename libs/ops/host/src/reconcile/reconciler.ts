@@ -31,6 +31,12 @@ const busyForMsMax = 30_000;
 const waitingIntervalMs = 1_000;
 /** A host takes at most this many steps in a row before the next one has its turn. */
 const stepsMax = 20;
+const affectingCredentials: readonly HostAction["kind"][] = [
+  "record",
+  "issue-certificates",
+  "apply-settings",
+  "adopt-settings",
+];
 
 export interface ReconcilerOptions {
   readonly machine: Machine;
@@ -169,7 +175,8 @@ export class Reconciler {
       const observation = await this.#observer.observe(desired, await this.#period);
       const keys = await this.#syncKeys(desired, observation);
       if (keys.hasChanged && step < stepsMax) continue;
-      const view = { desired, observed: observation.observed, nowMs: Date.now() };
+      const own = { inEffect: await files.shared(desired.settings.values), keyring: this.#keys.installed?.keyring };
+      const view = { desired, observed: { ...observation.observed, ...own }, nowMs: Date.now() };
       const { actions, state } = planHost(desired, view.observed, view.nowMs);
       const isRepeated = JSON.stringify(actions) === previous;
       previous = JSON.stringify(actions);
@@ -183,8 +190,7 @@ export class Reconciler {
           prefix,
         );
         if (error !== undefined) failures.push({ action: action.kind, error });
-        if (action.kind === "record" || action.kind === "issue-certificates" || action.kind === "apply-settings")
-          this.#period = undefined;
+        if (affectingCredentials.includes(action.kind)) this.#period = undefined;
       }
       if (actions.length > 0 && failures.length === 0 && !isRepeated && step < stepsMax) continue;
       const problems = [

@@ -12,7 +12,6 @@ import {
   hostPaths,
   isDnsName,
   mergeSettings,
-  noMemberState,
   requireDataDirectory,
   requireFiles,
   writeHostSpec,
@@ -23,19 +22,18 @@ import {
 import { isEnabled, isList, setting, settingList, settingNames, settingTable, type Settings } from "@triarch/host-plan";
 import { messageOf, OperationError, usageError } from "@triarch/operation";
 import { SupervisorClient } from "@triarch/supervisor";
-import { callServer, discoverCa, whenAvailable } from "../join/join-client.ts";
+import { callServer, contactTimeoutMs, discoverCa, whenAvailable } from "../join/join-client.ts";
 import type { JoinRequest, JoinResponse } from "../join/protocol.ts";
 import { requirePassed } from "../machine/check.ts";
 import { checkPorts, checkSystem, detectAddress, isOwnAddress } from "../machine/checks.ts";
 import { checkSurroundings } from "../machine/environment-checks.ts";
 import { withDetectedRuntime } from "../machine/cri-checks.ts";
+import { requireServed } from "../virtual-ip/link.ts";
 import { requireHoldable, requireUnused } from "../virtual-ip/validate.ts";
 import type { HostOptions } from "./host-options.ts";
 import { InstalledHost } from "./installed-host.ts";
+import { prepareRejoin } from "./rejoin.ts";
 import type { HostContext } from "./run-host.ts";
-
-/** How long a first join waits for the server that --join names. */
-const contactTimeoutMs = 15_000;
 
 /** @throws OperationError that names the cause and the remedy */
 export async function enroll(options: HostOptions, context: HostContext): Promise<InstalledHost> {
@@ -184,6 +182,7 @@ async function reopen(host: InstalledHost, options: HostOptions, context: HostCo
     requested !== undefined || (spec.addressHistory?.isLocal === true && !(await isOwnAddress(spec.address)));
   await (isMoving ? requireFiles(settings) : preflight({ ...spec, settings }, paths, context));
   if (settings["virtual-ip"] !== spec.settings["virtual-ip"]) await requireUnused({ ...spec, settings }, paths.pki);
+  if (settings["bind-address"] !== spec.settings["bind-address"]) requireServed({ ...spec, settings });
   const addressHistory =
     requested === undefined
       ? spec.addressHistory
@@ -191,7 +190,7 @@ async function reopen(host: InstalledHost, options: HostOptions, context: HostCo
   const isNew = spec.store !== undefined && spec.storeState === undefined && hasNeverStarted(paths, [paths.store]);
   const next = { ...spec, settings, addressHistory, ...(isNew ? { storeState: "new" as const } : {}) };
   if (JSON.stringify(next) !== JSON.stringify(spec)) await host.update(next);
-  if (options.rejoin) await prepareRejoin(host, context);
+  if (options.rejoin) await prepareRejoin(host, options, context);
   else if (isEnabled(settings, "standby") !== isEnabled(spec.settings, "standby"))
     context.say(
       "warning: --standby takes effect at the next --rejoin; `triarch member promote` gives a standby a vote",
@@ -226,18 +225,4 @@ async function registerAgain(host: InstalledHost, options: HostOptions): Promise
   if (token === undefined) return;
   await host.call("join", { role: "agent", address: host.spec.address, token: token.bootstrap.token });
   host.mustConfirm = true;
-}
-
-/** Prepares a server to join as a new, empty member, after a restore, a recovery or its removal. */
-async function prepareRejoin(host: InstalledHost, context: HostContext): Promise<void> {
-  const { spec } = host;
-  const servers = await whenAvailable({ ...context, timeoutMs: contactTimeoutMs }, () => host.fetchServers());
-  const isStandby = spec.learner === true && spec.staysLearner === true;
-  if (isStandby || servers.some(({ name }) => name === spec.name)) {
-    return context.say(
-      `--rejoin has no effect: ${spec.name} is a member; to discard its store, run \`triarch member remove ${spec.name}\` first`,
-    );
-  }
-  const staysLearner = isEnabled(spec.settings, "standby") || undefined;
-  await host.update({ ...noMemberState, staysLearner, servers, store: undefined, joining: undefined });
 }

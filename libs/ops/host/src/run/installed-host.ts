@@ -41,8 +41,8 @@ export class InstalledHost {
   constructor(paths: HostPaths, spec: HostSpec, joinUrl?: string) {
     this.paths = paths;
     this.#spec = spec;
-    this.mustConfirm = spec.joining === true;
-    this.joinUrl = joinUrl;
+    this.mustConfirm = spec.joining === true || spec.nextStart?.mustConfirm === true;
+    this.joinUrl = joinUrl ?? spec.nextStart?.joinUrl;
   }
 
   get spec(): HostSpec {
@@ -73,6 +73,17 @@ export class InstalledHost {
       this.#spec = spec;
       this.#topology = undefined;
     });
+  }
+
+  /** To be called after an enrolment if another process will run the host. */
+  async deferStart(): Promise<void> {
+    const { joinUrl, mustConfirm } = this;
+    if (joinUrl !== undefined || mustConfirm) await this.update({ nextStart: { joinUrl, mustConfirm } });
+  }
+
+  /** To be called while the host is ready. After a failed write, the next call tries again. */
+  async finishStart(): Promise<void> {
+    if (this.#spec.nextStart !== undefined) await this.update({ nextStart: undefined }).catch(() => undefined);
   }
 
   /** Sends a request with this host's credentials to the first server that is available. */

@@ -12,6 +12,7 @@ import { ServiceNotifier } from "../machine/systemd-notify.ts";
 import { PeerExchange } from "../peers/peer-exchange.ts";
 import { supervise } from "../reconcile/supervise.ts";
 import { VirtualIp } from "../virtual-ip/virtual-ip.ts";
+import { ClientAddress } from "./client-address.ts";
 import { hostMachine } from "./host-machine.ts";
 import type { InstalledHost } from "./installed-host.ts";
 import { PortRoutes } from "./port-routes.ts";
@@ -44,6 +45,7 @@ export async function runHost(host: InstalledHost, { signal, say, configFile }: 
   });
   const { supervisor, reconciler } = supervised;
   const watch = new StartWatch(host, supervisor, say);
+  const clientAddress = new ClientAddress(host, virtualIp, say);
   const stop = (): void => void supervisor.stop("requested");
   const stopped = new AbortController();
   if (host.spec.role === "server") void handOverAtShutdown(host, say, stopped.signal);
@@ -53,8 +55,10 @@ export async function runHost(host: InstalledHost, { signal, say, configFile }: 
     await supervisor.open();
     if (signal.aborted) stop();
     signal.addEventListener("abort", stop, { once: true });
-    await reconciler.run(async ([outcome]) => {
+    await reconciler.run(async ([planned]) => {
       await virtualIp.follow();
+      const outcome = planned && (await clientAddress.review(planned));
+      if (outcome?.report.state.kind === "ready") await host.finishStart();
       await watch.afterPass(outcome);
       const state = outcome?.report.state;
       if (state?.kind === "ready") await notifier.update(`${host.spec.role} ${host.spec.name} is ready`, true);

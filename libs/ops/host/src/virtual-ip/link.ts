@@ -3,6 +3,7 @@ import { isIPv6 } from "node:net";
 import type { NetworkInterfaceInfo } from "node:os";
 import { addressBits, canonicalAddress, containsAddress, parseIpRange } from "@triarch/apimachinery";
 import { bindAddress, isLoopback, type HostOutline } from "@triarch/data-dir";
+import { setting } from "@triarch/host-plan";
 import { usageError } from "@triarch/operation";
 
 export interface Link {
@@ -26,8 +27,7 @@ export function findLink(address: string, host: HostOutline, interfaces: Interfa
   if (isLoopback(host.address)) throw reject(`needs a network, and ${host.name} is on loopback`, proxyRemedy);
   if (isIPv6(address) !== isIPv6(host.address))
     throw reject(`is not of the IP family of ${host.name}, which has ${host.address}`, unusedRemedy);
-  if (!["0.0.0.0", "::"].includes(bindAddress(host)))
-    throw reject(`is not served with --bind-address on ${host.name}`, 'use --advertise-address and --bind-address ""');
+  requireServed(host, address);
   const subnet = assigned.find(({ cidr }) => containsAddress(cidr, address));
   if (subnet === undefined) {
     const own = assigned.find((info) => info.address === host.address)?.cidr;
@@ -39,6 +39,15 @@ export function findLink(address: string, host: HostOutline, interfaces: Interfa
   const device = subnet.label.replace(/:.*/, "");
   if (/^[0:]+$/.test(subnet.mac)) throw reject(`is on ${device}, which has no ARP or NDP`, proxyRemedy);
   return { device, mac: subnet.mac };
+}
+
+/** @throws OperationError "usage" if the server has a virtual IP and listens on one other address only */
+export function requireServed(host: HostOutline, address = setting(host.settings, "virtual-ip")): void {
+  if (host.role !== "server" || address === "" || ["0.0.0.0", "::"].includes(bindAddress(host))) return;
+  throw usageError(
+    `--virtual-ip ${address} is not served with --bind-address on ${host.name}`,
+    'use --advertise-address and --bind-address ""',
+  );
 }
 
 /** The form in which the holder assigns it. With no subnet of its own, it is never the source of a connection. */

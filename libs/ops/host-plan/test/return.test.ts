@@ -1,0 +1,81 @@
+import t from "tap";
+import { addHost } from "./simulation/accidents.ts";
+import { observe, peerOf } from "./simulation/observe.ts";
+import { Simulation } from "./simulation/simulate.ts";
+import { planHost } from "../src/host/plan-host.ts";
+import type { ActiveMembership, DesiredHost } from "../src/model/desired.ts";
+import type { ObservedHost, Peer } from "../src/model/observed.ts";
+import type { Settings } from "../src/settings/settings.ts";
+
+const simulation = new Simulation(1, {});
+const { world } = simulation;
+for (const name of ["s1", "s2"]) addHost(world, name, "server");
+for (let round = 0; round < 20; round++) simulation.round({ boots: true });
+const [first, second] = [world.machines[0]!, world.machines[1]!];
+const running = observe(world, second).observed;
+const stopped = {
+  ...running,
+  isApiReady: false,
+  groups: { ...running.groups, master: "absent", control: "absent" },
+} as const;
+const joining = { kind: "joining" } as const;
+
+/** The plan of s2 while its master is stopped. */
+function planOf(desired: Partial<DesiredHost>, observed: Partial<ObservedHost> = {}, peer: Partial<Peer> = {}) {
+  const peers = [{ ...peerOf(world, first), ...peer }];
+  return planHost({ ...second.desired, ...desired }, { ...stopped, peers, ...observed }, world.nowMs);
+}
+
+t.test("--rejoin applies to one removal, and never to a later one", async (t) => {
+  const membership = { kind: "removed", cause: "member removed" } as const;
+  t.match(planOf({ membership }).state, { kind: "refused" });
+  t.strictSame(planOf({ membership, mayRejoin: true, settings: { values: { standby: "true" } } }).actions, [
+    { kind: "record", change: { mayRejoin: undefined, membership: { kind: "joining", staysLearner: true } } },
+  ]);
+  t.match(planOf({ mayRejoin: true }).actions, [{ change: { mayRejoin: undefined }, announcement: /no effect/ }]);
+  t.same(planOf({ mayRejoin: true }, { quorum: undefined }).actions, [{ kind: "run", group: "master" }]);
+});
+
+t.test("a returning server takes the keys and the changes that it has missed, and keeps its other flags", async (t) => {
+  const shared: Settings = { "encryption-provider-config": "sha256:a", "oidc-client-id": "old" };
+  const values = { ...shared, "encryption-provider-config": "sha256:b", timing: "fast" };
+  const inEffect = { ...shared, "oidc-client-id": "new" };
+  const actionsOf = (isOnTrial: boolean) =>
+    planOf(
+      { membership: joining, settings: { values, shared } },
+      { inEffect: values },
+      { settings: { inEffect, shared, isOnTrial } },
+    ).actions;
+  t.same(actionsOf(false), [
+    { kind: "adopt-settings", names: ["encryption-provider-config", "oidc-client-id"], values: inEffect },
+  ]);
+  t.same(actionsOf(true), [], "but none that may be rolled back");
+});
+
+t.test("a standby follows a restore as a standby", async (t) => {
+  const membership = { ...(second.desired.membership as ActiveMembership), isLearner: true, staysLearner: true };
+  const incarnation = { ...first.desired.incarnation, number: 1, storeId: "restored", admitted: ["s2"] };
+  t.match(planOf({ membership }, {}, { incarnation }).actions, [
+    { change: { membership: { kind: "joining", staysLearner: true } } },
+  ]);
+});
+
+t.test("a new member starts only with the cluster's keyring", async (t) => {
+  const membership = { ...(second.desired.membership as ActiveMembership), isLearner: true, store: "tagged" } as const;
+  const store = { ...stopped.store, hasLog: false, tag: { ...stopped.store.tag!, phase: "blank" } } as const;
+  const actionsOf = (keyring: string) =>
+    planOf({ membership }, { store, keyring, quorum: undefined }, { installed: { keyring: "current" } }).actions;
+  t.same(actionsOf("old"), []);
+  t.same(actionsOf("current"), [{ kind: "run", group: "master" }]);
+});
+
+t.test("a server that is shut out by other CAs names them, whatever its state", async (t) => {
+  const shutOut = { quorum: undefined, otherCasAt: "https://192.0.2.1:6443" };
+  const store = { isUnreachable: false, tag: undefined, hasLog: false, hasDatabase: false };
+  for (const { state } of [
+    planOf({}, shutOut),
+    planOf({ membership: joining }, shutOut),
+    planOf({}, { ...shutOut, store }),
+  ])
+    t.match(state, { kind: "blocked", message: "other CAs", remedy: "--rejoin --join https://192.0.2.1:6443 --token" });
+});

@@ -1,0 +1,103 @@
+// `--rejoin`: prepares a server to join as a new, empty member, after a restore, a recovery or its removal. Its own CA
+// keys let it in. If the cluster has other CAs by now, a token gets it those.
+import { randomBytes } from "node:crypto";
+import { cp, readFile, rm } from "node:fs/promises";
+import { basename, join } from "node:path";
+import { keyringName, noMemberState, parseKeyring, readKeyring, writeKeyring, type HostSpec } from "@triarch/data-dir";
+import {
+  emptyKeyring,
+  isEmptyKeyring,
+  isEnabled,
+  otherCasObstacle,
+  settingList,
+  withSecretsKeys,
+  type ServerEndpoint,
+} from "@triarch/host-plan";
+import { messageOf, OperationError } from "@triarch/operation";
+import { readOptionalFile, writePrivateFile } from "@triarch/pki";
+import { callServer, contactTimeoutMs, discoverCa, firstAvailable, whenAvailable } from "../join/join-client.ts";
+import type { JoinRequest, JoinResponse, JoinToken } from "../join/protocol.ts";
+import { serverWithOtherCas } from "../peers/other-cas.ts";
+import type { HostOptions } from "./host-options.ts";
+import type { InstalledHost } from "./installed-host.ts";
+import type { HostContext } from "./run-host.ts";
+
+/** @throws OperationError "wrongCluster" | "unavailable", or the reason why a token that is needed was rejected */
+export async function prepareRejoin(host: InstalledHost, options: HostOptions, context: HostContext): Promise<void> {
+  const { spec, paths, joinUrl } = host;
+  const patience = { ...context, timeoutMs: contactTimeoutMs };
+  const apiUrls = [...new Set([joinUrl ?? [], spec.servers.map(({ apiUrl }) => apiUrl)].flat())];
+  const caPem = await readFile(join(paths.pki, "ca.crt"), "utf8");
+  const otherCasAt = await serverWithOtherCas(joinUrl === undefined ? apiUrls : [joinUrl], caPem);
+  let admission: JoinResponse | undefined;
+  try {
+    const token = await options.readToken();
+    if (token !== undefined)
+      admission = await whenAvailable(patience, () => firstAvailable(apiUrls, (url) => requestJoin(host, url, token)));
+  } catch (error) {
+    // A configuration file may still name the token of the first join.
+    if (otherCasAt !== undefined || context.signal.aborted) throw error;
+    context.say(`continuing without the token: ${messageOf(error)}`);
+  }
+  if (admission !== undefined && !isListed(spec, admission.servers)) return takeKeys(host, admission, context);
+  if (otherCasAt !== undefined) {
+    const { code, message, remedy } = otherCasObstacle(spec.name, otherCasAt);
+    const removal = `run \`triarch member remove ${spec.name}\` there, and repeat this command`;
+    throw new OperationError(code, message, { remedy: admission === undefined ? remedy : removal });
+  }
+  // This list has no learners, and may be seconds old. Where it proves nothing, the reconciler reads the members.
+  const servers = await whenAvailable(patience, () => host.fetchServers());
+  if (isListed(spec, servers)) return host.update({ mayRejoin: true });
+  await host.update(spec.learner === true ? { mayRejoin: true, servers } : withoutMember(spec, servers));
+}
+
+function isListed({ name }: HostSpec, servers: readonly ServerEndpoint[]): boolean {
+  return servers.some((server) => server.name === name);
+}
+
+function withoutMember({ settings }: HostSpec, servers: readonly ServerEndpoint[]): Partial<HostSpec> {
+  const staysLearner = isEnabled(settings, "standby") || undefined;
+  return { ...noMemberState, staysLearner, servers, store: undefined, joining: undefined };
+}
+
+async function requestJoin(host: InstalledHost, apiUrl: string, token: JoinToken): Promise<JoinResponse> {
+  const { paths, spec } = host;
+  const { role, name, address, settings } = spec;
+  const server = { apiUrl, caPem: await discoverCa(apiUrl, token.caPin) };
+  // The first server has no secret yet. It is stored before the request, so that the request can be repeated.
+  const secret = (await readOptionalFile(paths.secret)) ?? randomBytes(32).toString("hex");
+  await writePrivateFile(paths.secret, secret);
+  const apiNames = settingList(settings, "tls-san");
+  const request: JoinRequest = {
+    role,
+    name,
+    address,
+    apiNames,
+    secret,
+    keyringVersion: 1,
+    token: token.bootstrap.token,
+  };
+  const response = await callServer<JoinResponse>(server, "join", request);
+  if ([spec.clusterId, spec.incarnation?.clusterId].includes(response.clusterId)) return response;
+  await callServer(server, "abort", { name, secret }).catch(() => undefined); // The reservation also expires.
+  throw new OperationError("wrongCluster", `${apiUrl} belongs to another cluster than ${name}`, {
+    remedy: `to move there, erase this server and its volumes with \`triarch down --data-dir ${paths.root} --delete-data\`, and join without --rejoin`,
+  });
+}
+
+/** It may be interrupted and repeated. The revocations and the keys of Secrets that this server knows are kept. */
+async function takeKeys(host: InstalledHost, admission: JoinResponse, { say }: HostContext): Promise<void> {
+  const { pki } = host.paths;
+  const { [keyringName]: content, ...files } = admission.pki;
+  const received = content === undefined ? emptyKeyring : parseKeyring(content, "the cluster's keyring");
+  const keyring = withSecretsKeys(received, (await readKeyring(pki)).secrets.keys);
+  const kept = `${pki}.before-rejoin-${new Date().toISOString().replaceAll(/[:.]/g, "-")}`;
+  await cp(pki, kept, { recursive: true, dereference: true });
+  // First, so that the old member never starts with the new keys.
+  const { servers, incarnation } = admission;
+  await host.update({ ...withoutMember(host.spec, servers), incarnation, formerServers: [] });
+  await (isEmptyKeyring(keyring) ? rm(join(pki, keyringName), { force: true }) : writeKeyring(pki, keyring));
+  for (const [name, file] of Object.entries(files)) await writePrivateFile(join(pki, basename(name)), file);
+  host.mustConfirm = true;
+  say(`received the cluster's keys; the previous ones are kept in ${kept}`);
+}
