@@ -1,5 +1,6 @@
 // Registers the Node, updates its status and keeps its Lease renewed.
-import type { Node } from "@triarch/apimachinery";
+import { isDeepStrictEqual } from "node:util";
+import type { Node, NodeStatus } from "@triarch/apimachinery";
 import { type Clock, messageOf, type Timers } from "@triarch/base";
 import { ApiError, resourceRefs, type KubeClient } from "@triarch/client";
 import type { Lister } from "@triarch/informer";
@@ -18,6 +19,17 @@ import {
 } from "./node-status.ts";
 
 const retryMs = 1_000;
+/** The Lease is the heartbeat. Each write of a Node costs a backup segment and its upload, so an unchanged one is rare. */
+const unchangedReportIntervalMs = 3_600_000;
+/** After a larger step of the wall clock the status is written again, because its times would be misleading. */
+const clockStepMsMax = 1_000;
+
+interface StatusWrite {
+  readonly sent: NodeStatus;
+  readonly stored: NodeStatus | undefined;
+  readonly nowMs: number;
+  readonly monotonicMs: number;
+}
 
 export interface NodeAgentOptions extends Registration {
   readonly client: KubeClient;
@@ -51,6 +63,7 @@ export class NodeAgent {
     runtimeError: undefined,
   };
   #lastHeartbeatMs: number | undefined;
+  #lastWrite: StatusWrite | undefined;
   #isShuttingDown = false;
   /** The callers of `report` that wait for the next update to begin. */
   #nextReport: PromiseWithResolvers<Node> | undefined;
@@ -69,7 +82,7 @@ export class NodeAgent {
     return this.cached()?.spec?.podCIDR;
   }
 
-  /** Monotonic milliseconds of the last status that the API accepted. */
+  /** Monotonic milliseconds at which the API last had the current status. */
   get lastHeartbeatMs(): number | undefined {
     return this.#lastHeartbeatMs;
   }
@@ -118,7 +131,7 @@ export class NodeAgent {
     const report = this.#nextReport;
     this.#nextReport = undefined;
     try {
-      const written = await this.#putStatus();
+      const written = await this.#putStatus({ isRequired: report !== undefined });
       report?.resolve(written);
       this.#lastHeartbeatMs = clock.monotonicMs();
       return this.#runtime.runtimeError === undefined ? statusPeriodMs : retryMs;
@@ -143,8 +156,8 @@ export class NodeAgent {
     };
   }
 
-  async #putStatus(): Promise<Node> {
-    const { client, nodeName: name, facts, annotations } = this.#options;
+  async #putStatus({ isRequired }: { readonly isRequired: boolean }): Promise<Node> {
+    const { client, clock, nodeName: name, facts, annotations } = this.#options;
     let stored = await this.#find();
     if (stored === undefined) {
       stored = await client.create(resourceRefs.nodes, newNode(this.#statusInput(undefined), this.#options));
@@ -156,10 +169,29 @@ export class NodeAgent {
     if (differs("labels") || differs("annotations")) {
       await client.patch(resourceRefs.nodes, { name }, { metadata }, { type: "merge" });
     }
-    const status = nodeStatus(this.#statusInput(stored));
+    const [input, monotonicMs] = [this.#statusInput(stored), clock.monotonicMs()];
+    if (!isRequired && this.#isCurrent(input, monotonicMs)) return stored;
+    const status = nodeStatus(input);
     const withdrawn = Object.fromEntries(Object.keys(stored.status?.allocatable ?? {}).map((key) => [key, null]));
     const patch = { status: { volumesInUse: null, ...status, allocatable: { ...withdrawn, ...status.allocatable } } };
-    return client.patch<Node>(resourceRefs.nodes, { name }, patch, { type: "strategic", subresource: "status" });
+    const written = await client.patch<Node>(resourceRefs.nodes, { name }, patch, {
+      type: "strategic",
+      subresource: "status",
+    });
+    this.#lastWrite = { sent: status, stored: written.status, nowMs: input.nowMs, monotonicMs };
+    return written;
+  }
+
+  /** Whether the last write is recent, is still stored, and would be the same now except for its time. */
+  #isCurrent(input: NodeStatusInput, monotonicMs: number): boolean {
+    const last = this.#lastWrite;
+    if (last === undefined) return false;
+    const ageMs = monotonicMs - last.monotonicMs;
+    if (ageMs >= unchangedReportIntervalMs || Math.abs(input.nowMs - last.nowMs - ageMs) > clockStepMsMax) return false;
+    return (
+      isDeepStrictEqual(input.previous, last.stored) &&
+      isDeepStrictEqual(nodeStatus({ ...input, nowMs: last.nowMs }), last.sent)
+    );
   }
 
   async #find(): Promise<Node | undefined> {
