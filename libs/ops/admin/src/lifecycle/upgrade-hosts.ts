@@ -1,8 +1,9 @@
 // The hosts as `reviewUpgrade` needs them, from their Host objects and Nodes.
-import type { Node } from "@triarch/apimachinery";
+import type { Node, Secret } from "@triarch/apimachinery";
+import { decodeHostRecord, hostRecordName } from "@triarch/auth";
 import { resourceRefs, type KubeClient } from "@triarch/client";
 import type { HostFacts } from "@triarch/host-plan";
-import { readHosts, type NamedHostStatus } from "../cluster/objects.ts";
+import { ignoreNotFound, readHosts, type NamedHostStatus } from "../cluster/objects.ts";
 import type { LifecycleState } from "./lifecycle-object.ts";
 
 /** @param outdated the servers that run 0.2.0, whose Host objects say only that they are unreachable */
@@ -17,7 +18,7 @@ export async function readUpgradeHosts(
     if (role === "agent") return "agent";
     return memberRole === "learner" || healing?.standbys.some((standby) => standby.name === name) ? "learner" : "voter";
   };
-  return hosts.map((host) => {
+  const facts = hosts.map((host): HostFacts => {
     const { name, state, message, version, installedVersion } = host;
     const known = { name, role: roleOf(host) };
     if (outdated.includes(name)) return { ...known, isReady: true, version: "0.2.0" };
@@ -26,6 +27,23 @@ export async function readUpgradeHosts(
     const problem = isSilent ? "it does not respond" : message;
     return { ...known, isReady: state === "Ready" && !isSilent, version, installedVersion, problem };
   });
+  // An agent of 0.2.0 sends no report, so it has a Node but no Host.
+  const reporting = new Set(hosts.map(({ name }) => name));
+  for (const { metadata: { name = "" } = {} } of nodes.items) {
+    if (reporting.has(name) || !(await isAgent(client, name))) continue;
+    const state = readyNodes.has(name)
+      ? { isReady: true, version: "0.2.0" }
+      : { isReady: false, problem: "it does not respond" };
+    facts.push({ name, role: "agent", ...state });
+  }
+  return facts;
+}
+
+/** False for a Node that did not join through triarch. */
+async function isAgent(client: KubeClient, name: string): Promise<boolean> {
+  const key = { namespace: "kube-system", name: hostRecordName(name) };
+  const secret = await client.get<Secret>(resourceRefs.secrets, key).catch(ignoreNotFound);
+  return decodeHostRecord(secret?.data?.["host"])?.role === "agent";
 }
 
 function isNodeReady({ status }: Node): boolean {
