@@ -52,7 +52,7 @@ export async function changeSettings(
   const change = { changed: differingSettings(settingsOfState(before), settings), settings };
   if (silent.length > 0) progress.note(`no server changes until ${silent.join(", ")} is back or removed`);
   if (!wait) return change;
-  const outcome = await followRollout(object, generation, progress).catch((cause: unknown) => {
+  const outcome = await followRollout(object, { generation, spec: settings }, progress).catch((cause: unknown) => {
     if (!hasFailed(cause, "interrupted")) throw cause;
     throw new OperationError("interrupted", "interrupted", {
       remedy: "the servers continue the change; see `triarch status`",
@@ -100,11 +100,16 @@ function settingsOfState({ generation, spec, rollout }: SettingsState): SharedSe
 }
 
 /** Reports each server's turn as a step. @returns the state in which the rollout has ended */
-async function followRollout(object: SettingsObject, generation: number, progress: Progress): Promise<SettingsState> {
+async function followRollout(
+  object: SettingsObject,
+  { generation, spec }: Pick<SettingsState, "generation" | "spec">,
+  progress: Progress,
+): Promise<SettingsState> {
   const next = (isReached: (rollout: RolloutStatus) => boolean): Promise<SettingsState> =>
     object.until(async (state) => {
-      if (state.generation !== generation) throw changedMeanwhile();
-      return state.rollout.observedGeneration === generation && isReached(state.rollout) ? state : undefined;
+      // A request for an operation or a backup policy raises the generation too.
+      if (differingSettings(state.spec, spec).length > 0) throw changedMeanwhile();
+      return state.rollout.observedGeneration >= generation && isReached(state.rollout) ? state : undefined;
     }, stepMsMax);
   for (;;) {
     const state = await next((rollout) => rollout.turn !== undefined || !isRollingOut(rollout));

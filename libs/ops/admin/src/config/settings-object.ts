@@ -31,12 +31,12 @@ export class SettingsObject {
     return this.until(async (state) => state, requestPatienceMs);
   }
 
-  /** @returns the generation that has `settings`. @throws OperationError if the spec is no longer that of `base` */
+  /** @returns the generation that has `settings`. @throws OperationError if they are no longer those of `base` */
   write(base: SettingsState, settings: SharedSettings): Promise<number> {
     return this.until(async ({ object, generation, spec }) => {
       // This also recognises an earlier attempt whose response was lost.
       if (isDeepStrictEqual(spec, settings)) return generation;
-      if (generation !== base.generation) throw changedMeanwhile();
+      if (!isDeepStrictEqual(spec, base.spec)) throw changedMeanwhile();
       return (await this.#client.update<ClusterObject>(clustersRef, { ...object, spec: { ...object.spec, settings } }))
         .metadata.generation;
     }, requestPatienceMs);

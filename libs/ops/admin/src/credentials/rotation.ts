@@ -16,6 +16,7 @@ import { mayCrossSign } from "@triarch/pki";
 import { clustersRef, readClusterObject } from "../cluster/objects.ts";
 import { readReports } from "../cluster/reports.ts";
 import { renewKubeconfig } from "./kubeconfigs.ts";
+import { followedRotation, progressOf, requestOf, unfinishedRotation } from "./rotation-turn.ts";
 
 export interface RotationOptions {
   /** False returns as soon as the request is stored. */
@@ -31,6 +32,10 @@ export interface RotationOptions {
 const pollMs = 250;
 /** Covers an election, and the first seconds of a cluster. */
 const requestPatienceMs = 30_000;
+/** A request waits behind another rotation for as long as that one advances within this time. */
+const turnPatienceMs = 20_000;
+const turnPollMs = 1_000;
+const defaultTimeoutMs = 600_000;
 const phaseTitles = {
   pending: "Creating the new keys",
   trust: "Trusting the new keys",
@@ -46,7 +51,8 @@ export async function readRotation(cluster: ClusterConnection): Promise<Rotation
 }
 
 /**
- * Continues an unfinished rotation of the same keys. A kubeconfig that names the cluster is renewed on the way.
+ * Continues an unfinished rotation of the same keys, and waits behind one of other keys.
+ * A kubeconfig that names the cluster is renewed on the way.
  * @returns undefined without `wait`
  */
 export async function rotateKeys(
@@ -61,19 +67,19 @@ export async function rotateKeys(
     { trust: 1, issue: 2, none: 3 }[wanted.stopAfter ?? "none"],
   );
   const mustPause = options.wait && (renewed !== undefined || options.afterPhase !== undefined);
-  let id: string | undefined;
+  const stops = mustPause ? stages : [wanted.stopAfter];
+  const id = await requestInTurn(target, { ...wanted, keys }, stops[0], options);
+  if (!options.wait) return undefined;
   let outcome: RotationProgress | undefined;
-  for (const stopAfter of mustPause ? stages : [wanted.stopAfter]) {
+  for (const stopAfter of stops) {
     await using cleanup = new AsyncDisposableStack();
-    const cluster = await openCluster(target);
-    const client = cleanup.adopt(await cluster.connect("triarch-rotation", 5_000), (opened) => opened.close());
-    id ??= await chooseId(cluster, client, { ...wanted, keys }, options);
+    const { client } = await connect(target, cleanup);
     const request = { ...wanted, id, keys, stopAfter };
-    await poll(client, { timeoutMs: requestPatienceMs, signal: options.signal }, (object) => {
-      const spec = { ...object.spec, operations: { ...object.spec?.operations, [rotationOperation]: request } };
-      return client.update<ClusterObject>(clustersRef, { ...object, spec });
-    });
-    if (!options.wait) return undefined;
+    if (stopAfter !== stops[0]) {
+      await poll(client, { timeoutMs: requestPatienceMs, signal: options.signal }, async (object) =>
+        (requestOf(object)?.id ?? id) === id ? writeRequest(client, object, request) : object,
+      );
+    }
     outcome = await follow(client, request, options).catch((cause: unknown) => {
       throw hasFailed(cause, "interrupted")
         ? new OperationError("interrupted", "interrupted", { remedy: continues, cause })
@@ -86,12 +92,53 @@ export async function rotateKeys(
   return outcome;
 }
 
-async function chooseId(
-  cluster: ClusterConnection,
-  client: KubeClient,
-  { keys, stopAfter }: Omit<RotationRequest, "id">,
-  { signal }: RotationOptions,
+async function connect(target: ClusterTarget, cleanup: AsyncDisposableStack) {
+  const cluster = await openCluster(target);
+  const client = cleanup.adopt(await cluster.connect("triarch-rotation", 5_000), (opened) => opened.close());
+  return { cluster, client };
+}
+
+/** The write is conditional on the object in which the turn was free, so it replaces no request. @returns the id */
+async function requestInTurn(
+  target: ClusterTarget,
+  wanted: Omit<RotationRequest, "id">,
+  stopAfter: RotationRequest["stopAfter"],
+  { wait, progress, signal, timeoutMs = defaultTimeoutMs }: RotationOptions,
 ): Promise<string> {
+  await requireServers(await openCluster(target));
+  const deadlineMs = performance.now() + (wait ? timeoutMs : 0);
+  let last: { readonly state: string; readonly sinceMs: number } | undefined;
+  for (;;) {
+    await using cleanup = new AsyncDisposableStack();
+    // The rotation ahead may replace the credentials, so each attempt reads them again.
+    const { cluster, client } = await connect(target, cleanup);
+    const turn = await poll(client, { timeoutMs: requestPatienceMs, signal }, async (object) => {
+      const current = unfinishedRotation(object);
+      if (current === undefined) await requireRotatable(cluster, wanted);
+      else if (current.keys.join() !== wanted.keys.join()) return { ahead: current };
+      const id = current?.id ?? randomUUID();
+      await writeRequest(client, object, { ...wanted, id, stopAfter });
+      return { id };
+    });
+    if (turn.ahead === undefined) return turn.id;
+    const [title, state] = [`the rotation of ${turn.ahead.keys.join(", ")}`, JSON.stringify(turn.ahead)];
+    if (last === undefined && wait) progress.note(`waiting for ${title} to finish`);
+    if (last?.state !== state) last = { state, sinceMs: performance.now() };
+    if (performance.now() > Math.min(deadlineMs, last.sinceMs + turnPatienceMs)) {
+      throw new OperationError("unfinished", `${title} has not finished`, {
+        remedy: "repeat the command that began it; nothing was changed",
+      });
+    }
+    await delay(turnPollMs);
+  }
+}
+
+function writeRequest(client: KubeClient, object: ClusterObject, request: RotationRequest): Promise<ClusterObject> {
+  const spec = { ...object.spec, operations: { ...object.spec?.operations, [rotationOperation]: request } };
+  return client.update<ClusterObject>(clustersRef, { ...object, spec });
+}
+
+async function requireServers(cluster: ClusterConnection): Promise<void> {
   const { reports, outdated } = await readReports(cluster);
   if (outdated.length > 0)
     throw new OperationError(
@@ -101,14 +148,12 @@ async function chooseId(
     );
   if (reports.length === 0)
     throw new OperationError("notRunning", "no server's supervisor responds", { remedy: "see `triarch status`" });
-  const current = progressOf(await poll(client, { timeoutMs: requestPatienceMs, signal }, async (object) => object));
-  if (current !== undefined && current.phase !== "complete" && current.phase !== "rejected") {
-    if (current.keys.join() === keys.join()) return current.id;
-    if (current.phase !== "pending")
-      throw new OperationError("unfinished", `the rotation of ${current.keys.join(", ")} has not finished`, {
-        remedy: "repeat the command that began it; nothing was changed",
-      });
-  }
+}
+
+async function requireRotatable(
+  cluster: ClusterConnection,
+  { keys, stopAfter }: Omit<RotationRequest, "id">,
+): Promise<void> {
   if (keys.includes("secrets") && setting(cluster.settings, "encryption-provider-config") !== "") {
     throw usageError(
       "this cluster's keys for Secrets come from encryption-provider-config",
@@ -121,26 +166,26 @@ async function chooseId(
       "pass --stop-after trust, restart such pods and renew the kubeconfigs, then repeat the command without it",
     );
   }
-  return randomUUID();
 }
 
 /** Shows each phase as a step. */
 async function follow(
   client: KubeClient,
   { id, stopAfter }: RotationRequest,
-  { progress, signal, timeoutMs = 600_000 }: RotationOptions,
+  { progress, signal, timeoutMs = defaultTimeoutMs }: RotationOptions,
 ): Promise<RotationProgress> {
   const isHeld = ({ phase, isPaused }: RotationProgress): boolean =>
     isPaused === true && stopAfter !== undefined && (phase === stopAfter || phase === "issue");
+  let seen: RotationProgress | undefined;
   const next = (isReached: (state: RotationProgress) => boolean) =>
     poll(client, { timeoutMs, signal }, async (object) => {
-      const request = Object(object.spec?.operations?.[rotationOperation]) as Partial<RotationRequest>;
-      if (request.id !== id)
+      const state = followedRotation(object, id, seen);
+      if (state === "replaced")
         throw new OperationError("rejected", "the request has been replaced or dropped", {
           remedy: "repeat the command",
         });
-      const state = progressOf(object);
-      return state?.id === id && isReached(state) ? state : undefined;
+      seen = state ?? seen;
+      return state !== undefined && isReached(state) ? state : undefined;
     });
   let state = await next(() => true);
   while (state.phase !== "complete" && !isHeld(state)) {
@@ -165,10 +210,6 @@ async function follow(
 export function describeWait({ waitingFor = [], secrets, phase }: RotationProgress): string {
   if (waitingFor.length > 0) return `waiting for ${waitingFor.map(({ kind, name }) => `${kind} ${name}`).join(", ")}`;
   return secrets === undefined || phase !== "issue" ? "" : `${secrets.rewritten} Secrets encrypted`;
-}
-
-function progressOf(object: ClusterObject | undefined): RotationProgress | undefined {
-  return object?.status?.operations?.progress[rotationOperation] as RotationProgress | undefined;
 }
 
 /** Reads the Cluster object until `probe` returns a value, through conflicts and unavailable servers. */
