@@ -42,9 +42,9 @@ interface Options extends ComponentFlags, RuntimeFlags {
   readonly maxPods: string;
   readonly clusterDns?: string;
   readonly clusterDomain: string;
-  readonly statusPeriod: string;
-  readonly leasePeriod: string;
-  readonly leaseDuration: string;
+  readonly statusPeriod: number;
+  readonly leasePeriod: number;
+  readonly leaseDuration: number;
 }
 
 const command = componentCommand({ name: "kubelet", description: "runs the pods of one node", healthPort: 10_248 })
@@ -77,9 +77,9 @@ const command = componentCommand({ name: "kubelet", description: "runs the pods 
   .option("--cni-plugin-dir <folder>", "where the CNI plugins are", findCniPluginDir())
   .option("--cluster-dns <ip>", "name server of pods; without it they use the node's")
   .option("--cluster-domain <domain>", "domain of Services", "cluster.local")
-  .option("--status-period <seconds>", "time between node status heartbeats", "10")
-  .option("--lease-period <seconds>", "time between renewals of the node's lease", "2")
-  .option("--lease-duration <seconds>", "age at which the lease counts as expired", "8")
+  .option("--status-period <seconds>", "time between checks of the node status", secondsFlag, 10)
+  .option("--lease-period <seconds>", "time between renewals of the node's lease", secondsFlag, 2)
+  .option("--lease-duration <seconds>", "age at which the lease counts as expired", secondsFlag, 8)
   .option("--resolv-conf <file>", "resolver file of pods that use the node's DNS (default: /etc/resolv.conf)")
   .option("--node-labels <list>", "labels of a new Node: KEY=VALUE,...", labelsFlag)
   .option("--register-with-taints <list>", "taints of a new Node: KEY[=VALUE]:EFFECT,...", taintsFlag)
@@ -97,6 +97,11 @@ const command = componentCommand({ name: "kubelet", description: "runs the pods 
   )
   .option("--housekeeping-interval <duration>", "time between usage samples (default: 10s)", durationFlag)
   .option("--runtime-request-timeout <duration>", "timeout of each call to the runtime (default: 2m)", durationFlag);
+
+/** A number of seconds, or a duration. */
+function secondsFlag(value: string): number {
+  return durationFlag(Number(value) > 0 ? `${Number(value)}s` : value) / 1000;
+}
 
 function durationOrZeroFlag(value: string): number {
   return value === "0" || parseDurationMs(value) === 0 ? 0 : durationFlag(value);
@@ -146,9 +151,9 @@ async function run(options: Options, { logger, rng, registry, signal, connect }:
         domain: options.clusterDomain,
         ...(options.clusterDns === undefined ? {} : { address: options.clusterDns }),
       },
-      statusPeriodMs: Number(options.statusPeriod) * 1000,
-      leasePeriodMs: Number(options.leasePeriod) * 1000,
-      leaseDurationSeconds: Number(options.leaseDuration),
+      statusPeriodMs: options.statusPeriod * 1000,
+      leasePeriodMs: options.leasePeriod * 1000,
+      leaseDurationSeconds: Math.ceil(options.leaseDuration),
     },
     signal,
   );

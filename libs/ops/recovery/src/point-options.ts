@@ -3,6 +3,7 @@
 import type { RestoreTarget } from "@triarch/archive";
 import { parseDurationMs } from "@triarch/base";
 import { usageError } from "@triarch/operation";
+import { splitTime } from "./time-formats.ts";
 
 export interface PointOptions {
   readonly toTime?: string | undefined;
@@ -26,7 +27,7 @@ export interface ParsedTime {
 
 /** Clocks of different machines may differ by this much. */
 const futureMsMax = 60_000;
-const unitWords = /\s*(?:(s)ec(?:ond)?|(m)in(?:ute)?|(h)(?:ou)?r|(d)ay)s?\b/g;
+const unitWords = /\s*(?:(s)ec(?:ond)?|(m)in(?:ute)?|(h)(?:ou)?r|(d)ay|(w)eek)s?\b/g;
 
 export function systemNow(): Now {
   return { nowMs: Date.now(), zone: Temporal.Now.timeZoneId() };
@@ -48,7 +49,7 @@ export function targetOf(options: PointOptions, now: Now, note: (text: string) =
   return { kind: "time", atMs };
 }
 
-/** Accepts RFC 3339, the same without a zone, a time of today, and "10m ago". @throws OperationError "usage" */
+/** Accepts the formats of time-formats.ts, Unix seconds and "10m ago". @throws OperationError "usage" */
 export function parseTime(input: string, now: Now): ParsedTime {
   const parsed = interpret(input.trim(), now);
   if (parsed.atMs <= now.nowMs + futureMsMax) return parsed;
@@ -61,23 +62,30 @@ function interpret(text: string, { nowMs, zone }: Now): ParsedTime {
     'write it like 2026-12-26T14:03:00Z, "2026-12-26 14:03", 14:03 or "10m ago"',
   );
   if (/ ago$/i.test(text)) {
-    const duration = text.slice(0, -4).toLowerCase().replaceAll(unitWords, "$1$2$3$4").replaceAll(" ", "");
-    const atMs = Math.floor(nowMs - (parseDurationMs(duration) ?? NaN));
+    const atMs = Math.floor(nowMs - spokenDurationMs(text.slice(0, -4)));
     if (!(atMs >= 0)) throw invalid;
     return { atMs, assumption: `"${text}" is ${new Date(atMs).toISOString()}` };
   }
-  const today = Temporal.Instant.fromEpochMilliseconds(nowMs).toZonedDateTimeISO(zone).toPlainDate().toString();
-  const full = /^\d\d:\d\d/.test(text) ? `${today}T${text}` : text;
-  const [, local, offset] =
-    /^(\d{4}-\d\d-\d\d(?:[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?)?) ?(Z|UTC|[+-]\d\d:?\d\d)?$/i.exec(full) ?? [];
+  if (/^@?\d{10}(\.\d+)?$/.test(text)) {
+    const [seconds, fraction = ""] = text.replace("@", "").split(".");
+    const atMs = Number(`${seconds}${fraction.padEnd(3, "0").slice(0, 3)}`);
+    return { atMs, assumption: `"${text}" is taken as Unix seconds: ${new Date(atMs).toISOString()}` };
+  }
+  const parts = splitTime(text);
+  if (parts === undefined) throw invalid;
+  const { date, time, offset, dayOfWeek } = parts;
   let plain: Temporal.PlainDateTime;
   try {
-    plain = Temporal.PlainDateTime.from(local ?? "");
-    if (offset !== undefined)
-      return { atMs: plain.toZonedDateTime(/^[+-]/.test(offset) ? offset : "UTC").epochMilliseconds };
+    const today = Temporal.Instant.fromEpochMilliseconds(nowMs)
+      .toZonedDateTimeISO(offset ?? zone)
+      .toPlainDate();
+    plain = Temporal.PlainDateTime.from(`${date ?? today.toString()}T${time}`);
   } catch {
     throw invalid;
   }
+  if (dayOfWeek !== undefined && dayOfWeek !== plain.dayOfWeek)
+    throw usageError(`the weekday in "${text}" does not match its date`, "correct the date, or omit the weekday");
+  if (offset !== undefined) return { atMs: plain.toZonedDateTime(offset).epochMilliseconds };
   try {
     const zoned = plain.toZonedDateTime(zone, { disambiguation: "reject" });
     const atMs = zoned.epochMilliseconds;
@@ -88,4 +96,15 @@ function interpret(text: string, { nowMs, zone }: Now): ParsedTime {
   } catch {
     throw usageError(`the clocks of ${zone} change around "${text}"`, "add the offset, such as +01:00");
   }
+}
+
+/** "1h30m" or "1 week 2 days". @returns NaN if it is malformed */
+function spokenDurationMs(input: string): number {
+  const compact = input
+    .toLowerCase()
+    .replaceAll(unitWords, "$1$2$3$4$5")
+    // A space between digits stays, so that "1 5m" is not read as 15m.
+    .replaceAll(/(?<=[a-z]) +| +(?=[a-z])/g, "")
+    .replace(/^(\d+)w/, (_, weeks: string) => `${Number(weeks) * 7}d`);
+  return parseDurationMs(compact) ?? NaN;
 }

@@ -1,10 +1,23 @@
 // The schema of a NodePool. docs/guides/node-pools.md explains the fields.
 
+const decimal = "[0-9]{1,7}([.][0-9]+)?";
+/** CEL's durations have no days, so the days are parsed as hours and multiplied. */
+const durationSeconds =
+  "(self.contains('d') ? 24 * duration(self.split('d')[0] + 'h').getSeconds() + " +
+  "duration('0s' + self.split('d')[1]).getSeconds() : duration('0s' + self).getSeconds())";
+/** Node's timers overflow after 24.8 days. */
+const durationDaysMax = 24;
 const duration = (description: string) => ({
   type: "string",
   description,
   maxLength: 20,
-  pattern: "^([1-9][0-9]{0,3}s|[1-9][0-9]{0,3}m|[1-9][0-9]?h){1,3}$",
+  "x-kubernetes-validations": [
+    rule(
+      `self.matches('^(${decimal}d)?(${decimal}(h|m|s|ms))*$') && ` +
+        `[${durationSeconds}].all(s, s >= 1 && s <= ${durationDaysMax * 86_400})`,
+      `must be a duration from 1s to ${durationDaysMax}d, such as 90s, 5m0s, 1.5h or 2d3h`,
+    ),
+  ],
 });
 const size = (description: string) => ({ type: "integer", description, minimum: 0, maximum: 1_000 });
 const dnsLabel = { type: "string", maxLength: 63, pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" };
