@@ -12,9 +12,14 @@ export async function recoveryKeyExportCommand(
   console.log("Keep that file off the servers and apart from the backups: together they rebuild the cluster.");
   if (options.new === true) console.log("Backups and copies of them from before now may need the former key.");
   if (unreached.length > 0) {
-    throw new OperationError("unavailable", `these servers may still have the private half: ${unreached.join("; ")}`, {
-      remedy: `keep the file; they follow once they run this version, which \`triarch recovery-key export ${file}\` confirms`,
-    });
+    throw new OperationError(
+      "unavailable",
+      `these servers have not confirmed it, and may still have the private half: ${unreached.join("; ")}`,
+      {
+        remedy:
+          "keep the file; they follow once they run this version. To confirm that, repeat the command, without --new",
+      },
+    );
   }
   console.log(
     options.keep === true

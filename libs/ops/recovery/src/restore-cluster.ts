@@ -120,9 +120,8 @@ export async function restoreCluster(
     options.copy === true
       ? ["The copy leaves out:", ...[...leftOut, ...editing.report].map((line) => `  ${line}`)]
       : editing.report;
-  return [`Restored into ${workspace.root}.`, ...report.map(printable), nextSteps(target, options.dataDir, kept)].join(
-    "\n",
-  );
+  const next = nextSteps(target, options.dataDir, kept, { isCopy: options.copy === true });
+  return [`Restored into ${workspace.root}.`, ...report.map(printable), next].join("\n");
 }
 
 /** Adds the servers that only the old store knows, if it can still be read. */

@@ -79,11 +79,16 @@ export function loneTarget(kind: "standalone" | "member", members: readonly Init
 }
 
 /** What the operator does after a restore. */
-export function nextSteps({ startCommand, description }: Target, dataDir: string, kept: readonly string[]): string {
+export function nextSteps(
+  { startCommand, description }: Target,
+  dataDir: string,
+  kept: readonly string[],
+  { isCopy = false } = {},
+): string {
   const spec = description?.spec;
   const flags = startCommand.includes("--config") ? "" : ` --data-dir ${dataDir}`;
   const lines = [`Start it with \`triarch ${startCommand}${flags}\`.`];
-  if (spec !== undefined && "role" in spec) {
+  if (spec !== undefined && "role" in spec && !isCopy) {
     lines.push(
       spec.formerServers?.length
         ? "The other servers rejoin by themselves when they reach it, and keep their old stores aside."

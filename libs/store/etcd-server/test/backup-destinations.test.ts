@@ -18,7 +18,7 @@ import { generateAgeKey } from "@triarch/backup";
 import { prefixEnd, utf8, utf8Text } from "@triarch/base";
 import { LocalCluster, until } from "./local-cluster.ts";
 import { startBucket } from "./memory-bucket.ts";
-import { resultFrom, SteppedClock } from "./scheduled-snapshots.ts";
+import { resultFrom, setSchedule, SteppedClock } from "./scheduled-snapshots.ts";
 
 t.setTimeout(110_000);
 t.jobs = 6;
@@ -99,9 +99,9 @@ async function startServer(t: Test) {
   };
 }
 
-const options = { timeout: 100_000 };
+const timeout = 100_000;
 
-t.test("a lost segment or snapshot is reported as a gap, and a new chain starts", options, async (t) => {
+t.test("a lost segment or snapshot is reported as a gap, and a new chain starts", { timeout }, async (t) => {
   await using server = await startServer(t);
   const { directory, catalog, records } = server;
   await server.propose();
@@ -126,7 +126,7 @@ t.test("a lost segment or snapshot is reported as a gap, and a new chain starts"
 
 t.test(
   "a directory that goes away is reported and not created, and nothing is lost when it returns",
-  options,
+  { timeout },
   async (t) => {
     await using server = await startServer(t);
     const { directory, root } = server;
@@ -144,13 +144,13 @@ t.test(
     t.equal((await server.catalog()).windows().length, 1);
     t.equal((await server.records()).gap, undefined);
 
-    await server.put(backupKeys.mount(server.name), { directory, mountPoint: directory });
+    await server.put(backupKeys.mount(server.name, directory), { mountPoint: directory });
     t.match(await server.propose(), { outcome: "rejected", reason: /is not mounted/ }, "a bare mount point");
     t.match(await server.propose({}, true), { outcome: "accepted" }, "unless the operator names it again");
   },
 );
 
-t.test("recovery files follow the ledger, in the directory and in the bucket", options, async (t) => {
+t.test("recovery files follow the ledger, in the directory and in the bucket", { timeout }, async (t) => {
   await using server = await startServer(t);
   const { directory, keyFile, bucket } = server;
   await server.propose({ s3: bucket.location, continuous: undefined });
@@ -178,7 +178,7 @@ t.test("recovery files follow the ledger, in the directory and in the bucket", o
   await t.rejects(reader.recoveryFile(renamed), /another name/);
 });
 
-t.test("what the bucket loses is uploaded again, or else a new chain starts", options, async (t) => {
+t.test("what the bucket loses is uploaded again, or else a new chain starts", { timeout }, async (t) => {
   await using server = await startServer(t);
   const { bucket, directory } = server;
   await server.propose({ s3: bucket.location });
@@ -202,27 +202,31 @@ t.test("what the bucket loses is uploaded again, or else a new chain starts", op
   t.equal(bucket.catalog().windows().length, 2);
 });
 
-t.test("versioned and locked buckets work, and one that rejects multipart uploads is rejected", options, async (t) => {
-  await using server = await startServer(t);
-  const { bucket } = server;
-  const policy = { s3: bucket.location, keepCount: 1 };
-  bucket.mode.deniesMultipart = true;
-  t.match(await server.propose(policy), { outcome: "rejected", reason: /cannot upload/ });
-  Object.assign(bucket.mode, { deniesMultipart: false, isVersioned: true });
-  t.match(await server.propose(policy), { outcome: "accepted", notes: [/versioned.*lifecycle rule/] });
-  bucket.mode.isLocked = true;
-  for (const time of ["first", "second"])
-    t.match(await server.propose(policy), { outcome: "accepted", notes: [/denies deletions/] }, time);
-  await server.restorable("s3://vault");
-  await server.nextSnapshot();
-  await until(async () => (await server.destination("s3://vault"))?.deniesDeletion === true);
-  const revision = await server.archived();
-  await until(async () => server.reaches(bucket.catalog(), revision));
-  await server.restorable("s3://vault");
-  t.equal((await server.records()).last?.error, undefined);
-});
+t.test(
+  "versioned and locked buckets work, and one that rejects multipart uploads is rejected",
+  { timeout },
+  async (t) => {
+    await using server = await startServer(t);
+    const { bucket } = server;
+    const policy = { s3: bucket.location, keepCount: 1 };
+    bucket.mode.deniesMultipart = true;
+    t.match(await server.propose(policy), { outcome: "rejected", reason: /cannot upload/ });
+    Object.assign(bucket.mode, { deniesMultipart: false, isVersioned: true });
+    t.match(await server.propose(policy), { outcome: "accepted", notes: [/versioned.*lifecycle rule/] });
+    bucket.mode.isLocked = true;
+    for (const time of ["first", "second"])
+      t.match(await server.propose(policy), { outcome: "accepted", notes: [/denies deletions/] }, time);
+    await server.restorable("s3://vault");
+    await server.nextSnapshot();
+    await until(async () => (await server.destination("s3://vault"))?.deniesDeletion === true);
+    const revision = await server.archived();
+    await until(async () => server.reaches(bucket.catalog(), revision));
+    await server.restorable("s3://vault");
+    t.equal((await server.records()).last?.error, undefined);
+  },
+);
 
-t.test("nothing is pruned between a hold and the next policy", options, async (t) => {
+t.test("nothing is pruned between a hold and the next policy", { timeout }, async (t) => {
   await using server = await startServer(t);
   const policy = { s3: server.bucket.location, keepCount: 1 };
   await server.propose(policy);
@@ -236,3 +240,19 @@ t.test("nothing is pruned between a hold and the next policy", options, async (t
   await server.nextSnapshot();
   t.same(isKept(), [false, false]);
 });
+
+t.test(
+  "a new leader that has never used the directory does not write into its bare mount point",
+  { timeout },
+  async (t) => {
+    const cluster = await LocalCluster.start(t, 3);
+    const { server, name } = await cluster.leader();
+    const directory = join(t.testdirName, "share");
+    await setSchedule(server, { intervalMs: 3_600_000, directory, keepCount: 5, continuous: false });
+    const { atMs } = await resultFrom(server, 0);
+    await server.put({ key: utf8(backupKeys.mount("", directory)), value: encodeRecord({ mountPoint: directory }) });
+    await cluster.stop(name);
+    t.match(await resultFrom((await cluster.leader()).server, atMs + 1), { error: /is not mounted/ });
+    await cluster.close();
+  },
+);

@@ -1,13 +1,16 @@
-// Keeps backups from going into a bare mount point. Each member records where its directory was when it first used it.
+// Keeps backups from going into a bare mount point. Each member records where its directory was when it was named.
 // From then on it does not create the directory again, and uses it only while that disk or share is mounted.
+// A server that has joined or been restored since then expects it where the leader had it.
 import { mkdir, stat } from "node:fs/promises";
 import { dirname } from "node:path";
 import { BackupError } from "@triarch/backup";
-import { backupKeys, lastSnapshotKey, type LastSnapshot, type MountRecord } from "../policy/records.ts";
+import { backupKeys, type MountRecord } from "../policy/records.ts";
 import { ignoreMissing } from "../storage/archive-folder.ts";
 import { isNetworkMount, isWithin, mountOf, readMounts, resolveExisting, type Mount } from "../storage/mounts.ts";
-import type { BackupOptions } from "./backup-store.ts";
+import { leads, type BackupOptions } from "./backup-store.ts";
 import type { RecordWriter } from "./record-writer.ts";
+
+const anyLeader = "";
 
 export class DirectoryGuard {
   /** Whether the directory was on a network file system at the last check. */
@@ -29,7 +32,9 @@ export class DirectoryGuard {
     const identity = await identityOf(this.#path);
     if (identity !== undefined && identity === this.#verified) return;
     const mounts = await readMounts();
-    const known = this.#recordOf(this.#options.store.member);
+    const { store, installation } = this.#options;
+    const model = this.#path === installation?.directory ? undefined : this.#recordOf(anyLeader);
+    const known = this.#recordOf(store.member) ?? model;
     const accept = `run \`triarch snapshot schedule --directory ${this.#path}\``;
     if (known !== undefined && known.mountPoint !== "/" && !mounts.some(({ point }) => point === known.mountPoint))
       throw new BackupError(`${known.mountPoint} is not mounted; mount it, or ${accept} to use the disk that is there`);
@@ -48,19 +53,17 @@ export class DirectoryGuard {
     const { store, installation } = this.#options;
     const created = await mkdir(this.#path, { recursive: true, mode: 0o700 });
     const mountPoint = await this.#mountPoint(await readMounts());
-    // The record of another directory stays until the policy has been accepted.
-    if (this.#recordOf(store.member) !== undefined) this.#record(mountPoint);
+    this.#record(mountPoint);
     if (created === undefined || mountPoint !== "/" || this.#path === installation?.directory) return [];
     return [`created ${created} on ${store.member}'s system disk; if a disk or share belongs there, mount it first`];
   }
 
-  /** A server that has joined creates it only where the member of the last snapshot had it. */
   async #mayCreate(mountPoint: string): Promise<boolean> {
     const { store, installation } = this.#options;
     if (this.#path === installation?.directory) return true;
     if (this.#recordOf(store.member) !== undefined) return false;
     if (installation === undefined) return true;
-    const model = this.#recordOf(this.#records.get<LastSnapshot>(lastSnapshotKey)?.member ?? "");
+    const model = this.#recordOf(anyLeader);
     return model?.mountPoint === mountPoint && (await identityOf(dirname(this.#path))) !== undefined;
   }
 
@@ -71,13 +74,13 @@ export class DirectoryGuard {
   }
 
   #recordOf(member: string): MountRecord | undefined {
-    const record = this.#records.get<MountRecord>(backupKeys.mount(member));
-    return record?.directory === this.#path ? record : undefined;
+    return this.#records.get<MountRecord>(backupKeys.mount(member, this.#path));
   }
 
   #record(mountPoint: string): void {
-    const record: MountRecord = { directory: this.#path, mountPoint };
-    this.#records.set(backupKeys.mount(this.#options.store.member), record);
+    const { store } = this.#options;
+    for (const member of leads(store) ? [store.member, anyLeader] : [store.member])
+      this.#records.set(backupKeys.mount(member, this.#path), { mountPoint } satisfies MountRecord);
   }
 }
 

@@ -15,7 +15,8 @@ export const backupKeys = {
   leader: `${backupKeyPrefix}leader`,
   /** A restore that does not know the current policy writes it. See `isRetentionHeld`. */
   hold: `${backupKeyPrefix}hold`,
-  mount: (member: string): string => `${backupKeyPrefix}mounts/${member}`,
+  /** The empty name stands for the leader. `directory` is absolute. */
+  mount: (member: string, directory: string): string => `${backupKeyPrefix}mounts/${member}${directory}`,
   check: (member: string): string => `${backupKeyPrefix}checks/${member}`,
   directory: (member: string): string => `${backupKeyPrefix}directories/${member}`,
 } as const;
@@ -83,9 +84,8 @@ export interface DestinationRecord {
   readonly deniesDeletion?: true | undefined;
 }
 
-/** Where a member's directory was when it was first used. */
+/** Where a member's directory was when the operator named it, or else when it was first used. */
 export interface MountRecord {
-  readonly directory: string;
   /** "/" unless the directory is on a disk or share that does not also hold the store. */
   readonly mountPoint: string;
 }

@@ -34,7 +34,7 @@ export interface BackupPolicy extends SnapshotSchedule {
   readonly stopped?: boolean | undefined;
 }
 
-export const intervalMsMin = 10_000;
+const intervalMsMin = 10_000;
 export const keepCountDefault = 24;
 export const intervalMsDefault = 6 * 3_600_000;
 

@@ -43,7 +43,10 @@ export class BackupDirectory {
   async reload(): Promise<StoredFile[]> {
     await this.#guard();
     const known = this.catalog.files();
-    return this.catalog.reconcile(known, await listDirectory(this.path));
+    const listed = await listDirectory(this.path);
+    // A disk that was unmounted during the listing has lost nothing.
+    await this.#guard();
+    return this.catalog.reconcile(known, listed);
   }
 
   /** Leaves a marker by which the other members recognise that they share this directory. */

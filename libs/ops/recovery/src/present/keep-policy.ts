@@ -30,7 +30,7 @@ export function keepPolicy({ found, isWanted, continuesCluster }: PolicyChoice):
     // The restored store begins a history of its own, so what was reported about the destinations no longer holds.
     const kept: readonly string[] = isWanted ? [snapshotScheduleKey, backupKeys.drill, backupKeys.gap] : [];
     for (const key of rows.keys(backupKeyPrefix))
-      if (!kept.includes(key) && !key.startsWith(backupKeys.mount(""))) rows.omit(key);
+      if (!kept.includes(key) && !key.startsWith(backupKeys.mount("", ""))) rows.omit(key);
     // The leader writes the policy in effect to the spec, where the old one could count as an edit.
     for (const [key, cluster] of rows.objects(clusterPrefix))
       rows.putObject(key, { ...cluster, spec: { ...objectAt(cluster, "spec"), backup: undefined } });
