@@ -2,6 +2,7 @@
 import { randomUUID } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import t, { type Test } from "tap";
 import {
   ArchiveReader,
@@ -16,12 +17,19 @@ import {
 } from "@triarch/archive";
 import { generateAgeKey } from "@triarch/backup";
 import { prefixEnd, utf8, utf8Text } from "@triarch/base";
-import { LocalCluster, until } from "./local-cluster.ts";
+import { LocalCluster } from "./local-cluster.ts";
 import { startBucket } from "./memory-bucket.ts";
 import { resultFrom, setSchedule, SteppedClock } from "./scheduled-snapshots.ts";
 
-t.setTimeout(110_000);
+const timeout = 110_000;
+t.setTimeout(timeout);
 t.jobs = 6;
+
+/** Most conditions list a directory, and the controller acts only once a second. */
+async function until(holds: () => Promise<boolean>): Promise<void> {
+  for (const endMs = performance.now() + timeout; !(await holds()); await delay(100))
+    if (performance.now() > endMs) throw new Error(`timed out waiting for ${holds.toString()}`);
+}
 
 /** One member with the files of a supervisor. */
 async function startServer(t: Test) {
@@ -33,7 +41,7 @@ async function startServer(t: Test) {
     directory: join(root, "snapshots"),
     bundleFile: join(root, "bundle.json"),
   };
-  const backupLimits = { cutIntervalMs: 0, directoryAuditMs: 0, bucketAuditMs: 500, extraSnapshotPauseMs: 0 };
+  const backupLimits = { cutIntervalMs: 0, directoryAuditMs: 0, bucketAuditMs: 1_000, extraSnapshotPauseMs: 0 };
   const clock = new SteppedClock();
   const cluster = await LocalCluster.start(t, 1, { installation, backupLimits, clock });
   const { server, name } = await cluster.leader();
@@ -98,8 +106,6 @@ async function startServer(t: Test) {
     },
   };
 }
-
-const timeout = 100_000;
 
 t.test("a lost segment or snapshot is reported as a gap, and a new chain starts", { timeout }, async (t) => {
   await using server = await startServer(t);

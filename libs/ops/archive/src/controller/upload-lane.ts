@@ -21,6 +21,10 @@ export class UploadLane {
     this.#retryMsMax = retryMsMax;
   }
 
+  get isBusy(): boolean {
+    return this.#running !== undefined;
+  }
+
   /** Runs the task soon, unless a retry is already waiting. */
   request(): void {
     if (this.#retry === undefined) void this.runNow();

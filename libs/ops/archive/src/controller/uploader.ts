@@ -51,7 +51,10 @@ export class Uploader {
       audit: lane((remote) => this.#audit(remote), 10_000),
       deletions: lane((remote) => this.#prune(remote), 300_000),
     };
-    this.#auditTimer = context.timers.every(context.limits.bucketAuditMs, () => this.#lanes.audit.request());
+    this.#auditTimer = context.timers.every(context.limits.bucketAuditMs, () => {
+      // Otherwise a listing that takes longer than the interval would repeat for ever, and `upload` waits for it.
+      if (!this.#lanes.audit.isBusy) this.#lanes.audit.request();
+    });
     this.#requestUploads();
   }
 
