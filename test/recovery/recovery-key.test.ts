@@ -67,9 +67,8 @@ t.test("the recovery key", { timeout, skip: await needsKubectl() }, async (t) =>
   await step("only an administrator exports it, and it then leaves the server", async (t) => {
     const { caPem, clientCertificatePem, clientKeyPem } = await loadKubeconfig(file("vera"));
     const tls = { caPem: caPem!, certificatePem: clientCertificatePem!, keyPem: clientKeyPem! };
-    await t.rejects(callPeer(`https://${server.address}:6443`, tls, "recovery-key", {}, patienceMs), {
-      statusCode: 403,
-    });
+    const request = callPeer(`https://${server.address}:6443`, tls, "recovery-key", {}, patienceMs);
+    t.match(await request.catch((error: unknown) => error), { statusCode: 403 });
     t.match(await attempt("recovery-key export data/key"), { exitCode: 2, stderr: /lost with the data directory/ });
     t.match(await attempt("recovery-key export missing/key"), { exitCode: 1, stderr: /nothing was changed/ });
     t.match(await attempt("recovery-key export carol"), { exitCode: 1, stderr: /exists/ });

@@ -14,6 +14,7 @@ import {
   type Keyring,
   type SecretsKeys,
 } from "@triarch/host-plan";
+import { encodeLedger, readLedger } from "@triarch/pki";
 import { bundledKeyring, readManifest } from "./bundle.ts";
 import { keyringOfCopy } from "./copy/copy-configuration.ts";
 import { importPki } from "./import-pki.ts";
@@ -80,9 +81,15 @@ export async function restoredKeys(
   const remove: string[] = [];
   if (!isEmptyKeyring(keyring)) files.set(`pki/${keyringName}`, JSON.stringify(keyring));
   else if (existsSync(join(pki, keyringName))) remove.push(`pki/${keyringName}`);
-  // Named by its content, so that a second restore before the next start does not replace it.
-  const ledger = attachments.get("pki/ledger.json");
-  if (ledger !== undefined) files.set(`pki/ledger.d/restored-${hash("sha256", ledger).slice(0, 12)}.json`, ledger);
+  // The revocations belong to the CAs, wherever those come from.
+  const importedLedger = pkiDir === undefined ? [] : await readLedger(pkiDir, 0);
+  for (const ledger of [
+    attachments.get("pki/ledger.json"),
+    importedLedger.length > 0 ? encodeLedger(importedLedger) : undefined,
+  ]) {
+    // Named by its content, so that a second restore before the next start does not replace it.
+    if (ledger !== undefined) files.set(`pki/ledger.d/restored-${hash("sha256", ledger).slice(0, 12)}.json`, ledger);
+  }
   const ownConfiguration = exported === undefined ? flag : undefined;
   if (options.newCredentials === true) {
     const issued = (await readdir(pki).catch(() => [])).filter((name) => /\.(crt|key)$/.test(name));

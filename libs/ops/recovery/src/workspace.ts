@@ -5,7 +5,7 @@ import { join, relative, resolve } from "node:path";
 import { finishReplacement, replacementPaths } from "@triarch/backup";
 import { memberDataDir } from "@triarch/etcd-server";
 import { LevelStoreError, lockLevelDirectory } from "@triarch/store-level";
-import { clusterPaths } from "@triarch/data-dir";
+import { clusterPaths, hostPaths } from "@triarch/data-dir";
 import { OperationError } from "@triarch/operation";
 import { SupervisorClient } from "@triarch/supervisor";
 
@@ -59,8 +59,10 @@ export async function storeFolders(root: string): Promise<readonly string[]> {
 }
 
 async function lockStores(root: string, held: AsyncDisposableStack): Promise<void> {
+  // `triarch down` would also remove a server's pods.
+  const stop = existsSync(hostPaths(root).spec) ? "`systemctl stop triarch-server` or Ctrl-C" : "`triarch down`";
   const running = new OperationError("alreadyRunning", `the cluster in ${root} is running`, {
-    remedy: "stop it with `triarch down` first; nothing was changed",
+    remedy: `stop it with ${stop} first; nothing was changed`,
   });
   const supervisor = new SupervisorClient(clusterPaths(root));
   if ((await supervisor.hasLeftOvers()) || (await supervisor.status()) !== undefined) throw running;
