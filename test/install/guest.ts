@@ -13,7 +13,9 @@ export const guestAddress = "10.0.2.15";
 /** For any one step. */
 export const patienceMs = 1_800_000;
 
-const usesKvm = existsSync("/dev/kvm") && process.env["TRIARCH_GUEST_EMULATED"] !== "1";
+/** A container may have the device although its processor has no virtualization. */
+const hasKvm = existsSync("/dev/kvm") && /^flags\b.*\b(vmx|svm)\b/m.test(readFileSync("/proc/cpuinfo", "utf8"));
+const usesKvm = hasKvm && process.env["TRIARCH_GUEST_EMULATED"] !== "1";
 const accelerated = "-accel kvm -cpu host -smp 2";
 /**
  * Emulation is some 25 times slower than the machine, which no timeout allows for. With -icount the guest's clock
