@@ -17,6 +17,9 @@ const drills = [
   "server-loss",
 ];
 
+/** The scheduler and the controllers should act this soon after their server is lost. */
+const takeoverTargetMs = 5_000;
+
 export async function benchDrills(options: {
   readonly rounds: number;
   readonly only: string | undefined;
@@ -51,7 +54,14 @@ export async function benchDrills(options: {
     ];
   });
   const head = ["drill", "passed", "write gap ms", "worst", "new leader ms", "controllers ms", "most failed requests"];
-  return table(head, rows);
+  return [table(head, rows), ...takeoverVerdict(reports)].join("\n");
+}
+
+function takeoverVerdict(reports: readonly DrillReport[]): string[] {
+  const losses = reports.filter(({ drill }) => drill === "server-loss");
+  if (losses.length === 0) return [];
+  const met = losses.filter(({ controllersActMs }) => (controllersActMs ?? Infinity) < takeoverTargetMs);
+  return [`server-loss: controllers acted within ${takeoverTargetMs} ms in ${met.length} of ${losses.length} rounds`];
 }
 
 async function run(cluster: TestCluster, name: string): Promise<DrillReport> {
