@@ -12,6 +12,11 @@ export async function needsContainers(): Promise<string | false> {
   return (await dockerVersion()) === undefined ? "Docker Engine is not reachable" : false;
 }
 
+export async function needsNamespaces(): Promise<string | false> {
+  if (process.platform !== "linux" || process.getuid?.() !== 0) return "network namespaces need root on Linux";
+  return (await hasCommand("ip")) && (await hasCommand("iptables")) ? false : "not installed: iproute2, iptables";
+}
+
 export async function needsKubectl(): Promise<string | false> {
   return (await findKubectl(top)) === undefined ? "there is no kubectl" : false;
 }
