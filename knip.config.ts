@@ -31,6 +31,7 @@ const rootEntries = [
   "tools/{generate,reference}/*.ts",
   "tools/bench/{api/load-process,etcd/store-member,peers/bare-server,raft/raft-member}.ts",
   "tools/monitoring/panels.ts",
+  "tools/test/{nx-plugin.js,package-tests.ts}",
 ];
 
 function packageEntries(folder: string): string[] {

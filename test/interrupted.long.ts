@@ -10,7 +10,13 @@ import { needsKubectl } from "./support/requirements.ts";
 
 t.test("an interrupted test run leaves nothing behind", { skip: await needsKubectl() }, async (t) => {
   const runner = join(top, "tools", "test", "main.ts");
-  const run = startProgram(process.execPath, [runner, "--no-system-packages", "--only", "test/cluster/hollow"]);
+  const run = startProgram(process.execPath, [
+    runner,
+    "--long",
+    "--no-system-packages",
+    "--only",
+    "test/cluster/hollow",
+  ]);
   t.teardown(() => run.signal("SIGTERM"));
   await run.waitForOutput("a hollow cluster comes up with its example", 120_000);
   const [cluster] = await registeredClusters(top);

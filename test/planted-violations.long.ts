@@ -9,7 +9,7 @@ import { runProgram } from "./support/command.ts";
 
 const top = join(import.meta.dirname, "..");
 const copied = [
-  ...["package.json", "nx.json", "eslint.config.js", "tsconfig.json", "tsconfig.base.json"],
+  ...[".gitignore", "package.json", "nx.json", "eslint.config.js", "tsconfig.json", "tsconfig.base.json"],
   ...["tools/test", "tools/lint", "libs/base", "libs/store/raft/package.json", "libs/system/telemetry/package.json"],
 ];
 
@@ -19,6 +19,10 @@ for (const path of copied) await cp(join(top, path), join(scratch, path), { recu
 await writeFileIn(
   "libs/store/raft/src/index.ts",
   `import { assert } from "@triarch/base";\n\nassert(true, "sound");\n`,
+);
+await writeFileIn(
+  "apps/console/tsconfig.json",
+  JSON.stringify({ extends: "../../tsconfig.base.json", files: ["../../libs/base/src/index.ts"] }),
 );
 await linkModules();
 await mkdir(join(scratch, "test"));

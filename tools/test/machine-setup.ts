@@ -14,6 +14,7 @@ import {
   workerPackages,
 } from "@triarch/machine";
 import { ensureClientPrograms } from "./client-programs.ts";
+import type { Requirement } from "./requirements.ts";
 import { triarchProgram } from "./test-clusters.ts";
 
 const engineStopMs = 20_000;
@@ -26,9 +27,14 @@ export interface MachineSetup {
 
 export async function setUpMachine(
   top: string,
-  options: { readonly systemPackages: boolean; readonly long: boolean; readonly say: (line: string) => void },
+  options: {
+    readonly requires: ReadonlySet<Requirement>;
+    readonly systemPackages: boolean;
+    readonly long: boolean;
+    readonly say: (line: string) => void;
+  },
 ): Promise<MachineSetup> {
-  const { say } = options;
+  const { say, requires } = options;
   const undo: (() => Promise<void>)[] = [];
   const attempt = async (what: string, work: () => Promise<string | undefined>): Promise<void> => {
     try {
@@ -40,6 +46,7 @@ export async function setUpMachine(
   };
   const isRoot = process.getuid?.() === 0;
   await attempt("system packages", async () => {
+    if (!requires.has("packages")) return undefined;
     const missing = await missingPackages([...workerPackages, ...testPackages]);
     if (missing.length === 0) return undefined;
     const names = missing.map((systemPackage) => systemPackage.name).join(" ");
@@ -49,7 +56,7 @@ export async function setUpMachine(
     await installPackages(missing);
     return "system packages installed";
   });
-  if (isRoot && (await hasCommand("dockerd"))) {
+  if (requires.has("docker") && isRoot && (await hasCommand("dockerd"))) {
     await attempt("Docker Engine", async () => {
       if ((await dockerVersion()) !== undefined) return undefined;
       const version = await startDockerEngine("/var/log/triarch");
@@ -66,6 +73,7 @@ export async function setUpMachine(
     return undefined;
   });
   await attempt("kubectl and helm", async () => {
+    if (!requires.has("clients")) return undefined;
     for (const line of await ensureClientPrograms(top, options)) say(line);
     return undefined;
   });

@@ -1,107 +1,77 @@
-// `npm test`: prepares the machine, then type check, lint, unit tests of all packages, and the test files under test/;
-// it ends with the line `N passed, N failed, N skipped`. `npm run test:long` (--long) runs test/**/*.long.ts
-// instead. Usage: main.ts [--long] [--only PART] [--no-system-packages]
-import { readdirSync } from "node:fs";
-import { join } from "node:path";
-import { parseArgs } from "node:util";
+// `npm test`, `npm run test:integration` and `npm run test:long`: prepares the machine, runs the suites of suites.ts
+// tier by tier, and ends with the line `N passed, N failed, N skipped`.
 import { setUpMachine } from "./machine-setup.ts";
-import { unitStep, workspaceStep } from "./nx-steps.ts";
-import { runSteps } from "./run-steps.ts";
-import { runTestFile } from "./run-test-file.ts";
-import type { Outcome, Step } from "./step.ts";
+import { readOptions, usage, type Options } from "./options.ts";
+import { count, summary, type Outcome } from "./outcome.ts";
+import { report } from "./report.ts";
+import { Journal } from "./resume.ts";
+import { runCached } from "./run-cached.ts";
+import { interruption, runSteps } from "./run-steps.ts";
+import { splitIntoShards } from "./schedule.ts";
+import { stepsOf, type Step } from "./steps.ts";
+import { suites, top } from "./suites.ts";
 import { takeDownLeftOvers } from "./test-clusters.ts";
 
-const top = join(import.meta.dirname, "..", "..");
-const fileTimeoutMs = 540_000;
-const longFileTimeoutMs = 5_400_000;
-/** These tests have ports or addresses of their own, and spend much of their time waiting. */
-const sharingFiles = /^test\/(clients|api|hosts|recovery)\/(?!int64-snapshot).*\.test\.ts$/;
-
-/** Each uses one core and no port, like the type check and the linter, beside which they run. */
-const computingFiles = /^test\/(fuzz\/|simulation\/|raft-interaction\/|docs\/|dead-code|wording)/;
-
-interface Options {
-  readonly long: boolean;
-  /** Runs only the steps whose name contains this string. Undefined runs all steps. */
-  readonly only: string | undefined;
-  readonly systemPackages: boolean;
-}
-
-function readOptions(): Options {
+function plan(): { options: Options; steps: readonly Step[] } {
   try {
-    const { values } = parseArgs({
-      options: {
-        long: { type: "boolean", default: false },
-        only: { type: "string" },
-        "no-system-packages": { type: "boolean", default: false },
-      },
-    });
-    return { long: values.long, only: values.only, systemPackages: !values["no-system-packages"] };
+    const options = readOptions(process.argv.slice(2));
+    const { tiers, only, shard } = options;
+    const matches = ({ name, suite }: Step): boolean =>
+      only.length === 0 || only.some((part) => name.includes(part) || suite.name.includes(part));
+    const steps = suites
+      .filter(({ tier }) => tiers.includes(tier))
+      .flatMap(stepsOf)
+      .filter(matches);
+    if (steps.length === 0) throw new Error(`no suite or file has "${only.join('" or "')}" in its name`);
+    return { options, steps: splitIntoShards(steps, shard.count)[shard.index - 1] ?? [] };
   } catch (error) {
-    console.error(`error: ${error instanceof Error ? error.message : String(error)}`);
-    console.error("usage: npm test -- [--only PART] [--no-system-packages]");
+    console.error(`error: ${error instanceof Error ? error.message : String(error)}\n${usage}`);
     process.exit(2);
   }
 }
 
-function plan(options: Options): readonly Step[] {
-  const matches = (step: Step): boolean => options.only === undefined || step.name.includes(options.only);
-  const files = readdirSync(join(top, "test"), { recursive: true, encoding: "utf8" }).sort();
-  const ofKind = (ending: string, timeoutMs: number): Step[] =>
-    files.filter((name) => name.endsWith(ending)).map((name) => fileStep(join("test", name), timeoutMs));
-  if (options.long) return ofKind(".long.ts", longFileTimeoutMs).filter(matches);
-  const unit = unitStep(top, options.only);
-  const tests = ofKind(".test.ts", fileTimeoutMs).filter(matches);
-  const checks = [workspaceStep(top, "lint"), workspaceStep(top, "typecheck")].filter(matches);
-  const computing = [...checks, ...tests.filter(({ name }) => computingFiles.test(name))];
-  return [
-    ...computing.map((step) => ({ ...step, sharesMachine: true })),
-    ...(unit === undefined ? [] : [unit]),
-    ...tests.filter(({ name }) => !computingFiles.test(name)),
-  ];
-}
-
-function fileStep(file: string, timeoutMs: number): Step {
-  return {
-    name: file,
-    sharesMachine: sharingFiles.test(file),
-    run: (note, signal) =>
-      runTestFile(file, {
-        cwd: top,
-        timeoutMs,
-        signal,
-        onTest: (name, ok) => note(`${ok ? "ok  " : "FAIL"} ${name}`),
-      }),
-  };
+async function runTiers(steps: readonly Step[], options: Options, signal: AbortSignal): Promise<Outcome[]> {
+  const journal = new Journal();
+  const outcomes = options.resume ? steps.flatMap(({ name }) => journal.passed(name) ?? []) : [];
+  const resumed = new Set(outcomes.map(({ name }) => name));
+  if (options.resume) console.log(`[resume] ${resumed.size} of ${steps.length} steps have already passed`);
+  const run = { cores: options.cores, signal, onOutcome: (outcome: Outcome) => journal.record(outcome) };
+  for (const tier of options.tiers) {
+    const remaining = steps.filter(({ name, suite }) => suite.tier === tier && !resumed.has(name));
+    if (remaining.length === 0 || signal.aborted) continue;
+    const startedAt = performance.now();
+    outcomes.push(...(await (options.cached ? runCached(tier, run) : runSteps(remaining, run))));
+    console.log(`[${tier}] ${Math.round((performance.now() - startedAt) / 1000)} s`);
+  }
+  return outcomes;
 }
 
 async function main(): Promise<void> {
-  const options = readOptions();
-  const steps = plan(options);
-  if (steps.length === 0) {
-    console.error(`error: no step has "${options.only ?? ""}" in its name`);
-    process.exitCode = 2;
+  const { options, steps } = plan();
+  if (options.list) {
+    for (const { name, suite } of steps) console.log([suite.tier, suite.name, name].join("\t"));
     return;
   }
-  const stop = new AbortController();
-  const interrupt = (): void => stop.abort();
-  process.on("SIGINT", interrupt).on("SIGTERM", interrupt).on("SIGHUP", interrupt);
+  const signal = interruption();
   const say = (line: string): void => console.log(`[set-up] ${line}`);
   for (const line of await takeDownLeftOvers(top)) say(line);
-  const machine = await setUpMachine(top, { ...options, say });
-  let outcome: Outcome;
-  let leftOver: readonly string[];
+  const machine = await setUpMachine(top, {
+    requires: new Set(steps.flatMap(({ suite }) => suite.requires)),
+    systemPackages: options.systemPackages,
+    long: options.tiers.includes("long"),
+    say,
+  });
+  let outcomes: readonly Outcome[];
   try {
-    outcome = await runSteps(steps, stop.signal);
+    outcomes = await runTiers(steps, options, signal);
   } finally {
-    leftOver = await takeDownLeftOvers(top);
+    for (const line of await takeDownLeftOvers(top)) console.log(`[clean-up] ${line}`);
     await machine.undo();
   }
-  for (const line of leftOver) console.log(`[clean-up] ${line}`);
-  for (const { name, reason } of outcome.skipped) console.log(`skipped: ${name}${reason === "" ? "" : ` (${reason})`}`);
-  if (stop.signal.aborted) console.log("interrupted: the remaining steps were not run");
-  console.log(`${outcome.passed} passed, ${outcome.failed} failed, ${outcome.skipped.length} skipped`);
-  process.exitCode = outcome.failed > 0 || stop.signal.aborted ? 1 : 0;
+  report(steps, outcomes);
+  if (signal.aborted) console.log("interrupted: the remaining steps were not run");
+  console.log(summary(outcomes));
+  process.exitCode = count(outcomes, "failed") > 0 || signal.aborted ? 1 : 0;
 }
 
 await main();

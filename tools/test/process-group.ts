@@ -7,6 +7,8 @@ export interface GroupOptions {
   readonly timeoutMs: number;
   readonly signal: AbortSignal;
   readonly onStdout?: (text: string) => void;
+  /** Runs when the command has exited, before the rest of its group is killed. */
+  readonly afterExit?: () => Promise<void>;
 }
 
 export interface GroupResult {
@@ -70,6 +72,8 @@ export async function runGroup(file: string, args: readonly string[], options: G
       });
       child.once("close", (code) => resolve(code ?? -1));
     });
+    clearTimeout(timer);
+    await options.afterExit?.();
     return { exitCode, output: tail === "" ? head : `${head}\n[...]\n${tail}`, timedOut };
   } finally {
     clearTimeout(timer);

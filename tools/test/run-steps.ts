@@ -1,42 +1,43 @@
-// Runs the steps in order and prints their results. Consecutive steps that can share the machine run two at a time.
-import { sumOf, type Outcome, type Step } from "./step.ts";
+// Runs steps as the schedule allows, and prints each result when it is known.
+import { count, summary, type Outcome } from "./outcome.ts";
+import { nextJob } from "./schedule.ts";
+import { runStep, type Step } from "./steps.ts";
 
-const sharedMax = 2;
-
-type Print = (line: string) => void;
-
-export async function runSteps(steps: readonly Step[], signal: AbortSignal): Promise<Outcome> {
-  const outcomes: Outcome[] = [];
-  const running = new Set<Promise<void>>();
-  for (const [i, step] of steps.entries()) {
-    const shares = step.sharesMachine === true;
-    while (running.size >= (shares ? sharedMax : 1)) await Promise.race(running);
-    if (signal.aborted) break;
-    const title = `[${i + 1}/${steps.length}] ${step.name}`;
-    if (!shares) {
-      outcomes.push(await runStep(step, title, console.log, signal));
-      continue;
-    }
-    // Printed at the end, so that the lines of two steps do not mix.
-    const lines: string[] = [];
-    const finished = runStep(step, title, (line) => lines.push(line), signal).then((outcome) => {
-      console.log(lines.join("\n"));
-      outcomes.push(outcome);
-      running.delete(finished);
-    });
-    running.add(finished);
-  }
-  await Promise.all(running);
-  return sumOf(outcomes);
+export interface RunOptions {
+  readonly cores: number;
+  readonly signal: AbortSignal;
+  readonly onOutcome?: (outcome: Outcome) => void;
 }
 
-async function runStep(step: Step, title: string, print: Print, signal: AbortSignal): Promise<Outcome> {
-  const startedAt = performance.now();
-  print(title);
-  const outcome = await step.run((line) => print(`      ${line}`), signal);
-  const seconds = ((performance.now() - startedAt) / 1000).toFixed(1);
-  const counts = `${outcome.passed} passed, ${outcome.failed} failed, ${outcome.skipped.length} skipped`;
-  if (outcome.failed > 0) print(outcome.output);
-  print(`      ${outcome.failed > 0 ? "FAILED" : "ok"}: ${counts}, ${seconds} s`);
-  return outcome;
+export async function runSteps(steps: readonly Step[], { cores, signal, onOutcome }: RunOptions): Promise<Outcome[]> {
+  const outcomes: Outcome[] = [];
+  const waiting = new Set(steps);
+  const running = new Map<Step, Promise<void>>();
+  const run = async (step: Step): Promise<void> => {
+    const outcome = await runStep(step, signal);
+    outcomes.push(outcome);
+    running.delete(step);
+    onOutcome?.(outcome);
+    const hasFailed = count([outcome], "failed") > 0;
+    const title = `${hasFailed ? "FAIL" : "ok  "} [${outcomes.length}/${steps.length}] ${step.name}`;
+    console.log(`${title}: ${summary([outcome])}, ${(outcome.durationMs / 1000).toFixed(1)} s`);
+    if (hasFailed) console.log(outcome.output);
+  };
+  while (waiting.size > 0 && !signal.aborted) {
+    const step = nextJob([...waiting], [...running.keys()], cores);
+    if (step === undefined) await Promise.race(running.values());
+    else {
+      waiting.delete(step);
+      running.set(step, run(step));
+    }
+  }
+  await Promise.all(running.values());
+  return outcomes;
+}
+
+/** Aborts when this process is told to stop. */
+export function interruption(): AbortSignal {
+  const stop = new AbortController();
+  for (const name of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(name, () => stop.abort());
+  return stop.signal;
 }

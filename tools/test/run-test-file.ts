@@ -1,60 +1,98 @@
+import { globSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { Parser, type Result } from "tap-parser";
-import { runGroup } from "./process-group.ts";
+import { LeakCheck } from "./leaks.ts";
+import { failure, type Outcome, type TestCase } from "./outcome.ts";
+import { runGroup, type GroupResult } from "./process-group.ts";
 
-/** Each test file is a separate Node process that loads most of the project, so they share a compile cache. */
+/** Each test file is a separate Node process, so they share a cache of stripped types and compiled code. */
 const compileCache = join(import.meta.dirname, "../../node_modules/.cache/triarch");
-
-export interface TestFileResult {
-  readonly file: string;
-  readonly passed: number;
-  readonly failed: number;
-  readonly skipped: readonly { readonly name: string; readonly reason: string }[];
-  /** The file's output, which is shown if it fails. */
-  readonly output: string;
-  readonly durationMs: number;
-}
+const defaultLeakGraceMs = 15_000;
 
 export interface TestFileOptions {
   readonly cwd: string;
   readonly timeoutMs: number;
+  /** How long the file's processes may outlive it. */
+  readonly leakGraceMs?: number;
   /** Stops the file early. The file has its own process group, so the caller must abort this when it is interrupted. */
   readonly signal: AbortSignal;
   /** Called when each top-level test finishes. */
-  readonly onTest?: (name: string, ok: boolean) => void;
+  readonly onTest?: (test: TestCase) => void;
 }
 
 /**
- * Runs one tap test file directly in a new Node process and parses its TAP output. A file that crashes, is killed at
- * `timeoutMs`, or runs no test counts as one failure.
+ * Runs one tap test file in a new Node process and parses its TAP output. A file also fails if it crashes, has not
+ * exited at `timeoutMs`, runs no test, or leaks.
+ *
+ * @param file relative to `cwd`
  */
-export async function runTestFile(file: string, options: TestFileOptions): Promise<TestFileResult> {
+export async function runTestFile(file: string, options: TestFileOptions): Promise<Outcome> {
+  const { cwd, timeoutMs, signal, leakGraceMs = defaultLeakGraceMs } = options;
+  if (signal.aborted) return { name: file, cases: [failure("interrupted")], output: "", durationMs: 0 };
   const startedAt = performance.now();
-  const tops: Result[] = [];
+  const cases: TestCase[] = [];
   const parser = new Parser();
   parser.on("assert", (result: Result) => {
-    tops.push(result);
-    if (!result.skip) options.onTest?.(result.name, result.ok);
+    const test = caseOf(result);
+    cases.push(test);
+    options.onTest?.(test);
   });
-  const args = ["--enable-source-maps", "--disable-warning=ExperimentalWarning", file];
-  const ended = await runGroup(process.execPath, args, {
-    cwd: options.cwd,
-    env: { NODE_COMPILE_CACHE: compileCache, TAP: "1", TAP_TIMEOUT: String(Math.ceil(options.timeoutMs / 1000)) },
-    timeoutMs: options.timeoutMs,
-    signal: options.signal,
+  collectNestedSkips(parser, cases);
+  const leakCheck = new LeakCheck();
+  let leaks: readonly string[] = [];
+  const ended = await runGroup(process.execPath, ["--disable-warning=ExperimentalWarning", file], {
+    cwd,
+    env: {
+      ...leakCheck.env,
+      NODE_COMPILE_CACHE: compileCache,
+      TAP: "1",
+      TAP_TIMEOUT: String(Math.ceil(timeoutMs / 1000)),
+      // tap would remove a `t.testdir()` before the teardown that closes whatever writes to it.
+      TAP_SAVE_FIXTURE: "1",
+    },
+    timeoutMs,
+    signal,
     onStdout: (text) => void parser.write(text),
+    afterExit: async () => {
+      leaks = await leakCheck.finish(signal.aborted ? 0 : leakGraceMs);
+    },
   });
   parser.end();
 
-  let passed = 0;
-  let failed = 0;
-  const skipped: { name: string; reason: string }[] = [];
-  for (const top of tops) {
-    if (top.skip) skipped.push({ name: top.name, reason: typeof top.skip === "string" ? top.skip : "" });
-    else if (top.ok) passed += 1;
-    else failed += 1;
+  const problems = [...exitProblems(ended, cases, timeoutMs), ...leaks, ...removeFixtures(cwd, file)];
+  cases.push(...problems.map(failure));
+  const output = cases.some(({ result }) => result === "failed") ? [ended.output, ...problems].join("\n# ") : "";
+  return { name: file, cases, output, durationMs: performance.now() - startedAt };
+}
+
+function caseOf({ name, ok, skip, time }: Result): TestCase {
+  if (skip) return { name, result: "skipped", skipReason: skip === true ? "" : skip, durationMs: 0 };
+  return { name, result: ok ? "passed" : "failed", durationMs: time ?? 0 };
+}
+
+function collectNestedSkips(parser: Parser, cases: TestCase[]): void {
+  parser.on("child", (child: Parser) => {
+    child.on("assert", (result: Result) => {
+      if (result.skip) cases.push(caseOf(result));
+    });
+    collectNestedSkips(child, cases);
+  });
+}
+
+function exitProblems(ended: GroupResult, cases: readonly TestCase[], timeoutMs: number): string[] {
+  if (ended.timedOut) return [`killed after ${timeoutMs / 1000} s: a test hangs, or has leaked a socket or a timer`];
+  if (cases.some(({ result }) => result === "failed")) return [];
+  if (ended.exitCode !== 0) return [`the file exited with code ${ended.exitCode}`];
+  return cases.length === 0 ? ["the file ran no test"] : [];
+}
+
+/** tap names the folders of `t.testdir()` after the file. @returns what went wrong */
+function removeFixtures(cwd: string, file: string): string[] {
+  try {
+    for (const folder of globSync(`.tap/fixtures/${file.replace(/[^\w.-]+/g, "-")}*`, { cwd }))
+      rmSync(join(cwd, folder), { recursive: true, force: true });
+    return [];
+  } catch (error) {
+    return [`a fixture is still in use; close or unmount it in t.teardown: ${String(error)}`];
   }
-  if (failed === 0 && (ended.exitCode !== 0 || ended.timedOut || passed + skipped.length === 0)) failed = 1;
-  const note = ended.timedOut ? `\n# killed: ran longer than ${options.timeoutMs / 1000} s\n` : "";
-  return { file, passed, failed, skipped, output: `${ended.output}${note}`, durationMs: performance.now() - startedAt };
 }

@@ -1,0 +1,51 @@
+// The runner on small test files that fail or leak on purpose.
+import { randomUUID } from "node:crypto";
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
+import t, { type Test } from "tap";
+import { runCommand } from "@triarch/machine";
+import { summary } from "../../tools/test/outcome.ts";
+import { runTestFile } from "../../tools/test/run-test-file.ts";
+import { processesNaming } from "../support/machine-state.ts";
+import { needsNamespaces } from "../support/requirements.ts";
+import { until } from "../support/until.ts";
+
+async function run(t: Test, body: string, timeoutMs = 60_000) {
+  const source = `const t = require("tap"); t.test("planted", async (t) => { t.pass(); ${body} });`;
+  const cwd = t.testdir({ test: { "planted.cjs": source } });
+  const { signal } = new AbortController();
+  const outcome = await runTestFile("test/planted.cjs", { cwd, timeoutMs, leakGraceMs: 0, signal });
+  return { cwd, counts: summary([outcome]), output: outcome.output };
+}
+
+t.test("a fixture is removed after the teardown", async (t) => {
+  const body = `const dir = t.testdir(); t.teardown(() => require("fs").writeFileSync(dir + "/last", ""));`;
+  const { cwd, counts } = await run(t, body);
+  t.equal(counts, "1 passed, 0 failed, 0 skipped");
+  t.same(readdirSync(join(cwd, ".tap/fixtures")), []);
+});
+
+t.test("a failure and a nested skip are counted", async (t) => {
+  const { counts } = await run(t, `t.fail(); t.test("inner", { skip: "why" }, () => {});`);
+  t.equal(counts, "0 passed, 1 failed, 1 skipped");
+});
+
+t.test("a leaked process fails and is killed", { skip: process.platform !== "linux" && "needs Linux" }, async (t) => {
+  const name = randomUUID();
+  const options = JSON.stringify({ argv0: name, detached: true, stdio: "ignore" });
+  const ran = await run(t, `require("child_process").spawn("sleep", ["60"], ${options}).unref();`);
+  t.match(ran, { counts: "1 passed, 1 failed", output: `(${name} 60): stop it` });
+  await until("its exit", 10_000, async () => (await processesNaming(name)).length === 0 || undefined);
+});
+
+t.test("a leaked socket fails", async (t) => {
+  const { output } = await run(t, `require("net").createServer().listen(0, "127.0.0.1");`, 2_000);
+  t.match(output, "leaked a socket");
+});
+
+t.test("a leaked namespace fails", { skip: await needsNamespaces() }, async (t) => {
+  const name = `leak-${randomUUID()}`;
+  t.teardown(() => runCommand("ip", ["netns", "del", name]));
+  const ran = await run(t, `require("child_process").execSync("ip netns add ${name}");`);
+  t.match(ran, { counts: "1 passed, 1 failed", output: `ip netns del ${name}` });
+});

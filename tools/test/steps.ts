@@ -1,0 +1,46 @@
+// Turns a suite into steps: one for each test file, or one for its command.
+import { delimiter, join, relative } from "node:path";
+import { recordedSeconds } from "./durations.ts";
+import type { Outcome } from "./outcome.ts";
+import { runGroup } from "./process-group.ts";
+import { failAvoidableSkips, isCi } from "./requirements.ts";
+import { runTestFile } from "./run-test-file.ts";
+import type { Job } from "./schedule.ts";
+import { filesOf, top, type Suite } from "./suites.ts";
+
+export interface Step extends Job {
+  readonly suite: Suite;
+}
+
+export function stepsOf(suite: Suite): Step[] {
+  const names = suite.command === undefined ? filesOf(suite) : [suite.name];
+  return names.map((name) => ({
+    name,
+    suite,
+    cores: suite.cores,
+    lane: suite.lane ?? name,
+    expectedSeconds: recordedSeconds(name) ?? (suite.folder ? 1 : (suite.budgetMinutes * 60) / names.length),
+  }));
+}
+
+export async function runStep({ name, suite }: Step, signal: AbortSignal): Promise<Outcome> {
+  const timeoutMs = suite.timeoutMinutes * 60_000;
+  if (suite.command !== undefined) {
+    const startedAt = performance.now();
+    const env = { PATH: [join(top, "node_modules/.bin"), process.env["PATH"]].join(delimiter) };
+    const { exitCode, output } = await runGroup("sh", ["-c", suite.command], { cwd: top, env, timeoutMs, signal });
+    const durationMs = performance.now() - startedAt;
+    const result = exitCode === 0 ? "passed" : "failed";
+    return { name, cases: [{ name, result, durationMs }], output: exitCode === 0 ? "" : output, durationMs };
+  }
+  const { folder = "." } = suite;
+  const outcome = await runTestFile(relative(folder, name), {
+    cwd: join(top, folder),
+    timeoutMs,
+    signal,
+    onTest: (test) => {
+      if (test.result === "failed" || suite.tier === "long") console.log(`     ${test.result}: ${name}: ${test.name}`);
+    },
+  });
+  return { ...(isCi ? failAvoidableSkips(outcome) : outcome), name };
+}
