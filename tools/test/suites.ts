@@ -46,7 +46,7 @@ const packageSuites = workspacePackages(top).map(({ folder, manifest }): Suite =
     requires: usesContainers ? ["packages", "docker"] : ["packages"],
     budgetMinutes: 7,
     timeoutMinutes: 3,
-    cores: 0.66,
+    cores: 1,
     lane: usesContainers ? "containers" : folder,
   };
 });
