@@ -3,11 +3,11 @@ import t from "tap";
 import { resources } from "@triarch/api";
 import { must } from "../support/cluster.ts";
 import { until } from "../support/until.ts";
-import { exerciseWrites, kubectl, runProcedure, scratchCluster } from "./runbook.ts";
+import { exerciseWrites, kubectl, scratchCluster } from "./runbook.ts";
 
 t.setTimeout(400_000);
 const cluster = await scratchCluster(t, 23_200);
-const [DIR, BACKUP] = [cluster.dataDir, cluster.file("s.db")];
+const BACKUP = cluster.file("s.db");
 const shop = (command: string): Promise<string> => kubectl(cluster, `-n shop ${command}`);
 const ownerUid = (): Promise<string> => shop("get deployment web -o jsonpath={.metadata.uid}");
 await cluster.up();
@@ -27,7 +27,8 @@ t.test("a deleted namespace comes back with its owner references repaired", asyn
   await cluster.mustTriarch(["snapshot", "save", BACKUP]);
   await shop("delete namespace shop");
   await kubectl(cluster, "create service nodeport squatter --tcp 80 --node-port 30007");
-  const output = await runProcedure("Restore a namespace", { DIR, BACKUP, NAMESPACE: "shop" });
+  const restore = ["snapshot", "restore", BACKUP, "--namespace", "shop"];
+  const output = (await cluster.mustTriarch([...restore, "--dry-run"])) + (await cluster.mustTriarch(restore));
   t.match(output, /namespaces\/shop created \(dry run\).*namespaces\/shop created\n/s);
   t.match(output, "services/door created; reallocated");
   t.equal(await shop("get service door -o jsonpath={.spec.clusterIP}"), address);
@@ -59,7 +60,7 @@ t.test("an undecodable row of any resource stops no master, and can be found and
     [...keys].sort(),
   );
   await cluster.mustTriarch(["snapshot", "save", BACKUP]);
-  for (const ROW of keys) await runProcedure("Delete an unreadable object", { DIR, ROW });
+  for (const key of keys) must("del", await cluster.etcdctl(["del", key]));
   await exerciseWrites(cluster);
   t.equal(await restarts(), 1);
 

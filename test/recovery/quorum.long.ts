@@ -5,7 +5,7 @@ import { liveRows, memberDataDir, salvageMember } from "@triarch/etcd-server";
 import { nodeWalDisk, openWal, verifyWal } from "@triarch/wal";
 import { openSnapshot } from "@triarch/recovery";
 import { until } from "../support/until.ts";
-import { configMaps, exerciseWrites, kubectl, runProcedure, scratchCluster } from "./runbook.ts";
+import { configMaps, exerciseWrites, kubectl, scratchCluster, whileDown } from "./runbook.ts";
 
 t.setTimeout(600_000);
 const cluster = await scratchCluster(t, 23_400, 3);
@@ -51,7 +51,7 @@ for (const survivor of masters) {
     t.match((await cluster.triarch(["recover", "--yes"])).stderr, "a quorum is intact");
     for (const lost of masters.filter((name) => name !== survivor))
       await rename(join(DIR, lost), cluster.file(`${lost}-${survivor}`));
-    t.match(await runProcedure("Recover the quorum", { DIR }), `rebuilt from ${survivor}`);
+    t.match(await whileDown(cluster, ["recover", "--yes"]), `rebuilt from ${survivor}`);
     t.same(await configMaps(cluster), written);
     await exerciseWrites(cluster);
   });
@@ -60,7 +60,7 @@ for (const survivor of masters) {
 t.test("a power cut leaves a gap in the last write of every WAL", async (t) => {
   await cluster.mustTriarch(["down"]);
   for (const name of masters) await appendWithGap(memberDataDir(join(DIR, name)).log);
-  const output = await runProcedure("Recover the quorum", { DIR });
+  const output = await whileDown(cluster, ["recover", "--yes"]);
   t.equal(output.match(/\.wal is damaged at byte/g)?.length, 3);
   t.same(await configMaps(cluster), written);
   await exerciseWrites(cluster);
@@ -76,7 +76,7 @@ t.test("a master that returns with its old disk is not started on it, and rejoin
     60_000,
     async () => rejoined.exec(await cluster.readText("logs/supervisor.log")) ?? undefined,
   );
-  await runProcedure("Replace a member", { DIR, NAME: "m2" });
+  await cluster.mustTriarch(["member", "replace", "m2"]);
   t.same(await configMaps(cluster), written);
   await exerciseWrites(cluster);
 });

@@ -4,7 +4,7 @@ import { writeFile } from "node:fs/promises";
 import t, { type Test } from "tap";
 import { until } from "../support/until.ts";
 import { callApi, createPki, realPrograms, startKubernetes } from "./real-kubernetes.ts";
-import { exerciseWrites, kubectl, runProcedure, scratchCluster } from "./runbook.ts";
+import { exerciseWrites, kubectl, scratchCluster } from "./runbook.ts";
 
 t.setTimeout(600_000);
 const selector = { matchLabels: { app: "a" } };
@@ -79,13 +79,9 @@ for (const version of ["1.21", "1.34"]) {
       await source[Symbol.asyncDispose]();
 
       t.match((await cluster.triarch(["snapshot", "restore", BACKUP])).stderr, /secrets\/default\/old.*aescbc:first/);
-      await runProcedure("Import a Kubernetes cluster", {
-        DIR: cluster.dataDir,
-        PKI: pki,
-        BACKUP,
-        ENCRYPTION,
-        PORT: "23800",
-      });
+      const shape = "--masters 1 --workers 0 --runtime hollow --base-port 23800".split(" ");
+      await cluster.mustTriarch(["snapshot", "restore", BACKUP, "--pki-dir", pki, ...flags, ...shape]);
+      await cluster.mustTriarch(["up", "--detach", "--no-example"]);
       const restored = { url: "https://127.0.0.1:23800", pki };
       t.match(
         await callApi(restored, "POST", "/apis/authentication.k8s.io/v1/tokenreviews", {

@@ -1,34 +1,13 @@
-// Executes the procedures of docs/guides/recovery-runbook.md as they are written.
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
+// Local clusters for the tests of recovery. procedures.ts executes the runbook on servers.
 import type { Test } from "tap";
-import { triarchProgram } from "../../tools/test/test-clusters.ts";
-import { must, TestCluster, top } from "../support/cluster.ts";
-import { runProgram, startProgram } from "../support/command.ts";
+import { TestCluster } from "../support/cluster.ts";
 
-/** The shell block below each heading that has one. */
-export function runbookProcedures(): ReadonlyMap<string, string> {
-  const sections = readFileSync(join(top, "docs/guides/recovery-runbook.md"), "utf8").split(/^#+ /m);
-  return new Map(
-    sections.flatMap((section) => {
-      const [, heading, script] = /^([^\n]+)\n.*?```sh\n(.*?)```/s.exec(section) ?? [];
-      return heading === undefined || script === undefined ? [] : [[heading, script]];
-    }),
-  );
-}
-
-/** Runs the shell block below a heading, with `variables` in the environment. @returns its standard output */
-export async function runProcedure(heading: string, variables: Readonly<Record<string, string>>): Promise<string> {
-  const script = runbookProcedures().get(heading);
-  if (script === undefined) throw new Error(`the runbook has no procedure "${heading}"`);
-  const prelude = 'triarch() { "$TEST_NODE" "$TEST_TRIARCH" "$@"; }\n';
-  const env = { ...variables, TEST_NODE: process.execPath, TEST_TRIARCH: triarchProgram(top) };
-  if (/^triarch server/m.test(script)) {
-    const server = startProgram("bash", ["-euc", prelude + script], { env });
-    await server.waitForOutput("is ready", 200_000);
-    return server.output();
-  }
-  return must(heading, await runProgram("bash", ["-euc", prelude + script], { env, timeoutMs: 200_000 }));
+/** Runs a command between `down` and `up`, as the runbook's last section says. @returns its standard output */
+export async function whileDown(cluster: TestCluster, args: readonly string[]): Promise<string> {
+  await cluster.mustTriarch(["down"]);
+  const output = await cluster.mustTriarch(args);
+  await cluster.mustTriarch(["up", "--detach", "--no-example"]);
+  return output;
 }
 
 /** A stopped cluster without workers that is removed after the test. */
@@ -36,14 +15,6 @@ export async function scratchCluster(t: Test, basePort: number, masters = 1): Pr
   const cluster = await TestCluster.create({ runtime: "hollow", basePort, masters, workers: 0 });
   t.teardown(() => cluster.destroy());
   return cluster;
-}
-
-/** Starts `triarch server` or `triarch agent`, which runs until `triarch down`. */
-export function startHost({ dataDir }: TestCluster, args: readonly string[]): Promise<void> {
-  return startProgram(process.execPath, [triarchProgram(top), ...args, "--data-dir", dataDir]).waitForOutput(
-    "is ready",
-    200_000,
-  );
 }
 
 /** Runs kubectl with the space-separated arguments. */

@@ -3,9 +3,9 @@ import { copyFile, readdir, readFile, rename, writeFile } from "node:fs/promises
 import { join } from "node:path";
 import t from "tap";
 import { triarchProgram } from "../../tools/test/test-clusters.ts";
-import { top } from "../support/cluster.ts";
+import { must, top } from "../support/cluster.ts";
 import { runProgram } from "../support/command.ts";
-import { configMaps, exerciseWrites, kubectl, runProcedure, scratchCluster } from "./runbook.ts";
+import { configMaps, exerciseWrites, kubectl, scratchCluster, whileDown } from "./runbook.ts";
 
 t.setTimeout(230_000);
 const cluster = await scratchCluster(t, 23_000);
@@ -23,7 +23,9 @@ const withOldKubeconfig = async (): Promise<number> =>
   (await cluster.kubectl(["--kubeconfig", cluster.file("old"), "get", "ns"])).exitCode;
 
 t.test("save, get and diff", async (t) => {
-  await runProcedure("Prepare", { DIR, KEY, BACKUP: bundle });
+  must("keygen", await runProgram(process.execPath, [triarchProgram(top), "snapshot", "keygen", KEY]));
+  await cluster.mustTriarch(["snapshot", "save", bundle, "--bundle", "--key-file", KEY]);
+  await cluster.mustTriarch(["snapshot", "check", bundle, "--key-file", KEY]);
   await writeFile(BACKUP, "older");
   t.match((await cluster.triarch(["snapshot", "save", BACKUP, "--compress"])).stderr, "replaced the existing");
   t.match((await cluster.triarch(["snapshot", "save", BACKUP, "--bundle"])).stderr, "must be encrypted");
@@ -55,7 +57,7 @@ t.test("a running master is protected by its lock alone", async (t) => {
 
 t.test("a restore in place keeps the credentials and changes the member id", async (t) => {
   const [before, signingKey] = [await cluster.status(), await cluster.readText("pki/sa.key")];
-  await runProcedure("Restore in place", { DIR, BACKUP });
+  await whileDown(cluster, ["snapshot", "restore", BACKUP]);
   t.same(await configMaps(cluster), ["kept"]);
   t.equal(await withOldKubeconfig(), 0);
   t.ok((await cluster.readText("pki/sa.key")) === signingKey);
@@ -70,7 +72,7 @@ t.test("repair rebuilds a store with a damaged WAL and keeps the original", asyn
   const damaged = (await readFile(join(DIR, segment))).fill(0xff, 600, 610);
   await writeFile(join(DIR, segment), damaged);
   t.match((await cluster.triarch(["repair"])).stderr, "not confirmed");
-  t.match(await runProcedure("Repair a single server", { DIR }), "is damaged at byte");
+  t.match(await whileDown(cluster, ["repair", "--yes"]), "is damaged at byte");
   t.same(await configMaps(cluster), ["kept", "later"]);
   const kept = (await readdir(DIR)).find((name) => name.startsWith("before-repair")) ?? "";
   t.ok(damaged.equals(await readFile(join(DIR, kept, segment))));
