@@ -56,7 +56,8 @@ export async function requireNoQuorum(access: AdminAccess): Promise<void> {
   const member = await memberWithQuorum(access);
   if (member === undefined) return;
   throw new OperationError("quorumIntact", `${member.name} has a quorum, so no recovery is needed`, {
-    remedy: "replace a lost member with `triarch member replace`, or `triarch server --rejoin`; nothing was changed",
+    remedy:
+      "start the lost server, or run `triarch member remove NAME` and join a new one; a local cluster has `triarch member replace`; nothing was changed",
   });
 }
 
