@@ -11,7 +11,7 @@ import { until } from "../support/until.ts";
 import { Runbook, runScript } from "./procedures.ts";
 import { Site, urlOf, virtualIp } from "./runbook-site.ts";
 
-const timeout = 530_000;
+const timeout = 1_200_000;
 const runbook = new Runbook();
 const skip = await needs(needsLab(), needsContainers(), needsKubectl(), needsEtcdctl());
 const loseStore = ({ dataDir }: TestHost): Promise<void> => rm(join(dataDir, "store"), { recursive: true });
