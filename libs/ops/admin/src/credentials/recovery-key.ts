@@ -10,6 +10,7 @@ import type { ClusterConnection } from "@triarch/data-dir";
 import { callPeer } from "@triarch/host";
 import { emptyKeyring, withRecoveryKey, type RecoveryKey } from "@triarch/host-plan";
 import { messageOf, OperationError, usageError } from "@triarch/operation";
+import { HttpFailure } from "@triarch/supervisor";
 import { readRecords } from "../snapshots/schedule.ts";
 
 export interface RecoveryExportOptions {
@@ -130,7 +131,8 @@ async function exchange({ servers, adminTls }: ClusterConnection, offered: Recov
       );
       merged = withRecoveryKey(merged, key);
     } catch (error) {
-      unreached.push(`${name}: ${messageOf(error)}`);
+      const isOutdated = error instanceof HttpFailure && error.statusCode === 404;
+      unreached.push(`${name}: ${isOutdated ? "it runs an earlier version" : messageOf(error)}`);
     }
   });
   await Promise.all(calls);
