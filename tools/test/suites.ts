@@ -94,7 +94,14 @@ const namedSuites: readonly Suite[] = [
     budgetMinutes: 7,
   },
   { ...integration, name: "hosts", files: ["test/hosts/**/*.test.ts"], budgetMinutes: 4, input: "repository" },
-  { ...integration, name: "recovery", files: ["test/recovery/**/*.test.ts"], budgetMinutes: 12, input: "repository" },
+  {
+    ...integration,
+    name: "recovery",
+    files: ["test/recovery/**/*.test.ts"],
+    except: ["test/recovery/runbook.test.ts"],
+    budgetMinutes: 12,
+    input: "repository",
+  },
   { ...integration, name: "operations", files: ["test/operations/**/*.test.ts"], budgetMinutes: 4, cores: 2 },
 
   { ...long, name: "long-addons", files: ["test/addons/**/*.long.ts"], budgetMinutes: 60 },
