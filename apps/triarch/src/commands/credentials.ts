@@ -53,7 +53,7 @@ export function encryptionRotateCommand(options: RotateOptions, signal: AbortSig
     { keys: ["secrets"] },
     options,
     signal,
-    "Secrets are encrypted with a new key. Save a new bundle, or `triarch secrets-encryption export`.",
+    "Secrets are encrypted with a new key. If you rely on bundles or on `triarch secrets-encryption export`, save a new one.",
   );
 }
 

@@ -136,7 +136,9 @@ export class PoolController {
 
   #create(pool: NodePool, machine: PoolMachine, context: CallContext, { topology, leader }: PoolPass): void {
     const { providerTimeoutMs, joinTimeoutMs } = poolPolicy(pool);
-    const joinUrl = virtualIpUrl(topology.settings) ?? leader.endpoint.apiUrl;
+    // The kubeconfig names the virtual IP unless that does not respond.
+    const { kubectl } = topology.urls;
+    const joinUrl = kubectl === virtualIpUrl(topology.settings) ? kubectl : leader.endpoint.apiUrl;
     const expiresAtMs = Date.now() + providerTimeoutMs + joinTimeoutMs;
     const agentConfig = (): Promise<string> => issueAgentConfig(topology, { pool, machine, joinUrl, expiresAtMs });
     const { name, zone } = machine;
