@@ -67,9 +67,11 @@ t.test("a power cut leaves a gap in the last write of every WAL", async (t) => {
 });
 
 t.test("a master that returns with its old disk is not started on it, and rejoins", async (t) => {
+  // Looked up first, because the supervisor stops a master whose disk has changed.
+  const { pid } = (await cluster.status()).processes.find(({ name }) => name === "m2")!;
   await rename(join(DIR, "m2"), cluster.file("current"));
   await rename(cluster.file("m2-m1"), join(DIR, "m2"));
-  await cluster.kill("m2");
+  process.kill(pid!, "SIGKILL");
   const rejoined = /the store of m2 belongs to another member[^]*promoted m2/;
   await until(
     "m2 to rejoin",
