@@ -1,4 +1,5 @@
 // Data stored by the server, agent and kubelet of each release still opens, and its members are still accepted as peers.
+import assert from "node:assert/strict";
 import { once } from "node:events";
 import { cp, mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { connect } from "node:net";
@@ -84,7 +85,11 @@ for (const [version, released] of Object.entries({ "0.2.0": second, "0.3.0": thi
     await cp(join(recorded, "agent"), agent.dataDir, { recursive: true });
     await cp(join(server.dataDir, "pki/ca.crt"), join(agent.dataDir, "pki/ca.crt"));
     await t.resolves(agent.start("agent"), "the agent's host.json, secret and host record");
-    t.strictSame(missingFrom(released.hostJson, await hostJsonFields(server)), []);
+    // Some fields appear with the first backup, and with the first report of each host.
+    await until("the released JSON fields", patienceMs, async () => {
+      assert.deepEqual(missingFrom(released.hostJson, await hostJsonFields(server)), []);
+      return true;
+    });
     await agent.stop();
 
     await replaceServer("interrupted");

@@ -1,13 +1,14 @@
 // A server with the default settings loses its disk. Its backups and the exported key are all that is left.
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
-import { globSync } from "node:fs";
 import { cp, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import t from "tap";
 import type { ScheduleReport } from "@triarch/admin";
 import { loadKubeconfig } from "@triarch/client";
+import { clusterPaths, readTls } from "@triarch/data-dir";
 import { callPeer } from "@triarch/host";
+import { requestJson } from "@triarch/supervisor";
 import { configMaps } from "../hosts/servers.ts";
 import { patienceMs, TestHost } from "../hosts/test-host.ts";
 import { needsKubectl } from "../support/requirements.ts";
@@ -112,27 +113,28 @@ t.test("the recovery key", { timeout, skip: await needsKubectl() }, async (t) =>
     // As Windows saves it.
     await writeFile(file("key"), `\ufeff${(await readFile(file("key"), "utf8")).replaceAll("\n", "\r\n")}`, "utf16le");
     const late = await attempt(`snapshot check offsite --to-time ${new Date().toISOString()} --key-file key`);
-    t.match(late, { exitCode: 0, stderr: /changes end at .*, \w+ before the requested time/ });
+    t.match(late, { exitCode: 0, stderr: /changes end at .*, \w+ before the requested time/ }, "a time after the end");
     t.match(
       await run(`snapshot restore offsite --to-time ${early} --key-file key ${asServer}`),
       /current backup policy[^]*join token: a1/,
+      "what the restore keeps",
     );
     await server.start("server", "--bind-address", server.address);
     t.equal(await password(), "swordfish");
     t.same(await configMaps(server), []);
     await t.resolves(listAs(file("dave"), "secrets"), "the CA is the same");
     await t.rejects(listAs(file("carol"), "secrets"));
-    t.match(await run("kubeconfig list"), /dave/);
+    t.match(await run("kubeconfig list"), /dave/, "a later kubeconfig is listed");
     t.notMatch(await run("token list"), /agent/);
-    const [kubelet] = globSync(join(agent.dataDir, "**/a1-kubelet.crt"));
-    const asAgent = ["--cert", kubelet!, "--key", kubelet!.replace(/crt$/, "key"), "--cacert", "data/pki/ca.crt"];
-    t.match(
-      (await server.run("curl", "-s", "--noproxy", "*", ...asAgent, `https://${server.address}:6443/api/v1/services`))
-        .stdout,
-      /"code": ?401/,
-    );
+    const { caPem: ca, certificatePem: cert, keyPem: key } = await readTls(clusterPaths(agent.dataDir), "a1-kubelet");
+    const asAgent = requestJson(`https://${server.address}:6443/api/v1/services`, { ca, cert, key });
+    await t.rejects(asAgent, { statusCode: 401 }, "the removed agent stays out");
     await statusMatches(/with the recovery key/);
-    t.match(await report(), { schedule: { keepCount: 100 }, leader: { recoveryKey: { isOnServers: false } } });
+    t.match(
+      await report(),
+      { schedule: { keepCount: 100 }, leader: { recoveryKey: { isOnServers: false } } },
+      "the last policy and key",
+    );
   });
 
   await step("it also opens the backups that are encrypted for the operator's key", async (t) => {

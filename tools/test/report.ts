@@ -7,6 +7,8 @@ import { lastRunFile, writeOutcomes } from "./results.ts";
 import type { Step } from "./steps.ts";
 import { top } from "./suites.ts";
 
+const failureLengthMax = 1_500;
+
 export function report(steps: readonly Step[], outcomes: readonly Outcome[]): void {
   writeOutcomes(lastRunFile, outcomes);
   writeFileSync(join(top, ".test-results/junit.xml"), junit(outcomes));
@@ -14,6 +16,11 @@ export function report(steps: readonly Step[], outcomes: readonly Outcome[]): vo
   for (const [{ name, budgetMinutes }, own] of Map.groupBy(steps, ({ suite }) => suite)) {
     const minutes = own.reduce((sum, step) => sum + (durationsMs.get(step.name) ?? 0), 0) / 60_000;
     if (minutes > budgetMinutes) console.log(`over budget: ${name} took ${minutes.toFixed(1)} of ${budgetMinutes} min`);
+  }
+  // A log that is cut keeps its end.
+  for (const { name, output } of outcomes) {
+    const offset = output.search(/^ *not ok /m);
+    if (offset >= 0) console.log(`first failure of ${name}:\n${output.slice(offset, offset + failureLengthMax)}`);
   }
   printExceptions(outcomes);
 }

@@ -42,3 +42,4 @@ export { countSecretsByKey } from "./objects/keys/stored-secrets.ts";
 export { type Renewal } from "./run/key-routes.ts";
 export { needsEviction } from "./objects/drain.ts";
 export { recoveryKeyNotice } from "./keys/recovery-key-notice.ts";
+export { withMirroredBackup } from "./objects/backup-mirror.ts";

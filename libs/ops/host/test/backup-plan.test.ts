@@ -1,5 +1,7 @@
 import t from "tap";
 import { policyOfSpec, specOfPolicy, type BackupRecords } from "@triarch/archive";
+import { isUnseenMirror, withMirroredBackup } from "../src/objects/backup-mirror.ts";
+import type { ClusterObject } from "../src/objects/definitions.ts";
 import { planBackup, type BackupStatus, type BackupView } from "../src/objects/backup-plan.ts";
 
 const policy = policyOfSpec({ every: "1h", recipients: ["age1x"] }, "/d");
@@ -33,4 +35,22 @@ t.test("every other difference changes the spec, never the policy", async (t) =>
   t.same(plan({ records: changed }), { kind: "mirror", spec: { ...spec, keep: 9 } });
   const copy = { ...none, policyRevision: 0, policy: undefined };
   t.same(plan({ spec: { ...spec, keep: 5 }, records: copy, storeId: "copy" }), { kind: "mirror", spec: undefined });
+});
+
+t.test("of two commands in a row, the first does not come back through the spec", async (t) => {
+  const before = { metadata: { generation: 3 }, spec: { backup: spec } } as ClusterObject;
+  const mirrored = withMirroredBackup(before, { ...spec, keep: 1 });
+  const second = { ...records, policyRevision: 9, policy: { ...policy, keepCount: 100 } };
+  const planAt = (generation: number, observedGeneration: number, keep: number) => {
+    const object = {
+      metadata: { ...mirrored.metadata, generation },
+      spec: { backup: { ...spec, keep } },
+      status: { backup: { ...status, observedGeneration } },
+    } as ClusterObject;
+    return plan({ spec: object.spec?.backup, isMirror: isUnseenMirror(object), records: second });
+  };
+  t.same(planAt(4, 3, 1), { kind: "mirror", spec: { ...spec, keep: 100 } });
+  t.match(planAt(5, 3, 1), { kind: "mirror" }, "also after a change of another field");
+  t.match(planAt(5, 3, 2), { proposal: { policy: { keepCount: 2 } } }, "an edit counts");
+  t.match(planAt(6, 5, 1), { proposal: { policy: { keepCount: 1 } } }, "so does an edit back to the mirrored value");
 });

@@ -15,6 +15,7 @@ import {
 import { cipherOf, type Protection } from "@triarch/backup";
 import { utf8 } from "@triarch/base";
 import { openCluster, readBackupRecords, type ClusterConnection } from "@triarch/data-dir";
+import { withMirroredBackup } from "@triarch/host";
 import { messageOf, OperationError, usageError, type Progress } from "@triarch/operation";
 import { newestMember, withMember } from "@triarch/recovery";
 import { clustersRef, isRollingOut, readClusterObject } from "../cluster/objects.ts";
@@ -103,9 +104,8 @@ async function mirrorToObject(cluster: ClusterConnection, { policy, policyRevisi
   const client = cleanup.adopt(await cluster.connect("triarch-schedule", 2_000), (opened) => opened.close());
   const object = await readClusterObject(client);
   if (object === undefined || isRollingOut(object.status?.rollout)) return;
-  // An outdated spec would count as an edit, and undo the newer policy.
   if ((await readRecords(cluster)).policyRevision !== policyRevision) return;
-  await client.update(clustersRef, { ...object, spec: { ...object.spec, backup: specOfPolicy(policy) } });
+  await client.update(clustersRef, withMirroredBackup(object, specOfPolicy(policy)));
 }
 
 async function asUsage<T>(read: () => Promise<T>): Promise<T> {

@@ -7,6 +7,7 @@ import { utf8 } from "@triarch/base";
 import { callApi, etcdTls, readBackupRecords, type Topology } from "@triarch/data-dir";
 import { connectEtcd, type EtcdClient } from "@triarch/etcd-grpc";
 import { ownProgram } from "@triarch/supervisor";
+import { isUnseenMirror, withMirroredBackup } from "./backup-mirror.ts";
 import { planBackup } from "./backup-plan.ts";
 import { clusterName, clustersPath, type ClusterObject } from "./definitions.ts";
 
@@ -42,10 +43,11 @@ export class BackupObject {
     this.#readAtMs = performance.now();
     this.#drillIfDue(pass, records);
     const defaultDirectory = topology.paths.snapshots;
-    const plan = planBackup({ spec, status, records, storeId, defaultDirectory, newId: randomUUID() });
+    const object = { spec, status, isMirror: isUnseenMirror(cluster), generation: cluster.metadata.generation };
+    const plan = planBackup({ ...object, records, storeId, defaultDirectory, newId: randomUUID() });
     const path = `${clustersPath}/${clusterName}`;
     if (plan.kind === "mirror") {
-      const body = { ...cluster, spec: { ...cluster.spec, backup: plan.spec } };
+      const body = withMirroredBackup(cluster, plan.spec);
       if (mayWriteSpec) await callApi(topology, path, { method: "PUT", body, timeoutMs });
       return;
     }

@@ -19,6 +19,7 @@ export interface BackupStatus {
   /** The store in which this was written, and the spec and the policy that it refers to. */
   readonly storeId: string;
   readonly observedSpec: BackupSpec;
+  readonly observedGeneration?: number | undefined;
   readonly policyRevision: number;
   readonly proposalId?: string | undefined;
   /** From this time on, every point can be restored; without archived changes, that of the last snapshot. */
@@ -31,6 +32,9 @@ export interface BackupStatus {
 
 export interface BackupView {
   readonly spec: BackupSpec | undefined;
+  /** The spec is a copy of a policy that was in effect, and not an edit. */
+  readonly isMirror?: boolean;
+  readonly generation?: number | undefined;
   readonly status: BackupStatus | undefined;
   readonly records: BackupRecords;
   readonly storeId: string;
@@ -48,12 +52,12 @@ export function planBackup(view: BackupView): BackupPlan {
   const { policyRevision, proposal } = records;
   const effective = policyRevision === 0 ? undefined : specOfPolicy(records.policy);
   const report = (phase: BackupStatus["phase"], message = "", proposalId?: string) => {
-    const seen = { storeId, observedSpec: spec ?? {}, policyRevision, proposalId };
+    const seen = { storeId, observedSpec: spec ?? {}, observedGeneration: view.generation, policyRevision, proposalId };
     return { kind: "report", status: { phase, message, ...seen, ...healthOf(records) } } as const;
   };
   const notes = proposal?.notes?.join("; ");
   if (isDeepStrictEqual(spec, effective)) return report("Accepted", notes);
-  if (spec === undefined) return { kind: "mirror", spec: effective };
+  if (spec === undefined || view.isMirror === true) return { kind: "mirror", spec: effective };
   const wanted = wantedPolicy(spec, view);
   if (typeof wanted === "object" && isDeepStrictEqual(specOfPolicy(wanted), effective))
     return report("Accepted", notes);

@@ -28,7 +28,12 @@ export const drillsPath = `/apis/${objectsApiVersion}/drills`;
 export interface ClusterObject {
   readonly apiVersion: string;
   readonly kind: "Cluster";
-  readonly metadata: { readonly name: string; readonly generation?: number; readonly resourceVersion?: string };
+  readonly metadata: {
+    readonly name: string;
+    readonly generation?: number;
+    readonly resourceVersion?: string;
+    readonly annotations?: Readonly<Record<string, string>>;
+  };
   readonly spec?: {
     readonly settings?: SharedSettings;
     readonly backup?: BackupSpec | undefined;
