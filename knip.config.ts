@@ -30,6 +30,7 @@ const rootEntries = [
   "test/support/master-child.ts",
   "tools/{generate,reference}/*.ts",
   "tools/bench/{api/load-process,etcd/store-member,peers/bare-server,raft/raft-member}.ts",
+  "tools/lint/{layers,import-order}.js",
   "tools/monitoring/panels.ts",
   "tools/test/{nx-plugin.js,package-tests.ts}",
 ];

@@ -9,7 +9,7 @@ import { runProgram } from "./support/command.ts";
 
 const top = join(import.meta.dirname, "..");
 const copied = [
-  ...[".gitignore", "package.json", "nx.json", "eslint.config.js", "tsconfig.json", "tsconfig.base.json"],
+  ...[".gitignore", "package.json", "nx.json", "oxlint.config.ts", "tsconfig.json", "tsconfig.base.json"],
   ...["tools/test", "tools/lint", "libs/base", "libs/store/raft/package.json", "libs/system/telemetry/package.json"],
 ];
 
@@ -70,6 +70,12 @@ const planted = {
     `import { readFileSync } from "node:fs";\n\nexport const read = readFileSync;\n`,
   ],
   clock: ["libs/store/raft/src/planted-clock.ts", "export const now = (): number => Date.now();\n"],
+  random: ["libs/store/raft/src/planted-random.ts", "export const draw = (): number => Math.random();\n"],
+  cycle: ["libs/store/raft/src/planted-cycle.ts", `export * from "./planted-cycle.ts";\n`],
+  unawaited: [
+    "libs/store/raft/test/planted-unawaited.ts",
+    `import t from "tap";\n\nt.test("a test", async (t) => {\n  t.rejects(Promise.resolve());\n});\n`,
+  ],
   upward: ["libs/store/raft/src/planted-upward.ts", `export * from "@triarch/telemetry";\n`],
   deep: ["libs/store/raft/src/planted-deep.ts", `export * from "@triarch/base/src/assert.ts";\n`],
 } as const;
@@ -98,19 +104,21 @@ t.test("violations of lint and layer rules fail the lint step", async (t) => {
   for (const [path] of Object.values(planted)) await rm(join(scratch, path));
   t.equal(exitCode, 1);
   t.equal(lastLine, "0 passed, 1 failed, 0 skipped");
-  const findings = findingsByFile(output);
   const found = (kind: keyof typeof planted, text: string): void => {
-    const lines = findings.get(planted[kind][0]) ?? [];
+    const lines = output.split("\n").filter((line) => line.startsWith(planted[kind][0]));
     t.ok(
       lines.some((line) => line.includes(text)),
       `${kind}: ${text}`,
       { lines },
     );
   };
-  found("any", "@typescript-eslint/no-explicit-any");
-  found("floating", "@typescript-eslint/no-floating-promises");
-  found("node", "core packages are pure: no node: imports");
+  found("any", "no-explicit-any");
+  found("floating", "no-floating-promises");
+  found("node", "no-restricted-imports");
   found("clock", "core packages are pure: take it as an argument");
+  found("random", "no-restricted-properties");
+  found("cycle", "import cycle");
+  found("unawaited", "no-floating-promises");
   found("upward", "layer:core must not import layer:edge (@triarch/telemetry)");
   found("deep", `deep import "@triarch/base/src/assert.ts"`);
 });
@@ -125,16 +133,3 @@ t.test("a failing and a missing test fail the unit step", async (t) => {
   const empty = await runStep("unit @triarch/raft");
   t.equal(empty.lastLine, "0 passed, 1 failed, 0 skipped", "a file that runs no test counts as failed");
 });
-
-/** eslint's report: a line with the file, then one indented line per finding. */
-function findingsByFile(output: string): Map<string, string[]> {
-  const byFile = new Map<string, string[]>();
-  let current: string[] = [];
-  for (const line of output.split("\n")) {
-    if (line.startsWith("/") && line.includes("/libs/")) {
-      current = [];
-      byFile.set(line.slice(line.indexOf("libs/")).trim(), current);
-    } else current.push(line);
-  }
-  return byFile;
-}

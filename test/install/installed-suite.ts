@@ -48,7 +48,13 @@ async function checkLibrary(t: Test, folder: string): Promise<void> {
   for (const name of ["example.mjs", "typed.mts"])
     await copyFile(join(top, "examples/testing/api-server.mjs"), join(folder, name));
   t.equal(await runAsUser(folder, "node", "example.mjs"), "namespace/demo created\n");
-  const tsc = [process.execPath, join(top, "node_modules/.bin/tsc"), "--noEmit", "--strict", "--skipLibCheck"];
+  const tsc = [
+    process.execPath,
+    join(top, "node_modules/typescript/bin/tsc"),
+    "--noEmit",
+    "--strict",
+    "--skipLibCheck",
+  ];
   t.equal(
     await runAsUser(folder, ...tsc, "--types", "node", "--module", "nodenext", "typed.mts"),
     "",

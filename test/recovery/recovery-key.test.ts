@@ -128,7 +128,7 @@ t.test("the recovery key", { timeout, skip: await needsKubectl() }, async (t) =>
     t.notMatch(await run("token list"), /agent/);
     const { caPem: ca, certificatePem: cert, keyPem: key } = await readTls(clusterPaths(agent.dataDir), "a1-kubelet");
     const asAgent = requestJson(`https://${server.address}:6443/api/v1/services`, { ca, cert, key });
-    await t.rejects(asAgent, { statusCode: 401 }, "the removed agent stays out");
+    await t.rejects(asAgent, /a1 was removed from the cluster/, "the removed agent stays out");
     await statusMatches(/with the recovery key/);
     t.match(
       await report(),

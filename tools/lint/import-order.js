@@ -22,7 +22,7 @@ const folderOrder = {
       if (own === "" || other === "") return;
       const unlisted = [own, other].find((folder) => !order.includes(folder));
       if (unlisted !== undefined)
-        context.report({ node, message: `add ${unlisted}/ to the folder order in eslint.config.js` });
+        context.report({ node, message: `add ${unlisted}/ to the folder order in oxlint.config.ts` });
       else if (order.indexOf(other) < order.indexOf(own))
         context.report({ node, message: `${own}/ must not import ${other}/` });
     });
@@ -64,4 +64,7 @@ const noRuntimeCycle = {
     }),
 };
 
-export const importOrderPlugin = { rules: { "folder-order": folderOrder, "no-runtime-cycle": noRuntimeCycle } };
+export default {
+  meta: { name: "imports" },
+  rules: { "folder-order": folderOrder, "no-runtime-cycle": noRuntimeCycle },
+};

@@ -75,4 +75,4 @@ const downwardImports = {
   },
 };
 
-export const layersPlugin = { rules: { "downward-imports": downwardImports } };
+export default { meta: { name: "layers" }, rules: { "downward-imports": downwardImports } };

@@ -51,16 +51,18 @@ const packageSuites = workspacePackages(top).map(({ folder, manifest }): Suite =
   };
 });
 
+/** Two packages have a `tsc`. The other is there for its API. */
+const tsc = "node_modules/typescript-native/bin/tsc --noEmit";
 const check = { tier: "quick", files: [], requires: [], budgetMinutes: 4, timeoutMinutes: 10, cores: 1 } as const;
 const integration = { tier: "integration", requires: ["packages", "clients"], timeoutMinutes: 9, cores: 1 } as const;
 const long = { tier: "long", requires: ["packages", "clients", "docker"], timeoutMinutes: 90, cores: "all" } as const;
 
 const namedSuites: readonly Suite[] = [
-  { ...check, name: "lint", command: "eslint . --max-warnings 0", input: "allSources" },
+  { ...check, name: "lint", command: "oxlint --deny-warnings --format unix", input: "allSources" },
   {
     ...check,
     name: "typecheck",
-    command: "tsc --noEmit -p tsconfig.json && tsc --noEmit -p apps/console",
+    command: `${tsc} -p tsconfig.json && ${tsc} -p apps/console`,
     input: "allSources",
   },
   {

@@ -340,7 +340,7 @@ t.test("a thousand queued requests do not block exempt ones", async (t) => {
   const call: Call = async (method, path, body, headers = {}) => {
     const own = { authorization: "Bearer admin", "content-type": "application/json", ...headers };
     const sent = body === undefined ? {} : { body: JSON.stringify(body) };
-    const reply = await request(url + path, { method: method as "GET", dispatcher, headers: own, ...sent });
+    const reply = await request(url + path, { method, dispatcher, headers: own, ...sent });
     const text = await reply.body.text();
     const parsed = text.startsWith("{") ? (JSON.parse(text) as JsonObject) : {};
     return { statusCode: reply.statusCode, headers: reply.headers, text, body: parsed };

@@ -55,9 +55,13 @@ export class SimulatedLeader {
     if (cluster.operations?.storeId !== store.id)
       Object.assign(cluster, { requests: {}, operations: { storeId: store.id, progress: {} } });
     for (const id of this.#following(leader)) this.#followedAtMs.set(id, this.#world.nowMs);
-    const tasks = { maintenance: this.#maintain, upgrade: this.#upgrade, healing: this.#heal };
+    const tasks = {
+      maintenance: this.#maintain.bind(this),
+      upgrade: this.#upgrade.bind(this),
+      healing: this.#heal.bind(this),
+    };
     for (const [name, task] of Object.entries(tasks))
-      if (leader.run !== undefined) task.call(this, this.#pass(store, leader, name));
+      if (leader.run !== undefined) task(this.#pass(store, leader, name));
   }
 
   #pass(store: Store, leader: SimulatedMachine, task: string): Pass {

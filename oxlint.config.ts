@@ -1,6 +1,4 @@
-import tseslint from "typescript-eslint";
-import { importOrderPlugin } from "./tools/lint/import-order.js";
-import { layersPlugin } from "./tools/lint/layers.js";
+import { defineConfig, type OxlintOverride } from "oxlint";
 import { workspacePackages } from "./tools/lint/packages.js";
 
 const coreFolders = workspacePackages(import.meta.dirname)
@@ -80,35 +78,68 @@ const apiServerFolders = [
   "request",
 ];
 
-export default tseslint.config(
-  {
-    ignores: [
-      "**/node_modules/**",
-      "**/fixtures/**",
-      "**/*.generated.ts",
-      "**/generated/**",
-      ".nx/**",
-      "dist/**",
-      ".cache/**",
-      "**/*.cjs",
-    ],
-  },
+const typeScriptRules = [
+  "await-thenable",
+  "ban-ts-comment",
+  "no-array-delete",
+  "no-base-to-string",
+  "no-duplicate-enum-values",
+  "no-duplicate-type-constituents",
+  "no-empty-object-type",
+  "no-explicit-any",
+  "no-extra-non-null-assertion",
+  "no-floating-promises",
+  "no-for-in-array",
+  "no-implied-eval",
+  "no-misused-new",
+  "no-misused-promises",
+  "no-namespace",
+  "no-non-null-asserted-optional-chain",
+  "no-redundant-type-constituents",
+  "no-require-imports",
+  "no-this-alias",
+  "no-unnecessary-type-assertion",
+  "no-unnecessary-type-constraint",
+  "no-unsafe-argument",
+  "no-unsafe-assignment",
+  "no-unsafe-call",
+  "no-unsafe-declaration-merging",
+  "no-unsafe-enum-comparison",
+  "no-unsafe-function-type",
+  "no-unsafe-member-access",
+  "no-unsafe-return",
+  "no-unsafe-unary-minus",
+  "no-wrapper-object-types",
+  "only-throw-error",
+  "prefer-as-const",
+  "prefer-namespace-keyword",
+  "prefer-promise-reject-errors",
+  "restrict-plus-operands",
+  "triple-slash-reference",
+  "unbound-method",
+  "consistent-type-imports",
+];
+const languageRules = [
+  "no-array-constructor",
+  "no-unused-expressions",
+  "eqeqeq",
+  "no-console",
+  "no-var",
+  "prefer-const",
+  "prefer-rest-params",
+  "prefer-spread",
+];
+const plainRules = [...typeScriptRules.map((name) => `typescript/${name}`), ...languageRules];
+
+const overrides: OxlintOverride[] = [
   {
     files: ["**/*.{ts,tsx}"],
-    extends: [tseslint.configs.recommendedTypeChecked],
-    languageOptions: { parserOptions: { projectService: true, tsconfigRootDir: import.meta.dirname } },
-    plugins: { layers: layersPlugin, imports: importOrderPlugin },
     rules: {
+      ...Object.fromEntries(plainRules.map((name) => [name, "error"] as const)),
       "layers/downward-imports": "error",
-      "@typescript-eslint/no-floating-promises": "error",
-      "@typescript-eslint/no-explicit-any": "error",
-      "@typescript-eslint/switch-exhaustiveness-check": ["error", { considerDefaultExhaustiveForUnions: true }],
-      "@typescript-eslint/consistent-type-imports": "error",
-      "@typescript-eslint/require-await": "off",
-      "@typescript-eslint/restrict-template-expressions": ["error", { allowNumber: true, allowBoolean: true }],
-      "@typescript-eslint/no-unused-vars": ["error", { argsIgnorePattern: "^_", varsIgnorePattern: "^_" }],
-      eqeqeq: "error",
-      "no-console": "error",
+      "typescript/switch-exhaustiveness-check": ["error", { considerDefaultExhaustiveForUnions: true }],
+      "typescript/restrict-template-expressions": ["error", { allowNumber: true, allowBoolean: true }],
+      "no-unused-vars": ["error", { argsIgnorePattern: "^_", varsIgnorePattern: "^_" }],
     },
   },
   {
@@ -131,7 +162,7 @@ export default tseslint.config(
       "no-restricted-properties": ["error", { object: "Math", property: "random", message: "pass an Rng in" }],
     },
   },
-  ...Object.entries({ ...folderOrders, "apps/apiserver": apiServerFolders }).map(([folder, order]) => ({
+  ...Object.entries({ ...folderOrders, "apps/apiserver": apiServerFolders }).map(([folder, order]): OxlintOverride => ({
     files: [`${folder}/src/**/*.ts`],
     rules: { "imports/folder-order": ["error", { root: `${import.meta.dirname}/${folder}/src`, order }] },
   })),
@@ -142,24 +173,17 @@ export default tseslint.config(
   {
     files: ["{libs,apps}/**/src/**/*.ts"],
     // The protobuf codec is mutually recursive, like the messages that it encodes.
-    ignores: ["libs/kube/api/src/protobuf/{decoder,encoder,special-values}.ts"],
+    excludeFiles: ["libs/kube/api/src/protobuf/{decoder,encoder,special-values}.ts"],
     rules: { "imports/no-runtime-cycle": "error" },
   },
   {
     // tap schedules a `t.test(...)` itself; the promise it returns needs no await.
     files: ["**/test/**/*.ts"],
     rules: {
-      "@typescript-eslint/no-floating-promises": [
+      "typescript/no-floating-promises": [
         "error",
         {
-          allowForKnownSafeCalls: [
-            {
-              from: "package",
-              name: ["test", "before", "after", "teardown", "beforeEach", "afterEach"],
-              package: "@tapjs/core",
-            },
-            { from: "package", name: ["test"], package: "@tapjs/test" },
-          ],
+          allowForKnownSafeCalls: ["test"],
         },
       ],
     },
@@ -167,11 +191,20 @@ export default tseslint.config(
   {
     // Make functions from tables that are part of this program.
     files: ["libs/store/etcd-proto/src/compile.ts", "libs/kube/api/src/structure/plain-reader.ts"],
-    rules: { "@typescript-eslint/no-implied-eval": "off" },
+    rules: { "typescript/no-implied-eval": "off" },
   },
   {
     // Command-line programs and test runners print for people.
     files: ["apps/triarch/**/*.ts", "tools/**/*.ts", "test/**/*.ts"],
     rules: { "no-console": "off" },
   },
-);
+];
+
+export default defineConfig({
+  ignorePatterns: ["**/fixtures/**", "**/*.generated.ts", "**/generated/**", "**/*.cjs"],
+  options: { typeAware: true },
+  categories: { correctness: "off" },
+  plugins: ["typescript"],
+  jsPlugins: ["./tools/lint/layers.js", "./tools/lint/import-order.js"],
+  overrides,
+});
