@@ -21,4 +21,17 @@ t.test("a pool adds workers, and removes them when it shrinks", options, async (
     const nodes = await kubectl("get", "nodes", "-o", "jsonpath={.items[*].metadata.name}");
     t.same(nodes.split(" "), machines.sort(), `each of ${size} machines is a node`);
   }
+
+  const pool = (await kubectl("get", "nodepools", "-o", "name")).trim();
+  const path = "x/../../../payments";
+  for (const [object, status] of [
+    [pool, { machines: [{ name: "db", phase: "Deleting", tokenId: path }] }],
+    [pool, { machines: [{ name: path, phase: "Draining" }] }],
+    ["cluster/default", { operations: { progress: { drill: { drill: path } } } }],
+    ["cluster/default", { operations: { progress: { maintenance: { hosts: [{ name: path, phase: "Drained" }] } } } }],
+    ["host/m1", { problems: "none" }],
+  ] as const) {
+    const patch = ["patch", object, "--subresource=status", "--type=merge", "-p", JSON.stringify({ status })];
+    await t.rejects(kubectl(...patch), /is invalid/, JSON.stringify(status));
+  }
 });

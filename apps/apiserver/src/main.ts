@@ -14,6 +14,11 @@ export { adminToken, standaloneFiles, standaloneMaster } from "./server/standalo
 export type { StandaloneOptions } from "./server/standalone.ts";
 export type { ListenAddress } from "./transport/listeners.ts";
 
+/** A server loads these schemas only when it has such a file. @throws ConfigFileError */
+export async function validateSettingFile(flag: string, content: Uint8Array): Promise<void> {
+  (await import("./configuration/setting-files.ts")).validateSettingFile(flag, content);
+}
+
 interface Flags {
   readonly config?: string;
   readonly standalone?: boolean;

@@ -40,7 +40,9 @@ async function run(): Promise<() => Promise<void>> {
   const ownClientUrl = initialCluster.find((member) => member.name === name)?.clientUrl;
   // The API thread follows the same files and does the logging.
   const reloader = new CredentialReloader(options.credentialFiles, silentLogger);
-  const peerTls = reloader.tls("peer", peer.tls, ["cert", "key", "ca"]);
+  const peerCaFile = options.credentialFiles?.peer?.caFile;
+  const guardedPeerTls = peer.tls && { ...peer.tls, revokedFile: peerCaFile && revokedFileBeside(peerCaFile) };
+  const peerTls = reloader.tls("peer", guardedPeerTls, ["cert", "key", "ca"]);
   const etcdCaFile = options.credentialFiles?.etcd?.caFile;
   const etcdTls = options.etcd?.tls && {
     ...options.etcd.tls,

@@ -2,6 +2,7 @@
 // annotation allows the server to update them.
 import { fixedFlowSchemas, fixedPriorityLevels } from "@triarch/api";
 import { deepCopy, type JsonObject, type MutableObject } from "@triarch/apimachinery";
+import { clusterControllers } from "@triarch/auth";
 
 export const flowControlManager = "api-priority-and-fairness-config-producer-v1";
 
@@ -70,6 +71,8 @@ const schemas: Readonly<Record<string, Schema>> = {
     subjects: allUsers,
     rules: { nonResourceRules: [{ verbs: ["get"], nonResourceURLs: ["/healthz", "/readyz", "/livez"] }] },
   },
+  // They heal and rotate, which a tenant's load must not hold up.
+  "triarch-controllers": { level: "exempt", precedence: 3, subjects: Object.values(clusterControllers).map(user) },
   "system-leader-election": {
     level: "leader-election",
     precedence: 100,

@@ -100,7 +100,7 @@ const plugin = z.strictObject({
   path: optionalString,
   configuration: z.optional(z.unknown()),
 });
-const admissionFile = z.strictObject({
+export const admissionFile = z.strictObject({
   apiVersion: z.enum(["apiserver.config.k8s.io/v1", "apiserver.k8s.io/v1alpha1"]),
   kind: z.literal("AdmissionConfiguration"),
   plugins: listOf(plugin).check(unique(({ name }) => name, "name")),

@@ -77,7 +77,7 @@ const anonymous = z
     }),
   );
 
-function fileSchema(serviceAccountIssuer: string) {
+export function fileSchema(serviceAccountIssuer: string) {
   const foreign = authenticator.check(
     z.refine(({ issuerUrl }) => issuerUrl !== serviceAccountIssuer, {
       path: ["issuer", "url"],

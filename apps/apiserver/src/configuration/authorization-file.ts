@@ -76,7 +76,7 @@ const authorizer = z
     }),
   );
 
-const authorizationFile = z.strictObject({
+export const authorizationFile = z.strictObject({
   apiVersion: configApiVersion,
   kind: z.literal("AuthorizationConfiguration"),
   authorizers: z.array(authorizer).check(

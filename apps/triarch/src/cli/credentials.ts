@@ -20,7 +20,7 @@ export function registerCredentialCommands(
         "issue",
       ]),
     )
-    .option("--force", "do not wait for agents that are off, and invalidate kubeconfigs that were not renewed")
+    .option("--force", "do not wait for agents, and invalidate kubeconfigs that were not renewed")
     .action(lazy(async () => (await commands()).rotateCaCommand));
   rotating(certs.command("rotate-service-account-key"))
     .description("replace the key that signs service account tokens")

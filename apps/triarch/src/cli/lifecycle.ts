@@ -16,6 +16,7 @@ export function registerLifecycleCommands(program: Command): void {
     .option("--no-snapshot", "do not save a snapshot first")
     .option("--key-file <file>", "encrypt the snapshot with this key")
     .addOption(timeout("how long one host may take to return", "5m"))
+    .option("--force", "continue past an agent that does not return within 30 s")
     .option("--no-wait", "do not wait for the hosts to restart")
     .addOption(new Option("--cancel", "restart no further host").conflicts("dryRun"))
     .addOption(json())

@@ -142,12 +142,23 @@ export async function kubeconfigListCommand(options: ShowOptions): Promise<numbe
 }
 
 export async function kubeconfigRevokeCommand(which: string, options: ClusterTarget): Promise<number> {
-  const { revoked, unreached } = await revokeKubeconfigs(await openCluster(options), which);
+  const { revoked, unreached, mayAccept, knowsAllHosts } = await revokeKubeconfigs(await openCluster(options), which);
+  const except = unreached.length === 0 ? "" : `, but NOT yet on ${unreached.join(", ")}`;
   for (const { serial, user, server } of revoked)
-    console.log(printable(`Revoked ${serial} of ${user}.${server === undefined ? "" : " Its server replaces it."}`));
-  if (unreached.length > 0)
-    console.error(`${unreached.join(", ")} did not respond, and will learn of it from the other servers.`);
-  return 0;
+    console.log(
+      printable(`Revoked ${serial} of ${user}${except}.${server === undefined ? "" : " Its server replaces it."}`),
+    );
+  for (const name of unreached) {
+    const state = mayAccept.includes(name)
+      ? "has not confirmed it, and may still accept the certificate"
+      : "is stopped";
+    console.error(printable(`${name} ${state}. It learns of the revocation when it reaches a server that has it.`));
+  }
+  if (!knowsAllHosts)
+    console.error("The API did not list the hosts, so an agent that reaches no server may be missing here.");
+  if (mayAccept.length === 0) return 0;
+  console.error("Reconnect or remove those hosts, and repeat the command with a valid kubeconfig to confirm.");
+  return 1;
 }
 
 export async function kubeconfigRenewCommand(file: string): Promise<number> {

@@ -41,7 +41,7 @@ function describeUpgrade({ state, version, hosts, skipped }: UpgradeOutcome): st
     case "Progressing":
       return `The servers are upgrading to ${version}; \`kubectl get hosts\` shows the progress.`;
     case "Complete":
-      return `Upgraded ${hosts.join(", ")} to ${version}.`;
+      return `Upgraded ${hosts.join(", ") || "no host"} to ${version}.`;
     default:
       return assertNever(state);
   }

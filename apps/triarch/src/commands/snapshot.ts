@@ -79,7 +79,7 @@ export async function snapshotRestoreCommand(
     }
     if (options.dryRun === true)
       throw usageError("--dry-run needs --namespace", "`triarch snapshot check` validates a whole snapshot");
-    console.log(await restoreCluster(file, withNotes(options), terminalProgress(), signal));
+    console.log(await restoreCluster(file, { ...withNotes(options), validateFile }, terminalProgress(), signal));
     return 0;
   } catch (error) {
     throw snapshotFailure(file, error);
@@ -97,4 +97,8 @@ export async function snapshotKeygenCommand(file: string): Promise<number> {
   await syncPath(dirname(file));
   console.log(recipient);
   return 0;
+}
+
+async function validateFile(setting: string, content: Uint8Array): Promise<void> {
+  await (await import("@triarch/apiserver")).validateSettingFile(setting, content);
 }

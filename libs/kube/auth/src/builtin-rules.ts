@@ -1,5 +1,6 @@
 // The permissions of triarch's own components. They are compiled in and add to the stored default roles, so editing a
 // role cannot lock a component out.
+import { clusterControllerRules } from "./cluster-controllers.ts";
 import type { PolicyRule } from "./policy-rule.ts";
 import { authenticatedGroup, serviceAccountsGroup, unauthenticatedGroup } from "./user.ts";
 
@@ -116,6 +117,7 @@ export const nodeRules: readonly PolicyRule[] = [
 ];
 
 export const userRules: ReadonlyMap<string, readonly PolicyRule[]> = new Map([
+  ...clusterControllerRules,
   ["system:kube-scheduler", scheduler],
   ["system:kube-controller-manager", controllerManager],
   ["system:kube-proxy", kubeProxy],

@@ -29,6 +29,8 @@ interface ReviewStatus {
 /** Beyond this, the oldest cached review is evicted. */
 const cachedReviewsMax = 1_024;
 const allowedTtlMs = 120_000;
+/** A token may have been revoked, so it is reviewed again sooner. While that fails, the result lasts for `allowedTtlMs`. */
+const tokenTtlMs = 10_000;
 const deniedTtlMs = 5_000;
 
 /** Creates the check. `system:masters` needs no review, so administrators keep access while the API is down. */
@@ -112,17 +114,28 @@ function accessSpec({ name: user, uid, groups, extra }: UserInfo, attributes: Re
 }
 
 function cachedReviews({ post, clock }: DelegatedAuthOptions) {
-  const cache = new Map<string, { readonly status: ReviewStatus; readonly untilMs: number }>();
+  const cache = new Map<string, { readonly status: ReviewStatus; readonly atMs: number }>();
   return async (apiVersion: string, kind: string, spec: object): Promise<ReviewStatus> => {
     const key = createHash("sha256").update(JSON.stringify(spec)).digest("base64");
     const cached = cache.get(key);
-    if (cached !== undefined && clock.monotonicMs() < cached.untilMs) return cached.status;
-    const response = await post(`/apis/${apiVersion}/${kind.toLowerCase()}s`, { apiVersion, kind, spec });
+    const ageMs = clock.monotonicMs() - (cached?.atMs ?? -Infinity);
+    if (cached !== undefined && ageMs < ttlMsOf(cached.status)) return cached.status;
+    let response: unknown;
+    try {
+      response = await post(`/apis/${apiVersion}/${kind.toLowerCase()}s`, { apiVersion, kind, spec });
+    } catch (error) {
+      if (cached?.status.authenticated === true && ageMs < allowedTtlMs) return cached.status;
+      throw error;
+    }
     const { status = {} } = response as { readonly status?: ReviewStatus };
     cache.delete(key);
     if (cache.size >= cachedReviewsMax) cache.delete(cache.keys().next().value ?? "");
-    const ttlMs = status.allowed === true || status.authenticated === true ? allowedTtlMs : deniedTtlMs;
-    cache.set(key, { status, untilMs: clock.monotonicMs() + ttlMs });
+    cache.set(key, { status, atMs: clock.monotonicMs() });
     return status;
   };
+}
+
+function ttlMsOf({ allowed, authenticated }: ReviewStatus): number {
+  if (authenticated === true) return tokenTtlMs;
+  return allowed === true ? allowedTtlMs : deniedTtlMs;
 }

@@ -73,3 +73,4 @@ export {
   /** @deprecated Use `forbiddenMessage`. */
   forbiddenMessage as refusalText,
 } from "./authorize.ts";
+export { clusterControllers } from "./cluster-controllers.ts";

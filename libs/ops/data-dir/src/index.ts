@@ -7,7 +7,7 @@ export {
   type ClusterConnection,
   type ClusterTarget,
 } from "./access/admin-access.ts";
-export { callApi, isApiReady, releaseLease, type ApiRequest } from "./access/api-calls.ts";
+export { callApi, objectPath, isApiReady, releaseLease, type ApiRequest } from "./access/api-calls.ts";
 export {
   findMember,
   MemberAccess,
@@ -104,7 +104,14 @@ export { localTopology, namespaceName } from "./topology/local-topology.ts";
 export { isFree, isListening, requireFreePorts } from "./topology/ports.ts";
 export { topologyOf } from "./topology/topology-of.ts";
 export { containerLogDir, criEndpointOf, type Topology, type WorkerPlan } from "./topology/topology.ts";
-export { caNames, describeBundle, fileSettings, rootCredentials, type BundleManifest } from "./specs/bundle.ts";
+export {
+  caNames,
+  describeBundle,
+  fileSettings,
+  machineSettings,
+  rootCredentials,
+  type BundleManifest,
+} from "./specs/bundle.ts";
 export { readBackupRecords } from "./access/backup-records.ts";
 export {
   keyringDigest,

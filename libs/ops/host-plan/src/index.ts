@@ -72,6 +72,7 @@ export {
   retiring,
   rotatedKeys,
   trustedCertificates,
+  closedRecipients,
   withoutExpiredKeys,
   withRecoveryKey,
   withSecretsKeys,
@@ -84,6 +85,7 @@ export {
   type SecretsKeys,
 } from "./keys/keyring.ts";
 export {
+  awaitsAgents,
   hostsAwaited,
   parseRotationRequest,
   planRotation,

@@ -3,6 +3,7 @@ import t from "tap";
 import {
   ConditionTimers,
   discardObstacle,
+  hostsAwaited,
   parseMaintenanceRequest,
   parseUpgradeRequest,
   planHealing,
@@ -40,8 +41,11 @@ t.test("the review of an upgrade", async (t) => {
   const obstacles = (other: ServerFacts) => review(host("s1"), other).obstacles.map(({ code }) => code);
   t.same(obstacles(host("s2", { isReady: false })), ["notReady"]);
   t.same(obstacles(host("s2", { installedVersion: undefined })), ["manual"]);
-  t.same(obstacles({ ...agent, version: "1.3.0" }), ["downgrade"]);
-  t.same(obstacles({ ...agent, version: "1.0.0", isReady: false }), ["skew"], "an agent that is off counts for skew");
+  for (const [code, version] of Object.entries({ downgrade: "99.0.0", skew: "1.0.0" })) {
+    t.same(obstacles({ ...standby, version }), [code]);
+    t.same(obstacles({ ...agent, version }), [], "an agent's report does not decide for the servers");
+    t.match(review(host("s1"), { ...agent, version }), { hosts: ["s1"], skipped: [{ host: "a1", code }] });
+  }
   t.match(review(host("s1"), { ...agent, isReady: false }), { skipped: [{ host: "a1" }], pausesApi: true });
 });
 
@@ -57,6 +61,25 @@ t.test("a voter that fails after another has got the turn is named as the cause"
   t.match(plan(waiting, false, 101), { phase: "Failed", message: "s3 is not ready" });
   t.same(plan(waiting, true, 101), turn, "the time of the restart begins again");
   t.match(plan(turn, true, 101), { phase: "Failed", message: "s1 did not return" });
+});
+
+t.test("an agent holds up neither a forced upgrade nor a forced rotation", async (t) => {
+  const hosts = [host("a1", { role: "agent" }), host("a2", { role: "agent" })];
+  const plan = (progress: UpgradeProgress, force: boolean, waitedMs: number) => {
+    const request = { id: "a", version: "1.2.0", hosts: ["a1", "a2"], timeoutMs: 300_000, force };
+    return planUpgrade({ request, progress, hosts, leader: "s1", mayTakeTurn: true, waitedMs });
+  };
+  const turn = { id: "a", version: "1.2.0", phase: "Progressing", message: "", turn: "a1" } as const;
+  t.match(plan(turn, false, 300_001), { phase: "Failed", remedy: "--force" });
+  t.equal(plan(turn, true, 1_000).turn, "a1");
+  const second = plan(plan(turn, true, 30_001), true, 0);
+  t.equal(second.turn, "a2", "a1 still reports the old version, and gets no second turn");
+  t.equal(plan(plan(second, true, 30_001), true, 0).phase, "Complete");
+
+  const behind = { serversBehind: ["s2"], agentsBehind: [{ name: "a1", isOff: false }] };
+  const awaited = (force: boolean, phaseAgeMs: number) =>
+    hostsAwaited({ ...behind, phaseAgeMs, request: { id: "a", keys: ["ca"], force } }).map(({ name }) => name);
+  t.same([awaited(false, 1e9), awaited(true, 0), awaited(true, 10_000)], [["s2", "a1"], ["s2", "a1"], ["s2"]]);
 });
 
 t.test("malformed requests are ignored", async (t) => {

@@ -39,7 +39,7 @@ export { probeVirtualIp } from "./peers/virtual-ip-probe.ts";
 export { callServer } from "./join/join-client.ts";
 export type { ClusterInfo } from "./join/protocol.ts";
 export { countSecretsByKey } from "./objects/keys/stored-secrets.ts";
-export { type Renewal } from "./run/key-routes.ts";
+export { type LedgerResponse, type Renewal } from "./run/key-routes.ts";
 export { needsEviction } from "./objects/drain.ts";
 export { recoveryKeyNotice } from "./keys/recovery-key-notice.ts";
 export { withMirroredBackup } from "./objects/backup-mirror.ts";

@@ -142,3 +142,18 @@ export function machinePrefix(poolName: string, clusterId: string): string {
 export function isMachineName(name: string, prefix: string): boolean {
   return name.startsWith(prefix) && /^[a-z0-9]{5}$/.test(name.slice(prefix.length));
 }
+
+/**
+ * The machines of the status that this pool can have created. Another writer may have added others, and a restore into
+ * another cluster brings the original's: those must never be drained or deleted.
+ */
+export function ownMachines({ metadata, status }: NodePool, clusterId: string): readonly PoolMachine[] {
+  const prefix = machinePrefix(metadata.name, clusterId);
+  return (status?.machines ?? [])
+    .filter(({ name }) => typeof name === "string" && isMachineName(name, prefix))
+    .map((machine) => ({
+      ...machine,
+      zone: labelValue(String(machine.zone)).length === 0 ? machine.zone : undefined,
+      tokenId: /^[a-z0-9]{6}$/.test(machine.tokenId ?? "") ? machine.tokenId : undefined,
+    }));
+}

@@ -2,12 +2,13 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { readBundle, type Attachments } from "@triarch/backup";
-import { utf8Text } from "@triarch/base";
+import { decodeText, utf8Text } from "@triarch/base";
 import { combineConfigurations, parseEncryptionConfiguration, type EncryptionConfiguration } from "@triarch/encryption";
 import {
   describeBundle,
   fileSettings,
   keyringName,
+  machineSettings,
   parseKeyring,
   secretsKeysText,
   type BundleManifest,
@@ -15,7 +16,7 @@ import {
 } from "@triarch/data-dir";
 import { emptyKeyring, isList, settingList, type Keyring, type Settings } from "@triarch/host-plan";
 import { OperationError } from "@triarch/operation";
-import { parseLedgerEntries, type LedgerEntry } from "@triarch/pki";
+import { decodeLedger, type LedgerEntry } from "@triarch/pki";
 
 /** Reads the credentials and the configuration that do not depend on this machine. */
 export function collectAttachments({ paths, spec }: DirectoryOf<"local" | "server">): Promise<Attachments> {
@@ -25,13 +26,29 @@ export function collectAttachments({ paths, spec }: DirectoryOf<"local" | "serve
 /** @returns undefined for a snapshot that is not a bundle */
 export function readManifest(attachments: Attachments): BundleManifest | undefined {
   if (attachments.size === 0) return undefined;
-  const manifest = JSON.parse(utf8Text(attachment(attachments, "manifest.json"))) as BundleManifest;
+  const manifest = parseManifest(attachment(attachments, "manifest.json"));
   const { formatVersion, clusterId, incarnation = 0, settings } = manifest;
-  const hasIdentity = /^[\da-f]{6}$/.test(clusterId) && Number.isSafeInteger(incarnation) && incarnation >= 0;
-  if (formatVersion === 1 && hasIdentity && settings) return manifest;
+  const hasIdentity =
+    typeof clusterId === "string" &&
+    /^[\da-f]{6}$/.test(clusterId) &&
+    Number.isSafeInteger(incarnation) &&
+    incarnation >= 0;
+  if (formatVersion === 1 && hasIdentity && Object(settings) === settings) {
+    const shared = Object.entries(settings).filter(([name]) => !machineSettings.includes(name));
+    return { ...manifest, settings: Object.fromEntries(shared) };
+  }
   throw new OperationError("unknownFormat", "the bundle's manifest has an unknown format", {
     remedy: "use the version of triarch that saved it; nothing was changed",
   });
+}
+
+function parseManifest(content: Uint8Array): BundleManifest {
+  try {
+    return Object(JSON.parse(decodeText(content))) as BundleManifest;
+  } catch (cause) {
+    const remedy = "use another backup; nothing was changed";
+    throw new OperationError("damaged", "the bundle's manifest.json is not JSON", { remedy, cause });
+  }
 }
 
 /** The bundle's settings for the data directory `root`, and the files to put there for them. */
@@ -88,16 +105,14 @@ export function bundledKeyring(attachments: Attachments): Keyring {
 export function bundledLedger(attachments: Attachments): readonly LedgerEntry[] {
   const content = attachments.get("pki/ledger.json");
   try {
-    return content === undefined
-      ? []
-      : parseLedgerEntries((JSON.parse(utf8Text(content)) as { entries: unknown }).entries);
+    return content === undefined ? [] : decodeLedger(utf8Text(content));
   } catch (cause) {
     const remedy = "use another backup; nothing was changed";
     throw new OperationError("damaged", "the bundle's ledger of certificates is damaged", { remedy, cause });
   }
 }
 
-function attachment(attachments: Attachments, name: string): Uint8Array {
+export function attachment(attachments: Attachments, name: string): Uint8Array {
   const content = attachments.get(name);
   if (content === undefined) throw new OperationError("damaged", `the bundle lacks ${JSON.stringify(name)}`);
   return content;

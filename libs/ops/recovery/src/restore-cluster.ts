@@ -30,9 +30,10 @@ import { workersFor } from "./row-validator.ts";
 import { openSnapshot, type OpenSnapshot, type SourceOptions } from "./source.ts";
 import { withStoreMembers } from "./store-servers.ts";
 import { localTarget, nextSteps, serverTarget, type Target } from "./target.ts";
+import { validateBundle, type BundleChecks } from "./validate-bundle.ts";
 import { openWorkspace } from "./workspace.ts";
 
-export interface ClusterRestoreOptions extends SourceOptions, KeyOptions {
+export interface ClusterRestoreOptions extends SourceOptions, KeyOptions, BundleChecks {
   readonly dataDir: string;
   readonly masters?: number;
   readonly workers?: number;
@@ -40,7 +41,6 @@ export interface ClusterRestoreOptions extends SourceOptions, KeyOptions {
   readonly basePort?: number;
   readonly name?: string;
   readonly advertiseAddress?: string;
-  readonly dropUnreadable?: boolean;
   /** False omits the backup policy, so that the servers' settings apply. */
   readonly schedule?: boolean;
   /** The result is another cluster, which neither supersedes nor touches the original. */
@@ -81,6 +81,7 @@ export async function restoreCluster(
     ({ source }) => bytesText(source.sizeBytes),
   );
   const { attachments, file } = snapshot;
+  await validateBundle(attachments, options);
   const { settings, files, remove, keyring, ownConfiguration, leftOut } = await configuration(
     directory,
     snapshot,

@@ -66,6 +66,8 @@ export interface PeerTls {
   readonly ca: string;
   readonly cert: string;
   readonly key: string;
+  /** Lists the serial numbers of revoked certificates. It need not exist. */
+  readonly revokedFile?: string | undefined;
 }
 
 export interface RaftTiming {

@@ -42,6 +42,7 @@ export { clientCertificateOf, ClientGuard, isRevokedBy, revokedFileBeside } from
 export type { ClientCertificate } from "./client-guard.ts";
 export {
   addToLedger,
+  decodeLedger,
   encodeLedger,
   foldLedger,
   ledgerEntryOf,

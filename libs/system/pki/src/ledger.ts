@@ -109,6 +109,13 @@ export function encodeLedger(entries: readonly LedgerEntry[]): string {
   return JSON.stringify({ formatVersion: 1, entries });
 }
 
+/** @throws Error unless `encodeLedger` wrote it */
+export function decodeLedger(content: string): readonly LedgerEntry[] {
+  const { formatVersion, entries } = Object(JSON.parse(content)) as { formatVersion?: unknown; entries?: unknown };
+  if (formatVersion !== 1) throw new Error(`unknown format version ${String(formatVersion)}`);
+  return parseLedgerEntries(entries);
+}
+
 /** @throws Error unless it is a list of entries */
 export function parseLedgerEntries(value: unknown): readonly LedgerEntry[] {
   if (Array.isArray(value) && value.every(isEntry)) return value;
@@ -164,9 +171,7 @@ async function readEntries(file: string): Promise<readonly LedgerEntry[]> {
   const content = await readOptionalFile(file);
   if (content === undefined) return [];
   try {
-    const { formatVersion, entries } = JSON.parse(content) as { formatVersion?: unknown; entries?: unknown };
-    if (formatVersion !== 1) throw new Error(`unknown format version ${String(formatVersion)}`);
-    return parseLedgerEntries(entries);
+    return decodeLedger(content);
   } catch (cause) {
     const remedy = "if it is damaged, delete it: the other servers send theirs";
     throw new Error(`cannot use ${file}: ${(cause as Error).message}; ${remedy}`, { cause });

@@ -20,6 +20,7 @@ import {
   type LedgerEntry,
 } from "@triarch/pki";
 import { SupervisorClient } from "@triarch/supervisor";
+import { awaitRevocation, type RevocationReach } from "./revocation-reach.ts";
 
 export interface IssuedKubeconfig {
   readonly serial: string;
@@ -33,14 +34,12 @@ export interface IssuedKubeconfig {
   readonly state: "valid" | "revoked" | "retired";
 }
 
-export interface Revocation {
+export interface Revocation extends RevocationReach {
   readonly revoked: readonly IssuedKubeconfig[];
-  /** These servers receive it from the others when they return. */
-  readonly unreached: readonly string[];
 }
 
 export async function listKubeconfigs(cluster: ClusterConnection): Promise<readonly IssuedKubeconfig[]> {
-  const { ledger } = await exchange(cluster, []);
+  const ledger = await exchange(cluster, []);
   const trusted = splitCertificates((await cluster.adminTls()).caPem).map(publicKeyPin);
   const revoked = revokedSerials(ledger);
   return newestOfEach(ledger)
@@ -52,7 +51,7 @@ export async function listKubeconfigs(cluster: ClusterConnection): Promise<reado
 
 /** @param which a serial number, a kubeconfig file, or a user, all of whose kubeconfigs are revoked */
 export async function revokeKubeconfigs(cluster: ClusterConnection, which: string): Promise<Revocation> {
-  const { ledger } = await exchange(cluster, []);
+  const ledger = await exchange(cluster, []);
   const serial = which.toLowerCase().replaceAll(":", "");
   // A server's own kubeconfig is revoked only by its serial number or as a file.
   const matching = ledger.filter(
@@ -66,11 +65,15 @@ export async function revokeKubeconfigs(cluster: ClusterConnection, which: strin
       `no kubeconfig has the serial number, user or file name ${JSON.stringify(which)}`,
       { remedy: "see `triarch kubeconfig list`" },
     );
-  const { unreached } = await exchange(
+  await exchange(
     cluster,
     entries.map((entry) => ({ revokedAtMs: Date.now(), ...entry })),
   );
-  return { revoked: newestOfEach(entries).map((entry) => describe(entry, "revoked")), unreached };
+  const reach = await awaitRevocation(
+    cluster,
+    entries.map(({ id }) => id),
+  );
+  return { revoked: newestOfEach(entries).map((entry) => describe(entry, "revoked")), ...reach };
 }
 
 /** Replaces the certificate, the key and the CAs in a kubeconfig. It needs only the kubeconfig, and keeps its expiry. */
@@ -105,7 +108,7 @@ export async function renewKubeconfig(file: string): Promise<void> {
 async function exchange(
   { directory, servers, adminTls }: ClusterConnection,
   entries: readonly LedgerEntry[],
-): Promise<{ ledger: readonly LedgerEntry[]; unreached: readonly string[] }> {
+): Promise<readonly LedgerEntry[]> {
   // This machine's own certificate may be the one that is revoked, so it is read first.
   const tls = await adminTls();
   const others = directory?.kind === "local" ? [] : servers.filter(({ name }) => name !== directory?.spec.name);
@@ -125,10 +128,7 @@ async function exchange(
     const failures = results.flatMap((result) => (result.status === "rejected" ? [messageOf(result.reason)] : []));
     throw new OperationError("unavailable", failures.join("; "), { remedy: "see `triarch status`" });
   }
-  return {
-    ledger: mergeLedgers(ledgers, Date.now()),
-    unreached: others.filter((_, i) => results[i]?.status === "rejected").map(({ name }) => name),
-  };
+  return mergeLedgers(ledgers, Date.now());
 }
 
 /** For a kubeconfig that is older than the ledger. */

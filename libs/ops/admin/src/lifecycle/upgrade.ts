@@ -12,6 +12,7 @@ import {
   type UpgradeReview,
 } from "@triarch/host-plan";
 import { OperationError, usageError, type Progress } from "@triarch/operation";
+import { readHosts } from "../cluster/objects.ts";
 import { readReports } from "../cluster/reports.ts";
 import { saveSnapshot } from "../snapshots/save.ts";
 import { explainInterruption, LifecycleObject, type LifecycleState } from "./lifecycle-object.ts";
@@ -24,6 +25,8 @@ export interface UpgradeOptions extends ClusterTarget {
   readonly keyFile?: string;
   /** How long one host may take to return. */
   readonly timeoutMs: number;
+  /** Continues past an agent that does not return. */
+  readonly force?: boolean | undefined;
   readonly dryRun?: boolean | undefined;
   /** False returns as soon as the request is stored. */
   readonly wait: boolean;
@@ -61,11 +64,22 @@ export async function upgradeCluster(
     await followUpgrade(object, request, progress).catch(
       explainInterruption("the servers continue; `triarch upgrade` follows them again, and --cancel stops them"),
     );
-    return { ...outcome, state: "Complete" } as const;
+    const behind = await object.until(async (_state, client) =>
+      (await readHosts(client))
+        .filter(
+          ({ name, role, version }) => role === "agent" && request.hosts.includes(name) && version !== request.version,
+        )
+        .map(({ name }) => name),
+    );
+    for (const name of behind) progress.note(`skipped: ${name} did not return on ${request.version}`);
+    const hosts = request.hosts.filter((name) => !behind.includes(name));
+    return { ...outcome, hosts, skipped: [...outcome.skipped, ...behind], state: "Complete" } as const;
   };
   const running = runningRequest(await object.read());
   if (running !== undefined) {
     progress.note(`an upgrade to ${running.version} is already in progress`);
+    if (options.force === true && options.dryRun !== true)
+      await object.request("upgrade", () => ({ ...running, force: true }));
     return await follow(running, { skipped: [] });
   }
 
@@ -81,7 +95,7 @@ export async function upgradeCluster(
   }
   const snapshot = await snapshotPath(cluster, options, version);
   if (snapshot !== undefined) await saveSnapshot(snapshot, options, progress, signal);
-  const request = { id: randomUUID(), version, hosts, timeoutMs: options.timeoutMs };
+  const request = { id: randomUUID(), version, hosts, timeoutMs: options.timeoutMs, force: options.force };
   // Another administrator may have started one during the snapshot.
   const concurrent = runningRequest(await object.read());
   if (concurrent === undefined) await object.request("upgrade", () => request);

@@ -2,6 +2,7 @@
 import { Agent } from "node:https";
 import { setTimeout as delay } from "node:timers/promises";
 import type { Lease } from "@triarch/apimachinery";
+import { OperationError } from "@triarch/operation";
 import { HttpFailure, requestJson, type LeaseCandidate } from "@triarch/supervisor";
 import { readTls } from "../credentials/client-tls.ts";
 import type { Topology } from "../topology/topology.ts";
@@ -24,16 +25,23 @@ export interface ApiRequest {
   readonly attempt?: number;
 }
 
+/** @throws OperationError "rejected" unless the name is one segment of a path */
+export function objectPath(collection: string, name: string): string {
+  if (/^[a-z0-9][\w.:-]*$/i.test(name)) return `${collection}/${name}`;
+  throw new OperationError("rejected", `${JSON.stringify(name.slice(0, 100))} is not the name of an object`);
+}
+
 /** @returns undefined if the object does not exist */
 export async function callApi<T>(
-  { paths, urls }: Topology,
+  { paths, urls, apiUser }: Topology,
   path: string,
   request: ApiRequest = {},
 ): Promise<T | undefined> {
   const { identity = "admin", attempt = 0, ...options } = request;
   const { caPem: ca, certificatePem: cert, keyPem: key } = await readTls(paths, identity);
   const url = `${urls.api[attempt % urls.api.length]}${path}`;
-  const send = (agent: Agent | false): Promise<T> => requestJson<T>(url, { ...options, ca, cert, key, agent });
+  const headers = apiUser === undefined ? {} : { "impersonate-user": apiUser };
+  const send = (agent: Agent | false): Promise<T> => requestJson<T>(url, { ...options, headers, ca, cert, key, agent });
   const isRead = options.method === undefined && options.body === undefined;
   try {
     if (!isRead) return await send(false);

@@ -26,7 +26,8 @@ export const caNames = authorityNames;
 /** The files of a data directory from which all other credentials derive. */
 export const rootCredentials = [...caNames.flatMap((name) => [`pki/${name}.crt`, `pki/${name}.key`]), "pki/sa.key"];
 export const fileSettings = settingNames.filter((name) => settingTable[name].type.startsWith("file"));
-const machineSettings = [
+/** They belong to one machine, so a bundle neither carries nor restores them. */
+export const machineSettings = [
   "name",
   "bind-address",
   "advertise-address",

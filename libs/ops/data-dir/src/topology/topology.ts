@@ -62,6 +62,8 @@ export interface Topology {
   /** What an encrypted backup carries beside the snapshot. */
   readonly bundle: BundleDescription;
   readonly isLocal: boolean;
+  /** The user that `callApi` impersonates. Without one, it has the rights of its certificate. */
+  readonly apiUser?: string;
   readonly masters: readonly MasterPlan[];
   readonly workers: readonly WorkerPlan[];
   /** Gives masters a route to pods and Services where no worker shares their network namespace. */

@@ -3,7 +3,7 @@ import type { ActiveMembership, DesiredHost, JoiningMembership } from "../model/
 import type { ObservedStore, StoreTag } from "../model/observed.ts";
 import { blocked, recording, refused, starting, type HostPlan, type HostView } from "../model/plan.ts";
 import { ownQuorum } from "./plan-incarnation.ts";
-import { planJoinSettings, planOtherCas } from "./plan-return.ts";
+import { planClosedRotation, planJoinSettings, planOtherCas } from "./plan-return.ts";
 
 export function storeOwner({ storeId, id }: Pick<ActiveMembership, "storeId" | "id">): string {
   return `${storeId}/${id}`;
@@ -110,8 +110,8 @@ function planJoin(view: HostView, { replaces, staysLearner }: JoiningMembership)
     const remedy = "start a majority of the servers, or pass --join with the address of one";
     return planOtherCas(view) ?? blocked("noQuorum", `${name} cannot join: it reaches no quorum`, remedy);
   }
-  const settings = planJoinSettings(view);
-  if (settings !== undefined) return settings;
+  const preparation = planClosedRotation(view) ?? planJoinSettings(view);
+  if (preparation !== undefined) return preparation;
   // Nothing is set aside before there is a quorum to copy from: the old store may still be needed for a recovery.
   if (!isEmpty(view.observed.store)) return starting("setting its old store aside", { kind: "set-store-aside" });
   const { members, storeId } = quorum;

@@ -46,6 +46,13 @@ function describesStoredData(name: SettingName): boolean {
   return name === "encryption-provider-config" || settingTable[name].fixed === true;
 }
 
+/** A learner that cannot receive the keys would hold up the rotation that keeps them from it. */
+export function planClosedRotation(view: HostView): HostPlan | undefined {
+  const recipients = sourceOf(view)?.installed?.recipients;
+  if (recipients === undefined || recipients.includes(view.observed.serverKey ?? "")) return undefined;
+  return starting("no server can join while the CAs are being replaced; `triarch certs rotate-ca` finishes that");
+}
+
 /** The servers send their keyring only to a member, so this step follows the join and precedes the first start. */
 export function planJoinKeys(view: HostView): HostPlan | undefined {
   const { membership } = view.desired;

@@ -7,6 +7,7 @@
 //  I1. A phase begins only when every server has installed the previous one, so each accepts what any other uses.
 //  I2. A key that encrypts Secrets is never dropped, so every older backup stays readable.
 //  I3. The recovery key merges by its own version, so an export neither disturbs a rotation nor is undone by one.
+//  I4. Until the old CAs are retired, their keys can sign any identity, so no further server is enrolled.
 
 export const authorityNames = ["ca", "etcd-ca", "peer-ca", "front-proxy-ca"] as const;
 export type AuthorityName = (typeof authorityNames)[number];
@@ -57,6 +58,13 @@ export interface RecoveryKey {
   readonly isExported: boolean;
 }
 
+export interface KeyRecipients {
+  /** A restore begins another store, whose servers may have other keys. */
+  readonly storeId: string;
+  /** Their enrolled public keys. A server of 0.3.0 has none, and is listed by its member id. */
+  readonly servers: readonly string[];
+}
+
 export interface Keyring {
   readonly formatVersion: 1;
   /** Rises with each change. */
@@ -64,6 +72,8 @@ export interface Keyring {
   /** The latest rotation. */
   readonly rotation?:
     { readonly id: string; readonly keys: readonly RotatedKey[]; readonly phase: KeyPhase } | undefined;
+  /** While CAs are being replaced: the only servers that receive the keyring (I4). */
+  readonly recipients?: KeyRecipients | undefined;
   /** A key that has never been rotated is only in its own file. */
   readonly authorities: { readonly [Name in AuthorityName]?: Authority };
   readonly serviceAccount?: SigningKeys | undefined;
@@ -77,6 +87,14 @@ export const emptyKeyring: Keyring = { formatVersion: 1, serial: 0, authorities:
 /** Such a keyring has no file, so that the backups of all servers carry the same files. */
 export function isEmptyKeyring({ serial, secrets, recovery }: Keyring): boolean {
   return serial === 0 && secrets.keys.length === 0 && recovery === undefined;
+}
+
+/** @returns undefined if any member may receive the keyring (I4) */
+export function closedRecipients(
+  { recipients, rotation }: Keyring,
+  storeId: string | undefined,
+): readonly string[] | undefined {
+  return rotation?.phase !== "retire" && recipients?.storeId === storeId ? recipients?.servers : undefined;
 }
 
 /** The certificates of NAME.crt: the issuer's first. */
@@ -107,6 +125,7 @@ export function retiring(keyring: Keyring, untilMs: number): Keyring {
   );
   return {
     ...inPhase(keyring, "retire", (authority) => ({ ...authority, alsoTrusted: [] })),
+    recipients: undefined,
     serviceAccount: signing && { ...signing, former },
   };
 }

@@ -6,6 +6,8 @@ import { rotatedKeys, type KeyPhase, type Keyring, type RotatedKey } from "./key
 export const rotationOperation = "rotation";
 /** Components poll their files each second, and reconnect with what they find. */
 const rotationSettleMs = 4_000;
+/** With `force`, an agent that is running gets this long in each phase, whatever it reports. */
+const forcedAgentWaitMs = 10_000;
 
 export interface RotationRequest {
   /** Another id requests another rotation. */
@@ -13,7 +15,7 @@ export interface RotationRequest {
   readonly keys: readonly RotatedKey[];
   /** Holds the rotation when this phase is in effect everywhere. */
   readonly stopAfter?: "trust" | "issue" | undefined;
-  /** Waits neither for agents that are off nor for kubeconfigs of the old CA. */
+  /** Waits neither for agents nor for kubeconfigs of the old CA. */
   readonly force?: boolean | undefined;
   /** How long tokens of the old service account key keep working. Default: a day. */
   readonly graceSeconds?: number | undefined;
@@ -46,6 +48,8 @@ export interface RotationView {
   readonly kubeconfigs: readonly string[];
   /** For how long no host has been behind, on this leader's monotonic clock. */
   readonly settledMs: number;
+  /** For how long this leader has seen the phase. */
+  readonly phaseAgeMs?: number;
   /** This leader has rewritten the Secrets with the new keys. */
   readonly isRewritten: boolean;
 }
@@ -80,16 +84,19 @@ export function planRotation(view: RotationView): RotationPlan {
 }
 
 /** A server is always awaited: without the new keys it could neither vote nor read Secrets. An agent catches up alone. */
-export function hostsAwaited({
-  request,
-  serversBehind,
-  agentsBehind,
-}: Pick<RotationView, "request" | "serversBehind" | "agentsBehind">): readonly RotationObstacle[] {
-  const agents = agentsBehind.filter(({ isOff }) => !isOff || request?.force !== true);
+export function hostsAwaited(
+  view: Pick<RotationView, "request" | "serversBehind" | "agentsBehind" | "phaseAgeMs">,
+): readonly RotationObstacle[] {
+  const { request, serversBehind, agentsBehind } = view;
+  const agents = awaitsAgents(view) ? agentsBehind.filter(({ isOff }) => !isOff || request?.force !== true) : [];
   return [
     ...serversBehind.map((name) => ({ kind: "server" as const, name })),
     ...agents.map(({ name }) => ({ kind: "agent" as const, name })),
   ];
+}
+
+export function awaitsAgents({ request, phaseAgeMs = 0 }: Pick<RotationView, "request" | "phaseAgeMs">): boolean {
+  return request?.force !== true || phaseAgeMs < forcedAgentWaitMs;
 }
 
 /** @returns the request, or what is wrong with it */

@@ -3,11 +3,16 @@
 // Invariants, which test/lifecycle-simulation.test.ts checks:
 //  U1. A server gets its turn only while every voter is ready, and no other host has one.
 //  U2. Servers restart before agents, and the leader after the other servers.
-//  U3. After a host has failed to return, no other host restarts until the administrator repeats the command.
+//  U3. After a host has failed to return, no other host restarts until the administrator repeats the command,
+//      unless it is an agent and the request has `force`.
+//  U4. An agent has one turn, whatever it reports afterwards.
 import { durationText } from "@triarch/operation";
 import type { OperationProgress } from "../model/operations.ts";
 import { votersOf, type HostFacts } from "./hosts.ts";
 import { isVersion } from "./versions.ts";
+
+/** The longest turn of an agent with `force`. */
+const forcedTurnMs = 30_000;
 
 export interface UpgradeRequest {
   readonly id: string;
@@ -15,6 +20,8 @@ export interface UpgradeRequest {
   readonly hosts: readonly string[];
   /** How long a host may take to return, or a voter to become ready. */
   readonly timeoutMs: number;
+  /** An agent that does not return is left behind. */
+  readonly force?: boolean | undefined;
 }
 
 export interface UpgradeProgress extends OperationProgress {
@@ -25,6 +32,8 @@ export interface UpgradeProgress extends OperationProgress {
   /** The voter that is not ready, or the host that failed. */
   readonly host?: string | undefined;
   readonly remedy?: string | undefined;
+  /** Agents take their turns by name, and this one has had its turn (U4). */
+  readonly lastAgent?: string | undefined;
 }
 
 export interface UpgradeView {
@@ -40,10 +49,10 @@ export interface UpgradeView {
 
 /** @returns undefined if it is malformed */
 export function parseUpgradeRequest(value: unknown): UpgradeRequest | undefined {
-  const { id, version, hosts, timeoutMs } = Object(value) as Readonly<Record<string, unknown>>;
+  const { id, version, hosts, timeoutMs, force } = Object(value) as Readonly<Record<string, unknown>>;
   if (typeof id !== "string" || !isVersion(version) || typeof timeoutMs !== "number") return undefined;
   if (!Array.isArray(hosts) || !hosts.every((name) => typeof name === "string")) return undefined;
-  return { id, version, hosts, timeoutMs };
+  return { id, version, hosts, timeoutMs, ...(force === true && { force }) };
 }
 
 /** What the upgrade waits for. */
@@ -59,12 +68,17 @@ export function upgradeOrder(hosts: readonly HostFacts[], leader: string): reado
 
 export function planUpgrade(view: UpgradeView): UpgradeProgress {
   const { request, progress } = view;
-  const started: UpgradeProgress = { id: request.id, version: request.version, phase: "Progressing", message: "" };
-  if (progress?.id !== request.id) return started;
+  const first: UpgradeProgress = { id: request.id, version: request.version, phase: "Progressing", message: "" };
+  if (progress?.id !== request.id) return first;
+  const started = progress.lastAgent === undefined ? first : { ...first, lastAgent: progress.lastAgent };
   if (progress.phase !== "Progressing") return progress; // U3
   if (progress.turn === undefined) return planNextTurn(view, started);
   const host = view.hosts.find(({ name }) => name === progress.turn);
-  if (host === undefined || (host.version === request.version && host.isReady)) return started;
+  if (host === undefined) return started;
+  const hasReturned = host.version === request.version && host.isReady;
+  const isOverdue = request.force === true && view.waitedMs > Math.min(forcedTurnMs, request.timeoutMs);
+  if (host.role === "agent" && (hasReturned || isOverdue)) return { ...started, lastAgent: host.name };
+  if (hasReturned) return started;
   const restarting = { ...started, turn: host.name, message: `restarting ${host.name}` };
   // A server that has not begun postpones its restart while another voter is down. It keeps the turn, because it may
   // have begun since its last report.
@@ -81,13 +95,17 @@ function planNextTurn(view: UpgradeView, started: UpgradeProgress): UpgradeProgr
   const { request, hosts } = view;
   const requested = new Set(request.hosts);
   const pending = hosts.filter(({ name, version }) => requested.has(name) && version !== request.version);
-  const [next] = upgradeOrder(pending, view.leader);
+  const [next] = upgradeOrder(pending, view.leader).filter(
+    ({ role, name }) => role !== "agent" || name > (started.lastAgent ?? ""),
+  );
   if (next === undefined) return { ...started, phase: "Complete" };
   if (!view.mayTakeTurn) return { ...started, message: "waiting for another operation, or the end of a maintenance" };
   const unready = next.role === "agent" ? undefined : [...votersOf(hosts), next].find(({ isReady }) => !isReady); // U1
   if (unready !== undefined) return waitingFor(view, started, unready);
-  if (next.installedVersion !== request.version)
+  if (next.installedVersion !== request.version) {
+    if (next.role === "agent" && request.force === true) return { ...started, lastAgent: next.name };
     return failed(started, next, `does not have ${request.version} installed`, "install it there");
+  }
   return { ...started, turn: next.name, message: `restarting ${next.name}` };
 }
 
@@ -100,7 +118,7 @@ function waitingFor(view: UpgradeView, started: UpgradeProgress, unready: HostFa
 
 function failed(
   started: UpgradeProgress,
-  { name, problem }: HostFacts,
+  { name, role, problem }: HostFacts,
   cause: string,
   remedy: string,
 ): UpgradeProgress {
@@ -109,6 +127,6 @@ function failed(
     phase: "Failed",
     host: name,
     message: `${name} ${cause}${problem ? `: ${problem}` : ""}`,
-    remedy: `${remedy}; then run \`triarch upgrade\` again`,
+    remedy: `${remedy}; then run \`triarch upgrade\` again${role === "agent" ? ", or pass --force to leave it behind" : ""}`,
   };
 }

@@ -41,7 +41,8 @@ export function reviewUpgrade({ hosts, leader, inMaintenance }: UpgradeSubject):
     const isCurrent = host.version === version;
     const finding = skew ?? hostFinding(host, version, inMaintenance);
     if (finding === undefined) restarting.push(...(isCurrent ? [] : [host]));
-    else if (skew !== undefined || host.role === "voter") obstacles.push(finding);
+    // An agent is not trusted, so what it reports keeps only itself from the upgrade.
+    else if (host.role === "voter" || (skew !== undefined && host.role !== "agent")) obstacles.push(finding);
     else if (!isCurrent) skipped.push(finding);
   }
   const names = upgradeOrder(restarting, leader).map(({ name }) => name);
@@ -49,11 +50,12 @@ export function reviewUpgrade({ hosts, leader, inMaintenance }: UpgradeSubject):
   return { version, hosts: names, obstacles, skipped, pausesApi };
 }
 
-function skewFinding({ name, version: running }: HostFacts, version: string): UpgradeFinding | undefined {
+function skewFinding({ name, role, version: running }: HostFacts, version: string): UpgradeFinding | undefined {
   if (!isVersion(running)) return undefined;
   if (compareVersions(running, version) > 0) {
     const message = `${name} runs ${running}, which is newer than the ${version} that is installed on the servers`;
-    return { code: "downgrade", host: name, message, remedy: `install ${running} or later on every server` };
+    const remedy = role === "agent" ? `install ${version} on it` : `install ${running} or later on every server`;
+    return { code: "downgrade", host: name, message, remedy };
   }
   if (isWithinSkew({ older: running, newer: version })) return undefined;
   const message = `${name} runs ${running}, which is more than one minor version behind ${version}`;

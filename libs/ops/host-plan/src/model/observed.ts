@@ -25,6 +25,7 @@ export interface ObservedHost {
   /** Its own shareable settings, and the digest of its installed keyring. */
   readonly inEffect?: SharedSettings | undefined;
   readonly keyring?: string | undefined;
+  readonly serverKey?: string | undefined;
   /** A linearizable read of the members, made in this pass. */
   readonly quorum: Quorum | undefined;
   /** Entries by which its learner is behind the leader. */
@@ -100,7 +101,7 @@ export interface Peer {
   readonly isNamed?: boolean;
   /** These parts of its report are absent if it has only called, or runs 0.2.0. */
   readonly memberRole?: "leader" | "voter" | "learner" | "none";
-  readonly installed?: { readonly keyring?: string } | undefined;
+  readonly installed?: InstalledKeys | undefined;
   readonly settings?: {
     readonly inEffect: SharedSettings;
     readonly shared: SharedSettings | undefined;
@@ -124,4 +125,17 @@ export interface HostOrders {
 
 export function isStarted(state: GroupState): boolean {
   return state !== "empty" && state !== "absent";
+}
+
+export interface InstalledKeys {
+  /** Digests of a server's keyring and ledger, and of the CAs in ca.crt. */
+  readonly keyring?: string;
+  readonly ledger?: string;
+  readonly trust?: string;
+  /** The public key with which a server exchanges keyrings. Absent in 0.3.0. */
+  readonly serverKey?: string | undefined;
+  /** From `closedRecipients`. */
+  readonly recipients?: readonly string[] | undefined;
+  /** Digests of the lists of revocations that an agent has last installed. */
+  readonly revocations?: readonly string[];
 }

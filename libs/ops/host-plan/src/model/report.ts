@@ -1,7 +1,7 @@
 import type { HostRole } from "../settings/role.ts";
 import type { SharedSettings } from "../settings/shared-settings.ts";
 import type { SettingsFailure } from "./desired.ts";
-import type { Peer } from "./observed.ts";
+import type { InstalledKeys, Peer } from "./observed.ts";
 import type { HostState } from "./plan.ts";
 
 /** A host's report to its peers, `triarch status` and its Host object. It needs no quorum. */
@@ -22,8 +22,7 @@ export interface HostReport extends Peer {
   readonly certificatesExpireAtMs: number;
   /** SHA-256 of the public keys that all servers must share, by name. */
   readonly keyFingerprints: Readonly<Record<string, string>>;
-  /** Digests of what it has installed: a server's keyring and ledger, and the CAs in ca.crt. */
-  readonly installed?: { readonly keyring?: string; readonly ledger?: string; readonly trust?: string } | undefined;
+  readonly installed?: InstalledKeys | undefined;
   readonly settings: {
     /** Every shareable setting as its processes have it. */
     readonly inEffect: SharedSettings;

@@ -1,8 +1,15 @@
 // The host records, the joins in flight and the Nodes, as the join service reads and writes them.
 import { hash } from "node:crypto";
 import type { Node, Secret } from "@triarch/apimachinery";
-import { decodeHostRecord, encodeHostRecord, hostRecordName, hostRecordType, type HostRecord } from "@triarch/auth";
-import { callApi, type ApiRequest, type Topology } from "@triarch/data-dir";
+import {
+  clusterControllers,
+  decodeHostRecord,
+  encodeHostRecord,
+  hostRecordName,
+  hostRecordType,
+  type HostRecord,
+} from "@triarch/auth";
+import { callApi, objectPath, type ApiRequest, type Topology } from "@triarch/data-dir";
 import type { HostIdentity } from "./host-identity.ts";
 
 const secretsPath = "/api/v1/namespaces/kube-system/secrets";
@@ -56,11 +63,12 @@ export class HostRegistry {
 
   /** Uses this server's own API server. */
   static of(topology: Topology): HostRegistry {
-    return new HostRegistry((path, request) => callApi(topology, path, request));
+    const restricted = { ...topology, apiUser: clusterControllers.membership };
+    return new HostRegistry((path, request) => callApi(restricted, path, request));
   }
 
   secret(name: string): Promise<Secret | undefined> {
-    return this.#call<Secret>(`${secretsPath}/${name}`);
+    return this.#call<Secret>(objectPath(secretsPath, name));
   }
 
   async get(name: string): Promise<Versioned<HostRecord> | undefined> {
@@ -96,7 +104,7 @@ export class HostRegistry {
 
   async delete({ name, resourceVersion }: Versioned<HostRecord>): Promise<void> {
     const body = { preconditions: { resourceVersion } };
-    await this.#call(`${secretsPath}/${hostRecordName(name)}`, { method: "DELETE", body });
+    await this.#call(objectPath(secretsPath, hostRecordName(name)), { method: "DELETE", body });
   }
 
   async joins(): Promise<Versioned<{ readonly joins: readonly JoinInFlight[] }>> {
@@ -117,7 +125,7 @@ export class HostRegistry {
   }
 
   node(name: string): Promise<Node | undefined> {
-    return this.#call<Node>(`/api/v1/nodes/${name}`);
+    return this.#call<Node>(objectPath("/api/v1/nodes", name));
   }
 
   /** Deletes the Node unless it has changed since it was read. */
@@ -130,7 +138,7 @@ export class HostRegistry {
     const { name, resourceVersion } = body.metadata ?? {};
     const written = await (resourceVersion === undefined
       ? this.#call(secretsPath, { body })
-      : this.#call(`${secretsPath}/${name}`, { method: "PUT", body }));
+      : this.#call(objectPath(secretsPath, name ?? ""), { method: "PUT", body }));
     if (written === undefined) throw new Error(`cannot write Secret kube-system/${name}: not found`);
   }
 }

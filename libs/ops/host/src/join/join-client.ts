@@ -2,7 +2,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { publicKeyPin, splitCertificates, successorOf } from "@triarch/pki";
 import { serverCommonName } from "@triarch/data-dir";
-import { durationText, messageOf, OperationError } from "@triarch/operation";
+import { durationText, hasFailed, messageOf, OperationError } from "@triarch/operation";
 import { HttpFailure, requestJson, type JsonRequest } from "@triarch/supervisor";
 import { protocolVersion, supervisorUrl, type ClusterInfo } from "./protocol.ts";
 
@@ -11,6 +11,9 @@ const clockSkewMaxMs = 60_000;
 
 /** How long a join waits for the server that --join names. */
 export const contactTimeoutMs = 15_000;
+
+/** How long it waits for a rotation of the CAs. */
+const rotationWaitMs = 300_000;
 
 /** A transient failure: the server is down, is starting or has no quorum. */
 export class Unavailable extends OperationError {
@@ -109,8 +112,10 @@ export async function whenAvailable<T>(
     try {
       return await attempt();
     } catch (error) {
-      if (!(error instanceof Unavailable) || performance.now() > deadlineMs) throw error;
-      if (failures === 0) say(`waiting: ${error.message}`);
+      const isRotating = hasFailed(error, "unfinished");
+      if (!(isRotating || error instanceof Unavailable)) throw error;
+      if (performance.now() > deadlineMs + (isRotating ? rotationWaitMs : 0)) throw error;
+      if (failures === 0) say(`waiting: ${messageOf(error)}`);
     }
     await delay(Math.min(2_000, 200 + 50 * failures));
   }
@@ -121,7 +126,7 @@ async function send<T>(apiUrl: string, action: string, options: JsonRequest): Pr
   try {
     return await requestJson<T>(`${url}/v1/${action}`, options);
   } catch (error) {
-    if (error instanceof HttpFailure && error.statusCode < 500) throw error;
+    if (error instanceof HttpFailure && (error.statusCode < 500 || error.failure.code === "unfinished")) throw error;
     throw new Unavailable(`cannot reach the server ${apiUrl}: ${messageOf(error)}`, {
       remedy: `check that \`triarch server\` runs there with a quorum, and that its supervisor port ${new URL(url).port} is open`,
       cause: error,

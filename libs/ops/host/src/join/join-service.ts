@@ -23,6 +23,7 @@ import {
   type Topology,
 } from "@triarch/data-dir";
 import {
+  closedRecipients,
   isEmptyKeyring,
   settingList,
   settingNames,
@@ -41,6 +42,7 @@ import { Reservations } from "./reservations.ts";
 
 export interface JoinServiceOptions {
   readonly topology: Topology;
+  readonly storeId: string | undefined;
   /** Reads the members from a quorum. */
   readonly currentServers: () => Promise<readonly ServerEndpoint[]>;
   /** Runs this server's reservations one at a time, so that a burst of joins does not consist of lost races. */
@@ -164,6 +166,8 @@ export class JoinService {
 
   async #authenticate(body: unknown): Promise<Versioned<HostRecord>> {
     const record = await this.#record(body);
+    // A server signs its own certificates, so its secret obtains none: not before its removal, and not after it.
+    if (record.role === "server") throw notRegistered();
     if (this.#reservations.isJoining(record)) return record;
     const nodeUid = (await this.#registry.node(record.name))?.metadata?.uid;
     if (nodeUid === undefined && record.joiningSinceMs !== undefined) return this.#resume(record);
@@ -204,6 +208,11 @@ export class JoinService {
       pki[file] = await readFile(join(paths.pki, file), "utf8");
     // Read last: the joining server corrects the other files from it.
     const keyring = await readKeyring(paths.pki);
+    // The holder of an old CA's key can create a token.
+    if (role === "server" && closedRecipients(keyring, this.#options.storeId) !== undefined) {
+      const remedy = "let `triarch certs rotate-ca` finish";
+      throw new HttpFailure(503, "no server can join while the CAs are being replaced", remedy, "unfinished");
+    }
     if (role === "server" && !isEmptyKeyring(keyring)) pki[keyringName] = JSON.stringify(keyring);
     const files: Record<string, string[]> = {};
     for (const name of role === "server" ? names.filter(isFile) : []) {

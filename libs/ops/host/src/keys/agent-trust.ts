@@ -3,14 +3,18 @@ import { readTls, trustDigest } from "@triarch/data-dir";
 import type { DesiredHost, HostReport } from "@triarch/host-plan";
 import { isIssuedBy } from "@triarch/pki";
 import type { Machine, PeerNews } from "../machine/machine.ts";
-import { writeRevoked } from "./key-sync.ts";
+import { receiptsPerAgentMax } from "../peers/agent-receipts.ts";
+import { readRevoked, revokedDigest, writeRevoked } from "./revoked-list.ts";
 
 /** While the servers reject its certificate, an agent requests another one this often. */
 const rejectedRetryMs = 5_000;
+/** Past this, those are dropped that the servers stopped listing first. */
+const serialsMax = 50_000;
 
 export class AgentTrust {
   readonly #machine: Machine;
   #known = { files: "", trust: "" };
+  #revocations: readonly string[] = [];
   #requestedAtMs = -Infinity;
 
   constructor(machine: Machine) {
@@ -18,15 +22,15 @@ export class AgentTrust {
   }
 
   get installed(): HostReport["installed"] {
-    return { trust: this.#known.trust };
+    return { trust: this.#known.trust, revocations: this.#revocations };
   }
 
   /** @returns whether its certificates have been replaced */
   async sync(
     { name }: DesiredHost,
-    { trust, isUntrusted = false }: Pick<PeerNews, "trust" | "isUntrusted">,
+    { trust, isUntrusted = false, revocations = [] }: Pick<PeerNews, "revocations" | "trust" | "isUntrusted">,
   ): Promise<boolean> {
-    if (trust !== undefined) await writeRevoked(this.#machine.topology.paths.pki, trust.revoked);
+    for (const serials of revocations) await this.#addRevoked(serials);
     const own = await this.#read(name);
     const isDue =
       trust === undefined
@@ -36,6 +40,15 @@ export class AgentTrust {
     this.#requestedAtMs = performance.now();
     await this.#machine.renewCertificates({ rotate: true });
     return (await this.#read(name)) !== own;
+  }
+
+  /** The list only grows, because the next server may be one that has not heard of a revocation. */
+  async #addRevoked(serials: readonly string[]): Promise<void> {
+    const digest = revokedDigest(serials);
+    if (this.#revocations.includes(digest)) return;
+    const { pki } = this.#machine.topology.paths;
+    await writeRevoked(pki, [...new Set([...serials, ...(await readRevoked(pki))])].slice(0, serialsMax));
+    this.#revocations = [digest, ...this.#revocations].slice(0, receiptsPerAgentMax);
   }
 
   /** Empty if a renewal was interrupted. It writes ca.crt first, and the certificate of kube-proxy last. */

@@ -2,96 +2,143 @@
 // runs before each plan, so that a master never starts with keys that its peers have left behind.
 import { hash } from "node:crypto";
 import { readFile } from "node:fs/promises";
-import { join } from "node:path";
+import { identitiesOf, keyringDigest, readKeyring, readTls, readTrust, writeKeyring } from "@triarch/data-dir";
 import {
-  identitiesOf,
-  keyringDigest,
-  readKeyring,
-  readTls,
-  readTrust,
-  writeIfChanged,
-  writeKeyring,
-} from "@triarch/data-dir";
-import { mergeKeyrings, storeOwner, type DesiredHost, type HostReport, type Keyring } from "@triarch/host-plan";
+  closedRecipients,
+  expectedStoreId,
+  mergeKeyrings,
+  storeOwner,
+  type DesiredHost,
+  type HostReport,
+  type Keyring,
+  type Quorum,
+} from "@triarch/host-plan";
 import {
   encodeLedger,
   foldLedger,
   keyPairPaths,
   ledgerEntryOf,
-  revokedFileBeside,
+  parseLedgerEntries,
   revokedSerials,
   type LedgerEntry,
 } from "@triarch/pki";
+import { HttpFailure } from "@triarch/supervisor";
 import type { Machine } from "../machine/machine.ts";
 import { callPeer } from "../peers/peer-client.ts";
-import { parseKeysMessage, type KeysMessage } from "./keys-message.ts";
+import { newEnrolledKeys, readEnrolledKeys, writeEnrolledKeys } from "../join/enrolled-keys.ts";
+import { KeyringExchange } from "./keyring-exchange.ts";
+import { writeRevoked } from "./revoked-list.ts";
 
 /** Past this, the oldest offer is dropped. Its sender repeats it. */
 const offersMax = 16;
 
 export class KeySync {
   readonly #machine: Machine;
-  #offers: KeysMessage[] = [];
+  readonly #say: (line: string) => void;
+  #exchange: KeyringExchange | undefined;
+  #offers: { readonly keyring: Keyring; readonly ledger: readonly LedgerEntry[] }[] = [];
   #installed: HostReport["installed"];
   /** This server's client certificates, by their content. */
   #entries = new Map<string, LedgerEntry>();
 
-  constructor(machine: Machine) {
+  constructor(machine: Machine, say: (line: string) => void) {
+    this.#say = say;
     this.#machine = machine;
   }
 
   get installed(): HostReport["installed"] {
-    return this.#installed;
+    return this.#installed && { ...this.#installed, serverKey: this.#exchange?.publicKey };
   }
 
-  /** Another server has sent its copies. They are merged in the next pass. */
-  offer(message: KeysMessage): void {
-    this.#offers = [...this.#offers, message].slice(-offersMax);
+  offer(keyring: Keyring, ledger: readonly LedgerEntry[]): void {
+    this.#offers = [...this.#offers, { keyring, ledger }].slice(-offersMax);
+  }
+
+  /** Serves POST /v1/keys. What is new in the caller's keyring is merged in the next pass. @throws HttpFailure */
+  async receive(request: unknown, source: string): Promise<{ readonly sealed: string; readonly isNew: boolean }> {
+    if (this.#exchange === undefined) throw new HttpFailure(503, "this server is starting");
+    const own = await readKeyring(this.#machine.topology.paths.pki);
+    const { offered, sealed } = this.#exchange.receive(request, own, source);
+    const isNew = keyringDigest(mergeKeyrings(own, offered)) !== keyringDigest(own);
+    if (isNew) this.offer(offered, []);
+    return { sealed, isNew };
   }
 
   /** @returns whether certificates or keys have been replaced */
-  async sync(desired: DesiredHost, peers: readonly HostReport[]): Promise<boolean> {
+  async sync(desired: DesiredHost, peers: readonly HostReport[], quorum: Quorum | undefined): Promise<boolean> {
     const offers = this.#offers;
     this.#offers = [];
-    const hasChanged = await this.#install(desired, offers);
-    const differing = peers.filter(
-      ({ installed }) =>
-        installed?.keyring !== undefined &&
-        (installed.keyring !== this.#installed?.keyring || installed.ledger !== this.#installed.ledger),
+    let hasChanged = await this.#install(
+      desired,
+      offers.map(({ keyring }) => keyring),
+      offers.flatMap(({ ledger }) => ledger),
     );
-    if (differing.length === 0 || this.#machine.network === undefined || desired.membership.kind !== "member")
-      return hasChanged;
-    const { paths } = this.#machine.topology;
-    const request = {
-      member: desired.membership.id,
-      keyring: await readKeyring(paths.pki),
-      ledger: await foldLedger(paths.pki, [], Date.now()),
-    };
-    const tls = await readTls(paths, "admin");
-    const calls = differing.map(async ({ endpoint }) =>
-      parseKeysMessage(await callPeer(endpoint.apiUrl, tls, "keys", request)),
-    );
-    const responses = (await Promise.allSettled(calls)).flatMap((result) =>
-      result.status === "fulfilled" ? [result.value] : [],
-    );
-    return (await this.#install(desired, responses)) || hasChanged;
+    if (this.#machine.network === undefined) return hasChanged;
+    // Revocations are no secret, and spread whether or not a server is enrolled.
+    const entries = await this.#exchangeLedgers(this.#differing(peers, "ledger"));
+    if (entries.length > 0 && (await this.#install(desired, [], entries))) hasChanged = true;
+
+    const exchange = (this.#exchange ??= await this.#openExchange());
+    const { membership, servers } = desired;
+    if (membership.kind !== "member") return hasChanged;
+    const members = { members: quorum?.members ?? servers, isFromQuorum: quorum !== undefined };
+    await exchange.follow({ ...members, storeId: membership.storeId, ownId: membership.id }, peers);
+    const own = await readKeyring(this.#machine.topology.paths.pki);
+    const calls = this.#differing(peers, "keyring").map((peer) => exchange.send(peer, own).catch(() => undefined));
+    const keyrings = (await Promise.all(calls)).filter((keyring) => keyring !== undefined);
+    if (keyrings.length > 0 && (await this.#install(desired, keyrings, []))) hasChanged = true;
+    if (!hasChanged) exchange.requireEnrolled(peers);
+    return hasChanged;
   }
 
-  async #install(desired: DesiredHost, received: readonly KeysMessage[]): Promise<boolean> {
+  #differing(peers: readonly HostReport[], part: "keyring" | "ledger"): readonly HostReport[] {
+    return peers.filter(
+      ({ installed }) => installed?.[part] !== undefined && installed[part] !== this.#installed?.[part],
+    );
+  }
+
+  async #exchangeLedgers(peers: readonly HostReport[]): Promise<readonly LedgerEntry[]> {
+    if (peers.length === 0) return [];
+    const entries = await foldLedger(this.#machine.topology.paths.pki, [], Date.now());
+    const calls = peers.map(({ endpoint }) =>
+      this.#call<{ readonly ledger: unknown }>(endpoint.apiUrl, "certificates", { entries })
+        .then(({ ledger }) => parseLedgerEntries(ledger))
+        .catch(() => []),
+    );
+    return (await Promise.all(calls)).flat();
+  }
+
+  async #openExchange(): Promise<KeyringExchange> {
+    const { root } = this.#machine.topology.paths;
+    const stored = await readEnrolledKeys(root);
+    const keys = stored ?? newEnrolledKeys();
+    if (stored === undefined) await writeEnrolledKeys(root, keys);
+    return new KeyringExchange(keys, {
+      call: (apiUrl, action, body) => this.#call(apiUrl, action, body),
+      save: (changed) => writeEnrolledKeys(root, changed),
+      say: this.#say,
+    });
+  }
+
+  async #call<T>(apiUrl: string, action: string, body: object): Promise<T> {
+    return callPeer<T>(apiUrl, await readTls(this.#machine.topology.paths, "admin"), action, body);
+  }
+
+  async #install(
+    desired: DesiredHost,
+    keyrings: readonly Keyring[],
+    entries: readonly LedgerEntry[],
+  ): Promise<boolean> {
     const { pki } = this.#machine.topology.paths;
     const stored = await readKeyring(pki);
-    const keyring = received.reduce((merged: Keyring, message) => mergeKeyrings(merged, message.keyring), stored);
+    const keyring = keyrings.reduce(mergeKeyrings, stored);
     const digest = keyringDigest(keyring);
     if (digest !== keyringDigest(stored)) await writeKeyring(pki, keyring);
     const isNew = digest !== this.#installed?.keyring;
     if (isNew) await this.#machine.writeFiles();
     const trust = isNew ? await readTrust(pki) : (this.#installed?.trust ?? "");
 
-    const known = await foldLedger(
-      pki,
-      received.flatMap((message) => message.ledger),
-      Date.now(),
-    );
+    const known = await foldLedger(pki, entries, Date.now());
     const isReplaced = mustReplace(desired, await this.#ownCertificates(), {
       ledger: known,
       isLocal: this.#machine.topology.isLocal,
@@ -99,7 +146,8 @@ export class KeySync {
     if (isReplaced) await this.#machine.renewCertificates({ rotate: true });
     const ledger = await this.#register(desired, known);
     await writeRevoked(pki, revokedSerials(ledger));
-    this.#installed = { keyring: digest, trust, ledger: hash("sha256", encodeLedger(ledger)) };
+    const recipients = closedRecipients(keyring, expectedStoreId(desired));
+    this.#installed = { keyring: digest, trust, recipients, ledger: hash("sha256", encodeLedger(ledger)) };
     return isNew || isReplaced;
   }
 
@@ -124,7 +172,7 @@ export class KeySync {
     const read = (name: string): Promise<string> =>
       readFile(keyPairPaths(topology.paths.pki, name).certificateFile, "utf8");
     const clients = identitiesOf(topology).filter(({ name, usages }) =>
-      topology.isLocal ? name === "admin" : !usages.includes("server"),
+      topology.isLocal ? name === "admin" : usages.includes("client"),
     );
     const entries = new Map<string, LedgerEntry>();
     for (const { name, ca } of clients) {
@@ -151,9 +199,4 @@ function mustReplace(
     ({ id, isRemoved, server }) =>
       isRemoved !== true && (revoked.includes(id) || (server !== undefined && server.member !== member)),
   );
-}
-
-/** Every port of this machine follows the file. */
-export function writeRevoked(pki: string, serials: readonly string[]): Promise<void> {
-  return writeIfChanged(revokedFileBeside(join(pki, "ca.crt")), serials.map((serial) => `${serial}\n`).join(""));
 }

@@ -67,6 +67,8 @@ export interface PeerNews {
   readonly orders?: HostOrders | undefined;
   /** For an agent: the digest of the CAs to trust, and the revoked serial numbers. */
   readonly trust?: { readonly digest: string; readonly revoked: readonly string[] } | undefined;
+  /** For an agent: each responding server's list of revoked serial numbers. */
+  readonly revocations?: readonly (readonly string[])[];
   /** No server accepted this host's certificate or was accepted by it, as after a rotation of the CA that it missed. */
   readonly isUntrusted?: boolean;
   /** For a server: the API URL of another one that has a quorum and other CAs. */

@@ -1,6 +1,7 @@
 // Every server reads the Cluster object at each pass. The one whose member leads also installs the definitions, runs
 // `planRollout`, and writes the statuses.
 import { isDeepStrictEqual } from "node:util";
+import { clusterControllers } from "@triarch/auth";
 import { callApi, validateSharedSettings, type ApiRequest, type Topology } from "@triarch/data-dir";
 import {
   addressOf,
@@ -121,7 +122,8 @@ export class ClusterObjects {
   #topology(): Topology {
     const { topology } = this.#machine;
     const offset = topology.masters.findIndex(({ name }) => name === this.#readyMaster);
-    return { ...topology, urls: { ...topology.urls, api: topology.urls.api.slice(Math.max(0, offset)) } };
+    const urls = { ...topology.urls, api: topology.urls.api.slice(Math.max(0, offset)) };
+    return { ...topology, urls, apiUser: clusterControllers.cluster };
   }
 
   #take(cluster: ClusterObject | undefined, { storeId }: Quorum): void {

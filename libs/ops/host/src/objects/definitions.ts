@@ -16,6 +16,7 @@ import { backupSchema } from "./backup-schema.ts";
 import { drillProperties, type DrillObject } from "./drill-object.ts";
 import type { HostStatus } from "./host-status.ts";
 import { nodePoolProperties } from "./node-pool-schema.ts";
+import { clusterStatusSchema, drillStatusSchema, hostStatusSchema, nodePoolStatusSchema } from "./status-schemas.ts";
 
 export const objectsGroup = "triarch.dev";
 export const objectsApiVersion = `${objectsGroup}/v1alpha1`;
@@ -79,7 +80,7 @@ export function objectDefinitions(): readonly { readonly metadata: { readonly na
       properties: {
         metadata: { type: "object", properties: { name: { type: "string", enum: [clusterName] } } },
         spec: { type: "object", properties: { settings, backup: backupSchema, operations: anything } },
-        status: anything,
+        status: clusterStatusSchema(settings),
       },
       columns: {
         Voters: ".voters",
@@ -91,7 +92,7 @@ export function objectDefinitions(): readonly { readonly metadata: { readonly na
     }),
     definition("Host", {
       description: "A server or an agent, as it last reported itself.",
-      properties: { status: anything },
+      properties: { status: hostStatusSchema },
       columns: {
         Role: ".role",
         State: ".state",
@@ -104,13 +105,13 @@ export function objectDefinitions(): readonly { readonly metadata: { readonly na
     }),
     definition("NodePool", {
       description: "Agents that a provider creates, and that are replaced when they fail.",
-      properties: { ...nodePoolProperties, status: anything },
+      properties: { ...nodePoolProperties, status: nodePoolStatusSchema },
       required: ["spec"],
       columns: { Desired: ".desired", Ready: ".ready", State: ".state", Message: ".message" },
     }),
     definition("Drill", {
       description: "The results of one drill, and its schedule if it has one. It has the drill's name.",
-      properties: { ...drillProperties, status: anything },
+      properties: { ...drillProperties, status: drillStatusSchema },
       columns: { Result: ".history[0].result", Started: ".history[0].startedAt", Message: ".message" },
     }),
   ];

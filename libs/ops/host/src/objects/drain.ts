@@ -1,6 +1,6 @@
 // Drains a node through the Eviction API, one step at a time. A step never waits for a pod, so a leader task can repeat it.
 import type { Node, Pod } from "@triarch/apimachinery";
-import { callApi, type Topology } from "@triarch/data-dir";
+import { callApi, objectPath, type Topology } from "@triarch/data-dir";
 import { messageOf } from "@triarch/operation";
 import { HttpFailure } from "@triarch/supervisor";
 import { listObjects } from "./list-objects.ts";
@@ -34,7 +34,7 @@ export async function drainStep(topology: Topology, nodeName: string): Promise<r
 
 /** Cordons or uncordons a node. @returns false if it does not exist */
 export async function setUnschedulable(topology: Topology, nodeName: string, unschedulable: boolean): Promise<boolean> {
-  const path = `/api/v1/nodes/${nodeName}`;
+  const path = objectPath("/api/v1/nodes", nodeName);
   const node = await callApi<Node>(topology, path, { timeoutMs });
   if (node === undefined) return false;
   if ((node.spec?.unschedulable === true) === unschedulable) return true;

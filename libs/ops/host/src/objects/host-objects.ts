@@ -1,5 +1,5 @@
 // Mirrors the hosts' reports into Host objects, for kubectl and for monitoring. Nothing reads them back.
-import { callApi, type Topology } from "@triarch/data-dir";
+import { callApi, objectPath, type Topology } from "@triarch/data-dir";
 import { disagreements, type HostReport } from "@triarch/host-plan";
 import { OperationError } from "@triarch/operation";
 import { hostsPath, objectsApiVersion, objectsGroup } from "./definitions.ts";
@@ -81,8 +81,12 @@ export class HostObjects {
     const ownerReferences = nodeUid === undefined ? [] : [{ apiVersion: "v1", kind: "Node", name, uid: nodeUid }];
     const header = { apiVersion: objectsApiVersion, kind: "Host" };
     const metadata = { name, labels: { [roleLabel]: status.role }, ownerReferences };
-    await applyObject(this.#topology(), `${hostsPath}/${name}`, { ...header, metadata });
-    await applyObject(this.#topology(), `${hostsPath}/${name}/status`, { ...header, metadata: { name }, status });
+    await applyObject(this.#topology(), objectPath(hostsPath, name), { ...header, metadata });
+    await applyObject(this.#topology(), `${objectPath(hostsPath, name)}/status`, {
+      ...header,
+      metadata: { name },
+      status,
+    });
     this.#remember(name, JSON.stringify(status));
   }
 

@@ -25,7 +25,7 @@ export interface LeaderPass {
   readonly mayTakeTurn: boolean;
   /** Aborts when the supervisor stops. */
   readonly signal: AbortSignal;
-  say(line: string): void;
+  readonly say: (line: string) => void;
   /** Replaces this task's progress, unless it is unchanged. Fails if the Cluster object changed since it was read. */
   writeProgress(progress: OperationProgress | undefined): Promise<void>;
 }

@@ -1,5 +1,6 @@
 // Runs the leader's tasks. Agents and followers never load this module.
 import { isDeepStrictEqual } from "node:util";
+import { clusterControllers } from "@triarch/auth";
 import { callApi } from "@triarch/data-dir";
 import { turnHolder, type OperationsStatus } from "@triarch/host-plan";
 import { messageOf } from "@triarch/operation";
@@ -17,19 +18,18 @@ import type { LeaderPass, LeaderTask } from "./leader-task.ts";
 const timeoutMs = 3_000;
 const path = `${clustersPath}/${clusterName}`;
 
-function allTasks(): readonly LeaderTask[] {
+/** Each with the user whose rights it has. */
+function allTasks(): readonly (readonly [LeaderTask, string])[] {
+  const { cluster, membership, rotation, maintenance, nodePool, drill } = clusterControllers;
   return [
-    // credentials
-    new RecoveryKeyTask(),
-    new RotationTask(),
-    new RemovedServersTask(),
-
-    new MaintenanceTask(),
-    new UpgradeTask(),
-    new HealingTask(),
-
-    new PoolTask(),
-    new DrillTask(),
+    [new RecoveryKeyTask(), rotation],
+    [new RotationTask(), rotation],
+    [new RemovedServersTask(), membership],
+    [new MaintenanceTask(), maintenance],
+    [new UpgradeTask(), cluster],
+    [new HealingTask(), membership],
+    [new PoolTask(), nodePool],
+    [new DrillTask(), drill],
   ];
 }
 
@@ -58,10 +58,11 @@ export class LeaderTasks {
     if (stored?.storeId !== storeId) await writeAll({});
 
     let isBusy = false;
-    for (const task of this.#tasks) {
+    for (const [task, apiUser] of this.#tasks) {
       try {
         const isTaskBusy = await task.sync({
           ...pass,
+          topology: { ...pass.topology, apiUser },
           cluster,
           mayTakeTurn: (turnHolder(cluster.status ?? {}) ?? task.name) === task.name,
           writeProgress: (progress) => writeAll({ ...cluster.status?.operations?.progress, [task.name]: progress }),

@@ -10,7 +10,11 @@ export interface PeersRequest {
   /** A server describes itself. */
   readonly peer?: Peer;
   /** An agent passes on the incarnation that it knows, and its status. */
-  readonly agent?: { readonly incarnation: Incarnation; readonly status: HostStatus | undefined };
+  readonly agent?: {
+    readonly incarnation: Incarnation;
+    readonly status: HostStatus | undefined;
+    readonly revocations?: readonly string[] | undefined;
+  };
 }
 
 export interface PeersResponse {
@@ -20,6 +24,8 @@ export interface PeersResponse {
   readonly target?: SettingsTarget | undefined;
   readonly orders?: HostOrders | undefined;
   readonly trust?: PeerNews["trust"];
+  /** Also without a quorum. 0.3.0 knows only the list in `trust`. */
+  readonly revoked?: readonly string[] | undefined;
 }
 
 /** POST /v1/files stores `content`, or returns the content of `digest`. Both are for administrators and servers only. */

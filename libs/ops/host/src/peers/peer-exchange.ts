@@ -43,6 +43,7 @@ interface Contact {
   readonly target?: SettingsTarget | undefined;
   readonly orders?: HostOrders | undefined;
   readonly trust?: PeersResponse["trust"];
+  readonly revoked?: PeersResponse["revoked"];
 }
 
 export class PeerExchange {
@@ -94,6 +95,7 @@ export class PeerExchange {
       target: current.find(({ target }) => target !== undefined)?.target,
       orders: current.find(({ orders }) => orders !== undefined)?.orders,
       trust: current.find(({ trust }) => trust !== undefined)?.trust,
+      revocations: contacts.map(({ revoked }) => revoked).filter((revoked) => revoked !== undefined),
       isUntrusted: contacts.length === 0 && this.#failures.some(isDistrust),
       isRemoved: this.#failures.some((error) => hasFailed(error, "removed")),
       otherCasAt: this.#otherCasAt ?? withOtherStoreCa(desired, own, current),
@@ -146,7 +148,7 @@ export class PeerExchange {
     const { endpoint, servers } = desired;
     const request: PeersRequest = isServer
       ? { ...(own && { peer: { ...own, incarnation, endpoint, servers } }) }
-      : { agent: { incarnation, status: own && hostStatusOf(own) } };
+      : { agent: { incarnation, status: own && hostStatusOf(own), revocations: own?.installed?.revocations } };
     const failures: unknown[] = [];
     this.#failures = failures;
     const distrusted = new Set<string>();
@@ -183,8 +185,14 @@ export class PeerExchange {
   ): Promise<Contact | undefined> {
     const isNamed = apiUrl === this.#options.joinUrl;
     try {
-      const { report, orders, target, trust } = await callPeer<PeersResponse>(apiUrl, tls, "peers", request);
-      return report && { peer: { ...report, isNamed }, report, orders, target, trust };
+      const {
+        report,
+        orders,
+        target,
+        trust,
+        revoked = trust?.revoked,
+      } = await callPeer<PeersResponse>(apiUrl, tls, "peers", request);
+      return report && { peer: { ...report, isNamed }, report, orders, target, trust, revoked };
     } catch (error) {
       if (!(error instanceof HttpFailure) || error.statusCode !== 404) throw error;
       return releasedPeer(desired, apiUrl, await callServer<ClusterInfo>({ apiUrl, caPem: tls.caPem }, "info"));

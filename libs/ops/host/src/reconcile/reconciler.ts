@@ -1,6 +1,6 @@
 // The one loop of a machine: for each of its hosts it observes, plans and executes. `up`, `server` and `agent` all run it.
 import { setTimeout as delay } from "node:timers/promises";
-import { serialQueue } from "@triarch/base";
+import { assert, serialQueue } from "@triarch/base";
 import { certificateLifetimeMs, type HostProcess, type SharedFiles } from "@triarch/data-dir";
 import {
   planHost,
@@ -10,12 +10,13 @@ import {
   type HostReport,
   type HostState,
   type HostView,
+  type Keyring,
 } from "@triarch/host-plan";
 import { messageOf, OperationError } from "@triarch/operation";
+import type { LedgerEntry } from "@triarch/pki";
 import type { Supervisor } from "@triarch/supervisor";
 import { AgentTrust } from "../keys/agent-trust.ts";
 import { KeySync } from "../keys/key-sync.ts";
-import type { KeysMessage } from "../keys/keys-message.ts";
 import type { Machine } from "../machine/machine.ts";
 import type { ClusterObjects } from "../objects/cluster-objects.ts";
 import { Credentials } from "./credentials.ts";
@@ -73,7 +74,7 @@ export class Reconciler {
     this.#options = options;
     this.groups = new ProcessGroups(supervisor, processes);
     this.#credentials = new Credentials(machine);
-    this.#keys = machine.topology.masters.length > 0 ? new KeySync(machine) : new AgentTrust(machine);
+    this.#keys = machine.topology.masters.length > 0 ? new KeySync(machine, options.say) : new AgentTrust(machine);
     const parts = { machine, groups: this.groups, reports: this.reports };
     this.#observer = new Observer({ ...parts, rollout: () => objects?.rollout, operations: () => objects?.operations });
   }
@@ -122,8 +123,17 @@ export class Reconciler {
     this.#wake.abort();
   }
 
-  offerKeys(message: KeysMessage): void {
-    if (this.#keys instanceof KeySync) this.#keys.offer(message);
+  /** Serves POST /v1/keys. @throws HttpFailure */
+  async exchangeKeys(request: unknown, source: string): Promise<{ readonly sealed: string }> {
+    assert(this.#keys instanceof KeySync, "only a server has a keyring");
+    const { sealed, isNew } = await this.#keys.receive(request, source);
+    if (isNew) this.wake();
+    return { sealed };
+  }
+
+  /** Takes a keyring and a ledger from a caller in this process. */
+  offerKeys(message: { readonly keyring: Keyring; readonly ledger: readonly LedgerEntry[] }): void {
+    if (this.#keys instanceof KeySync) this.#keys.offer(message.keyring, message.ledger);
     this.wake();
   }
 
@@ -175,7 +185,8 @@ export class Reconciler {
       const observation = await this.#observer.observe(desired, await this.#period);
       const keys = await this.#syncKeys(desired, observation);
       if (keys.hasChanged && step < stepsMax) continue;
-      const own = { inEffect: await files.shared(desired.settings.values), keyring: this.#keys.installed?.keyring };
+      const { keyring, serverKey } = this.#keys.installed ?? {};
+      const own = { inEffect: await files.shared(desired.settings.values), keyring, serverKey };
       const view = { desired, observed: { ...observation.observed, ...own }, nowMs: Date.now() };
       const { actions, state } = planHost(desired, view.observed, view.nowMs);
       const isRepeated = JSON.stringify(actions) === previous;
@@ -207,12 +218,15 @@ export class Reconciler {
   }
 
   /** The hosts of one machine share their keys, so the first does it for all. */
-  async #syncKeys(desired: DesiredHost, { news }: Observation): Promise<{ hasChanged: boolean; error?: unknown }> {
+  async #syncKeys(
+    desired: DesiredHost,
+    { news, observed }: Observation,
+  ): Promise<{ hasChanged: boolean; error?: unknown }> {
     if (news === undefined || desired.name !== this.#options.machine.hosts[0]?.name) return { hasChanged: false };
     let hasChanged = false;
     const error = await this.#attempt("update the keys", async () => {
       hasChanged = await (this.#keys instanceof KeySync
-        ? this.#keys.sync(desired, news.reports)
+        ? this.#keys.sync(desired, news.reports, observed.quorum)
         : this.#keys.sync(desired, news));
       if (!hasChanged) return;
       this.#period = undefined;

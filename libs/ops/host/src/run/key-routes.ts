@@ -3,7 +3,7 @@ import type { IncomingMessage } from "node:http";
 import type { TLSSocket } from "node:tls";
 import { ageEncrypter } from "@triarch/backup";
 import { isRecoveryKey, readKeyring, requireKeyPair, writeKeyring } from "@triarch/data-dir";
-import { expectedStoreId, mergeKeyrings, withRecoveryKey, type RecoveryKey } from "@triarch/host-plan";
+import { withRecoveryKey, type RecoveryKey } from "@triarch/host-plan";
 import { messageOf } from "@triarch/operation";
 import {
   addToLedger,
@@ -13,19 +13,29 @@ import {
   parseCsr,
   parseLedgerEntries,
   readLedger,
+  revokedSerials,
   signCsr,
   type LedgerEntry,
 } from "@triarch/pki";
 import { HttpFailure, readJson } from "@triarch/supervisor";
-import { parseKeysMessage, type KeysMessage } from "../keys/keys-message.ts";
-import { readQuorum } from "../reconcile/store-members.ts";
+import { readRevoked, revokedDigest } from "../keys/revoked-list.ts";
+import type { AgentReceipt } from "../peers/agent-receipts.ts";
 import type { PortRoutesOptions } from "./port-routes.ts";
-import { callerOf, isAdministrator, requireAdministrator } from "./supervisor-port.ts";
+import { callerOf, describeCaller, isAdministrator, requireAdministrator } from "./supervisor-port.ts";
 
 /** The response to POST /v1/renew, whose request is `{ csrPem }`. */
 export interface Renewal {
   readonly caPem: string;
   readonly certificatePem: string;
+}
+
+/** The response to POST /v1/certificates. 0.3.0 sends only the ledger. */
+export interface LedgerResponse {
+  readonly ledger: readonly LedgerEntry[];
+  /** This server's ports have been given the ledger's revocations. */
+  readonly isInstalled?: boolean;
+  /** The agents that have called this server. */
+  readonly agents?: readonly AgentReceipt[];
 }
 
 const csrBytesMax = 16 * 1024;
@@ -35,29 +45,26 @@ const renewalsMax = 32;
 export async function handleKeyRoute(request: IncomingMessage, options: PortRoutesOptions): Promise<unknown> {
   if (request.url === "/v1/renew") return renew(request, options);
   requireAdministrator(request, "keys and certificates");
-  if (request.url === "/v1/secrets-keys") return (await readKeyring(options.host.paths.pki)).secrets;
+  if (request.url === "/v1/secrets-keys") {
+    options.say(`sent the keys of Secrets to ${describeCaller(request)}`);
+    return (await readKeyring(options.host.paths.pki)).secrets;
+  }
   const body = await readJson(request);
   if (request.url === "/v1/recovery-key") return exchangeRecoveryKey(body, callerOf(request)?.commonName, options);
-  return request.url === "/v1/keys" ? exchangeKeys(body, options) : exchangeLedger(body, options);
+  return request.url === "/v1/keys" ? exchangeKeys(request, body, options) : exchangeLedger(body, options);
 }
 
-/** Only for members, so that a removed server which still runs does not receive the keys that are to shut it out. */
-async function exchangeKeys(body: unknown, { host, supervised }: PortRoutesOptions): Promise<KeysMessage> {
-  const { member } = Object(body) as { readonly member?: unknown };
-  const { topology, desired, paths } = host;
-  const found = await readQuorum(topology, [desired.endpoint.etcdUrl], expectedStoreId(desired));
-  if (typeof member !== "string" || !(found?.quorum.members ?? desired.servers).some(({ id }) => id === member))
-    throw new HttpFailure(403, "only a member of the store receives the keys");
-  const offered = parseKeysMessage(body);
-  const nowMs = Date.now();
-  const own = { keyring: await readKeyring(paths.pki), ledger: await readLedger(paths.pki, nowMs) };
-  const merged = {
-    keyring: mergeKeyrings(own.keyring, offered.keyring),
-    ledger: mergeLedgers([own.ledger, offered.ledger], nowMs),
-  };
-  // An offer begins a pass, so two servers that took every one would keep each other busy.
-  if (JSON.stringify(merged) !== JSON.stringify(own)) supervised().reconciler.offerKeys(offered);
-  return own;
+async function exchangeKeys(
+  request: IncomingMessage,
+  body: unknown,
+  { supervised, say }: PortRoutesOptions,
+): Promise<unknown> {
+  try {
+    return await supervised().reconciler.exchangeKeys(body, request.socket.remoteAddress ?? "");
+  } catch (error) {
+    say(`sent no keys to ${describeCaller(request)}: ${messageOf(error)}`);
+    throw error;
+  }
 }
 
 /** POST /v1/recovery-key takes `key` if it is newer than this server's, and returns the one in effect. */
@@ -86,8 +93,8 @@ async function exchangeRecoveryKey(
 /** POST /v1/certificates adds `entries` to the ledger, and returns all of it. */
 async function exchangeLedger(
   body: unknown,
-  { host, supervised }: PortRoutesOptions,
-): Promise<{ readonly ledger: readonly LedgerEntry[] }> {
+  { host, supervised, receipts }: PortRoutesOptions,
+): Promise<LedgerResponse> {
   const { entries = [] } = Object(body) as { readonly entries?: unknown };
   let added: readonly LedgerEntry[];
   try {
@@ -95,15 +102,21 @@ async function exchangeLedger(
   } catch (error) {
     throw new HttpFailure(400, messageOf(error));
   }
-  if (added.length > 0) {
+  const nowMs = Date.now();
+  const own = await readLedger(host.paths.pki, nowMs);
+  const ledger = mergeLedgers([own, added], nowMs);
+  // An addition begins a pass, so two servers that took every one would keep each other busy.
+  if (JSON.stringify(ledger) !== JSON.stringify(own)) {
     await addToLedger(host.paths.pki, added);
     supervised().reconciler.wake();
   }
-  return { ledger: await readLedger(host.paths.pki, Date.now()) };
+  const digest = revokedDigest(revokedSerials(ledger));
+  const isInstalled = digest === revokedDigest(await readRevoked(host.paths.pki));
+  return { ledger, isInstalled, agents: receipts.against(digest) };
 }
 
 /** The new certificate has the caller's names and expiry, and is revoked with the caller's. */
-async function renew(request: IncomingMessage, { host, supervised }: PortRoutesOptions): Promise<Renewal> {
+async function renew(request: IncomingMessage, { host, supervised, say }: PortRoutesOptions): Promise<Renewal> {
   const caller = callerOf(request);
   const nowMs = Date.now();
   const ledger = await readLedger(host.paths.pki, nowMs);
@@ -138,5 +151,6 @@ async function renew(request: IncomingMessage, { host, supervised }: PortRoutesO
   });
   await addToLedger(host.paths.pki, [{ ...ledgerEntryOf(certificatePem, ca.certificatePem), renews }]);
   supervised().reconciler.wake();
+  say(`renewed the kubeconfig of ${describeCaller(request)}`);
   return { caPem: ca.certificatePem, certificatePem };
 }

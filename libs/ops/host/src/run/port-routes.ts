@@ -14,9 +14,10 @@ import {
   type HostReport,
   type ServerEndpoint,
 } from "@triarch/host-plan";
-import { readOptionalFile, revokedFileBeside } from "@triarch/pki";
 import { HttpFailure, readJson } from "@triarch/supervisor";
 import { protocolVersion, type ClusterInfo, type JoinRequest, type JoinResponse } from "../join/protocol.ts";
+import { readRevoked } from "../keys/revoked-list.ts";
+import type { AgentReceipts } from "../peers/agent-receipts.ts";
 import { parseAgentStatus } from "../peers/agent-status.ts";
 import { verifiedIncarnation } from "../peers/incarnation-signature.ts";
 import type { FilesMessage, PeersRequest, PeersResponse } from "../peers/peer-client.ts";
@@ -25,7 +26,7 @@ import type { RemovedAgents } from "../peers/removed-agents.ts";
 import type { Supervised } from "../reconcile/supervise.ts";
 import type { VirtualIp } from "../virtual-ip/virtual-ip.ts";
 import type { InstalledHost } from "./installed-host.ts";
-import { callerOf, requireAdministrator } from "./supervisor-port.ts";
+import { callerOf, describeCaller, requireAdministrator } from "./supervisor-port.ts";
 
 const bodyBytesMax = 64 * 1024;
 
@@ -38,6 +39,7 @@ export interface FaultHandler {
 export interface PortRoutesOptions {
   readonly host: InstalledHost;
   readonly exchange: PeerExchange;
+  readonly receipts: AgentReceipts;
   readonly supervised: () => Supervised;
   readonly faults: FaultHandler | undefined;
   readonly virtualIp: VirtualIp;
@@ -98,6 +100,7 @@ export class PortRoutes {
     const { JoinService } = await import("../join/join-service.ts");
     const service = new JoinService({
       topology: host.topology,
+      storeId: expectedStoreId(host.desired),
       currentServers: () => this.#currentServers(),
       inTurn: this.#inTurn,
     });
@@ -106,6 +109,7 @@ export class PortRoutes {
     const response = await service.join(body);
     const { role, name } = body as JoinRequest;
     say(`admitted ${role} ${name} from ${request.socket.remoteAddress}`);
+    if (role === "server") say(`sent the keys to server ${name} at ${request.socket.remoteAddress}, for a join token`);
     return { ...response, incarnation: await exchange.signedIncarnation() } satisfies JoinResponse;
   }
 
@@ -123,7 +127,7 @@ export class PortRoutes {
   }
 
   async #peers(request: IncomingMessage): Promise<PeersResponse> {
-    const { exchange, supervised } = this.#options;
+    const { host, exchange, receipts, supervised } = this.#options;
     const caller = callerOf(request);
     const agent = caller && nodeNameOf({ name: caller.commonName, uid: "", groups: caller.organizations });
     if (agent === undefined) requireAdministrator(request, "reports");
@@ -137,8 +141,12 @@ export class PortRoutes {
     }
     const notice = verifiedIncarnation(body.agent?.incarnation, await this.#caPem());
     if (notice !== undefined) exchange.heardOf(notice);
-    if (report?.hasQuorum === true && (await this.#isRemovedAgent(request)))
+    if (report?.hasQuorum === true && (await this.#isRemovedAgent(request))) {
+      receipts.drop(agent);
       throw new HttpFailure(401, `${agent} was removed from the cluster`);
+    }
+    receipts.record(agent, body.agent?.revocations);
+    const revoked = await readRevoked(host.paths.pki);
     if (body.agent?.status !== undefined && report?.hasQuorum === true)
       await this.#writeAgentStatus(request, body.agent.status).catch(() => undefined);
     const { rollout, operations } = supervised().objects ?? {};
@@ -147,7 +155,8 @@ export class PortRoutes {
     return {
       report: report && { ...report, settings, problems: [] },
       orders: operations && ordersOf(operations, agent),
-      trust: await this.#trustForAgents(),
+      trust: this.#trustForAgents(revoked),
+      revoked,
       target: target && { ...target, values: settingsFor("agent", target.values) },
     };
   }
@@ -160,8 +169,8 @@ export class PortRoutes {
   }
 
   /** Only while the servers agree, so that an agent does not go back and forth between two of them. */
-  async #trustForAgents(): Promise<PeersResponse["trust"]> {
-    const { exchange, host } = this.#options;
+  #trustForAgents(revoked: readonly string[]): PeersResponse["trust"] {
+    const { exchange } = this.#options;
     const { installed, hasQuorum = false } = this.#report() ?? {};
     if (
       installed?.trust === undefined ||
@@ -169,8 +178,7 @@ export class PortRoutes {
       !exchange.reports.every((peer) => peer.installed?.trust === installed.trust)
     )
       return undefined;
-    const revoked = await readOptionalFile(revokedFileBeside(join(host.paths.pki, "ca.crt")));
-    return { digest: installed.trust, revoked: revoked?.match(/\S+/g) ?? [] };
+    return { digest: installed.trust, revoked };
   }
 
   /** The Host's name comes from the certificate, so an agent writes only its own status. */
@@ -195,6 +203,7 @@ export class PortRoutes {
     if (typeof content === "string") return files.write(Buffer.from(content, "base64")).then(() => ({}));
     const stored = await files.read(String(digest));
     if (stored === undefined) throw new HttpFailure(404, "this server does not have that file");
+    this.#options.say(`sent the file ${digest} to ${describeCaller(request)}`);
     return { content: Buffer.from(stored).toString("base64") };
   }
 

@@ -17,6 +17,7 @@ import { messageOf, OperationError } from "@triarch/operation";
 import { readOptionalFile, writePrivateFile } from "@triarch/pki";
 import { callServer, contactTimeoutMs, discoverCa, firstAvailable, whenAvailable } from "../join/join-client.ts";
 import type { JoinRequest, JoinResponse, JoinToken } from "../join/protocol.ts";
+import { discardEnrolledKeys } from "../join/enrolled-keys.ts";
 import { serverWithOtherCas } from "../peers/other-cas.ts";
 import type { HostOptions } from "./host-options.ts";
 import type { InstalledHost } from "./installed-host.ts";
@@ -48,6 +49,7 @@ export async function prepareRejoin(host: InstalledHost, options: HostOptions, c
   // This list has no learners, and may be seconds old. Where it proves nothing, the reconciler reads the members.
   const servers = await whenAvailable(patience, () => host.fetchServers());
   if (isListed(spec, servers)) return host.update({ mayRejoin: true });
+  if (spec.learner !== true) await discardEnrolledKeys(paths.root);
   await host.update(spec.learner === true ? { mayRejoin: true, servers } : withoutMember(spec, servers));
 }
 
@@ -93,6 +95,7 @@ async function takeKeys(host: InstalledHost, admission: JoinResponse, { say }: H
   const keyring = withSecretsKeys(received, (await readKeyring(pki)).secrets.keys);
   const kept = `${pki}.before-rejoin-${new Date().toISOString().replaceAll(/[:.]/g, "-")}`;
   await cp(pki, kept, { recursive: true, dereference: true });
+  await discardEnrolledKeys(host.paths.root);
   // First, so that the old member never starts with the new keys.
   const { servers, incarnation } = admission;
   await host.update({ ...withoutMember(host.spec, servers), incarnation, formerServers: [] });

@@ -9,6 +9,7 @@ import { messageOf, printable } from "@triarch/operation";
 import { Unavailable } from "../join/join-client.ts";
 import { SelfRestart } from "./self-restart.ts";
 import { ServiceNotifier } from "../machine/systemd-notify.ts";
+import { AgentReceipts } from "../peers/agent-receipts.ts";
 import { PeerExchange } from "../peers/peer-exchange.ts";
 import { supervise } from "../reconcile/supervise.ts";
 import { VirtualIp } from "../virtual-ip/virtual-ip.ts";
@@ -36,7 +37,8 @@ export async function runHost(host: InstalledHost, { signal, say, configFile }: 
     : undefined;
   const exchange = new PeerExchange({ desired: () => host.desired, paths: host.paths, joinUrl: host.joinUrl });
   const virtualIp = new VirtualIp(host, say);
-  const routes = new PortRoutes({ host, exchange, faults, virtualIp, say, supervised: () => supervised });
+  const receipts = new AgentReceipts();
+  const routes = new PortRoutes({ host, exchange, receipts, faults, virtualIp, say, supervised: () => supervised });
   const port = new SupervisorPort(host, (request) => routes.handle(request));
   const supervised = supervise({
     machine: hostMachine({ host, exchange, port, installation, say }),

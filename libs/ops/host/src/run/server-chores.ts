@@ -42,14 +42,16 @@ export class ServerChores {
   async #announce(): Promise<void> {
     const { name, address, settings } = this.#host.spec;
     const identity = { name, role: "server" as const, address, apiNames: settingList(settings, "tls-san") };
-    if (this.#announced === JSON.stringify(identity)) return;
+    // The record may have been revoked together with a previous member of this server.
+    const announcement = JSON.stringify([identity, this.#host.desired.endpoint.id]);
+    if (this.#announced === announcement) return;
     const reservations = new Reservations(HostRegistry.of(this.#host.topology), Date.now);
     for (const agent of await reservations.announce(identity)) {
       this.#say(
         `warning: the certificate of node ${agent} is valid for a --tls-san of this server, so that node can pose as the API; it will not be renewed`,
       );
     }
-    this.#announced = JSON.stringify(identity);
+    this.#announced = announcement;
   }
 
   async #watchLearner(learner: QuorumMember | undefined): Promise<void> {

@@ -117,6 +117,12 @@ export function callerOf(request: IncomingMessage): ClientCertificate | undefine
   return clientCertificateOf(request.socket as TLSSocket);
 }
 
+/** For the log. */
+export function describeCaller(request: IncomingMessage): string {
+  const { commonName = "", serialNumber = "none" } = callerOf(request) ?? {};
+  return `${JSON.stringify(commonName)} (serial ${serialNumber}) at ${request.socket.remoteAddress}`;
+}
+
 export function isAdministrator(request: IncomingMessage): boolean {
   return callerOf(request)?.organizations.includes("system:masters") === true;
 }

@@ -1,5 +1,5 @@
 // JSON over HTTP with Node's own client, for the supervisor's socket and port.
-import { request as httpRequest, type IncomingMessage, type ServerResponse } from "node:http";
+import { request as httpRequest, type IncomingMessage, type OutgoingHttpHeaders, type ServerResponse } from "node:http";
 import { request as httpsRequest, type RequestOptions } from "node:https";
 import { parseUntrustedJson } from "@triarch/base";
 import { messageOf, OperationError, type FailureCode } from "@triarch/operation";
@@ -34,8 +34,12 @@ export async function requestJson<T>(
     const method = body === undefined ? "GET" : "POST";
     const content = body === undefined ? "" : JSON.stringify(body);
     // Without a length, Node sends the body of a DELETE unframed.
-    const headers = { "content-type": contentType, "content-length": Buffer.byteLength(content) };
-    send(url, { method, agent: false, headers, allowPartialTrustChain: true, ...options, signal }, resolve)
+    const headers = {
+      "content-type": contentType,
+      "content-length": Buffer.byteLength(content),
+      ...(options.headers as OutgoingHttpHeaders | undefined),
+    };
+    send(url, { method, agent: false, allowPartialTrustChain: true, ...options, headers, signal }, resolve)
       .on("error", (error) => reject(timeout.aborted ? new Error(`no response in ${timeoutMs / 1000} s`) : error))
       .end(content);
   });

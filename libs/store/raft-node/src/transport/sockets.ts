@@ -3,7 +3,7 @@ import { connect as connectTcp, createServer as createTcpServer } from "node:net
 import type { Server, Socket } from "node:net";
 import { connect as connectTls, createSecureContext, createServer as createTlsServer } from "node:tls";
 import type { SecureContext } from "node:tls";
-import { followSecureContext } from "@triarch/pki";
+import { ClientGuard, followSecureContext } from "@triarch/pki";
 import { transportLimits } from "../limits.ts";
 import type { PeerTls } from "../types.ts";
 
@@ -42,6 +42,10 @@ export function createPeerServer(
     accept,
   );
   followSecureContext(server, () => certificates(tls));
+  // A peer names its own member id, so a removed one could name another.
+  const guard = new ClientGuard({ revokedFile: tls.revokedFile, caPem: () => tls.ca });
+  guard.watch(server, "close");
+  server.once("close", () => guard.close());
   server.on("tlsClientError", (error, socket) => {
     onRejected(error.message, socket.remoteAddress ?? "unknown");
     socket.destroy(); // Node leaves it open after a handshake timeout

@@ -2,7 +2,7 @@
 // down beside it. A window is marked as used before its drill starts, so it runs at most once, also across a change of
 // leader.
 import { isDeepStrictEqual } from "node:util";
-import { callApi, type Topology } from "@triarch/data-dir";
+import { callApi, objectPath, type Topology } from "@triarch/data-dir";
 import type { OperationProgress } from "@triarch/host-plan";
 import { messageOf } from "@triarch/operation";
 import { drillsPath } from "../definitions.ts";
@@ -70,7 +70,7 @@ export class DrillTask implements LeaderTask {
     if (this.#turn.key !== key) this.#turn = { key, sinceMs: performance.now() };
     if (performance.now() - this.#turn.sinceMs > scheduledDrillMsMax)
       await ensureRecord(topology, turn, "the server that ran it reported no result");
-    const drill = await callApi<DrillObject>(topology, `${drillsPath}/${turn.drill}`);
+    const drill = await callApi<DrillObject>(topology, objectPath(drillsPath, turn.drill));
     if (drill === undefined || hasRecord(drill, turn.window)) await pass.writeProgress(undefined);
   }
 }
@@ -88,7 +88,7 @@ function hasRecord({ status }: DrillObject, window: string): boolean {
 async function ensureRecord(topology: Topology, { drill: name, window }: DrillTurn, message: string): Promise<void> {
   for (let attempt = 0; ; attempt++) {
     try {
-      const drill = await callApi<DrillObject>(topology, `${drillsPath}/${name}`, { attempt });
+      const drill = await callApi<DrillObject>(topology, objectPath(drillsPath, name), { attempt });
       if (drill === undefined || hasRecord(drill, window)) return;
       const body = withRecord(drill, recordWithoutRun(window, "failed", message));
       return void (await callApi(topology, `${drillsPath}/${name}/status`, { method: "PUT", body, attempt }));

@@ -4,6 +4,7 @@ import type { Node } from "@triarch/apimachinery";
 import { etcdTls, keyringDigest, readKeyring, writeKeyring } from "@triarch/data-dir";
 import { connectEtcd } from "@triarch/etcd-grpc";
 import {
+  awaitsAgents,
   hostsAwaited,
   issuing,
   parseRotationRequest,
@@ -21,7 +22,8 @@ import { publicKeyPin, readLedger, usableKubeconfigs } from "@triarch/pki";
 import { hostsPath } from "../definitions.ts";
 import type { HostStatus } from "../host-objects.ts";
 import type { LeaderPass, LeaderTask } from "../leader-task.ts";
-import { listObjects } from "./list-objects.ts";
+import { eachObject } from "../list-objects.ts";
+import { deleteExposedTokens, joiningServers, recipientsOf, replacesCas } from "./exclusion.ts";
 import { withNewKeys } from "./new-keys.ts";
 import { rewritePage, rewriteStart, type RewriteState } from "./stored-secrets.ts";
 import { reissueTokens } from "./token-secrets.ts";
@@ -34,6 +36,7 @@ const obstaclesListedMax = 50;
 /** What this leader knows of one keyring. Another leader starts over, which repeats only waiting and reading. */
 interface PhaseState {
   readonly digest: string;
+  readonly sinceMs: number;
   /** The members that have reported it. They never go back, so one slow response does not restart the wait. */
   readonly confirmed: Set<string | undefined>;
   settledSinceMs?: number | undefined;
@@ -77,14 +80,17 @@ export class RotationTask implements LeaderTask {
   ): Promise<boolean> {
     const { paths } = pass.topology;
     const digest = keyringDigest(keyring);
-    if (this.#state?.digest !== digest) this.#state = { digest, confirmed: new Set(), rewrite: rewriteStart };
+    if (this.#state?.digest !== digest)
+      this.#state = { digest, sinceMs: performance.now(), confirmed: new Set(), rewrite: rewriteStart };
     const state = this.#state;
     const { rotation } = keyring;
     const isCaChanging = rotation?.id === request?.id && rotation?.keys.includes("ca") === true;
+    const phase = { request, phaseAgeMs: performance.now() - state.sinceMs };
+    const closesJoins = request !== undefined && request.id !== rotation?.id && replacesCas(request);
     const behind = {
-      request,
-      serversBehind: serversBehind(pass, state),
-      agentsBehind: isCaChanging ? await agentsBehind(pass) : [],
+      ...phase,
+      serversBehind: [...new Set([...serversBehind(pass, state), ...(closesJoins ? await joiningServers(pass) : [])])],
+      agentsBehind: isCaChanging && awaitsAgents(phase) ? await agentsBehind(pass) : [],
     };
     state.settledSinceMs = hostsAwaited(behind).length > 0 ? undefined : (state.settledSinceMs ?? performance.now());
     const hasSecrets = rotation?.keys.includes("secrets") === true;
@@ -106,9 +112,12 @@ export class RotationTask implements LeaderTask {
     await pass.writeProgress(progress);
 
     const untilMs = Date.now() + (request?.graceSeconds ?? defaultGraceSeconds) * 1_000;
+    if (plan.action === "retire" && isCaChanging) await deleteExposedTokens(pass, keyring);
     let next: Keyring | undefined;
-    if (plan.action === "begin" && request !== undefined) next = await withNewKeys(paths, keyring, request);
-    else if (plan.action === "issue") next = issuing(keyring);
+    if (plan.action === "begin" && request !== undefined) {
+      const recipients = closesJoins ? await recipientsOf(pass) : undefined;
+      next = { ...(await withNewKeys(paths, keyring, request)), recipients };
+    } else if (plan.action === "issue") next = issuing(keyring);
     else if (plan.action === "retire") next = retiring(keyring, untilMs);
     if (next?.rotation === undefined) return progress?.isPaused !== true;
     await writeKeyring(paths.pki, next);
@@ -148,10 +157,10 @@ function serversBehind({ quorum, reports }: LeaderPass, { digest, confirmed }: P
 async function agentsBehind({ topology, quorum, leader }: LeaderPass): Promise<RotationView["agentsBehind"]> {
   if (topology.isLocal) return [];
   const hosts = new Map<string, HostStatus | undefined>();
-  for await (const host of listObjects<{ metadata: { name: string }; status?: HostStatus }>(topology, hostsPath))
+  for await (const host of eachObject<{ metadata: { name: string }; status?: HostStatus }>(topology, hostsPath))
     hosts.set(host.metadata.name, host.status);
   const behind: { name: string; isOff: boolean }[] = [];
-  for await (const { metadata: { name = "" } = {}, status } of listObjects<Node>(topology, "/api/v1/nodes")) {
+  for await (const { metadata: { name = "" } = {}, status } of eachObject<Node>(topology, "/api/v1/nodes")) {
     const trust = hosts.get(name)?.trust;
     if (quorum.members.some((member) => member.name === name) || trust === leader.installed?.trust) continue;
     const isReady =

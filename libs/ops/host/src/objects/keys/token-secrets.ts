@@ -3,7 +3,7 @@ import type { Secret } from "@triarch/apimachinery";
 import { keyIdOf, signSecretToken, verificationKeys } from "@triarch/auth";
 import { callApi, type Topology } from "@triarch/data-dir";
 import { HttpFailure } from "@triarch/supervisor";
-import { listObjects } from "./list-objects.ts";
+import { eachObject } from "../list-objects.ts";
 
 const secretsPerPassMax = 50;
 
@@ -11,9 +11,11 @@ const secretsPerPassMax = 50;
 export async function reissueTokens(topology: Topology, keyPem: string, expired: readonly string[]): Promise<boolean> {
   const ids = expired.flatMap(verificationKeys).map(({ id }) => id);
   let count = 0;
-  for await (const { metadata = {}, data } of listObjects<Secret>(topology, "/api/v1/secrets", {
-    fieldSelector: "type=kubernetes.io/service-account-token",
-  })) {
+  for await (const { metadata = {}, data } of eachObject<Secret>(
+    topology,
+    "/api/v1/secrets",
+    "type=kubernetes.io/service-account-token",
+  )) {
     if (!ids.includes(keyIdOf(atob(data?.["token"] ?? "")) ?? "")) continue;
     if (count++ === secretsPerPassMax) return false;
     const { namespace = "", name: secretName = "", annotations = {}, resourceVersion } = metadata;

@@ -92,6 +92,8 @@ function purposeOf(action: HealingAction): string {
 async function removeHost(topology: Topology, name: string): Promise<void> {
   const registry = HostRegistry.of(topology);
   const record = await registry.get(name);
+  // The name comes from the status. An agent that belongs to the cluster was never a replaced server.
+  if (record?.role === "agent" && record.nodeUid !== "") return;
   if (record?.role === "server") await registry.put(revokedRecord(record));
   const node = await registry.node(name);
   if (node !== undefined) await registry.deleteNode(node);

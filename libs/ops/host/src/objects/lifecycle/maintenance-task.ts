@@ -1,6 +1,6 @@
 // Runs `planMaintenance` on the leader, drains the admitted hosts, and moves the leadership away from them.
 import type { Node } from "@triarch/apimachinery";
-import { callApi, etcdTls, MemberAccess, type Topology } from "@triarch/data-dir";
+import { callApi, objectPath, etcdTls, MemberAccess, type Topology } from "@triarch/data-dir";
 import {
   isAdmitted,
   lifecycleProgress,
@@ -82,7 +82,7 @@ async function release(pass: LeaderPass, { name, wasCordoned }: HostMaintenance)
 /** The host's own status is applied by another field manager, which leaves this field alone. */
 async function showInHost(topology: Topology, name: string, maintenance: string | null): Promise<void> {
   const request = { method: "PATCH", contentType: "application/merge-patch+json" } as const;
-  const path = `${hostsPath}/${name}/status?fieldManager=triarch-maintenance`;
+  const path = `${objectPath(hostsPath, name)}/status?fieldManager=triarch-maintenance`;
   await callApi(topology, path, { ...request, body: { status: { maintenance } } });
 }
 

@@ -1,6 +1,7 @@
 // The token of a pool's machine. It admits only that name, and is deleted once the machine is ready or given up.
+import type { Secret } from "@triarch/apimachinery";
 import { bootstrapSecretName, bootstrapTokenSecret, generateBootstrapToken } from "@triarch/auth";
-import { callApi, readTls, type Topology } from "@triarch/data-dir";
+import { callApi, objectPath, readTls, type Topology } from "@triarch/data-dir";
 import { publicKeyPin } from "@triarch/pki";
 import { machineLabels, zoneLabel, poolLabel, type NodePool, type PoolMachine } from "@triarch/pool-plan";
 import { formatJoinToken, joinGroup, tokenHostKey } from "../../join/protocol.ts";
@@ -39,6 +40,10 @@ export async function issueAgentConfig(topology: Topology, offer: JoinOffer): Pr
   return `${JSON.stringify(config)}\n`;
 }
 
-export async function deleteToken(topology: Topology, tokenId: string): Promise<void> {
-  await callApi(topology, `${secretsPath}/${bootstrapSecretName(tokenId)}`, { method: "DELETE" });
+/** The id comes from the pool's status, so only a token that was issued for this machine is deleted. */
+export async function deleteToken(topology: Topology, { name, tokenId }: PoolMachine): Promise<void> {
+  if (tokenId === undefined) return;
+  const path = objectPath(secretsPath, bootstrapSecretName(tokenId));
+  const stored = await callApi<Secret>(topology, path);
+  if (stored?.data?.[tokenHostKey] === btoa(name)) await callApi(topology, path, { method: "DELETE" });
 }

@@ -10,6 +10,7 @@ import { messageOf, OperationError } from "@triarch/operation";
 import {
   isMachineName,
   machinePrefix,
+  ownMachines,
   planPool,
   poolPolicy,
   specProblem,
@@ -55,8 +56,8 @@ export class PoolController {
       const status = {
         desired: 0,
         ready: 0,
-        machines: [],
         ...pool.status,
+        machines: ownMachines(pool, topology.clusterId),
         state: "Failing",
         message: context,
       } as const;
@@ -65,10 +66,7 @@ export class PoolController {
       return false;
     }
     this.#calls.refreshList(context);
-    // A restore into another cluster brings the original's machines, which this cluster must never drain or delete.
-    const prefix = machinePrefix(pool.metadata.name, topology.clusterId);
-    const own = (pool.status?.machines ?? []).filter(({ name }) => isMachineName(name, prefix));
-    const machines = await this.#withoutUsedTokens(topology, own);
+    const machines = await this.#withoutUsedTokens(topology, ownMachines(pool, topology.clusterId));
     const { status, created } = this.#plan(pool, machines, pass);
     await writeStatus(pass, pool, status);
 
@@ -128,7 +126,7 @@ export class PoolController {
     const result: PoolMachine[] = [];
     for (const machine of machines) {
       const isUsed = machine.phase !== "Creating" && machine.phase !== "Joining";
-      if (isUsed && machine.tokenId !== undefined) await deleteToken(topology, machine.tokenId);
+      if (isUsed) await deleteToken(topology, machine);
       result.push(isUsed ? { ...machine, tokenId: undefined } : machine);
     }
     return result;

@@ -1,0 +1,11 @@
+const marker = "TRIARCH_TEST_NETWORK";
+
+/** Starts this test file again in a new network namespace that has the addresses. Call it before the first test. */
+export function enterOwnNetwork(addresses: readonly string[]): void {
+  if (process.env[marker] === String(process.pid)) return;
+  const steps = ["ip link set lo up", ...addresses.map((address) => `ip address add ${address} dev lo`), 'exec "$@"'];
+  const program = [process.execPath, ...process.execArgv, ...process.argv.slice(1)];
+  const command = ["env", "unshare", "--net", "sh", "-ec", steps.join("; "), "-", ...program];
+  process.execve?.("/usr/bin/env", command, { ...process.env, [marker]: String(process.pid) });
+  throw new Error("this platform cannot replace a process");
+}
