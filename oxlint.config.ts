@@ -62,6 +62,7 @@ const apiServerFolders = [
   "audit",
   "flow-control",
   "controllers",
+  "large-objects",
   "handlers",
   "monitoring",
   "bootstrap",

@@ -9,6 +9,7 @@ export const programEntries: Readonly<Record<string, string>> = {
   "kube-proxy": "apps/kube-proxy/src/main.ts",
   "store-thread": "apps/apiserver/src/store-thread.ts",
   "yaml-worker": "apps/apiserver/src/codec/yaml-worker.ts",
+  "large-object-worker": "apps/apiserver/src/large-objects/large-object-worker.ts",
   "password-worker": "libs/store/etcd-server/src/auth/password-worker.ts",
   "transfer-worker": "libs/ops/archive/src/storage/transfer-worker.ts",
   "verify-worker": "libs/store/etcd-server/src/snapshot/verify-worker.ts",

@@ -4,10 +4,10 @@ import { once } from "node:events";
 import { connect, type ClientHttp2Session } from "node:http2";
 import { crc32, gunzipSync } from "node:zlib";
 import t from "tap";
-import { decodeProtobuf } from "@triarch/api";
+import { decodeProtobuf, protobufMessage } from "@triarch/api";
 import { isObject, type JsonObject, listAt, objectAt } from "@triarch/apimachinery";
 import { parse as parseYaml } from "yaml";
-import { listParts, type ListShape } from "../src/codec/list-body.ts";
+import { listParts } from "../src/codec/list-body.ts";
 import { releasePart, joined, listPartBytes } from "../src/codec/part-buffers.ts";
 import { configMap, startTestServer, testCa, token } from "./support/test-server.ts";
 
@@ -73,14 +73,12 @@ async function protobufOf(accept: string): Promise<Uint8Array> {
 
 t.test("parts have about the target size and are encoded lazily", async (t) => {
   let made = 0;
-  const items = function* (): Generator<JsonObject> {
-    for (; made < 100; made++) yield { metadata: { name: String(made) }, filler };
-  };
-  const shape: ListShape = { head: { kind: "List", apiVersion: "v1", metadata: {} }, field: "items", items: items() };
-  const parts = listParts(shape, "json");
+  const items = Array.from({ length: 100 }, () => filler.repeat(10));
+  const encode = (item: string): Uint8Array => Buffer.from(JSON.stringify({ name: made++, item }));
+  const parts = listParts({ head: { kind: "List" }, field: "items", items, encode }, "json");
   const first = parts.next().value as Uint8Array;
-  t.ok(first.length >= listPartBytes && first.length < listPartBytes + 2 * filler.length);
-  t.ok(made < 5, `${made} items were made for the first part`);
+  t.equal(first.length, listPartBytes, "a large item is split");
+  t.ok(made === 1, `${made} items were made for the first part`);
 });
 
 t.test("a released part's buffer is reused", (t) => {
@@ -159,8 +157,11 @@ t.test("a client may choose its audit ID", async (t) => {
 
 t.test("encoding a protobuf list yields to other work", async (t) => {
   const items = Array.from({ length: 1_000 }, (_, at) => ({ metadata: { name: `c${at}` }, data: { a: "1" } }));
-  const shape: ListShape = { head: { kind: "ConfigMapList", apiVersion: "v1", metadata: {} }, field: "items", items };
-  const parts = [...listParts(shape, "protobuf")];
+  const head = { kind: "ConfigMapList", apiVersion: "v1", metadata: {} };
+  const encode = (item: JsonObject) => protobufMessage("v1", "ConfigMap", Buffer.from(JSON.stringify(item))).slice();
+  const parts = [...listParts({ head, field: "items", items, encode }, "protobuf")].filter(
+    (part) => part instanceof Uint8Array,
+  );
   t.equal(parts.filter((part) => part.length === 0).length, 10, "a pause after each hundred");
   t.equal(listAt(decodeProtobuf(Buffer.concat(parts)).object, "items").length, items.length);
 });

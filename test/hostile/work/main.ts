@@ -1,14 +1,10 @@
 // Prints what each of the most expensive requests costs an API server. Linux only.
 //   node test/hostile/work/main.ts [PATTERN]
 // Exit code 1: a case got another status than expected, or held the main thread for longer than the target.
-import { decodingCases, patchCases, validationCases } from "./built-in-cases.ts";
-import { customCases, ordinaryCases } from "./custom-cases.ts";
-import { lateCases } from "./late-cases.ts";
+import { catalogue, stallMsMax } from "./catalogue.ts";
 import { startMeasuredServer } from "./measure.ts";
 
-const stallTargetMs = 250;
 const pattern = new RegExp(process.argv[2] ?? "");
-const cases = [...ordinaryCases, ...decodingCases, ...validationCases, ...patchCases, ...customCases, ...lateCases];
 
 function print(name: string, columns: readonly (string | number)[], note = ""): void {
   const cells = columns.map((cell) => String(typeof cell === "number" ? Math.round(cell) : cell).padStart(10));
@@ -17,11 +13,11 @@ function print(name: string, columns: readonly (string | number)[], note = ""): 
 
 let server = await startMeasuredServer();
 print("case", ["status", "body kB", "reply kB", "stall ms", "CPU ms", "peak MB"]);
-for (const work of cases.filter(({ name }) => pattern.test(name))) {
+for (const work of catalogue.filter(({ name }) => pattern.test(name))) {
   try {
     const { statusCode, requestBytes, response, stallMs, cpuMs, peakBytes } = await server.measure(work);
     const notes = [
-      ...(stallMs > stallTargetMs ? ["OVER"] : []),
+      ...(stallMs > stallMsMax ? ["OVER"] : []),
       ...(statusCode === work.statusCode ? [] : [`expected ${work.statusCode}: ${response.slice(0, 260)}`]),
     ];
     if (notes.length > 0) process.exitCode = 1;

@@ -2,7 +2,7 @@
 import { documentValuesMax, type JsonObject, type JsonValue } from "@triarch/apimachinery";
 
 export interface WorkRequest {
-  readonly method: "GET" | "POST" | "PUT" | "PATCH";
+  readonly method: "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
   readonly path: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string | Uint8Array;
@@ -16,7 +16,7 @@ export interface WorkCase {
   requests(): readonly WorkRequest[];
 }
 
-/** Just under the limits of a body. */
+/** Just under the limit of a body, and that of the values that the main thread takes. */
 export const fullBytes = 3 * 1024 * 1024 - 2_000;
 export const fullValues = documentValuesMax - 200;
 

@@ -69,8 +69,8 @@ function documentOf(body: Uint8Array): JsonValue | undefined {
   try {
     if (isProtobuf(body)) return decodeProtobuf(body, undefined, documentValuesMax).object;
     const text = utf8Text(body);
-    if (/^\s*[[{]/.test(text)) return parseJson(text, { findDuplicates: false, valuesMax: documentValuesMax }).value;
-    return (body.length <= inlineYamlBytesMax ? readYaml(text) : parsedYamlBody(body))?.value;
+    if (/^\s*[[{]/.test(text)) return parseJson(text, { findDuplicates: false }).value;
+    return body.length <= inlineYamlBytesMax ? readYaml(text).value : parsedYamlBody(body);
   } catch {
     return undefined;
   }

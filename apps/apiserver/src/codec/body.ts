@@ -27,6 +27,7 @@ import {
   StatusError,
   textAt,
   unsupportedMediaType,
+  workLimit,
 } from "@triarch/apimachinery";
 import { lookupTable, utf8, utf8Text } from "@triarch/base";
 import { pauseAfterParsing } from "../request/pause.ts";
@@ -163,7 +164,7 @@ async function parseBody(
     }
     const text = bodyText(body);
     const isTyped = expected.custom === undefined;
-    const options = { findDuplicates: isTyped || validation !== "Ignore", valuesMax: documentValuesMax };
+    const options = { findDuplicates: isTyped || validation !== "Ignore", valuesMax: workLimit(documentValuesMax) };
     const { value, duplicates } = parseJson(text, options);
     const isFolded = isTyped && duplicates.length > 0;
     if (isFolded) await pauseAfterParsing(body);
@@ -204,7 +205,7 @@ const kindStruct =
 
 function readProtobuf(body: Uint8Array): JsonObject {
   try {
-    return decodeProtobuf(body, undefined, documentValuesMax).object;
+    return decodeProtobuf(body, undefined, workLimit(documentValuesMax)).object;
   } catch (error) {
     if (error instanceof ProtobufError) throw new StatusError(badRequest(error.message), { cause: error });
     throw error;

@@ -1,6 +1,13 @@
 // Reads the body of a server-side apply, which is YAML or JSON.
 import { JsonSyntaxError, parseJson } from "@triarch/api";
-import { badRequest, documentValuesMax, isObject, type JsonObject, StatusError } from "@triarch/apimachinery";
+import {
+  badRequest,
+  documentValuesMax,
+  isObject,
+  type JsonObject,
+  StatusError,
+  workLimit,
+} from "@triarch/apimachinery";
 import type { ApiRequest } from "../request/response.ts";
 import { yamlBodyText } from "./body-text.ts";
 import type { FieldValidation } from "./write-options.ts";
@@ -25,7 +32,7 @@ export async function readConfiguration(request: ApiRequest, validation: FieldVa
 function asJson(text: string): YamlText | undefined {
   if (!text.trimStart().startsWith("{")) return undefined;
   try {
-    const { value, duplicates } = parseJson(text, { findDuplicates: true, valuesMax: documentValuesMax });
+    const { value, duplicates } = parseJson(text, { findDuplicates: true, valuesMax: workLimit(documentValuesMax) });
     return duplicates.length > 0 ? undefined : { value, duplicates: undefined };
   } catch (error) {
     if (error instanceof JsonSyntaxError) return undefined;

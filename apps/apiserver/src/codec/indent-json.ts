@@ -1,6 +1,6 @@
 // Pretty-printing. As with kube-apiserver, curl, wget, browsers and requests with `?pretty=1` get indented JSON. The
 // indenter works byte by byte, so a list of any length is still streamed.
-import type { ApiResponse, DocumentResponse } from "../request/response.ts";
+import type { ApiResponse, BodyPart, DocumentResponse } from "../request/response.ts";
 
 const interactiveAgents = /^(curl|Wget|Mozilla\/5\.0)/;
 const trueValues: ReadonlySet<string> = new Set(["1", "t", "T", "true", "TRUE", "True"]);
@@ -26,10 +26,14 @@ function indentBody(body: DocumentResponse["body"]): DocumentResponse["body"] {
 }
 
 /** An empty part lets other requests run. */
-function* indentedParts(parts: Iterable<Uint8Array>): Generator<Uint8Array> {
+function* indentedParts(parts: Iterable<BodyPart>): Generator<BodyPart> {
   const indenter = new JsonIndenter();
   const pause = new Uint8Array(0);
   for (const part of parts) {
+    if (part instanceof Promise) {
+      yield part;
+      continue;
+    }
     for (let at = 0; at < part.length; at += sliceBytesMax) {
       yield indenter.part(part.subarray(at, at + sliceBytesMax));
       yield pause;

@@ -1,124 +1,146 @@
-// Encodes a list in parts. Apart from the cache, only one part is in memory at a time, whatever the length of the list.
-// Objects are decoded one at a time if the format requires it.
+// Encodes a list in parts. Apart from the cache, only one item and one part are in memory at a time, whatever the length
+// of the list and the size of its items. Other requests run between two items.
 import { listItemStart, protobufList } from "@triarch/api";
-import { exactJson, type JsonObject, textAt } from "@triarch/apimachinery";
-import { utf8 } from "@triarch/base";
+import { exactJson, type JsonObject } from "@triarch/apimachinery";
+import { assertDefined, utf8 } from "@triarch/base";
+import { pauseWhenDue } from "../request/pause.ts";
+import type { BodyPart } from "../request/response.ts";
 import type { Encoding } from "./accept.ts";
-import { type MessageItem, messageItem } from "./messages.ts";
 import { joined, listPartBytes } from "./part-buffers.ts";
 import { yamlText } from "./yaml-text.ts";
 
 /** The number of items measured before yielding to other requests. */
 const itemsPerPause = 100;
+/** Protobuf needs the total length first. Beyond this, an item that was encoded to measure it is encoded again later. */
+const keptBytesMax = 4 * 1024 * 1024;
 
-/** A list's header fields, and an iterator over its items. */
-export interface ListShape {
+export interface ListShape<Item> {
   /** kind, apiVersion, metadata, columnDefinitions. */
   readonly head: JsonObject;
   readonly field: "items" | "rows";
-  readonly items: Iterable<JsonObject>;
+  readonly items: readonly Item[];
+  /** An item in the list's encoding; a promise if another thread encodes it. */
+  readonly encode: (item: Item) => Uint8Array | Promise<Uint8Array>;
+  /** For JSON: the items are cached bytes that lack their opening brace. */
+  readonly isCopied?: boolean;
+  /** For protobuf: the size of an item whose encoding is cached. */
+  readonly sizeOf?: (item: Item) => number;
 }
 
-/** @throws any error from producing an item, when that item's part is reached */
-export function listParts(shape: ListShape, encoding: Encoding): Generator<Uint8Array> {
-  switch (encoding) {
-    case "json":
-      return jsonListParts(shape, jsonItems(shape.items));
-    case "yaml":
-      return yamlParts(shape);
-    case "protobuf":
-      return protobufListParts(shape.head, messageItems(shape));
-  }
+/** @throws any error from encoding an item, when that item's part is reached */
+export function listParts<Item>(shape: ListShape<Item>, encoding: Encoding): Generator<BodyPart> {
+  return { json: jsonParts, yaml: yamlParts, protobuf: protobufParts }[encoding](shape);
 }
 
-/** @param items the complete JSON of each item */
-export function* jsonListParts(
-  { head, field }: Pick<ListShape, "head" | "field">,
-  items: Iterable<readonly Uint8Array[]>,
-): Generator<Uint8Array> {
+function* jsonParts<Item>({ head, field, items, encode, isCopied = false }: ListShape<Item>): Generator<BodyPart> {
   const parts = new Parts();
   parts.add(utf8(`${exactJson(head).slice(0, -1)},"${field}":[`));
-  let first = true;
+  let isFirst = true;
   for (const item of items) {
-    if (!first) parts.add(comma);
-    first = false;
-    for (const piece of item) parts.add(piece);
-    if (parts.sizeBytes >= listPartBytes) yield parts.take();
+    if (!isFirst) parts.add(comma);
+    isFirst = false;
+    if (isCopied) parts.add(open);
+    const bytes = encode(item);
+    parts.add(bytes instanceof Promise ? yield* awaited(bytes) : bytes);
+    if (!isCopied || parts.isFull) yield* parts.afterItem();
   }
   parts.add(end);
   yield parts.take();
 }
 
-function* jsonItems(items: Iterable<JsonObject>): Generator<readonly Uint8Array[]> {
-  for (const item of items) yield [utf8(exactJson(item))];
-}
-
-function* yamlParts({ head, field, items }: ListShape): Generator<Uint8Array> {
+function* yamlParts<Item>({ head, field, items, encode }: ListShape<Item>): Generator<BodyPart> {
   const parts = new Parts();
   const headed = Object.entries(head);
   const before = headed.filter(([name]) => name < field);
   if (before.length > 0) parts.add(utf8(yamlText(Object.fromEntries(before))));
-  let first = true;
+  parts.add(utf8(items.length === 0 ? `${field}: []\n` : `${field}:\n`));
   for (const item of items) {
-    if (first) parts.add(utf8(`${field}:\n`));
-    first = false;
-    parts.add(utf8(yamlText([item])));
-    if (parts.sizeBytes >= listPartBytes) yield parts.take();
+    parts.add(yield* awaited(encode(item)));
+    yield* parts.afterItem();
   }
-  if (first) parts.add(utf8(`${field}: []\n`));
-  parts.add(utf8(yamlText(Object.fromEntries(headed.filter(([name]) => name > field)))));
+  const after = headed.filter(([name]) => name > field);
+  if (after.length > 0) parts.add(utf8(yamlText(Object.fromEntries(after))));
   yield parts.take();
 }
 
-/**
- * Protobuf needs the total length first, so all items are measured before any is encoded.
- * @param items the items' messages
- */
-export function* protobufListParts(head: JsonObject, items: Iterable<MessageItem>): Generator<Uint8Array> {
-  const list = protobufList(head);
-  const measured: MessageItem[] = [];
-  let itemsBytes = 0;
-  for (const item of items) {
-    const messageBytes = item.messageBytes();
-    itemsBytes += listItemStart(messageBytes).length + messageBytes;
-    measured.push(item);
-    if (measured.length % itemsPerPause === 0) yield nothing;
-  }
+function* protobufParts<Item>({ head, items, encode, sizeOf }: ListShape<Item>): Generator<BodyPart> {
   const parts = new Parts();
+  const kept: Uint8Array[] = [];
+  let [itemsBytes, checkedBytes] = [0, 0];
+  for (const [index, item] of items.entries()) {
+    let sizeBytes = sizeOf?.(item);
+    if (sizeBytes === undefined) {
+      const message = yield* awaited(encode(item));
+      if (itemsBytes < keptBytesMax) kept.push(message);
+      sizeBytes = message.length;
+    }
+    itemsBytes += listItemStart(sizeBytes).length + sizeBytes;
+    if ((index + 1) % itemsPerPause === 0) yield nothing;
+    if (sizeOf !== undefined && itemsBytes - checkedBytes < listPartBytes / 4) continue;
+    checkedBytes = itemsBytes;
+    yield* parts.afterItem();
+  }
+  const list = protobufList(head);
   parts.add(list.before(itemsBytes));
-  for (const item of measured) {
-    const message = item.message();
+  for (const [index, item] of items.entries()) {
+    const encoded = kept[index] ?? encode(item);
+    const message = encoded instanceof Promise ? yield* awaited(encoded) : encoded;
     parts.add(listItemStart(message.length));
     parts.add(message);
-    if (parts.sizeBytes >= listPartBytes) yield parts.take();
+    if (sizeOf === undefined || parts.isFull) yield* parts.afterItem();
   }
   parts.add(list.after);
   yield parts.take();
 }
 
-function* messageItems({ head, items }: ListShape): Generator<MessageItem> {
-  const [apiVersion, kind] = [textAt(head, "apiVersion"), textAt(head, "kind").replace(/List$/, "")];
-  for (const item of items) yield messageItem(apiVersion, kind, item);
+/** The yielded promise never rejects, because a consumer whose client has gone drops it. */
+function* awaited(bytes: Uint8Array | Promise<Uint8Array>): Generator<BodyPart, Uint8Array> {
+  if (!(bytes instanceof Promise)) return bytes;
+  const settled: PromiseSettledResult<Uint8Array>[] = [];
+  yield Promise.allSettled([bytes]).then((results) => void settled.push(...results));
+  const result = assertDefined(settled[0], "a promise among the parts is awaited");
+  if (result.status === "rejected") throw result.reason;
+  return result.value;
 }
 
 const comma = utf8(",");
+const open = utf8("{");
 const end = utf8("]}");
 const nothing = new Uint8Array(0);
 
-/** Accumulates the pieces of one part. */
+/** Accumulates the pieces of the next parts. */
 class Parts {
+  readonly #pause = pauseWhenDue();
   #pieces: Uint8Array[] = [];
-  sizeBytes = 0;
+  #sizeBytes = 0;
+
+  get isFull(): boolean {
+    return this.#sizeBytes >= listPartBytes;
+  }
 
   add(piece: Uint8Array): void {
     this.#pieces.push(piece);
-    this.sizeBytes += piece.length;
+    this.#sizeBytes += piece.length;
+  }
+
+  /** Yields the full parts, over which a large item is split, and a pause if one is due. */
+  *afterItem(): Generator<BodyPart> {
+    while (this.isFull) {
+      const last = this.#pieces.pop() ?? nothing;
+      this.#sizeBytes -= last.length;
+      const fitting = Math.max(0, listPartBytes - this.#sizeBytes);
+      this.add(last.subarray(0, fitting));
+      yield this.take();
+      this.add(last.subarray(fitting));
+    }
+    const paused = this.#pause();
+    if (paused !== undefined) yield paused;
   }
 
   take(): Uint8Array {
-    const part = joined(this.#pieces, this.sizeBytes);
+    const part = joined(this.#pieces, this.#sizeBytes);
     this.#pieces = [];
-    this.sizeBytes = 0;
+    this.#sizeBytes = 0;
     return part;
   }
 }

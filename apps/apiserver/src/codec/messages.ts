@@ -1,10 +1,8 @@
 // Encodes objects as protobuf messages without the envelope. Messages of stored objects are encoded once and shared;
 // the others are encoded per response.
 import { apiVersionOf, firstField, inEnvelope, protobufMessage, type ResourceInfo, typeNameOfKind } from "@triarch/api";
-import { exactJson, type JsonObject } from "@triarch/apimachinery";
-import { utf8 } from "@triarch/base";
 import { isConverted } from "../resources/stored-version.ts";
-import type { EncodedObject } from "@triarch/api-storage";
+import type { EncodedObject, EncodeForeign } from "@triarch/api-storage";
 import type { Form } from "./accept.ts";
 
 const metadataKind = "PartialObjectMetadata";
@@ -39,11 +37,9 @@ export function storedBody(resource: ResourceInfo, object: EncodedObject, form: 
     : inEnvelope(apiVersionOf(resource), resource.kind, item.message());
 }
 
-/** Encodes an already decoded object. */
-export function messageItem(apiVersion: string, kind: string, object: JsonObject): MessageItem {
-  const message = protobufMessage(apiVersion, kind, utf8(exactJson(object))).slice();
-  return { messageBytes: () => message.length, message: () => message };
-}
+/** The protobuf under which Kubernetes stores a built-in object. */
+export const encodeForeign: EncodeForeign = (resource, json) =>
+  inEnvelope(apiVersionOf(resource), resource.kind, protobufMessage(apiVersionOf(resource), resource.kind, json));
 
 /**
  * A PartialObjectMetadata has only its metadata, in field 1 like every object, so its message is a prefix of the

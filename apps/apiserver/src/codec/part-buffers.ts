@@ -2,9 +2,9 @@
 // garbage collector must track. Returning a part is optional: after a client disconnects, its parts are collected as
 // usual.
 
-/** A part is about this large, unless one item is larger. */
+/** A part is about this large. */
 export const listPartBytes = 256 * 1024;
-/** Leaves space for the item that fills a part. A part with a larger item gets its own buffer. */
+/** Leaves space for the end of a list. A larger part gets its own buffer. */
 const bufferBytes = listPartBytes + 64 * 1024;
 /** Smaller parts do not use a pooled buffer. */
 const pooledBytesMin = listPartBytes / 4;

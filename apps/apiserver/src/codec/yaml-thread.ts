@@ -2,7 +2,13 @@
 // The thread starts with the first such body and exits when it is idle, so it costs nothing in a cluster that sends none.
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
-import { requestEntityTooLarge, StatusError, tooManyRequests } from "@triarch/apimachinery";
+import {
+  areWorkLimitsRaised,
+  type JsonValue,
+  requestEntityTooLarge,
+  StatusError,
+  tooManyRequests,
+} from "@triarch/apimachinery";
 import { serialQueue } from "@triarch/base";
 import type { ApiRequest } from "../request/response.ts";
 import { yamlBodyText } from "./body-text.ts";
@@ -76,19 +82,26 @@ class YamlThread {
 
 const thread = new YamlThread();
 /** Kept as long as the request is, so that the audit log need not parse its body again. */
-const parsedBodies = new WeakMap<Uint8Array, YamlText>();
+const parsedBodies = new WeakMap<Uint8Array, () => JsonValue>();
 
 /** @throws YamlError; StatusError 400 | 413 | 429 */
 export async function readYamlBody(request: YamlRequest): Promise<YamlText> {
   if (request.body.length <= inlineYamlBytesMax) return readYaml(yamlBodyText(request.body));
-  const outcome = await thread.parse(request);
+  // A thread for large objects parses its own bodies.
+  const outcome: YamlOutcome = areWorkLimitsRaised()
+    ? { kind: "parsed", yaml: readYaml(yamlBodyText(request.body)) }
+    : await thread.parse(request);
   if (outcome.kind === "malformed") throw new YamlError(outcome.message);
   if (outcome.kind === "rejected") throw new StatusError(outcome.status);
-  parsedBodies.set(request.body, outcome.yaml);
+  noteParsedYaml(request.body, () => outcome.yaml.value);
   return outcome.yaml;
 }
 
-/** Returns the thread's result for this body, or undefined if the thread has not parsed it. */
-export function parsedYamlBody(body: Uint8Array): YamlText | undefined {
-  return parsedBodies.get(body);
+export function noteParsedYaml(body: Uint8Array, value: () => JsonValue): void {
+  parsedBodies.set(body, value);
+}
+
+/** Returns a thread's result for this body, or undefined if none has parsed it. */
+export function parsedYamlBody(body: Uint8Array): JsonValue | undefined {
+  return parsedBodies.get(body)?.();
 }

@@ -1,7 +1,14 @@
 // Parses YAML 1.1 as Kubernetes does: `y` and `on` are booleans, but `12:30` and `2026-01-02` are strings. Only the
 // first document is read, and alias expansion is bounded. For a duplicate key the last value wins, and only strict
 // validation reports it.
-import { documentSize, documentValuesMax, type JsonValue, StatusError, tooManyValues } from "@triarch/apimachinery";
+import {
+  documentSize,
+  documentValuesMax,
+  type JsonValue,
+  StatusError,
+  tooManyValues,
+  workLimit,
+} from "@triarch/apimachinery";
 import { Composer, type CST, LineCounter, type ParsedNode, Parser, type ScalarTag, type Tags } from "yaml";
 import { goNumber } from "./go-number.ts";
 import { lexLoosely, stopAtFirstError } from "./yaml-lexer.ts";
@@ -53,7 +60,7 @@ export function readYaml(source: string): YamlText {
     const converter = new YamlConverter(text);
     const value = converter.convert(firstDocument(text, lineCounter));
     const { values, depth } = documentSize(value);
-    if (values > documentValuesMax) throw tooManyValues("the body");
+    if (values > workLimit(documentValuesMax)) throw tooManyValues("the body");
     if (depth > yamlDepthMax) throw new Error("exceeded max depth");
     const lines = converter.repeatedKeys.map(
       ({ key, offset }) => `  line ${lineCounter.linePos(offset).line}: key ${JSON.stringify(key)} already set in map`,
@@ -99,7 +106,8 @@ function* syntaxTokens(text: string, lineCounter: LineCounter): Generator<CST.To
     tokens += 1;
     if (lexeme === "," || lexeme === "-" || lexeme === "[") items += 1;
     else if (lexeme === ":" || lexeme === "?") entries += 1;
-    if (tokens > tokensMax || Math.max(items, entries) > documentValuesMax) throw tooManyValues("the body");
+    if (tokens > workLimit(tokensMax) || Math.max(items, entries) > workLimit(documentValuesMax))
+      throw tooManyValues("the body");
     // Besides the open collections, the stack holds the document and the current scalar.
     if (parser.stack.length > yamlDepthMax + 2) throw new Error("exceeded max depth");
     yield* parser.next(lexeme);

@@ -5,9 +5,10 @@ import type { Logger } from "@triarch/telemetry";
 import type { Dispatcher } from "undici";
 import type { RemoteApis } from "../aggregation/remote-apis.ts";
 import type { MetricsApi } from "../resource-metrics/metrics-api.ts";
-import type { ApiRequest } from "../request/response.ts";
+import type { ApiRequest, ApiResponse } from "../request/response.ts";
 import type { ExpectedKind } from "../codec/body.ts";
 import { isSmallBody } from "../registry/large-objects.ts";
+import type { EncodeElsewhere } from "../codec/encode-item.ts";
 import type { ViewOptions } from "../codec/encode.ts";
 import type { ResourceRequest } from "../request/request-info.ts";
 import type { Identity } from "../identity/identity.ts";
@@ -27,6 +28,21 @@ export interface Api {
   /** Connections to pods and services that are proxied. */
   readonly proxyDispatcher: Dispatcher;
   readonly logger: Logger;
+  /** Absent on the threads that it runs. */
+  readonly largeObjects?: LargeObjects | undefined;
+}
+
+export type Handler = (call: ResourceCall) => Promise<ApiResponse>;
+
+/** Moves the work on objects with many values off the main thread. */
+export interface LargeObjects {
+  /** Runs the call's handler here or on another thread. */
+  handle(call: ResourceCall, handler: Handler): Promise<ApiResponse>;
+  encoderFor(call: ResourceCall): EncodeElsewhere;
+}
+
+export function runHandler(call: ResourceCall, handler: Handler): Promise<ApiResponse> {
+  return call.api.largeObjects?.handle(call, handler) ?? handler(call);
 }
 
 export interface ResourceCall {
@@ -34,6 +50,8 @@ export interface ResourceCall {
   readonly request: ApiRequest;
   readonly info: ResourceRequest;
   readonly resource: ResourceInfo;
+  /** Takes the place of `checkMayCreate` on a thread that has no authorizer. */
+  readonly mayCreate?: () => Promise<void>;
 }
 
 export function kindOf(resource: ResourceInfo): ExpectedKind {
@@ -46,7 +64,8 @@ export function viewOptions({ api, request }: ResourceCall): ViewOptions {
 }
 
 /** An update that creates the object also needs permission to create. @throws StatusError 403 */
-export async function checkMayCreate({ api, request, info, resource }: ResourceCall): Promise<void> {
+export async function checkMayCreate({ api, request, info, resource, mayCreate }: ResourceCall): Promise<void> {
+  if (mayCreate !== undefined) return mayCreate();
   const { namespace, name, subresource } = info;
   const what = { apiGroup: resource.group, resource: resource.resource, subresource, namespace, name };
   const attributes = { kind: "resource", verb: "create", ...what } as const;

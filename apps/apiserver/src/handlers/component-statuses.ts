@@ -5,7 +5,8 @@ import { type JsonObject, notFound, numberAt, objectAt, parseTime, StatusError, 
 import { lookupTable, assertDefined } from "@triarch/base";
 import { negotiate } from "../codec/accept.ts";
 import type { ApiResponse } from "../request/response.ts";
-import { documentListResponse, objectResponse } from "../codec/encode.ts";
+import { objectResponse } from "../codec/encode.ts";
+import { documentListResponse } from "../codec/encode-list.ts";
 import { readFresh } from "../identity/bound-objects.ts";
 import { StorageError } from "@triarch/api-storage";
 import { type ResourceCall, viewOptions } from "./api.ts";

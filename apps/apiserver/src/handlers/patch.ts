@@ -49,6 +49,7 @@ async function handleApply(call: ResourceCall, target: WriteTarget): Promise<Api
   const { object, created } = await updateObject(api.registry, {
     ...writeRequest(call, options.dryRun),
     fieldManager: undefined,
+    keepsManagedFields: true,
     name: info.name,
     target,
     createIfAbsent: target === "main",

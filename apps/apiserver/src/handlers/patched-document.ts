@@ -31,6 +31,7 @@ import {
   textAt,
   unsupportedMediaType,
   unsupportedPatchType,
+  workLimit,
 } from "@triarch/apimachinery";
 import type { ApiRequest } from "../request/response.ts";
 import { bodyText } from "../codec/body-text.ts";
@@ -108,7 +109,7 @@ function parsePatch(body: Uint8Array, validation: FieldValidation, prefix: strin
   try {
     const { value, duplicates } = parseJson(bodyText(body), {
       findDuplicates: validation !== "Ignore",
-      valuesMax: documentValuesMax,
+      valuesMax: workLimit(documentValuesMax),
     });
     return { value, strict: duplicates.map(findingText) };
   } catch (error) {

@@ -3,7 +3,8 @@ import { badRequest, StatusError } from "@triarch/apimachinery";
 import { withStatusErrors } from "../request/failures.ts";
 import { negotiate } from "../codec/accept.ts";
 import type { ApiResponse } from "../request/response.ts";
-import { listResponse, storedResponse } from "../codec/encode.ts";
+import { storedResponse } from "../codec/encode.ts";
+import { listResponse } from "../codec/encode-list.ts";
 import { isTrue } from "../request/request-info.ts";
 import { storedResource } from "../resources/stored-version.ts";
 import { type ResourceCall, viewOptions } from "./api.ts";
@@ -34,6 +35,10 @@ export async function handleList(call: ResourceCall): Promise<ApiResponse> {
     api.registry.store.list(storedResource(resource), { namespace: info.namespace, ...options }),
   );
   const shown = await api.registry.conversions.prepare(resource, list.items);
-  const view = { ...viewOptions(call), project: podProjection(call) };
-  return listResponse(shown, selectItems(options.convertedSelector, shown, list), form, view);
+  const view = {
+    ...viewOptions(call),
+    project: podProjection(call),
+    encodeElsewhere: api.largeObjects?.encoderFor(call),
+  };
+  return listResponse(shown, await selectItems(options.convertedSelector, shown, list), form, view);
 }

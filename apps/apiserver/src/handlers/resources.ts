@@ -22,7 +22,7 @@ import { forward } from "../aggregation/forward.ts";
 import type { ApiResponse, ApiRequest } from "../request/response.ts";
 import { textResponse } from "../request/response.ts";
 import type { ResourceRequest } from "../request/request-info.ts";
-import type { Api, ResourceCall } from "./api.ts";
+import { type Api, type Handler, type ResourceCall, runHandler } from "./api.ts";
 import { handleComponentStatus, handleComponentStatuses } from "./component-statuses.ts";
 import { handleFinalize } from "./namespace-finalize.ts";
 import { handlePatch } from "./patch.ts";
@@ -43,8 +43,6 @@ import { handleScale } from "./scale.ts";
 import { handleServiceAccountToken } from "./service-account-token.ts";
 import { handleWatch } from "./watch.ts";
 import { handleCreate, handleDelete, handleDeleteCollection, handleUpdate } from "./write.ts";
-
-type Handler = (call: ResourceCall) => Promise<ApiResponse>;
 
 const objectHandlers: Readonly<Record<string, Handler>> = lookupTable({
   get: handleGet,
@@ -139,7 +137,7 @@ export async function handleResource(api: Api, request: ApiRequest, info: Resour
   const handler = handlerFor({ api, request, info: own, resource });
   const deprecation = resource.custom?.deprecation ?? deprecations.get(resource);
   if (deprecation !== undefined) request.warnings.push(deprecation);
-  return handler({ api, request, info: own, resource });
+  return runHandler({ api, request, info: own, resource }, handler);
 }
 
 /** Whether the path's scope contradicts the resource's. Some verbs may span all namespaces. */
@@ -157,7 +155,8 @@ function customHandler({ verb, name }: ResourceRequest): Handler {
   return handler;
 }
 
-function handlerFor({ request, info, resource }: ResourceCall): Handler {
+/** @throws StatusError 400 | 404 | 405 */
+export function handlerFor({ request, info, resource }: ResourceCall): Handler {
   const { verb, subresource, namespace, name } = info;
   if (resource.custom !== undefined && subresource === "") return customHandler(info);
   const isMisused = verb === "watch" ? request.method !== "GET" : request.method === "HEAD" && subresource !== "proxy";

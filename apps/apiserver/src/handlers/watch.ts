@@ -1,25 +1,22 @@
 // watch: streams events, one JSON document per line. Plain events are encoded once by the cache and shared by all
 // watchers. Tables and metadata are encoded per watcher.
-import { encodeProtobuf, type ResourceInfo, watchFrame } from "@triarch/api";
-import {
-  badRequest,
-  exactJson,
-  internalError,
-  type JsonObject,
-  objectAt,
-  StatusError,
-  textAt,
-} from "@triarch/apimachinery";
-import { utf8 } from "@triarch/base";
+import { type ResourceInfo, watchFrame } from "@triarch/api";
+import { badRequest, internalError, type JsonObject, StatusError } from "@triarch/apimachinery";
 import { type Form, negotiateWatch } from "../codec/accept.ts";
 import { type ApiResponse, jsonType, type StreamSink } from "../request/response.ts";
 import { statusOfStorageError } from "../request/failures.ts";
-import { storedBody } from "../codec/messages.ts";
-import { metadataOf, tableOf } from "../codec/views.ts";
+import { messageOfStored, storedBody } from "../codec/messages.ts";
+import {
+  encodeEvent,
+  encodeItem,
+  encodeStoredItem,
+  isEncodedElsewhere,
+  type ItemFormat,
+} from "../codec/encode-item.ts";
+import { TurnBudget } from "../request/turn-budget.ts";
 import { isConverted, servedObject, storedResource } from "../resources/stored-version.ts";
 import {
   type FieldMatcher,
-  parseMetadata,
   type StorageError,
   type WatchEnd,
   type WatchEvent,
@@ -36,6 +33,9 @@ const protobufWatchType = "application/vnd.kubernetes.protobuf;stream=watch";
 const watchTimeoutMinMs = 30 * 60_000;
 /** The longest timeout that a client may request. */
 const watchTimeoutMaxMs = 12 * 60 * 60_000;
+
+/** For the events that are encoded for one watcher, of all watchers together. */
+const encodingBudget = new TurnBudget(60);
 
 export async function handleWatch(call: ResourceCall): Promise<ApiResponse> {
   const { request, info, resource } = call;
@@ -71,10 +71,7 @@ function checkVersion(resourceVersion: string): void {
 function runWatch(call: ResourceCall, form: Form, options: ParsedListOptions, sink: StreamSink): void {
   const { api, info, resource } = call;
   const lineOf = eventWriter(call, form, options.convertedSelector);
-  const send = (event: WatchEvent, shown: ResourceInfo): boolean => {
-    const line = lineOf(event, shown);
-    return line === undefined || sink.write(line);
-  };
+  const send = (line: Uint8Array | undefined): boolean => line === undefined || sink.write(line);
   const { conversions, customResources } = api.registry;
   const subscription: WatchSubscription = api.registry.store.watch(
     storedResource(resource),
@@ -92,11 +89,14 @@ function runWatch(call: ResourceCall, form: Form, options: ParsedListOptions, si
       event: (event) => {
         const items = objectsOfEvent(options.convertedSelector, event);
         const shown = conversions.ready(resource, items);
-        if (shown !== undefined) return send(event, shown);
-        const written = conversions.prepare(resource, items).then((made) => send(event, made));
+        const line =
+          shown === undefined
+            ? conversions.prepare(resource, items).then((made) => lineOf(event, made))
+            : lineOf(event, shown);
+        if (!(line instanceof Promise)) return send(line);
         // If the buffer is full, the drain handler resumes. A lost event aborts the watch, and the client resumes from
         // its last revision.
-        written.then((canWrite) => canWrite && subscription.resume()).catch(() => sink.abort());
+        line.then((encoded) => send(encoded) && subscription.resume()).catch(() => sink.abort());
         return false;
       },
       caughtUp: () => sink.onStarted?.(),
@@ -133,43 +133,42 @@ function errorStatus(error: StorageError, resource: ResourceInfo): JsonObject {
   return JSON.parse(JSON.stringify(statusOfStorageError(error, { resource, name: "" }))) as JsonObject;
 }
 
-/** JSON events are lines, and protobuf events are frames. */
-function encodeEvent({ encoding }: Form, type: string, object: JsonObject): Uint8Array {
-  if (encoding !== "protobuf") return utf8(`${exactJson({ type, object })}\n`);
-  return watchFrame(type, encodeProtobuf(textAt(object, "apiVersion"), textAt(object, "kind"), object));
-}
-
 /** @returns an encoder that takes the resource with which `servedObject` converts the event's object */
 function eventWriter(
   call: ResourceCall,
   form: Form,
   selector: FieldMatcher | undefined,
-): (event: WatchEvent, shown: ResourceInfo) => Uint8Array | undefined {
+): (event: WatchEvent, shown: ResourceInfo) => Uint8Array | undefined | Promise<Uint8Array | undefined> {
   const { resource } = call;
   const { view, encoding } = form;
   const project = podProjection(call);
   const isWhole = project === undefined;
   if (isWhole && view.kind === "plain" && encoding === "json" && !isConverted(resource)) return (event) => event.line();
-  const isAsStored = resource.custom === undefined && !isConverted(resource);
-  const needsMetadataOnly = isWhole && isAsStored && view.kind === "metadata" && selector === undefined;
-  let first = true;
-  return (event, shown) => {
-    const frame = isWhole && selector === undefined ? sharedFrame(resource, form, event) : undefined;
+  const isUnfiltered = isWhole && selector === undefined;
+  const needsMetadataOnly = isUnfiltered && !isConverted(resource) && view.kind === "metadata";
+  const encodeElsewhere =
+    isUnfiltered && messageOfStored(resource, form) === undefined ? call.api.largeObjects?.encoderFor(call) : undefined;
+  let sent = 0;
+  const formatOf = (type: string): ItemFormat => ({
+    ...viewOptions(call),
+    form,
+    event: { type, isFirst: sent++ === 0 },
+  });
+  const encodeHere = (event: WatchEvent, shown: ResourceInfo): Uint8Array | undefined => {
+    if (event.kind === "bookmark")
+      return encodeItem(resource, servedObject(shown, bookmarkOf(event)), formatOf("BOOKMARK"));
+    const frame = isUnfiltered ? sharedFrame(resource, form, event) : undefined;
     if (frame !== undefined) return frame;
-    if (needsMetadataOnly && event.kind === "object") {
-      const partial = { kind: resource.kind, metadata: parseMetadata(event.object.json()) };
-      return encodeEvent(form, event.type, viewed(call, form, partial, false));
-    }
-    const selected =
-      event.kind === "bookmark"
-        ? { type: "BOOKMARK", object: servedObject(shown, bookmarkOf(event)) }
-        : selectEvent(selector, shown, event);
-    if (selected === undefined) return undefined;
-    const { type } = selected;
-    const object = isWhole || event.kind === "bookmark" ? selected.object : project(selected.object);
-    const columns = first;
-    first = false;
-    return encodeEvent(form, type, viewed(call, form, object, columns));
+    if (needsMetadataOnly) return encodeStoredItem(resource, event.object.json(), formatOf(event.type));
+    const selected = selectEvent(selector, shown, event);
+    return selected && encodeItem(resource, project?.(selected.object) ?? selected.object, formatOf(selected.type));
+  };
+  const sharesFrames = isUnfiltered && view.kind === "plain" && encoding === "protobuf" && !isConverted(resource);
+  return (event, shown) => {
+    if (event.kind === "bookmark") return encodeHere(event, shown);
+    if (encodeElsewhere !== undefined && isEncodedElsewhere(shown, event.object))
+      return encodeElsewhere(shown, event.object, formatOf(event.type));
+    return (sharesFrames ? frames.get(event) : undefined) ?? encodingBudget.run(() => encodeHere(event, shown));
   };
 }
 
@@ -178,7 +177,7 @@ const frames = new WeakMap<WatchEvent, Uint8Array>();
 
 /** @returns undefined if the event must be encoded for this watcher */
 function sharedFrame(resource: ResourceInfo, form: Form, event: WatchEvent): Uint8Array | undefined {
-  if (event.kind === "bookmark" || form.encoding !== "protobuf") return undefined;
+  if (event.kind === "bookmark" || form.encoding !== "protobuf" || isConverted(resource)) return undefined;
   const known = form.view.kind === "plain" ? frames.get(event) : undefined;
   if (known !== undefined) return known;
   const body = storedBody(resource, event.object, form);
@@ -186,23 +185,6 @@ function sharedFrame(resource: ResourceInfo, form: Form, event: WatchEvent): Uin
   const frame = watchFrame(event.type, body);
   if (form.view.kind === "plain") frames.set(event, frame);
   return frame;
-}
-
-function viewed(call: ResourceCall, { view }: Form, object: JsonObject, columns: boolean): JsonObject {
-  if (view.kind === "plain") return object;
-  if (view.kind === "metadata") return metadataOf(object, view.apiVersion);
-  const metadata = objectAt(object, "metadata") ?? {};
-  const version = metadata["resourceVersion"] ?? "";
-  const options = viewOptions(call);
-  // A client that requested no objects still needs the annotation that marks the end of the initial events.
-  const endsState = objectAt(metadata, "annotations")?.["k8s.io/initial-events-end"] === "true";
-  return tableOf(call.resource, [object], {
-    ...options,
-    ...(endsState && options.includeObject === "None" ? { includeObject: "Metadata" } : {}),
-    apiVersion: view.apiVersion,
-    listMeta: { resourceVersion: version },
-    columns,
-  });
 }
 
 /** Parses the bookmark's object from the line that the cache encoded. */

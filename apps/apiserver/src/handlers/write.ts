@@ -5,14 +5,16 @@ import { withStatusErrors } from "../request/failures.ts";
 import { negotiate } from "../codec/accept.ts";
 import type { ApiResponse, ApiRequest } from "../request/response.ts";
 import { decodeBody, type ExpectedKind } from "../codec/body.ts";
-import { documentResponse, listResponse, objectResponse, storedResponse } from "../codec/encode.ts";
+import { documentResponse, objectResponse, storedResponse } from "../codec/encode.ts";
+import { listResponse } from "../codec/encode-list.ts";
+import { isLargeJson } from "../codec/large-documents.ts";
 import { readWriteOptions } from "../codec/write-options.ts";
 import { checkNames, createObject } from "../registry/create.ts";
 import { deleteObject, type DeleteResult } from "../registry/delete.ts";
 import { type DeleteOptions, readDeleteOptions } from "../registry/delete-options.ts";
 import { storedResource } from "../resources/stored-version.ts";
 import { updateObject } from "../registry/update.ts";
-import { checkMayCreate, kindOf, type ResourceCall, viewOptions, writeRequest } from "./api.ts";
+import { checkMayCreate, kindOf, type ResourceCall, runHandler, viewOptions, writeRequest } from "./api.ts";
 import { readListOptions } from "./list-options.ts";
 import { selectItems } from "../resources/converted-selection.ts";
 
@@ -116,16 +118,26 @@ export async function handleDeleteCollection(call: ResourceCall): Promise<ApiRes
     api.registry.store.list(storedResource(resource), { namespace: info.namespace, ...selection }),
   );
   const shown = await api.registry.conversions.prepare(resource, stored.items);
-  const list = selectItems(selection.convertedSelector, shown, stored);
+  const list = await selectItems(selection.convertedSelector, shown, stored);
   const { user, warnings } = request;
   const waiting = list.items.values();
   const worker = async (): Promise<void> => {
-    for (const { namespace, name } of waiting) {
-      await ignoreGone(() => deleteObject(api.registry, { resource, namespace, name, user, options, warnings }));
+    for (const item of waiting) {
+      const { namespace, name } = item;
+      if (api.largeObjects !== undefined && isLargeJson(item.json())) {
+        const single = {
+          ...call,
+          request: { ...request, headers: { ...request.headers, accept: "*/*" }, warnings: [] },
+          info: { ...info, verb: "delete", namespace, name },
+        };
+        await ignoreGone(() => runHandler(single, handleDelete));
+      } else {
+        await ignoreGone(() => deleteObject(api.registry, { resource, namespace, name, user, options, warnings }));
+      }
     }
   };
   await Promise.all(Array.from({ length: deletesAtOnce }, worker));
-  return listResponse(shown, list, form, viewOptions(call));
+  return listResponse(shown, list, form, { ...viewOptions(call), encodeElsewhere: api.largeObjects?.encoderFor(call) });
 }
 
 async function ignoreGone(work: () => Promise<unknown>): Promise<void> {

@@ -1,5 +1,5 @@
-// Keeps large objects from holding the main thread: it bounds their size, and lets other requests run between the stages
-// of their writes.
+// Bounds the size of the objects that this thread writes, and lets other requests run between the stages of a write.
+// A request that exceeds a bound on the main thread is repeated on another; see ../large-objects.
 import { jsonDepthMax, type StagedValidation } from "@triarch/api";
 import {
   documentSize,
@@ -10,6 +10,7 @@ import {
   requestEntityTooLarge,
   StatusError,
   tooManyValues,
+  workLimit,
 } from "@triarch/apimachinery";
 import type { EncodedObject } from "@triarch/api-storage";
 import type { ApiRequest } from "../request/response.ts";
@@ -66,9 +67,10 @@ function pauseAt({ values }: DocumentSize): Pause {
  */
 export function checkObjectSize(object: JsonObject, old?: JsonObject): Pause {
   const size = documentSize(object);
-  if (size.values <= documentValuesMax && size.depth <= objectDepthMax) return pauseAt(size);
+  const limit = workLimit(documentValuesMax);
+  if (size.values <= limit && size.depth <= objectDepthMax) return pauseAt(size);
   const before = documentSize(old ?? {});
-  const valuesMax = before.values > documentValuesMax ? before.values + oversizeGrowthValuesMax : documentValuesMax;
+  const valuesMax = Math.max(limit, before.values + oversizeGrowthValuesMax);
   if (size.values > valuesMax) throw tooManyValues("the object, with its defaults and managed fields,");
   if (size.depth > Math.max(objectDepthMax, before.depth)) {
     throw new StatusError(requestEntityTooLarge(`the object is nested deeper than ${jsonDepthMax} levels; flatten it`));

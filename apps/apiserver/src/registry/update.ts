@@ -52,6 +52,8 @@ export interface UpdateRequest extends WriteRequest {
   readonly createIfAbsent: boolean;
   /** Called when the object does not exist. Throws unless the user may create it. */
   readonly mayCreate?: () => Promise<void>;
+  /** An apply fails rather than lose its managed fields to the store's limit. */
+  readonly keepsManagedFields?: true;
   /** By default a different uid is a conflict. If false, it is an invalid change of the field. */
   readonly uidIsPrecondition?: false;
   /** Returns the desired object, already decoded. It is called again after a conflict. */
@@ -73,6 +75,7 @@ export async function updateObject(registry: Registry, request: UpdateRequest): 
           dryRun,
           fence: registry.fence,
           createIfAbsent: request.createIfAbsent,
+          keepsManagedFields: request.keepsManagedFields,
         },
       );
       await update.committed();

@@ -103,6 +103,6 @@ export function withoutUnsafeRetry(
   return request.verb === "deletecollection" || isCausedByStorage(error) ? { ...status, details } : status;
 }
 
-function isCausedByStorage(error: unknown): boolean {
+export function isCausedByStorage(error: unknown): boolean {
   return error instanceof StorageError || (error instanceof Error && isCausedByStorage(error.cause));
 }

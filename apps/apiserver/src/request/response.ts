@@ -38,10 +38,13 @@ export interface DocumentResponse {
   readonly headers?: Readonly<Record<string, string | string[]>>;
 }
 
+/** An empty part yields to the event loop. A promise is awaited before the next part is taken. */
+export type BodyPart = Uint8Array | Promise<void>;
+
 /** A body that is encoded incrementally, as fast as the client reads it. */
 export interface PartedBody {
-  /** Called once. An empty part yields to the event loop. An error after the first part destroys the connection. */
-  parts(): Iterable<Uint8Array>;
+  /** Called once. An error after the first part destroys the connection. */
+  parts(): Iterable<BodyPart>;
 }
 
 /** A response that streams until its source ends: a watch, a log or a proxied response. */
@@ -82,10 +85,10 @@ export interface UpgradeResponse {
 
 export type ApiResponse = DocumentResponse | StreamResponse | UpgradeResponse;
 
-/** Returns any body as one buffer, for responses that are not worth streaming. */
+/** Returns a body as one buffer. @throws Error if one of its items is encoded by another thread */
 export function wholeBody(body: DocumentResponse["body"]): Uint8Array {
   if (typeof body === "string") return Buffer.from(body);
-  return "parts" in body ? Buffer.concat([...body.parts()]) : body;
+  return "parts" in body ? Buffer.concat([...body.parts()].filter((part) => part instanceof Uint8Array)) : body;
 }
 
 export const jsonType = "application/json";

@@ -18,7 +18,8 @@ import {
   StatusError,
   textAt,
 } from "@triarch/apimachinery";
-import { assertDefined } from "@triarch/base";
+import { assertDefined, utf8Text } from "@triarch/base";
+import { pauseWhenDue } from "../request/pause.ts";
 import { type WebhookClient, WebhookCallError } from "../tunnel/webhook-client.ts";
 import type { EncodedObject } from "@triarch/api-storage";
 import { ConvertedObjects, type Wanted } from "./converted-objects.ts";
@@ -71,13 +72,20 @@ export function conversions(client: Pick<WebhookClient, "post">, newUid: () => s
       return shown.missing.length === 0 ? shown.resource : undefined;
     },
     prepare: async (resource, items) => {
-      const other = inOtherVersions(resource, items);
-      if (other === undefined) return resource;
-      const known = knownOf(other.conversion);
+      const conversion = resource.custom?.conversion;
+      const others = conversion === undefined ? [] : items.filter((item) => isInOtherVersion(resource, item));
+      if (conversion === undefined || others.length === 0) return resource;
+      const known = knownOf(conversion);
       const readStored = (object: JsonObject): JsonObject => resource.custom?.readStored(object) ?? object;
-      const { missing, converted, resource: shown } = withConverted(resource, other, known);
+      const wanted: Wanted[] = [];
+      const pause = pauseWhenDue();
+      for (const item of others) {
+        wanted.push(wantedOf(item));
+        await pause();
+      }
+      const { missing, converted, resource: shown } = withConverted(resource, { conversion, wanted }, known);
       const made = await known.convert(missing, (objects) =>
-        convert(other.conversion, resource.kind, apiVersionOf(resource), objects.map(readStored)),
+        convert(conversion, resource.kind, apiVersionOf(resource), objects.map(readStored)),
       );
       missing.forEach(({ key }, i) => converted.set(key, made[i] ?? {}));
       return shown;
@@ -107,14 +115,19 @@ interface Others {
 function inOtherVersions(resource: ResourceInfo, items: readonly (EncodedObject | undefined)[]): Others | undefined {
   const conversion = resource.custom?.conversion;
   if (conversion === undefined) return undefined;
-  const version = apiVersionOf(resource);
-  const wanted: Wanted[] = [];
-  for (const item of items) {
-    const object = item?.object();
-    if (item === undefined || object === undefined || textAt(object, "apiVersion") === version) continue;
-    wanted.push({ key: convertedKey(object), item });
-  }
+  const wanted = items.filter((item) => isInOtherVersion(resource, item)).map(wantedOf);
   return wanted.length === 0 ? undefined : { conversion, wanted };
+}
+
+/** Reads only what precedes the metadata. */
+function isInOtherVersion(resource: ResourceInfo, item: EncodedObject | undefined): item is EncodedObject {
+  if (item === undefined) return false;
+  const head = utf8Text(item.json().subarray(0, -item.itemTail().length));
+  return !head.includes(`"apiVersion":${JSON.stringify(apiVersionOf(resource))}`);
+}
+
+function wantedOf(item: EncodedObject): Wanted {
+  return { key: convertedKey(item.object()), item };
 }
 
 interface Shown {

@@ -3,6 +3,7 @@
 import { type ResourceInfo, strategyFor } from "@triarch/api";
 import { type JsonObject, objectAt } from "@triarch/apimachinery";
 import type { EncodedObject, FieldMatcher, ListResult, WatchEvent } from "@triarch/api-storage";
+import { pauseWhenDue } from "../request/pause.ts";
 import { servedObject } from "./stored-version.ts";
 
 /** @param shown the resource that `Conversions.prepare` returned for `item` */
@@ -11,9 +12,18 @@ function matches(selector: FieldMatcher, shown: ResourceInfo, item: EncodedObjec
 }
 
 /** Filters one page. It may end up shorter than its limit, or empty, and still have a continue token. */
-export function selectItems(selector: FieldMatcher | undefined, shown: ResourceInfo, list: ListResult): ListResult {
+export async function selectItems(
+  selector: FieldMatcher | undefined,
+  shown: ResourceInfo,
+  list: ListResult,
+): Promise<ListResult> {
   if (selector === undefined) return list;
-  const items = list.items.filter((item) => matches(selector, shown, item));
+  const items: EncodedObject[] = [];
+  const pause = pauseWhenDue();
+  for (const item of list.items) {
+    if (matches(selector, shown, item)) items.push(item);
+    await pause();
+  }
   return { ...list, items, remainingItemCount: undefined };
 }
 

@@ -19,6 +19,7 @@ import { publishedAddress } from "../bootstrap/published-address.ts";
 import { reconcileRoles } from "../bootstrap/reconcile-roles.ts";
 import { prepareOpenApi } from "./prepare-openapi.ts";
 import { HeartbeatStreams } from "../handlers/heartbeats.ts";
+import { LargeObjectThreads } from "../large-objects/large-object-threads.ts";
 import { quorumCheck } from "./quorum-check.ts";
 import { recordServiceAddresses } from "../bootstrap/service-addresses.ts";
 import { retryBootstrap } from "../bootstrap/retry.ts";
@@ -89,6 +90,7 @@ class RunningApiServer implements ApiServer {
   #flowControl: ConfigurationFollower | undefined;
   #kubelets: ReturnType<typeof kubeletAccess> | undefined;
   readonly #proxyDispatcher = proxyAgent();
+  #largeObjects: LargeObjectThreads | undefined;
   #webhooks: WebhookClient | undefined;
   #remoteApis: RemoteApis | undefined;
   readonly #released = new AbortController();
@@ -140,7 +142,8 @@ class RunningApiServer implements ApiServer {
     const tunnels = { kubelets: this.#kubelets, proxyDispatcher: this.#proxyDispatcher, remoteApis: remote };
     const metricsApi =
       this.#kubelets && new MetricsApi(this.#store, { kubelets: this.#kubelets, clock: this.#clock, logger });
-    const api = { registry, identity, logger, metricsApi, ...tunnels };
+    const largeObjects = (this.#largeObjects = new LargeObjectThreads(webhooks));
+    const api = { registry, identity, logger, metricsApi, largeObjects, ...tunnels };
     const fairness = new Fairness({
       store: this.#store,
       clock: this.#clock,
@@ -279,6 +282,7 @@ class RunningApiServer implements ApiServer {
     await this.#store.close();
     await this.#http?.close(Math.max(0, deadlineMs - this.#clock.monotonicMs()));
     this.#fairness?.close();
+    await this.#largeObjects?.close();
     await this.#audit?.close();
     await this.#kubelets?.close();
     await Promise.all([this.#webhooks?.close(), this.#remoteApis?.close()]);

@@ -3,6 +3,7 @@ import { decodeStored, findKind, protobufMessage, resources, strategyFor } from 
 import type { Clock } from "@triarch/base";
 import { transformerFor } from "@triarch/encryption";
 import { openResourceStore, type ResourceStore } from "@triarch/api-storage";
+import { encodeForeign } from "../codec/messages.ts";
 import { storedResource } from "../resources/stored-version.ts";
 import type { ServeApiOptions } from "./serve-options.ts";
 
@@ -44,6 +45,7 @@ export function openCaches(options: ServeApiOptions, clock: Clock): ResourceStor
     clock,
     transformerOf: options.transformerOf ?? ((resource) => transformerFor(options.encryption, resource)),
     decodeForeign: decodeStored,
+    encodeForeign,
     messageOf: (resource, json) => protobufMessage(apiVersionText(resource), resource.kind, json),
     fieldsOf: (resource, object) => {
       const info = resource.custom === undefined ? findKind(apiVersionText(resource), resource.kind) : resource;

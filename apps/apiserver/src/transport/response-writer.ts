@@ -2,6 +2,7 @@
 import { internalError, tooManyRequests } from "@triarch/apimachinery";
 import type { Logger } from "@triarch/telemetry";
 import {
+  type BodyPart,
   type DocumentResponse,
   statusResponse,
   type StreamResponse,
@@ -13,7 +14,7 @@ import { type ClientSignal, isOver } from "./client-signal.ts";
 import { acceptsGzip, compressedBytesMin, compressedHeaders } from "./compression.ts";
 import type { Exchange } from "./exchange.ts";
 import { sendHead, type HeaderValue } from "./send-head.ts";
-import { sendCompressed, sendParts, withFirst } from "./send-parts.ts";
+import { type PartsAhead, sendCompressed, sendParts, withFirst } from "./send-parts.ts";
 import { responseSink } from "./stream-sinks.ts";
 import { warningHeaders } from "./warnings.ts";
 
@@ -65,11 +66,23 @@ export class ResponseWriter {
   #sendParts(
     exchange: Exchange,
     response: DocumentResponse,
-    parts: Iterable<Uint8Array>,
+    parts: Iterable<BodyPart>,
+    warnings: readonly string[],
+  ): void {
+    this.#options.activity.countStream(exchange.outgoing);
+    withFirst(exchange.outgoing, parts)
+      .then((ahead) => this.#sendFromFirst(exchange, response, ahead, warnings))
+      .catch((error: unknown) => this.fail(exchange, error));
+  }
+
+  #sendFromFirst(
+    exchange: Exchange,
+    response: DocumentResponse,
+    { first, all }: PartsAhead,
     warnings: readonly string[],
   ): void {
     const { outgoing } = exchange;
-    const { first, all } = withFirst(parts);
+    if (outgoing.headersSent || isOver(outgoing)) return;
     const isCompressed = shouldCompress(exchange, first);
     this.#writeHead(exchange, response.statusCode, warnings, {
       "content-type": response.contentType,
@@ -77,7 +90,6 @@ export class ResponseWriter {
       ...(isCompressed ? compressedHeaders : {}),
     });
     if (exchange.incoming.method === "HEAD") return void outgoing.end();
-    this.#options.activity.countStream(outgoing);
     const sent = isCompressed ? sendCompressed(outgoing, all) : sendParts(outgoing, all);
     sent.catch((error: unknown) => {
       if (this.#options.cut.aborted) return;

@@ -5,24 +5,29 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { isOver } from "./client-signal.ts";
 import { gzip } from "./compression.ts";
 import { releasePart } from "../codec/part-buffers.ts";
+import type { BodyPart } from "../request/response.ts";
 
 export interface PartsAhead {
   /** Empty if there are no parts. */
   readonly first: Uint8Array;
   /** All parts, including the first. */
-  readonly all: Iterable<Uint8Array>;
+  readonly all: Iterable<BodyPart>;
 }
 
 /** Peeks at the first part, whose size shows whether the list is large. */
-export function withFirst(parts: Iterable<Uint8Array>): PartsAhead {
+export async function withFirst(response: ServerResponse, parts: Iterable<BodyPart>): Promise<PartsAhead> {
   const rest = parts[Symbol.iterator]();
-  const next = rest.next();
-  if (next.done === true) return { first: new Uint8Array(0), all: [] };
-  const all = function* (): Generator<Uint8Array> {
-    yield next.value;
-    yield* { [Symbol.iterator]: () => rest };
-  };
-  return { first: next.value, all: all() };
+  for (let next = rest.next(); next.done !== true; next = rest.next()) {
+    if (next.value instanceof Uint8Array) return { first: next.value, all: prefixed(next.value, rest) };
+    await next.value;
+    if (isOver(response)) break;
+  }
+  return { first: new Uint8Array(0), all: [] };
+}
+
+function* prefixed(first: Uint8Array, rest: Iterator<BodyPart>): Generator<BodyPart> {
+  yield first;
+  yield* { [Symbol.iterator]: () => rest };
 }
 
 /**
@@ -30,12 +35,13 @@ export function withFirst(parts: Iterable<Uint8Array>): PartsAhead {
  *
  * @throws any error from encoding a part, after destroying the connection because the response is incomplete
  */
-export async function sendParts(response: ServerResponse, parts: Iterable<Uint8Array>): Promise<void> {
+export async function sendParts(response: ServerResponse, parts: Iterable<BodyPart>): Promise<void> {
   const waiter = new DrainWaiter(response);
   try {
     for (const part of parts) {
       if (waiter.isGone) return;
-      if (part.byteLength === 0) await nextTurn();
+      if (part instanceof Promise) await part;
+      else if (part.byteLength === 0) await nextTurn();
       else if (!response.write(part, (error) => recyclePart(part, error))) await waiter.wait();
     }
     response.end();
@@ -68,7 +74,7 @@ class DrainWaiter {
 }
 
 /** Like `sendParts`, with gzip compression. */
-export async function sendCompressed(response: ServerResponse, parts: Iterable<Uint8Array>): Promise<void> {
+export async function sendCompressed(response: ServerResponse, parts: Iterable<BodyPart>): Promise<void> {
   const source = Readable.from(withPauses(parts), { objectMode: true, highWaterMark: 1 });
   await new Promise<void>((resolve, reject) => {
     pipeline(source, gzip(), response, (error) => {
@@ -84,9 +90,10 @@ function recyclePart(part: Uint8Array, error: Error | null | undefined): void {
 }
 
 /** An empty part means that the encoder has run for a while and should yield to the event loop. */
-async function* withPauses(parts: Iterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+async function* withPauses(parts: Iterable<BodyPart>): AsyncGenerator<Uint8Array> {
   for (const part of parts) {
-    if (part.byteLength > 0) yield part;
+    if (part instanceof Promise) await part;
+    else if (part.byteLength > 0) yield part;
     else await nextTurn();
   }
 }

@@ -195,7 +195,8 @@ export class Caches {
   read(cache: WatchCache, row: StoreKeyValue): StoredObject {
     const key = assertDefined(objectKey(cache.form.resource, row.key), "the row was read by this resource's key");
     const cached = cache.get(key);
-    return cached?.modRevision === row.modRevision ? cached : cache.form.read(key, row.value, row.modRevision);
+    if (cached?.modRevision === row.modRevision) return cached;
+    return cache.otherVersions.of(row, () => cache.form.read(key, row.value, row.modRevision));
   }
 
   /** Waits until the cache is not older than `revision`. @throws StorageError "tooLargeResourceVersion" | "unavailable" */

@@ -2,17 +2,23 @@
 // and then live changes. A long catch-up is delivered in slices so that it does not block the event loop.
 // I1: The sink gets every selected change after the start revision exactly once and in order.
 // I2: A bookmark follows all events up to its revision.
-// I3: At most `bufferEventsMax` live changes are buffered for a slow sink. One more ends the watch with "tooSlow".
+// I3: At most `bufferEventsMax` live changes and `bufferBytesMax` are buffered for a slow sink. More end
+//     the watch with "tooSlow".
 import { BoundedQueue } from "@triarch/base";
 import { StorageError } from "./errors.ts";
 import { storageError } from "./store-failures.ts";
+import { StoredObject } from "./stored-object.ts";
 import type { Timers } from "./timers.ts";
 import type { Selection, WatchEnd, WatchEvent, WatchSink } from "./types.ts";
 
 /** The most live changes that are buffered for one client. */
 export const watchBufferEventsMax = 4_096;
+const bufferBytesMax = 64 * 1024 * 1024;
 /** The most events that are delivered to a sink in one turn of the event loop. */
 const sliceEvents = 500;
+
+/** "pause" ends a slice. */
+export type CatchUpStep = WatchEvent | "pause";
 
 export class ClientWatch {
   readonly selection: Selection;
@@ -21,11 +27,12 @@ export class ClientWatch {
   readonly #timers: Timers;
   readonly #onDone: () => void;
   readonly #live: BoundedQueue<WatchEvent>;
-  #catchUp: Iterator<WatchEvent> | undefined;
+  #catchUp: Iterator<CatchUpStep> | undefined;
   /** Changes at or before this revision were part of the catch-up, or precede the watch. */
   #startRevision = 0;
   /** All events up to this revision are queued or delivered, so a bookmark at or before it is redundant. */
   #lastRevision = 0;
+  #liveBytes = 0;
   #sinkFull = false;
   #done = false;
   #cancelSlice: (() => void) | undefined;
@@ -57,7 +64,7 @@ export class ClientWatch {
   }
 
   /** @param catchUp the events to deliver before live ones, all at or before `revision` */
-  begin(catchUp: Iterator<WatchEvent>, revision: number): void {
+  begin(catchUp: Iterator<CatchUpStep>, revision: number): void {
     this.#catchUp = catchUp;
     this.#startRevision = revision;
     this.#lastRevision = revision;
@@ -68,21 +75,22 @@ export class ClientWatch {
   offer(event: WatchEvent, revision: number): void {
     if (this.#done || revision <= this.#startRevision) return;
     this.#lastRevision = revision;
-    if (!this.#live.push(event)) this.end({ kind: "tooSlow" });
+    this.#liveBytes += sizeOf(event);
+    if (!this.#live.push(event) || this.#liveBytes > bufferBytesMax) this.end({ kind: "tooSlow" });
   }
 
   flush(): void {
     if (this.#done || this.#sinkFull || this.#cancelSlice !== undefined) return;
     let handed = 0;
     for (let event = this.#next(); event !== undefined; event = this.#next()) {
-      const canContinue = this.#deliver(event);
+      const canContinue = event === "pause" || this.#deliver(event);
       if (this.#isDone()) return;
       if (!canContinue) {
         this.#sinkFull = true;
         return;
       }
       handed += 1;
-      if (handed >= sliceEvents) {
+      if (handed >= sliceEvents || event === "pause") {
         this.#cancelSlice = this.#timers.soon(() => this.#slice());
         return;
       }
@@ -127,8 +135,8 @@ export class ClientWatch {
     this.flush();
   }
 
-  #next(): WatchEvent | undefined {
-    if (this.#catchUp === undefined) return this.#live.shift();
+  #next(): CatchUpStep | undefined {
+    if (this.#catchUp === undefined) return this.#nextLive();
     try {
       const next = this.#catchUp.next();
       if (next.done !== true) return next.value;
@@ -138,11 +146,21 @@ export class ClientWatch {
     }
     this.#catchUp = undefined;
     this.#sink.caughtUp?.();
-    return this.#live.shift();
+    return this.#nextLive();
+  }
+
+  #nextLive(): WatchEvent | undefined {
+    const event = this.#live.shift();
+    if (event !== undefined) this.#liveBytes -= sizeOf(event);
+    return event;
   }
 
   /** The sink may close the watch while it handles an event. */
   #isDone(): boolean {
     return this.#done;
   }
+}
+
+function sizeOf(event: WatchEvent): number {
+  return event.kind === "object" && event.object instanceof StoredObject ? event.object.sizeBytes : 0;
 }

@@ -8,16 +8,23 @@ import { CacheEvent } from "./watch-events.ts";
 /**
  * Returns all changes of a resource with `after` < revision <= `upTo`.
  *
- * @returns "gone" if some were compacted or there are more than `eventsMax`; "broken" if the store's watch failed for
+ * @returns "gone" if some were compacted or they exceed a maximum; "broken" if the store's watch failed for
  * another reason or was aborted, in which case a retry may succeed
  */
 export function readHistory(
   store: StoreClient,
   form: ResourceForm,
-  range: { readonly after: number; readonly upTo: number; readonly eventsMax: number; readonly atMs: number },
+  range: {
+    readonly after: number;
+    readonly upTo: number;
+    readonly eventsMax: number;
+    readonly bytesMax: number;
+    readonly atMs: number;
+  },
   signal: AbortSignal,
 ): Promise<readonly CacheEvent[] | "gone" | "broken"> {
   const events: CacheEvent[] = [];
+  let sizeBytes = 0;
   const latest = new Map<string, StoredObject>();
 
   const add = (event: StoreEvent): void => {
@@ -26,6 +33,7 @@ export function readHistory(
     if (change.current === undefined) latest.delete(event.row.key);
     else latest.set(event.row.key, change.current);
     events.push(change);
+    sizeBytes += change.sizeBytes;
   };
 
   return new Promise((resolve) => {
@@ -41,7 +49,7 @@ export function readHistory(
           if (event.row.modRevision > range.upTo) return finish(events);
           add(event);
         }
-        if (events.length > range.eventsMax) finish("gone");
+        if (events.length > range.eventsMax || sizeBytes > range.bytesMax) finish("gone");
       },
       onProgress: (revision) => {
         if (revision >= range.upTo) finish(events);

@@ -13,3 +13,4 @@ export type * from "./types.ts";
 export { updateAttemptsMax } from "./writes.ts";
 export { followResource, type ResourceFollower } from "./follow-resource.ts";
 export { isCorruptRow, isReadable } from "./readable.ts";
+export { isSameObject, PreparedObject, storedValues, type EncodeForeign } from "./stored-values.ts";

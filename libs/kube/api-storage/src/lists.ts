@@ -9,6 +9,7 @@
 // clients do not each load a copy of the resource.
 import { decodeContinue, encodeContinue } from "./continue-token.ts";
 import { freshWaitMs, isCompacted, tooLarge, type Caches } from "./caches.ts";
+import { decodingSlices } from "./decoding-slices.ts";
 import { StorageError } from "./errors.ts";
 import { keyPrefix, objectKey, storeKey } from "./keys.ts";
 import { firstIndex } from "./chunked-map.ts";
@@ -24,10 +25,6 @@ const storePageRows = 1_000;
 const storePageBytes = 4 * 1024 * 1024;
 /** The most rows that a list may read from the store instead of waiting for a cold cache. */
 const coldRowsMax = 500;
-
-/** A list with a field selector yields to the event loop after decoding this much. */
-const decodedPerTurn = 100;
-const decodedBytesPerTurn = 4 * 1024 * 1024;
 
 interface Page {
   readonly selection: Selection;
@@ -140,21 +137,12 @@ async function fromCache(
     return result(items, page, revision, all.length - start - items.length);
   }
   const items: StoredObject[] = [];
-  const looksAtFields = selection.fieldSelector !== undefined;
   const name = selection.fieldSelector?.exactly("metadata.name");
-  let decoded = 0;
-  let decodedBytes = 0;
+  const mustPause = decodingSlices(selection);
   for (let at = start; at < all.length; at++) {
     const object = all[at] as StoredObject;
     if (name !== undefined && object.name !== name) continue;
-    if (looksAtFields && !object.knowsFields) {
-      decoded += 1;
-      decodedBytes += object.sizeBytes;
-      if (decoded === decodedPerTurn || decodedBytes >= decodedBytesPerTurn) {
-        [decoded, decodedBytes] = [0, 0];
-        await new Promise<void>((resolve) => void caches.timers.soon(resolve));
-      }
-    }
+    if (mustPause(object)) await nextTurn(caches);
     if (!selects(selection, object)) continue;
     items.push(object);
     if (items.length === limit) return result(items, page, revision, all.length - at - 1);
@@ -168,6 +156,7 @@ async function fromStore(caches: Caches, cache: WatchCache, page: Page, revision
   const prefix = prefixOf(cache, page);
   const only = page.after === "" && resource.namespaced ? onlyKey(selection) : undefined;
   const items: StoredObject[] = [];
+  const mustPause = decodingSlices(selection);
   let startAfter = page.after === "" ? undefined : prefix + page.after;
   for (;;) {
     const rowsMax =
@@ -191,6 +180,7 @@ async function fromStore(caches: Caches, cache: WatchCache, page: Page, revision
       startAfter = row.key;
       if (objectKey(resource, row.key) === undefined) continue;
       const object = caches.read(cache, row);
+      if (mustPause(object)) await nextTurn(caches);
       if (!selects(selection, object)) continue;
       items.push(object);
       if (items.length === limit) return result(items, page, revision, range.count - at - 1);
@@ -208,6 +198,10 @@ function result(items: readonly StoredObject[], page: Page, revision: number, re
   return hasSelectors(page.selection)
     ? { ...base, continue: token }
     : { ...base, continue: token, remainingItemCount: remaining };
+}
+
+function nextTurn({ timers }: Caches): Promise<void> {
+  return new Promise((resolve) => void timers.soon(resolve));
 }
 
 function hasSelectors({ labelSelector, fieldSelector }: Selection): boolean {

@@ -11,6 +11,7 @@ import { listObjects } from "./lists.ts";
 import { readPoint } from "./resource-version.ts";
 import type { DecodeForeign } from "./stored-form.ts";
 import type { FieldsOf, MessageOf, TransformerOf } from "./stored-object.ts";
+import type { EncodeForeign, PreparedObject } from "./stored-values.ts";
 import { systemTimers, type Timers } from "./timers.ts";
 import type {
   Decide,
@@ -45,6 +46,8 @@ export interface ResourceStoreOptions {
   readonly messageOf?: MessageOf;
   /** Decodes values that Kubernetes wrote. Without it, protobuf values are "corrupt". */
   readonly decodeForeign?: DecodeForeign;
+  /** For an object whose JSON is too large for the store. It needs `decodeForeign`. */
+  readonly encodeForeign?: EncodeForeign;
   /** Default: values are stored as plaintext. */
   readonly transformerOf?: TransformerOf | undefined;
   /** Called when loading or watching a resource has failed and will be retried. */
@@ -84,6 +87,7 @@ class CachedResourceStore implements ResourceStore {
     });
     this.#writes = {
       caches: this.#caches,
+      encodeForeign: options.encodeForeign,
       leases: new SharedLeases(clock, (ttlSeconds) => store.leaseGrant(ttlSeconds)),
       defaultTtlSeconds: (resource) => (resource.storagePrefix === "/registry/events" ? eventTtlSeconds : 0),
     };
@@ -93,7 +97,7 @@ class CachedResourceStore implements ResourceStore {
   async create(
     resource: StoredResource,
     key: ObjectKey,
-    object: JsonObject,
+    object: JsonObject | PreparedObject,
     options: WriteOptions = {},
   ): Promise<EncodedObject> {
     return createObject(this.#writes, this.#caches.of(resource), key, object, options);

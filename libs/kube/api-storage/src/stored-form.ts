@@ -93,6 +93,14 @@ export function labelsText({ bytes, tailOffset }: EncodedBytes): string | undefi
   return value === undefined ? undefined : utf8TextStrict(value);
 }
 
+/** Reads `metadata.uid` without parsing the rest. */
+export function uidOf(json: Uint8Array): string {
+  const metadata = memberOf(json, 0, metadataName);
+  const value = metadata && memberOf(metadata, 0, uidName);
+  const uid: unknown = value && JSON.parse(utf8TextStrict(value));
+  return typeof uid === "string" ? uid : "";
+}
+
 /** Parses only the metadata of an object, without reading the bytes after it. */
 export function parseMetadata(json: Uint8Array): JsonObject {
   const value = memberOf(json, 0, metadataName);
@@ -107,6 +115,7 @@ export function parseObject(value: Uint8Array): JsonObject {
 
 const metadataBytes = utf8(metadataStart);
 const metadataName = utf8('"metadata"');
+const uidName = utf8('"uid"');
 const labelsName = utf8('"labels"');
 const closingBrace = 0x7d;
 const comma = 0x2c;

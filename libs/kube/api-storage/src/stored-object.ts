@@ -18,7 +18,8 @@ import {
 import type { KeptMessage, KeptMessages } from "./kept-messages.ts";
 import { outlineOf } from "./json-members.ts";
 import { storeKey } from "./keys.ts";
-import type { EncodedObject, ObjectKey, SelectorValues, StoredResource } from "./types.ts";
+import { PreparedObject } from "./stored-values.ts";
+import type { EncodedObject, ObjectKey, Selection, SelectorValues, StoredResource } from "./types.ts";
 
 /** Extracts selector fields. It gets the outline (`outlineOf`) of a built-in object, but all of a custom resource. */
 export type FieldsOf = (resource: StoredResource, object: JsonObject) => SelectorValues;
@@ -35,6 +36,8 @@ export const decodedBytesMax = 16 * 1024 * 1024;
 
 /** The most label sets that are interned per resource. At the limit the table is cleared; objects keep their labels. */
 const sharedLabelsMax = 4_096;
+/** Longer label sets are not interned. */
+const sharedLabelsLengthMax = 4_096;
 
 /** The codec that all objects of one resource share. It decodes their bytes and extracts their selector fields. */
 export class ResourceForm {
@@ -99,9 +102,17 @@ export class ResourceForm {
     return this.#stale.has(object);
   }
 
-  /** Builds a stored object from a decoded one. */
-  encode(key: ObjectKey, object: JsonObject, revision: number): StoredObject {
-    return new StoredObject(this, key, revision, encodeVersion(this.resource, object, revision));
+  /** Builds an object that is not stored. */
+  encode(key: ObjectKey, object: JsonObject | PreparedObject, revision: number): StoredObject {
+    if (!(object instanceof PreparedObject))
+      return new StoredObject(this, key, revision, encodeVersion(this.resource, object, revision));
+    const [value = new Uint8Array()] = object.values;
+    return new StoredObject(
+      this,
+      key,
+      revision,
+      readStored({ resource: this.resource, head: this.#head, value, revision, decodeForeign: undefined }),
+    );
   }
 
   decode(holder: StoredObject, bytes: Uint8Array): JsonObject {
@@ -205,9 +216,12 @@ export class StoredObject implements EncodedObject {
     return this.#labels;
   }
 
-  /** Whether `fields()` is cached and needs no decoding. */
-  get knowsFields(): boolean {
-    return this.#fields !== undefined;
+  /** Whether the selection can be evaluated without decoding. */
+  knowsValuesOf({ labelSelector, fieldSelector }: Selection): boolean {
+    const needsLabels = labelSelector !== undefined && labelSelector.matchesEverything !== true;
+    const needsFields = fieldSelector !== undefined && fieldSelector.matchesEverything !== true;
+    if (needsFields && (fieldSelector.exactly("metadata.name") ?? this.name) !== this.name) return true;
+    return !(needsLabels && this.#labels === undefined) && !(needsFields && this.#fields === undefined);
   }
 
   fields(): SelectorValues {
@@ -288,7 +302,7 @@ class SharedLabels {
     if (known !== undefined) return known;
     if (this.#byText.size >= sharedLabelsMax) this.#byText.clear();
     const labels = valuesOf(JSON.parse(text) as JsonValue);
-    this.#byText.set(text, labels);
+    if (text.length <= sharedLabelsLengthMax) this.#byText.set(text, labels);
     return labels;
   }
 }

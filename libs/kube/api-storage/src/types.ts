@@ -4,6 +4,7 @@
 import type { ResourceInfo } from "@triarch/api";
 import type { JsonObject } from "@triarch/apimachinery";
 import type { StorageError } from "./errors.ts";
+import type { PreparedObject } from "./stored-values.ts";
 
 /** The part of `ResourceInfo` that storage needs. For resources that share a prefix, callers pass the stored one. */
 export type StoredResource = Pick<
@@ -125,6 +126,8 @@ export interface WriteOptions {
   readonly fence?: Fence | undefined;
   /** Nothing is written, but the result is what the write would have returned. */
   readonly dryRun?: boolean | undefined;
+  /** An object that is too large with its managed fields is rejected, and not stored without them. */
+  readonly keepsManagedFields?: boolean | undefined;
   /** The object expires after this time. The default is one hour for events, and no expiry for other resources. */
   readonly ttlSeconds?: number | undefined;
 }
@@ -137,7 +140,9 @@ export interface UpdateOptions extends WriteOptions {
 
 /** The change to make to the current object. */
 export type Change =
-  { readonly kind: "put"; readonly object: JsonObject } | { readonly kind: "delete" } | { readonly kind: "none" };
+  | { readonly kind: "put"; readonly object: JsonObject | PreparedObject }
+  | { readonly kind: "delete" }
+  | { readonly kind: "none" };
 
 /**
  * Computes the change to `current`. It is called again if `current` turns out to be stale, so it must have no side
@@ -220,7 +225,12 @@ export interface LoadProgress {
 /** All methods reject with `StorageError`, or with what `Decide` threw. */
 export interface ResourceStore {
   /** @throws StorageError "alreadyExists" */
-  create(resource: StoredResource, key: ObjectKey, object: JsonObject, options?: WriteOptions): Promise<EncodedObject>;
+  create(
+    resource: StoredResource,
+    key: ObjectKey,
+    object: JsonObject | PreparedObject,
+    options?: WriteOptions,
+  ): Promise<EncodedObject>;
   /** @throws StorageError "notFound" */
   get(resource: StoredResource, key: ObjectKey, options?: GetOptions): Promise<EncodedObject>;
   list(resource: StoredResource, options?: ListOptions): Promise<ListResult>;

@@ -14,6 +14,7 @@ import { keyPrefix, objectKey } from "./keys.ts";
 import { loadState } from "./load-state.ts";
 import { OrderedObjects } from "./ordered-objects.ts";
 import { RevisionWaiters } from "./revision-waiters.ts";
+import { SharedVersions } from "./shared-versions.ts";
 import { storageError } from "./store-failures.ts";
 import type { ResourceForm, StoredObject } from "./stored-object.ts";
 import { pause, type Timers } from "./timers.ts";
@@ -47,6 +48,7 @@ export interface WatchCacheParts {
 
 export class WatchCache {
   readonly form: ResourceForm;
+  readonly otherVersions = new SharedVersions();
   readonly #parts: WatchCacheParts;
   readonly #closing = new AbortController();
   readonly #waiters: RevisionWaiters;
@@ -308,7 +310,8 @@ export class WatchCache {
   async #extend(revision: number): Promise<void> {
     const upTo = this.#ring.floor;
     const eventsMax = this.#parts.ringLimits.eventsMax - this.#ring.length;
-    const range = { after: revision, upTo, eventsMax, atMs: this.#parts.clock.monotonicMs() };
+    const { bytesMax } = this.#parts.ringLimits;
+    const range = { after: revision, upTo, eventsMax, bytesMax, atMs: this.#parts.clock.monotonicMs() };
     const older = await readHistory(this.#parts.store, this.form, range, this.#closing.signal);
     // A retry may succeed if the store's watch broke, or if new changes evicted old ones meanwhile.
     if (older === "broken" || (older !== "gone" && this.#ring.floor !== upTo)) return;

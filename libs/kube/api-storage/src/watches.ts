@@ -2,7 +2,8 @@
 // the changes since the client's revision) and subscribes to live changes in the same turn of the event loop. No change
 // can come between the two, so there is neither a gap nor a duplicate.
 import type { Caches } from "./caches.ts";
-import { ClientWatch } from "./client-watch.ts";
+import { ClientWatch, type CatchUpStep } from "./client-watch.ts";
+import { decodingSlices } from "./decoding-slices.ts";
 import { readPoint, type ReadPoint } from "./resource-version.ts";
 import { storageError } from "./store-failures.ts";
 import type { StoredObject } from "./stored-object.ts";
@@ -64,7 +65,7 @@ export function startWatch(
 }
 
 interface Start {
-  readonly events: Iterator<WatchEvent>;
+  readonly events: Iterator<CatchUpStep>;
   /** The cache's revision when the events were taken. Live changes follow it. */
   readonly revision: number;
 }
@@ -112,13 +113,19 @@ function* stateEvents(
   objects: readonly StoredObject[],
   selection: Selection,
   end: WatchEvent | undefined,
-): Generator<WatchEvent> {
-  for (const object of objects) if (selects(selection, object)) yield objectEvent("ADDED", object);
+): Generator<CatchUpStep> {
+  const mustPause = decodingSlices(selection);
+  for (const object of objects) {
+    if (mustPause(object)) yield "pause";
+    if (selects(selection, object)) yield objectEvent("ADDED", object);
+  }
   if (end !== undefined) yield end;
 }
 
-function* changeEvents(changes: readonly CacheEvent[], selection: Selection): Generator<WatchEvent> {
+function* changeEvents(changes: readonly CacheEvent[], selection: Selection): Generator<CatchUpStep> {
+  const mustPause = decodingSlices(selection);
   for (const change of changes) {
+    if (mustPause(change.current ?? change.previous)) yield "pause";
     const event = new EventViews(change).for(selection);
     if (event !== undefined) yield event;
   }

@@ -1,7 +1,7 @@
 // Optimistic writes. Each names the revision that it is based on, and the store rejects it if the object has changed.
 // An update starts from the cached object, which is free and usually current. It reports an error or a no-op only after
 // it has confirmed that the object it decided on was fresh.
-import { deepEqual, type JsonObject } from "@triarch/apimachinery";
+import type { JsonObject } from "@triarch/apimachinery";
 import { StoreError, type StoreClient, type WriteOutcome } from "@triarch/etcd-server";
 import type { Caches } from "./caches.ts";
 import { StorageError } from "./errors.ts";
@@ -9,7 +9,8 @@ import { writeFenced } from "./fence.ts";
 import { storeKey } from "./keys.ts";
 import type { SharedLeases } from "./leases.ts";
 import { reserveFor } from "./space-reserve.ts";
-import { encodeStored } from "./stored-form.ts";
+import { uidOf } from "./stored-form.ts";
+import { type EncodeForeign, isSameObject, PreparedObject, storedValues } from "./stored-values.ts";
 import type { StoredObject } from "./stored-object.ts";
 import type {
   Change,
@@ -29,6 +30,7 @@ export const updateAttemptsMax = 64;
 export interface WriteParts {
   readonly caches: Caches;
   readonly leases: SharedLeases;
+  readonly encodeForeign: EncodeForeign | undefined;
   readonly defaultTtlSeconds: (resource: StoredResource) => number;
 }
 
@@ -37,7 +39,7 @@ export async function createObject(
   parts: WriteParts,
   cache: WatchCache,
   key: ObjectKey,
-  object: JsonObject,
+  object: JsonObject | PreparedObject,
   options: WriteOptions,
 ): Promise<EncodedObject> {
   if (options.dryRun === true) {
@@ -108,8 +110,7 @@ function checkPreconditions(object: StoredObject | undefined, { preconditions }:
   if (object === undefined || preconditions === undefined) return;
   const { uid, resourceVersion } = preconditions;
   if (uid !== undefined) {
-    const metadata = object.object()["metadata"] as JsonObject;
-    const found = typeof metadata["uid"] === "string" ? metadata["uid"] : "";
+    const found = uidOf(object.json());
     if (found !== uid) throw new StorageError({ code: "precondition", field: "UID", wanted: uid, found });
   }
   const found = String(object.modRevision);
@@ -128,19 +129,14 @@ function effective(cache: WatchCache, change: Change, current: StoredObject | un
     case "delete":
       return current === undefined ? undefined : change;
     case "put":
-      return current !== undefined && !cache.form.isStale(current) && isSame(change.object, current.object())
+      return current !== undefined && !cache.form.isStale(current) && isUnchanged(change.object, current)
         ? undefined
         : change;
   }
 }
 
-/** Compares two objects, ignoring the resource version, which is not stored. */
-function isSame(next: JsonObject, current: JsonObject): boolean {
-  const { metadata: nextMetadata, ...nextRest } = next;
-  const { metadata: currentMetadata, ...currentRest } = current;
-  const { resourceVersion: _, ...left } = nextMetadata as JsonObject;
-  const { resourceVersion: __, ...right } = currentMetadata as JsonObject;
-  return deepEqual(left, right) && deepEqual(nextRest, currentRest);
+function isUnchanged(next: JsonObject | PreparedObject, current: StoredObject): boolean {
+  return next instanceof PreparedObject ? next.isUnchanged : isSameObject(next, current.object());
 }
 
 type Conflict = { readonly conflict: Extract<WriteOutcome, { kind: "conflict" }> };
@@ -172,15 +168,44 @@ async function write(
   return "conflict" in written ? written : { object: written.object, outcome };
 }
 
+/** Stores the first of the object's values that fits. */
 async function put(
   parts: WriteParts,
   cache: WatchCache,
   key: ObjectKey,
-  object: JsonObject,
+  object: JsonObject | PreparedObject,
   current: StoredObject | undefined,
   options: WriteOptions,
 ): Promise<{ readonly object: StoredObject } | Conflict> {
-  const value = cache.form.toStorage(key, encodeStored(cache.form.resource, object));
+  const { form } = cache;
+  const isPrepared = object instanceof PreparedObject;
+  const values = isPrepared
+    ? object.values
+    : storedValues(form.resource, object, {
+        encodeForeign: parts.encodeForeign,
+        keepsManagedFields: options.keepsManagedFields,
+      });
+  const decoded = (): JsonObject => (isPrepared ? form.encode(key, object, 0).object() : object);
+  let tooLarge: unknown;
+  for (const value of values) {
+    try {
+      return await putValue(parts, cache, key, { value: form.toStorage(key, value), decoded }, current, options);
+    } catch (error) {
+      if (!(error instanceof StorageError) || error.failure.code !== "tooLarge") throw error;
+      tooLarge = error;
+    }
+  }
+  throw tooLarge;
+}
+
+async function putValue(
+  parts: WriteParts,
+  cache: WatchCache,
+  key: ObjectKey,
+  { value, decoded }: { readonly value: Uint8Array; readonly decoded: () => JsonObject },
+  current: StoredObject | undefined,
+  options: WriteOptions,
+): Promise<{ readonly object: StoredObject } | Conflict> {
   const expectedModRevision = current?.modRevision ?? 0;
   const storedKey = storeKey(cache.form.resource, key);
   const ttlSeconds = options.ttlSeconds ?? parts.defaultTtlSeconds(cache.form.resource);
@@ -189,7 +214,7 @@ async function put(
   const sendOrUseReserve = (request: PutRequest): Promise<WriteOutcome> =>
     send(request).catch((error: unknown) => {
       if (!(error instanceof StoreError) || error.failure.code !== "spaceExceeded") throw error;
-      const reserve = reserveFor(cache.form.resource, current?.object(), object);
+      const reserve = reserveFor(cache.form.resource, current?.object(), decoded());
       if (reserve === undefined) throw error;
       return send({ ...request, reserve });
     });

@@ -3,8 +3,26 @@ import type { JsonValue } from "./json.ts";
 import { isList } from "./meta/mutable.ts";
 import { requestEntityTooLarge, StatusError } from "./meta/status.ts";
 
-/** Scalars, lists and maps in one request body or stored object. The largest public CRDs have a few tens of thousands. */
+/** Scalars, lists and maps in a document that a thread handles between other requests. See `workLimit`. */
 export const documentValuesMax = 100_000;
+
+/** Enough for any body of 3 MiB, with its managed fields. */
+const raisedWorkFactor = 32;
+let workFactor = 1;
+
+/** A limit on the work for one document, as it applies on this thread. Exceeding one must give 413. */
+export function workLimit(base: number): number {
+  return base * workFactor;
+}
+
+/** For a thread that serves only large documents. */
+export function raiseWorkLimits(): void {
+  workFactor = raisedWorkFactor;
+}
+
+export function areWorkLimitsRaised(): boolean {
+  return workFactor > 1;
+}
 
 export interface DocumentSize {
   readonly values: number;
@@ -36,7 +54,7 @@ function measure(value: JsonValue | undefined, depth: number, size: { values: nu
  *
  * @param subject what is too large, such as "the body"
  */
-export function tooManyValues(subject: string, valuesMax = documentValuesMax): StatusError {
+export function tooManyValues(subject: string, valuesMax = workLimit(documentValuesMax)): StatusError {
   const remedy = "split it into several objects, or store bulk data as one string";
   return new StatusError(
     requestEntityTooLarge(`${subject} has more than ${valuesMax} values (fields and list items); ${remedy}`),

@@ -12,6 +12,7 @@ import {
   setOwn,
   StatusError,
   tooManyValues,
+  workLimit,
 } from "@triarch/apimachinery";
 import { propertiesOf, schemaAt, type SchemaNode } from "../validation/crd-tree.ts";
 
@@ -29,7 +30,11 @@ interface Budget {
  * @throws StatusError 413 if the defaults exceed `defaultedCharactersMax` or `valuesMax`
  * Cost: O(value + schema + added values)
  */
-export function fillDefaults(node: SchemaNode | undefined, value: MutableValue, valuesMax = documentValuesMax): void {
+export function fillDefaults(
+  node: SchemaNode | undefined,
+  value: MutableValue,
+  valuesMax = workLimit(documentValuesMax),
+): void {
   fill(node, value, { characters: defaultedCharactersMax, values: valuesMax });
 }
 

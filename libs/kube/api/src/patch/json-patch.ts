@@ -14,6 +14,7 @@ import {
   type MutableObject,
   type MutableValue,
   setOwn,
+  workLimit,
 } from "@triarch/apimachinery";
 import { jsonDepthMax } from "../structure/json-scanner.ts";
 import { inapplicablePatch, jsonTypeName, malformedPatch, tooLargePatch } from "./patch-error.ts";
@@ -100,11 +101,9 @@ class Document {
   #countCopied(copy: MutableValue): void {
     const { values, depth } = documentSize(copy);
     this.#copiedValues += values;
-    if (this.#copiedValues > documentValuesMax || depth > jsonDepthMax) {
-      throw inapplicablePatch(
-        `Unable to complete the copy, the patch copies more than ${documentValuesMax} values or ${jsonDepthMax} levels`,
-      );
-    }
+    if (this.#copiedValues > workLimit(documentValuesMax)) throw tooLargePatch("the patch copies too many values");
+    if (depth > jsonDepthMax)
+      throw inapplicablePatch(`Unable to complete the copy, the patch copies more than ${jsonDepthMax} levels`);
     this.#copiedBytes += exactJson(copy).length;
     if (this.#copiedBytes <= jsonPatchCopiedBytesMax) return;
     const sizes = `${this.#copiedBytes}, exceeding the limit ${jsonPatchCopiedBytesMax}`;

@@ -12,6 +12,7 @@ import {
   type MutableValue,
   ownField,
   setOwn,
+  workLimit,
 } from "@triarch/apimachinery";
 import type { FieldSchema, ValueSchema } from "../schema/type-schema.ts";
 import { goValueText, inapplicablePatch, jsonTypeName, malformedPatch, tooLargePatch } from "./patch-error.ts";
@@ -133,7 +134,7 @@ class StrategicMerge {
 
   #countRemerge(item: JsonObject): void {
     this.#remergedValues += documentSize(item).values;
-    if (this.#remergedValues <= remergedValuesMax) return;
+    if (this.#remergedValues <= workLimit(remergedValuesMax)) return;
     throw tooLargePatch("the patch repeats merge keys too often; name each list item once");
   }
 

@@ -1,4 +1,4 @@
-import { collectErrors, type FieldError, requestEntityTooLarge, StatusError } from "@triarch/apimachinery";
+import { collectErrors, type FieldError, requestEntityTooLarge, StatusError, workLimit } from "@triarch/apimachinery";
 import { CompileBudgetError, withCompileBudget } from "@triarch/cel";
 
 /** The limit on the tokens of all CEL expressions in one object. */
@@ -10,10 +10,10 @@ const celTokensMax = 100_000;
  */
 export function validateBounded(validate: () => readonly FieldError[]): readonly FieldError[] {
   try {
-    return withCompileBudget(celTokensMax, () => collectErrors(validate));
+    return withCompileBudget(workLimit(celTokensMax), () => collectErrors(validate));
   } catch (error) {
     if (!(error instanceof CompileBudgetError)) throw error;
-    const why = `its CEL expressions have more than ${celTokensMax} tokens in all; use fewer or shorter expressions`;
+    const why = `its CEL expressions have more than ${workLimit(celTokensMax)} tokens in all; use fewer or shorter expressions`;
     throw new StatusError(requestEntityTooLarge(why), { cause: error });
   }
 }

@@ -1,7 +1,7 @@
 // Limits the work of schema validation. A schema and a value are each bounded, but their product is not, because every
 // item may be checked against every branch, property and pattern. Validation therefore counts its steps, in the unit of
 // pattern matching (about 60 ns).
-import { requestEntityTooLarge, StatusError } from "@triarch/apimachinery";
+import { requestEntityTooLarge, StatusError, workLimit } from "@triarch/apimachinery";
 import { countSteps, StepsError } from "@triarch/cel";
 
 /** For one custom resource, and for all defaults of one schema. */
@@ -10,7 +10,7 @@ const schemaStepsMax = 3_000_000;
 /** @throws StatusError 413 past `schemaStepsMax` */
 export function withSchemaBudget<T>(validate: () => T): T {
   try {
-    return countSteps(schemaStepsMax, validate).value;
+    return countSteps(workLimit(schemaStepsMax), validate).value;
   } catch (error) {
     if (!(error instanceof StepsError)) throw error;
     const remedy = "shorten its strings and lists, or simplify the patterns, enums and combinations of the schema";

@@ -1,0 +1,20 @@
+// Recognizes documents with many values without parsing them. Their cost follows their values, not their bytes.
+
+/** Any stage of a request takes a few tens of milliseconds for this many values. */
+export const largeValuesMin = 10_000;
+
+const valueStarts = [...Buffer.from(",{[")];
+
+/** It also counts the punctuation in strings, and so may call a cheap document large. */
+export function isLargeJson(json: Uint8Array): boolean {
+  if (json.length < 2 * largeValuesMin) return false;
+  const bytes = Buffer.from(json.buffer, json.byteOffset, json.length);
+  let values = 0;
+  for (const byte of valueStarts) {
+    for (let at = bytes.indexOf(byte); at >= 0; at = bytes.indexOf(byte, at + 1)) {
+      values += 1;
+      if (values >= largeValuesMin) return true;
+    }
+  }
+  return false;
+}

@@ -1,0 +1,132 @@
+// Sends the requests for objects with many values to worker threads, where the limits on work are higher. Writes and
+// reads have a thread each, so that an expensive write does not hold up the watches. ADR 20.
+import { decodeProtobuf, isProtobuf, type ResourceInfo } from "@triarch/api";
+import { isCorruptRow } from "@triarch/api-storage";
+import { type JsonObject, requestEntityTooLarge, StatusError } from "@triarch/apimachinery";
+import { negotiate } from "../codec/accept.ts";
+import type { EncodeElsewhere } from "../codec/encode-item.ts";
+import { isLargeJson, largeValuesMin } from "../codec/large-documents.ts";
+import type { Handler, LargeObjects, ResourceCall } from "../handlers/api.ts";
+import { isCausedByStorage } from "../request/failures.ts";
+import type { ApiRequest, ApiResponse } from "../request/response.ts";
+import { isConverted, storedResource } from "../resources/stored-version.ts";
+import type { WebhookClient } from "../tunnel/webhook-client.ts";
+import { JobThread, OutOfMemory } from "./job-thread.ts";
+import { mainCalls } from "./main-calls.ts";
+import type { SentResource } from "./protocol.ts";
+
+const verbs: ReadonlySet<string> = new Set(["get", "create", "update", "patch", "delete"]);
+const subresources: ReadonlySet<string> = new Set([
+  "",
+  "status",
+  "scale",
+  "binding",
+  "ephemeralcontainers",
+  "resize",
+  "approval",
+]);
+/** Each holds a body and a seat of flow control. Further writes get 429. */
+const writesWaitingPerUserMax = 64;
+/** Shorter YAML has few values unless it has many commas or brackets. */
+const largeYamlBytesMin = 64 * 1024;
+
+export class LargeObjectThreads implements LargeObjects {
+  readonly #webhooks: Pick<WebhookClient, "post">;
+  readonly #writes = new JobThread("large writes", writesWaitingPerUserMax);
+  /** A get, a list or a watch waits for one job at a time, so the limits on those bound this queue. */
+  readonly #reads = new JobThread("large reads", Infinity);
+  readonly #definitionIds = new WeakMap<JsonObject, number>();
+  #lastDefinitionId = 0;
+
+  constructor(webhooks: Pick<WebhookClient, "post">) {
+    this.#webhooks = webhooks;
+  }
+
+  handle(call: ResourceCall, handler: Handler): Promise<ApiResponse> {
+    const { request, info, resource } = call;
+    const isStored = resource.verbs.includes("watch");
+    if (!isStored || !verbs.has(info.verb) || !subresources.has(info.subresource)) return handler(call);
+    if (isLargeBody(request) || decodesLargeObject(call)) return this.#handleElsewhere(call);
+    const warningCount = request.warnings.length;
+    // Defaults, copies and costly schemas show only on the way, and before anything is stored.
+    return handler(call).catch((error: unknown) => {
+      if (!isOverWorkLimit(error)) throw error;
+      request.warnings.length = warningCount;
+      return this.#handleElsewhere(call);
+    });
+  }
+
+  encoderFor(call: ResourceCall): EncodeElsewhere {
+    return (resource, item, format) =>
+      this.#reads.run(call.request.user.name, (worker) => {
+        call.request.signal().throwIfAborted();
+        worker.serve(mainCalls({ call, worker, webhooks: this.#webhooks, onWrite: () => undefined }));
+        return worker.call("encode", { resource: this.#sentResource(resource), json: item.json(), format });
+      });
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([this.#writes.close(), this.#reads.close()]);
+  }
+
+  async #handleElsewhere(call: ResourceCall): Promise<ApiResponse> {
+    const { info, resource } = call;
+    const { clock, rng } = call.api.registry;
+    const { method, url, path, query, headers, body, user, signal } = call.request;
+    const request = { method, url, path, query: query.toString(), headers, body, user };
+    let writes = 0;
+    try {
+      return await (info.verb === "get" ? this.#reads : this.#writes).run(user.name, (worker) => {
+        signal().throwIfAborted();
+        worker.serve(mainCalls({ call, worker, webhooks: this.#webhooks, onWrite: () => void writes++ }));
+        return worker.call("handle", {
+          resource: this.#sentResource(resource),
+          request,
+          info,
+          nowMs: clock.nowMs(),
+          seed: rng.int(2 ** 31),
+        });
+      });
+    } catch (cause) {
+      if (!(cause instanceof OutOfMemory) || writes > 0) throw cause;
+      throw new StatusError(requestEntityTooLarge("the object needs too much memory; split it"), { cause });
+    }
+  }
+
+  #sentResource({ group, version, resource, custom }: ResourceInfo): SentResource {
+    if (custom === undefined) return { group, version, resource };
+    const definitionId = this.#definitionIds.get(custom.definition) ?? ++this.#lastDefinitionId;
+    this.#definitionIds.set(custom.definition, definitionId);
+    return { group, version, resource, definitionId };
+  }
+}
+
+function isOverWorkLimit(error: unknown): boolean {
+  return error instanceof StatusError && error.status.reason === "RequestEntityTooLarge" && !isCausedByStorage(error);
+}
+
+function isLargeBody({ body, headers }: ApiRequest): boolean {
+  if (body.length < 2 * largeValuesMin) return false;
+  const isYaml = /yaml/i.test(headers["content-type"] ?? "");
+  if (!isProtobuf(body)) return (isYaml && body.length >= largeYamlBytesMin) || isLargeJson(body);
+  try {
+    decodeProtobuf(body, undefined, largeValuesMin);
+    return false;
+  } catch (error) {
+    return isOverWorkLimit(error);
+  }
+}
+
+/** The cache may lag or be loading. The main thread then handles the object, and pauses between the stages. */
+function decodesLargeObject({ api, request, info, resource }: ResourceCall): boolean {
+  const stored = info.name === "" ? undefined : api.registry.store.peek(storedResource(resource), info);
+  try {
+    if (stored === undefined || !isLargeJson(stored.json())) return false;
+  } catch (error) {
+    if (isCorruptRow(error)) return false;
+    throw error;
+  }
+  if (info.verb !== "get" || info.subresource !== "" || isConverted(resource)) return true;
+  const { view, encoding } = negotiate(request.headers.accept, resource);
+  return view.kind !== "plain" || encoding !== "json";
+}

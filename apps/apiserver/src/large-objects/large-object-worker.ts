@@ -1,0 +1,75 @@
+// A thread that runs the ordinary handlers and encoders on large objects. Each job arrives as a port of its own.
+import { type MessagePort, parentPort } from "node:worker_threads";
+import { customResources, findResource, type ResourceInfo } from "@triarch/api";
+import { exactJson, type JsonObject, parseExactJson, raiseWorkLimits } from "@triarch/apimachinery";
+import { assert, assertDefined, seededRng, systemClock } from "@triarch/base";
+import { encodeStoredItem } from "../codec/encode-item.ts";
+import { parsedYamlBody } from "../codec/yaml-thread.ts";
+import type { Api } from "../handlers/api.ts";
+import { handlerFor } from "../handlers/resources.ts";
+import { type ApiRequest, wholeBody } from "../request/response.ts";
+import { Channel } from "./channel.ts";
+import type { MainCalls, SentResource, WorkerCalls } from "./protocol.ts";
+import { partOf, RemoteRegistry } from "./remote-registry.ts";
+
+/** Beyond this, the oldest is dropped, and requested again when a job needs it. */
+const definitionsMax = 16;
+const definitions = new Map<number, readonly ResourceInfo[]>();
+
+raiseWorkLimits();
+assertDefined(parentPort, "large-object-worker.ts runs only as a worker thread").on("message", (port: MessagePort) => {
+  const main = new Channel<MainCalls>(port);
+  const remote = new RemoteRegistry(main);
+  main.serve<WorkerCalls>({
+    handle: (job) => handle(job, main, remote),
+    encode: async ({ resource, json, format }) => encodeStoredItem(await resourceOf(resource, main), json, format),
+    decide: (current) => remote.decide(current),
+  });
+});
+
+async function handle(
+  job: Parameters<WorkerCalls["handle"]>[0],
+  main: Channel<MainCalls>,
+  remote: RemoteRegistry,
+): ReturnType<WorkerCalls["handle"]> {
+  const { info, nowMs, seed } = job;
+  const startedMs = performance.now();
+  const clock = { ...systemClock, nowMs: () => nowMs + Math.round(performance.now() - startedMs) };
+  const api = partOf<Api>({ registry: remote.registry(clock, seededRng(seed)) });
+  const query = new URLSearchParams(job.request.query);
+  const request = partOf<ApiRequest>({
+    ...job.request,
+    query,
+    info,
+    warnings: remote.warnings,
+    auditAnnotations: new Map(),
+  });
+  const resource = await resourceOf(job.resource, main);
+  const call = { api, request, info, resource, mayCreate: () => main.call("mayCreate", undefined) };
+  try {
+    const response = await handlerFor(call)(call);
+    assert(response.kind === "document", "a request for one object gets a document");
+    return { ...response, body: wholeBody(response.body) };
+  } finally {
+    await remote.sendWarnings();
+    const yaml = parsedYamlBody(request.body);
+    if (yaml !== undefined) await main.call("noteBody", exactJson(yaml));
+  }
+}
+
+async function resourceOf(
+  { group, version, resource, definitionId }: SentResource,
+  main: Channel<MainCalls>,
+): Promise<ResourceInfo> {
+  if (definitionId === undefined)
+    return assertDefined(findResource(group, version, resource), "the resource is built in");
+  const served =
+    definitions.get(definitionId) ??
+    customResources(parseExactJson(await main.call("definition", undefined)) as JsonObject);
+  definitions.set(definitionId, served);
+  if (definitions.size > definitionsMax) definitions.delete(definitions.keys().next().value ?? 0);
+  return assertDefined(
+    served.find((info) => info.version === version),
+    "the definition serves the version",
+  );
+}

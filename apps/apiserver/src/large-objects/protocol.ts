@@ -1,0 +1,84 @@
+// What the main thread and a worker send each other for one job. Objects travel as JSON, which is copied and not parsed.
+import type { GetOptions, ObjectKey, PreparedObject, UpdateOptions, UpdateResult } from "@triarch/api-storage";
+import type { Admission, AdmissionRequest } from "../admission/admission.ts";
+import type { ItemFormat } from "../codec/encode-item.ts";
+import type { ResourceRequest } from "../request/request-info.ts";
+import type { ApiRequest, DocumentResponse } from "../request/response.ts";
+import type { WebhookClient } from "../tunnel/webhook-client.ts";
+import type { SentFields } from "./sent-fields.ts";
+
+export interface SentResource {
+  readonly group: string;
+  readonly version: string;
+  readonly resource: string;
+  /** Identifies the version of a custom resource's definition. */
+  readonly definitionId?: number | undefined;
+}
+
+export interface SentObject extends ObjectKey {
+  readonly modRevision: number;
+  readonly json: Uint8Array;
+  readonly tailBytes: number;
+}
+
+export type SentChange =
+  { readonly kind: "delete" | "none" } | { readonly kind: "put"; readonly object: PreparedObject };
+
+export interface Target<Options> {
+  readonly resource: SentResource;
+  readonly key: ObjectKey;
+  readonly options: Options;
+}
+
+export type SentWriteOptions = Omit<UpdateOptions, "fence"> & { readonly isFenced: boolean };
+
+export interface WorkerCalls {
+  handle(job: {
+    readonly resource: SentResource;
+    readonly request: Pick<ApiRequest, "method" | "url" | "path" | "headers" | "body" | "user"> & {
+      readonly query: string;
+    };
+    readonly info: ResourceRequest;
+    readonly nowMs: number;
+    readonly seed: number;
+  }): Promise<DocumentResponse>;
+  encode(job: {
+    readonly resource: SentResource;
+    readonly json: Uint8Array;
+    readonly format: ItemFormat;
+  }): Promise<Uint8Array>;
+  /** For the `update` that is in flight. */
+  decide(current: SentObject | undefined): Promise<SentChange>;
+}
+
+export interface MainCalls {
+  /** The JSON of the job's CustomResourceDefinition. */
+  definition(input: undefined): string;
+  get(target: Target<GetOptions>): Promise<SentObject>;
+  create(target: Target<SentWriteOptions> & { readonly object: PreparedObject }): Promise<SentObject>;
+  update(target: Target<SentWriteOptions>): Promise<Pick<UpdateResult, "outcome"> & { readonly object: SentObject }>;
+  admit(input: {
+    readonly step: Exclude<keyof Admission, "admitConnect">;
+    readonly resource: SentResource;
+    readonly request: Pick<AdmissionRequest, "subresource" | "namespace" | "name" | "dryRun">;
+    readonly next: SentFields;
+    readonly old: SentFields;
+  }): Promise<SentFields>;
+  /** Takes the addresses and ports of a Service, until `settle`. */
+  allocate(input: {
+    readonly next: SentFields;
+    readonly old: SentFields | undefined;
+    readonly dryRun: boolean;
+  }): Promise<SentFields>;
+  settle(outcome: "commit" | "release"): Promise<void>;
+  releaseAll(service: SentFields): Promise<void>;
+  convert(input: {
+    readonly config: Parameters<WebhookClient["post"]>[0];
+    readonly review: string;
+    readonly timeoutMs: number;
+  }): Promise<string>;
+  mayCreate(input: undefined): Promise<void>;
+  warn(warnings: readonly string[]): void;
+  /** A YAML body as JSON, for the audit log. */
+  noteBody(json: string): void;
+}
