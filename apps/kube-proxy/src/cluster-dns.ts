@@ -42,7 +42,7 @@ export function clusterDnsLoop(context: ProxyContext): SyncLoop {
     source: zoneSource(context.view),
     isLoaded: () => context.view() !== undefined,
     isClusterAddress: (ip) => [...flags.clusterCidr, ...flags.serviceCidr].some((cidr) => containsAddress(cidr, ip)),
-    forward: (question) => forwarder.resolve(question),
+    forward: (question, client) => forwarder.resolve(question, client),
     rng: component.rng,
   };
   const unserved = new Set(flags.clusterDns);
@@ -71,8 +71,8 @@ async function listen(host: string, zone: ResolverOptions, { component, metrics 
     startDnsServer({
       host,
       port,
-      resolve: async (question) => {
-        const resolution = await resolveQuestion(zone, question);
+      resolve: async (question, origin) => {
+        const resolution = await resolveQuestion(zone, question, 0, origin);
         metrics.dnsResponses.inc({ rcode: resolution.rcode });
         return resolution;
       },

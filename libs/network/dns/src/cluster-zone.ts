@@ -45,14 +45,17 @@ export function soaRecord(domain: string): SoaAnswer {
   };
 }
 
-/** All records at a lower-case name in the domain; undefined if the name does not exist. */
-export function recordsAt(zone: Zone, name: string): readonly ZoneRecord[] | undefined {
+/**
+ * The records at a lower-case name in the domain; undefined if the name does not exist.
+ * @param srvMax bounds the SRV records, of which a Service has one for each endpoint and port
+ */
+export function recordsAt(zone: Zone, name: string, srvMax: number): readonly ZoneRecord[] | undefined {
   if (name === zone.domain) return [soaRecord(name), { type: "NS", name, ttl, data: `ns.dns.${name}` }];
   const relative = name.slice(0, -zone.domain.length - 1);
   if (relative === "dns-version") return [{ type: "TXT", name, ttl, data: "1.1.0" }];
   const [kind, namespace, label, ...prefix] = relative.split(".").reverse();
   const service = kind === "svc" && label !== undefined ? zone.source.service(`${namespace}/${label}`) : undefined;
-  if (service !== undefined) return serviceRecords(zone, service, name, prefix);
+  if (service !== undefined) return serviceRecords(zone, service, name, prefix, srvMax);
   if (["ns.dns", "kube-dns.kube-system.svc"].includes(relative)) return zone.serverIps.map((ip) => address(name, ip));
   if (kind === "pod" && prefix.length === 0) return label === undefined ? [] : podRecords(name, label);
   if (kind !== "svc" || label !== undefined) return undefined;
@@ -67,7 +70,13 @@ function podRecords(name: string, label: string): readonly ZoneRecord[] | undefi
 }
 
 /** `prefix` holds the labels in front of the Service's name, from right to left. */
-function serviceRecords(zone: Zone, service: Service, name: string, prefix: string[]): ZoneRecord[] | undefined {
+function serviceRecords(
+  zone: Zone,
+  service: Service,
+  name: string,
+  prefix: string[],
+  srvMax: number,
+): ZoneRecord[] | undefined {
   if (service.spec?.type === "ExternalName") {
     const data = (service.spec.externalName ?? "").replace(/\.$/, "");
     return prefix.length === 0 ? [{ type: "CNAME", name, ttl, data }] : undefined;
@@ -79,19 +88,33 @@ function serviceRecords(zone: Zone, service: Service, name: string, prefix: stri
   hosts ??= endpointHosts(zone, service);
   const records =
     prefix.length === 2
-      ? srvRecords(name, hosts, prefix.join("."))
-      : [...[...new Set(hosts.map((host) => host.ip))].map((ip) => address(name, ip)), ...srvRecords(name, hosts)];
+      ? srvRecords(name, hosts, Math.max(1, srvMax), prefix.join("."))
+      : [
+          ...[...new Set(hosts.map((host) => host.ip))].map((ip) => address(name, ip)),
+          ...srvRecords(name, hosts, srvMax),
+        ];
   return records.length > 0 ? records : undefined;
 }
 
-function srvRecords(name: string, hosts: readonly Host[], protocolAndPort?: string): SrvAnswer[] {
+function srvRecords(name: string, hosts: readonly Host[], recordsMax: number, protocolAndPort?: string): SrvAnswer[] {
   const targets = new Map<string, { target: string; port: number }>();
-  for (const host of hosts) {
+  // The endpoints of a slice share its list of ports, which is filtered once.
+  for (const [declared, group] of Map.groupBy(hosts, ({ ports }) => ports)) {
+    if (targets.size >= recordsMax) break;
     // Peer discovery queries the SRV records of headless Services that declare no ports.
-    const ports: Host["ports"] = host.ports.length > 0 ? host.ports : [{}];
-    for (const { name: portName = "", protocol = "TCP", port = 0 } of ports) {
-      if (protocolAndPort !== undefined && protocolAndPort !== `_${protocol.toLowerCase()}._${portName}`) continue;
-      targets.set(`${host.name}:${port}`, { target: host.name, port });
+    const all: Host["ports"] = declared.length > 0 ? declared : [{}];
+    const ports =
+      protocolAndPort === undefined
+        ? all
+        : all.filter(
+            ({ name: portName = "", protocol = "TCP" }) =>
+              protocolAndPort.endsWith(portName) && protocolAndPort === `_${protocol.toLowerCase()}._${portName}`,
+          );
+    for (const target of new Set(group.map((host) => host.name))) {
+      for (const { port = 0 } of ports) {
+        if (targets.size >= recordsMax) break;
+        targets.set(`${target}:${port}`, { target, port });
+      }
     }
   }
   const weight = Math.max(1, Math.floor(100 / targets.size));

@@ -1,6 +1,7 @@
 // Resolves names outside the cluster through upstream servers, with a cache.
 import packet, { type Answer, type Question } from "dns-packet";
 import type { Clock } from "@triarch/base";
+import { ClientShares } from "./client-shares.ts";
 import { serversTriedMax } from "./forwarding-config.ts";
 import { rcodes, type Resolution } from "./message.ts";
 import { exchange, type NameServer } from "./upstream.ts";
@@ -9,8 +10,8 @@ import { exchange, type NameServer } from "./upstream.ts";
 const cacheEntriesMax = 4096;
 const cacheEntryBytesMax = 4096;
 const ttlSecondsMax = 30;
-/** Further distinct queries get SERVFAIL. */
-const inFlightMax = 512;
+/** Distinct queries beyond a client's share of these get SERVFAIL. */
+const inFlightMax = 1024;
 
 export interface ForwarderOptions {
   /** Returns the same array for the same servers. */
@@ -25,6 +26,7 @@ export class Forwarder {
   readonly #options: ForwarderOptions;
   readonly #cache = new Map<string, { readonly resolution: Resolution; readonly expiresAtMs: number }>();
   readonly #inFlight = new Map<string, Promise<Resolution>>();
+  readonly #shares = new ClientShares(inFlightMax);
   /** For each list of servers, the index of the one that responded last, which is tried first. */
   readonly #preferred = new WeakMap<readonly NameServer[], number>();
 
@@ -33,15 +35,15 @@ export class Forwarder {
   }
 
   /** `question.name` must be lower case. Failures are reported as SERVFAIL. */
-  async resolve(question: Question): Promise<Resolution> {
+  async resolve(question: Question, client = ""): Promise<Resolution> {
     const key = `${question.type} ${question.name}`;
     const cached = this.#cache.get(key);
     const ttl = Math.ceil(((cached?.expiresAtMs ?? 0) - this.#options.clock.nowMs()) / 1000);
     if (cached !== undefined && ttl > 0 && ttl <= ttlSecondsMax) return withTtl(cached.resolution, ttl);
     let pending = this.#inFlight.get(key);
     if (pending === undefined) {
-      if (this.#inFlight.size >= inFlightMax) return { rcode: rcodes.servFail };
-      pending = this.#query(key, question).finally(() => this.#inFlight.delete(key));
+      pending = this.#shares.run(client, () => this.#query(key, question).finally(() => this.#inFlight.delete(key)));
+      if (pending === undefined) return { rcode: rcodes.servFail };
       this.#inFlight.set(key, pending);
     }
     return pending;

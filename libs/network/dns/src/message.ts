@@ -20,6 +20,16 @@ export interface Resolution {
   readonly additionals?: readonly Answer[];
 }
 
+/** Where a query came from. */
+export interface QueryOrigin {
+  /** The client's address. */
+  readonly client: string;
+  /** Of the response. */
+  readonly bytesMax: number;
+}
+
+export const responseBytesMax = { udp: udpBytesMax, tcp: 65_535 } as const;
+
 /** The EDNS(0) record that advertises our UDP size. */
 export const ednsRecord: OptAnswer = {
   type: "OPT",
@@ -45,7 +55,8 @@ export function decodeMessage(bytes: Buffer): DecodedPacket | undefined {
 export function encodeResponse(query: Packet, given: Resolution, transport: "udp" | "tcp"): Buffer {
   const resolution = encodablePart(given);
   const edns = query.additionals?.find((record) => record.type === "OPT");
-  const bytesMax = transport === "tcp" ? 65_535 : Math.min(udpBytesMax, Math.max(512, edns?.udpPayloadSize ?? 0));
+  const bytesMax =
+    transport === "tcp" ? responseBytesMax.tcp : Math.min(udpBytesMax, Math.max(512, edns?.udpPayloadSize ?? 0));
   const echoed = (query.flags ?? 0) & (opcodeMask | packet.RECURSION_DESIRED);
   const authority = resolution.authoritative === true ? packet.AUTHORITATIVE_ANSWER : 0;
   let flags = responseFlag | echoed | authority | packet.RECURSION_AVAILABLE | resolution.rcode;

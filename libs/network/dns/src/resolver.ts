@@ -10,9 +10,11 @@ import {
   type Zone,
   type ZoneRecord,
 } from "./cluster-zone.ts";
-import { rcodes, type Resolution } from "./message.ts";
+import { rcodes, responseBytesMax, type QueryOrigin, type Resolution } from "./message.ts";
 import { isEncodableName } from "./names.ts";
 
+/** A record whose name and data are both compressed. */
+const recordBytesMin = 14;
 const aliasDepthMax = 8;
 /** SRV targets whose addresses are added to a response. */
 const glueTargetsMax = 16;
@@ -22,37 +24,46 @@ export interface ResolverOptions extends Zone {
   readonly isLoaded: () => boolean;
   /** Reverse lookups of pod and Service addresses are never forwarded. */
   readonly isClusterAddress: (ip: string) => boolean;
-  readonly forward: (question: Question) => Promise<Resolution>;
+  readonly forward: (question: Question, client?: string) => Promise<Resolution>;
   readonly rng: Rng;
 }
 
 /** Resolves one question of class IN. */
-export async function resolveQuestion(zone: ResolverOptions, question: Question, depth = 0): Promise<Resolution> {
+export async function resolveQuestion(
+  zone: ResolverOptions,
+  question: Question,
+  depth = 0,
+  origin: QueryOrigin = { client: "", bytesMax: responseBytesMax.tcp },
+): Promise<Resolution> {
   const { type } = question;
   const name = question.name.toLowerCase();
   const ip = reversedAddress(name);
   const pointers = ip === undefined ? [] : pointerRecords(zone, name, ip);
   const isOurs = ip === undefined ? isInDomain(name, zone.domain) : pointers.length > 0 || zone.isClusterAddress(ip);
-  if (!isOurs) return zone.forward({ type, name });
+  if (!isOurs) return zone.forward({ type, name }, origin.client);
   if (!zone.isLoaded() || depth > aliasDepthMax) return { rcode: rcodes.servFail };
   if (ip !== undefined && pointers.length === 0) return { rcode: rcodes.nxDomain, authoritative: true };
 
-  const records = ip === undefined ? recordsAt(zone, name) : pointers;
+  // One more than can fit, so that the response is marked as truncated.
+  const recordsMax = Math.floor(origin.bytesMax / recordBytesMin) + 1;
+  const srvMax = type === "SRV" || (type as string) === "ANY" ? recordsMax : 0;
+  const records = ip === undefined ? recordsAt(zone, name, srvMax) : pointers;
   const found = { rcode: records === undefined ? rcodes.nxDomain : rcodes.noError, authoritative: true };
   const alias = records?.[0];
   if (alias?.type === "CNAME" && !isEncodableName(alias.data)) return { rcode: rcodes.servFail };
   if (alias?.type === "CNAME" && type !== "CNAME") {
-    const target = await resolveQuestion(zone, { type, name: alias.data }, depth + 1);
+    const target = await resolveQuestion(zone, { type, name: alias.data }, depth + 1, origin);
     return { ...found, answers: [alias, ...(target.answers ?? [])] };
   }
   const answers = (records ?? []).filter((record) => record.type === type || (type as string) === "ANY");
   if (answers.length === 0) return { ...found, authorities: ip === undefined ? [soaRecord(zone.domain)] : [] };
   // Most clients use the first address, so the order rotates.
-  answers.push(...answers.splice(0, zone.rng.int(answers.length)));
+  const first = zone.rng.int(answers.length);
+  const sent = [...answers.slice(first), ...answers.slice(0, first)].slice(0, recordsMax);
   return {
     ...found,
-    answers: answers.map((record) => ({ ...record, name: question.name })),
-    additionals: glue(zone, answers),
+    answers: sent.map((record) => ({ ...record, name: question.name })),
+    additionals: glue(zone, sent),
   };
 }
 
@@ -60,6 +71,6 @@ function glue(zone: Zone, answers: readonly ZoneRecord[]): ZoneRecord[] {
   const targets = new Set(answers.flatMap((record) => (record.type === "SRV" ? [record.data.target] : [])));
   return [...targets]
     .slice(0, glueTargetsMax)
-    .flatMap((target) => recordsAt(zone, target) ?? [])
+    .flatMap((target) => recordsAt(zone, target, 0) ?? [])
     .filter((record) => record.type === "A" || record.type === "AAAA");
 }

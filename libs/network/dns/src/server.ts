@@ -5,11 +5,22 @@ import { createServer, isIPv6, type Socket } from "node:net";
 import { pipeline } from "node:stream/promises";
 import type { Packet, Question } from "dns-packet";
 import { limitConnections } from "@triarch/listener";
-import { decodeMessage, encodeResponse, frame, opcodeMask, rcodes, readFrames, type Resolution } from "./message.ts";
+import { ClientShares, ClientTurns } from "./client-shares.ts";
+import {
+  decodeMessage,
+  encodeResponse,
+  frame,
+  opcodeMask,
+  rcodes,
+  readFrames,
+  responseBytesMax,
+  type QueryOrigin,
+  type Resolution,
+} from "./message.ts";
 import { isEncodableName } from "./names.ts";
 
 const connectionsMax = 512;
-/** Further datagrams are dropped. */
+/** Datagrams beyond a client's share of these are dropped. */
 const datagramsInFlightMax = 8192;
 /** A query holds one name and a few options. Decoding a chain of compression pointers takes quadratic time. */
 const queryBytesMax = 4096;
@@ -19,7 +30,7 @@ export interface DnsServerOptions {
   readonly host: string;
   /** 0 selects a free port. */
   readonly port: number;
-  readonly resolve: (question: Question) => Promise<Resolution>;
+  readonly resolve: (question: Question, origin: QueryOrigin) => Promise<Resolution>;
   readonly onError: (error: unknown) => void;
   /** A TCP connection is closed when it has not completed a query for this long. Default: 10 s. */
   readonly exchangeTimeoutMs?: number;
@@ -33,26 +44,25 @@ export interface DnsServer {
 /** @throws the error of `bind`, such as EADDRINUSE */
 export async function startDnsServer(options: DnsServerOptions): Promise<DnsServer> {
   const connections = new Set<Socket>();
+  const turns = new ClientTurns();
   const tcp = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => {
     connections.add(socket.once("close", () => connections.delete(socket)));
     // Not an idle timeout, which each single byte would restart.
     const deadline = setTimeout(() => socket.destroy(), options.exchangeTimeoutMs ?? exchangeTimeoutDefaultMs);
     socket.once("close", () => clearTimeout(deadline));
-    pipeline(tcpResponses(socket, deadline, options), socket).catch(() => socket.destroy());
+    pipeline(tcpResponses(socket, deadline, turns, options), socket).catch(() => socket.destroy());
   });
   limitConnections(tcp, connectionsMax);
   const udp = createSocket(isIPv6(options.host) ? "udp6" : "udp4");
-  let inFlight = 0;
+  const datagrams = new ClientShares(datagramsInFlightMax);
   let closed = false;
   udp.on("message", (bytes, client) => {
-    if (inFlight >= datagramsInFlightMax) return;
-    inFlight += 1;
-    respond(bytes, "udp", options)
-      .then((response) => {
-        if (response !== undefined && !closed) udp.send(response, client.port, client.address);
-      })
-      .catch(options.onError)
-      .finally(() => (inFlight -= 1));
+    const serve = async (): Promise<void> => {
+      await turns.next(client.address);
+      const response = await respond(bytes, "udp", options, client.address);
+      if (response !== undefined && !closed) udp.send(response, client.port, client.address);
+    };
+    if (bytes.length <= queryBytesMax) datagrams.run(client.address, serve)?.catch(options.onError);
   });
   const close = (): void => {
     closed = true;
@@ -76,11 +86,14 @@ export async function startDnsServer(options: DnsServerOptions): Promise<DnsServ
 async function* tcpResponses(
   socket: Socket,
   deadline: NodeJS.Timeout,
+  turns: ClientTurns,
   options: DnsServerOptions,
 ): AsyncGenerator<Buffer> {
+  const client = socket.remoteAddress ?? "";
   for await (const bytes of readFrames(socket.iterator({ destroyOnReturn: false }))) {
     deadline.refresh();
-    const response = await respond(bytes, "tcp", options);
+    await turns.next(client);
+    const response = await respond(bytes, "tcp", options, client);
     if (response === undefined) throw new Error("not a DNS query");
     yield frame(response);
   }
@@ -91,21 +104,30 @@ export async function respond(
   bytes: Buffer,
   transport: "udp" | "tcp",
   options: Pick<DnsServerOptions, "resolve" | "onError">,
+  client = "",
 ): Promise<Buffer | undefined> {
   const query = bytes.length <= queryBytesMax ? decodeMessage(bytes) : undefined;
   if (query?.type !== "query") return undefined;
   try {
-    return encodeResponse(query, await handle(query, options), transport);
+    return encodeResponse(
+      query,
+      await handle(query, { client, bytesMax: responseBytesMax[transport] }, options),
+      transport,
+    );
   } catch (error) {
     options.onError(error);
     return encodeResponse(query, { rcode: rcodes.servFail }, transport);
   }
 }
 
-async function handle(query: Packet, options: Pick<DnsServerOptions, "resolve">): Promise<Resolution> {
+async function handle(
+  query: Packet,
+  origin: QueryOrigin,
+  options: Pick<DnsServerOptions, "resolve">,
+): Promise<Resolution> {
   const [question, ...others] = query.questions ?? [];
   if (((query.flags ?? 0) & opcodeMask) !== 0) return { rcode: rcodes.notImp };
   if (question === undefined || others.length > 0 || !isEncodableName(question.name)) return { rcode: rcodes.formErr };
   if (question.class !== "IN" || ["AXFR", "IXFR"].includes(question.type)) return { rcode: rcodes.refused };
-  return options.resolve(question);
+  return options.resolve(question, origin);
 }
