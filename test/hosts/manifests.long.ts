@@ -1,4 +1,5 @@
 // Three hardened servers with manifests directories, whose webhooks are all unreachable.
+import assert from "node:assert/strict";
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import t from "tap";
@@ -118,11 +119,12 @@ t.test("manifests and access control on three servers", { timeout }, async (t) =
 
   await write(s1, "app.yaml", configMap("app", "2"));
   await write(s3, "broken.yaml", "a: [");
-  await eventually("status shows both problems", async () =>
-    /(?=.*manifests on s1, s2: app.yaml: differs between servers)(?=.*manifests on s3: broken.yaml)/s.test(
-      await problems(),
-    ),
-  );
+  await eventually("status shows both problems", async () => {
+    const shown = await problems();
+    assert.match(shown, /manifests on s1, s2: app.yaml: differs between servers/);
+    assert.match(shown, /manifests on s3: broken.yaml/);
+    return true;
+  });
   t.equal(await valueOf("app"), "1");
   await write(s2, "app.yaml", configMap("app", "2"));
   await eventually("the new version is applied", async () => (await valueOf("app")) === "2");

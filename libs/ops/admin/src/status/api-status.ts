@@ -54,11 +54,12 @@ export async function readApiStatus(client: KubeClient): Promise<ApiStatus> {
 async function readManifestReports(client: KubeClient): Promise<NonNullable<ApiStatus["manifests"]>> {
   const selection = { namespace: "kube-system", labelSelector: "triarch.dev/manifests=report" };
   const { items } = await client.list<Secret>(resourceRefs.secrets, selection);
-  return items.map(({ data }) => {
+  const reports = items.map(({ data }) => {
     const record = parseUntrustedJson(Buffer.from(data?.["record"] ?? "", "base64").toString());
     const { server, problems } = record as NonNullable<ApiStatus["manifests"]>[number];
     return { server, problems };
   });
+  return reports.sort((left, right) => left.server.localeCompare(right.server));
 }
 
 /** All that an agent's kubelet may read. */
