@@ -1,5 +1,5 @@
-// Release 0.2.0 stored objects with more values than a request may now have. They must stay usable.
-import { documentSize, documentValuesMax, type JsonObject, listAt } from "@triarch/apimachinery";
+// Release 0.2.0 stored objects with more values than the main thread handles. They must stay usable.
+import { documentSize, documentValuesMax, type JsonObject, listAt, objectAt } from "@triarch/apimachinery";
 import { utf8 } from "@triarch/base";
 import t from "tap";
 import { startTestServer, until } from "./support/test-server.ts";
@@ -35,7 +35,7 @@ const cases = [
 ] as const;
 
 for (const [collection, prefix, object] of cases) {
-  t.test(`${collection}: read, list, patch and delete`, async (t) => {
+  t.test(`${collection}: read, list, patch, update and delete`, async (t) => {
     const path = `${collection}/big`;
     await server.store.put({
       key: `${prefix}/default/big`,
@@ -51,6 +51,11 @@ for (const [collection, prefix, object] of cases) {
     const patch = async (metadata: JsonObject): Promise<number> =>
       (await server.call("PATCH", path, { metadata }, mergePatch)).statusCode;
     t.equal(await patch({ labels: { a: "b" } }), 200);
+    const { body } = await server.call("GET", path);
+    t.equal(
+      (await server.call("PUT", path, { ...body, metadata: { ...objectAt(body, "metadata"), labels: {} } })).statusCode,
+      200,
+    );
     t.equal((await server.call("DELETE", path)).statusCode, 200);
     t.equal(await patch({ finalizers: null }), 200);
     t.equal((await server.call("GET", path)).statusCode, 404);

@@ -1,13 +1,5 @@
 // The limits on what one request may make the server do. test/hostile/work measures what they cost.
-import {
-  collectErrors,
-  documentValuesMax,
-  fieldErrorsMax,
-  type JsonObject,
-  listAt,
-  objectAt,
-  required,
-} from "@triarch/apimachinery";
+import { collectErrors, fieldErrorsMax, type JsonObject, listAt, objectAt, required } from "@triarch/apimachinery";
 import t from "tap";
 import { parse } from "yaml";
 import { readYaml } from "../src/codec/yaml.ts";
@@ -50,16 +42,6 @@ t.test("apply counts all conflicts and lists a hundred", async (t) => {
   const { body } = await server.call("PATCH", `${maps}/owned?fieldManager=other`, changed, type);
   t.match(body["message"], /^Apply failed with 300 conflicts.*and 200 more/s);
   t.equal(causesOf(body), 100);
-});
-
-t.test("neither a body nor a series of patches passes the limit on values", async (t) => {
-  const tooMany = { code: 413, message: /more than 100000 values.*split it/ };
-  t.match((await server.call("POST", maps, configMap("a", keys(documentValuesMax)))).body, tooMany);
-  t.match((await server.call("POST", maps, `x: [${",".repeat(2 * documentValuesMax)}]`, asYaml)).body, tooMany);
-  t.equal((await server.call("POST", maps, configMap("grown", keys(30_000)))).statusCode, 201);
-  const type = { "content-type": "application/merge-patch+json" };
-  t.match((await server.call("PATCH", `${maps}/grown`, { data: keys(30_000, "n") }, type)).body, tooMany);
-  t.equal((await server.call("POST", maps, configMap("commas", { a: ",[{".repeat(100_000) }))).statusCode, 201);
 });
 
 t.test("repeated keys are bounded", async (t) => {

@@ -52,7 +52,7 @@ const managers = (count: number, fields: number): JsonObject[] =>
 
 export const decodingCases: readonly WorkCase[] = [
   work("json: a million empty objects", 413, () => post(pods, filled('{"spec":{"containers":[', "{},", "{}]}}"))),
-  work("json: open brackets", 413, () => post(pods, filled("", "[", ""))),
+  work("json: open brackets", 400, () => post(pods, filled("", "[", ""))),
   work("json: a syntax error after escapes", 400, () => post(configMaps, filled('{"a":"', "\\u0041", '"!'))),
   work("json: wrong types", 400, () => post(pods, pod("p", { args: list(fullValues, () => 1) }))),
   work("json: unknown fields", 400, () =>
@@ -73,19 +73,19 @@ export const decodingCases: readonly WorkCase[] = [
   work("json: a huge quantity", 400, () =>
     post(pods, pod("p", { resources: { limits: { cpu: `${"9".repeat(fullBytes)}x` } } })),
   ),
-  work("yaml: commas", 413, () => yaml(filled("x: [", ",", "]"))),
+  work("yaml: commas", 400, () => yaml(filled("x: [", ",", "]"))),
   work("yaml: open brackets", 400, () => yaml(filled("", "[", ""))),
-  work("yaml: blank lines", 413, () => yaml(filled("a: 1", "\n", ""))),
+  work("yaml: blank lines", 422, () => yaml(filled("a: 1", "\n", ""))),
   work("yaml: the longest list", 422, () => yaml(`x: [${"a,".repeat(fullValues)}]`)),
   work("yaml: the widest map", 422, () => yaml(list(fullValues, (i) => `k${i}: v`).join("\n"))),
   work("yaml: the densest on the main thread", 422, () => yaml(`x: [${"a,".repeat(8_000)}]`)),
   work("yaml: aliases", 400, () => yaml(`a: &a [${"{},".repeat(1_000)}]\nb: [${"*a,".repeat(1_000)}]`)),
   work("yaml: a long block scalar", 422, () => yaml(filled("x: |\n", " a\n", ""))),
-  work("protobuf: empty containers", 413, () =>
+  work("protobuf: empty containers", 422, () =>
     protobuf(pods, "Pod", { spec: { containers: list(90_000, () => ({})) } }),
   ),
   work("protobuf: the widest map", 201, () => protobuf(configMaps, "ConfigMap", configMap("pb", map(keysMax, "")))),
-  work("protobuf: embedded JSON", 413, () =>
+  work("protobuf: embedded JSON", 422, () =>
     protobuf(configMaps, "ConfigMap", { metadata: { managedFields: [{ fieldsV1: { a: list(1e6, () => ({})) } }] } }),
   ),
 ];
@@ -100,7 +100,7 @@ export const validationCases: readonly WorkCase[] = [
       spec: { groups: list(fullValues, (i) => `g${i}`), resourceAttributes: { verb: "get", resource: "pods" } },
     }),
   ),
-  work("create: empty containers", 413, () => post(pods, pod("p", {}, { containers: list(fullValues, () => ({})) }))),
+  work("create: empty containers", 422, () => post(pods, pod("p", {}, { containers: list(fullValues, () => ({})) }))),
   work("create: invalid containers", 422, () => post(pods, pod("p", {}, { containers: list(8_000, () => ({})) }))),
   work("create: valid containers", 201, () =>
     post(pods, pod("containers", {}, { containers: list(3_500, (i) => ({ name: `c${i}`, image: "i" })) })),
@@ -110,7 +110,7 @@ export const validationCases: readonly WorkCase[] = [
   ),
   work("create: invalid labels", 422, () => post(configMaps, configMap("c", {}, { labels: map(keysMax, "-", "-") }))),
   work("create: the widest map", 201, () => wide("wide")),
-  work("create: twice the widest map", 413, () => post(configMaps, configMap("c", map(fullValues, "")))),
+  work("create: twice the widest map", 201, () => post(configMaps, configMap("c", map(fullValues, "")))),
   work("create: many managers", 201, () =>
     post(configMaps, configMap("m", { k0: "" }, { managedFields: managers(10_000, 1) })),
   ),
@@ -168,7 +168,7 @@ export const patchCases: readonly WorkCase[] = [
       env("B", itemsMax / 2).map((value) => ({ op: "add", path: "/template/spec/containers/0/env/0", value })),
     ),
   ]),
-  work("json patch: copies", 422, () => [
+  work("json patch: copies", 200, () => [
     post(configMaps, configMap("copies", {})),
     patch(`${configMaps}/copies`, "json", [
       { op: "add", path: "/x", value: list(1_000, () => ({})) },

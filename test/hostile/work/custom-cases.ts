@@ -61,7 +61,7 @@ export const customCases: readonly WorkCase[] = [
   work("crd: many rules", 201, () =>
     post(definitions, definition("d5", { type: "integer", ...rules(7_000, (i) => `self != ${i}`) })),
   ),
-  work("crd: long rules", 413, () =>
+  work("crd: long rules", 201, () =>
     post(
       definitions,
       definition("d6", { type: "integer", ...rules(14, (i) => `self in [${"1,".repeat(45_000)}${i}]`) }),

@@ -55,6 +55,9 @@ export const limitCases: readonly WorkCase[] = [
   work("limit: a pod that fits only as protobuf", 201, () =>
     post(pods, pod("l9", {}, { containers: list(8_000, (i) => ({ name: `c${i}`, image: "i" })) })),
   ),
+  work("limit: a pod that defaults make too large", 413, () =>
+    post(pods, pod("l10", {}, { containers: list(300_000, () => ({})) })),
+  ),
   work("list: YAML on the main thread", 200, () => listOf("yaml", 2_400, "application/yaml")),
   work("list: a table of large objects", 200, () => listOf("table", 20_000, table)),
   work("list: a watch as a table", 200, () =>

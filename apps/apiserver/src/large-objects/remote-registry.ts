@@ -14,7 +14,15 @@ import {
   storeKey,
   type UpdateOptions,
 } from "@triarch/api-storage";
-import { exactJson, type JsonObject, type JsonValue, type MutableObject, parseExactJson } from "@triarch/apimachinery";
+import {
+  exactJson,
+  type JsonObject,
+  type JsonValue,
+  type MutableObject,
+  parseExactJson,
+  requestEntityTooLarge,
+  StatusError,
+} from "@triarch/apimachinery";
 import { assert, assertDefined, type Clock, messageOf, type Rng, utf8Text } from "@triarch/base";
 import type { Admission, AdmissionRequest } from "../admission/admission.ts";
 import { encodeForeign } from "../codec/messages.ts";
@@ -28,6 +36,8 @@ import { applyFields, sentFields } from "./sent-fields.ts";
 
 /** The store accepts a value of this size with its default limit, so no further one is prepared. */
 const fittingBytesMax = 1_500_000;
+/** Defaults can make this much JSON of a request. No encoding of it fits in the store, so admission need not parse it. */
+const admittedFieldBytesMax = 16 * 1024 * 1024;
 
 /** Stands for a whole interface of which the handlers of objects use a part. Reading any other member is a bug. */
 export function partOf<T extends object>(members: Partial<T>): T {
@@ -116,12 +126,15 @@ export class RemoteRegistry {
     ) => {
       const { resource, namespace, name, subresource = "", dryRun = false } = given;
       const request = { namespace, subresource, dryRun, ...(name !== undefined && { name }) };
+      const fields = sentFields(next);
+      if (Object.keys(next).some((field) => (fields.get(field)?.length ?? 0) > admittedFieldBytesMax))
+        throw new StatusError(requestEntityTooLarge("the object, with its defaults, is too large to store; split it"));
       await this.sendWarnings();
       return this.#main.call("admit", {
         step,
         resource: nameOf(resource),
         request,
-        next: sentFields(next),
+        next: fields,
         old: sentFields(old),
       });
     };
