@@ -73,6 +73,7 @@ const apiServerFolders = [
   "admission",
   "services",
   "resources",
+  "kms",
   "kubelet",
   "tunnel",
   "identity",

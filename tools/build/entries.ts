@@ -20,6 +20,7 @@ export const programEntries: Readonly<Record<string, string>> = {
 export const commandEntries: Readonly<Record<string, string>> = {
   cli: "apps/triarch/src/main.ts",
   "validation-worker": "libs/ops/recovery/src/validation-worker.ts",
+  "kms-worker": "libs/kube/encryption/src/kms/kms-worker.ts",
   "flood-worker": "libs/ops/drill/src/overload/flood-worker.ts",
   "test-server": "apps/triarch/src/testing/test-server.ts",
 };

@@ -18,11 +18,16 @@ export function hostRecordOf(secret: JsonObject | undefined): HostRecord | undef
   return secret && decodeHostRecord(textAt(objectAt(secret, "data"), "host"));
 }
 
-/** A linearizable read. An unreadable record, such as one whose encryption key is missing, must not cut a node off. */
-export async function readHostRecord(store: ResourceStore, host: string): Promise<HostRecord | undefined> {
+/** A linearizable read. @param onUnreadable for a record whose encryption key is missing, or whose KMS plugin is down */
+export async function readHostRecord(
+  store: ResourceStore,
+  host: string,
+  onUnreadable?: (error: StorageError) => Promise<void>,
+): Promise<HostRecord | undefined> {
   try {
     return hostRecordOf((await store.get(boundResource("Secret"), hostRecordKey(host))).object());
   } catch (error) {
+    if (error instanceof StorageError && error.failure.code === "corrupt") await onUnreadable?.(error);
     if (error instanceof StorageError && ["notFound", "corrupt"].includes(error.failure.code)) return undefined;
     throw error;
   }
@@ -50,12 +55,15 @@ export function rejectingRemovedHosts(authenticator: Authenticator, store: Resou
   }
 
   async function requireValid(host: CertificateHost): Promise<void> {
-    const record = await readHostRecord(store, host.name);
-    if (record === undefined) return;
-    const node = await store.get(nodes, { namespace: "", name: host.name }).catch((error: unknown) => {
-      if (!(error instanceof StorageError) || error.failure.code !== "notFound") throw error;
+    const readNode = () =>
+      store.get(nodes, { namespace: "", name: host.name }).catch((error: unknown) => {
+        if (!(error instanceof StorageError) || error.failure.code !== "notFound") throw error;
+      });
+    // An unreadable record must neither cut a node off nor let a removed one return, so its Node decides.
+    const record = await readHostRecord(store, host.name, async (error) => {
+      if ((await readNode()) === undefined) throw error;
     });
-    if (!isCertificateRevoked(host, record, uidOf(node?.object()))) return;
+    if (record === undefined || !isCertificateRevoked(host, record, uidOf((await readNode())?.object()))) return;
     throw new StatusError(failure(401, "Unauthorized", removedMessage(host.name)));
   }
 

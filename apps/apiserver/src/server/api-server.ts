@@ -6,6 +6,7 @@
 import { randomBytes } from "node:crypto";
 import { formatIp, kubernetesVersion } from "@triarch/apimachinery";
 import { type Clock, systemClock, systemTimers } from "@triarch/base";
+import { kmsProviders } from "@triarch/encryption";
 import { type HealthCheck, HealthSlis, registerBuildInfo } from "@triarch/telemetry";
 import type { WebhookClient } from "../tunnel/webhook-client.ts";
 import { Audit } from "../audit/audit.ts";
@@ -20,6 +21,9 @@ import { reconcileRoles } from "../bootstrap/reconcile-roles.ts";
 import { prepareOpenApi } from "./prepare-openapi.ts";
 import { HeartbeatStreams } from "../handlers/heartbeats.ts";
 import { LargeObjectThreads } from "../large-objects/large-object-threads.ts";
+import { KmsPlugins } from "../kms/kms-plugins.ts";
+import { type PreparedStore, preparedStore } from "../kms/prepared-store.ts";
+import { jsonResponse } from "../request/response.ts";
 import { quorumCheck } from "./quorum-check.ts";
 import { recordServiceAddresses } from "../bootstrap/service-addresses.ts";
 import { retryBootstrap } from "../bootstrap/retry.ts";
@@ -77,6 +81,9 @@ class RunningApiServer implements ApiServer {
   readonly #options: ServeApiOptions;
   readonly #clock: Clock;
   readonly #store: ResourceStore;
+  readonly #kms: KmsPlugins;
+  /** Absent without a KMS provider. */
+  readonly #kmsStore: PreparedStore | undefined;
   readonly #quorum: ReturnType<typeof quorumCheck>;
   readonly #heartbeats: HeartbeatStreams;
   #http: HttpServer | undefined;
@@ -101,7 +108,10 @@ class RunningApiServer implements ApiServer {
     this.#clock = options.clock ?? systemClock;
     this.#quorum = quorumCheck(options.store, { contactAgeMs: options.quorumContactAgeMs });
     this.#heartbeats = new HeartbeatStreams(this.#readyChecks(), systemTimers);
-    this.#store = openCaches(options, this.#clock);
+    const providers = kmsProviders(options.encryption);
+    this.#kms = new KmsPlugins(providers, this.#clock, options.logger);
+    this.#kmsStore = providers.length === 0 ? undefined : preparedStore(options.store, this.#kms);
+    this.#store = openCaches({ ...options, store: this.#kmsStore ?? options.store }, this.#clock, this.#kms.seeds);
   }
 
   get addresses(): readonly ListenAddress[] {
@@ -120,6 +130,7 @@ class RunningApiServer implements ApiServer {
   async #start(): Promise<void> {
     const { logger, listen, tls, serviceCidr, kubeletClient } = this.#options;
     const cidrs = parseServiceCidrs(serviceCidr);
+    if (this.#kmsStore !== undefined) await this.#kms.follow(this.#kmsStore.reload, this.#released.signal);
     const loadDeferred = await startCaches(this.#store);
     if (kubeletClient !== undefined) this.#kubelets = kubeletAccess(kubeletClient);
     const parts = { store: this.#store, clock: this.#clock, signal: this.#released.signal };
@@ -163,7 +174,10 @@ class RunningApiServer implements ApiServer {
       paths: pathHandler({
         serviceAccountTokens: identity.serviceAccountTokens,
         metrics,
-        debug: (path, query) => dumpResponse(fairness.controller, this.#clock, path, query),
+        debug: (path, query) =>
+          path === "/debug/kms"
+            ? jsonResponse({ plugins: this.#kms.report })
+            : dumpResponse(fairness.controller, this.#clock, path, query),
         ...this.#monitoringPaths(),
         heartbeats: this.#heartbeats,
         serverAddress: () => addressText(this.#options.advertise ?? this.addresses[0]),

@@ -5,6 +5,7 @@ import {
   combineConfigurations,
   parseEncryptionConfiguration,
   transformerFor,
+  type KmsSeeds,
   type Transformer,
 } from "@triarch/encryption";
 import type { CredentialReloader } from "./credential-reload.ts";
@@ -17,17 +18,17 @@ const rereadIntervalMs = 100;
 export function liveEncryption(
   { encryption, encryptionKeysFile: file }: SecurityOptions,
   reloader: Pick<CredentialReloader, "watch">,
-): ((resource: StoredResource) => Transformer) | undefined {
+): ((resource: StoredResource, seeds?: KmsSeeds) => Transformer) | undefined {
   if (file === undefined) return undefined;
   const load = () => combineConfigurations(encryption, parseEncryptionConfiguration(readFileSync(file), file));
   let configuration = load();
   let rereadAtMs = -Infinity;
   reloader.watch([file], () => void (configuration = load()));
-  return (resource) => {
-    let cached = { configuration, transformer: transformerFor(configuration, resource) };
+  return (resource, seeds) => {
+    let cached = { configuration, transformer: transformerFor(configuration, resource, seeds) };
     const current = (): Transformer => {
       if (cached.configuration !== configuration)
-        cached = { configuration, transformer: transformerFor(configuration, resource) };
+        cached = { configuration, transformer: transformerFor(configuration, resource, seeds) };
       return cached.transformer;
     };
     return {

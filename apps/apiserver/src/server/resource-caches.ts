@@ -1,7 +1,7 @@
 // The watch caches of an API server, and the order in which they load.
 import { decodeStored, findKind, protobufMessage, resources, strategyFor } from "@triarch/api";
 import type { Clock } from "@triarch/base";
-import { transformerFor } from "@triarch/encryption";
+import { type KmsSeeds, transformerFor } from "@triarch/encryption";
 import { openResourceStore, type ResourceStore } from "@triarch/api-storage";
 import { encodeForeign } from "../codec/messages.ts";
 import { storedResource } from "../resources/stored-version.ts";
@@ -39,11 +39,12 @@ const deferredResources = [
   "cronjobs",
 ];
 
-export function openCaches(options: ServeApiOptions, clock: Clock): ResourceStore {
+export function openCaches(options: ServeApiOptions, clock: Clock, seeds: KmsSeeds): ResourceStore {
   return openResourceStore({
     store: options.store,
     clock,
-    transformerOf: options.transformerOf ?? ((resource) => transformerFor(options.encryption, resource)),
+    transformerOf: (resource) =>
+      options.transformerOf?.(resource, seeds) ?? transformerFor(options.encryption, resource, seeds),
     decodeForeign: decodeStored,
     encodeForeign,
     messageOf: (resource, json) => protobufMessage(apiVersionText(resource), resource.kind, json),

@@ -1,5 +1,5 @@
 import type { StoredResource } from "@triarch/api-storage";
-import type { Transformer } from "@triarch/encryption";
+import type { KmsSeeds, Transformer } from "@triarch/encryption";
 import type { StaticToken } from "@triarch/auth";
 import type { Clock } from "@triarch/base";
 import type { StoreClient } from "@triarch/etcd-server";
@@ -28,7 +28,7 @@ export interface ServeApiOptions extends SecurityOptions {
   /** The current keys; overrides the fixed ones. */
   readonly serviceAccountKeys?: (() => ServiceAccountKeys) | undefined;
   /** Follows the current keys; overrides `encryption`. */
-  readonly transformerOf?: ((resource: StoredResource) => Transformer) | undefined;
+  readonly transformerOf?: ((resource: StoredResource, seeds?: KmsSeeds) => Transformer) | undefined;
   /** The file of `tls.clientCaPem`. The list of revoked certificates is beside it. */
   readonly clientCaFile?: string | undefined;
   /** Cancels a start that is waiting for the store. */

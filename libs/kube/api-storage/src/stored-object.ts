@@ -1,7 +1,7 @@
 // One version of an object in the cache. It holds the bytes for clients, and its labels and selector fields once they
 // have been needed. Decoded objects are large, so only the latest `decodedObjectsMax` are kept.
 import { utf8, utf8Text } from "@triarch/base";
-import type { Transformer } from "@triarch/encryption";
+import { KmsError, type Transformer } from "@triarch/encryption";
 import type { JsonObject, JsonValue } from "@triarch/apimachinery";
 import { StorageError } from "./errors.ts";
 import {
@@ -43,7 +43,7 @@ const sharedLabelsLengthMax = 4_096;
 export class ResourceForm {
   readonly resource: StoredResource;
   readonly #transformer: Transformer | undefined;
-  readonly #stale = new WeakSet<StoredObject>();
+  readonly #stale = new WeakMap<StoredObject, () => boolean>();
   readonly #head: Uint8Array;
   readonly #decodeForeign: DecodeForeign | undefined;
   readonly #fieldsOf: FieldsOf;
@@ -85,7 +85,8 @@ export class ResourceForm {
         decodeForeign: this.#decodeForeign,
       });
       const object = new StoredObject(this, key, revision, encoded);
-      if (plain?.stale === true) this.#stale.add(object);
+      const isStale = plain?.stale === true ? always : plain?.isStaleNow;
+      if (isStale !== undefined) this.#stale.set(object, isStale);
       return object;
     } catch (error) {
       return new StoredObject(this, key, revision, this.#corrupt(key, error));
@@ -94,12 +95,18 @@ export class ResourceForm {
 
   /** Encrypts a value if the resource is configured for it. */
   toStorage(key: ObjectKey, value: Uint8Array): Uint8Array {
-    return this.#transformer?.toStorage(storeKey(this.resource, key), value) ?? value;
+    try {
+      return this.#transformer?.toStorage(storeKey(this.resource, key), value) ?? value;
+    } catch (cause) {
+      throw cause instanceof KmsError
+        ? new StorageError({ code: "unavailable", message: cause.message }, { cause })
+        : cause;
+    }
   }
 
   /** Whether the object is stored under an older encryption key, so that even an unchanged update must rewrite it. */
   isStale(object: StoredObject): boolean {
-    return this.#stale.has(object);
+    return this.#stale.get(object)?.() === true;
   }
 
   /** Builds an object that is not stored. */
@@ -307,6 +314,7 @@ class SharedLabels {
   }
 }
 
+const always = (): boolean => true;
 const noValues: SelectorValues = Object.freeze({});
 
 function valuesOf(labels: JsonValue): SelectorValues {

@@ -1,10 +1,21 @@
 // Parses Kubernetes' EncryptionConfiguration. Errors name the field and never quote a key.
+import { parseDurationMs } from "@triarch/base";
 import { fieldName, parseYaml } from "@triarch/config-file";
 import { type CipherName, ciphers } from "./ciphers.ts";
+
+/** A KMS v2 plugin. */
+export interface KmsProvider {
+  readonly provider: "kms";
+  readonly name: string;
+  /** `unix:///PATH`, or `unix:///@NAME` for an abstract socket. */
+  readonly endpoint: string;
+  readonly timeoutMs: number;
+}
 
 /** One key of one provider. */
 export type EncryptionKey =
   | { readonly provider: "identity" }
+  | KmsProvider
   | { readonly provider: CipherName; readonly name: string; readonly secret: Uint8Array };
 
 /** A validated configuration, as plain data. The first rule that matches a resource applies; its first key encrypts. */
@@ -30,7 +41,17 @@ export function parseEncryptionConfiguration(content: string | Uint8Array, file:
     rules.flatMap((rule) => rule.resources),
     file,
   );
+  const plugins = kmsProviders({ rules });
+  const twin = plugins.find(({ name, endpoint }) =>
+    plugins.some((other) => other.name === name && other.endpoint !== endpoint),
+  );
+  if (twin !== undefined)
+    throw new Error(`${file}: two KMS providers are named ${JSON.stringify(twin.name)}; rename the newer one`);
   return { rules };
+}
+
+export function kmsProviders(configuration: EncryptionConfiguration | undefined): readonly KmsProvider[] {
+  return (configuration?.rules ?? []).flatMap(({ keys }) => keys.filter((key) => key.provider === "kms"));
 }
 
 /**
@@ -72,11 +93,12 @@ function resourceAt(value: unknown, path: string): string {
 }
 
 function providerAt(value: unknown, path: string): EncryptionKey[] {
-  const given = Object.entries(mapAt(value, path, ["identity", ...Object.keys(ciphers)]));
+  const given = Object.entries(mapAt(value, path, ["identity", "kms", ...Object.keys(ciphers)]));
   const [entry, ...others] = given.length > 1 ? given.filter(([, settings]) => settings !== null) : given;
   if (entry === undefined || others.length > 0) throw new Error(`${path} must name exactly one provider`);
   const provider = entry[0] as EncryptionKey["provider"];
   if (provider === "identity") return [{ provider }];
+  if (provider === "kms") return [kmsAt(entry[1], `${path}.kms`)];
   return listAt(
     mapAt(entry[1], `${path}.${provider}`, ["keys"])["keys"],
     `${path}.${provider}.keys`,
@@ -96,6 +118,19 @@ function providerAt(value: unknown, path: string): EncryptionKey[] {
       return { provider, name, secret: new Uint8Array(secret) };
     },
   );
+}
+
+function kmsAt(value: unknown, path: string): KmsProvider {
+  if ((Object(value) as Record<string, unknown>)["apiVersion"] !== "v2")
+    throw new Error(`${path}.apiVersion must be v2; KMS v1 is not supported`);
+  const { name, endpoint, timeout = "3s" } = mapAt(value, path, ["apiVersion", "name", "endpoint", "timeout"]);
+  if (typeof name !== "string" || !/^[^:]+$/.test(name))
+    throw new Error(`${path}.name must be a non-empty string without a colon`);
+  if (typeof endpoint !== "string" || !/^unix:\/\/\/./.test(endpoint))
+    throw new Error(`${path}.endpoint must be a socket such as unix:///run/kms.sock`);
+  const timeoutMs = (typeof timeout === "string" ? parseDurationMs(timeout) : undefined) ?? 0;
+  if (timeoutMs <= 0) throw new Error(`${path}.timeout must be a positive duration such as 3s`);
+  return { provider: "kms", name, endpoint, timeoutMs };
 }
 
 function mapAt(value: unknown, path: string, known: readonly string[]): Readonly<Record<string, unknown>> {

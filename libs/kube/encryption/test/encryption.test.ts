@@ -43,7 +43,16 @@ t.test("the first matching rule applies, and mistakes are named", async (t) => {
     withProviders({ aesgcm: { keys } }, { identity: {} }),
   );
   t.throws(() => parse(all, exempt), /masked/);
-  t.throws(() => parse({ ...all, providers: [{ kms: {} }] }), /"kms" is not supported/);
+  const kms = (fields: object) => ({ kms: { apiVersion: "v2", name: "a", endpoint: "unix:///a", ...fields } });
+  for (const [field, value] of Object.entries({
+    apiVersion: "v1",
+    name: "a:b",
+    endpoint: "tcp://a",
+    timeout: "0s",
+    cachesize: 1,
+  }))
+    t.throws(() => parse({ ...all, providers: [kms({ [field]: value })] }), new RegExp(field));
+  t.throws(() => parse({ ...all, providers: [kms({}), kms({ endpoint: "unix:///b" })] }), /two KMS providers/);
   t.throws(
     () => parse({ ...all, providers: [{ aesgcm: { keys: [{ name: "k", secret: "AA==" }] } }] }),
     /keys\[0\].secret/,

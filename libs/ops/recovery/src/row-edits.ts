@@ -1,7 +1,7 @@
 // Changes that a restore makes to single rows. The rows of interest are collected while the snapshot is validated.
 import { exactJson, type JsonObject } from "@triarch/apimachinery";
 import { assertDefined, utf8 } from "@triarch/base";
-import { transformerFor, type EncryptionConfiguration } from "@triarch/encryption";
+import { BlockingSeeds, transformerFor, type EncryptionConfiguration } from "@triarch/encryption";
 import type { RowReview } from "@triarch/etcd-server";
 import { resourceOfKey, RowDecoder } from "./stored-objects.ts";
 
@@ -18,6 +18,7 @@ export class EditableRows {
   readonly #values: ReadonlyMap<string, Uint8Array>;
   readonly #encryption: EncryptionConfiguration | undefined;
   readonly #decoder: RowDecoder;
+  readonly #seeds = new BlockingSeeds();
 
   constructor(values: ReadonlyMap<string, Uint8Array>, encryption: EncryptionConfiguration | undefined) {
     this.#values = values;
@@ -49,7 +50,7 @@ export class EditableRows {
 
   putObject(key: string, object: object): void {
     const resource = assertDefined(resourceOfKey(key), "the API serves the key");
-    this.put(key, transformerFor(this.#encryption, resource).toStorage(key, utf8(exactJson(object))));
+    this.put(key, transformerFor(this.#encryption, resource, this.#seeds).toStorage(key, utf8(exactJson(object))));
   }
 }
 

@@ -2,7 +2,13 @@
 import { decodeStored, findKind, isProtobuf, resources, type ResourceInfo } from "@triarch/api";
 import { isObject, objectAt, parseExactJson, textAt, type JsonObject, type JsonValue } from "@triarch/apimachinery";
 import { utf8TextStrict } from "@triarch/base";
-import { encryptionOf, transformerFor, type EncryptionConfiguration, type Transformer } from "@triarch/encryption";
+import {
+  BlockingSeeds,
+  encryptionOf,
+  transformerFor,
+  type EncryptionConfiguration,
+  type Transformer,
+} from "@triarch/encryption";
 
 /** The resource that a key belongs to. Custom resources have no `kind` here. */
 export type KeyResource = Pick<ResourceInfo, "group" | "resource" | "storagePrefix"> & { readonly kind?: string };
@@ -55,6 +61,7 @@ export function metadataField(object: JsonObject, field: string): string {
 /** Decrypts and decodes rows. */
 export class RowDecoder {
   readonly #configuration: EncryptionConfiguration | undefined;
+  readonly #seeds = new BlockingSeeds();
   readonly #transformers = new Map<string, Transformer>();
 
   constructor(configuration: EncryptionConfiguration | undefined) {
@@ -89,7 +96,8 @@ export class RowDecoder {
         `encrypted at rest with key ${JSON.stringify(`${used.provider}:${used.keyName}`)}; pass --encryption-provider-config${used.keyName.startsWith("triarch-") ? " with the output of `triarch secrets-encryption export`" : ""}, or for a scheduled backup --key-file with the recovery key`,
       );
     }
-    const transformer = this.#transformers.get(resource.storagePrefix) ?? transformerFor(this.#configuration, resource);
+    const transformer =
+      this.#transformers.get(resource.storagePrefix) ?? transformerFor(this.#configuration, resource, this.#seeds);
     this.#transformers.set(resource.storagePrefix, transformer);
     return transformer.fromStorage(key, stored).value;
   }

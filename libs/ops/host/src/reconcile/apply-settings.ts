@@ -40,8 +40,9 @@ export async function settingsAfter(
     const next = mergeSettings(values, given);
     if (changed.includes("virtual-ip") && next["virtual-ip"] !== undefined) await source.validateVirtualIp(next);
     if (changed.includes("encryption-provider-config")) {
-      const { requireSafeKeyChange } = await import("./key-change.ts");
+      const { requireNewKmsPlugins, requireSafeKeyChange } = await import("./key-change.ts");
       await requireSafeKeyChange({ from: inEffect, to: target.values }, source.files);
+      await requireNewKmsPlugins({ from: inEffect, to: target.values }, source.files);
     }
     const trial = { host: desired.name, generation: target.generation, previous: { values, shared } };
     return { values: next, shared: target.values, trial };

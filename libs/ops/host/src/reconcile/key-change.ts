@@ -1,9 +1,40 @@
 // During a rollout, and after a rollback, servers with the old and the new encryption configuration share one store.
 import { utf8 } from "@triarch/base";
-import { parseEncryptionConfiguration, transformerFor, type EncryptionConfiguration } from "@triarch/encryption";
+import {
+  kmsProviders,
+  newSeed,
+  parseEncryptionConfiguration,
+  transformerFor,
+  type EncryptionConfiguration,
+  type KmsSeeds,
+} from "@triarch/encryption";
 import type { SharedFiles } from "@triarch/data-dir";
 import { setting, type SharedSettings } from "@triarch/host-plan";
 import { messageOf, usageError } from "@triarch/operation";
+
+const secret = new Uint8Array(32);
+/** Two KMS providers of one name count as the same. The command may run on a machine without the plugin. */
+const sameSeeds: KmsSeeds = {
+  forWriting: () => ({ secret, wrapped: { keyId: "", ciphertext: secret, annotations: [] } }),
+  unwrapped: () => secret,
+  keyId: () => undefined,
+};
+
+/** A server is ready without its plugins, so a trial of the settings would not find out. @throws OperationError "usage" */
+export async function requireNewKmsPlugins(
+  change: { readonly from: SharedSettings; readonly to: SharedSettings },
+  files: Pick<SharedFiles, "read">,
+): Promise<void> {
+  const known = kmsProviders(await configurationOf(change.from, files)).map(({ endpoint }) => endpoint);
+  const wanted = await configurationOf(change.to, files);
+  const writing = wanted?.rules.map(({ keys }) => keys[0]) ?? [];
+  for (const provider of kmsProviders(wanted)) {
+    if (known.includes(provider.endpoint) && !writing.includes(provider)) continue;
+    await newSeed(provider).catch((error: unknown) => {
+      throw usageError(messageOf(error), "start the plugin on every server first");
+    });
+  }
+}
 
 /** @throws OperationError "usage" unless each configuration reads what the other writes */
 export async function requireSafeKeyChange(
@@ -38,7 +69,10 @@ function canRead(
   const dot = pattern.indexOf(".");
   const resource = { resource: pattern.slice(0, dot), group: pattern.slice(dot + 1) };
   try {
-    transformerFor(reader, resource).fromStorage("key", transformerFor(writer, resource).toStorage("key", utf8("{}")));
+    transformerFor(reader, resource, sameSeeds).fromStorage(
+      "key",
+      transformerFor(writer, resource, sameSeeds).toStorage("key", utf8("{}")),
+    );
     return true;
   } catch {
     return false;

@@ -21,6 +21,7 @@ import type { Machine } from "../machine/machine.ts";
 import type { ClusterObjects } from "../objects/cluster-objects.ts";
 import { Credentials } from "./credentials.ts";
 import { execute } from "./execute.ts";
+import { kmsProblems } from "./kms-problems.ts";
 import { Observer, type Observation } from "./observer.ts";
 import { ProcessGroups } from "./process-groups.ts";
 import { hostReport } from "./report.ts";
@@ -206,6 +207,7 @@ export class Reconciler {
       if (actions.length > 0 && failures.length === 0 && !isRepeated && step < stepsMax) continue;
       const problems = [
         ...(await this.groups.problems(name)),
+        ...(view.observed.isApiReady ? await kmsProblems(machine.topology, name) : []),
         ...(keys.error === undefined ? [] : [`cannot update the keys: ${explain(keys.error)}`]),
         ...failures.map(({ action, error }) => `cannot ${action.replaceAll("-", " ")}: ${explain(error)}`),
       ];

@@ -61,7 +61,8 @@ export async function countSecretsByKey(client: Pick<EtcdClient, "range">): Prom
   for (let from: string | undefined = prefix; from !== undefined;) {
     const { rows, next } = await readPage(client, from);
     for (const { value } of rows) {
-      const name = encryptionOf(value)?.keyName ?? "";
+      const { keyName = "", kmsKeyId } = encryptionOf(value) ?? {};
+      const name = kmsKeyId === undefined ? keyName : `${keyName}:${kmsKeyId}`;
       counts.set(name, (counts.get(name) ?? 0) + 1);
     }
     from = next;
