@@ -2,7 +2,8 @@
 import { failure, type Outcome } from "./outcome.ts";
 
 const skipReasons = {
-  packages: /not installed|Debian package|\b(chromium|promtool|busybox|iptables|containerd|strace|faketime|CNI)\b/,
+  packages:
+    /not installed|Debian package|\b(chromium|promtool|busybox|iptables|containerd|strace|faketime|nft|zsh|fish|CNI)\b/,
   docker: /\bDocker\b|containers need/,
   clients: /\b(kubectl|helm)\b/,
 };

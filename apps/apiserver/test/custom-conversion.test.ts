@@ -133,7 +133,7 @@ t.test("concurrent readers share one conversion, which survives cache eviction",
   const half = new Uint8Array(cachedBytesMax / 2);
   const stored = (uid: string): EncodedObject => {
     const object = { apiVersion: "shop.example.com/v1", kind: "Cart", metadata: { uid } };
-    return { json: () => half, object: () => object } as Partial<EncodedObject> as EncodedObject;
+    return { json: () => half, itemTail: () => half, object: () => object } as Partial<EncodedObject> as EncodedObject;
   };
   let calls = 0;
   const post = async (_config: unknown, review: JsonObject): Promise<JsonObject> => {

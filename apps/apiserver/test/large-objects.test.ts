@@ -147,6 +147,6 @@ t.test("tasks beyond a turn's budget wait for later turns, in order", async (t) 
   const block = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 3);
   const tasks = list(3, (i) => budget.run(() => [block(), done.push(i)]));
   t.same(done, [0]);
-  await Promise.all(tasks);
+  await Promise.all(tasks.map(async (task) => task));
   t.same(done, [0, 1, 2]);
 });

@@ -54,6 +54,9 @@ export const testPackages: readonly SystemPackage[] = [
   { name: "faketime", purpose: "wrong clocks in drills", present: () => hasCommand("faketime") },
   { name: "chromium", purpose: "the console and drill reports", present: () => hasCommand("chromium") },
   { name: "prometheus", purpose: "promtool", present: () => hasCommand("promtool") },
+  { name: "nftables", purpose: "rules that iptables cannot print", present: () => hasCommand("nft") },
+  { name: "zsh", purpose: "shell completion", present: () => hasCommand("zsh") },
+  { name: "fish", purpose: "shell completion", present: () => hasCommand("fish") },
   { name: "etcd-server", purpose: "a real etcd to compare with", present: () => hasCommand("etcd") },
 ];
 
