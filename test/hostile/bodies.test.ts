@@ -31,7 +31,7 @@ t.test("JSON", async (t) => {
   await expectRejection(t, target, "nesting", json(`${'{"a":'.repeat(deep)}1${"}".repeat(deep)}`), 400);
   await expectRejection(t, target, "lists", json(`${"[".repeat(deep)}${"]".repeat(deep)}`), 400);
   await expectRejection(t, target, "nesting that never ends", json("[".repeat(90_000)), 400);
-  await expectRejection(t, target, "more values than a body may have", json("[".repeat(2_000_000)), 413);
+  await expectRejection(t, target, "megabytes of nesting", json("[".repeat(2_000_000)), 400);
   await expectRejection(
     t,
     target,

@@ -98,7 +98,8 @@ t.test("JSON patch: copies that double the document hit the size limit", async (
   const doubling = Array.from({ length: 64 }, () => ({ op: "copy", from: "/seed", path: "/seed/-" }));
   t.match(
     failure(() => applyJsonPatch({ seed: [1, 2, 3] }, doubling)),
-    /^422 Unable to complete the copy/,
+    /^413 the patch copies too many values/,
+    "an API server repeats it on a worker thread, where the limit on bytes applies",
   );
   const large = Array.from({ length: 9_000 }, (_, i) => ({ op: "copy", from: "/data", path: `/copy${i}` }));
   t.equal(
