@@ -47,6 +47,8 @@ export const transportLimits = {
   silenceMaxMs: 2_500,
   /** A removed member's connections stay open this long, so that it still gets replies and learns of its removal. */
   leavingGraceMs: 500,
+  /** A connection that another has replaced stays open this long, for its queued messages and for replies. */
+  replacedGraceMs: 10_000,
   /** Limits both the peer requests awaiting a reply and those being handled per connection. Excess requests fail. */
   peerRequestsMax: 4_096,
   snapshotChunkBytes: 256 * kib,

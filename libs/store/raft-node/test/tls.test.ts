@@ -1,6 +1,7 @@
 import t from "tap";
 import { connect } from "node:net";
 import { once } from "node:events";
+import { setTimeout as delay } from "node:timers/promises";
 import { createCa, issueCertificate } from "@triarch/pki";
 import { proposeAll, TestCluster, texts, until } from "./support.ts";
 import type { TestMember } from "./support.ts";
@@ -56,4 +57,27 @@ t.test("a peer without TLS is disconnected", async (t) => {
   socket.resume();
   await once(socket, "close");
   t.equal(node.isLeader, true);
+});
+
+t.test("replacing the CA loses no forwarded proposal", async (t) => {
+  const tls = await peerTls(ca);
+  const cluster = new TestCluster(t, [1n, 2n, 3n], { tls });
+  await cluster.start();
+  const leader = await cluster.leader();
+  const { node } = cluster.members.find((member) => member.node !== leader.node)!;
+  await until("the follower knows the leader", () => node?.leader !== 0n);
+  const next = await createCa({ commonName: "next", nowMs, validityDays: 1 });
+  const both = `${ca.certificatePem}\n${next.certificatePem}`;
+  let count = 0;
+  // Like a rotation, it gives each phase time to take effect.
+  for (const phase of [{ ca: both }, { ...(await peerTls(next)), ca: both }, { ca: next.certificatePem }]) {
+    Object.assign(tls, phase);
+    const endMs = performance.now() + ("key" in phase ? 4_000 : 1_500);
+    while (performance.now() < endMs) {
+      proposeAll(node!, [`p${count++}`]);
+      await delay(1);
+    }
+  }
+  await cluster.applied(count);
+  t.equal(leader.machine.items.length, count);
 });

@@ -161,8 +161,14 @@ export class InboundServer {
       if (peer.hello === undefined) return;
       if (peer.hello.kind === "snapshot") void this.#abandonSpool(socket);
       else if (peer.hello.kind === "state") return;
-      else if (!this.#closed) this.#options.onLost(peer.hello.memberId);
+      else if (!this.#closed && !this.#isReplaced(peer)) this.#options.onLost(peer.hello.memberId);
     });
+  }
+
+  /** Whether the same peer has opened a later connection of the same kind. */
+  #isReplaced({ hello, openedMs }: InboundProgress): boolean {
+    const later = [...this.#sockets.values()].filter((other) => other.openedMs > openedMs);
+    return later.some((other) => other.hello?.memberId === hello?.memberId && other.hello?.kind === hello?.kind);
   }
 
   /** @throws DecodeError */

@@ -56,6 +56,7 @@ export class OutboundConnection {
   /** Why the last attempt failed. The same reason is logged once, not on every attempt. */
   #lastFailure = "";
   #refusal = "";
+  #dialedCertificate: string | undefined;
 
   constructor(options: OutboundOptions) {
     this.#options = options;
@@ -69,6 +70,10 @@ export class OutboundConnection {
 
   get isOpen(): boolean {
     return this.#state.kind === "open";
+  }
+
+  get hasOldCertificate(): boolean {
+    return this.isOpen && this.#dialedCertificate !== this.#options.tls?.cert;
   }
 
   get refusal(): string {
@@ -125,6 +130,7 @@ export class OutboundConnection {
     const url = this.#options.peerUrl();
     if (url === undefined) return this.#backOff("its address is not known");
     const { own, peer, kind, tls, isFresh } = this.#options;
+    this.#dialedCertificate = tls?.cert;
     let socket: Socket;
     try {
       socket = dial(url, tls, () => {
@@ -159,10 +165,12 @@ export class OutboundConnection {
     socket.on("end", () => socket.destroy());
     socket.on("close", () => {
       clearTimeout(timer);
-      if (this.#state.kind === "closed") return;
-      const openedMs = this.#state.kind === "open" ? this.#state.openedMs : undefined;
+      const state = this.#state;
+      if (state.kind === "closed") return;
+      const openedMs = state.kind === "open" ? state.openedMs : undefined;
       if (openedMs !== undefined) this.#options.onLost();
       else if (failure?.code === "ECONNREFUSED") this.#options.onConnectionRefused();
+      if (this.#state.kind === "closed") return; // by the callback
       // Redial a long-lived connection immediately, but back off if connections keep closing.
       const now = this.#options.clock.monotonicMs();
       if (openedMs !== undefined && now - openedMs > transportLimits.backoffMaxMs) {

@@ -13,7 +13,8 @@ import type { OutgoingSnapshot, PeerLinkState, PeerTls, RaftNodeLimits } from ".
 import { frame, frameTypes, messageFrames } from "./frames.ts";
 import type { Identity } from "./handshake.ts";
 import { InboundServer } from "./inbound.ts";
-import { OutboundConnection } from "./outbound.ts";
+import type { OutboundConnection } from "./outbound.ts";
+import { RenewingConnection } from "./renewing-connection.ts";
 import { PeerRequests } from "./peer-requests.ts";
 import { sendSnapshot } from "./snapshot-sender.ts";
 import type { ReceivedSnapshot } from "./snapshot-spool.ts";
@@ -54,8 +55,8 @@ export interface TransportOptions {
 }
 
 interface Peer {
-  readonly control: OutboundConnection;
-  readonly bulk: OutboundConnection;
+  readonly control: RenewingConnection;
+  readonly bulk: RenewingConnection;
   /** Aborts the snapshot being sent. A peer gets only one snapshot at a time. */
   snapshot: AbortController | undefined;
 }
@@ -86,8 +87,8 @@ export class Transport {
       onQuestion: handlers.onQuestion,
       onLost: handlers.onPeerLost,
       onAccepted: (id) => {
-        this.#peers.get(id)?.control.redialNow();
-        this.#peers.get(id)?.bulk.redialNow();
+        this.#peers.get(id)?.control.current.redialNow();
+        this.#peers.get(id)?.bulk.current.redialNow();
       },
     });
   }
@@ -97,12 +98,14 @@ export class Transport {
     const address = await this.#inbound.listen();
     this.#pings = this.#options.timers.every(transportLimits.pingIntervalMs, () => {
       for (const { control, bulk } of this.#peers.values()) {
-        control.endIfSilent();
+        control.current.endIfSilent();
         // A fault that silences one connection silences both. Only control is checked, as bulk pongs can be delayed by
         // data.
-        if (!control.isOpen) bulk.reset("control connection lost");
-        control.ping();
-        bulk.ping();
+        if (!control.current.isOpen) bulk.current.reset("control connection lost");
+        control.current.ping();
+        bulk.current.ping();
+        control.renewIfDue();
+        bulk.renewIfDue();
       }
       this.#closeLeaving();
       this.#inbound.sweep();
@@ -135,11 +138,15 @@ export class Transport {
   }
 
   isConnected(id: MemberId): boolean {
-    return this.#peers.get(id)?.control.isOpen ?? false;
+    return this.#peers.get(id)?.control.current.isOpen ?? false;
   }
 
   links(): { readonly id: MemberId; readonly link: PeerLinkState; readonly lastRefusal: string }[] {
-    return [...this.#peers].map(([id, { control }]) => ({ id, link: control.state, lastRefusal: control.refusal }));
+    return [...this.#peers].map(([id, { control }]) => ({
+      id,
+      link: control.current.state,
+      lastRefusal: control.current.refusal,
+    }));
   }
 
   get snapshotsOnTheirWay(): number {
@@ -159,7 +166,10 @@ export class Transport {
     }
     for (const [id, { control, bulk }] of batches) {
       const peer = this.#peer(id);
-      if (!sendBatch(peer.control, control, proposalTerm) || !sendBatch(peer.bulk, bulk, proposalTerm)) {
+      if (
+        !sendBatch(peer.control.current, control, proposalTerm) ||
+        !sendBatch(peer.bulk.current, bulk, proposalTerm)
+      ) {
         this.#handlers.onUnreachable(id);
       }
     }
@@ -168,7 +178,7 @@ export class Transport {
   /** @throws RaftNodeError "unreachable" | "timeout" (checked every `pingIntervalMs`) | "stopped" */
   ask(id: MemberId, payload: Uint8Array, timeoutMs: number): Promise<Uint8Array> {
     const send = (request: Uint8Array): boolean =>
-      this.#peers.get(id)?.bulk.send(frame(frameTypes.request, request)) ?? false;
+      this.#peers.get(id)?.bulk.current.send(frame(frameTypes.request, request)) ?? false;
     return this.#requests.ask({ peer: id, payload, timeoutMs, send });
   }
 
@@ -219,8 +229,8 @@ export class Transport {
     const known = this.#peers.get(id);
     if (known !== undefined) return known;
     const { own, tls, peerUrlOf, limits, clock, rng, logger } = this.#options;
-    const connection = (kind: "control" | "bulk"): OutboundConnection =>
-      new OutboundConnection({
+    const connection = (kind: "control" | "bulk"): RenewingConnection =>
+      new RenewingConnection({
         own,
         peer: id,
         kind,
@@ -245,8 +255,8 @@ export class Transport {
       });
     const peer: Peer = { control: connection("control"), bulk: connection("bulk"), snapshot: undefined };
     this.#peers.set(id, peer);
-    peer.control.start();
-    peer.bulk.start();
+    peer.control.current.start();
+    peer.bulk.current.start();
     return peer;
   }
 
