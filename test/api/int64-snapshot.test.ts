@@ -9,7 +9,7 @@ const [saved, changed] = ["1790000000123456789", "1790000000123456790"];
 
 t.setTimeout(200_000);
 t.test("snapshot get, diff and restore", { skip: await needsKubectl(), timeout: 200_000 }, async (t) => {
-  const cluster = await TestCluster.create({ runtime: "hollow", basePort: 27_600, masters: 1, workers: 0 });
+  const cluster = await TestCluster.create({ runtime: "hollow", basePort: 20_000, masters: 1, workers: 0 });
   t.teardown(() => cluster.destroy());
   await cluster.up(["--no-example"]);
   const file = cluster.file("snapshot.db");

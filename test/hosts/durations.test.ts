@@ -7,7 +7,7 @@ import { TestCluster } from "../support/cluster.ts";
 import { until } from "../support/until.ts";
 
 t.setTimeout(200_000);
-const cluster = await TestCluster.create({ runtime: "hollow", basePort: 29_600, masters: 1, workers: 0 });
+const cluster = await TestCluster.create({ runtime: "hollow", basePort: 20_200, masters: 1, workers: 0 });
 t.teardown(() => cluster.destroy());
 await cluster.up();
 

@@ -9,7 +9,7 @@ import { TestCluster } from "../support/cluster.ts";
 import { until } from "../support/until.ts";
 
 t.setTimeout(300_000);
-const cluster = await TestCluster.create({ runtime: "hollow", basePort: 29_400, masters: 1, workers: 1 });
+const cluster = await TestCluster.create({ runtime: "hollow", basePort: 20_400, masters: 1, workers: 1 });
 t.teardown(() => cluster.destroy());
 await cluster.up();
 const backup = cluster.file("s.db");

@@ -17,8 +17,8 @@ import { runProgram } from "../support/command.ts";
 import { scratchCluster } from "./runbook.ts";
 
 t.setTimeout(230_000);
-const cluster = await scratchCluster(t, 24_600);
-const shape = ["--masters=1", "--workers=0", "--runtime=hollow", "--base-port=24600"];
+const cluster = await scratchCluster(t, 20_600);
+const shape = ["--masters=1", "--workers=0", "--runtime=hollow", "--base-port=20600"];
 
 type Entry = Pick<KeyValue, "key" | "value">;
 

@@ -91,11 +91,18 @@ const namedSuites: readonly Suite[] = [
   {
     ...integration,
     name: "api",
-    files: ["test/{api,clients}/**/*.test.ts"],
-    except: ["test/api/int64-snapshot.test.ts"],
-    budgetMinutes: 7,
+    files: ["test/{api,clients,hostile,recorded}/**/*.test.ts"],
+    budgetMinutes: 9,
   },
-  { ...integration, name: "hosts", files: ["test/hosts/**/*.test.ts"], budgetMinutes: 4, input: "repository" },
+  // Its files share the ports that the fixtures were recorded with.
+  {
+    ...integration,
+    name: "compatibility",
+    files: ["test/compatibility/*.test.ts"],
+    budgetMinutes: 5,
+    lane: "fixtures",
+  },
+  { ...integration, name: "hosts", files: ["test/hosts/**/*.test.ts"], budgetMinutes: 9, input: "repository" },
   {
     ...integration,
     name: "recovery",
