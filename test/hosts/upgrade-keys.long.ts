@@ -49,7 +49,9 @@ t.test("three servers and an agent of 0.3.0", options, async (t) => {
     const whoAmI = () =>
       other.kubectl("auth", "whoami", "--kubeconfig", file, "--server", `https://${other.address}:6443`);
     await whoAmI();
-    t.match(await leader.try("kubeconfig", "revoke", file), { exitCode: 0 });
+    // An agent of 0.3.0 sends no confirmation, and the command of 0.3.0 waits for none.
+    const outcome = leader === s1 ? { exitCode: 0 } : { exitCode: 1, stdout: /NOT yet on a1\./ };
+    t.match(await leader.try("kubeconfig", "revoke", file), outcome);
     await until("the revocation", patienceMs, () => assert.rejects(whoAmI()).then(() => true));
   }
 
