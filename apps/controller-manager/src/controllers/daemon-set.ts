@@ -1,12 +1,13 @@
 import type { ControllerRevision, DaemonSet, Node, Pod } from "@triarch/apimachinery";
 import { nextBackoffMs } from "@triarch/base";
 import { resourceRefs } from "@triarch/client";
-import { objectKey } from "@triarch/informer";
+import { objectKey, splitKey } from "@triarch/informer";
 import {
   controllerOf,
   daemonPlacement,
   daemonPod,
   isBeingDeleted,
+  isReady,
   nameOf,
   planDaemonSet,
   revisionLabel,
@@ -16,11 +17,11 @@ import {
   uidOf,
 } from "@triarch/reconcile";
 import { nodeIndex, type Controller, type ControllerContext } from "../controller.ts";
-import { settleAll } from "../toolkit/errors.ts";
+import { ignore, settleAll } from "../toolkit/errors.ts";
 import { pruneRevisions, recordRevision } from "../toolkit/history-control.ts";
 import type { OwnerControl } from "../toolkit/owner-control.ts";
 import { ownerController } from "../toolkit/owner-controller.ts";
-import { createPods, deletePods } from "../toolkit/pod-control.ts";
+import { createPods, deletePods, inBatches } from "../toolkit/pod-control.ts";
 
 /** A kubelet that rejects a pod would otherwise get a replacement in a tight loop. */
 const backoffFirstMs = 1_000;
@@ -41,6 +42,8 @@ export function daemonSetController(context: ControllerContext): Controller {
     const hash = hashOf(revision);
     const pods = await control.claim<Pod>(resourceRefs.pods, set.spec?.selector);
     const plan = planDaemonSet(set, { pods, nodes: nodes.lister.list(), hash }, clock.nowMs());
+    // The pod's watch event is on its way, and triggers the next reconcile.
+    if (await isAnyReadyNow(plan.presumedUnready)) return;
     for (const [key, { untilMs }] of backoffs) if (clock.monotonicMs() > untilMs + backoffMaxMs) backoffs.delete(key);
     const waitsMs = plan.ended.map((pod) => takeBackoff(set, pod));
     const ended = plan.ended.filter((_, i) => waitsMs[i] === 0);
@@ -60,6 +63,17 @@ export function daemonSetController(context: ControllerContext): Controller {
       history.filter((entry) => !used.has(hashOf(entry))),
     );
     return soonest([plan.againAfterMs, ...waitsMs]);
+  }
+
+  /** Reads past the cache, which can lag behind the template: a rollout would then replace working pods all at once. */
+  async function isAnyReadyNow(pods: readonly Pod[]): Promise<boolean> {
+    let found = false;
+    await inBatches(pods, async (pod) => {
+      if (found) return;
+      const stored = await context.reader.get<Pod>(resourceRefs.pods, splitKey(objectKey(pod))).catch(ignore(404));
+      if (stored !== undefined && isReady(stored)) found = true;
+    });
+    return found;
   }
 
   /** @returns the time left; at 0 the pod may be replaced, and the next back-off has begun */

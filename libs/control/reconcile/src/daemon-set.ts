@@ -15,6 +15,8 @@ export interface DaemonSetPlan {
   readonly remove: readonly Pod[];
   /** Pods that ended and must be deleted before they are replaced. The caller applies a back-off. */
   readonly ended: readonly Pod[];
+  /** Old pods that are replaced outside the budget because they are not ready. The caller confirms that first. */
+  readonly presumedUnready: readonly Pod[];
   readonly status: DaemonSetStatus;
   readonly againAfterMs: number | undefined;
 }
@@ -74,9 +76,13 @@ export function planDaemonSet(
   const budget = Math.max(1, shareOf(surges ? maxSurge : maxUnavailable, wanted.length, Math.ceil));
   const updatable = slots.filter((slot) => slot.placement === "run" || slot.old !== undefined);
   if (rolls) (surges ? surge : replaceInPlace)(updatable, budget, available, changes);
+  const createOn = changes.createOn.slice(0, burstMax);
+  const remove = changes.remove.slice(0, burstMax);
+  const isReplaced = (pod: Pod): boolean => remove.includes(pod) || createOn.includes(targetNodeOf(pod));
   return {
-    createOn: changes.createOn.slice(0, burstMax),
-    remove: changes.remove.slice(0, burstMax),
+    createOn,
+    remove,
+    presumedUnready: slots.flatMap(({ old }) => (old !== undefined && !isReady(old) && isReplaced(old) ? old : [])),
     ended: slots.flatMap((slot) => slot.pods.filter(hasEnded)).slice(0, burstMax),
     status: statusOf(set, slots, available, isCurrent),
     againAfterMs: untilAvailableMs(observed.pods, minReadySeconds, nowMs),
