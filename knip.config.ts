@@ -32,12 +32,12 @@ const rootEntries = [
   "tools/bench/{api/load-process,etcd/store-member,peers/bare-server,raft/raft-member}.ts",
   "tools/lint/{layers,import-order}.js",
   "tools/monitoring/panels.ts",
-  "tools/test/{nx-plugin.js,package-tests.ts}",
+  "tools/test/{nx-plugin.js,input-hashes.ts,package-tests.ts}",
 ];
 
 function packageEntries(folder: string): string[] {
   const own = [...bundled, ...loadedByName].filter((path) => path.startsWith(`${folder}/`));
-  return ["test/**/*.test.ts", ...own.map((path) => path.slice(folder.length + 1))];
+  return ["test/**/*.{test,long}.ts", ...own.map((path) => path.slice(folder.length + 1))];
 }
 
 export default {

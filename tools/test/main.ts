@@ -4,8 +4,8 @@ import { setUpMachine } from "./machine-setup.ts";
 import { readOptions, usage, type Options } from "./options.ts";
 import { count, summary, type Outcome } from "./outcome.ts";
 import { report } from "./report.ts";
+import { inputHashes, ResultCache } from "./result-cache.ts";
 import { Journal } from "./resume.ts";
-import { runCached } from "./run-cached.ts";
 import { interruption, runSteps } from "./run-steps.ts";
 import { splitIntoShards } from "./schedule.ts";
 import { stepsOf, type Step } from "./steps.ts";
@@ -32,17 +32,21 @@ function plan(): { options: Options; steps: readonly Step[] } {
 
 async function runTiers(steps: readonly Step[], options: Options, signal: AbortSignal): Promise<Outcome[]> {
   const journal = new Journal();
-  const outcomes = options.resume ? steps.flatMap(({ name }) => journal.passed(name) ?? []) : [];
-  const resumed = new Set(outcomes.map(({ name }) => name));
-  if (options.resume) console.log(`[resume] ${resumed.size} of ${steps.length} steps have already passed`);
+  const cache = options.cached ? new ResultCache(await inputHashes()) : undefined;
+  const outcomes = steps.flatMap((step) => (options.resume ? journal.passed(step.name) : cache?.passed(step)) ?? []);
+  const done = new Set(outcomes.map(({ name }) => name));
+  if (options.resume) console.log(`[resume] ${done.size} of ${steps.length} steps have already passed`);
+  if (cache !== undefined)
+    console.log(`[cache] ${done.size} of ${steps.length} steps have passed with the same inputs`);
   const run = { cores: options.cores, signal, onOutcome: (outcome: Outcome) => journal.record(outcome) };
   for (const tier of options.tiers) {
-    const remaining = steps.filter(({ name, suite }) => suite.tier === tier && !resumed.has(name));
+    const remaining = steps.filter(({ name, suite }) => suite.tier === tier && !done.has(name));
     if (remaining.length === 0 || signal.aborted) continue;
     const startedAt = performance.now();
-    outcomes.push(...(await (options.cached ? runCached(tier, run) : runSteps(remaining, run))));
+    outcomes.push(...(await runSteps(remaining, run)));
     console.log(`[${tier}] ${Math.round((performance.now() - startedAt) / 1000)} s`);
   }
+  if (!signal.aborted && done.size < steps.length) cache?.save(steps, outcomes, await inputHashes());
   return outcomes;
 }
 

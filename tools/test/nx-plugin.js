@@ -1,11 +1,7 @@
 // Gives the root project a target for each suite outside the packages, and one for each tier.
-import { resultsFile, suites, tiers, tierTarget } from "./suites.ts";
+import { resultsFile, suites, targetOf, tiers, tierTarget } from "./suites.ts";
 
 const rootSuites = suites.filter(({ folder }) => folder === undefined);
-
-function targetName({ name, command }) {
-  return command === undefined ? `test-${name}` : name;
-}
 
 function suiteTarget(suite) {
   const sources = [suite.input ?? "endToEnd"];
@@ -24,12 +20,12 @@ function allOf(tier) {
   return {
     executor: "nx:noop",
     cache: false,
-    dependsOn: rootSuites.filter((suite) => suite.tier === tier).map(targetName),
+    dependsOn: rootSuites.filter((suite) => suite.tier === tier).map(targetOf),
   };
 }
 
 const targets = Object.fromEntries([
-  ...rootSuites.map((suite) => [targetName(suite), suiteTarget(suite)]),
+  ...rootSuites.map((suite) => [targetOf(suite), suiteTarget(suite)]),
   ...tiers.map((tier) => [tierTarget(tier), allOf(tier)]),
 ]);
 

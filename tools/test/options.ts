@@ -44,9 +44,7 @@ export function readOptions(args: readonly string[]) {
     resume,
     cores,
     list,
-    // nx caches whole suites, and each of its targets uses all cores.
-    cached:
-      values.cache && !values.long && only.length === 0 && count === 1 && !resume && cores === availableParallelism(),
+    cached: values.cache && !values.long && only.length === 0 && count === 1 && !resume,
     systemPackages: values["system-packages"],
   };
 }

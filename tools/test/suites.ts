@@ -44,9 +44,10 @@ const packageSuites = workspacePackages(top).map(({ folder, manifest }): Suite =
     files: [`${folder}/test/**/*.test.ts`],
     folder,
     requires: usesContainers ? ["packages", "docker"] : ["packages"],
-    budgetMinutes: 7,
+    budgetMinutes: 9,
     timeoutMinutes: 3,
-    cores: 1,
+    // A third of their time goes to timers, disks and sockets.
+    cores: 0.66,
     lane: usesContainers ? "containers" : folder,
   };
 });
@@ -135,7 +136,7 @@ export const suites: readonly Suite[] = [
     cores: "all",
     input: "repository",
   },
-  { ...long, name: "long-system", files: ["test/**/*.long.ts"], except, budgetMinutes: 120 },
+  { ...long, name: "long-system", files: ["test/**/*.long.ts", "libs/*/*/test/*.long.ts"], except, budgetMinutes: 120 },
 ];
 
 export function filesOf({ files, except = [] }: Suite): string[] {
@@ -147,6 +148,12 @@ export function filesOf({ files, except = [] }: Suite): string[] {
 /** Where a suite's nx target leaves its outcomes, relative to the repository. */
 export function resultsFile({ folder, name }: Suite): string {
   return folder === undefined ? `.test-results/suites/${name}.json` : `${folder}/.test-results/results.json`;
+}
+
+/** The suite's nx target, in its package or else in the root project. */
+export function targetOf({ name, command, folder }: Suite): string {
+  if (folder !== undefined) return "test";
+  return command === undefined ? `test-${name}` : name;
 }
 
 /** The nx target that runs all suites of a tier. */
