@@ -42,6 +42,8 @@ jobs:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-24.04
     timeout-minutes: 300
+    env:
+      TRIARCH_ADDONS: /tmp/triarch-programs
     strategy:
       fail-fast: false
       matrix:
@@ -53,10 +55,16 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - uses: mamba-org/setup-micromamba@v2
-      - run: |
-          sudo apt-get update
-          sudo apt-get install --yes mmdebstrap debian-archive-keyring qemu-system-x86 rpm cpio
-      - run: sudo env "PATH=$PATH" CI=true npm run test:long -- --shard ${{ matrix.shard }}/${{ strategy.job-total }}
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.26"
+          cache: false
+      - uses: actions/cache@v4
+        with:
+          path: ${{ env.TRIARCH_ADDONS }}
+          key: programs-${{ hashFiles('tools/test/programs/*') }}
+      - run: npm run test:programs
+      - run: sudo --preserve-env=TRIARCH_ADDONS env "PATH=$PATH" CI=true npm run test:long -- --shard ${{ matrix.shard }}/${{ strategy.job-total }}
       - uses: actions/upload-artifact@v4
         if: always()
         with:

@@ -4,18 +4,19 @@ import { chmod, cp, mkdir, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { dockerClient, ensureLocalImage, localImage, runCommand, tryCommand } from "@triarch/machine";
+import { programsFolder } from "@triarch/test-support";
 
 const dockerTimeoutMs = 300_000;
 
-/** The path of a program in the folder that TRIARCH_ADDONS names. */
+/** The path of a program or file of tools/test/programs/pins.ts. */
 export function addOnProgram(name: string): string {
-  return join(process.env["TRIARCH_ADDONS"] ?? "TRIARCH_ADDONS", name);
+  return join(programsFolder(), name);
 }
 
 /** False, or the reason why a test that needs these files is skipped. */
 export function needsAddOns(...names: readonly string[]): string | false {
   const missing = names.filter((name) => !existsSync(addOnProgram(name)));
-  return missing.length === 0 ? false : `the folder that TRIARCH_ADDONS names lacks ${missing.join(", ")}`;
+  return missing.length === 0 ? false : `run: npm run test:programs ${missing.join(" ")}`;
 }
 
 export interface ImageContent {

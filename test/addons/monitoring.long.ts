@@ -1,5 +1,5 @@
 // A real Prometheus in a pod, set up as docs/guides/monitoring.md says, discovers and scrapes every component.
-// With TRIARCH_KUBE_PROMETHEUS, the path of a kube-prometheus checkout, its dashboards are evaluated too.
+// kube-prometheus' dashboards are evaluated too.
 import { join } from "node:path";
 import t from "tap";
 import { Agent, request } from "undici";
@@ -38,9 +38,8 @@ const expectedTargets = {
 
 const program = await prometheusProgram();
 const skip = (await needs(needsContainers(), needsKubectl())) || (program === undefined && "needs micromamba");
-const checkout = process.env["TRIARCH_KUBE_PROMETHEUS"];
-const skipPanels =
-  checkout === undefined ? "needs TRIARCH_KUBE_PROMETHEUS" : needsAddOns("kube-state-metrics", "node_exporter");
+const checkout = addOnProgram("kube-prometheus");
+const skipPanels = needsAddOns("kube-prometheus", "kube-state-metrics", "node_exporter");
 
 const fixture = (name: string): string => join(import.meta.dirname, "fixtures", name);
 
@@ -66,7 +65,7 @@ t.test("Prometheus in a pod", { skip, timeout: 1_200_000 }, async (t) => {
   const prometheus = resources.use(await Prometheus.connect(cluster.kubeconfig));
   await installPrometheus(cluster, program ?? "", exporterJobs);
   if (skipPanels === false) {
-    await prometheus.loadRules(checkout ?? "");
+    await prometheus.loadRules(checkout);
     const programs = ["kube-state-metrics", "node_exporter"].map(
       (name) => [`/bin/${name}`, addOnProgram(name)] as const,
     );
@@ -137,7 +136,7 @@ t.test("Prometheus in a pod", { skip, timeout: 1_200_000 }, async (t) => {
       ["namespace", "shop"],
       ["pod", "db-0"],
     ]);
-    const results = await evaluatePanels(kubernetesDashboards(checkout ?? ""), prometheus.query, preferred);
+    const results = await evaluatePanels(kubernetesDashboards(checkout), prometheus.query, preferred);
     t.comment(coverageReport(results));
     t.ok(shareWithData(results) >= 0.9);
   });

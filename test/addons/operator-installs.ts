@@ -1,6 +1,5 @@
-// Installs operators from their own manifests in TRIARCH_ADDONS. Each image is made locally under the name that the
-// manifest gives it, so the only edit is of `imagePullPolicy: Always`. docs/guides/add-ons.md says how to fill the
-// folder.
+// Installs operators from their own manifests, and Traefik from ours. Each image is made locally under the name that the
+// manifest gives it, so the only edit is of `imagePullPolicy: Always`.
 import { existsSync } from "node:fs";
 import { readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -12,7 +11,8 @@ export const postgresImage = "triarch/postgresql:15";
 const postgresHome = "/usr/lib/postgresql/15";
 const flux = ["source-controller", "kustomize-controller"];
 const certManager = ["cert-manager-controller", "cert-manager-webhook", "cert-manager-cainjector"];
-const manifests = ["cloudnative-pg.yaml", "cert-manager.yaml", "flux.yaml", "traefik.yaml"];
+const manifests = ["cloudnative-pg.yaml", "cert-manager.yaml", "flux.yaml"];
+const traefikManifest = join(import.meta.dirname, "fixtures/traefik.yaml");
 
 export function needsOperators(): string | false {
   if (!existsSync(`${postgresHome}/bin/postgres`)) return "there is no PostgreSQL (Debian package postgresql-15)";
@@ -22,11 +22,8 @@ export function needsOperators(): string | false {
 /** @param built receives the name of each image, for the caller to remove */
 export async function installOperators(cluster: TestCluster, traefik: string, built: string[]): Promise<void> {
   for (const namespace of ["cert-manager", "traefik"]) await cluster.mustKubectl(["create", "namespace", namespace]);
-  for (const manifest of manifests) {
-    const text = (await readFile(addOnProgram(manifest), "utf8")).replace(
-      /(imagePullPolicy:) Always/g,
-      "$1 IfNotPresent",
-    );
+  for (const manifest of [...manifests.map(addOnProgram), traefikManifest]) {
+    const text = (await readFile(manifest, "utf8")).replace(/(imagePullPolicy:) Always/g, "$1 IfNotPresent");
     for (const [, tag = "", name = ""] of text.matchAll(/^ +image: "?(\S+\/([\w-]+):[\w.-]+)"?$/gm)) {
       built.push(tag);
       await imageFromBinaries(tag, imageOf(name, name === "traefik" ? traefik : addOnProgram(name)));

@@ -14,6 +14,7 @@ import {
   workerPackages,
 } from "@triarch/machine";
 import { ensureClientPrograms } from "./client-programs.ts";
+import { longPackages } from "./long-packages.ts";
 import type { Requirement } from "./requirements.ts";
 import { triarchProgram } from "./test-clusters.ts";
 
@@ -56,6 +57,11 @@ export async function setUpMachine(
     await installPackages(missing);
     return "system packages installed";
   });
+  if (options.long && options.systemPackages && isRoot && (await hasCommand("apt-get"))) {
+    // One at a time, since not every distribution has all of them.
+    for (const missing of await missingPackages(longPackages))
+      await attempt(missing.name, () => installPackages([missing]).then(() => `${missing.name} installed`));
+  }
   if (requires.has("docker") && isRoot && (await hasCommand("dockerd"))) {
     await attempt("Docker Engine", async () => {
       if ((await dockerVersion()) !== undefined) return undefined;

@@ -1,8 +1,8 @@
 import { spawn, spawnSync } from "node:child_process";
 import { readdirSync } from "node:fs";
 import { once } from "node:events";
-import { homedir } from "node:os";
 import { join } from "node:path";
+import { programsFolder } from "@triarch/test-support";
 import { freePorts } from "@triarch/test-ports";
 
 /** One real etcd on loopback, in plain text. */
@@ -18,12 +18,12 @@ export const needsEtcd = {
 
 /**
  * Finds releases of a program that are newer than the system's package: files such as `etcd-3.6.5` or `etcdctl-3.5.21`
- * in `TRIARCH_ETCD_PROGRAMS`, or by default in `~/.cache/triarch/etcd`. They are optional.
+ * in `TRIARCH_ETCD_PROGRAMS`, or by default in the folder that `npm run test:programs` fills.
  */
 export function laterPrograms(
   name: "etcd" | "etcdctl",
 ): readonly { readonly version: string; readonly file: string }[] {
-  const folder = process.env["TRIARCH_ETCD_PROGRAMS"] ?? join(homedir(), ".cache", "triarch", "etcd");
+  const folder = process.env["TRIARCH_ETCD_PROGRAMS"] ?? programsFolder();
   try {
     return readdirSync(folder)
       .filter((file) => file.startsWith(`${name}-`))

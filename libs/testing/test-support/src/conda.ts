@@ -2,9 +2,9 @@
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
 import { mkdir, mkdtemp, rm, symlink } from "node:fs/promises";
-import { homedir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import { testCache } from "./cache.ts";
 
 const installTimeoutMs = 600_000;
 
@@ -14,7 +14,7 @@ const installTimeoutMs = 600_000;
  * @throws Error with micromamba's output if the installation fails
  */
 export async function condaPrograms(spec: string): Promise<string | undefined> {
-  const cache = join(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"), "triarch-tests");
+  const cache = testCache();
   const link = join(cache, spec.replace(/[^\w.-]+/g, "-"));
   if (existsSync(link)) return join(link, "bin");
   await mkdir(cache, { recursive: true });

@@ -100,6 +100,6 @@ async function fill(server: EtcdServer): Promise<void> {
 }
 
 const programs = laterPrograms("etcdctl");
-t.test("a later etcdctl", { skip: programs.length > 0 ? false : "no later etcdctl is here" }, async (t) => {
+t.test("a later etcdctl", { skip: programs.length > 0 ? false : "run: npm run test:programs" }, async (t) => {
   for (const { version, file } of programs) await t.test(version, (t) => runAll(t, file));
 });

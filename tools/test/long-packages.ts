@@ -1,0 +1,16 @@
+import { hasCommand, type SystemPackage } from "@triarch/machine";
+
+function providing(command: string, name: string, purpose: string): SystemPackage {
+  return { name, purpose, present: () => hasCommand(command) };
+}
+
+/** The Debian packages that only long tests need. */
+export const longPackages: readonly SystemPackage[] = [
+  { ...providing("mmdebstrap", "mmdebstrap", "clean Debian roots"), companions: ["debian-archive-keyring"] },
+  providing("qemu-system-x86_64", "qemu-system-x86", "virtual machines"),
+  providing("ssh", "openssh-client", "virtual machines"),
+  providing("rpmbuild", "rpm", "the .rpm"),
+  providing("cpio", "cpio", "the .rpm"),
+  providing("rsyslogd", "rsyslog", "log shipping"),
+  providing("/usr/lib/postgresql/15/bin/postgres", "postgresql-15", "CloudNativePG"),
+];

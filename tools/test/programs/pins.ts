@@ -1,0 +1,68 @@
+// The third-party programs and manifests of the long tests, by their names in the cache.
+
+export type Source =
+  /** `module` is PATH@VERSION, and `main` the folder of its main package. */
+  | { readonly kind: "go"; readonly module: string; readonly main: string }
+  | { readonly kind: "module-file"; readonly module: string; readonly path: string }
+  | { readonly kind: "image"; readonly image: string; readonly path: string }
+  /** What a program of a conda-forge package prints. */
+  | { readonly kind: "output"; readonly conda: string; readonly program: string; readonly args: readonly string[] }
+  | { readonly kind: "download"; readonly url: string }
+  | { readonly kind: "checkout"; readonly url: string; readonly tag: string };
+
+const go = (module: string, main = "."): Source => ({ kind: "go", module, main });
+
+const csi = "github.com/kubernetes-csi";
+const cloudNativePg = "github.com/cloudnative-pg/cloudnative-pg@v1.30.0";
+const certManagerVersion = "v1.21.1";
+
+/** Its programs are not published as Go modules. */
+const certManager = (name: string): Source => ({
+  kind: "image",
+  image: `quay.io/jetstack/cert-manager-${name}:${certManagerVersion}`,
+  path: `/app/cmd/${name}/${name}`,
+});
+
+export const pins: Readonly<Record<string, Source>> = {
+  "etcdctl-3.7.4": go("go.etcd.io/etcd/etcdctl/v3@v3.7.4"),
+
+  hostpathplugin: {
+    kind: "image",
+    image: "registry.k8s.io/sig-storage/hostpathplugin:v1.18.0",
+    path: "/hostpathplugin",
+  },
+  // Its releases since 2.0 have no Go module version, so this is a commit.
+  "csi-node-driver-registrar": go(
+    `${csi}/node-driver-registrar@v1.3.1-0.20261123145223-94d9281501c9`,
+    "cmd/csi-node-driver-registrar",
+  ),
+  "csi-provisioner": go(`${csi}/external-provisioner/v6@v6.3.0`, "cmd/csi-provisioner"),
+  "csi-attacher": go(`${csi}/external-attacher/v4@v4.12.0`, "cmd/csi-attacher"),
+  "csi-resizer": go(`${csi}/external-resizer/v2@v2.2.0`, "cmd/csi-resizer"),
+
+  "cloudnative-pg": go(cloudNativePg, "cmd/manager"),
+  "cloudnative-pg.yaml": { kind: "module-file", module: cloudNativePg, path: "releases/cnpg-1.30.0.yaml" },
+  "source-controller": go("github.com/fluxcd/source-controller@v1.9.6"),
+  "kustomize-controller": go("github.com/fluxcd/kustomize-controller@v1.9.6"),
+  "flux.yaml": {
+    kind: "output",
+    conda: "flux=2.8.8",
+    program: "flux",
+    args: ["install", "--export", "--components=source-controller,kustomize-controller"],
+  },
+  "cert-manager-controller": certManager("controller"),
+  "cert-manager-webhook": certManager("webhook"),
+  "cert-manager-cainjector": certManager("cainjector"),
+  "cert-manager.yaml": {
+    kind: "download",
+    url: `https://github.com/cert-manager/cert-manager/releases/download/${certManagerVersion}/cert-manager.yaml`,
+  },
+
+  "kube-state-metrics": go("k8s.io/kube-state-metrics/v2@v2.19.1"),
+  node_exporter: go("github.com/prometheus/node_exporter@v1.10.2"),
+  "kube-prometheus": {
+    kind: "checkout",
+    url: "https://github.com/prometheus-operator/kube-prometheus",
+    tag: "v0.18.0",
+  },
+};
