@@ -4,6 +4,7 @@ import { Command, CommanderError, InvalidArgumentError, Option } from "commander
 import { parseDurationMs } from "@triarch/etcd-server";
 import { parseLogLevels, serveLiveness } from "@triarch/telemetry";
 import { readConfig } from "./server/config.ts";
+import { shrinkWhenIdle } from "./server/idle-memory.ts";
 import { type MasterOptions, startApiServer } from "./server/master.ts";
 import { standaloneMaster } from "./server/standalone.ts";
 import { UsageError } from "./usage-error.ts";
@@ -87,6 +88,7 @@ async function main(argv: readonly string[]): Promise<number> {
   if (flags.token !== undefined) process.title = `triarch apiserver --standalone --data-dir ${flags.dataDir}`;
   const master = await startApiServer(await optionsOf(flags), stop.signal);
   serveLiveness({ otherThreads: () => master.pingStore() });
+  shrinkWhenIdle();
   const stopped = new Promise<undefined>((resolve) => {
     if (stop.signal.aborted) resolve(undefined);
     else stop.signal.addEventListener("abort", () => resolve(undefined));

@@ -47,6 +47,9 @@ function startProcess({ command: [file, ...args], env }: ProcessSpec, log: numbe
 /** Threads receive no signals, so a message from the supervisor is delivered as SIGTERM. */
 const stopOnMessage = `import { parentPort } from "node:worker_threads";
 parentPort.once("message", () => process.emit("SIGTERM") || process.exit(0)).unref();`;
+/** Until then, the thread holds a copy of each module's compiled code. */
+const flushAfterStart = `import { flushCompileCache } from "node:module";
+setTimeout(flushCompileCache, 30_000).unref();`;
 
 function startThread({ command, env, name }: ProcessSpec, log: number): Run {
   const [script = "", ...argv] = command.slice(command.findIndex((word, i) => i > 0 && !word.startsWith("-")));
@@ -57,7 +60,7 @@ function startThread({ command, env, name }: ProcessSpec, log: number): Run {
     execArgv: [
       "--disable-warning=ExperimentalWarning",
       "--import",
-      `data:text/javascript,${encodeURIComponent(stopOnMessage)}`,
+      `data:text/javascript,${encodeURIComponent(stopOnMessage + flushAfterStart)}`,
     ],
     resourceLimits: { maxYoungGenerationSizeMb: 12 },
   });
