@@ -1,5 +1,5 @@
-import { globSync, rmSync } from "node:fs";
-import { join } from "node:path";
+import { globSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { Parser, type Result } from "tap-parser";
 import { LeakCheck } from "./leaks.ts";
 import { failure, type Outcome, type TestCase } from "./outcome.ts";
@@ -16,6 +16,8 @@ export interface TestFileOptions {
   readonly leakGraceMs?: number;
   /** Stops the file early. The file has its own process group, so the caller must abort this when it is interrupted. */
   readonly signal: AbortSignal;
+  /** Receives the output, also of a file that passes. */
+  readonly logFile?: string | undefined;
   /** Called when each top-level test finishes. */
   readonly onTest?: (test: TestCase) => void;
 }
@@ -62,6 +64,10 @@ export async function runTestFile(file: string, options: TestFileOptions): Promi
   const problems = [...exitProblems(ended, cases, timeoutMs), ...leaks, ...removeFixtures(cwd, file)];
   cases.push(...problems.map(failure));
   const output = cases.some(({ result }) => result === "failed") ? [ended.output, ...problems].join("\n# ") : "";
+  if (options.logFile !== undefined) {
+    mkdirSync(dirname(options.logFile), { recursive: true });
+    writeFileSync(options.logFile, ended.output);
+  }
   return { name: file, cases, output, durationMs: performance.now() - startedAt };
 }
 

@@ -2,9 +2,8 @@
 import { messageOf } from "@triarch/base";
 import { Command, CommanderError, InvalidArgumentError, Option } from "commander";
 import { parseDurationMs } from "@triarch/etcd-server";
-import { parseLogLevels, serveLiveness } from "@triarch/telemetry";
+import { parseLogLevels, serveLiveness, shrinkWhenIdle } from "@triarch/telemetry";
 import { readConfig } from "./server/config.ts";
-import { shrinkWhenIdle } from "./server/idle-memory.ts";
 import { type MasterOptions, startApiServer } from "./server/master.ts";
 import { standaloneMaster } from "./server/standalone.ts";
 import { UsageError } from "./usage-error.ts";

@@ -71,5 +71,6 @@ function parseProfile(text: string, profile: string): Values {
 }
 
 function unquoted(value: string): string {
-  return value.trim().replace(/^["'“”‘’](.*)["'“”‘’]$/, "$1");
+  // A literal outside Latin-1 would double the memory that the bundle's source takes.
+  return value.trim().replace(/^["'\u201c\u201d\u2018\u2019](.*)["'\u201c\u201d\u2018\u2019]$/, "$1");
 }

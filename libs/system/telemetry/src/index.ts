@@ -9,3 +9,5 @@ export { HealthSlis } from "./health-slis.ts";
 export { workQueueMetrics } from "./workqueue-metrics.ts";
 export type { WorkQueueMetrics } from "./workqueue-metrics.ts";
 export { livenessSocketVariable, serveLiveness } from "./liveness-socket.ts";
+export { glibcAllocator, type Allocator } from "./allocator.ts";
+export { shrinkWhenIdle } from "./idle-memory.ts";

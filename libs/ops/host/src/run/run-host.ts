@@ -6,9 +6,9 @@ import type { HostPaths } from "@triarch/data-dir";
 import { isEnabled } from "@triarch/host-plan";
 import { watchShutdown } from "@triarch/machine";
 import { messageOf, printable } from "@triarch/operation";
+import { glibcAllocator, shrinkWhenIdle } from "@triarch/telemetry";
 import { Unavailable } from "../join/join-client.ts";
 import { SelfRestart } from "./self-restart.ts";
-import { keepReleasingFreeMemory } from "../machine/free-memory.ts";
 import { ServiceNotifier } from "../machine/systemd-notify.ts";
 import { AgentReceipts } from "../peers/agent-receipts.ts";
 import { PeerExchange } from "../peers/peer-exchange.ts";
@@ -30,7 +30,8 @@ export interface HostContext {
 
 /** Runs until the signal aborts or `triarch down` stops the supervisor. */
 export async function runHost(host: InstalledHost, { signal, say, configFile }: HostContext): Promise<void> {
-  await keepReleasingFreeMemory();
+  (await glibcAllocator())?.fixThresholds();
+  shrinkWhenIdle();
   const installation = new SelfRestart({ host, configFile, say, stop: (reason) => void supervisor.stop(reason) });
   await installation.keepPrograms();
   const notifier = new ServiceNotifier(process.env, say);
