@@ -42,7 +42,7 @@ export const pins: Readonly<Record<string, Source>> = {
 
   "cloudnative-pg": go(cloudNativePg, "cmd/manager"),
   "cloudnative-pg.yaml": { kind: "module-file", module: cloudNativePg, path: "releases/cnpg-1.30.0.yaml" },
-  "source-controller": go("github.com/fluxcd/source-controller@v1.9.6"),
+  "source-controller": go("github.com/fluxcd/source-controller@v1.9.0"),
   "kustomize-controller": go("github.com/fluxcd/kustomize-controller@v1.9.6"),
   "flux.yaml": {
     kind: "output",
