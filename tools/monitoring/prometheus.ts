@@ -8,6 +8,11 @@ import type { Sample } from "./panel-coverage.ts";
 const requestTimeoutMs = 30_000;
 const namespacePath = "/api/v1/namespaces/monitoring";
 
+type QueryResult =
+  | { resultType: "vector"; result: Sample[] }
+  | { resultType: "matrix"; result: { metric: Sample["metric"]; values: Sample["value"][] }[] }
+  | { resultType: "scalar" | "string"; result: Sample["value"] };
+
 export class Prometheus {
   readonly #client: KubeClient;
 
@@ -30,8 +35,13 @@ export class Prometheus {
     return (JSON.parse(response) as { data: T }).data;
   }
 
-  readonly query = async (expression: string): Promise<readonly Sample[]> =>
-    (await this.get<{ result: Sample[] }>(`query?query=${encodeURIComponent(expression)}`)).result;
+  /** A scalar becomes a sample without labels, and a range its samples. */
+  readonly query = async (expression: string): Promise<readonly Sample[]> => {
+    const { resultType, result } = await this.get<QueryResult>(`query?query=${encodeURIComponent(expression)}`);
+    if (resultType === "vector") return result;
+    if (resultType !== "matrix") return [{ metric: {}, value: result }];
+    return result.flatMap(({ metric, values }) => values.map((value) => ({ metric, value })));
+  };
 
   /** Adds kube-prometheus' recording rules to the ConfigMap, and restarts Prometheus, which loses its samples. */
   async loadRules(checkout: string): Promise<void> {
