@@ -32,7 +32,7 @@ const rootEntries = [
   "tools/bench/{api/load-process,etcd/store-member,peers/bare-server,raft/raft-member}.ts",
   "tools/lint/{layers,import-order}.js",
   "tools/monitoring/panels.ts",
-  "tools/test/{nx-plugin.js,input-hashes.ts,package-tests.ts}",
+  "tools/test/{nx-plugin.js,input-hashes.ts,package-tests.ts,preload/file-domain.ts}",
 ];
 
 function packageEntries(folder: string): string[] {

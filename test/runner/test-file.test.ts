@@ -14,7 +14,7 @@ async function run(t: Test, body: string, timeoutMs = 60_000) {
   const source = `const t = require("tap"); t.test("planted", async (t) => { t.pass(); ${body} });`;
   const cwd = t.testdir({ test: { "planted.cjs": source } });
   const { signal } = new AbortController();
-  const outcome = await runTestFile("test/planted.cjs", { cwd, timeoutMs, leakGraceMs: 0, signal });
+  const outcome = await runTestFile("test/planted.cjs", { cwd, timeoutMs, leakGraceMs: 0, signal, preload: true });
   return { cwd, counts: summary([outcome]), output: outcome.output };
 }
 
@@ -28,6 +28,22 @@ t.test("a fixture is removed after the teardown", async (t) => {
 t.test("a failure and a nested skip are counted", async (t) => {
   const { counts } = await run(t, `t.fail(); t.test("inner", { skip: "why" }, () => {});`);
   t.equal(counts, "0 passed, 1 failed, 1 skipped");
+});
+
+t.test("an uncaught error fails the file, during its test or after it, and the teardown runs", async (t) => {
+  const teardown = `t.teardown(() => console.error("torn", "down"));`;
+  const wait = "await new Promise((resolve) => setTimeout(resolve, 50));";
+  const error = `new Error("un" + "caught")`;
+  for (const body of [
+    `setImmediate(() => { throw ${error}; }); ${wait}`,
+    `Promise.reject(${error}); ${wait}`,
+    `setTimeout(() => { throw ${error}; }, 100);`,
+  ]) {
+    const { counts, output } = await run(t, teardown + body);
+    t.notMatch(counts, " 0 failed", body);
+    t.match(output, /uncaught\b/);
+    t.match(output, "torn down");
+  }
 });
 
 t.test("a leaked process fails and is killed", { skip: process.platform !== "linux" && "needs Linux" }, async (t) => {

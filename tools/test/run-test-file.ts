@@ -7,6 +7,7 @@ import { runGroup, type GroupResult } from "./process-group.ts";
 
 /** Each test file is a separate Node process, so they share a cache of stripped types and compiled code. */
 const compileCache = join(import.meta.dirname, "../../node_modules/.cache/triarch");
+const preloadUrl = import.meta.resolve("./preload/main.ts");
 const defaultLeakGraceMs = 15_000;
 
 export interface TestFileOptions {
@@ -16,6 +17,8 @@ export interface TestFileOptions {
   readonly leakGraceMs?: number;
   /** Stops the file early. The file has its own process group, so the caller must abort this when it is interrupted. */
   readonly signal: AbortSignal;
+  /** Loads preload/main.ts first. */
+  readonly preload?: boolean;
   /** Receives the output, also of a file that passes. */
   readonly logFile?: string | undefined;
   /** Called when each top-level test finishes. */
@@ -42,7 +45,8 @@ export async function runTestFile(file: string, options: TestFileOptions): Promi
   collectNestedSkips(parser, cases);
   const leakCheck = new LeakCheck();
   let leaks: readonly string[] = [];
-  const ended = await runGroup(process.execPath, ["--disable-warning=ExperimentalWarning", file], {
+  const preload = options.preload === true ? [`--import=${preloadUrl}`] : [];
+  const ended = await runGroup(process.execPath, ["--disable-warning=ExperimentalWarning", ...preload, file], {
     cwd,
     env: {
       ...leakCheck.env,

@@ -38,6 +38,7 @@ export async function runStep({ name, suite }: Step, signal: AbortSignal): Promi
     cwd: join(top, folder),
     timeoutMs,
     signal,
+    preload: suite.folder !== undefined,
     logFile: suite.tier === "long" ? join(top, ".test-results/logs", `${name}.tap`) : undefined,
     onTest: (test) => {
       if (test.result === "failed" || suite.tier === "long") console.log(`     ${test.result}: ${name}: ${test.name}`);

@@ -46,7 +46,7 @@ const packageSuites = workspacePackages(top).map(({ folder, manifest }): Suite =
     requires: usesContainers ? ["packages", "docker"] : ["packages"],
     budgetMinutes: 9,
     timeoutMinutes: 3,
-    // A third of their time goes to timers, disks and sockets.
+    // Three run on two cores, since some mostly wait for timers or containers.
     cores: 0.66,
     lane: usesContainers ? "containers" : folder,
   };
@@ -77,9 +77,10 @@ const namedSuites: readonly Suite[] = [
     tier: "quick",
     files: ["test/cluster/docker.test.ts"],
     requires: ["packages", "clients", "docker"],
-    budgetMinutes: 3,
+    budgetMinutes: 4,
     timeoutMinutes: 9,
-    cores: "all",
+    cores: 1.3,
+    lane: "containers",
   },
 
   {

@@ -6,11 +6,12 @@ import type { WalDisk, WalFile } from "../src/index.ts";
 import { FuzzDisk } from "./fuzz-disk.ts";
 import { create, editFile, entries, metadata, replayOf, segmentFiles, start, tempDir, usedEnd } from "./support.ts";
 
+const segmentSizeBytes = 16 * 1024;
 const manyIds = Array.from({ length: 300 }, (_, i) => BigInt(i + 1));
 
 /** A log of two batches in one segment, as a crash leaves it. `middle` is where the second begins. */
 async function twoBatches(dir: string, dataBytes: number): Promise<{ file: string; middle: number; end: number }> {
-  const wal = await create(dir, 16 * 1024);
+  const wal = await create(dir, segmentSizeBytes);
   await wal.append({ entries: entries(4, 9, 2, 100), sync: true });
   const file = segmentFiles(dir)[0] as string;
   const middle = usedEnd(file);
@@ -52,7 +53,7 @@ t.test("a last batch cut at any byte is dropped and reported", async (t) => {
 t.test("a last batch that misses any of its sectors is dropped, wherever it begins in a sector", async (t) => {
   for (const padding of [0, 150, ...Array.from({ length: 27 }, (_, i) => 200 + i)]) {
     const disk = new FuzzDisk();
-    const wal = await createWal({ disk, metadata, snapshot: start });
+    const wal = await createWal({ disk, metadata, snapshot: start, segmentSizeBytes });
     const used = (): number => ([...disk.files.values()][0]?.findLastIndex((byte) => byte !== 0) ?? 0) + 1;
     const freeBytes = 512 - ((used() + 25 + 26) % 512);
     await wal.append({
@@ -70,7 +71,7 @@ t.test("a last batch that misses any of its sectors is dropped, wherever it begi
       for (let i = 0; i < sectors; i++) {
         if ((lost >> i) & 1) content.fill(0, Math.max(middle, (first + i) * 512), (first + i + 1) * 512);
       }
-      const { replay } = await openWal({ disk: new FuzzDisk(new Map([[name, content]])), metadata });
+      const { replay } = await openWal({ disk: new FuzzDisk(new Map([[name, content]])), metadata, segmentSizeBytes });
       outcomes.add(`${replay.entries.length} entry, cut at ${replay.repair?.offset}`);
     }
     t.strictSame([...outcomes], [`1 entry, cut at ${middle}`], `offset ${middle % 512} of a sector`);

@@ -16,6 +16,8 @@ import { entries, metadata } from "./support.ts";
 const logs = 40;
 const damagesPerLog = 25;
 const hostileSegments = 1_000;
+/** Larger than any of these logs. With the default, each opening would allocate 64 MiB. */
+const segmentSizeBytes = 256 * 1024;
 const seed = Number(process.env["TRIARCH_WAL_SEED"] ?? randomInt(1_000_000_000));
 t.comment(`TRIARCH_WAL_SEED=${seed}`);
 
@@ -24,7 +26,7 @@ type Found = { readonly wal: Wal; readonly replay: WalReplay } | WalError;
 /** @throws any error other than a `WalError` with a location */
 async function open(disk: FuzzDisk): Promise<Found> {
   try {
-    return await openWal({ disk, metadata });
+    return await openWal({ disk, metadata, segmentSizeBytes });
   } catch (error) {
     if (error instanceof WalError && namesPlace(error, disk)) return error;
     throw error;
