@@ -25,6 +25,7 @@ const rootEntries = [
   "test/fuzz/targets/*.ts",
   "test/mutants/core-simulation.ts",
   "test/power-loss/member.ts",
+  "test/scenario/isolated.ts",
   "test/scheduler/hollow-node-group.ts",
   "test/simulation/worker.ts",
   "test/support/master-child.ts",

@@ -28,11 +28,15 @@ const peerHello = await readFile(join(import.meta.dirname, "../compatibility/fix
 const { csrPem } = await createCsr({ commonName: "x" });
 
 /** @throws Error if a port is closed or fails, which would prove nothing */
-export async function portsServing(address: string, { certificates = [], token, host }: Holder): Promise<Port[]> {
+export async function portsServing(
+  address: string,
+  { certificates = [], token, host }: Holder,
+  tried: readonly Port[] = ports,
+): Promise<Port[]> {
   const callers: JsonRequest[] = certificates.map(({ certificatePem: cert, keyPem: key }) => ({ cert, key }));
   if (token !== undefined) callers.push({ headers: { authorization: `Bearer ${token}` } });
   const serving: Port[] = [];
-  for (const port of ports) {
+  for (const port of tried) {
     const body = port === "supervisor" ? {} : undefined;
     const attempts = callers.map((caller) =>
       port === "peers" ? greet(address, caller) : request(address + requests[port], { ...caller, body }),

@@ -24,11 +24,11 @@ export class Workspace {
     this.folder = folder;
   }
 
-  /** @param top the repository root */
-  static async copyOf(top: string): Promise<Workspace> {
+  /** @param top the repository root. @param more further paths to copy */
+  static async copyOf(top: string, more: readonly string[] = []): Promise<Workspace> {
     const folder = await mkdtemp(join(tmpdir(), "triarch-mutants-"));
     const filter = (path: string): boolean => !leftOut.has(basename(path));
-    for (const path of copied) await cp(join(top, path), join(folder, path), { recursive: true, filter });
+    for (const path of [...copied, ...more]) await cp(join(top, path), join(folder, path), { recursive: true, filter });
     await linkModules(top, folder);
     return new Workspace(folder);
   }
@@ -37,7 +37,7 @@ export class Workspace {
    * Runs `work` with the mutant planted, then restores the sources.
    * @throws StaleMutant before anything is changed
    */
-  async with<T>(mutant: Mutant, work: () => Promise<T>): Promise<T> {
+  async with<T>(mutant: Pick<Mutant, "name" | "edits">, work: () => Promise<T>): Promise<T> {
     const clean = new Map<string, string>();
     const planted = new Map<string, string>();
     for (const { file, search, replacement } of mutant.edits) {
@@ -69,7 +69,7 @@ async function linkModules(top: string, folder: string): Promise<void> {
   const scope = join(modules, "@triarch");
   await mkdir(scope, { recursive: true });
   for (const name of await readdir(join(top, "node_modules"))) {
-    if (name === "@triarch" || name === ".cache") continue;
+    if (["@triarch", "triarch", ".cache"].includes(name)) continue;
     await symlink(join(top, "node_modules", name), join(modules, name));
   }
   for (const { folder: own, manifest } of workspacePackages(folder)) {

@@ -20,3 +20,4 @@ export {
 export { keepPrograms } from "./processes/kept-programs.ts";
 export { installationFolder, ownProgram, programCommand } from "./processes/programs.ts";
 export { isRunning, processStartTime } from "./processes/running-process.ts";
+export { faketimeEnvironment, faketimeLibrary } from "./faults/clock-skew.ts";

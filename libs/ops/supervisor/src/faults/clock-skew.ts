@@ -12,16 +12,20 @@ export async function skewClock(
   { name, offsetMs }: { readonly name: string; readonly offsetMs: number },
   undo: AsyncDisposableStack,
 ): Promise<void> {
+  const env = faketimeEnvironment(offsetMs);
+  undo.defer(() => supervisor.restart(name, {}));
+  await supervisor.restart(name, env);
+}
+
+export function faketimeEnvironment(offsetMs: number): Record<string, string> {
   const library = faketimeLibrary();
   if (library === undefined) throw new Error("libfaketime is not installed");
   const seconds = Math.round(offsetMs / 1000);
-  const env = {
+  return {
     LD_PRELOAD: library,
     FAKETIME: seconds < 0 ? String(seconds) : `+${seconds}`,
     FAKETIME_DONT_FAKE_MONOTONIC: "1",
     FAKETIME_FORCE_MONOTONIC_FIX: "0",
     NO_FAKE_STAT: "1",
   };
-  undo.defer(() => supervisor.restart(name, {}));
-  await supervisor.restart(name, env);
 }

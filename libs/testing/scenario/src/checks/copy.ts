@@ -1,0 +1,34 @@
+// Promise 7.
+import { fetchBackups } from "../site/backups.ts";
+import { poolPath } from "../site/cloud.ts";
+import type { Host } from "../site/host.ts";
+import type { Site } from "../site/site.ts";
+import type { Claim } from "../site/status.ts";
+import { demand } from "../violation.ts";
+
+/** Restores the backups on a new machine, which can reach all that the original has, and lends it to `use`. */
+export async function withCopy(site: Site, claim: Claim, use: (copy: Host) => Promise<void>): Promise<void> {
+  const copy = await site.newHost("copy", "server");
+  try {
+    const source = await fetchBackups(site, copy, claim);
+    const identity = [`--name=${copy.name}`, `--advertise-address=${copy.machine.address}`];
+    await copy.triarch("snapshot", "restore", ...source, "--latest", "--copy", ...identity);
+    await copy.start(`--providers-dir=${site.world.providersDir}`);
+    await use(copy);
+    await checkInert(site, copy);
+  } finally {
+    await copy.machine.destroy();
+  }
+}
+
+async function checkInert({ world, model }: Site, copy: Host): Promise<void> {
+  const promise = "a copy is inert";
+  const { machine } = copy;
+  const kubeconfig = await machine.read("data/kubeconfig");
+  demand(!kubeconfig.includes(`//${world.virtualIp}:`), promise, "its kubeconfig names the original's virtual IP");
+  demand(!(await machine.addresses()).includes(world.virtualIp), promise, "it holds the original's virtual IP");
+  demand((await copy.request("GET", poolPath)).statusCode !== 200, promise, "it has the original's pool");
+  const { clusterId, snapshots } = await copy.status();
+  demand(clusterId !== model.clusterId, promise, "it has the original's cluster id");
+  demand(snapshots?.schedule?.s3 === undefined, promise, "it writes to the original's bucket");
+}

@@ -1,0 +1,28 @@
+// Each seed uses a random part of the kinds of steps, so that the few that it has meet often (swarm testing).
+import { seededRng } from "@triarch/base";
+import { choose, pick } from "./choices.ts";
+import { topologyChoices, type Scenario, type Step } from "./scenario.ts";
+import { conflict, kindOf, stepKinds } from "./steps/kinds.ts";
+
+const kindsPerSeed = 10;
+const stepsPerRound = [1, 2, 3, 3, 4];
+
+/** With more rounds, a seed's scenario has the same beginning. */
+export function generateScenario(seed: number, roundCount: number): Scenario {
+  const rng = seededRng(seed);
+  const topology = choose(rng, topologyChoices);
+  const weighted = [...stepKinds].flatMap(([name, { weight }]) => Array<string>(weight).fill(name));
+  const enabled = Array.from({ length: kindsPerSeed }, () => pick(rng, weighted));
+  const rounds = Array.from({ length: roundCount }, (_, index): Step[] => {
+    // The last release has known faults, so nothing is asked of it but the upgrade.
+    const isReleased = index === 0 && topology.version === "released";
+    const kinds = isReleased ? ["upgrade"] : [];
+    for (let attempts = pick(rng, stepsPerRound); attempts > 0; attempts--) {
+      const kind = pick(rng, enabled);
+      if (isReleased && !kindOf(kind).isAccident) continue;
+      if (!kinds.some((other) => conflict(kind, other))) kinds.push(kind);
+    }
+    return kinds.map((kind) => ({ kind, parameters: choose(rng, kindOf(kind).choices) }));
+  });
+  return { topology, rounds };
+}

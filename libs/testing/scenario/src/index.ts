@@ -1,0 +1,6 @@
+export { generateScenario } from "./generate.ts";
+export { runScenario } from "./run.ts";
+export { formatScenario, parseScenarioFile } from "./scenario-file.ts";
+export type { Scenario } from "./scenario.ts";
+export { Violation } from "./violation.ts";
+export type * from "./world.ts";

@@ -1,0 +1,73 @@
+import { BackupChecker } from "./checks/backups.ts";
+import { checkAddresses, checkPool, checkServers, checkSettings, checkWrites } from "./checks/cluster.ts";
+import { checkRevocations, serverPorts } from "./checks/revocations.ts";
+import { runRound } from "./round.ts";
+import type { Scenario } from "./scenario.ts";
+import { Cloud } from "./site/cloud.ts";
+import { converge } from "./site/operator.ts";
+import { setUp } from "./site/set-up.ts";
+import { Site } from "./site/site.ts";
+import type { Status } from "./site/status.ts";
+import { bringBack } from "./steps/membership.ts";
+import { demand } from "./violation.ts";
+import { checkShop } from "./workload/shop.ts";
+import { Watcher } from "./workload/watcher.ts";
+import { Writer } from "./workload/writer.ts";
+import type { World } from "./world.ts";
+
+/**
+ * The caller destroys the world afterwards; after a failure, steps may still be running in it.
+ * @throws Violation, or any other error if the cluster could not be set up or an accident could not be caused
+ */
+export async function runScenario(
+  world: World,
+  { topology, rounds }: Scenario,
+  trace: (seconds: number, line: string) => void,
+): Promise<void> {
+  const site = new Site(world, topology, trace);
+  const cloud = new Cloud(site);
+  await setUp(site);
+  const writer = new Writer(site);
+  const watcher = new Watcher(site);
+  const backups = new BackupChecker(site);
+
+  const check = async (status: Status): Promise<void> => {
+    writer.checkReads();
+    const names = await checkWrites(site);
+    await watcher.check(names);
+    await checkServers(site);
+    await checkAddresses(site);
+    await checkSettings(site);
+    await checkShop(site);
+    await checkPool(site, cloud);
+    for (const server of site.servers)
+      await checkRevocations(site, server, topology.workers ? [...serverPorts, "kubelet"] : serverPorts);
+    await checkRevocations(site, site.agent, ["kubelet"]);
+    await backups.check(status);
+    demand(
+      cloud.foreignCalls.length === 0,
+      "a copy is inert",
+      `it called the provider: ${cloud.foreignCalls.join(", ")}`,
+    );
+    site.model.checkpoints.push({ names, atMs: world.clock.nowMs(), poolSize: site.model.poolSize });
+    site.say(`the promises hold, after ${writer.acknowledged} acknowledged writes`);
+  };
+
+  try {
+    writer.start();
+    const status = await converge(site);
+    await writer.stop();
+    await (topology.version === "released" ? checkPool(site, cloud) : check(status));
+    for (const [index, steps] of rounds.entries()) {
+      const before = await converge(site);
+      site.say(`=== round ${index + 1} of ${rounds.length}`);
+      await check(await runRound({ site, cloud, writer }, steps, before));
+    }
+    if (site.removed.size === 0) return;
+    site.say("=== the removed servers return");
+    bringBack(site);
+    await check(await converge(site));
+  } finally {
+    await Promise.all([writer.stop(), watcher.stop()]);
+  }
+}

@@ -1,0 +1,53 @@
+// The text form of a scenario. The first line is the topology, and each further line is a round:
+//
+//   cluster version=current backups=bucket
+//   rotate keys=ca & kill host=leader after=5
+import { messageOf } from "@triarch/base";
+import { formatChosen, parseChosen } from "./choices.ts";
+import { topologyChoices, type Scenario, type Step, type Topology } from "./scenario.ts";
+import { conflict, kindOf } from "./steps/kinds.ts";
+
+export function formatStep({ kind, parameters }: Step): string {
+  return [kind, ...formatChosen(parameters)].join(" ");
+}
+
+export function formatScenario({ topology, rounds }: Scenario): string {
+  const lines = [[{ kind: "cluster", parameters: topology }], ...rounds].map((steps) =>
+    steps.map(formatStep).join(" & "),
+  );
+  return `${lines.join("\n")}\n`;
+}
+
+/** @throws Error with the line and the valid values */
+export function parseScenarioFile(text: string): Scenario {
+  let topology: Topology | undefined;
+  const rounds: Step[][] = [];
+  for (const [index, commented] of text.split(/\r\n?|\n/).entries()) {
+    const line = commented.replace(/#.*/, "").trim();
+    if (line === "") continue;
+    try {
+      if (topology === undefined) topology = parseTopology(line);
+      else rounds.push(parseRound(line));
+    } catch (error) {
+      throw new Error(`line ${index + 1}: ${messageOf(error)}`, { cause: error });
+    }
+  }
+  return { topology: topology ?? parseTopology(""), rounds };
+}
+
+function parseTopology(line: string): Topology {
+  const [first, ...words] = line.split(/\s+/);
+  if (first !== "cluster") throw new Error('the topology is missing; begin with a line "cluster"');
+  return parseChosen(words, topologyChoices);
+}
+
+function parseRound(line: string): Step[] {
+  const steps: Step[] = [];
+  for (const part of line.split("&")) {
+    const [kind = "", ...words] = part.trim().split(/\s+/);
+    const rival = steps.find((other) => conflict(kind, other.kind));
+    if (rival !== undefined) throw new Error(`${kind} cannot overlap ${rival.kind}; give it a line of its own`);
+    steps.push({ kind, parameters: parseChosen(words, kindOf(kind).choices) });
+  }
+  return steps;
+}

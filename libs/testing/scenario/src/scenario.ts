@@ -1,0 +1,22 @@
+// A scenario is data: a topology, and rounds of steps. The steps of a round overlap. After each round, the operator brings
+// the cluster back to health, and every promise is checked.
+import type { Chosen } from "./choices.ts";
+
+/** Every cluster also has three voters, an agent, a virtual IP, a pool and a workload. */
+export const topologyChoices = {
+  version: ["current", "current", "current", "released"],
+  standby: [false, true],
+  workers: [false, true],
+  backups: ["default", "disk", "bucket"],
+} as const;
+export type Topology = Chosen<typeof topologyChoices>;
+
+export interface Step {
+  readonly kind: string;
+  readonly parameters: Chosen;
+}
+
+export interface Scenario {
+  readonly topology: Topology;
+  readonly rounds: readonly (readonly Step[])[];
+}

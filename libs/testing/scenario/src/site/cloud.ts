@@ -1,0 +1,42 @@
+// The provider of the node pool. Its machines are machines of the world that run an agent.
+import type { ProviderCall } from "../world.ts";
+import type { Host } from "./host.ts";
+import type { Site } from "./site.ts";
+
+export const poolsPath = "/apis/triarch.dev/v1alpha1/nodepools";
+export const poolPath = `${poolsPath}/web`;
+const machinesMax = 3;
+
+export class Cloud {
+  readonly machines = new Map<string, Host>();
+  /** The changes that another cluster has requested. */
+  readonly foreignCalls: string[] = [];
+  /** A call takes effect this much later, even if its caller has given up. */
+  delaySeconds = 0;
+  readonly #site: Site;
+
+  constructor(site: Site) {
+    this.#site = site;
+    site.world.serveProvider((call) => this.#respond(call));
+  }
+
+  async #respond({ verb, machine: name, clusterId, input }: ProviderCall): Promise<string> {
+    const site = this.#site;
+    await site.time.sleep(this.delaySeconds);
+    if (verb === "list") return [...this.machines.keys()].join("\n");
+    site.say(`the provider is called: ${verb} ${name}`);
+    if (clusterId !== site.model.clusterId) {
+      this.foreignCalls.push(`${verb} ${name}`);
+    } else if (verb === "create") {
+      if (this.machines.size >= machinesMax) throw new Error("no capacity");
+      const host = await site.newHost("p", "agent");
+      this.machines.set(name, host);
+      await host.machine.write("agent.yaml", input);
+      host.launch("--config=agent.yaml", "--runtime=hollow");
+    } else {
+      await this.machines.get(name)?.machine.destroy();
+      this.machines.delete(name);
+    }
+    return "";
+  }
+}

@@ -1,0 +1,153 @@
+// A machine with a server or an agent, as its operator sees it: a service, a command line and an API address.
+import { messageOf } from "@triarch/base";
+import type { Time } from "../time.ts";
+import { expect } from "../violation.ts";
+import type { Certificate, Machine, Process, Request, Response, World } from "../world.ts";
+import type { Status } from "./status.ts";
+
+const apiPort = 6443;
+export const patienceSeconds = 180;
+const commandSecondsMax = 420;
+const stopSecondsMax = 90;
+const requestTimeoutMs = 5_000;
+
+export interface Surroundings {
+  readonly world: World;
+  readonly time: Time;
+  readonly say: (line: string) => void;
+}
+
+export class Host {
+  readonly machine: Machine;
+  readonly role: "server" | "agent";
+  readonly #around: Surroundings;
+  #service: Process | undefined;
+  /** Until the host has been ready once, a start repeats them. */
+  #firstFlags: readonly string[] = [];
+
+  constructor(machine: Machine, role: "server" | "agent", around: Surroundings) {
+    this.machine = machine;
+    this.role = role;
+    this.#around = around;
+  }
+
+  get name(): string {
+    return this.machine.name;
+  }
+
+  get url(): string {
+    return `https://${this.machine.address}:${apiPort}`;
+  }
+
+  get isRunning(): boolean {
+    return this.#service !== undefined && this.#service.exitCode === undefined;
+  }
+
+  get isReady(): boolean {
+    return this.isRunning && this.output.includes(" is ready");
+  }
+
+  /** Of the service's latest start. */
+  get output(): string {
+    return this.#service?.output ?? "";
+  }
+
+  /** Does nothing if the service runs. */
+  launch(...flags: string[]): void {
+    if (this.isRunning) return;
+    if (flags.length > 0 || this.output.includes(" is ready")) this.#firstFlags = flags;
+    this.#service = this.machine.launch([this.role, ...this.#firstFlags]);
+    this.#around.say(`${this.name}$ triarch ${[this.role, ...this.#firstFlags].join(" ")} &`);
+  }
+
+  async start(...flags: string[]): Promise<void> {
+    this.launch(...flags);
+    const failure = (): string => `${this.name} is not ready: ${lastLines(this.output)}`;
+    await this.#around.time.until(patienceSeconds, async () => expect(this.isReady || !this.isRunning, failure()));
+    expect(this.isReady, failure());
+  }
+
+  async stop(): Promise<void> {
+    if (this.#service === undefined || !this.isRunning) return;
+    this.#around.say(`${this.name} is stopped`);
+    this.#service.signal("SIGTERM");
+    await this.#awaitExit(this.#service, stopSecondsMax);
+  }
+
+  /** Runs `triarch ARGS`, and kills it after `seconds`. */
+  async attempt(args: readonly string[], seconds = commandSecondsMax): Promise<Process> {
+    const command = this.machine.launch(args);
+    await this.#awaitExit(command, seconds);
+    return command;
+  }
+
+  /** @returns its standard output. @throws Error unless it exits with 0 */
+  async query(...args: string[]): Promise<string> {
+    const { exitCode, stdout, output } = await this.attempt(args);
+    expect(
+      exitCode === 0,
+      `\`triarch ${args.join(" ")}\` exited with ${exitCode} on ${this.name}: ${lastLines(output)}`,
+    );
+    return stdout.trim();
+  }
+
+  /** Like `query`, for a command that belongs in the trace. */
+  triarch(...args: string[]): Promise<string> {
+    this.#around.say(`${this.name}$ triarch ${args.join(" ")}`);
+    return this.query(...args);
+  }
+
+  async status(): Promise<Status> {
+    const { stdout, output } = await this.attempt(["status", "-o", "json"]);
+    expect(stdout !== "", `${this.name} prints no status: ${lastLines(output)}`);
+    return JSON.parse(stdout) as Status;
+  }
+
+  async certificate(name: string): Promise<Certificate> {
+    const read = (extension: string): Promise<string> => this.machine.read(`data/pki/${name}.${extension}`);
+    return { certificatePem: await read("crt"), keyPem: await read("key") };
+  }
+
+  /** To this server's API, as its administrator. A failed connection has the status code 0. */
+  async request(method: Request["method"], path: string, body?: object): Promise<Response> {
+    try {
+      const credentials = { certificates: [await this.certificate("admin")] };
+      return await this.#around.world.request({
+        method,
+        url: this.url + path,
+        body,
+        credentials,
+        timeoutMs: requestTimeoutMs,
+      });
+    } catch (error) {
+      return { statusCode: 0, text: messageOf(error) };
+    }
+  }
+
+  /** @throws Error unless the request succeeds */
+  async api<T>(method: Request["method"], path: string, body?: object): Promise<T> {
+    const { statusCode, text } = await this.request(method, path, body);
+    expect(statusCode >= 200 && statusCode < 300, `${method} ${path} on ${this.name}: ${statusCode} ${text}`);
+    return JSON.parse(text) as T;
+  }
+
+  /** Creates the object unless it exists. */
+  async ensure(path: string, object: object): Promise<void> {
+    const { statusCode, text } = await this.request("POST", path, object);
+    expect(statusCode === 201 || statusCode === 409, `POST ${path} on ${this.name}: ${statusCode} ${text}`);
+  }
+
+  async #awaitExit(running: Process, seconds: number): Promise<void> {
+    const timer = this.#around.world.timers.after(seconds * 1000, () => running.signal("SIGKILL"));
+    await running.exited;
+    timer.cancel();
+  }
+}
+
+export function lastLines(output: string): string {
+  return output
+    .trim()
+    .split(/\s*\n\s*/)
+    .slice(-4)
+    .join(" / ");
+}

@@ -1,0 +1,35 @@
+import { deployShop } from "../workload/shop.ts";
+import { ledgerNamespace } from "../workload/write-log.ts";
+import { scheduleCommand } from "./backups.ts";
+import { poolsPath } from "./cloud.ts";
+import { patienceSeconds } from "./host.ts";
+import type { Site } from "./site.ts";
+
+/** Builds the topology. */
+export async function setUp(site: Site): Promise<void> {
+  const { world, topology, model } = site;
+  const first = await site.newHost("s", "server");
+  site.hosts.add(first);
+  // The longest accidents outlast `--server-replace-after`.
+  await first.start(
+    "--cluster-init",
+    `--virtual-ip=${world.virtualIp}`,
+    "--server-replace-after=30s",
+    ...site.serverFlags,
+  );
+  model.clusterId = (await first.status()).clusterId;
+  await Promise.all([site.join("server"), site.join("server"), site.join("agent")]);
+  if (topology.standby) await site.join("server", "--standby");
+
+  const provider = { type: "exec", name: "cloud", timeout: "20s" };
+  const spec = { size: model.poolSize, provider, replaceAfter: "30s", joinTimeout: "60s" };
+  const pool = { apiVersion: "triarch.dev/v1alpha1", kind: "NodePool", metadata: { name: "web" }, spec };
+  await site.time.until(patienceSeconds, async () => {
+    await first.ensure(poolsPath, pool);
+    await first.ensure("/api/v1/namespaces", { metadata: { name: ledgerNamespace } });
+    await deployShop(site);
+  });
+  if (topology.backups === "default") return;
+  model.policy = { ...model.policy, to: topology.backups };
+  await first.triarch(...(await scheduleCommand(site, first, model.policy)));
+}

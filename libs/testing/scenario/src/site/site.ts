@@ -1,0 +1,115 @@
+// The hosts that the operator has, and the model: what the cluster has acknowledged to them.
+import { assertDefined } from "@triarch/base";
+import type { Topology } from "../scenario.ts";
+import { Time } from "../time.ts";
+import { WriteLog, type Checkpoint } from "../workload/write-log.ts";
+import type { Credentials, Version, World } from "../world.ts";
+import { Host, type Surroundings } from "./host.ts";
+
+export interface Policy {
+  readonly to: Topology["backups"];
+  readonly keep: number;
+  readonly encrypted: boolean;
+}
+
+export interface Model {
+  clusterId: string;
+  version: Version;
+  policy: Policy;
+  poolSize: number;
+  readonly writes: WriteLog;
+  /** One for each round, the oldest first. */
+  readonly checkpoints: (Checkpoint & { readonly atMs: number; readonly poolSize: number })[];
+  readonly settings: Map<string, string>;
+  /** By a description of their holder. */
+  readonly revoked: Map<string, Credentials>;
+  /** The key files that the operator keeps off the servers. */
+  readonly keys: Map<"recovery" | "schedule", string>;
+}
+
+export class Site implements Surroundings {
+  readonly world: World;
+  readonly time: Time;
+  readonly topology: Topology;
+  readonly model: Model;
+  readonly say: (line: string) => void;
+  /** Those that should be in the cluster, without the pool's. */
+  readonly hosts = new Set<Host>();
+  /** Servers that were removed, and still have their disks. */
+  readonly removed = new Set<Host>();
+  /** Hosts in an accident, on which the operator begins no command. */
+  readonly impaired = new Set<Host>();
+  readonly #counts = new Map<string, number>();
+
+  constructor(world: World, topology: Topology, trace: (seconds: number, line: string) => void) {
+    this.world = world;
+    this.time = new Time(world);
+    this.topology = topology;
+    this.say = (line) => trace(this.time.seconds, line);
+    this.model = {
+      clusterId: "",
+      version: topology.version,
+      policy: { to: "default", keep: 24, encrypted: false },
+      poolSize: 1,
+      writes: new WriteLog(),
+      checkpoints: [],
+      settings: new Map(),
+      revoked: new Map(),
+      keys: new Map(),
+    };
+  }
+
+  get servers(): Host[] {
+    return [...this.hosts].filter(({ role }) => role === "server");
+  }
+
+  /** One on which to run a command. */
+  get server(): Host {
+    return assertDefined(
+      this.servers.find((server) => server.isReady && !this.impaired.has(server)) ?? this.servers[0],
+      "there is a server",
+    );
+  }
+
+  get agent(): Host {
+    return this.named("a1");
+  }
+
+  /** For the first start of a server. */
+  get serverFlags(): string[] {
+    return [
+      "--runtime=hollow",
+      `--providers-dir=${this.world.providersDir}`,
+      ...(this.topology.workers ? ["--worker"] : []),
+    ];
+  }
+
+  named(name: string | undefined): Host {
+    return assertDefined(
+      [...this.hosts].find((host) => host.name === name),
+      `there is a host ${name}`,
+    );
+  }
+
+  /** The prefix with its next number. */
+  newName(prefix: string): string {
+    const count = (this.#counts.get(prefix) ?? 0) + 1;
+    this.#counts.set(prefix, count);
+    return `${prefix}${count}`;
+  }
+
+  /** It is not among `hosts` yet. */
+  async newHost(prefix: string, role: Host["role"]): Promise<Host> {
+    return new Host(await this.world.addMachine(this.newName(prefix), this.model.version), role, this);
+  }
+
+  /** Joins a new machine. */
+  async join(role: Host["role"], ...flags: string[]): Promise<void> {
+    const token = await this.server.query("token", "create", "--role", role);
+    const host = await this.newHost(role.charAt(0), role);
+    await host.machine.write("token", token);
+    this.hosts.add(host);
+    const common = role === "server" ? this.serverFlags : ["--runtime=hollow"];
+    await host.start("--join", this.world.virtualIp, "--token-file=token", ...common, ...flags);
+  }
+}

@@ -1,0 +1,59 @@
+import type { Host } from "../site/host.ts";
+import { demand, expect } from "../violation.ts";
+import type { Certificate } from "../world.ts";
+import { command } from "./step-kind.ts";
+
+const rotations = {
+  ca: { args: ["certs", "rotate-ca"], read: (server: Host) => server.machine.read("data/pki/ca.key") },
+  secrets: { args: ["secrets-encryption", "rotate"], read: currentSecretsKey },
+  tokens: { args: ["certs", "rotate-service-account-key"], read: tokenHeader },
+};
+
+export const credentials = {
+  rotate: command({
+    choices: { keys: ["ca", "ca", "secrets", "tokens"] },
+    weight: 4,
+    async run({ keys }, { site, operate, isRepeated }) {
+      const { server } = site;
+      const { args, read } = rotations[keys];
+      const before = await read(server);
+      await operate(server, ...args, "--timeout=2m");
+      // A repeated command may only follow the end of the first one's rotation.
+      demand(isRepeated || (await read(server)) !== before, "status is true", `the rotation has not replaced the key`);
+    },
+  }),
+
+  revoke: command({
+    choices: {},
+    uses: ["revocations"],
+    weight: 2,
+    async run(_parameters, { site, operate }) {
+      const { server, world, model } = site;
+      // A repeated step revokes the first attempt's kubeconfig too, since it has the same user.
+      const user = `admin${model.checkpoints.length}`;
+      const kubeconfig = await server.triarch("kubeconfig", "--user", user, "--group=system:masters");
+      const holder = { certificates: [certificateIn(kubeconfig)] };
+      const serving = await world.portsServing(server.machine.address, holder, ["api"]);
+      await operate(server, "kubeconfig", "revoke", user);
+      expect(serving.length > 0, `the kubeconfig of ${user} never worked`);
+      model.revoked.set(`the kubeconfig of ${user}`, holder);
+    },
+  }),
+};
+
+function certificateIn(kubeconfig: string): Certificate {
+  const field = (name: string): string => atob(new RegExp(`client-${name}-data: (\\S+)`).exec(kubeconfig)?.[1] ?? "");
+  return { certificatePem: field("certificate"), keyPem: field("key") };
+}
+
+async function currentSecretsKey(server: Host): Promise<string> {
+  const output = await server.query("secrets-encryption", "status", "-o", "json");
+  return (JSON.parse(output) as { currentKey: string }).currentKey;
+}
+
+/** It has the id of the signing key. */
+async function tokenHeader(server: Host): Promise<string | undefined> {
+  const path = "/api/v1/namespaces/default/serviceaccounts/default/token";
+  const { status } = await server.api<{ status: { token: string } }>("POST", path, { spec: {} });
+  return status.token.split(".")[0];
+}

@@ -1,0 +1,21 @@
+import { accidents } from "./accidents.ts";
+import { administration } from "./administration.ts";
+import { credentials } from "./credentials.ts";
+import { membership } from "./membership.ts";
+import { misuse } from "./misuse.ts";
+import { restores } from "./restores.ts";
+import type { StepKind } from "./step-kind.ts";
+
+export const stepKinds: ReadonlyMap<string, StepKind> = new Map(
+  Object.entries({ ...accidents, ...administration, ...credentials, ...membership, ...misuse, ...restores }),
+);
+
+export function kindOf(name: string): StepKind {
+  const kind = stepKinds.get(name);
+  if (kind === undefined) throw new Error(`"${name}" is no step; use ${[...stepKinds.keys()].join(", ")}`);
+  return kind;
+}
+
+export function conflict(first: string, second: string): boolean {
+  return first === second || kindOf(first).uses.some((resource) => kindOf(second).uses.includes(resource));
+}

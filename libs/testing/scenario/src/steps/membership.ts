@@ -1,0 +1,66 @@
+import type { Host } from "../site/host.ts";
+import type { Site } from "../site/site.ts";
+import { command, serverRoles } from "./step-kind.ts";
+
+const serversMax = 4;
+const serversMin = 2;
+const secretOf = ({ name }: Host): string => `the host secret of ${name}`;
+
+export const membership = {
+  join: command({
+    choices: { as: ["voter", "standby"] },
+    uses: ["members"],
+    weight: 2,
+    async run({ as }, { site, isRepeated }) {
+      if (site.removed.size > 0) return bringBack(site);
+      // The operator has finished the first attempt's join.
+      if (isRepeated || site.servers.length >= serversMax) return site.say("skipped: there are enough servers");
+      await site.join("server", ...(as === "standby" ? ["--standby"] : []));
+    },
+  }),
+
+  remove: command({
+    choices: { host: serverRoles, through: ["supervisor", "etcd"] },
+    uses: ["members"],
+    weight: 3,
+    async run({ host, through }, { site, roles, operate }) {
+      const target = roles[host];
+      const { name } = target;
+      const others = site.servers.filter((server) => server !== target);
+      const server = others.find(({ isReady }) => isReady);
+      if (server === undefined || others.length < serversMin) return site.say("skipped: too few servers");
+      const { members } = await server.status();
+      if (members.every((member) => member.name === name || member.role === "learner"))
+        return site.say("skipped: it is the only voter");
+      const certificates = await Promise.all(
+        ["admin", "etcd-client", `${name}-peer`].map((file) => target.certificate(file)),
+      );
+      const secret = await target.machine.read("data/pki/host.secret").catch(() => undefined);
+      await operate(server, "member", "remove", name, ...(through === "etcd" ? etcdFlags(server) : []));
+      site.hosts.delete(target);
+      site.removed.add(target);
+      site.model.revoked.set(`the certificates of ${name} in ${site.newName("removal ")}`, { certificates });
+      if (secret !== undefined) site.model.revoked.set(secretOf(target), { host: { name, secret } });
+      await target.stop();
+    },
+  }),
+};
+
+/** Starts the removed servers. The operator then does what they print. */
+export function bringBack(site: Site): void {
+  for (const host of site.removed) {
+    site.model.revoked.delete(secretOf(host));
+    site.hosts.add(host);
+    host.launch();
+  }
+  site.removed.clear();
+}
+
+function etcdFlags({ machine }: Host): string[] {
+  return [
+    `--endpoints=https://${machine.address}:2379`,
+    "--cacert=data/pki/etcd-ca.crt",
+    "--cert=data/pki/etcd-client.crt",
+    "--key=data/pki/etcd-client.key",
+  ];
+}

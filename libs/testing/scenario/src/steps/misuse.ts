@@ -1,0 +1,88 @@
+// Promises 10 and 11. That nothing has changed or stalled is checked after the round, like any other.
+import { lastLines } from "../site/host.ts";
+import { demand, expect } from "../violation.ts";
+import { ledgerPath } from "../workload/write-log.ts";
+import type { Credentials, Request, Response } from "../world.ts";
+import { command } from "./step-kind.ts";
+
+const mistakes = {
+  setting: "config set timing soon",
+  "fixed-setting": "config set port 1",
+  retention: "snapshot schedule --keep=-1",
+  recipient: "snapshot schedule --recipient=age1nonsense",
+  member: "member remove unknown",
+  user: "kubeconfig revoke unknown",
+  backup: "snapshot restore data/host.json",
+  "second-cluster": "server --cluster-init --rejoin",
+};
+const tenantPath = "/api/v1/namespaces/tenant";
+const largeObjects = 10;
+const forbidden: readonly (readonly [Request["method"], string, object?])[] = [
+  ["GET", `${ledgerPath}/secrets`],
+  ["PATCH", "/apis/triarch.dev/v1alpha1/clusters/default", { spec: { backup: null } }],
+  ["DELETE", "/apis/triarch.dev/v1alpha1/nodepools/web"],
+  ["DELETE", "/api/v1/nodes/a1"],
+  ["POST", "/api/v1/namespaces/kube-system/serviceaccounts/default/token", { spec: {} }],
+];
+
+export const misuse = {
+  mistake: command({
+    choices: { in: Object.keys(mistakes) as (keyof typeof mistakes)[] },
+    async run(parameters, { site }) {
+      const line = mistakes[parameters.in];
+      const { exitCode = 0, output } = await site.server.attempt(line.split(" "));
+      expect(exitCode < 128, "the command was killed");
+      const isClear = exitCode !== 0 && /^error: /m.test(output) && !/^\s+at /m.test(output);
+      demand(isClear, "input", `\`triarch ${line}\` exited with ${exitCode}: ${lastLines(output)}`);
+    },
+  }),
+
+  tenant: command({
+    choices: {},
+    async run(_parameters, { site }) {
+      const { server, world } = site;
+      const metadata = { name: "tenant" };
+      await server.ensure("/api/v1/namespaces", { metadata });
+      await server.ensure(`${tenantPath}/serviceaccounts`, { metadata });
+      await server.ensure("/apis/rbac.authorization.k8s.io/v1/namespaces/tenant/rolebindings", {
+        metadata,
+        roleRef: { apiGroup: "rbac.authorization.k8s.io", kind: "ClusterRole", name: "edit" },
+        subjects: [{ kind: "ServiceAccount", name: "tenant", namespace: "tenant" }],
+      });
+      const tokenPath = `${tenantPath}/serviceaccounts/tenant/token`;
+      const { status: tenant } = await server.api<{ status: { token: string } }>("POST", tokenPath, { spec: {} });
+      const send = (
+        credentials: Credentials,
+        method: Request["method"],
+        path: string,
+        body?: object,
+      ): Promise<Response> => world.request({ method, url: server.url + path, body, credentials, timeoutMs: 30_000 });
+
+      const configMaps = `${tenantPath}/configmaps`;
+      await site.time.until(10, async () =>
+        expect((await send(tenant, "GET", configMaps)).statusCode === 200, "the tenant has no access"),
+      );
+      for (let i = 0; i < largeObjects; i++)
+        await send(tenant, "POST", configMaps, {
+          metadata: { name: `large${i}` },
+          data: { text: "x".repeat(500_000) },
+        });
+      await Promise.all(Array.from({ length: largeObjects }, () => send(tenant, "GET", configMaps)));
+
+      for (const credentials of [tenant, {}]) {
+        for (const [method, path, body] of forbidden) {
+          const { statusCode } = await send(credentials, method, path, body);
+          demand(statusCode >= 400, "tenants", `${method} ${path} was allowed`);
+          expect(statusCode === 401 || statusCode === 403, `${method} ${path}: ${statusCode}`);
+        }
+      }
+      const ports = await world.portsServing(server.machine.address, tenant, [
+        "etcd",
+        "peers",
+        "supervisor",
+        "metrics",
+      ]);
+      demand(ports.length === 0, "tenants", `a tenant's token is accepted by ${ports.join(", ")}`);
+    },
+  }),
+};

@@ -1,0 +1,151 @@
+// The procedures of the recovery runbook.
+import { withCopy } from "../checks/copy.ts";
+import { fetchBackups, readClaim } from "../site/backups.ts";
+import { patienceSeconds } from "../site/host.ts";
+import type { Model, Site } from "../site/site.ts";
+import type { Claim } from "../site/status.ts";
+import { expect } from "../violation.ts";
+import { shopPath } from "../workload/shop.ts";
+import { command, serverRoles, type Context } from "./step-kind.ts";
+
+/** The manual's 2 s, with a margin for a busy machine. */
+const lagSecondsMax = 5;
+const wholeCluster = ["machines", "members", "backups", "objects"] as const;
+
+export const restores = {
+  restore: command({
+    choices: { host: serverRoles, to: ["latest", "last-round", "oldest"] },
+    uses: wholeCluster,
+    weight: 3,
+    async run({ host, to }, context) {
+      const { site, roles, operate } = context;
+      const claim = await awaitClaim(site);
+      const checkpoint = to === "latest" ? undefined : checkpointsIn(site, claim).at(to === "oldest" ? 0 : -1);
+      await duringOutage(
+        context,
+        () => Promise.all(site.servers.map((server) => server.stop())),
+        async () => {
+          const source = await fetchBackups(site, roles[host], claim);
+          await operate(roles[host], "snapshot", "restore", ...source, checkpoint ? timeFlag(checkpoint) : "--latest");
+          if (checkpoint !== undefined) {
+            site.model.writes.resetTo(checkpoint);
+            site.model.poolSize = checkpoint.poolSize;
+          }
+          await roles[host].start();
+        },
+      );
+      for (const server of site.servers) server.launch();
+    },
+  }),
+
+  recover: command({
+    choices: { host: ["leader", "follower"], others: ["power-cut", "partition"] },
+    uses: wholeCluster,
+    weight: 2,
+    async run({ host, others }, context) {
+      const { site, roles, operate } = context;
+      const survivor = roles[host];
+      const { members } = await survivor.status();
+      if (members.filter(({ role }) => role !== "learner").length < 2) return site.say("skipped: there is one voter");
+      const lost = site.servers.filter((server) => server !== survivor);
+      const faults = Promise.all(lost.map(({ machine }) => machine.inject({ kind: others })));
+      await duringOutage(
+        context,
+        () => faults,
+        async () => {
+          await survivor.stop();
+          await operate(survivor, "recover", "--yes");
+          await survivor.start();
+        },
+      );
+      // Until they learn of the recovery, the others may acknowledge writes that are lost. The runbook says so.
+      if (others === "partition") await context.writer.stop();
+      for (const undo of await faults) await undo();
+      for (const server of lost) server.launch();
+    },
+  }),
+
+  rebuild: command({
+    choices: {},
+    uses: [...wholeCluster, "revocations"],
+    weight: 2,
+    async run(_parameters, context) {
+      const { site, operate } = context;
+      const claim = await awaitClaim(site);
+      const lost = [...site.servers, ...site.removed];
+      await duringOutage(
+        context,
+        () => Promise.all(lost.map(({ machine }) => machine.inject({ kind: "power-cut" }))),
+        async () => {
+          const first = await site.newHost("s", "server");
+          const source = await fetchBackups(site, first, claim);
+          site.hosts.add(first);
+          site.removed.clear();
+          for (const host of lost) site.hosts.delete(host);
+          for (const host of lost) await host.machine.destroy();
+          const identity = [`--name=${first.name}`, `--advertise-address=${first.machine.address}`];
+          await operate(first, "snapshot", "restore", ...source, "--latest", ...identity);
+          await first.start(...site.serverFlags);
+          await site.agent.stop();
+          site.agent.launch("--join", first.url);
+          await Promise.all([site.join("server"), site.join("server")]);
+        },
+      );
+    },
+  }),
+
+  "restore-namespace": command({
+    choices: {},
+    uses: ["backups", "objects"],
+    weight: 2,
+    async run(_parameters, { site, operate, isRepeated }) {
+      const claim = await awaitClaim(site);
+      const checkpoint = (isRepeated ? site.model.checkpoints : checkpointsIn(site, claim)).at(-1);
+      if (checkpoint === undefined) return site.say("skipped: the backups begin after the last round");
+      const { server } = site;
+      if (!isRepeated) await server.api("DELETE", shopPath);
+      await site.time.until(patienceSeconds, async () => {
+        const { statusCode, text } = await server.request("GET", shopPath);
+        expect(
+          statusCode === 404 || (statusCode === 200 && !text.includes("Terminating")),
+          "the namespace is not gone",
+        );
+      });
+      const source = await fetchBackups(site, server, claim);
+      await operate(server, "snapshot", "restore", ...source, timeFlag(checkpoint), "--namespace=shop");
+    },
+  }),
+
+  copy: command({
+    choices: { seconds: [5, 45] },
+    uses: ["backups"],
+    run: async ({ seconds }, { site }) => withCopy(site, await awaitClaim(site), () => site.time.sleep(seconds)),
+  }),
+};
+
+/** The disaster meets writes in flight. There is no healthy cluster on which to repeat a procedure that fails. */
+async function duringOutage(
+  { site, writer, allowOutage }: Context,
+  disaster: () => Promise<unknown>,
+  procedure: () => Promise<void>,
+): Promise<void> {
+  allowOutage();
+  const safeUntil = site.time.seconds - lagSecondsMax;
+  await disaster();
+  await writer.stop();
+  site.model.writes.doubtAfter(safeUntil);
+  await site.time.within(0, "no dead end", procedure);
+  writer.start();
+}
+
+function awaitClaim(site: Site): Promise<Claim> {
+  return site.time.until(60, () => readClaim(site));
+}
+
+function checkpointsIn({ model }: Site, { sinceMs }: Claim): Model["checkpoints"] {
+  return model.checkpoints.filter(({ atMs }) => atMs >= sinceMs);
+}
+
+function timeFlag({ atMs }: { readonly atMs: number }): string {
+  return `--to-time=${new Date(atMs).toISOString()}`;
+}

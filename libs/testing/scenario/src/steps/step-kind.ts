@@ -1,0 +1,58 @@
+import type { Choices, Chosen } from "../choices.ts";
+import type { Cloud } from "../site/cloud.ts";
+import type { Host } from "../site/host.ts";
+import type { Site } from "../site/site.ts";
+import type { Writer } from "../workload/writer.ts";
+
+/** Steps name hosts by the roles that they have when the round begins, so any step can follow any other. */
+export type Role = "leader" | "follower" | "holder" | "agent";
+export const serverRoles = ["leader", "follower", "holder"] as const;
+export const hostRoles = [...serverRoles, "agent"] as const;
+
+/** Two steps that use the same thing do not overlap, since the model could not tell their outcome. */
+export type Resource = "machines" | "members" | "backups" | "revocations" | "objects";
+
+export interface Context {
+  readonly site: Site;
+  readonly cloud: Cloud;
+  readonly writer: Writer;
+  readonly roles: Readonly<Record<Role, Host>>;
+  /** Runs the step's main command. If the step has `interrupt`, the command is first run and killed after so many seconds. */
+  readonly operate: (host: Host, ...args: string[]) => Promise<string>;
+  /** The step has failed before. */
+  readonly isRepeated: boolean;
+  /** The writes of this round may pause for any time. */
+  readonly allowOutage: () => void;
+}
+
+interface Definition<Table extends Choices> {
+  readonly choices: Table;
+  readonly uses?: readonly Resource[];
+  /** How often it is generated. Default: 1. */
+  readonly weight?: number;
+  run(parameters: Chosen<Table>, context: Context): Promise<void>;
+}
+
+export interface StepKind extends Required<Definition<Choices>> {
+  readonly isAccident: boolean;
+}
+
+/** Seconds into the round. */
+const after = [0, 0, 2, 5, 12];
+const interrupt = [0, 0, 0, 0, 1, 2, 6];
+
+/** If `run` throws beside another step, it is repeated on the healthy cluster, and must then succeed. */
+export function command<const Table extends Choices>(definition: Definition<Table>): StepKind {
+  return {
+    uses: [],
+    weight: 1,
+    ...definition,
+    isAccident: false,
+    choices: { ...definition.choices, after, interrupt },
+  };
+}
+
+/** `run` ends the accident before it returns. */
+export function accident<const Table extends Choices>(definition: Definition<Table>): StepKind {
+  return { uses: [], weight: 1, ...definition, isAccident: true, choices: { ...definition.choices, after } };
+}

@@ -1,0 +1,106 @@
+// What a scenario needs from its surroundings. A world knows nothing of clusters: it has machines, a network, a bucket and
+// a cloud provider, and it can break them.
+import type { Clock, Timers } from "@triarch/base";
+
+export interface World {
+  readonly clock: Clock;
+  readonly timers: Timers;
+  /** The same absolute path on every machine. Commands run in it, and a machine's relative paths begin there. */
+  readonly home: string;
+  /** Unused, and in the machines' subnet. */
+  readonly virtualIp: string;
+  /** The value of `--providers-dir`. Its provider is named `cloud`. */
+  readonly providersDir: string;
+  readonly bucket: Bucket;
+  /** The machine has a new address, and empty disks at `data` and `backup`. */
+  addMachine(name: string, version: Version): Promise<Machine>;
+  serveProvider(respond: (call: ProviderCall) => Promise<string>): void;
+  /** From a client that no accident affects. The server is not verified. @throws Error if there is no response */
+  request(request: Request): Promise<Response>;
+  /** Those of `ports` that accept the credentials. @throws Error if one is closed */
+  portsServing(address: string, credentials: Credentials, ports: readonly Port[]): Promise<readonly Port[]>;
+}
+
+/** The last release, this checkout, and this checkout under the following version number. */
+export type Version = "released" | "current" | "next";
+
+export type Undo = () => Promise<void>;
+
+export type Fault =
+  /** Its processes die, and it leaves the network. It returns with only its own address. */
+  | { readonly kind: "power-cut" }
+  | { readonly kind: "hang" }
+  | { readonly kind: "partition" }
+  | { readonly kind: "full-disk" }
+  | { readonly kind: "unmounted-disk" }
+  /** For processes that start from now on. */
+  | { readonly kind: "wrong-clock"; readonly offsetSeconds: number };
+
+export interface Machine {
+  readonly name: string;
+  readonly address: string;
+  /** Starts `triarch ARGS`, with `data` as its data directory. */
+  launch(args: readonly string[]): Process;
+  killAll(): Promise<void>;
+  inject(fault: Fault): Promise<Undo>;
+  /** As a package manager does; it restarts nothing. */
+  install(version: Version): Promise<void>;
+  addresses(): Promise<readonly string[]>;
+  read(path: string): Promise<string>;
+  write(path: string, content: string): Promise<void>;
+  remove(path: string): Promise<void>;
+  /** Copies a folder as it is at one moment. */
+  copyTo(path: string, other: Machine, target: string): Promise<void>;
+  destroy(): Promise<void>;
+}
+
+export interface Process {
+  /** Undefined while it runs. */
+  readonly exitCode: number | undefined;
+  readonly exited: Promise<void>;
+  readonly stdout: string;
+  /** Both streams. */
+  readonly output: string;
+  signal(name: "SIGTERM" | "SIGKILL"): void;
+}
+
+export interface Bucket {
+  readonly url: string;
+  /** The endpoint and the credentials, for any machine. */
+  readonly flags: readonly string[];
+  interrupt(): Undo;
+}
+
+export interface ProviderCall {
+  readonly verb: string;
+  readonly machine: string;
+  readonly clusterId: string;
+  readonly input: string;
+}
+
+export interface Certificate {
+  readonly certificatePem: string;
+  readonly keyPem: string;
+}
+
+export interface Credentials {
+  readonly certificates?: readonly Certificate[];
+  readonly token?: string;
+  readonly host?: { readonly name: string; readonly secret: string };
+}
+
+export type Port = "api" | "etcd" | "peers" | "kubelet" | "supervisor" | "metrics";
+
+export interface Request {
+  readonly method: "GET" | "POST" | "PATCH" | "DELETE";
+  readonly url: string;
+  /** JSON; a merge patch for PATCH. */
+  readonly body?: object | undefined;
+  readonly credentials: Credentials;
+  readonly timeoutMs: number;
+}
+
+export interface Response {
+  readonly statusCode: number;
+  readonly text: string;
+}

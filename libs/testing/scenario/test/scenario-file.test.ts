@@ -1,0 +1,36 @@
+import t from "tap";
+import { formatScenario, generateScenario, parseScenarioFile } from "../src/index.ts";
+import { conflict, stepKinds } from "../src/steps/kinds.ts";
+
+const scenarios = Array.from({ length: 2_000 }, (_, seed) => generateScenario(seed, 5));
+
+t.test("a seed gives the same scenario, also from its file and with more rounds", async (t) => {
+  for (const [seed, scenario] of scenarios.slice(0, 100).entries()) {
+    t.strictSame(parseScenarioFile(formatScenario(scenario)), scenario);
+    t.strictSame(generateScenario(seed, 8).rounds.slice(0, 5), scenario.rounds);
+  }
+});
+
+t.test("any two kinds of steps overlap in some seed, unless they conflict", async (t) => {
+  const rounds = scenarios.flatMap(({ rounds }) => rounds);
+  const met = new Set(rounds.flatMap((steps) => steps.flatMap((a) => steps.map((b) => a !== b && `${a.kind} ${b.kind}`))));
+  const names = [...stepKinds.keys()];
+  for (const name of names) t.same(names.filter((other) => met.has(`${name} ${other}`) === conflict(name, other)), [], name);
+});
+
+t.test("a file may have comments, CRLF and omitted parameters", async (t) => {
+  const scenario = parseScenarioFile("# why\r\ncluster\tstandby=true \r\n\r\nkill seconds=45&revoke # both\r\n");
+  t.equal(
+    formatScenario(scenario),
+    "cluster version=current standby=true workers=false backups=default\n" +
+      "kill host=leader seconds=45 after=0 & revoke after=0 interrupt=0\n",
+  );
+});
+
+t.test("an error names the line and the remedy", async (t) => {
+  t.throws(() => parseScenarioFile(""), /begin with a line "cluster"/);
+  t.throws(() => parseScenarioFile("cluster\n\nexplode"), /line 3: "explode" is no step; use hang,/);
+  t.throws(() => parseScenarioFile("cluster\nkill constructor=1"), /line 2: .* use host, seconds, after/);
+  t.throws(() => parseScenarioFile("cluster\nkill seconds=6"), /use 5, 15, 45/);
+  t.throws(() => parseScenarioFile("cluster\nkill & hang"), /hang cannot overlap kill/);
+});
