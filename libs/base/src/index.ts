@@ -25,6 +25,8 @@ export { decodeText } from "./decode-text.ts";
 export { parseDurationMs, parseGoDurationNanos } from "./duration.ts";
 export { flatText } from "./flat-text.ts";
 export { messageOf } from "./message-of.ts";
+export { retry } from "./retry.ts";
+export type { RetryPolicy } from "./retry.ts";
 export { seededRng } from "./rng.ts";
 export type { Rng } from "./rng.ts";
 export { parseScenario } from "./scenario.ts";

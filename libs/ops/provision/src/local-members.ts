@@ -47,8 +47,7 @@ export async function removeLocalMember(
   const { access, progress } = cluster;
   const supervisor = await requireSupervisor(cluster.paths);
   const member = memberOf(cluster, await access.view(), name);
-  if (member !== undefined)
-    await progress.step(`Removing ${name}`, () => access.request((client) => client.memberRemove(member.id)));
+  if (member !== undefined) await progress.step(`Removing ${name}`, () => access.remove(member.id));
   await progress.step("Stopping its processes", () => supervisor.call("remove-master", { name, deleteData }));
 }
 

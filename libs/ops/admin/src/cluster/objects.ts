@@ -1,5 +1,5 @@
 // The Cluster and Host objects. A cluster of 0.2.0 has neither.
-import { ApiError, type KubeClient, type KubeObject, type ResourceRef } from "@triarch/client";
+import { ApiError, TransportError, type KubeClient, type KubeObject, type ResourceRef } from "@triarch/client";
 import { clusterName, objectsGroup, type ClusterObject, type HostStatus } from "@triarch/host";
 import type { RolloutStatus } from "@triarch/host-plan";
 
@@ -26,4 +26,11 @@ export function ignoreNotFound(error: unknown): undefined {
 
 export function isRollingOut(rollout: RolloutStatus | undefined): boolean {
   return rollout?.phase === "Progressing" || rollout?.phase === "RollingBack";
+}
+
+export function isTransient(error: unknown): boolean {
+  return (
+    error instanceof TransportError ||
+    (error instanceof ApiError && (error.code >= 500 || error.code === 409 || error.code === 429))
+  );
 }

@@ -1,11 +1,11 @@
 // Reads and writes the Cluster object while servers restart.
 import { setTimeout as delay } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
-import { ApiError, TransportError, type KubeClient } from "@triarch/client";
+import type { KubeClient } from "@triarch/client";
 import type { ClusterObject } from "@triarch/host";
 import type { RolloutStatus, SharedSettings } from "@triarch/host-plan";
 import { durationText, messageOf, OperationError } from "@triarch/operation";
-import { clustersRef, readClusterObject } from "../cluster/objects.ts";
+import { clustersRef, isTransient, readClusterObject } from "../cluster/objects.ts";
 
 export interface SettingsState {
   readonly object: ClusterObject;
@@ -89,11 +89,4 @@ function noProgress({ message }: RolloutStatus, timeoutMs: number): OperationErr
   return new OperationError("timeout", `no progress in ${durationText(timeoutMs)}${message && `: ${message}`}`, {
     remedy: "the change stays requested; `triarch status` names what it waits for",
   });
-}
-
-export function isTransient(error: unknown): boolean {
-  return (
-    error instanceof TransportError ||
-    (error instanceof ApiError && (error.code >= 500 || error.code === 409 || error.code === 429))
-  );
 }

@@ -6,8 +6,7 @@ import type { ClusterConnection } from "@triarch/data-dir";
 import type { ClusterObject } from "@triarch/host";
 import { lifecycleProgress, type LifecycleProgress } from "@triarch/host-plan";
 import { messageOf, OperationError } from "@triarch/operation";
-import { clustersRef, readClusterObject } from "../cluster/objects.ts";
-import { isTransient } from "../config/settings-object.ts";
+import { clustersRef, isTransient, readClusterObject } from "../cluster/objects.ts";
 
 export interface LifecycleState extends LifecycleProgress {
   readonly object: ClusterObject;

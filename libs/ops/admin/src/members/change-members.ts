@@ -54,10 +54,10 @@ export async function removeMember(nameOrId: string, options: MemberChangeOption
   } else {
     const access = await MemberAccess.open(options);
     const { id } = findMember(await access.view(), nameOrId);
-    await access.request((client) => client.memberRemove(id));
+    await access.remove(id);
   }
   // The endpoints are read again, without the removed master.
-  return (await MemberAccess.open(options)).view();
+  return (await MemberAccess.open(options)).viewAfterChange();
 }
 
 /** Replaces a master of a local cluster with an empty one. */

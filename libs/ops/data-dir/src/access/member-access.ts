@@ -1,7 +1,8 @@
 // Reads and changes the store's membership through the etcd ports.
 import { readFile } from "node:fs/promises";
+import { retry, type RetryPolicy } from "@triarch/base";
 import { connectEtcd, GrpcError, grpcCodes, type EtcdClient, type EtcdClientOptions } from "@triarch/etcd-grpc";
-import { messageOf, OperationError, type FailureCode } from "@triarch/operation";
+import { hasFailed, messageOf, OperationError, type FailureCode } from "@triarch/operation";
 import { openCluster, type ClusterConnection, type ClusterTarget } from "./admin-access.ts";
 
 export interface AccessOptions extends ClusterTarget {
@@ -31,6 +32,12 @@ export interface ClusterView {
 const statusTimeoutMs = 2_000;
 /** A membership change may wait for a leader and for the previous change. */
 const changeTimeoutMs = 20_000;
+/** The removal of the leader is followed by an election. */
+const throughElection: RetryPolicy = {
+  attemptsMax: 8,
+  pauseMs: 250,
+  isTransient: (error) => hasFailed(error, "unavailable") || hasFailed(error, "noQuorum"),
+};
 
 export class MemberAccess {
   readonly #endpoints: readonly string[];
@@ -84,6 +91,22 @@ export class MemberAccess {
         return { id, name, role, peerUrls, clientUrls, lag };
       }),
     };
+  }
+
+  /** Like `view`, but it waits for a removed member to stop responding and for a new leader. */
+  viewAfterChange(): Promise<ClusterView> {
+    return retry(() => this.view(), throughElection);
+  }
+
+  /** The response can be lost with the member, and then the member list decides. */
+  async remove(id: bigint): Promise<void> {
+    try {
+      await this.request((client) => client.memberRemove(id));
+    } catch (error) {
+      if (!hasFailed(error, "unavailable")) throw error;
+      const view = await this.viewAfterChange().catch(() => undefined);
+      if (view === undefined || view.members.some((member) => member.id === id)) throw error;
+    }
   }
 
   /**
