@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import { Etcd3, type IWatchResponse } from "etcd3";
 import t from "tap";
+import { messageOf, retry } from "@triarch/base";
 import { startEtcdCluster } from "./etcd-cluster.ts";
 import { eventsOf, until } from "./etcd3-suite.ts";
 
@@ -42,7 +43,10 @@ t.test("a watch resumes on another member with each event once; calls and leases
   }
   await until(watcher, () => seen.length >= expected.length);
   t.strictSame(seen, expected);
-  t.match(await lease.keepaliveOnce(), { TTL: "30" });
+  // etcd3 picks a member at random until it has failed three times, and does not retry a stream elsewhere.
+  const isTransient = (error: unknown) =>
+    new RegExp(`ECONNREFUSED \\S+:${new URL(serving.url).port}\\b`).test(messageOf(error));
+  t.match(await retry(() => lease.keepaliveOnce(), { attemptsMax: 20, pauseMs: 0, isTransient }), { TTL: "30" });
   t.equal(await client.get("kept").string(), "1");
   await watcher.cancel();
   await lease.revoke();
