@@ -12,6 +12,8 @@ const noReport: Report = { leader: 0, term: 0, count: 0 };
 class Member {
   readonly config: MemberConfig;
   report: Report = noReport;
+  /** Kept apart, because the next report may follow at once. */
+  #items: readonly string[] | undefined;
   #child: ChildProcess | undefined;
 
   constructor(config: MemberConfig) {
@@ -21,7 +23,10 @@ class Member {
   start(): void {
     this.report = noReport;
     const child = fork(join(import.meta.dirname, "member-process.ts"), [JSON.stringify(this.config)]);
-    child.on("message", (report: Report) => (this.report = report));
+    child.on("message", (report: Report) => {
+      this.report = report;
+      this.#items ??= report.items;
+    });
     this.#child = child;
   }
 
@@ -30,11 +35,10 @@ class Member {
   }
 
   async items(): Promise<readonly string[]> {
-    const { items: _old, ...report } = this.report;
-    this.report = report; // otherwise the previous report would satisfy the wait
+    this.#items = undefined;
     this.order({ list: true });
-    await until("the list", () => this.report.items !== undefined);
-    return this.report.items ?? [];
+    await until("the list", () => this.#items !== undefined);
+    return this.#items ?? [];
   }
 
   async kill(): Promise<void> {
