@@ -18,6 +18,12 @@ interface Exchange {
 
 const post = (path: string, body: unknown = {}, as = ""): Exchange => ({ path: `/v3/${path}`, body, as });
 
+/**
+ * etcd 3.4 never responds to a membership change that follows another too closely. This request goes through its log, and
+ * so separates them.
+ */
+const throughLog = post("lease/revoke", { ID: "404" });
+
 const exchanges: readonly Exchange[] = [
   post("kv/range"),
   post("kv/put", { key, value: key, lease: "404" }),
@@ -44,7 +50,9 @@ const exchanges: readonly Exchange[] = [
   post("cluster/member/list"),
   post("cluster/member/add", { peerURLs: ["nonsense"] }),
   post("cluster/member/remove", { ID: "404" }),
+  throughLog,
   post("cluster/member/update", { ID: "404", peerURLs: ["http://127.0.0.1:1"] }),
+  throughLog,
   post("cluster/member/promote", { ID: "404" }),
   post("maintenance/status"),
   post("maintenance/alarm"),
