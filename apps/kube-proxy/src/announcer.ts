@@ -1,8 +1,8 @@
 // Holds the load balancer addresses that this node is elected for, so that the kernel responds to ARP and NDP for them.
 // Two holders at once do no harm, because every node has the Service's rules.
 import { get } from "node:http";
+import { announceAddress, AnnounceError } from "@triarch/announcer";
 import { connectedLink, linkWithAddress, listLinks, type Link } from "@triarch/cni";
-import { tryCommand } from "@triarch/machine";
 import { familyOf, hostCidr } from "@triarch/service-rules";
 import { heldAddresses, holdAddresses, releaseAddress, type OwnAddress } from "./addresses.ts";
 import { candidacies, type Candidacy } from "./announcer-election.ts";
@@ -15,7 +15,7 @@ const probeFailuresMax = 3;
 /** The kernel removes an address that a dead process no longer renews. */
 const lifetimeSeconds = 15;
 const renewPeriodMs = 4000;
-/** Gratuitous ARP is repeated at each renewal for as long as the former holder may still respond. */
+/** An announcement is repeated at each renewal for as long as the former holder may still respond. */
 const advertiseForMs = 20_000;
 
 export class Announcer {
@@ -28,6 +28,8 @@ export class Announcer {
   /** Addresses that the host has by its own configuration, which must never be given a lifetime or removed. */
   #configuredIps = new Set<string>();
   #renewedAtMs = -Infinity;
+  /** A failure that repeats is logged once. */
+  readonly #problemsByDevice = new Map<string, string>();
 
   constructor(context: ProxyContext) {
     this.#context = context;
@@ -56,11 +58,7 @@ export class Announcer {
     } else if (!renew) return;
     await holdAddresses([...this.#held.values()], lifetimeSeconds);
     this.#renewedAtMs = nowMs;
-    await Promise.all(
-      [...this.#held.values()]
-        .filter(({ sinceMs }) => nowMs - sinceMs < advertiseForMs)
-        .map((address) => this.#advertise(address)),
-    );
+    for (const address of this.#held.values()) if (nowMs - address.sinceMs < advertiseForMs) this.#advertise(address);
   }
 
   async #readLinks(): Promise<void> {
@@ -96,15 +94,20 @@ export class Announcer {
     }
   }
 
-  async #advertise({ ip, device }: OwnAddress): Promise<void> {
-    if (familyOf(ip) === "IPv6") return;
-    const args = ["-U", "-c", "1", "-w", "1", "-I", device, ip];
-    if ((await tryCommand("busybox", ["arping", ...args])).exitCode === 0) return;
-    if ((await tryCommand("arping", args)).exitCode !== 127) return;
-    this.#context.component.logger.warn(
-      { ip },
-      "cannot send gratuitous ARP, so failover is slow: install busybox or arping",
-    );
+  /** After a failure the address is still held, and neighbors follow when their cache entries expire. */
+  #advertise({ ip, device }: OwnAddress): void {
+    const mac = this.#links.find(({ name }) => name === device)?.mac;
+    if (mac === undefined) return;
+    try {
+      announceAddress({ address: ip, device, mac });
+      this.#problemsByDevice.delete(device);
+    } catch (error) {
+      if (!(error instanceof AnnounceError)) throw error;
+      if (this.#problemsByDevice.get(device) === error.message) return;
+      this.#problemsByDevice.set(device, error.message);
+      const fields = { ip, code: error.failure.code, error: error.message };
+      this.#context.component.logger.error(fields, "failed to announce a load balancer address");
+    }
   }
 }
 

@@ -7,12 +7,16 @@ const vxlanOverheadBytes = 50;
 export interface Link {
   readonly name: string;
   readonly mtu: number;
+  /** Only an Ethernet interface has one. */
+  readonly mac?: string | undefined;
   readonly addresses: readonly { readonly ip: string; readonly cidr: string }[];
 }
 
 interface ReportedLink {
   readonly ifname: string;
   readonly mtu: number;
+  readonly link_type?: string;
+  readonly address?: string;
   readonly addr_info?: readonly { readonly local: string; readonly prefixlen: number }[];
 }
 
@@ -26,6 +30,7 @@ export async function listLinks(): Promise<readonly Link[]> {
   return (await queryIp<ReportedLink>("address", "show")).map((link) => ({
     name: link.ifname,
     mtu: link.mtu,
+    mac: link.link_type === "ether" ? link.address : undefined,
     addresses: (link.addr_info ?? []).map(({ local, prefixlen }) => ({ ip: local, cidr: `${local}/${prefixlen}` })),
   }));
 }

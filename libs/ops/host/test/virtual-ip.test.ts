@@ -1,6 +1,6 @@
 import t from "tap";
 import { mergeSettings, type HostOutline } from "@triarch/data-dir";
-import { announcementOf } from "../src/virtual-ip/announcement.ts";
+import { runCommand } from "@triarch/machine";
 import { findLink } from "../src/virtual-ip/link.ts";
 
 const mac = "02:00:00:00:00:01";
@@ -47,21 +47,17 @@ t.test("the settings alone rule out some addresses", async (t) => {
   t.equal(merge("192.0.2.251")["virtual-ip"], "192.0.2.251");
 });
 
-t.test("a gratuitous ARP request names the address as sender and as target", async (t) => {
-  const { etherType, destination, payload } = announcementOf("192.0.2.100", mac);
-  t.strictSame([etherType, destination.toString("hex")], [0x0806, "ffffffffffff"]);
-  t.equal(payload.toString("hex"), ["0001080006040001", "020000000001c0000264", "000000000000c0000264"].join(""));
-});
-
-t.test("a neighbor advertisement overrides, and has a valid checksum", async (t) => {
-  const { etherType, payload } = announcementOf("2001:db8::100", mac);
-  const [address, allNodes] = ["20010db8000000000000000000000100", "ff020000000000000000000000000001"];
-  t.equal(etherType, 0x86dd);
-  t.match(
-    payload.toString("hex"),
-    new RegExp(`^6000000000203aff${address}${allNodes}8800....20000000${address}0201020000000001$`),
-  );
-  let sum = 0x20 + 0x3a;
-  for (let offset = 8; offset < payload.length; offset += 2) sum += payload.readUInt16BE(offset);
-  t.equal(sum % 0xffff, 0);
+t.test("without node:ffi, a holder reports the problem once and does not fail", async (t) => {
+  const script = `
+    import { Assignment } from ${JSON.stringify(import.meta.resolve("../src/virtual-ip/assignment.ts"))};
+    const lines = [];
+    const assignment = new Assignment("192.0.2.100", { device: "lo", mac: "${mac}" }, (line) => lines.push(line));
+    assignment.announce();
+    assignment.restartAnnouncements();
+    assignment.announce();
+    process.stdout.write(JSON.stringify(lines));`;
+  const output = await runCommand(process.execPath, ["--no-experimental-ffi", "--input-type=module", "--eval", script]);
+  const lines = JSON.parse(output) as string[];
+  t.equal(lines.length, 1);
+  t.match(lines[0], /192.0.2.100 is not announced \(unsupported\): .*node:ffi.*; run /);
 });

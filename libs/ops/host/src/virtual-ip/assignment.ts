@@ -2,11 +2,10 @@
 // supervisor hangs or was killed.
 import { isIPv6 } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
+import { announceAddress, AnnounceError } from "@triarch/announcer";
 import { runCommand, tryCommand } from "@triarch/machine";
 import { hostPort } from "@triarch/host-plan";
-import { announcementOf } from "./announcement.ts";
 import { hostRoute, type Link } from "./link.ts";
-import { sendFrame } from "./packet-socket.ts";
 
 const lifetimeMs = 8_000;
 const renewalIntervalMs = 2_000;
@@ -21,14 +20,17 @@ const quick = { timeoutMs: 5_000 };
 export class Assignment {
   readonly #address: string;
   readonly #link: Link;
+  readonly #say: (line: string) => void;
   #renewedAtMs = -Infinity;
   #announcements = 0;
   #announceAtMs = 0;
+  #canAnnounce = true;
   #isDraining = false;
 
-  constructor(address: string, link: Link) {
+  constructor(address: string, link: Link, say: (line: string) => void) {
     this.#address = address;
     this.#link = link;
+    this.#say = say;
   }
 
   /** This process was paused for so long that the kernel has removed the address. */
@@ -46,11 +48,22 @@ export class Assignment {
     this.#renewedAtMs = nowMs;
   }
 
-  /** Sends an announcement, when one is due. */
+  /**
+   * Sends an announcement, when one is due. Without `node:ffi` the address is still held, because the other servers
+   * probably run the same Node, and neighbors follow when their cache entries expire.
+   *
+   * @throws AnnounceError "sendFailed", after which another server should take the address
+   */
   announce(): void {
-    if (performance.now() < this.#announceAtMs) return;
+    if (!this.#canAnnounce || performance.now() < this.#announceAtMs) return;
     this.#announceAtMs = performance.now() + (announcementGapsMs[this.#announcements++] ?? announcementIntervalMs);
-    sendFrame(this.#link.device, announcementOf(this.#address, this.#link.mac));
+    try {
+      announceAddress({ address: this.#address, ...this.#link });
+    } catch (error) {
+      if (!(error instanceof AnnounceError) || error.failure.code !== "unsupported") throw error;
+      this.#canAnnounce = false;
+      this.#say(`the virtual IP ${this.#address} is not announced (${error.failure.code}): ${error.message}`);
+    }
   }
 
   restartAnnouncements(): void {

@@ -161,7 +161,7 @@ export class Candidate {
   async #claim(epoch: number): Promise<void> {
     const link = findLink(this.address, this.#host.spec, networkInterfaces());
     const gone = this.#view().peers.flatMap(({ name, report }) => (report === "gone" ? [name] : []));
-    const assignment = new Assignment(this.address, link);
+    const assignment = new Assignment(this.address, link, this.#say);
     this.#held = { epoch, assignment };
     this.#epochSeen = epoch;
     await assignment.renew();
