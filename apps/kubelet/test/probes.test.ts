@@ -120,3 +120,21 @@ t.test("gRPC probes", async (t) => {
   await new Promise((resolve) => server.close(resolve));
   t.match(await run(""), { ok: false, failure: "ECONNREFUSED" });
 });
+
+t.test("a gRPC probe fails on a compressed, oversized or incomplete response", async (t) => {
+  let body = Buffer.alloc(0);
+  const server = createHttp2Server((request, response) => {
+    request.resume();
+    response.addTrailers({ "grpc-status": "0" });
+    response.end(body);
+  });
+  const port = await listen(t, server);
+  for (const [bytes, failure] of [
+    [[1, 0, 0, 0, 2, 8, 1], "is compressed"],
+    [[0, 0, 0, 4, 0, 8, 1], "1024 bytes is too large"],
+    [[0, 0, 0, 0, 3, 8, 1], "UNKNOWN"],
+  ] as const) {
+    body = Buffer.from(bytes);
+    t.match(await runProbe({ grpc: { port }, timeoutSeconds: 60 }, target(), signal), { ok: false, failure });
+  }
+});

@@ -1,9 +1,11 @@
 // One call of grpc.health.v1.Health/Check. Both messages have a single field, so they are encoded here.
 import { once } from "node:events";
 import { connect, type IncomingHttpHeaders } from "node:http2";
+import { encodeFrame, FrameDecoder, frameHeader, grpcCodes, statusOf, type FrameFailure } from "@triarch/grpc-framing";
 
 const statusNames = ["UNKNOWN", "SERVING", "NOT_SERVING", "SERVICE_UNKNOWN"];
 const responseBytesMax = 1024;
+const messageBytesMax = responseBytesMax - frameHeader(0).length;
 
 /** @throws Error unless the service reports SERVING */
 export async function grpcCheck(authority: string, service: string, signal: AbortSignal): Promise<void> {
@@ -21,21 +23,25 @@ export async function grpcCheck(authority: string, service: string, signal: Abor
     call.on("data", (chunk: Buffer) => (body = Buffer.concat([body, chunk]).subarray(0, responseBytesMax)));
     call.end(requestFrame(service));
     await once(call, "close", { signal });
-    const { "grpc-status": code, "grpc-message": message = "" } = metadata;
-    if (code !== "0") throw new Error(`health rpc failed with code ${String(code)} ${String(message)}`.trim());
-    // Five bytes of framing, then field 1 as a varint. An empty message means UNKNOWN.
-    const status = statusNames[body[5] === 0x08 ? (body[6] ?? 0) : 0];
+    const { code, message = "" } = statusOf(metadata) ?? {};
+    if (code !== grpcCodes.ok) throw new Error(`health rpc failed with code ${String(code)} ${message}`.trim());
+    const [response] = new FrameDecoder(messageBytesMax, frameError).push(body);
+    // Field 1 is a varint. An empty message means UNKNOWN.
+    const status = statusNames[response?.[0] === 0x08 ? (response[1] ?? 0) : 0];
     if (status !== "SERVING") throw new Error(`service unhealthy (responded with "${status}")`);
   } finally {
     session.destroy();
   }
 }
 
-function requestFrame(service: string): Buffer {
+function frameError(failure: FrameFailure): Error {
+  const problem = failure.code === "compressed" ? "is compressed" : `of ${failure.sizeBytes} bytes is too large`;
+  return new Error(`health rpc failed: the response ${problem}`);
+}
+
+function requestFrame(service: string): Uint8Array {
   const name = Buffer.from(service);
   const length: number[] = [];
   for (let rest = name.length; rest > 0; rest >>>= 7) length.push(rest > 0x7f ? (rest & 0x7f) | 0x80 : rest);
-  const frame = Buffer.from([0, 0, 0, 0, 0, ...(name.length === 0 ? [] : [0x0a, ...length, ...name])]);
-  frame.writeUInt32BE(frame.length - 5, 1);
-  return frame;
+  return name.length === 0 ? encodeFrame() : encodeFrame(Uint8Array.of(0x0a, ...length), name);
 }

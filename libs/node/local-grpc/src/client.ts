@@ -3,8 +3,8 @@ import { closeSync, existsSync, openSync } from "node:fs";
 import { connect, constants, type ClientHttp2Session, type IncomingHttpHeaders } from "node:http2";
 import { createConnection, type Socket } from "node:net";
 import { basename, dirname } from "node:path";
-import { unescape } from "node:querystring";
-import { frame, grpcCodes, LocalGrpcError, messagesOf, socketPathBytesMax, type Method } from "./protocol.ts";
+import { encodeFrame, statusOf } from "@triarch/grpc-framing";
+import { grpcCodes, LocalGrpcError, messagesOf, socketPathBytesMax, type Method } from "./protocol.ts";
 
 export interface CallOptions {
   /** Absent: no limit. */
@@ -42,11 +42,11 @@ export class GrpcClient {
     { timeoutMs, signal }: CallOptions,
   ): AsyncGenerator<Response> {
     signal?.throwIfAborted();
-    const body = frame(method.request.encode(request));
+    const body = encodeFrame(method.request.encode(request));
     const headers = { ":method": "POST", ":path": method.path, "content-type": "application/grpc", te: "trailers" };
     const stream = this.#connected().request(headers);
-    const status: IncomingHttpHeaders = {};
-    for (const event of ["response", "trailers"]) stream.once(event, (part: object) => Object.assign(status, part));
+    const fields: IncomingHttpHeaders = {};
+    for (const event of ["response", "trailers"]) stream.once(event, (part: object) => Object.assign(fields, part));
     const cancelled = new AbortController();
     const cancel = (reason: unknown): void => {
       cancelled.abort(reason);
@@ -68,9 +68,9 @@ export class GrpcClient {
       if (!stream.closed) stream.close(constants.NGHTTP2_CANCEL);
     }
     cancelled.signal.throwIfAborted();
-    if (status["grpc-status"] === undefined) throw this.#unavailable(new Error("the connection was closed"));
-    const code = Number(status["grpc-status"]);
-    if (code !== grpcCodes.ok) throw new LocalGrpcError(code, unescape(String(status["grpc-message"] ?? code)));
+    const status = statusOf(fields);
+    if (status === undefined) throw this.#unavailable(new Error("the connection was closed"));
+    if (status.code !== grpcCodes.ok) throw new LocalGrpcError(status.code, status.message ?? String(status.code));
   }
 
   /** Calls in flight fail. A later call connects again. */

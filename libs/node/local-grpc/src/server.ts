@@ -2,7 +2,8 @@
 import { once } from "node:events";
 import { chmod, rm } from "node:fs/promises";
 import { createServer, type Http2Session, type ServerHttp2Stream } from "node:http2";
-import { frame, grpcCodes, LocalGrpcError, messagesOf, socketPathBytesMax, type Method } from "./protocol.ts";
+import { encodeFrame, statusTrailers } from "@triarch/grpc-framing";
+import { grpcCodes, LocalGrpcError, messagesOf, socketPathBytesMax, type Method } from "./protocol.ts";
 
 export interface Handler {
   readonly path: string;
@@ -72,12 +73,12 @@ async function serveCall(stream: ServerHttp2Stream, handler: Handler | undefined
     for await (const message of messagesOf(stream.iterator({ destroyOnReturn: false }))) request = message;
     if (handler === undefined) throw new LocalGrpcError(grpcCodes.unimplemented, "unknown method");
     for await (const response of handler.respond(request, gone.signal)) {
-      if (!stream.write(frame(response))) await once(stream, "drain", { signal: gone.signal });
+      if (!stream.write(encodeFrame(response))) await once(stream, "drain", { signal: gone.signal });
     }
   } catch (error) {
     const code = error instanceof LocalGrpcError ? error.code : grpcCodes.unknown;
     const message = error instanceof Error ? error.message : String(error);
-    trailers = { "grpc-status": String(code), "grpc-message": encodeURIComponent(message.toWellFormed()) };
+    trailers = statusTrailers(code, message);
   }
   stream.end();
 }

@@ -4,8 +4,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Readable } from "node:stream";
 import t from "tap";
+import { encodeFrame } from "@triarch/grpc-framing";
 import { field, GrpcClient, grpcCodes, handle, LocalGrpcError, message, method, serveGrpc } from "../src/index.ts";
-import { frame, messagesOf } from "../src/protocol.ts";
+import { messagesOf } from "../src/protocol.ts";
 
 const note = message({ text: field.string(1), count: field.integer(2), labels: field.stringMap(3) });
 const named = (name: string) => method(`/test.Notes/${name}`, note, note);
@@ -23,7 +24,7 @@ t.test("messages have the standard wire form, and unknown fields are skipped", (
 t.test("frames are split at any boundary, and bounded", async (t) => {
   const read = async (...chunks: Buffer[]) =>
     (await Readable.from(messagesOf(Readable.from(chunks))).toArray()).map(String);
-  const bytes = Buffer.concat(["one", "", "three"].map((text) => frame(Buffer.from(text))));
+  const bytes = Buffer.concat(["one", "", "three"].map((text) => encodeFrame(Buffer.from(text))));
   for (let at = 1; at < bytes.length; at += 1)
     t.same(await read(bytes.subarray(0, at), bytes.subarray(at)), ["one", "", "three"]);
   await t.rejects(read(bytes.subarray(0, -1)), { code: grpcCodes.internal });

@@ -1,10 +1,10 @@
 // The response side of one gRPC call: its deadline, messages and status.
 import { once } from "node:events";
 import { constants, type ServerHttp2Stream } from "node:http2";
-import { encodeFrame, frameHeader, messageBytes } from "./frames.ts";
+import { encodeFrame, frameHeader, messageBytes, statusTrailers } from "@triarch/grpc-framing";
 import { responseSent } from "./ping-guard.ts";
 import { mayWrite, writeDeadlineGraceMs, writeFailure } from "./resend-safety.ts";
-import { encodeGrpcMessage, GrpcError, grpcCodes, grpcErrorOf } from "./status.ts";
+import { GrpcError, grpcCodes, grpcErrorOf } from "./status.ts";
 
 /** The bytes buffered in a stream for a slow client, beyond which `Outgoing.send` returns false. */
 export const sendBufferBytesMax = 1024 * 1024;
@@ -127,7 +127,7 @@ export class Call {
   fail(error: unknown): void {
     if (this.ended || this.stream.destroyed) return;
     const failure = this.#mayWrite ? writeFailure(grpcErrorOf(error)) : grpcErrorOf(error);
-    const trailers = { "grpc-status": String(failure.code), "grpc-message": encodeGrpcMessage(failure.message) };
+    const trailers = statusTrailers(failure.code, failure.message);
     this.#end(failure.code);
     if (this.stream.headersSent) {
       this.#trailers = trailers;

@@ -2,8 +2,9 @@
 import { connect, type ClientHttp2Session, type ClientHttp2Stream } from "node:http2";
 import * as proto from "@triarch/etcd-proto";
 import type { MessageType } from "@triarch/etcd-proto";
+import { statusOf } from "@triarch/grpc-framing";
 import { encodeFrame, FrameDecoder, receiveBytesMax } from "./frames.ts";
-import { decodeGrpcMessage, GrpcError, grpcCodes } from "./status.ts";
+import { GrpcError, grpcCodes } from "./status.ts";
 
 /** The largest message accepted from a server. */
 const responseBytesMax = 64 * 1024 * 1024;
@@ -86,10 +87,9 @@ export function connectEtcd(options: EtcdClientOptions): EtcdClient {
       `${options.url}: the call ended without a status`,
     );
     const readStatus = (headers: Record<string, unknown>): void => {
-      const code = headers["grpc-status"];
-      if (code === undefined) return;
-      const message = typeof headers["grpc-message"] === "string" ? decodeGrpcMessage(headers["grpc-message"]) : "";
-      status = Number(code) === 0 ? undefined : new GrpcError(Number(code), message);
+      const received = statusOf(headers);
+      if (received === undefined) return;
+      status = received.code === grpcCodes.ok ? undefined : new GrpcError(received.code, received.message ?? "");
     };
     stream.on("response", readStatus);
     stream.on("trailers", readStatus);

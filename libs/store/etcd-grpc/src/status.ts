@@ -1,28 +1,11 @@
-// gRPC status codes, and the mapping from the store's failures to them.
+// The mapping from the store's failures to gRPC status codes.
 import { AuthError } from "@triarch/etcd-auth";
 import { EtcdServerError, type EtcdServerFailure } from "@triarch/etcd-server";
 import { DecodeError } from "@triarch/etcd-proto";
+import { grpcCodes } from "@triarch/grpc-framing";
 import { MvccError } from "@triarch/mvcc";
 
-export const grpcCodes = {
-  ok: 0,
-  cancelled: 1,
-  unknown: 2,
-  invalidArgument: 3,
-  deadlineExceeded: 4,
-  notFound: 5,
-  alreadyExists: 6,
-  permissionDenied: 7,
-  resourceExhausted: 8,
-  failedPrecondition: 9,
-  aborted: 10,
-  outOfRange: 11,
-  unimplemented: 12,
-  internal: 13,
-  unavailable: 14,
-  dataLoss: 15,
-  unauthenticated: 16,
-} as const;
+export { grpcCodes };
 
 /** Ends a call with a status code and a message, both of which clients match on. */
 export class GrpcError extends Error {
@@ -78,17 +61,4 @@ export function grpcErrorOf(error: unknown): GrpcError {
     return new GrpcError(grpcCodes.internal, `grpc: error unmarshalling request: ${error.message}`, { cause: error });
   }
   return new GrpcError(grpcCodes.unknown, error instanceof Error ? error.message : String(error), { cause: error });
-}
-
-/** `grpc-message` is percent-encoded outside printable ASCII. */
-export function encodeGrpcMessage(text: string): string {
-  return text.toWellFormed().replace(/[^ -$&-~]/gu, (character) => encodeURIComponent(character));
-}
-
-export function decodeGrpcMessage(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
 }

@@ -1,10 +1,11 @@
 // The etcd port of a member that has no data yet. Clients get the reason instead of a connection error.
 import type { ServerHttp2Stream } from "node:http2";
+import { statusTrailers } from "@triarch/grpc-framing";
 import type { Logger } from "@triarch/telemetry";
 import { respond, http1Exchange, http2Exchange, type HttpExchange } from "./http-exchange.ts";
 import { PortListener, type PortTls } from "./port-listener.ts";
 import type { EtcdGrpc } from "./start.ts";
-import { encodeGrpcMessage, grpcCodes } from "./status.ts";
+import { grpcCodes } from "./status.ts";
 
 export interface WaitingPortOptions {
   readonly host: string;
@@ -45,8 +46,7 @@ export async function startWaitingPort({ host, port, tls, reason, logger }: Wait
 function reject(stream: ServerHttp2Stream, reason: string): void {
   stream.on("error", () => undefined);
   const status = {
-    "grpc-status": String(grpcCodes.unavailable),
-    "grpc-message": encodeGrpcMessage(`etcdserver: no data: ${reason}`),
+    ...statusTrailers(grpcCodes.unavailable, `etcdserver: no data: ${reason}`),
   };
   stream.respond({ ":status": 200, "content-type": "application/grpc", ...status }, { endStream: true });
   stream.resume();

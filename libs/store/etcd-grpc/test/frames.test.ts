@@ -1,8 +1,8 @@
 import t from "tap";
 import { concatBytes, seededRng, type Rng } from "@triarch/base";
+import { decodeGrpcMessage, encodeGrpcMessage } from "@triarch/grpc-framing";
 import { encodeFrame, FrameDecoder, receiveBytesMax } from "../src/frames.ts";
 import { grpcTimeoutMs } from "../src/grpc-server.ts";
-import { decodeGrpcMessage, encodeGrpcMessage } from "../src/status.ts";
 
 function header(flag: number, length: number): Uint8Array {
   const bytes = new Uint8Array(5);

@@ -1,8 +1,8 @@
 import { once } from "node:events";
 import { connect, type ClientHttp2Session, type ClientHttp2Stream, type OutgoingHttpHeaders } from "node:http2";
 import type { MessageType } from "@triarch/etcd-proto";
+import { decodeGrpcMessage } from "@triarch/grpc-framing";
 import { encodeFrame, FrameDecoder } from "../src/frames.ts";
-import { decodeGrpcMessage } from "../src/status.ts";
 import type { EtcdPort } from "./etcd-port.ts";
 
 export function openSession({ url, caPem, client }: EtcdPort): ClientHttp2Session {
