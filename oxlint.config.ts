@@ -164,10 +164,12 @@ const overrides: OxlintOverride[] = [
       "no-restricted-properties": ["error", { object: "Math", property: "random", message: "pass an Rng in" }],
     },
   },
-  ...Object.entries({ ...folderOrders, "apps/apiserver": apiServerFolders }).map(([folder, order]): OxlintOverride => ({
-    files: [`${folder}/src/**/*.ts`],
-    rules: { "imports/folder-order": ["error", { root: `${import.meta.dirname}/${folder}/src`, order }] },
-  })),
+  ...Object.entries({ ...folderOrders, "libs/kube/apiserver": apiServerFolders }).map(
+    ([folder, order]): OxlintOverride => ({
+      files: [`${folder}/src/**/*.ts`],
+      rules: { "imports/folder-order": ["error", { root: `${import.meta.dirname}/${folder}/src`, order }] },
+    }),
+  ),
   {
     files: ["apps/{kubelet,kube-proxy,scheduler}/src/**/*.ts"],
     rules: { "no-restricted-imports": ["error", { name: "@triarch/api", message: "use @triarch/apimachinery" }] },

@@ -1,7 +1,7 @@
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import t from "tap";
-import { readConfig } from "../../apps/apiserver/src/server/config.ts";
+import { readConfig } from "../../libs/kube/apiserver/src/server/config.ts";
 import { configurationReference, referenceFile } from "../../tools/reference/configuration.ts";
 import { masterKeys } from "../../tools/reference/master-keys.ts";
 

@@ -2,21 +2,23 @@
 import { messageOf } from "@triarch/base";
 import { Command, CommanderError, InvalidArgumentError, Option } from "commander";
 import { parseDurationMs } from "@triarch/etcd-server";
+import {
+  type MasterOptions,
+  readConfig,
+  type RunningMaster,
+  standaloneMaster,
+  startMaster,
+  UsageError,
+} from "@triarch/kube-apiserver";
 import { parseLogLevels, serveLiveness, shrinkWhenIdle } from "@triarch/telemetry";
-import { readConfig } from "./server/config.ts";
-import { type MasterOptions, startApiServer } from "./server/master.ts";
-import { standaloneMaster } from "./server/standalone.ts";
-import { UsageError } from "./usage-error.ts";
 
-export { startApiServer } from "./server/master.ts";
-export type { MasterOptions, RunningMaster } from "./server/master.ts";
-export { adminToken, standaloneFiles, standaloneMaster } from "./server/standalone.ts";
-export type { StandaloneOptions } from "./server/standalone.ts";
-export type { ListenAddress } from "./transport/listeners.ts";
+export { adminToken, standaloneFiles, standaloneMaster, validateSettingFile } from "@triarch/kube-apiserver";
+export type { ListenAddress, MasterOptions, RunningMaster, StandaloneOptions } from "@triarch/kube-apiserver";
 
-/** A server loads these schemas only when it has such a file. @throws ConfigFileError */
-export async function validateSettingFile(flag: string, content: Uint8Array): Promise<void> {
-  (await import("./configuration/setting-files.ts")).validateSettingFile(flag, content);
+/** @throws Error | UsageError with a one-line message about the port, data directory, certificates or quorum */
+export function startApiServer(options: MasterOptions, signal?: AbortSignal): Promise<RunningMaster> {
+  const storeThread = import.meta.url.endsWith(".ts") ? "./store-thread.ts" : "./store-thread.js";
+  return startMaster(options, new URL(storeThread, import.meta.url), signal);
 }
 
 interface Flags {

@@ -8,11 +8,28 @@ import { join } from "node:path";
 import { connect, type TLSSocket } from "node:tls";
 import t from "tap";
 import { Agent, request } from "undici";
-import { certificateExpiryMs, createSigningKey, dayMs, ensureCertificate } from "@triarch/pki";
+import { readConfig } from "@triarch/kube-apiserver";
+import {
+  certificateExpiryMs,
+  createCa,
+  createSigningKey,
+  dayMs,
+  ensureCertificate,
+  issueCertificate,
+} from "@triarch/pki";
 import { freePorts } from "@triarch/test-ports";
-import { readConfig } from "../src/server/config.ts";
-import { startApiServer } from "../src/server/master.ts";
-import { serving, testCa, until } from "./support/test-server.ts";
+import { startApiServer } from "../src/main.ts";
+import { until } from "./support/fixtures.ts";
+
+const nowMs = Date.now();
+const testCa = await createCa({ commonName: "test", nowMs, validityDays: 1 });
+const serving = await issueCertificate(testCa, {
+  commonName: "kube-apiserver",
+  ipAddresses: ["127.0.0.1"],
+  usages: ["server"],
+  nowMs,
+  validityDays: 1,
+});
 
 const folder = t.testdir({ "ca.crt": testCa.certificatePem, tokens: "root,root,1,system:masters" });
 const host = "127.0.0.1";

@@ -9,7 +9,7 @@ import { fileURLToPath } from "node:url";
 import t from "tap";
 import { Agent, request } from "undici";
 import { freePort } from "@triarch/test-ports";
-import { token, until } from "./support/test-server.ts";
+import { token, until } from "./support/fixtures.ts";
 
 const podCount = 10_000;
 const podBytes = 5_000;

@@ -7,7 +7,7 @@ import { request } from "undici";
 import type { JsonObject } from "@triarch/apimachinery";
 import { freePorts } from "@triarch/test-ports";
 import { adminToken, startApiServer, type MasterOptions, type RunningMaster } from "../src/main.ts";
-import { configMap, token, until } from "./support/test-server.ts";
+import { configMap, token, until } from "./support/fixtures.ts";
 
 const maps = "/api/v1/namespaces/default/configmaps";
 

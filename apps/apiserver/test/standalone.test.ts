@@ -8,7 +8,7 @@ import t from "tap";
 import { Agent, request } from "undici";
 import { freePort } from "@triarch/test-ports";
 import { standaloneFiles } from "../src/main.ts";
-import { configMap, token, until } from "./support/test-server.ts";
+import { configMap, token, until } from "./support/fixtures.ts";
 
 const program = fileURLToPath(new URL("../src/main.ts", import.meta.url));
 const folder = await mkdtemp(join(tmpdir(), "standalone-"));

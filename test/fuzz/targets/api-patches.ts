@@ -2,9 +2,9 @@
 import { applyConfiguration, findResource, trackCreate, trackUpdate } from "@triarch/api";
 import { deepCopy, StatusError } from "@triarch/apimachinery";
 import { assertDefined } from "@triarch/base";
-import { decodeBody } from "../../../apps/apiserver/src/codec/body.ts";
-import { readConfiguration } from "../../../apps/apiserver/src/codec/configuration.ts";
-import { readPatch } from "../../../apps/apiserver/src/handlers/patched-document.ts";
+import { decodeBody } from "../../../libs/kube/apiserver/src/codec/body.ts";
+import { readConfiguration } from "../../../libs/kube/apiserver/src/codec/configuration.ts";
+import { readPatch } from "../../../libs/kube/apiserver/src/handlers/patched-document.ts";
 import { bodyBytesMax, deployment, deploymentKind, jsonTokens, repeat, requestOf } from "../api-samples.ts";
 import type { FuzzTarget } from "../target.ts";
 

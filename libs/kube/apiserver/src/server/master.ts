@@ -46,11 +46,18 @@ const leaderWaitMs = 60_000;
 const leaderRetryMs = 100;
 const catchUpLogPeriodMs = 5_000;
 
-/** @throws Error | UsageError with a one-line message about the port, data directory, certificates or quorum */
-export async function startApiServer(options: MasterOptions, signal?: AbortSignal): Promise<RunningMaster> {
+/**
+ * @param storeThread the module that the store thread runs, which calls `runStoreThread`
+ * @throws Error | UsageError with a one-line message about the port, data directory, certificates or quorum
+ */
+export async function startMaster(
+  options: MasterOptions,
+  storeThread: URL,
+  signal?: AbortSignal,
+): Promise<RunningMaster> {
   checkPlainHttp(options);
   const logger = createLogger({ component: "apiserver", levels: options.logLevels }).child({ master: options.name });
-  const starting = startStoreWorker(options);
+  const starting = startStoreWorker(options, storeThread);
   // Loading the API modules takes a second, during which the store thread reads its data.
   const loading = import("./api-server.ts");
   const storeStarted = new AbortController();

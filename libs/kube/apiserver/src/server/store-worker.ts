@@ -82,7 +82,7 @@ const youngGenerationMiB = 6;
 const stopTimeoutMs = 10_000;
 
 /** @throws Error if the store cannot start because of its data directory, ports or options */
-export async function startStoreWorker(given: StoreThreadOptions): Promise<StoreWorker> {
+export async function startStoreWorker(given: StoreThreadOptions, module: URL): Promise<StoreWorker> {
   // A master's other options cannot all be cloned: the audit policy is a function.
   const {
     name,
@@ -112,8 +112,7 @@ export async function startStoreWorker(given: StoreThreadOptions): Promise<Store
   } satisfies Record<keyof StoreThreadOptions, unknown>;
   const quorumContact = new SharedTimestamp();
   const { port1, port2 } = new MessageChannel();
-  const module = import.meta.url.endsWith(".ts") ? "../store-thread.ts" : "./store-thread.js";
-  const worker = new Worker(new URL(module, import.meta.url), {
+  const worker = new Worker(module, {
     workerData: { options, port: port2, quorumContactBuffer: quorumContact.buffer },
     transferList: [port2],
     name: "store",

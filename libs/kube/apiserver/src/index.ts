@@ -1,0 +1,31 @@
+// The store thread imports this module too. To save its memory, the API thread's code is loaded on first use.
+import type { MasterOptions, RunningMaster } from "./server/master.ts";
+
+export type { MasterOptions, RunningMaster };
+export { adminToken, standaloneFiles, standaloneMaster } from "./server/standalone.ts";
+export type { StandaloneOptions } from "./server/standalone.ts";
+export { runStoreThread } from "./server/store-thread.ts";
+export type { ListenAddress } from "./transport/listeners.ts";
+export { UsageError } from "./usage-error.ts";
+
+/**
+ * @param storeThread the module that the store thread runs, which calls `runStoreThread`
+ * @throws Error | UsageError with a one-line message about the port, data directory, certificates or quorum
+ */
+export async function startMaster(
+  options: MasterOptions,
+  storeThread: URL,
+  signal?: AbortSignal,
+): Promise<RunningMaster> {
+  return (await import("./server/master.ts")).startMaster(options, storeThread, signal);
+}
+
+/** Reads a master's configuration file. @throws UsageError | Error naming the file and the key */
+export async function readConfig(file: string): Promise<Omit<MasterOptions, "logLevels">> {
+  return (await import("./server/config.ts")).readConfig(file);
+}
+
+/** A server loads these schemas only when it has such a file. @throws ConfigFileError */
+export async function validateSettingFile(flag: string, content: Uint8Array): Promise<void> {
+  (await import("./configuration/setting-files.ts")).validateSettingFile(flag, content);
+}

@@ -1,0 +1,129 @@
+// The store thread, which `startStoreWorker` runs as a worker. It starts the member, serves the bridge and the etcd
+// port, and stops on request.
+import { parentPort, workerData, type MessagePort } from "node:worker_threads";
+import { assertDefined, messageOf, systemTimers } from "@triarch/base";
+import { startEtcdGrpc, startWaitingPort, type EtcdGrpc } from "@triarch/etcd-grpc";
+import { serveStore, startStore } from "@triarch/etcd-server";
+import { createLogger, createRegistry, silentLogger, type Logger, type Registry } from "@triarch/telemetry";
+import { revokedFileBeside } from "@triarch/pki";
+import { CredentialReloader } from "./credential-reload.ts";
+import { raiseDuringElections } from "./election-priority.ts";
+import { movedPeerUrl } from "./moved-peers.ts";
+import { processPriority } from "./process-priority.ts";
+import { SharedTimestamp } from "./shared-timestamp.ts";
+import type { StoreThreadOptions, StoreThreadOrder, StoreThreadReport } from "./store-worker.ts";
+
+interface StoreThreadData {
+  readonly options: StoreThreadOptions;
+  readonly port: MessagePort;
+  readonly quorumContactBuffer: SharedArrayBuffer;
+}
+
+/** Resolves once the thread has reported the outcome of its start. */
+export async function runStoreThread(): Promise<void> {
+  const data = workerData as StoreThreadData;
+  const { name, logLevels } = data.options;
+  const logger = createLogger({ component: "store", levels: logLevels }).child({ master: name });
+  const registry = createRegistry();
+  try {
+    const stop = await startServing(data, logger, registry);
+    parent().on("message", (order: StoreThreadOrder) => {
+      if (order === "ping") return report({ kind: "pong" });
+      if (order === "metrics") return void reportMetrics(registry, logger);
+      stop().then(
+        () => process.exit(0),
+        (error: unknown) => {
+          report({ kind: "fatal", message: `the store did not stop cleanly: ${String(error)}` });
+          process.exit(1);
+        },
+      );
+    });
+  } catch (error) {
+    report({ kind: "startFailed", message: messageOf(error) });
+  }
+}
+
+/** @returns a function that stops the store */
+async function startServing(data: StoreThreadData, logger: Logger, registry: Registry): Promise<() => Promise<void>> {
+  const { options, port } = data;
+  const quorumContact = new SharedTimestamp(data.quorumContactBuffer);
+  const { name, dataDir, clusterToken, initialCluster, clusterId, join, peer } = options;
+  const ownClientUrl = initialCluster.find((member) => member.name === name)?.clientUrl;
+  // The API thread follows the same files and does the logging.
+  const reloader = new CredentialReloader(options.credentialFiles, silentLogger);
+  const peerCaFile = options.credentialFiles?.peer?.caFile;
+  const guardedPeerTls = peer.tls && { ...peer.tls, revokedFile: peerCaFile && revokedFileBeside(peerCaFile) };
+  const peerTls = reloader.tls("peer", guardedPeerTls, ["cert", "key", "ca"]);
+  const etcdCaFile = options.credentialFiles?.etcd?.caFile;
+  const etcdTls = options.etcd?.tls && {
+    ...options.etcd.tls,
+    revokedFile: etcdCaFile && revokedFileBeside(etcdCaFile),
+  };
+  const tls = reloader.tls("etcd", etcdTls, ["cert", "key", "clientCa"]);
+  let waiting: Promise<EtcdGrpc> | undefined;
+  const store = await startStore({
+    name,
+    dataDir,
+    clusterToken,
+    initialMembers: initialCluster.map(({ name: memberName, peerUrl, id }) => {
+      return { name: memberName, peerUrls: [peerUrl], ...(id === undefined ? {} : { id }) };
+    }),
+    ...(clusterId === undefined ? {} : { clusterId }),
+    ...(join === undefined ? {} : { join }),
+    listenPeer: peer.listen,
+    movedPeerUrl: (id) => (peer.urlsFile === undefined ? undefined : movedPeerUrl(peer.urlsFile, id)),
+    ...(ownClientUrl === undefined ? {} : { clientUrls: [ownClientUrl] }),
+    ...(peerTls === undefined ? {} : { peerTls }),
+    ...options.tuning,
+    registry,
+    logger,
+    onWaiting: (reason) => {
+      if (options.etcd === undefined || waiting !== undefined) return;
+      const { listen } = options.etcd;
+      waiting = startWaitingPort({ ...listen, tls, logger, reason: `${reason}; waiting to start` });
+      waiting.catch((error: unknown) => logger.warn({ error }, "failed to open the etcd port while waiting to start"));
+    },
+    idleMs: () => performance.eventLoopUtilization().idle,
+    onQuorumContact: () => quorumContact.setToNow(),
+    onFatal: (error) => report({ kind: "fatal", message: `fatal store error: ${error.message}` }),
+  });
+  await waiting?.then((waitingPort) => waitingPort.close()).catch(() => undefined); // a failure was logged above
+  const priority = processPriority();
+  if (priority !== undefined) store.server.onLeaderChange(raiseDuringElections(priority, systemTimers));
+  const served = serveStore(port, store.server);
+  let etcd: EtcdGrpc | undefined;
+  try {
+    if (options.etcd !== undefined) {
+      const { listen } = options.etcd;
+      etcd = await startEtcdGrpc({ server: store.server, ...listen, tls, logger, registry });
+    }
+  } catch (error) {
+    served.close();
+    await store.close();
+    throw error;
+  }
+  report({ kind: "started", etcdUrl: etcd?.url });
+  return async () => {
+    reloader.close();
+    await etcd?.close();
+    served.close();
+    await store.close();
+    priority?.restore();
+  };
+}
+
+async function reportMetrics(registry: Registry, logger: Logger): Promise<void> {
+  const text = await registry.metrics().catch((error: unknown) => {
+    logger.warn({ error }, "failed to collect metrics");
+    return undefined;
+  });
+  report({ kind: "metrics", text });
+}
+
+function report(message: StoreThreadReport): void {
+  parent().postMessage(message);
+}
+
+function parent(): MessagePort {
+  return assertDefined(parentPort, "the store thread runs only as a worker");
+}
