@@ -175,6 +175,23 @@ const overrides: OxlintOverride[] = [
     rules: { "no-restricted-imports": ["error", { name: "@triarch/api", message: "use @triarch/apimachinery" }] },
   },
   {
+    files: ["libs/store/etcd-server/src/**/*.ts"],
+    excludeFiles: ["libs/store/etcd-server/src/{index.ts,compat/*.ts}"],
+    rules: {
+      "no-restricted-imports": [
+        "error",
+        {
+          patterns: [
+            {
+              group: ["@triarch/archive", "@triarch/backup", "**/compat/*"],
+              message: "the store does not depend on operations: use an extension (ADR 16)",
+            },
+          ],
+        },
+      ],
+    },
+  },
+  {
     files: ["{libs,apps}/**/src/**/*.ts"],
     // The protobuf codec is mutually recursive, like the messages that it encodes.
     excludeFiles: ["libs/kube/api/src/protobuf/{decoder,encoder,special-values}.ts"],

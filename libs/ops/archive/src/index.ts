@@ -8,6 +8,7 @@ export {
 } from "./catalog/catalog.ts";
 export { clusterOfSeries, parseSnapshotName, type SavedSnapshot } from "./catalog/names.ts";
 export { BackupController } from "./controller/backup-controller.ts";
+export { backupExtension, type BackupSettings } from "./controller/backup-extension.ts";
 export { backupLimitsDefault } from "./controller/backup-store.ts";
 export type { BackupLimits, BackupStore, Installation, StoreSnapshot } from "./controller/backup-store.ts";
 export { registerBackupMetrics } from "./controller/metrics.ts";

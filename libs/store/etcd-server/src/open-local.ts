@@ -17,14 +17,14 @@ import { StateMachine } from "./server/state-machine.ts";
 import { measureCommits } from "./server/store-metrics.ts";
 import { Watches } from "./server/watches.ts";
 import type { Identity } from "./members/identity.ts";
-import type { StoreOptions } from "./start-store.ts";
+import type { MemberOptions } from "./start-store.ts";
 
 /** The parts of a member that are built before it contacts any peer. */
 export type Local = Awaited<ReturnType<typeof openLocal>>;
 
 /** Rebuilds the in-memory state from the database and creates the components that maintain it. */
 export async function openLocal(
-  options: StoreOptions,
+  options: MemberOptions,
   { memberId }: Identity,
   database: MemberDatabase,
   fatal: (error: unknown) => void,

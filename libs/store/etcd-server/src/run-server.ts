@@ -1,7 +1,7 @@
 import { randomInt } from "node:crypto";
-import { BackupController, backupLimitsDefault, checkSchedule, registerBackupMetrics } from "@triarch/archive";
-import { systemTimers, type Rng } from "@triarch/base";
+import type { Rng } from "@triarch/base";
 import type { RaftNode, RaftTiming } from "@triarch/raft-node";
+import { memberAccessOf } from "./extension/member-access.ts";
 import type { Identity } from "./members/identity.ts";
 import { memberIdText } from "./members/member-ids.ts";
 import { MembershipRequests } from "./members/membership-requests.ts";
@@ -21,11 +21,10 @@ import { ReplicatedServer } from "./server/replicated-server.ts";
 import { SpaceGuard } from "./server/space-guard.ts";
 import { SpaceController } from "./server/space-controller.ts";
 import { registerStoreMetrics } from "./server/store-metrics.ts";
-import { backupStoreOf } from "./snapshot/backup-store.ts";
-import type { RunningStore, StoreOptions } from "./start-store.ts";
+import type { RunningStore, MemberOptions } from "./start-store.ts";
 
 /** Wires up the components that serve clients and run the member's background work. */
-export function runServer(options: StoreOptions, identity: Identity, local: Local, node: RaftNode): RunningStore {
+export function runServer(options: MemberOptions, identity: Identity, local: Local, node: RaftNode): RunningStore {
   const { logger, name } = options;
   const { memberId, clusterId } = identity;
   const { state, flusher, pending, applied, leader, watches, compactions } = local;
@@ -52,7 +51,6 @@ export function runServer(options: StoreOptions, identity: Identity, local: Loca
     reads,
     intervalMs: options.hashCheckIntervalMs ?? hashCheckIntervalMs,
   });
-  const configured = options.snapshotSchedule && checkSchedule(options.snapshotSchedule);
   if (options.registry !== undefined)
     registerStoreMetrics(options.registry, { guard, disk: local.disk, corruption, pending, proposer });
   compactions.start(); // resume a compaction that a crash interrupted
@@ -65,7 +63,7 @@ export function runServer(options: StoreOptions, identity: Identity, local: Loca
     local.removal.close();
     corruption.close();
     for (const waiting of [pending, applied, leader]) waiting.failAll({ code: "stopped" });
-    await backups.close();
+    await extension?.close();
     watches.close();
     await local.clientAuth.passwords.close();
     await compactions.stop();
@@ -99,16 +97,7 @@ export function runServer(options: StoreOptions, identity: Identity, local: Loca
     close,
   });
   const scratchDir = memberDataDir(options.dataDir).backupScratch;
-  const backups = new BackupController({
-    store: backupStoreOf({ ...shared, clusterId, scratchDir, maintenance, server }),
-    configured,
-    installation: options.installation,
-    limits: { ...backupLimitsDefault, ...options.backupLimits },
-    clock: local.clock,
-    timers: systemTimers,
-    logger,
-  });
-  if (options.registry !== undefined) registerBackupMetrics(options.registry, backups);
+  const extension = options.startExtension?.(memberAccessOf({ ...shared, clusterId, scratchDir, maintenance, server }));
   local.peerCalls.serve("status", () => server.status());
   const { index, term, revision } = local.machine.position;
   const ids = { member: memberIdText(memberId), cluster: memberIdText(clusterId) };

@@ -6,11 +6,11 @@ import type { Local } from "./open-local.ts";
 import type { MemberDataDir } from "./server/data-dir.ts";
 import { raftMetrics } from "./server/raft-metrics.ts";
 import { StoreStateMachine } from "./server/raft-state-machine.ts";
-import type { StoreOptions } from "./start-store.ts";
+import type { MemberOptions } from "./start-store.ts";
 
 /** Starts Raft over this member's log and state machine: replays the log and connects to the peers. */
 export function startNode(
-  options: StoreOptions,
+  options: MemberOptions,
   { memberId, clusterId, idOf }: Identity,
   dir: MemberDataDir,
   local: Local,

@@ -1,9 +1,9 @@
 import { rm } from "node:fs/promises";
-import type { BackupLimits, Installation, SnapshotSchedule } from "@triarch/archive";
 import { systemClock, type Clock } from "@triarch/base";
 import type { PeerTls, RaftNode, RaftTiming, startRaftNode } from "@triarch/raft-node";
 import type { Logger, Registry } from "@triarch/telemetry";
 import type { TokenOptions } from "./auth/tokens.ts";
+import type { StartExtension } from "./extension/extension.ts";
 import { identityOf, type Identity } from "./members/identity.ts";
 import type { InitialMember } from "./members/membership.ts";
 import { openLocal, type Local } from "./open-local.ts";
@@ -16,7 +16,7 @@ import type { EtcdServer } from "./server/etcd-server.ts";
 import { damageFound, reseed, reseedNeeded, writeReseedMark, type ReseedMark } from "./server/reseed.ts";
 import { startNode } from "./start-node.ts";
 
-export interface StoreOptions {
+export interface MemberOptions {
   /** This member's name; one of `initialMembers`. */
   readonly name: string;
   /** Holds `member/`. Created if missing. */
@@ -46,11 +46,8 @@ export interface StoreOptions {
   readonly quotaBytes?: number;
   /** Default: periodic, 5 minutes. */
   readonly autoCompaction?: AutoCompactionPolicy;
-  /** The backup policy until one is stored; the same on all members. */
-  readonly snapshotSchedule?: SnapshotSchedule;
-  /** Set by a supervisor, so that backups carry the cluster's id and keys. */
-  readonly installation?: Installation;
-  readonly backupLimits?: Partial<BackupLimits>;
+  /** Starts work that runs beside this member, such as backups. It is called once, when the member has started. */
+  readonly startExtension?: StartExtension;
   /** The interval at which the leader compares all members' hashes. 0 disables the check. Default 1 minute. */
   readonly hashCheckIntervalMs?: number;
   readonly requestTimeoutMs?: number;
@@ -94,29 +91,29 @@ export interface RunningStore {
  * @throws LevelStoreError | WalError | RaftNodeError | Error naming what is wrong with the data directory or the
  * options
  */
-export async function startStore(options: StoreOptions): Promise<RunningStore> {
+export async function startStoreMember(options: MemberOptions): Promise<RunningStore> {
   const identity = identityOf(options);
   const dir = memberDataDir(options.dataDir);
   await waitForDiskSpace(options);
   const needed = await reseedNeeded(dir);
   if (needed !== undefined) {
     await reseedFromPeer(options, identity, dir, needed);
-    return startMember(options, identity, dir);
+    return openAndRun(options, identity, dir);
   }
   try {
-    const running = await startMember(options, identity, dir);
+    const running = await openAndRun(options, identity, dir);
     await rm(dir.damaged, { recursive: true, force: true });
     return running;
   } catch (error) {
     const found = damageFound(error);
     if (found === undefined) throw error;
     await reseedFromPeer(options, identity, dir, found);
-    return startMember(options, identity, dir);
+    return openAndRun(options, identity, dir);
   }
 }
 
 async function reseedFromPeer(
-  options: StoreOptions,
+  options: MemberOptions,
   { memberId, clusterId, idOf }: Identity,
   dir: MemberDataDir,
   mark: ReseedMark,
@@ -132,7 +129,7 @@ async function reseedFromPeer(
   await reseed({ dir, mark, memberId, clusterId, peers, peerTls, logger, clock, signal });
 }
 
-async function startMember(options: StoreOptions, identity: Identity, dir: MemberDataDir): Promise<RunningStore> {
+async function openAndRun(options: MemberOptions, identity: Identity, dir: MemberDataDir): Promise<RunningStore> {
   const fatal = onceFatal(options);
   const database = await MemberDatabase.open(dir, options.logger);
   try {
@@ -148,7 +145,7 @@ async function startMember(options: StoreOptions, identity: Identity, dir: Membe
 
 /** From now on, corruption is fatal, and leaves a marker that makes the next start fetch a peer's snapshot. */
 function exitOnCorruption(
-  { initialMembers }: StoreOptions,
+  { initialMembers }: MemberOptions,
   { memberId }: Identity,
   dir: MemberDataDir,
   { database, untrusted }: Local,
@@ -174,7 +171,7 @@ function exitOnCorruption(
   );
 }
 
-function onceFatal({ logger, onFatal }: StoreOptions): (error: unknown) => void {
+function onceFatal({ logger, onFatal }: MemberOptions): (error: unknown) => void {
   let reported = false;
   return (error) => {
     const failure = error instanceof Error ? error : new Error(String(error));

@@ -3,7 +3,7 @@
 import { parentPort, workerData, type MessagePort } from "node:worker_threads";
 import { assertDefined, messageOf, systemTimers } from "@triarch/base";
 import { startEtcdGrpc, startWaitingPort, type EtcdGrpc } from "@triarch/etcd-grpc";
-import { serveStore, startStore } from "@triarch/etcd-server";
+import { serveStore, startStoreMember, type StartExtension } from "@triarch/etcd-server";
 import { createLogger, createRegistry, silentLogger, type Logger, type Registry } from "@triarch/telemetry";
 import { revokedFileBeside } from "@triarch/pki";
 import { CredentialReloader } from "./credential-reload.ts";
@@ -11,7 +11,14 @@ import { raiseDuringElections } from "./election-priority.ts";
 import { movedPeerUrl } from "./moved-peers.ts";
 import { processPriority } from "./process-priority.ts";
 import { SharedTimestamp } from "./shared-timestamp.ts";
+import type { StoreTuning } from "./store-config.ts";
 import type { StoreThreadOptions, StoreThreadOrder, StoreThreadReport } from "./store-worker.ts";
+
+/** Builds the member's extension from the `store` section of the configuration. An error fails the start. */
+export type StoreThreadExtension = (
+  tuning: StoreTuning,
+  telemetry: { readonly logger: Logger; readonly registry: Registry },
+) => StartExtension;
 
 interface StoreThreadData {
   readonly options: StoreThreadOptions;
@@ -19,14 +26,14 @@ interface StoreThreadData {
   readonly quorumContactBuffer: SharedArrayBuffer;
 }
 
-/** Resolves once the thread has reported the outcome of its start. */
-export async function runStoreThread(): Promise<void> {
+/** Runs the calling worker as a store thread. Resolves once it has reported the outcome of its start. */
+export async function runStoreThread(extension: StoreThreadExtension): Promise<void> {
   const data = workerData as StoreThreadData;
   const { name, logLevels } = data.options;
   const logger = createLogger({ component: "store", levels: logLevels }).child({ master: name });
   const registry = createRegistry();
   try {
-    const stop = await startServing(data, logger, registry);
+    const stop = await startServing(data, extension, logger, registry);
     parent().on("message", (order: StoreThreadOrder) => {
       if (order === "ping") return report({ kind: "pong" });
       if (order === "metrics") return void reportMetrics(registry, logger);
@@ -44,7 +51,12 @@ export async function runStoreThread(): Promise<void> {
 }
 
 /** @returns a function that stops the store */
-async function startServing(data: StoreThreadData, logger: Logger, registry: Registry): Promise<() => Promise<void>> {
+async function startServing(
+  data: StoreThreadData,
+  extension: StoreThreadExtension,
+  logger: Logger,
+  registry: Registry,
+): Promise<() => Promise<void>> {
   const { options, port } = data;
   const quorumContact = new SharedTimestamp(data.quorumContactBuffer);
   const { name, dataDir, clusterToken, initialCluster, clusterId, join, peer } = options;
@@ -61,7 +73,7 @@ async function startServing(data: StoreThreadData, logger: Logger, registry: Reg
   };
   const tls = reloader.tls("etcd", etcdTls, ["cert", "key", "clientCa"]);
   let waiting: Promise<EtcdGrpc> | undefined;
-  const store = await startStore({
+  const store = await startStoreMember({
     name,
     dataDir,
     clusterToken,
@@ -75,6 +87,7 @@ async function startServing(data: StoreThreadData, logger: Logger, registry: Reg
     ...(ownClientUrl === undefined ? {} : { clientUrls: [ownClientUrl] }),
     ...(peerTls === undefined ? {} : { peerTls }),
     ...options.tuning,
+    startExtension: extension(options.tuning ?? {}, { logger, registry }),
     registry,
     logger,
     onWaiting: (reason) => {

@@ -1,4 +1,4 @@
-import type { StoreOptions } from "../start-store.ts";
+import type { MemberOptions } from "../start-store.ts";
 import { clusterIdOf, memberIdOf } from "./member-ids.ts";
 import type { InitialMember } from "./membership.ts";
 
@@ -10,7 +10,7 @@ export interface Identity {
 }
 
 /** @throws Error naming the option that is missing */
-export function identityOf({ name, clusterToken, initialMembers, clusterId, join }: StoreOptions): Identity {
+export function identityOf({ name, clusterToken, initialMembers, clusterId, join }: MemberOptions): Identity {
   const idOf = (member: InitialMember): bigint => member.id ?? memberIdOf(member.peerUrls, clusterToken);
   const own = initialMembers.find((member) => member.name === name);
   if (own === undefined) {

@@ -1,7 +1,7 @@
 // Reads a file system's free space, and holds a member's start until there is enough to write the log.
 import { statfs } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
-import type { StoreOptions } from "../start-store.ts";
+import type { MemberOptions } from "../start-store.ts";
 import { diskFullMessage, headroomBytes, type DiskSpace } from "./disk-health.ts";
 import { sweepIntervalMs } from "./limits.ts";
 
@@ -14,7 +14,7 @@ export async function readDiskSpace(path: string): Promise<DiskSpace> {
  * A member exits when a write fails. Restarted on a full disk it would fail again, so it waits here until a quarter of
  * the headroom is free: enough to serve reads and deletes.
  */
-export async function waitForDiskSpace({ dataDir, logger, onWaiting, signal }: StoreOptions): Promise<void> {
+export async function waitForDiskSpace({ dataDir, logger, onWaiting, signal }: MemberOptions): Promise<void> {
   for (let reported = false; ; reported = true) {
     // A directory that is missing or unreadable is created or reported when the store opens.
     const space = await readDiskSpace(dataDir).catch(() => undefined);

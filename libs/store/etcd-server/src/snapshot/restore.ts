@@ -10,15 +10,15 @@ import { Membership, memberRow, type InitialMember } from "../members/membership
 import { memberDataDir } from "../server/data-dir.ts";
 import { checkRows, type CheckedRows, type RowSink, type RowVisitor } from "./check-rows.ts";
 import { RowLoader } from "./row-loader.ts";
-import { openSnapshotSource } from "./snapshot-source.ts";
+import { openPlainSnapshot } from "./snapshot-source.ts";
 
 /** More revisions than a cluster creates between a snapshot and a failure, so no client has seen a higher one. */
 export const restoreRevisionBumpDefault = 1_000_000_000;
 
-export interface RestoreOptions {
+export interface RestoreMemberOptions {
   /** An etcd snapshot file, written by triarch or by etcd. */
   readonly file: string;
-  /** The new member's directory, as in `StoreOptions.dataDir`. */
+  /** The new member's directory, as in `MemberOptions.dataDir`. */
   readonly dataDir: string;
   /** All members of the new cluster; each restores from the same file. */
   readonly members: readonly InitialMember[];
@@ -35,8 +35,6 @@ export interface RestoreOptions {
   readonly continueAtRevision?: number;
   /** For a file without the checksum at its end, such as a copied `member/snap/db`. */
   readonly skipHashCheck?: boolean;
-  /** For an encrypted file. */
-  readonly keyFile?: string;
   readonly review?: RowReview;
   /** Called after each batch with the number of rows written. It may throw to cancel. */
   readonly onProgress?: (rows: number) => void;
@@ -65,15 +63,14 @@ export interface RestoreResult {
  * only when the whole file has passed. On failure, the member's directory is removed.
  *
  * @throws BboltError if the file is corrupt or not a snapshot
- * @throws EncryptionError if the file is encrypted and the key is missing or wrong, or the file was altered
  * @throws Error if the directory already holds a member
  */
-export async function restoreIntoDataDir(options: RestoreOptions): Promise<RestoreResult> {
+export async function restoreMember(options: RestoreMemberOptions, open = openPlainSnapshot): Promise<RestoreResult> {
   const dir = memberDataDir(options.dataDir);
   if (existsSync(dir.root)) {
     throw new Error(`${dir.root} holds a member already; move it aside or choose another data directory`);
   }
-  const source = await openSnapshotSource(options.file, options.keyFile);
+  const source = await open(options.file);
   try {
     if (options.skipHashCheck !== true) await verifyTrailer(source, createHash("sha256"));
     const reader = await openBbolt(source);
@@ -125,7 +122,11 @@ async function removeEmptyParents(path: string, top: string): Promise<void> {
   }
 }
 
-async function writeDatabase(reader: BboltReader, directory: string, options: RestoreOptions): Promise<RestoreResult> {
+async function writeDatabase(
+  reader: BboltReader,
+  directory: string,
+  options: RestoreMemberOptions,
+): Promise<RestoreResult> {
   const level = await openLevelStore({ directory, bulkLoad: true });
   try {
     return await fillDatabase(reader, level, options);
@@ -134,7 +135,11 @@ async function writeDatabase(reader: BboltReader, directory: string, options: Re
   }
 }
 
-async function fillDatabase(reader: BboltReader, level: LevelStore, options: RestoreOptions): Promise<RestoreResult> {
+async function fillDatabase(
+  reader: BboltReader,
+  level: LevelStore,
+  options: RestoreMemberOptions,
+): Promise<RestoreResult> {
   const { review, continueAtRevision = 0, bumpRevision: bump = restoreRevisionBumpDefault } = options;
   const members = Membership.initial(options.members, options.clusterToken).list();
   await level.write(members.map((member) => ({ bucket: "members", ...memberRow(member) })));

@@ -2,9 +2,8 @@
 // Entries that the member does not know to be committed are included, because the leader may have acknowledged them.
 // All work is done on a copy.
 import { existsSync } from "node:fs";
-import { cp, rm } from "node:fs/promises";
+import { cp, rm, writeFile } from "node:fs/promises";
 import { basename } from "node:path";
-import { writeChunks } from "@triarch/backup";
 import { prefixEnd, systemClock, utf8, utf8Text } from "@triarch/base";
 import { AuthError } from "@triarch/etcd-auth";
 import { InternalRaftRequest } from "@triarch/etcd-proto";
@@ -74,10 +73,8 @@ export async function salvageMember(options: {
   if (options.output !== undefined) {
     await database.level.write(rows, { index, term });
     const confState = { voters: [], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
-    await writeChunks(
-      options.output,
-      (await snapshotFile(database.level.snapshot(), { revision, confState, pause })).chunks,
-    );
+    const { chunks } = await snapshotFile(database.level.snapshot(), { revision, confState, pause });
+    await writeFile(options.output, chunks, { mode: 0o600 });
   }
   return { index, term, commitIndex: Math.min(index, commitIndex), revision, members: state.membership.list(), damage };
 }

@@ -1,6 +1,5 @@
-/** A snapshot file to read from, plain or encrypted. */
+/** A snapshot file to read from. */
 import { open, type FileHandle } from "node:fs/promises";
-import { EncryptionError, isSealed, readSnapshotKey, sealedKeyId, unsealed, type Chunks } from "@triarch/backup";
 import type { ByteSource } from "@triarch/bbolt";
 
 export interface SnapshotSource extends ByteSource {
@@ -8,40 +7,18 @@ export interface SnapshotSource extends ByteSource {
   close(): Promise<void>;
 }
 
-/**
- * @param keyFile needed for an encrypted file
- * @throws EncryptionError | the system's error when the file cannot be read
- */
-export async function openSnapshotSource(file: string, keyFile?: string): Promise<SnapshotSource> {
+/** Opens a file as it is, without decrypting it. @throws the system's error when the file cannot be read */
+export async function openPlainSnapshot(file: string): Promise<SnapshotSource> {
   const handle = await open(file, "r");
   try {
-    const source = await fileSource(handle);
-    const close = (): Promise<void> => handle.close();
-    if (!(await isSealed(source))) return { ...source, encrypted: false, close };
-    if (keyFile === undefined) {
-      throw new EncryptionError(
-        "keyFile",
-        `${file} is encrypted with key ${await sealedKeyId(source)}: pass --key-file`,
-      );
-    }
-    return { ...(await unsealed(source, await readSnapshotKey(keyFile))), encrypted: true, close };
+    return { ...(await fileSource(handle)), encrypted: false, close: () => handle.close() };
   } catch (error) {
     await handle.close();
     throw error;
   }
 }
 
-/** The decrypted content of a `.sealed` file. */
-export async function* unsealFile(file: string, keyFile: string | undefined): Chunks {
-  const source = await openSnapshotSource(file, keyFile);
-  try {
-    for (let offset = 0; offset < source.sizeBytes; offset += blockBytes) yield await source.read(offset, blockBytes);
-  } finally {
-    await source.close();
-  }
-}
-
-const blockBytes = 256 * 1024;
+export const blockBytes = 256 * 1024;
 const cachedBlocksMax = 16;
 /** Reads of at least this size bypass the block cache. */
 const directBytesMin = 32 * 1024;

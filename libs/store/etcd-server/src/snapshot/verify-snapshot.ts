@@ -10,7 +10,7 @@ import { decodeRevisionKey, openMvccStore } from "@triarch/mvcc";
 import { metaKeys, openLevelStore } from "@triarch/store-level";
 import { memberDataDir } from "../server/data-dir.ts";
 import { pause } from "../server/pause.ts";
-import { restoreIntoDataDir } from "./restore.ts";
+import { restoreMember } from "./restore.ts";
 
 export interface VerifyRequest {
   readonly file: string;
@@ -33,7 +33,7 @@ export async function verifySnapshot(request: VerifyRequest): Promise<VerifyResu
   const { file, scratchDir } = request;
   await rm(scratchDir, { recursive: true, force: true });
   try {
-    const restored = await restoreIntoDataDir({
+    const restored = await restoreMember({
       file,
       dataDir: scratchDir,
       members: [{ name: "scratch", peerUrls: ["http://127.0.0.1:0"] }],

@@ -1,14 +1,14 @@
-// This member as the backup controller of `@triarch/archive` sees it.
-import type { BackupStore, StoreSnapshot } from "@triarch/archive";
+// Implements the access that an extension has to its member.
 import { emptyBytes, utf8 } from "@triarch/base";
 import { CompareResult, CompareTarget } from "@triarch/etcd-proto";
 import type { ReplicatedState } from "../server/applier.ts";
 import type { Consensus } from "../server/consensus.ts";
 import type { EtcdServer } from "../server/etcd-server.ts";
 import type { Maintenance } from "../server/maintenance.ts";
-import { verifyInWorker } from "./verify-snapshot.ts";
+import { verifyInWorker } from "../snapshot/verify-snapshot.ts";
+import type { MemberAccess, VerifiableSnapshot } from "./extension.ts";
 
-export interface BackupStoreParts {
+export interface MemberParts {
   readonly name: string;
   readonly clusterId: bigint;
   readonly scratchDir: string;
@@ -20,7 +20,7 @@ export interface BackupStoreParts {
 
 const everyKey = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 
-export function backupStoreOf(parts: BackupStoreParts): BackupStore {
+export function memberAccessOf(parts: MemberParts): MemberAccess {
   const { name, clusterId, scratchDir, state, consensus, maintenance, server } = parts;
   return {
     member: name,
@@ -57,7 +57,7 @@ export function backupStoreOf(parts: BackupStoreParts): BackupStore {
   };
 }
 
-async function verifiableSnapshot({ state, maintenance }: BackupStoreParts): Promise<StoreSnapshot> {
+async function verifiableSnapshot({ state, maintenance }: MemberParts): Promise<VerifiableSnapshot> {
   const hashing = state.mvcc.hashKv(0);
   hashing.catch(() => undefined); // `verify` reports it.
   const { sizeBytes, chunks } = await maintenance.snapshot(state.mvcc.revision);

@@ -1,0 +1,15 @@
+// Releases up to 0.3.0 ran the backup controller inside the store and exported its policy from this package.
+// Only `compat/` may import an operations package, and only `index.ts` may import `compat/`.
+import { backupExtension, type BackupSettings } from "@triarch/archive";
+import { startStoreMember, type MemberOptions, type RunningStore } from "../start-store.ts";
+
+export { checkSchedule, decodeLast, decodeSchedule, encodeSchedule, savedSnapshots } from "@triarch/archive";
+export { lastSnapshotKey, nextDueMs, parseSnapshotName, snapshotScheduleKey } from "@triarch/archive";
+export type { LastSnapshot, SavedSnapshot, SnapshotSchedule } from "@triarch/archive";
+
+export interface StoreOptions extends Omit<MemberOptions, "startExtension">, BackupSettings {}
+
+/** `startStoreMember` with the backup controller, which also follows a stored policy if the options have none. */
+export async function startStore(options: StoreOptions): Promise<RunningStore> {
+  return startStoreMember({ ...options, startExtension: backupExtension(options, options) });
+}

@@ -1,0 +1,54 @@
+// The released functions that also read `.sealed` snapshots, a format of `@triarch/backup`.
+import { EncryptionError, isSealed, readSnapshotKey, sealedKeyId, unsealed, type Chunks } from "@triarch/backup";
+import { restoreMember, type RestoreMemberOptions, type RestoreResult } from "../snapshot/restore.ts";
+import { blockBytes, openPlainSnapshot, type SnapshotSource } from "../snapshot/snapshot-source.ts";
+
+export { EncryptionError, readSnapshotKey, type EncryptionFailure } from "@triarch/backup";
+
+export interface RestoreOptions extends RestoreMemberOptions {
+  /** For an encrypted file. */
+  readonly keyFile?: string;
+}
+
+/**
+ * `restoreMember` for a plain or an encrypted file.
+ * @throws EncryptionError if the file is encrypted and the key is missing or wrong, or the file was altered
+ */
+export function restoreIntoDataDir(options: RestoreOptions): Promise<RestoreResult> {
+  return restoreMember(options, (file) => openSnapshotSource(file, options.keyFile));
+}
+
+/**
+ * @param keyFile needed for an encrypted file
+ * @throws EncryptionError | the system's error when the file cannot be read
+ */
+export async function openSnapshotSource(file: string, keyFile?: string): Promise<SnapshotSource> {
+  const source = await openPlainSnapshot(file);
+  try {
+    if (!(await isSealed(source))) return source;
+    if (keyFile === undefined) {
+      throw new EncryptionError(
+        "keyFile",
+        `${file} is encrypted with key ${await sealedKeyId(source)}: pass --key-file`,
+      );
+    }
+    return {
+      ...(await unsealed(source, await readSnapshotKey(keyFile))),
+      encrypted: true,
+      close: () => source.close(),
+    };
+  } catch (error) {
+    await source.close();
+    throw error;
+  }
+}
+
+/** The decrypted content of a `.sealed` file. */
+export async function* unsealFile(file: string, keyFile: string | undefined): Chunks {
+  const source = await openSnapshotSource(file, keyFile);
+  try {
+    for (let offset = 0; offset < source.sizeBytes; offset += blockBytes) yield await source.read(offset, blockBytes);
+  } finally {
+    await source.close();
+  }
+}
