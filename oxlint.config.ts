@@ -33,8 +33,9 @@ const folderOrders = {
   "libs/ops/archive": ["controller", "replay", "storage", "format", "catalog", "policy"],
   "libs/ops/console": ["server", "topics", "actions", "cluster"],
   "libs/ops/supervisor": ["faults", "control", "processes"],
-  "libs/ops/data-dir": ["access", "processes", "credentials", "topology", "specs", "settings"],
-  "libs/ops/host": ["run", "virtual-ip", "reconcile", "keys", "peers", "objects", "join", "machine"],
+  "libs/ops/access": ["store", "admin", "api"],
+  "libs/ops/host-files": ["processes", "credentials", "topology", "specs", "settings"],
+  "libs/ops/host": ["compat", "run", "virtual-ip", "reconcile", "keys", "peers", "join", "machine"],
   "apps/kubelet": [
     "server",
     "static",
@@ -170,6 +171,19 @@ const overrides: OxlintOverride[] = [
       rules: { "imports/folder-order": ["error", { root: `${import.meta.dirname}/${folder}/src`, order }] },
     }),
   ),
+  {
+    // The cluster controllers have their effects through ports, which `system/` implements.
+    files: ["libs/ops/cluster-controllers/src/**/*.ts"],
+    excludeFiles: ["libs/ops/cluster-controllers/src/system/*.ts"],
+    rules: {
+      "no-restricted-imports": [
+        "error",
+        { patterns: [{ group: ["node:*", "node:*/*", "!node:util", "!node:crypto"], message: "use a port" }] },
+      ],
+      "no-restricted-globals": ["error", "performance", "setTimeout", "setInterval", "fetch", "process"],
+      "no-restricted-properties": ["error", { object: "Date", property: "now", message: "use the clock port" }],
+    },
+  },
   {
     files: ["apps/{kubelet,kube-proxy,scheduler}/src/**/*.ts"],
     rules: { "no-restricted-imports": ["error", { name: "@triarch/api", message: "use @triarch/apimachinery" }] },

@@ -5,7 +5,7 @@ import { readFile } from "node:fs/promises";
 import { createServer, type AddressInfo } from "node:net";
 import { join } from "node:path";
 import t from "tap";
-import { networks } from "@triarch/data-dir";
+import { networks } from "@triarch/host-files";
 import { runCommand } from "@triarch/machine";
 import { TestCluster, top } from "../support/cluster.ts";
 import { needs, needsContainers, needsKubectl } from "../support/requirements.ts";

@@ -3,7 +3,7 @@
 import { join } from "node:path";
 import t from "tap";
 import { Agent, request } from "undici";
-import { clusterPaths } from "@triarch/data-dir";
+import { clusterPaths } from "@triarch/host-files";
 import { SupervisorClient } from "@triarch/supervisor";
 import { kubernetesDashboards } from "../../tools/monitoring/kube-prometheus.ts";
 import { coverageReport, evaluatePanels, shareWithData } from "../../tools/monitoring/panel-coverage.ts";

@@ -3,8 +3,8 @@
 import { join } from "node:path";
 import t, { type Test } from "tap";
 import type { Lease } from "@triarch/apimachinery";
-import { networks } from "@triarch/data-dir";
 import type { DrillReport } from "@triarch/drill";
+import { networks } from "@triarch/host-files";
 import { condaPrograms } from "@triarch/test-support";
 import { TestCluster } from "../support/cluster.ts";
 import { needs, needsContainers, needsKubectl } from "../support/requirements.ts";

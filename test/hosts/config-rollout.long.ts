@@ -2,7 +2,7 @@
 import { readFile, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import t from "tap";
-import { clusterPaths, digestOf, hostPaths, readHostSpec } from "@triarch/data-dir";
+import { clusterPaths, digestOf, hostPaths, readHostSpec } from "@triarch/host-files";
 import { setting, type HostReport } from "@triarch/host-plan";
 import { SupervisorClient } from "@triarch/supervisor";
 import { triarchProgram } from "../../tools/test/test-clusters.ts";

@@ -1,8 +1,8 @@
 // The NodePool schema admits exactly the durations that the pool controller reads as within its range.
 import fc from "fast-check";
 import t from "tap";
+import { openCluster } from "@triarch/access";
 import { parseDurationMs } from "@triarch/base";
-import { openCluster } from "@triarch/data-dir";
 import { TestCluster } from "../support/cluster.ts";
 import { until } from "../support/until.ts";
 

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { setTimeout as delay } from "node:timers/promises";
-import { clusterPaths } from "@triarch/data-dir";
+import { clusterPaths } from "@triarch/host-files";
 import { SupervisorClient } from "@triarch/supervisor";
 
 /** Where one machine can run. No slot is used twice. */

@@ -4,7 +4,7 @@ import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import t from "tap";
 import type { EncryptionStatus } from "@triarch/admin";
-import { clusterPaths, readTls } from "@triarch/data-dir";
+import { clusterPaths, readTls } from "@triarch/host-files";
 import { requestJson } from "@triarch/supervisor";
 import { kmsConfiguration, TestKmsPlugin } from "../support/kms-plugin.ts";
 import { needsKubectl } from "../support/requirements.ts";

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { connect } from "node:tls";
-import type { ClientTls } from "@triarch/data-dir";
+import type { ClientTls } from "@triarch/host-files";
 import { createCsr } from "@triarch/pki";
 import { HttpFailure, requestJson, type JsonRequest } from "@triarch/supervisor";
 

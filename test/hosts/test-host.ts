@@ -2,8 +2,8 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { clusterPaths } from "@triarch/host-files";
 import type { CommandResult } from "@triarch/machine";
-import { clusterPaths } from "@triarch/data-dir";
 import { SupervisorClient } from "@triarch/supervisor";
 import { findKubectl } from "../../tools/test/client-programs.ts";
 import { forgetCluster, registerCluster, triarchProgram } from "../../tools/test/test-clusters.ts";

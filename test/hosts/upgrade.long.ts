@@ -1,7 +1,7 @@
 // A rolling upgrade from release 0.1.0 under load.
 import { join } from "node:path";
 import t from "tap";
-import { clusterPaths } from "@triarch/data-dir";
+import { clusterPaths } from "@triarch/host-files";
 import { SupervisorClient } from "@triarch/supervisor";
 import { triarchProgram } from "../../tools/test/test-clusters.ts";
 import { must, TestCluster, top } from "../support/cluster.ts";

@@ -4,7 +4,7 @@ import { mkdir, mkdtempDisposable, readdir, symlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import t from "tap";
-import { hostPaths, observeStore, requireDataDirectory, writeHostSpec } from "@triarch/data-dir";
+import { hostPaths, observeStore, requireDataDirectory, writeHostSpec } from "@triarch/host-files";
 import { TestHost } from "../hosts/test-host.ts";
 import { needsKubectl } from "../support/requirements.ts";
 

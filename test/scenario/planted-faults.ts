@@ -45,7 +45,7 @@ export const plantedFaults: readonly PlantedFault[] = [
   {
     name: "a server that was removed through the etcd port gets new certificates",
     edits: [
-      edit("host/src/objects/keys/removed-servers", "await this.#removeHosts(pass, orphaned);", ""),
+      edit("cluster-controllers/src/keys/removed-servers", "await this.#removeHosts(pass, orphaned);", ""),
       edit("host/src/join/join-service", 'if (record.role === "server") throw notRegistered();', ""),
     ],
     rounds: 1,

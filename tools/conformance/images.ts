@@ -1,7 +1,7 @@
 // The container images that the suite runs: the real ones where their registry is reachable, otherwise stand-ins.
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { requireDataDirectory, topologyOf } from "@triarch/data-dir";
+import { requireDataDirectory, topologyOf } from "@triarch/host-files";
 import { runCommand, tryCommand } from "@triarch/machine";
 import { importImage } from "@triarch/provision";
 

@@ -1,8 +1,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createServer } from "node:net";
-import type { AddressInfo } from "node:net";
+import { createServer, type AddressInfo } from "node:net";
 import t, { type Test } from "tap";
 import {
   clusterPaths,
@@ -11,7 +10,7 @@ import {
   readClusterSpec,
   requireFreePorts,
   writeClusterSpec,
-} from "@triarch/data-dir";
+} from "@triarch/host-files";
 import { OperationError, renderTable } from "@triarch/operation";
 import { setUpPlan, tearDownPlan } from "@triarch/provision";
 import { isRunning, processStartTime, SupervisedProcess } from "@triarch/supervisor";

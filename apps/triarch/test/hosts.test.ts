@@ -1,9 +1,10 @@
 import { appendFileSync, closeSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
-import { generateBootstrapToken } from "@triarch/auth";
-import { hasCommand, tryCommand } from "@triarch/machine";
 import { memberProblems } from "@triarch/admin";
+import { generateBootstrapToken } from "@triarch/auth";
+import { formatJoinToken, parseJoinToken } from "@triarch/enrollment";
+import { checkModules, hostOptions, parseServerUrl, readConfigFile, requirePassed } from "@triarch/host";
 import {
   asFirstServer,
   clusterPaths,
@@ -13,16 +14,8 @@ import {
   newClusterSpec,
   writeClusterSpec,
   writeHostSpec,
-} from "@triarch/data-dir";
-import {
-  checkModules,
-  formatJoinToken,
-  hostOptions,
-  parseJoinToken,
-  parseServerUrl,
-  readConfigFile,
-  requirePassed,
-} from "@triarch/host";
+} from "@triarch/host-files";
+import { hasCommand, tryCommand } from "@triarch/machine";
 import { rotateLog } from "@triarch/supervisor";
 import { apiCommand } from "../src/commands/api.ts";
 import { serviceInstallCommand, serviceUninstallCommand } from "../src/commands/service.ts";

@@ -2,7 +2,7 @@
 import { chmodSync, mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
-import { clusterPaths, defaultHostDataDir } from "@triarch/data-dir";
+import { clusterPaths, defaultHostDataDir } from "@triarch/host-files";
 import { hasCommand, runCommand } from "@triarch/machine";
 import { requireStartable } from "../bin/own-node.js";
 import { buildProgram } from "../src/cli/program.ts";

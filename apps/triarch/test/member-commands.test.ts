@@ -1,13 +1,6 @@
 import t from "tap";
-import {
-  findMember,
-  masterInSlot,
-  masterPorts,
-  newClusterSpec,
-  slotOf,
-  type ClusterView,
-  type MemberView,
-} from "@triarch/data-dir";
+import { findMember, type ClusterView, type MemberView } from "@triarch/access";
+import { masterInSlot, masterPorts, newClusterSpec, slotOf } from "@triarch/host-files";
 
 const member = (id: bigint, name: string): MemberView => {
   return { id, name, role: "follower", peerUrls: [], clientUrls: [], lag: 0 };

@@ -1,7 +1,8 @@
 // The requests of the supervisor's port, from the body's bytes to the decision.
 import { Readable } from "node:stream";
+import { requireFreeIdentity } from "@triarch/enrollment";
+import { parseCredentials, parseCsrs, parseJoinRequest } from "@triarch/host";
 import { createCsr, parseCsr } from "@triarch/pki";
-import { parseCredentials, parseCsrs, parseJoinRequest, requireFreeIdentity } from "@triarch/host";
 import { HttpFailure, LeasedFaults, readJson } from "@triarch/supervisor";
 import type { FuzzTarget } from "../target.ts";
 

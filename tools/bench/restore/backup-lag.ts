@@ -1,8 +1,8 @@
 // The lag of continuous backup: from the acknowledgement of a write until a segment in the directory contains it.
 import { setTimeout as delay } from "node:timers/promises";
+import type { AdminAccess } from "@triarch/access";
 import { Catalog, listDirectory } from "@triarch/archive";
 import { assertDefined, utf8 } from "@triarch/base";
-import type { AdminAccess } from "@triarch/data-dir";
 import { newestMember, withMember } from "@triarch/recovery";
 import { median, worst } from "../figures.ts";
 

@@ -2,9 +2,9 @@
 import { randomBytes } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
+import { openAdminAccess, type AdminAccess } from "@triarch/access";
 import { generateAgeKey } from "@triarch/backup";
 import { utf8 } from "@triarch/base";
-import { openAdminAccess, type AdminAccess } from "@triarch/data-dir";
 import { newestMember, openSnapshot, withMember } from "@triarch/recovery";
 import { TestCluster } from "../../../test/support/cluster.ts";
 import { until } from "../../../test/support/until.ts";

@@ -1,5 +1,5 @@
 import { Argument, Option, type Command } from "commander";
-import { defaultDoctorDataDir } from "@triarch/data-dir";
+import { defaultDoctorDataDir } from "@triarch/host-files";
 import { settingTable } from "@triarch/host-plan";
 import { lazy } from "./action.ts";
 import { addHostFlags } from "./host.ts";

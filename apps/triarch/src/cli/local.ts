@@ -1,5 +1,5 @@
 import { Option, type Command } from "commander";
-import { localDataDir } from "@triarch/data-dir";
+import { localDataDir } from "@triarch/host-files";
 import { lazy } from "./action.ts";
 import { json, port, shape } from "./options.ts";
 import { addSettingFlags } from "./setting-flags.ts";

@@ -1,7 +1,7 @@
 // Options and value parsers that several command groups share.
 import { InvalidArgumentError, Option } from "commander";
 import { parseDurationMs } from "@triarch/base";
-import { defaultDataDir, limits } from "@triarch/data-dir";
+import { defaultDataDir, limits } from "@triarch/host-files";
 import { OperationError } from "@triarch/operation";
 
 export function port(text: string): number {

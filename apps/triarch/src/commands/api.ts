@@ -1,4 +1,4 @@
-import { requireDataDirectory } from "@triarch/data-dir";
+import { requireDataDirectory } from "@triarch/host-files";
 import { runProgram } from "./run-program.ts";
 
 export interface ApiOptions {

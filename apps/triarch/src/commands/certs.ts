@@ -1,6 +1,6 @@
 // `triarch certs` and `triarch kubeconfig`.
 import { issueKubeconfig, rotateCertificates, type KubeconfigOptions } from "@triarch/admin";
-import { certificateStates, requireDataDirectory, topologyOf } from "@triarch/data-dir";
+import { certificateStates, requireDataDirectory, topologyOf } from "@triarch/host-files";
 import { durationText, renderTable } from "@triarch/operation";
 
 interface CertsOptions {

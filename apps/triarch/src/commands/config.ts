@@ -6,9 +6,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { parse } from "yaml";
-import { decodeText } from "@triarch/base";
+import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/access";
 import { changeSettings, readSharedSettings, sharedSettingName, type SettingChanges } from "@triarch/admin";
-import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/data-dir";
+import { decodeText } from "@triarch/base";
 import {
   isList,
   settingList,

@@ -2,8 +2,8 @@
 import { once } from "node:events";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
+import type { ClusterTarget } from "@triarch/access";
 import { startConsole, type ConsoleOptions } from "@triarch/console";
-import type { ClusterTarget } from "@triarch/data-dir";
 import { openInBrowser } from "../output/browser.ts";
 
 type ConsoleFlags = ClusterTarget & ConsoleOptions["backups"] & { readonly port?: number; readonly open: boolean };

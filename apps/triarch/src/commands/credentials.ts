@@ -1,4 +1,5 @@
 // `triarch certs rotate-ca`, `triarch secrets-encryption`, and `triarch kubeconfig list|revoke|renew`.
+import { openCluster, type ClusterTarget } from "@triarch/access";
 import {
   describeWait,
   exportSecretsKeys,
@@ -9,7 +10,6 @@ import {
   rotateKeys,
   type EncryptionStatus,
 } from "@triarch/admin";
-import { openCluster, type ClusterTarget } from "@triarch/data-dir";
 import { authorityNames, type AuthorityName, type RotationRequest } from "@triarch/host-plan";
 import { durationText, printable, printableJson, renderTable } from "@triarch/operation";
 import { terminalProgress } from "../output/progress.ts";

@@ -1,6 +1,6 @@
 // `triarch doctor`.
 import { diagnoseCluster, diagnoseHost } from "@triarch/admin";
-import { settingsFromFlags } from "@triarch/data-dir";
+import { settingsFromFlags } from "@triarch/host-files";
 import { settingNames, type HostRole } from "@triarch/host-plan";
 import { printableJson, renderTable } from "@triarch/operation";
 

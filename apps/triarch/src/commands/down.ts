@@ -1,6 +1,6 @@
 import { rm } from "node:fs/promises";
-import { requireDataDirectory, topologyOf } from "@triarch/data-dir";
 import { cleanUpNodes } from "@triarch/host";
+import { requireDataDirectory, topologyOf } from "@triarch/host-files";
 import { takeDown } from "@triarch/provision";
 import { SupervisorClient } from "@triarch/supervisor";
 import { terminalProgress } from "../output/progress.ts";

@@ -1,7 +1,7 @@
 // `triarch drill history`, `schedule` and `unschedule`.
-import { openCluster, type ClusterTarget } from "@triarch/data-dir";
+import { openCluster, type ClusterTarget } from "@triarch/access";
 import { readDrills, scheduleDrill, unscheduleDrill, type ScheduleRequest } from "@triarch/drill";
-import type { DrillObject, DrillRecord } from "@triarch/host";
+import type { DrillObject, DrillRecord } from "@triarch/objects";
 import { printableJson, renderTable } from "@triarch/operation";
 
 export async function drillScheduleCommand(name: string, options: ScheduleRequest): Promise<number> {

@@ -1,4 +1,4 @@
-import { requireDataDirectory, topologyOf } from "@triarch/data-dir";
+import { requireDataDirectory, topologyOf } from "@triarch/host-files";
 import { printable } from "@triarch/operation";
 import { importImage } from "@triarch/provision";
 

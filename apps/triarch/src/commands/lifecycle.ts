@@ -1,4 +1,5 @@
 // `triarch upgrade` and `triarch host maintenance`.
+import { openCluster, type ClusterTarget } from "@triarch/access";
 import {
   beginMaintenance,
   cancelUpgrade,
@@ -8,7 +9,6 @@ import {
   type UpgradeOutcome,
 } from "@triarch/admin";
 import { assertNever } from "@triarch/base";
-import { openCluster, type ClusterTarget } from "@triarch/data-dir";
 import { printable, printableJson } from "@triarch/operation";
 import { terminalProgress } from "../output/progress.ts";
 

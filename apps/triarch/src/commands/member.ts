@@ -1,5 +1,6 @@
 // `triarch member list|add|promote|remove|replace` and `triarch move-leader`.
 import { stringify } from "yaml";
+import { MemberAccess, type AccessOptions, type ClusterView } from "@triarch/access";
 import {
   addBareMaster,
   addMember,
@@ -8,7 +9,6 @@ import {
   replaceMaster,
   transferLeadership,
 } from "@triarch/admin";
-import { MemberAccess, type AccessOptions, type ClusterView } from "@triarch/data-dir";
 import { OperationError, renderTable } from "@triarch/operation";
 import { terminalProgress } from "../output/progress.ts";
 

@@ -1,6 +1,6 @@
 // `triarch recovery-key export`.
+import { openCluster, type ClusterTarget } from "@triarch/access";
 import { exportRecoveryKey, type RecoveryExportOptions } from "@triarch/admin";
-import { openCluster, type ClusterTarget } from "@triarch/data-dir";
 import { OperationError, printable } from "@triarch/operation";
 
 export async function recoveryKeyExportCommand(

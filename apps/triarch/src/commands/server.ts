@@ -1,5 +1,4 @@
 // `triarch server` and `triarch agent`.
-import { hostPaths } from "@triarch/data-dir";
 import {
   enroll,
   hostLogger,
@@ -10,6 +9,7 @@ import {
   type HostFlags,
   type HostOptions,
 } from "@triarch/host";
+import { hostPaths } from "@triarch/host-files";
 import { usageError } from "@triarch/operation";
 import { runProgram } from "./run-program.ts";
 

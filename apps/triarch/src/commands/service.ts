@@ -2,16 +2,6 @@
 import { existsSync } from "node:fs";
 import { mkdir, realpath, rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { tryCommand } from "@triarch/machine";
-import { writePrivateFile } from "@triarch/pki";
-import {
-  defaultHostDataDir,
-  hostPaths,
-  inspectDataDirectory,
-  mergeSettings,
-  requireDataDirectory,
-  settingsFromFlags,
-} from "@triarch/data-dir";
 import {
   enroll,
   hostOptions,
@@ -25,8 +15,18 @@ import {
   type HostFlags,
   type HostOptions,
 } from "@triarch/host";
+import {
+  defaultHostDataDir,
+  hostPaths,
+  inspectDataDirectory,
+  mergeSettings,
+  requireDataDirectory,
+  settingsFromFlags,
+} from "@triarch/host-files";
 import { settingNames, settingsOf, type HostRole } from "@triarch/host-plan";
+import { tryCommand } from "@triarch/machine";
 import { OperationError, printable, usageError } from "@triarch/operation";
+import { writePrivateFile } from "@triarch/pki";
 import { ownProgram, SupervisorClient } from "@triarch/supervisor";
 
 const systemUnitDir = "/etc/systemd/system";

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import colours from "picocolors";
+import type { ClusterTarget } from "@triarch/access";
 import { snapshotLine, statusReader, type ClusterStatus } from "@triarch/admin";
-import type { ClusterTarget } from "@triarch/data-dir";
 import { printable, printableJson, renderTable, type Cell } from "@triarch/operation";
 
 export interface StatusOptions extends ClusterTarget {

@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import colours from "picocolors";
-import { clusterPaths, localVirtualIpError, settingsFromFlags, type ClusterPaths } from "@triarch/data-dir";
+import { clusterPaths, localVirtualIpError, settingsFromFlags, type ClusterPaths } from "@triarch/host-files";
 import { settingsOf } from "@triarch/host-plan";
 import { startLocalCluster, type LocalClusterOptions, type RunningCluster } from "@triarch/provision";
 import { terminalProgress } from "../output/progress.ts";

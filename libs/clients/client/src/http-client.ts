@@ -2,8 +2,8 @@
 // when it provably was not processed.
 import { setMaxListeners } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
-import { connectionFailureText, parseUntrustedJson } from "@triarch/base";
-import { fencedPathPrefix, fencedResponseHeader, fencingTokenHeader, type Status } from "@triarch/apimachinery";
+import { connectionFailureText } from "@triarch/base";
+import { fencedPathPrefix, fencedResponseHeader, fencingTokenHeader } from "@triarch/apimachinery";
 import type { Clock, Rng } from "@triarch/base";
 import type { Logger } from "@triarch/telemetry";
 import { isHealthy, type Master } from "./balancer.ts";
@@ -12,7 +12,7 @@ import type { HttpResponse } from "./exchange.ts";
 import { HealthMonitor } from "./health-monitor.ts";
 import { backoffMs, RetryBudget } from "./retry-policy.ts";
 import { Transport, type Lane, type OutgoingRequest } from "./transport.ts";
-import { ApiError, TransportError } from "./types.ts";
+import { TransportError } from "./types.ts";
 
 /** A request that takes this long triggers a probe of its master. */
 const slowRequestMs = 75;
@@ -270,22 +270,4 @@ function isUnknownPath({ statusCode, headers }: HttpResponse): boolean {
 function laneOf({ streaming, path }: HttpRequest): Lane {
   if (streaming === true) return "stream";
   return path.startsWith("/apis/coordination.k8s.io/") ? "lease" : "request";
-}
-
-/** The `ApiError` for a response outside 2xx; also for bodies that are not a Status. */
-export function apiErrorOf(statusCode: number, body: Uint8Array): ApiError {
-  const text = Buffer.from(body).toString("utf8");
-  try {
-    const status = parseUntrustedJson(text) as Status;
-    if (status.kind === "Status") return new ApiError(statusCode, status);
-  } catch {
-    // Not JSON: a proxy's page, or a plain-text response.
-  }
-  return new ApiError(statusCode, {
-    kind: "Status",
-    status: "Failure",
-    code: statusCode,
-    reason: "Unknown",
-    message: text.slice(0, 500),
-  });
 }

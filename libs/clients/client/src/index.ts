@@ -17,4 +17,5 @@ export { ApiError, TransportError } from "./types.ts";
 export type * from "./types.ts";
 export { ensureServiceAccount, serviceAccountToken } from "./service-account-token.ts";
 export type { ServiceAccountKey, TokenSource } from "./service-account-token.ts";
-export type { MasterEvent } from "./http-client.ts";
+export type { FinalResponse, HttpRequest, MasterEvent } from "./http-client.ts";
+export { typedClient, type Requests } from "./typed-client.ts";

@@ -4,7 +4,7 @@ import { statSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import { writeSupportBundle } from "@triarch/admin";
-import { asFirstServer, hostPaths, writeHostSpec } from "@triarch/data-dir";
+import { asFirstServer, hostPaths, writeHostSpec } from "@triarch/host-files";
 import { runCommand } from "@triarch/machine";
 import { redact } from "../src/bundle/redact.ts";
 

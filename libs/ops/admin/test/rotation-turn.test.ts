@@ -1,6 +1,6 @@
 import t from "tap";
-import type { ClusterObject } from "@triarch/host";
 import type { RotationProgress } from "@triarch/host-plan";
+import type { ClusterObject } from "@triarch/objects";
 import { followedRotation, unfinishedRotation } from "../src/credentials/rotation-turn.ts";
 
 const state = (id: string, phase: RotationProgress["phase"]): RotationProgress => ({ id, keys: ["secrets"], phase });

@@ -1,9 +1,9 @@
 import t from "tap";
+import { MemberAccess, type ClusterView } from "@triarch/access";
 import type { Secret } from "@triarch/apimachinery";
 import { systemTimers, type Timers } from "@triarch/base";
 import { ApiError, TransportError, type KubeClient } from "@triarch/client";
-import { MemberAccess, type ClusterView } from "@triarch/data-dir";
-import { recordOf, recordSecret } from "@triarch/host";
+import { recordOf, recordSecret } from "@triarch/enrollment";
 import { OperationError } from "@triarch/operation";
 import { removeHostObjects } from "../src/members/server-members.ts";
 

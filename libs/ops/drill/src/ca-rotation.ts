@@ -1,6 +1,6 @@
 // Replaces the cluster's CAs under load. The change is real, so it leaves out the CA that users' kubeconfigs depend on.
+import type { ClusterConnection } from "@triarch/access";
 import { listKubeconfigs, rotateKeys } from "@triarch/admin";
-import type { ClusterConnection } from "@triarch/data-dir";
 import { authorityNames } from "@triarch/host-plan";
 import type { Progress } from "@triarch/operation";
 import { mayCrossSign } from "@triarch/pki";

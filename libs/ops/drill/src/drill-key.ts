@@ -2,10 +2,10 @@
 import { existsSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import type { ClusterConnection } from "@triarch/access";
 import { readRecoveryKey } from "@triarch/admin";
 import type { SnapshotSchedule } from "@triarch/archive";
 import { cipherOf } from "@triarch/backup";
-import type { ClusterConnection } from "@triarch/data-dir";
 
 export type DrillKey =
   | { readonly kind: "found"; readonly keyFile: string | undefined }

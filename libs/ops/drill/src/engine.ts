@@ -2,10 +2,10 @@
 // the load stops and the evidence so far is returned.
 import { randomUUID } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
+import type { ClusterConnection } from "@triarch/access";
 import type { Namespace, Node, Pod } from "@triarch/apimachinery";
 import type { Clock } from "@triarch/base";
 import { resourceRefs, type KubeClient } from "@triarch/client";
-import type { ClusterConnection } from "@triarch/data-dir";
 import { virtualIpUrl } from "@triarch/host-plan";
 import { messageOf, type Progress } from "@triarch/operation";
 import { requestExample } from "@triarch/provision";

@@ -1,7 +1,7 @@
 // The Drill objects: each run adds a record to the one with its name, which can also hold a schedule.
+import type { ClusterConnection } from "@triarch/access";
 import { ApiError, type KubeClient, type ResourceRef } from "@triarch/client";
-import type { ClusterConnection } from "@triarch/data-dir";
-import { objectsGroup, withRecord, type DrillObject, type DrillRecord, type DrillSchedule } from "@triarch/host";
+import { objectsGroup, withRecord, type DrillObject, type DrillRecord, type DrillSchedule } from "@triarch/objects";
 import { OperationError } from "@triarch/operation";
 import { figureLabels, type DrillReport, type Figure } from "./report.ts";
 

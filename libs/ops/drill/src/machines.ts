@@ -1,7 +1,7 @@
 // The machines that run the cluster's processes, as a drill controls them.
 import { replaceMaster } from "@triarch/admin";
 import { assertDefined } from "@triarch/base";
-import { requireDataDirectory, topologyOf, type ClusterPaths } from "@triarch/data-dir";
+import { requireDataDirectory, topologyOf, type ClusterPaths } from "@triarch/host-files";
 import type { ServerEndpoint } from "@triarch/host-plan";
 import type { Progress } from "@triarch/operation";
 import { injectFault, machineState, type ActiveFault, type Fault, type MachineState } from "@triarch/supervisor";

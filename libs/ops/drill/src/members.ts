@@ -1,9 +1,10 @@
 // Observes the members during a drill: their roles over time, their readiness, and when they saw an election end.
 import { setTimeout as delay } from "node:timers/promises";
 import { Client } from "undici";
+import type { ClusterConnection } from "@triarch/access";
 import type { Clock } from "@triarch/base";
 import { connectEtcd } from "@triarch/etcd-grpc";
-import type { ClientTls, ClusterConnection } from "@triarch/data-dir";
+import type { ClientTls } from "@triarch/host-files";
 import type { ServerEndpoint } from "@triarch/host-plan";
 import type { Role, RoleChange } from "./report.ts";
 

@@ -1,5 +1,5 @@
 // The packets that a network fault drops.
-import { advertisedApiPort } from "@triarch/data-dir";
+import { advertisedApiPort } from "@triarch/host-files";
 import type { ServerEndpoint } from "@triarch/host-plan";
 import type { NetworkFault } from "@triarch/supervisor";
 

@@ -3,11 +3,11 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import type { ClusterConnection } from "@triarch/access";
 import { readBackupState } from "@triarch/admin";
 import { backupKeys, encodeRecord, isQuietKey, type DrillRecord, type SnapshotSchedule } from "@triarch/archive";
 import { utf8 } from "@triarch/base";
 import { snapshotStatus } from "@triarch/bbolt";
-import type { ClusterConnection } from "@triarch/data-dir";
 import { liveRows } from "@triarch/etcd-server";
 import { durationText, messageOf, OperationError } from "@triarch/operation";
 import {

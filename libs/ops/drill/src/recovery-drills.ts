@@ -1,8 +1,8 @@
 // Drills that rehearse a recovery on a scratch copy. The real cluster only serves one snapshot.
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
+import type { AdminAccess, ClusterConnection } from "@triarch/access";
 import { assertDefined, utf8 } from "@triarch/base";
-import type { AdminAccess, ClusterConnection } from "@triarch/data-dir";
 import { messageOf } from "@triarch/operation";
 import { downloadSnapshot, liveMembers, newestMember, recoverCluster, withMember } from "@triarch/recovery";
 import { SupervisorClient } from "@triarch/supervisor";

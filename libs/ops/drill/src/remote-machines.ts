@@ -1,9 +1,10 @@
 // The hosts of an installed cluster, controlled through their supervisor ports with the administrator's certificate.
 import { setTimeout as delay } from "node:timers/promises";
+import type { ClusterConnection } from "@triarch/access";
 import type { Node } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
-import { isLoopback, type ClusterConnection } from "@triarch/data-dir";
 import { callPeer, type PeersResponse } from "@triarch/host";
+import { isLoopback } from "@triarch/host-files";
 import { addressOf, hostPort } from "@triarch/host-plan";
 import { messageOf, OperationError } from "@triarch/operation";
 import { faultLeaseMs, requestJson, serverLossNoticeMs, type FaultCall, type MachineState } from "@triarch/supervisor";

@@ -1,6 +1,6 @@
 // Selects drills, validates the request, and runs them in order.
+import { openCluster, type ClusterTarget } from "@triarch/access";
 import { parseDurationMs, systemClock } from "@triarch/base";
-import { openCluster, type ClusterTarget } from "@triarch/data-dir";
 import { messageOf, OperationError, type Progress } from "@triarch/operation";
 import { runDrill, type EngineOptions } from "./engine.ts";
 import { evaluate } from "./evaluate.ts";

@@ -1,10 +1,10 @@
 // The operations of a scenario, which record what they do as evidence.
 import { setTimeout as delay } from "node:timers/promises";
+import { MemberAccess, type ClusterConnection } from "@triarch/access";
 import { readVirtualIp, transferLeadership } from "@triarch/admin";
 import type { Lease, Node } from "@triarch/apimachinery";
 import { assertDefined, type Clock } from "@triarch/base";
 import { resourceRefs, type KubeClient } from "@triarch/client";
-import { MemberAccess, type ClusterConnection } from "@triarch/data-dir";
 import type { ServerEndpoint } from "@triarch/host-plan";
 import { messageOf, type Progress } from "@triarch/operation";
 import type { ActiveFault, Fault } from "@triarch/supervisor";

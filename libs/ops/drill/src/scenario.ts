@@ -1,6 +1,6 @@
 // What a scenario is, and what the engine lets it do.
+import type { ClusterConnection } from "@triarch/access";
 import type { KubeClient } from "@triarch/client";
-import type { ClusterConnection } from "@triarch/data-dir";
 import type { ServerEndpoint } from "@triarch/host-plan";
 import type { Fault } from "@triarch/supervisor";
 import type { DrillCheck, Role } from "./report.ts";

@@ -1,6 +1,6 @@
 // `drill schedule` and `drill unschedule`.
-import { openCluster, type ClusterTarget } from "@triarch/data-dir";
-import { nextDrillWindow } from "@triarch/host";
+import { openCluster, type ClusterTarget } from "@triarch/access";
+import { nextDrillWindow } from "@triarch/cluster-controllers";
 import { usageError } from "@triarch/operation";
 import { writeSchedule } from "./history.ts";
 import { remoteMachines } from "./remote-machines.ts";

@@ -1,8 +1,8 @@
 // A disposable cluster on loopback that a recovery drill restores into.
 import { mkdtempDisposable, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import type { AdminAccess, ClusterConnection } from "@triarch/access";
 import { largeTemporaryDirectory } from "@triarch/backup";
-import type { AdminAccess, ClusterConnection } from "@triarch/data-dir";
 import { settingList } from "@triarch/host-plan";
 import type { Progress } from "@triarch/operation";
 import {

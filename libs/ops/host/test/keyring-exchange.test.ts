@@ -1,8 +1,8 @@
 // Servers in memory. Every caller has passed TLS, as the holder of a CA's key would.
 import t from "tap";
-import { newSecretsKey } from "@triarch/data-dir";
+import { newEnrolledKeys } from "@triarch/enrollment";
+import { newSecretsKey } from "@triarch/host-files";
 import { emptyKeyring, type Keyring } from "@triarch/host-plan";
-import { newEnrolledKeys } from "../src/join/enrolled-keys.ts";
 import { KeyringExchange } from "../src/keys/keyring-exchange.ts";
 import { sealKeyring } from "../src/keys/sealed-keyring.ts";
 

@@ -1,7 +1,7 @@
 // The checks of `doctor`, with the output of the other programs given.
 import { readdirSync } from "node:fs";
 import t from "tap";
-import type { HostOutline } from "@triarch/data-dir";
+import type { HostOutline } from "@triarch/host-files";
 import { workerPackages } from "@triarch/machine";
 import { checkDiskLatency, checkSurroundings } from "../src/machine/environment-checks.ts";
 import { checkDockerEngine, checkEngineInfo, checkPackages } from "../src/machine/worker-checks.ts";

@@ -1,5 +1,5 @@
 import t from "tap";
-import { mergeSettings, type HostOutline } from "@triarch/data-dir";
+import { mergeSettings, type HostOutline } from "@triarch/host-files";
 import { runCommand } from "@triarch/machine";
 import { findLink } from "../src/virtual-ip/link.ts";
 

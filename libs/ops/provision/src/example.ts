@@ -2,9 +2,9 @@
 import { request } from "node:http";
 import type { Deployment, Pod, Service } from "@triarch/apimachinery";
 import { ApiError, resourceRefs, type KubeClient } from "@triarch/client";
-import { localImage } from "@triarch/machine";
-import type { Runtime } from "@triarch/data-dir";
 import { isPodReadyInRun, type RunPeriod } from "@triarch/host";
+import type { Runtime } from "@triarch/host-files";
+import { localImage } from "@triarch/machine";
 
 const labels = { app: "hello" };
 const key = { namespace: "default", name: "hello" };

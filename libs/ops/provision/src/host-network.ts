@@ -2,8 +2,8 @@
 // worker with its own routes and iptables, and the masters' addresses on the bridge. Plans are lists of commands, so that
 // they can be read and tested; all names carry the cluster id.
 import { readFile, writeFile } from "node:fs/promises";
+import { namespaceName, networks, type ClusterSpec, type WorkerSpec } from "@triarch/host-files";
 import { tryCommand, CommandError, runCommand } from "@triarch/machine";
-import { namespaceName, networks, type ClusterSpec, type WorkerSpec } from "@triarch/data-dir";
 
 export type Command = readonly [file: string, ...args: string[]];
 

@@ -1,7 +1,7 @@
 // Loads an image archive into the runtime of this machine's nodes, for machines without a registry.
 import { stat } from "node:fs/promises";
 import { resolve } from "node:path";
-import { criEndpointOf, type Topology } from "@triarch/data-dir";
+import { criEndpointOf, type Topology } from "@triarch/host-files";
 import {
   dockerClient,
   dockerVersion,

@@ -1,5 +1,7 @@
 // Presents a local cluster to the reconciler: each master and worker of cluster.json is one host.
+import { serversOf } from "@triarch/access";
 import { assertDefined } from "@triarch/base";
+import type { Machine } from "@triarch/host";
 import {
   ensureCredentials,
   idsOf,
@@ -7,14 +9,12 @@ import {
   membershipOf,
   memberStateOf,
   peerUrlOf,
-  serversOf,
   storedSettings,
   writeClusterSpec,
   type ClusterPaths,
   type ClusterSpec,
   type Topology,
-} from "@triarch/data-dir";
-import type { Machine } from "@triarch/host";
+} from "@triarch/host-files";
 import { firstIncarnation, type DesiredHost, type HostChange, type Membership } from "@triarch/host-plan";
 
 export class LocalMachine implements Machine {

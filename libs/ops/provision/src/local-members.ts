@@ -1,14 +1,7 @@
 // `member add`, `remove` and `replace` on a local cluster: checks that the change is safe, passes it to the supervisor,
 // and waits for the result. An interrupted command changes nothing, because the supervisor finishes the change.
-import {
-  peerUrlOf,
-  type ClusterPaths,
-  type ClusterSpec,
-  type ClusterView,
-  type MasterSpec,
-  type MemberAccess,
-  type MemberView,
-} from "@triarch/data-dir";
+import type { ClusterView, MemberAccess, MemberView } from "@triarch/access";
+import { peerUrlOf, type ClusterPaths, type ClusterSpec, type MasterSpec } from "@triarch/host-files";
 import { OperationError, type Progress } from "@triarch/operation";
 import { SupervisorClient } from "@triarch/supervisor";
 import { storeAllowanceMs } from "./store-allowance.ts";

@@ -1,7 +1,7 @@
 // The background process of `triarch up`: the supervisor, with the balancer for kubectl inside it.
 import { readFile } from "node:fs/promises";
-import { clusterPaths, kubeconfigOf, requireClusterSpec } from "@triarch/data-dir";
 import { supervise, type Supervised } from "@triarch/host";
+import { clusterPaths, kubeconfigOf, requireClusterSpec } from "@triarch/host-files";
 import { printable } from "@triarch/operation";
 import type { Supervisor } from "@triarch/supervisor";
 import { startBalancer } from "./balancer.ts";

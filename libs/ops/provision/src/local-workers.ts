@@ -1,5 +1,7 @@
 // The `local` provider of NodePools: a machine is one more worker in cluster.json, which the reconciler then starts.
 import { rm } from "node:fs/promises";
+import type { MachineRequest, WorkerProvider } from "@triarch/cluster-controllers";
+import { cleanUpNodes, type Reconciler } from "@triarch/host";
 import {
   limits,
   localTopology,
@@ -8,8 +10,7 @@ import {
   workerInSlot,
   type ClusterSpec,
   type WorkerSpec,
-} from "@triarch/data-dir";
-import { cleanUpNodes, type MachineRequest, type Reconciler, type WorkerProvider } from "@triarch/host";
+} from "@triarch/host-files";
 import { OperationError } from "@triarch/operation";
 import { setUpWorkerNetwork, tearDownWorkerNetwork } from "./host-network.ts";
 import type { LocalMachine } from "./local-machine.ts";

@@ -1,5 +1,6 @@
 // Makes the machine ready for a cluster: chooses the runtime, installs what is missing, starts Docker or the workers'
 // containerd, and builds the local image.
+import type { ClusterPaths, Runtime, Topology, WorkerPlan } from "@triarch/host-files";
 import {
   dockerClient,
   dockerVersion,
@@ -14,7 +15,6 @@ import {
   workerPackages,
   type SystemPackage,
 } from "@triarch/machine";
-import type { ClusterPaths, Runtime, Topology, WorkerPlan } from "@triarch/data-dir";
 import { OperationError, type Progress } from "@triarch/operation";
 
 export interface MachineOptions {

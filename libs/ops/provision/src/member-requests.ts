@@ -2,7 +2,7 @@
 // bridge's addresses and the stores' folders. The reconciler does the rest, as it does on a server.
 import { existsSync } from "node:fs";
 import { rm } from "node:fs/promises";
-import { runCommand } from "@triarch/machine";
+import type { Reconciler } from "@triarch/host";
 import {
   configFileOf,
   limits,
@@ -13,8 +13,8 @@ import {
   type ClusterPaths,
   type ClusterSpec,
   type MasterSpec,
-} from "@triarch/data-dir";
-import type { Reconciler } from "@triarch/host";
+} from "@triarch/host-files";
+import { runCommand } from "@triarch/machine";
 import { OperationError } from "@triarch/operation";
 import type { SupervisorOptions } from "@triarch/supervisor";
 import { bridgeName } from "./host-network.ts";

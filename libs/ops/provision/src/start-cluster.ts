@@ -16,7 +16,7 @@ import {
   type ClusterPaths,
   type ClusterSpec,
   type Runtime,
-} from "@triarch/data-dir";
+} from "@triarch/host-files";
 import type { Settings } from "@triarch/host-plan";
 import { OperationError, type Progress } from "@triarch/operation";
 import { startSupervisor, SupervisorClient, type SupervisorHandle } from "@triarch/supervisor";

@@ -1,7 +1,7 @@
 // A master reads its whole store when it starts, and a new member receives all of it, so the waits for both grow with it.
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
-import type { ClusterPaths, ClusterSpec } from "@triarch/data-dir";
+import type { ClusterPaths, ClusterSpec } from "@triarch/host-files";
 
 /** Generous, because the files are compressed and all masters share one machine. */
 const allowanceMsPerMiB = 200;

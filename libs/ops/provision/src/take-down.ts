@@ -1,5 +1,5 @@
-import { localTopology, type ClusterPaths, type ClusterSpec } from "@triarch/data-dir";
 import { cleanUpNodes } from "@triarch/host";
+import { localTopology, type ClusterPaths, type ClusterSpec } from "@triarch/host-files";
 import { tearDownNetwork } from "./host-network.ts";
 
 /** Removes what a stopped local cluster leaves on the machine: containers, iptables rules, namespaces and the bridge. */

@@ -1,8 +1,9 @@
 // Waits until a local cluster can be used, and reports each stage.
+import { connectWith } from "@triarch/access";
 import type { Lease } from "@triarch/apimachinery";
 import { resourceRefs, type KubeClient } from "@triarch/client";
-import { connectWith, type ClusterPaths, type ClusterSpec } from "@triarch/data-dir";
 import { isInRun } from "@triarch/host";
+import type { ClusterPaths, ClusterSpec } from "@triarch/host-files";
 import type { Progress, Step } from "@triarch/operation";
 import { applyExample, exampleAddress, exampleState, requestExample } from "./example.ts";
 import { storeAllowanceMs } from "./store-allowance.ts";

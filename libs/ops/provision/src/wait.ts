@@ -1,6 +1,6 @@
 // Waits for a cluster to come up. The unmet condition is shown as progress, and named in the error on a timeout.
 import { setTimeout as delay } from "node:timers/promises";
-import type { ClusterPaths } from "@triarch/data-dir";
+import type { ClusterPaths } from "@triarch/host-files";
 import type { HostReport } from "@triarch/host-plan";
 import { messageOf, OperationError, type Step } from "@triarch/operation";
 import { HttpFailure, logTail, requireNoCrashLoop, SupervisorClient, type ProcessStatus } from "@triarch/supervisor";

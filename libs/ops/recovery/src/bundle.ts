@@ -13,7 +13,7 @@ import {
   secretsKeysText,
   type BundleManifest,
   type DirectoryOf,
-} from "@triarch/data-dir";
+} from "@triarch/host-files";
 import { emptyKeyring, isList, settingList, type Keyring, type Settings } from "@triarch/host-plan";
 import { OperationError } from "@triarch/operation";
 import { decodeLedger, type LedgerEntry } from "@triarch/pki";

@@ -1,4 +1,5 @@
 // Builds new stores beside the old ones, then switches to them in one crash-safe step.
+import { commitReplacement, keptFolders } from "@triarch/backup";
 import { confinedPath } from "@triarch/base";
 import {
   copyDatabase,
@@ -7,10 +8,9 @@ import {
   type RestoreOptions,
   type RestoreResult,
 } from "@triarch/etcd-server";
-import { ensurePrivateDirectory, writePrivateFile } from "@triarch/pki";
-import { commitReplacement, keptFolders } from "@triarch/backup";
-import { writeStoreTag } from "@triarch/data-dir";
+import { writeStoreTag } from "@triarch/host-files";
 import type { Settings } from "@triarch/host-plan";
+import { ensurePrivateDirectory, writePrivateFile } from "@triarch/pki";
 import { fullDiskFailure } from "./full-disk.ts";
 import type { Target } from "./target.ts";
 import { storeFolders, type Workspace } from "./workspace.ts";

@@ -1,9 +1,9 @@
 // The running members of a cluster, through their etcd ports.
+import type { ClusterConnection } from "@triarch/access";
 import { writeChunks, type WriteLimits } from "@triarch/backup";
 import { utf8 } from "@triarch/base";
 import { connectEtcd, type EtcdClient } from "@triarch/etcd-grpc";
 import type { StatusResponse } from "@triarch/etcd-proto";
-import type { ClusterConnection } from "@triarch/data-dir";
 import type { ServerEndpoint } from "@triarch/host-plan";
 import { OperationError } from "@triarch/operation";
 

@@ -1,5 +1,6 @@
 // The steps that recover and repair share.
-import type { AdminAccess, DirectoryOf } from "@triarch/data-dir";
+import type { AdminAccess } from "@triarch/access";
+import type { DirectoryOf } from "@triarch/host-files";
 import type { ServerEndpoint } from "@triarch/host-plan";
 import { OperationError, type Progress } from "@triarch/operation";
 import { installStores, stageStores } from "./install.ts";

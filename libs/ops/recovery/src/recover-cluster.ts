@@ -1,7 +1,8 @@
 // Rebuilds a cluster that has lost its quorum from the most recent survivor.
 import { join } from "node:path";
+import { openAdminAccess } from "@triarch/access";
 import { salvageMember } from "@triarch/etcd-server";
-import { openAdminAccess, requireDataDirectory } from "@triarch/data-dir";
+import { requireDataDirectory } from "@triarch/host-files";
 import { OperationError } from "@triarch/operation";
 import { SupervisorClient } from "@triarch/supervisor";
 import { downloadSnapshot } from "./live-members.ts";

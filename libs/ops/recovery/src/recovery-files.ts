@@ -10,7 +10,7 @@ import {
 } from "@triarch/archive";
 import { cipherOf, protectionOf, type Attachments } from "@triarch/backup";
 import { utf8 } from "@triarch/base";
-import { keyringName } from "@triarch/data-dir";
+import { keyringName } from "@triarch/host-files";
 import { isEmptyKeyring, mergeKeyrings, withSecretsKeys, type Keyring } from "@triarch/host-plan";
 import { messageOf } from "@triarch/operation";
 import { encodeLedger, mergeLedgers } from "@triarch/pki";

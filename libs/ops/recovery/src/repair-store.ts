@@ -1,7 +1,8 @@
 // Rebuilds the damaged store of a cluster that has one voter.
 import { join } from "node:path";
+import { openAdminAccess, serversOf } from "@triarch/access";
 import { salvageMember } from "@triarch/etcd-server";
-import { openAdminAccess, requireDataDirectory, serversOf, type DirectoryOf } from "@triarch/data-dir";
+import { requireDataDirectory, type DirectoryOf } from "@triarch/host-files";
 import { messageOf, OperationError } from "@triarch/operation";
 import {
   rebuild,

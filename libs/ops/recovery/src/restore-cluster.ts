@@ -4,16 +4,16 @@ import { readFile } from "node:fs/promises";
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
+import { openAdminAccess } from "@triarch/access";
 import {
   newClusterSpec,
-  openAdminAccess,
   requireDataDirectory,
   settingsFromFlags,
   type BundleManifest,
   type ClusterSpec,
   type DirectoryOf,
   type Runtime,
-} from "@triarch/data-dir";
+} from "@triarch/host-files";
 import { firstIncarnation, setting, type ServerEndpoint, type Settings } from "@triarch/host-plan";
 import { bytesText, isCode, OperationError, printable, usageError, type Progress } from "@triarch/operation";
 import { bundledSettings, encryptionConfiguration, readManifest } from "./bundle.ts";

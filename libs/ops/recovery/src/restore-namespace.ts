@@ -1,7 +1,7 @@
 // Recreates the missing objects of one namespace through the API, so validation and admission apply, and compares the
 // result with the backup. Objects that existed before are left as they are, which makes the command safe to repeat.
+import { openCluster } from "@triarch/access";
 import type { JsonObject } from "@triarch/apimachinery";
-import { openCluster } from "@triarch/data-dir";
 import { OperationError } from "@triarch/operation";
 import { NamespaceApi } from "./namespace-api.ts";
 import { compareNamespace } from "./namespace-comparison.ts";

@@ -1,14 +1,8 @@
 // A disposable copy of a cluster on loopback. Only masters run, so no controller or kubelet acts on the copied objects.
 import { randomInt } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
-import {
-  hostPorts,
-  isFree,
-  newClusterSpec,
-  openAdminAccess,
-  requireDataDirectory,
-  type AdminAccess,
-} from "@triarch/data-dir";
+import { openAdminAccess, type AdminAccess } from "@triarch/access";
+import { hostPorts, isFree, newClusterSpec, requireDataDirectory } from "@triarch/host-files";
 import { OperationError } from "@triarch/operation";
 import type { LocalPlan } from "@triarch/provision";
 import { startSupervisor } from "@triarch/supervisor";

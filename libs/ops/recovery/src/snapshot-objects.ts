@@ -1,13 +1,14 @@
 // The Kubernetes objects of a snapshot, or of the running cluster.
 import { mkdtempDisposable } from "node:fs/promises";
 import { join } from "node:path";
+import { openAdminAccess, openCluster } from "@triarch/access";
 import { customResources, resources, type ResourceInfo } from "@triarch/api";
 import type { JsonObject } from "@triarch/apimachinery";
 import { largeTemporaryDirectory } from "@triarch/backup";
 import { assertDefined } from "@triarch/base";
 import { parseEncryptionConfiguration } from "@triarch/encryption";
 import { liveRows, type LiveRow } from "@triarch/etcd-server";
-import { inspectDataDirectory, openAdminAccess, openCluster, readKeyring } from "@triarch/data-dir";
+import { inspectDataDirectory, readKeyring } from "@triarch/host-files";
 import { withSecretsKeys } from "@triarch/host-plan";
 import { OperationError } from "@triarch/operation";
 import { bundledKeyring, encryptionConfiguration, withKeyring } from "./bundle.ts";

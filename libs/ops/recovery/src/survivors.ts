@@ -1,6 +1,7 @@
 // Compares what is left of each member after the quorum is lost.
+import type { AdminAccess } from "@triarch/access";
 import { salvageMember, type StoreMember } from "@triarch/etcd-server";
-import type { AdminAccess, DirectoryOf } from "@triarch/data-dir";
+import type { DirectoryOf } from "@triarch/host-files";
 import type { ServerEndpoint } from "@triarch/host-plan";
 import { messageOf, renderTable } from "@triarch/operation";
 import { liveMembers, withMember, type LiveMember } from "./live-members.ts";

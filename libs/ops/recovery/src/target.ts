@@ -13,7 +13,7 @@ import {
   type ClusterSpec,
   type HostSpec,
   type MasterSpec,
-} from "@triarch/data-dir";
+} from "@triarch/host-files";
 import { storeOwner } from "@triarch/host-plan";
 
 export interface Target {

@@ -3,8 +3,8 @@ import { createPrivateKey, X509Certificate } from "node:crypto";
 import { verificationKeys } from "@triarch/auth";
 import type { Attachments } from "@triarch/backup";
 import { decodeText, utf8Text } from "@triarch/base";
-import { caNames, fileSettings, mergeSettings, parseSettings, type BundleManifest } from "@triarch/data-dir";
 import { parseEncryptionConfiguration } from "@triarch/encryption";
+import { caNames, fileSettings, mergeSettings, parseSettings, type BundleManifest } from "@triarch/host-files";
 import {
   isFileSetting,
   settingList,

@@ -4,9 +4,9 @@ import { mkdir, readdir, rm, rmdir } from "node:fs/promises";
 import { join, relative, resolve } from "node:path";
 import { finishReplacement, replacementPaths } from "@triarch/backup";
 import { memberDataDir } from "@triarch/etcd-server";
-import { LevelStoreError, lockLevelDirectory } from "@triarch/store-level";
-import { clusterPaths, hostPaths } from "@triarch/data-dir";
+import { clusterPaths, hostPaths } from "@triarch/host-files";
 import { OperationError } from "@triarch/operation";
+import { LevelStoreError, lockLevelDirectory } from "@triarch/store-level";
 import { SupervisorClient } from "@triarch/supervisor";
 
 export interface Workspace extends AsyncDisposable {

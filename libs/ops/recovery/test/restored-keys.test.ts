@@ -2,6 +2,7 @@ import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import t from "tap";
 import { utf8, utf8Text } from "@triarch/base";
+import { parseEncryptionConfiguration, transformerFor, type EncryptionConfiguration } from "@triarch/encryption";
 import {
   clusterPaths,
   newClusterSpec,
@@ -9,8 +10,7 @@ import {
   secretsKeysIn,
   secretsKeysText,
   writeKeyring,
-} from "@triarch/data-dir";
-import { parseEncryptionConfiguration, transformerFor, type EncryptionConfiguration } from "@triarch/encryption";
+} from "@triarch/host-files";
 import { emptyKeyring, type Keyring, type SecretsKey } from "@triarch/host-plan";
 import { withKeyring } from "../src/bundle.ts";
 import { restoredKeys } from "../src/restored-keys.ts";

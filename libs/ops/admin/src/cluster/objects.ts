@@ -1,7 +1,7 @@
 // The Cluster and Host objects. A cluster of 0.2.0 has neither.
 import { ApiError, TransportError, type KubeClient, type KubeObject, type ResourceRef } from "@triarch/client";
-import { clusterName, objectsGroup, type ClusterObject, type HostStatus } from "@triarch/host";
 import type { RolloutStatus } from "@triarch/host-plan";
+import { clusterName, objectsGroup, type ClusterObject, type HostStatus } from "@triarch/objects";
 
 export type NamedHostStatus = HostStatus & { readonly name: string };
 

@@ -1,6 +1,7 @@
 // What the hosts report directly, which needs no quorum.
-import type { ClusterConnection, ClusterPaths } from "@triarch/data-dir";
+import type { ClusterConnection } from "@triarch/access";
 import { callPeer, type PeersResponse } from "@triarch/host";
+import type { ClusterPaths } from "@triarch/host-files";
 import type { HostReport } from "@triarch/host-plan";
 import { HttpFailure, SupervisorClient } from "@triarch/supervisor";
 

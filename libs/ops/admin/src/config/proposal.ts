@@ -1,5 +1,7 @@
 // Turns an operator's input into valid shared settings, and gives their files to the servers.
 import { readFile } from "node:fs/promises";
+import type { ClusterConnection } from "@triarch/access";
+import { callPeer, requireSafeKeyChange, type FilesMessage } from "@triarch/host";
 import {
   digestOf,
   isDigest,
@@ -8,9 +10,7 @@ import {
   sharedFileBytesMax,
   SharedFiles,
   validateSharedSettings,
-  type ClusterConnection,
-} from "@triarch/data-dir";
-import { callPeer, requireSafeKeyChange, type FilesMessage } from "@triarch/host";
+} from "@triarch/host-files";
 import {
   isFileSetting,
   isList,

@@ -2,8 +2,8 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import type { KubeClient } from "@triarch/client";
-import type { ClusterObject } from "@triarch/host";
 import type { RolloutStatus, SharedSettings } from "@triarch/host-plan";
+import type { ClusterObject } from "@triarch/objects";
 import { durationText, messageOf, OperationError } from "@triarch/operation";
 import { clustersRef, isTransient, readClusterObject } from "../cluster/objects.ts";
 

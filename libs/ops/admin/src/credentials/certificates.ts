@@ -1,8 +1,14 @@
 // This machine's certificates, and kubeconfigs for users.
-import { addToLedger, dayMs, issueCertificate, ledgerEntryOf } from "@triarch/pki";
-import { ensureCredentials, kubeconfigText, requireDataDirectory, requireKeyPair, topologyOf } from "@triarch/data-dir";
 import { InstalledHost, parseServerUrl } from "@triarch/host";
+import {
+  ensureCredentials,
+  kubeconfigText,
+  requireDataDirectory,
+  requireKeyPair,
+  topologyOf,
+} from "@triarch/host-files";
 import { usageError } from "@triarch/operation";
+import { addToLedger, dayMs, issueCertificate, ledgerEntryOf } from "@triarch/pki";
 import { SupervisorClient } from "@triarch/supervisor";
 
 /** Replaces every leaf certificate and key of this machine. A running supervisor does it, so that there is one writer. */

@@ -1,8 +1,8 @@
 // Lists, revokes and renews the kubeconfigs that a cluster has handed out. None of it needs a quorum.
 import { existsSync } from "node:fs";
 import { readFile, realpath } from "node:fs/promises";
+import type { ClusterConnection } from "@triarch/access";
 import { loadKubeconfig } from "@triarch/client";
-import type { ClusterConnection } from "@triarch/data-dir";
 import { callPeer, type Renewal } from "@triarch/host";
 import { hasFailed, messageOf, OperationError, usageError } from "@triarch/operation";
 import {

@@ -2,9 +2,9 @@
 import { once } from "node:events";
 import { connect } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
+import type { ClusterConnection } from "@triarch/access";
 import type { Node } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
-import type { ClusterConnection } from "@triarch/data-dir";
 import { callPeer, type LedgerResponse } from "@triarch/host";
 import { addressOf, hostPort, setting } from "@triarch/host-plan";
 import { isCode } from "@triarch/operation";

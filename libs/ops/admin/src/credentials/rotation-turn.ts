@@ -1,11 +1,11 @@
 // The Cluster object holds one rotation at a time. These functions read whose turn it is. Pure.
-import type { ClusterObject } from "@triarch/host";
 import {
   parseRotationRequest,
   rotationOperation,
   type RotationProgress,
   type RotationRequest,
 } from "@triarch/host-plan";
+import type { ClusterObject } from "@triarch/objects";
 
 export function progressOf(object: ClusterObject | undefined): RotationProgress | undefined {
   return object?.status?.operations?.progress[rotationOperation] as RotationProgress | undefined;

@@ -1,9 +1,8 @@
 // Requests a rotation of shared keys, and follows it. The servers carry it out, with or without this caller.
 import { randomUUID } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
+import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/access";
 import { ApiError, TransportError, type KubeClient } from "@triarch/client";
-import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/data-dir";
-import type { ClusterObject } from "@triarch/host";
 import {
   rotatedKeys,
   rotationOperation,
@@ -11,6 +10,7 @@ import {
   type RotationProgress,
   type RotationRequest,
 } from "@triarch/host-plan";
+import type { ClusterObject } from "@triarch/objects";
 import { durationText, hasFailed, messageOf, OperationError, usageError, type Progress } from "@triarch/operation";
 import { mayCrossSign } from "@triarch/pki";
 import { clustersRef, readClusterObject } from "../cluster/objects.ts";

@@ -1,6 +1,7 @@
 // The state of the encryption of Secrets at rest.
-import { MemberAccess, secretsKeysText, type ClusterConnection } from "@triarch/data-dir";
-import { countSecretsByKey } from "@triarch/host";
+import { MemberAccess, type ClusterConnection } from "@triarch/access";
+import { countSecretsByKey } from "@triarch/cluster-controllers";
+import { secretsKeysText } from "@triarch/host-files";
 import { setting, type RotationProgress } from "@triarch/host-plan";
 import { readReports } from "../cluster/reports.ts";
 import { readRotation } from "./rotation.ts";

@@ -1,18 +1,12 @@
 // Join tokens, stored as Kubernetes bootstrap token Secrets.
+import { connectWith } from "@triarch/access";
 import type { Secret } from "@triarch/apimachinery";
 import { bootstrapSecretName, bootstrapSecretType, bootstrapTokenSecret, generateBootstrapToken } from "@triarch/auth";
 import { resourceRefs, type KubeClient } from "@triarch/client";
-import { publicKeyPin } from "@triarch/pki";
-import {
-  connectWith,
-  ownEndpoint,
-  readTls,
-  requireDataDirectory,
-  usableVirtualIpUrl,
-  type DirectoryOf,
-} from "@triarch/data-dir";
-import { formatJoinToken, joinGroup, parseJoinToken } from "@triarch/host";
+import { formatJoinToken, joinGroup, parseJoinToken } from "@triarch/enrollment";
+import { ownEndpoint, readTls, requireDataDirectory, usableVirtualIpUrl, type DirectoryOf } from "@triarch/host-files";
 import type { HostRole } from "@triarch/host-plan";
+import { publicKeyPin } from "@triarch/pki";
 
 const namespace = "kube-system";
 

@@ -1,5 +1,5 @@
 // What `doctor` says about the backups. They are warnings, because the cluster serves without them.
-import type { ClusterConnection } from "@triarch/data-dir";
+import type { ClusterConnection } from "@triarch/access";
 import type { Check } from "@triarch/host";
 import { messageOf } from "@triarch/operation";
 import { readBackupState } from "../snapshots/schedule.ts";

@@ -1,9 +1,9 @@
 // Tests each pair of hosts: servers through their supervisors, and workers through two short-lived pods each.
 import { randomBytes } from "node:crypto";
 import { isIP } from "node:net";
+import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/access";
 import type { Node, Pod } from "@triarch/apimachinery";
 import { resourceRefs, type KubeClient } from "@triarch/client";
-import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/data-dir";
 import { advisory, callPeer, check, runProbes, type Check, type ProbesResponse } from "@triarch/host";
 import { setting, type ServerEndpoint } from "@triarch/host-plan";
 import { messageOf } from "@triarch/operation";

@@ -1,17 +1,7 @@
 // Checks a host before it joins, or diagnoses one that has.
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { publicKeyPin } from "@triarch/pki";
-import {
-  certificateStates,
-  isListening,
-  openAdminAccess,
-  requireDataDirectory,
-  topologyOf,
-  type DirectoryOf,
-  type HostOutline,
-  type SupervisedDirectory,
-} from "@triarch/data-dir";
+import { openAdminAccess } from "@triarch/access";
 import {
   advisory,
   check,
@@ -24,8 +14,18 @@ import {
   withDetectedRuntime,
   type Check,
 } from "@triarch/host";
+import {
+  certificateStates,
+  isListening,
+  requireDataDirectory,
+  topologyOf,
+  type DirectoryOf,
+  type HostOutline,
+  type SupervisedDirectory,
+} from "@triarch/host-files";
 import type { HostRole, Settings } from "@triarch/host-plan";
 import { messageOf, OperationError } from "@triarch/operation";
+import { publicKeyPin } from "@triarch/pki";
 import { SupervisorClient } from "@triarch/supervisor";
 import { checkBackups } from "./backup-checks.ts";
 

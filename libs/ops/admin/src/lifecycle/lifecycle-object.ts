@@ -1,10 +1,10 @@
 // Writes the requests of upgrades and maintenance to the Cluster object, and reads their progress while servers restart.
 import { setTimeout as delay } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
+import type { ClusterConnection } from "@triarch/access";
 import type { BalancedKubeClient, KubeClient } from "@triarch/client";
-import type { ClusterConnection } from "@triarch/data-dir";
-import type { ClusterObject } from "@triarch/host";
 import { lifecycleProgress, type LifecycleProgress } from "@triarch/host-plan";
+import type { ClusterObject } from "@triarch/objects";
 import { messageOf, OperationError } from "@triarch/operation";
 import { clustersRef, isTransient, readClusterObject } from "../cluster/objects.ts";
 

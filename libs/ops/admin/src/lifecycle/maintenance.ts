@@ -1,6 +1,6 @@
 // `triarch host maintenance`: requests or ends a host's maintenance, and follows it. The leader decides and drains.
 import { randomUUID } from "node:crypto";
-import type { ClusterConnection } from "@triarch/data-dir";
+import type { ClusterConnection } from "@triarch/access";
 import { parseMaintenanceRequest, type HostMaintenance } from "@triarch/host-plan";
 import { durationText, OperationError, type Progress } from "@triarch/operation";
 import { readHosts } from "../cluster/objects.ts";

@@ -2,7 +2,7 @@
 import { randomUUID } from "node:crypto";
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
-import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/data-dir";
+import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/access";
 import {
   hostsInMaintenance,
   parseUpgradeRequest,

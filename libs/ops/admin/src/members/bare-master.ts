@@ -1,6 +1,6 @@
 // Adds a master that the operator starts, from a configuration file of its own.
+import { MemberAccess, openCluster, type AccessOptions } from "@triarch/access";
 import { assertDefined } from "@triarch/base";
-import { MemberAccess, openCluster, type AccessOptions } from "@triarch/data-dir";
 import { usageError } from "@triarch/operation";
 
 /** Adds the learner. @returns its id and the master's configuration */

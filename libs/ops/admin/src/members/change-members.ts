@@ -6,8 +6,8 @@ import {
   openCluster,
   type AccessOptions,
   type ClusterView,
-  type MasterSpec,
-} from "@triarch/data-dir";
+} from "@triarch/access";
+import type { MasterSpec } from "@triarch/host-files";
 import { OperationError, usageError, type Progress } from "@triarch/operation";
 import { addLocalMember, removeLocalMember, replaceLocalMember, type LocalCluster } from "@triarch/provision";
 import { removeServer } from "./server-members.ts";

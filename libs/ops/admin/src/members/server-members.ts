@@ -1,10 +1,10 @@
 // Membership changes on a cluster of separate servers. Servers add themselves; only removal is done from another one.
+import { MemberAccess, type ClusterConnection, type ClusterView, type MemberView } from "@triarch/access";
 import type { Secret } from "@triarch/apimachinery";
 import { hostRecordName, revokedRecord } from "@triarch/auth";
 import { retry, type RetryPolicy, type Timers } from "@triarch/base";
 import { resourceRefs, type KubeClient } from "@triarch/client";
-import { MemberAccess, type ClusterConnection, type ClusterView, type MemberView } from "@triarch/data-dir";
-import { recordOf, recordSecret } from "@triarch/host";
+import { recordOf, recordSecret } from "@triarch/enrollment";
 import { OperationError } from "@triarch/operation";
 import { SupervisorClient } from "@triarch/supervisor";
 import { ignoreNotFound, isTransient } from "../cluster/objects.ts";

@@ -1,14 +1,12 @@
 // Cordons and drains a node as kubectl does, with the caller's own permissions.
 import { setTimeout as delay } from "node:timers/promises";
-import type { Pod } from "@triarch/apimachinery";
-import { ApiError, resourceRefs, type KubeClient } from "@triarch/client";
-import { needsEviction } from "@triarch/host";
+import { evictPods, hasStatus } from "@triarch/access";
+import { systemClock } from "@triarch/base";
+import { resourceRefs, type KubeClient } from "@triarch/client";
 import { durationText, OperationError } from "@triarch/operation";
 import type { MaintenanceOptions } from "../lifecycle/maintenance.ts";
 
 const retryIntervalMs = 1_000;
-/** The pod is gone or replaced, or its disruption budget forbids the eviction for now. */
-const passingCodes = [404, 409, 429];
 
 export async function cordonNode(client: KubeClient, name: string, unschedulable: boolean): Promise<void> {
   await client.patch(resourceRefs.nodes, { name }, { spec: { unschedulable } }, { type: "merge" });
@@ -24,29 +22,19 @@ export async function drainNode(
   const deadlineMs = performance.now() + timeoutMs;
   await progress.step(`Draining ${name}`, async (step) => {
     for (;;) {
-      const { items } = await client.list<Pod>(resourceRefs.pods, { fieldSelector: `spec.nodeName=${name}` });
-      const pods = items.filter(needsEviction);
+      signal?.throwIfAborted();
+      const pods = await evictPods(client, name, systemClock);
+      // A 409 says that the pod was replaced, or that its budget has just changed.
+      const failed = pods.find(({ reason, error }) => reason === "failed" && !hasStatus(error, 409));
+      if (failed !== undefined) throw failed.error;
       if (pods.length === 0) return;
-      const remaining = `${pods.length} pods remain, such as ${pods[0]?.metadata?.namespace}/${pods[0]?.metadata?.name}`;
+      const remaining = `${pods.length} pods remain, such as ${pods[0]?.namespace}/${pods[0]?.name}`;
       if (performance.now() > deadlineMs)
         throw new OperationError("timeout", `${name} is not drained after ${durationText(timeoutMs)}: ${remaining}`, {
           remedy: "check their disruption budgets, and drain it again",
         });
       step.detail(remaining);
-      for (const pod of pods.filter(({ metadata }) => metadata?.deletionTimestamp === undefined)) {
-        signal?.throwIfAborted();
-        await evict(client, pod);
-      }
       await delay(retryIntervalMs, undefined, { signal });
     }
-  });
-}
-
-async function evict(client: KubeClient, pod: Pod): Promise<void> {
-  const { namespace = "", name = "", uid } = pod.metadata ?? {};
-  const metadata = { namespace, name };
-  const eviction = { apiVersion: "policy/v1", kind: "Eviction", metadata, deleteOptions: { preconditions: { uid } } };
-  await client.createSubresource(resourceRefs.pods, metadata, "eviction", eviction).catch((error: unknown) => {
-    if (!(error instanceof ApiError && passingCodes.includes(error.code))) throw error;
   });
 }

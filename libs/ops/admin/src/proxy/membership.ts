@@ -2,7 +2,8 @@
 import type { EndpointSlice } from "@triarch/apimachinery";
 import { seededRng, systemClock } from "@triarch/base";
 import { createKubeClient, resourceRefs, type ClusterAccess } from "@triarch/client";
-import { callServer, type ClusterInfo } from "@triarch/host";
+import type { ClusterInfo } from "@triarch/enrollment";
+import { callServer } from "@triarch/host";
 import { hostPort } from "@triarch/host-plan";
 
 const timeoutMs = 3_000;

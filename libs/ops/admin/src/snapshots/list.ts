@@ -1,5 +1,6 @@
 // Lists the scheduled snapshots and the restorable windows: in a folder of this machine, on every server, or in a bucket.
 import { join, resolve } from "node:path";
+import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/access";
 import {
   bucketArchive,
   Catalog,
@@ -9,7 +10,6 @@ import {
   type Snapshot,
 } from "@triarch/archive";
 import { isS3Url } from "@triarch/backup";
-import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/data-dir";
 import { callPeer, type SnapshotsResponse } from "@triarch/host";
 import { messageOf, usageError, type Progress } from "@triarch/operation";
 import { s3Location, type S3Options } from "@triarch/recovery";

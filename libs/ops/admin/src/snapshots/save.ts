@@ -2,6 +2,7 @@
 import { existsSync } from "node:fs";
 import { mkdtempDisposable, rename } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/access";
 import {
   bundleArchive,
   chunksOf,
@@ -18,7 +19,6 @@ import {
 } from "@triarch/backup";
 import { snapshotStatus } from "@triarch/bbolt";
 import { checkRestorable } from "@triarch/etcd-server";
-import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/data-dir";
 import { bytesText, messageOf, OperationError, usageError, type Progress, type Step } from "@triarch/operation";
 import {
   collectAttachments,

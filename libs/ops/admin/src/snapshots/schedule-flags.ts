@@ -1,10 +1,10 @@
 // Applies the flags of `triarch snapshot schedule` to a policy. A flag that is omitted keeps its value.
 import { existsSync } from "node:fs";
 import { isAbsolute, resolve } from "node:path";
+import type { ClusterTarget } from "@triarch/access";
 import { policyOfSpec, type BackupSpec } from "@triarch/archive";
 import { protectionOf, type Protection } from "@triarch/backup";
 import { parseDurationMs } from "@triarch/base";
-import type { ClusterTarget } from "@triarch/data-dir";
 import { usageError } from "@triarch/operation";
 import { s3Location, type S3Options } from "@triarch/recovery";
 

@@ -1,6 +1,7 @@
 // Changes the backup policy. The change is a proposal in the store, which takes effect once every server has checked it.
 import { randomUUID } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
+import { openCluster, readBackupRecords, type ClusterConnection } from "@triarch/access";
 import {
   backupKeys,
   encodeRecord,
@@ -14,8 +15,7 @@ import {
 } from "@triarch/archive";
 import { cipherOf, type Protection } from "@triarch/backup";
 import { utf8 } from "@triarch/base";
-import { openCluster, readBackupRecords, type ClusterConnection } from "@triarch/data-dir";
-import { withMirroredBackup } from "@triarch/host";
+import { withMirroredBackup } from "@triarch/objects";
 import { messageOf, OperationError, usageError, type Progress } from "@triarch/operation";
 import { newestMember, withMember } from "@triarch/recovery";
 import { clustersRef, isRollingOut, readClusterObject } from "../cluster/objects.ts";

@@ -1,20 +1,22 @@
 // Collects what `triarch status` shows: processes and reports from the supervisors, members from the etcd ports, and the
 // rest from the API. A part that does not respond within two seconds is left out and reported.
+import {
+  connectWith,
+  openCluster,
+  readBackupRecords,
+  type ClusterConnection,
+  type ClusterTarget,
+} from "@triarch/access";
 import type { BalancedKubeClient, KubeClient } from "@triarch/client";
 import { connectEtcd } from "@triarch/etcd-grpc";
 import {
   certificateStates,
-  connectWith,
   kubeconfigOf,
-  openCluster,
-  readBackupRecords,
   requireDataDirectory,
   topologyOf,
-  type ClusterConnection,
-  type ClusterTarget,
   type DirectoryOf,
   type SupervisedDirectory,
-} from "@triarch/data-dir";
+} from "@triarch/host-files";
 import { messageOf } from "@triarch/operation";
 import { SupervisorClient, type ProcessStatus } from "@triarch/supervisor";
 import type { NamedHostStatus } from "../cluster/objects.ts";

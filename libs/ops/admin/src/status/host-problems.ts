@@ -1,6 +1,6 @@
 // Problems of single hosts, and differences between them. Pure.
-import { hostStatusOf } from "@triarch/host";
 import { setting } from "@triarch/host-plan";
+import { hostStatusOf } from "@triarch/objects";
 import { isRollingOut, type NamedHostStatus } from "../cluster/objects.ts";
 import { describeDifference, type StatusFacts, type StatusProblem } from "./facts.ts";
 

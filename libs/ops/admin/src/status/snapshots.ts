@@ -1,4 +1,5 @@
 // What the store records about backups, and what `triarch status` shows of it.
+import type { ClusterConnection } from "@triarch/access";
 import {
   clockSkewMsMax,
   continuousTargets,
@@ -13,7 +14,6 @@ import {
 } from "@triarch/archive";
 import { cipherOf } from "@triarch/backup";
 import { parseDurationMs } from "@triarch/base";
-import type { ClusterConnection } from "@triarch/data-dir";
 import { setting, settingNumber } from "@triarch/host-plan";
 import { durationText } from "@triarch/operation";
 import { backupRisks, type BackupRisk } from "./backup-risks.ts";

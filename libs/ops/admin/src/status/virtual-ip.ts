@@ -1,5 +1,5 @@
 // Which server holds the virtual IP, as the servers report it themselves.
-import type { ClusterConnection } from "@triarch/data-dir";
+import type { ClusterConnection } from "@triarch/access";
 import { probeVirtualIp } from "@triarch/host";
 import { setting } from "@triarch/host-plan";
 import type { StatusProblem } from "./facts.ts";

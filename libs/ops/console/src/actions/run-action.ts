@@ -1,6 +1,7 @@
 // Carries out an action with the functions that the CLI calls, and with the user's credentials.
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
+import { MemberAccess } from "@triarch/access";
 import {
   beginMaintenance,
   cordonNode,
@@ -12,7 +13,6 @@ import {
 import { assertNever } from "@triarch/base";
 import { resourceRefs } from "@triarch/client";
 import { pointOptionsOf, type Action } from "@triarch/console-model";
-import { MemberAccess } from "@triarch/data-dir";
 import { bytesText, OperationError } from "@triarch/operation";
 import { restoreNamespace, type ObjectOutcome } from "@triarch/recovery";
 import { findBackups } from "../cluster/backup-source.ts";

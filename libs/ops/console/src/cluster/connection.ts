@@ -1,8 +1,8 @@
 // The console's access to the cluster, with the user's credentials and no others. It exists only while a page is open
 // or an action runs.
+import { connectWith, openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/access";
 import { seededRng, systemClock } from "@triarch/base";
 import { createKubeClient, loadKubeconfig, type BalancedKubeClient, type ClusterAccess } from "@triarch/client";
-import { connectWith, openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/data-dir";
 import { hasFailed, OperationError } from "@triarch/operation";
 import { cachedRead } from "./lifetime.ts";
 

@@ -1,6 +1,6 @@
 // The console's command line, and the flags that make another command reach the same cluster and backups.
+import type { ClusterTarget } from "@triarch/access";
 import type { CommandContext } from "@triarch/console-model";
-import type { ClusterTarget } from "@triarch/data-dir";
 import type { BackupOptions, BackupSource } from "./backup-source.ts";
 
 export interface ConsoleSettings {

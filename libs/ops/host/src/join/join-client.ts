@@ -1,10 +1,10 @@
 // Requests from a host to the servers' supervisors.
 import { setTimeout as delay } from "node:timers/promises";
-import { publicKeyPin, splitCertificates, successorOf } from "@triarch/pki";
-import { serverCommonName } from "@triarch/data-dir";
+import { protocolVersion, supervisorUrl, type ClusterInfo } from "@triarch/enrollment";
+import { serverCommonName } from "@triarch/host-files";
 import { durationText, hasFailed, messageOf, OperationError } from "@triarch/operation";
+import { publicKeyPin, splitCertificates, successorOf } from "@triarch/pki";
 import { HttpFailure, requestJson, type JsonRequest } from "@triarch/supervisor";
-import { protocolVersion, supervisorUrl, type ClusterInfo } from "./protocol.ts";
 
 /** Certificates tolerate five minutes; tokens and Leases need clocks that agree better. */
 const clockSkewMaxMs = 60_000;

@@ -11,7 +11,18 @@ import {
   parseBootstrapToken,
   type HostRecord,
 } from "@triarch/auth";
-import { dayMs, parseCsr, signCsr, withChain } from "@triarch/pki";
+import {
+  requireFreeIdentity,
+  hashSecret,
+  HostRegistry,
+  joinGroup,
+  tokenHostKey,
+  Reservations,
+  type Versioned,
+  type JoinRequest,
+  type JoinResponse,
+  type SignResponse,
+} from "@triarch/enrollment";
 import {
   caNames,
   certificateLifetimeMs,
@@ -21,7 +32,7 @@ import {
   requireKeyPair,
   workerIdentities,
   type Topology,
-} from "@triarch/data-dir";
+} from "@triarch/host-files";
 import {
   closedRecipients,
   isEmptyKeyring,
@@ -33,12 +44,9 @@ import {
   type SettingName,
 } from "@triarch/host-plan";
 import { messageOf } from "@triarch/operation";
+import { dayMs, parseCsr, signCsr, withChain } from "@triarch/pki";
 import { HttpFailure } from "@triarch/supervisor";
-import { requireFreeIdentity } from "./host-identity.ts";
-import { hashSecret, HostRegistry, type Versioned } from "./host-registry.ts";
-import { joinGroup, tokenHostKey, type JoinRequest, type JoinResponse, type SignResponse } from "./protocol.ts";
 import { parseAddress, parseCredentials, parseCsrs, parseJoinRequest } from "./requests.ts";
-import { Reservations } from "./reservations.ts";
 
 export interface JoinServiceOptions {
   readonly topology: Topology;

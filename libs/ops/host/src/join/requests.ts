@@ -1,8 +1,8 @@
 // Validates the bodies of the join protocol's requests. They come from anonymous clients.
 import { isIpv4, isIpv6 } from "@triarch/apimachinery";
-import { isCertificateName, isDnsName } from "@triarch/data-dir";
+import type { HostCredentials, JoinRequest } from "@triarch/enrollment";
+import { isCertificateName, isDnsName } from "@triarch/host-files";
 import { HttpFailure } from "@triarch/supervisor";
-import type { HostCredentials, JoinRequest } from "./protocol.ts";
 
 const apiNamesMax = 100;
 const csrLengthMax = 8_192;

@@ -1,5 +1,5 @@
 // An agent has no keyring. A server tells it which CAs to trust, and it requests new certificates when they differ.
-import { readTls, trustDigest } from "@triarch/data-dir";
+import { readTls, trustDigest } from "@triarch/host-files";
 import type { DesiredHost, HostReport } from "@triarch/host-plan";
 import { isIssuedBy } from "@triarch/pki";
 import type { Machine, PeerNews } from "../machine/machine.ts";

@@ -2,7 +2,8 @@
 // runs before each plan, so that a master never starts with keys that its peers have left behind.
 import { hash } from "node:crypto";
 import { readFile } from "node:fs/promises";
-import { identitiesOf, keyringDigest, readKeyring, readTls, readTrust, writeKeyring } from "@triarch/data-dir";
+import { newEnrolledKeys, readEnrolledKeys, writeEnrolledKeys } from "@triarch/enrollment";
+import { identitiesOf, keyringDigest, readKeyring, readTls, readTrust, writeKeyring } from "@triarch/host-files";
 import {
   closedRecipients,
   expectedStoreId,
@@ -25,7 +26,6 @@ import {
 import { HttpFailure } from "@triarch/supervisor";
 import type { Machine } from "../machine/machine.ts";
 import { callPeer } from "../peers/peer-client.ts";
-import { newEnrolledKeys, readEnrolledKeys, writeEnrolledKeys } from "../join/enrolled-keys.ts";
 import { KeyringExchange } from "./keyring-exchange.ts";
 import { writeRevoked } from "./revoked-list.ts";
 

@@ -1,10 +1,10 @@
 // POST /v1/keys, from both ends: a server sends its keyring to another member, and receives that member's.
-import { keyringDigest, parseKeyring } from "@triarch/data-dir";
+import type { EnrolledKeys } from "@triarch/enrollment";
+import { keyringDigest, parseKeyring } from "@triarch/host-files";
 import { addressOf, closedRecipients, storeOwner, type HostReport, type Keyring } from "@triarch/host-plan";
 import { OperationError } from "@triarch/operation";
 import { HttpFailure } from "@triarch/supervisor";
 import type { PeersResponse } from "../peers/peer-client.ts";
-import type { EnrolledKeys } from "../join/enrolled-keys.ts";
 import { openKeyring, sealKeyring } from "./sealed-keyring.ts";
 
 export interface ExchangeEffects {

@@ -1,5 +1,5 @@
 // What a server says when it is ready, until the recovery key has been exported.
-import { readKeyring, type ClusterPaths } from "@triarch/data-dir";
+import { readKeyring, type ClusterPaths } from "@triarch/host-files";
 
 export async function recoveryKeyNotice({
   pki,

@@ -1,7 +1,7 @@
 // The file of revoked serial numbers, which every port of this machine follows.
 import { hash } from "node:crypto";
 import { join } from "node:path";
-import { writeIfChanged } from "@triarch/data-dir";
+import { writeIfChanged } from "@triarch/host-files";
 import { readOptionalFile, revokedFileBeside } from "@triarch/pki";
 
 const fileIn = (pki: string): string => revokedFileBeside(join(pki, "ca.crt"));

@@ -9,9 +9,9 @@ import {
   hkdfSync,
   randomBytes,
 } from "node:crypto";
-import { parseKeyring } from "@triarch/data-dir";
+import type { EnrolledKeys } from "@triarch/enrollment";
+import { parseKeyring } from "@triarch/host-files";
 import type { Keyring } from "@triarch/host-plan";
-import type { EnrolledKeys } from "../join/enrolled-keys.ts";
 
 const nonceBytes = 12;
 const tagBytes = 16;

@@ -1,6 +1,7 @@
 import { existsSync } from "node:fs";
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
+import { containerLogDir, criEndpointOf, type Topology, type WorkerPlan } from "@triarch/host-files";
 import {
   dockerClient,
   dockerVersion,
@@ -11,7 +12,6 @@ import {
   tryCommand,
   unmountBelow,
 } from "@triarch/machine";
-import { containerLogDir, criEndpointOf, type Topology, type WorkerPlan } from "@triarch/data-dir";
 import { programCommand } from "@triarch/supervisor";
 import { removePodBridge } from "./pod-bridge.ts";
 

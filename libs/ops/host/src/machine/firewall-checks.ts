@@ -1,9 +1,9 @@
 // Host firewalls that would block the cluster. The results are warnings: rules can allow traffic in ways not read here.
 import { isIPv6 } from "node:net";
 import { containsAddress } from "@triarch/apimachinery";
-import type { CommandResult } from "@triarch/machine";
-import { hasWorker, managesNetwork, supervisorPort, type HostOutline } from "@triarch/data-dir";
+import { hasWorker, managesNetwork, supervisorPort, type HostOutline } from "@triarch/host-files";
 import { setting } from "@triarch/host-plan";
+import type { CommandResult } from "@triarch/machine";
 import { advisory, check, type Check } from "./check.ts";
 
 /** Exit code 127 means that the program is not installed. */

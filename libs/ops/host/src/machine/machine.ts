@@ -1,5 +1,6 @@
 // What differs between the machine of `triarch up`, with many hosts, and that of a server or an agent, with one.
-import type { Topology } from "@triarch/data-dir";
+import type { WorkerProvider } from "@triarch/cluster-controllers";
+import type { Topology } from "@triarch/host-files";
 import type {
   DesiredHost,
   GroupState,
@@ -13,7 +14,6 @@ import type {
   Settings,
   SettingsTarget,
 } from "@triarch/host-plan";
-import type { WorkerProvider } from "./worker-provider.ts";
 
 export interface Machine {
   readonly topology: Topology;

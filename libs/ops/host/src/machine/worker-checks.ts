@@ -1,6 +1,8 @@
 // The programs that a host needs for pods and Services, and its container engine.
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { hasWorker, type HostOutline } from "@triarch/host-files";
+import { setting, settingList } from "@triarch/host-plan";
 import {
   dockerClient,
   dockerVersion,
@@ -9,8 +11,6 @@ import {
   workerPackages,
   type SystemPackage,
 } from "@triarch/machine";
-import { hasWorker, type HostOutline } from "@triarch/data-dir";
-import { setting, settingList } from "@triarch/host-plan";
 import { check, type Check } from "./check.ts";
 
 /** What the checks need of `docker info`. */

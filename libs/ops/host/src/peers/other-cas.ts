@@ -1,8 +1,8 @@
 // Explains why a server and the cluster do not accept each other. The response is not authenticated, so it only selects a
 // message, and nothing in it is trusted or stored.
+import type { ClusterInfo } from "@triarch/enrollment";
 import { publicKeyPin, splitCertificates } from "@triarch/pki";
 import { callServer } from "../join/join-client.ts";
-import type { ClusterInfo } from "../join/protocol.ts";
 
 /** @returns a server that has a quorum and other CAs, unless another one with a quorum shares this host's */
 export async function serverWithOtherCas(apiUrls: readonly string[], caPem: string): Promise<string | undefined> {

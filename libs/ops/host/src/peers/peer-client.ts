@@ -1,9 +1,9 @@
 // Requests to a server's supervisor port with a client certificate: that of an administrator, a server or a kubelet.
-import type { ClientTls } from "@triarch/data-dir";
+import type { ClientTls } from "@triarch/host-files";
 import type { HostOrders, HostReport, Incarnation, Peer, SettingsTarget } from "@triarch/host-plan";
+import type { HostStatus } from "@triarch/objects";
 import { callServer } from "../join/join-client.ts";
 import type { PeerNews } from "../machine/machine.ts";
-import type { HostStatus } from "../objects/host-objects.ts";
 
 /** POST /v1/peers. An administrator who only reads sends neither field. */
 export interface PeersRequest {

@@ -1,6 +1,7 @@
 // Hosts exchange their identities and addresses without a quorum. A server calls all others; an agent calls one in
 // turn.
-import { readTls, requireKeyPair, type ClientTls, type ClusterPaths } from "@triarch/data-dir";
+import type { ClusterInfo } from "@triarch/enrollment";
+import { readTls, requireKeyPair, type ClientTls, type ClusterPaths } from "@triarch/host-files";
 import {
   compareIncarnations,
   firstIncarnation,
@@ -13,12 +14,11 @@ import {
   type ServerEndpoint,
   type SettingsTarget,
 } from "@triarch/host-plan";
+import { hostStatusOf } from "@triarch/objects";
 import { hasFailed } from "@triarch/operation";
 import { HttpFailure } from "@triarch/supervisor";
 import { callServer, isCertificateFailure } from "../join/join-client.ts";
-import type { ClusterInfo } from "../join/protocol.ts";
 import type { PeerNews } from "../machine/machine.ts";
-import { hostStatusOf } from "../objects/host-objects.ts";
 import { signIncarnation } from "./incarnation-signature.ts";
 import { serverWithOtherCas } from "./other-cas.ts";
 import { callPeer, type PeersRequest, type PeersResponse } from "./peer-client.ts";

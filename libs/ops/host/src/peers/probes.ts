@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import { get, type IncomingMessage } from "node:http";
 import { isIP } from "node:net";
-import { isListening } from "@triarch/data-dir";
+import { isListening } from "@triarch/host-files";
 import { hostPort } from "@triarch/host-plan";
 import { HttpFailure } from "@triarch/supervisor";
 

@@ -1,7 +1,7 @@
 // Whether the agent that calls a server's port has been removed. Agents call every few seconds, so verdicts are cached.
 import { isCertificateRevoked, type CertificateHost } from "@triarch/auth";
-import type { Topology } from "@triarch/data-dir";
-import { HostRegistry } from "../join/host-registry.ts";
+import { HostRegistry } from "@triarch/enrollment";
+import type { Topology } from "@triarch/host-files";
 
 const verdictLifetimeMs = 5_000;
 /** Past this, the oldest verdict is dropped and read again when it is needed. */

@@ -1,10 +1,10 @@
 // Observes and renews a machine's certificates, and the files that embed them.
 import { createHash, createPublicKey } from "node:crypto";
 import { join } from "node:path";
-import { certificateInfo, coversNames, keyPairPaths, readOptionalFile } from "@triarch/pki";
-import { caNames, identitiesOf, type Identity } from "@triarch/data-dir";
+import { caNames, identitiesOf, type Identity } from "@triarch/host-files";
 import type { CredentialPeriod } from "@triarch/host-plan";
 import { OperationError } from "@triarch/operation";
+import { certificateInfo, coversNames, keyPairPaths, readOptionalFile } from "@triarch/pki";
 import type { Machine } from "../machine/machine.ts";
 
 export class Credentials {

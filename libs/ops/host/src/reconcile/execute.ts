@@ -1,6 +1,6 @@
 // Carries out one action of a plan.
 import { assertDefined, assertNever } from "@triarch/base";
-import { localVirtualIpError, setStoreAside, writeStoreTag, type SharedFiles } from "@triarch/data-dir";
+import { localVirtualIpError, setStoreAside, writeStoreTag, type SharedFiles } from "@triarch/host-files";
 import type { DesiredHost, HostAction } from "@triarch/host-plan";
 import type { Machine } from "../machine/machine.ts";
 import { adoptedSettings, settingsAfter } from "./apply-settings.ts";

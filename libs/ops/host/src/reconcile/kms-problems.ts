@@ -1,12 +1,17 @@
-import { callApi, type Topology } from "@triarch/data-dir";
+import { serverClient } from "@triarch/access";
+import { utf8Text } from "@triarch/base";
+import type { Topology } from "@triarch/host-files";
 import { setting } from "@triarch/host-plan";
 
 /** What a master's API server reports of its KMS plugins. Nothing if it does not respond. */
 export async function kmsProblems(topology: Topology, master: string): Promise<readonly string[]> {
-  const attempt = topology.masters.findIndex(({ name }) => name === master);
-  if (attempt < 0 || setting(topology.settings, "encryption-provider-config") === "") return [];
+  const server = topology.masters.findIndex(({ name }) => name === master);
+  if (server < 0 || setting(topology.settings, "encryption-provider-config") === "") return [];
   type Report = { readonly plugins?: readonly { readonly problem?: string }[] };
-  const report = await callApi<Report>(topology, "/debug/kms", { attempt, timeoutMs: 1_000 }).catch(() => undefined);
+  const report = await serverClient(topology, { server, timeoutMs: 1_000 })
+    .raw({ method: "GET", path: "/debug/kms" })
+    .then(({ body }) => JSON.parse(utf8Text(body)) as Report)
+    .catch(() => undefined);
   return (report?.plugins ?? []).flatMap(({ problem }) =>
     problem === undefined ? [] : `${problem}; start the plugin, or restore its access to the key`,
   );

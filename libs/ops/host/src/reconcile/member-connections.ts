@@ -1,8 +1,8 @@
 // Keeps the connections to the etcd ports open between the reconciler's passes, because a TLS handshake costs far more
 // than the requests of a pass.
 import { isDeepStrictEqual } from "node:util";
-import type { ClientTls } from "@triarch/data-dir";
 import { connectEtcd, type EtcdClient } from "@triarch/etcd-grpc";
+import type { ClientTls } from "@triarch/host-files";
 
 const timeoutMs = 2_000;
 /** This also bounds their number: a pass uses only the members of one store. */

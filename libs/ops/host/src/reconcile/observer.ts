@@ -1,7 +1,9 @@
 // Finds out what `planHost` needs to know about one host. It changes nothing.
 import { randomUUID } from "node:crypto";
+import { isApiReady, ifExists, serverClient } from "@triarch/access";
 import type { Node } from "@triarch/apimachinery";
-import { callApi, isApiReady, observeStore } from "@triarch/data-dir";
+import { resourceRefs } from "@triarch/client";
+import { observeStore } from "@triarch/host-files";
 import {
   expectedStoreId,
   isStarted,
@@ -136,10 +138,10 @@ export class Observer {
     const startedAtMs = groups.started(worker.kubelet.process)?.startedAtMs;
     if (startedAtMs === undefined) return "the kubelet is starting";
     if (this.#readyKubelets.get(host) === startedAtMs) return undefined;
-    const attempt = Math.floor(performance.now() / 1_000);
+    const server = Math.floor(performance.now() / 1_000);
     try {
-      const request = { identity: `${host}-kubelet`, attempt, timeoutMs: 2_000 };
-      const node = await callApi<Node>(topology, `/api/v1/nodes/${host}`, request);
+      const kube = serverClient(topology, { identity: `${host}-kubelet`, server, timeoutMs: 2_000 });
+      const node = await ifExists(kube.get<Node>(resourceRefs.nodes, { name: host }));
       // After the clock has been set back, the kubelet's times are before its start.
       const ageMs = performance.now() - (groups.started(worker.kubelet.process)?.startedAtMonotonicMs ?? 0);
       const nowMs = Date.now();

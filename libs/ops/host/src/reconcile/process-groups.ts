@@ -1,5 +1,5 @@
 // Compares the supervisor's processes with those that the topology describes, and makes them match.
-import { writeIfChanged, type HostProcess } from "@triarch/data-dir";
+import { writeIfChanged, type HostProcess } from "@triarch/host-files";
 import type { GroupState } from "@triarch/host-plan";
 import {
   isCrashLooping,

@@ -1,7 +1,8 @@
 // The one loop of a machine: for each of its hosts it observes, plans and executes. `up`, `server` and `agent` all run it.
 import { setTimeout as delay } from "node:timers/promises";
 import { assert, serialQueue } from "@triarch/base";
-import { certificateLifetimeMs, type HostProcess, type SharedFiles } from "@triarch/data-dir";
+import type { ClusterObjects } from "@triarch/cluster-controllers";
+import { certificateLifetimeMs, type HostProcess, type SharedFiles } from "@triarch/host-files";
 import {
   planHost,
   type CredentialPeriod,
@@ -18,7 +19,6 @@ import type { Supervisor } from "@triarch/supervisor";
 import { AgentTrust } from "../keys/agent-trust.ts";
 import { KeySync } from "../keys/key-sync.ts";
 import type { Machine } from "../machine/machine.ts";
-import type { ClusterObjects } from "../objects/cluster-objects.ts";
 import { Credentials } from "./credentials.ts";
 import { execute } from "./execute.ts";
 import { kmsProblems } from "./kms-problems.ts";

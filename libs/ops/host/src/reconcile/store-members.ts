@@ -1,6 +1,7 @@
 // Reads and changes the store's members through the etcd ports. Agents never load this module.
+import { MemberAccess } from "@triarch/access";
 import type { EtcdClient } from "@triarch/etcd-grpc";
-import { etcdTls, MemberAccess, type Topology } from "@triarch/data-dir";
+import { etcdTls, type Topology } from "@triarch/host-files";
 import { addressOf, hostPort, setting, type HostAction, type Quorum } from "@triarch/host-plan";
 import { messageOf, OperationError } from "@triarch/operation";
 import { MemberConnections } from "./member-connections.ts";

@@ -1,18 +1,18 @@
 // Joins a supervisor, which knows only processes, to the reconciler of a machine.
+import { releaseLease } from "@triarch/access";
+import { ClusterObjects, systemPorts } from "@triarch/cluster-controllers";
 import {
   certificateStates,
   observeStore,
   processesOf,
-  releaseLease,
   SharedFiles,
   type HostProcess,
   type Topology,
-} from "@triarch/data-dir";
+} from "@triarch/host-files";
 import { mayRunMaster, settingNumber } from "@triarch/host-plan";
 import { messageOf } from "@triarch/operation";
 import { Supervisor, type ProcessSpec, type SupervisorOptions } from "@triarch/supervisor";
 import type { Machine } from "../machine/machine.ts";
-import { ClusterObjects } from "../objects/cluster-objects.ts";
 import { Reconciler } from "./reconciler.ts";
 
 export interface SuperviseOptions {
@@ -69,7 +69,7 @@ export function supervise(options: SuperviseOptions): Supervised {
   const files = new SharedFiles(machine.topology.paths.pki);
   const objects =
     machine.topology.masters.length > 0 && !mastersOnly
-      ? new ClusterObjects(machine, () => supervisor.signal, say)
+      ? new ClusterObjects({ machine, ports: systemPorts(machine), signal: supervisor.signal, say })
       : undefined;
   let cached: { readonly topology: Topology; readonly processes: readonly HostProcess[] } | undefined;
   const processes = (): readonly HostProcess[] => {

@@ -2,11 +2,12 @@
 import type { IncomingMessage } from "node:http";
 import { isAbsolute } from "node:path";
 import type { TLSSocket } from "node:tls";
+import type { AccessGrant } from "@triarch/access";
 import { listDirectory } from "@triarch/archive";
-import { dayMs, parseCsr, signCsr } from "@triarch/pki";
-import { requireKeyPair, type AccessGrant } from "@triarch/data-dir";
+import { requireKeyPair } from "@triarch/host-files";
 import { settingList } from "@triarch/host-plan";
 import { messageOf } from "@triarch/operation";
+import { dayMs, parseCsr, signCsr } from "@triarch/pki";
 import { HttpFailure, readJson } from "@triarch/supervisor";
 import type { PortRoutesOptions } from "./port-routes.ts";
 import { callerOf, requireAdministrator } from "./supervisor-port.ts";

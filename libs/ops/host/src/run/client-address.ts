@@ -1,7 +1,8 @@
 // Verifies the address that a server gives its clients. While the virtual IP has not responded, as after a rebuild or a
 // move into another subnet, kubeconfigs and join commands name the server's own address. A failover changes nothing here.
 import { setTimeout as delay } from "node:timers/promises";
-import { callApi, ownEndpoint, writeKubeconfigs } from "@triarch/data-dir";
+import { serverClient } from "@triarch/access";
+import { ownEndpoint, writeKubeconfigs } from "@triarch/host-files";
 import { setting, virtualIpUrl } from "@triarch/host-plan";
 import type { HostOutcome } from "../reconcile/reconciler.ts";
 import type { VirtualIp } from "../virtual-ip/virtual-ip.ts";
@@ -67,15 +68,12 @@ export class ClientAddress {
 
   async #responds(url: string): Promise<boolean> {
     const { topology } = this.#host;
-    const target = { ...topology, urls: { ...topology.urls, api: [url] } };
+    const kube = serverClient({ ...topology, urls: { ...topology.urls, api: [url] } }, { timeoutMs: probeTimeoutMs });
     const deadlineMs = performance.now() + probeTimeoutMs;
     while (performance.now() < deadlineMs) {
-      try {
-        await callApi(target, "/readyz", { timeoutMs: probeTimeoutMs });
-        return true;
-      } catch {
-        await delay(probeIntervalMs);
-      }
+      const response = await kube.raw({ method: "GET", path: "/readyz" }).catch(() => undefined);
+      if (response?.statusCode === 200) return true;
+      await delay(probeIntervalMs);
     }
     return false;
   }

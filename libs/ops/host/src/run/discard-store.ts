@@ -1,6 +1,6 @@
 // The fault of the drill `member-replace`: a server deletes its store. Its reconciler then rejoins as after a lost disk.
 import { rm } from "node:fs/promises";
-import { setStoreAside } from "@triarch/data-dir";
+import { setStoreAside } from "@triarch/host-files";
 import { discardObstacle, expectedStoreId, serverFacts, turnHolder } from "@triarch/host-plan";
 import { HttpFailure } from "@triarch/supervisor";
 import { readQuorum } from "../reconcile/store-members.ts";

@@ -5,7 +5,7 @@ import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { hostname } from "node:os";
 import { basename, join } from "node:path";
-import { writePrivateFile } from "@triarch/pki";
+import type { JoinRequest, JoinResponse } from "@triarch/enrollment";
 import {
   asFirstServer,
   hasNeverStarted,
@@ -18,12 +18,12 @@ import {
   type HostOutline,
   type HostPaths,
   type HostSpec,
-} from "@triarch/data-dir";
+} from "@triarch/host-files";
 import { isEnabled, isList, setting, settingList, settingNames, settingTable, type Settings } from "@triarch/host-plan";
 import { messageOf, OperationError, usageError } from "@triarch/operation";
+import { writePrivateFile } from "@triarch/pki";
 import { SupervisorClient } from "@triarch/supervisor";
 import { callServer, contactTimeoutMs, discoverCa, whenAvailable } from "../join/join-client.ts";
-import type { JoinRequest, JoinResponse } from "../join/protocol.ts";
 import { requirePassed } from "../machine/check.ts";
 import { checkPorts, checkSystem, detectAddress, isOwnAddress } from "../machine/checks.ts";
 import { checkSurroundings } from "../machine/environment-checks.ts";

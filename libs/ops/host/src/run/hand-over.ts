@@ -1,5 +1,5 @@
 // A server that leads the store hands over as soon as the machine begins to shut down, before its pods have stopped.
-import { MemberAccess, openCluster } from "@triarch/data-dir";
+import { MemberAccess, openCluster } from "@triarch/access";
 import { messageOf } from "@triarch/operation";
 
 export async function handOverLeadership(dataDir: string, name: string, say: (line: string) => void): Promise<void> {

@@ -1,5 +1,5 @@
 // Presents a server or an agent to the reconciler.
-import { readTls, withHostChange } from "@triarch/data-dir";
+import { readTls, withHostChange } from "@triarch/host-files";
 import { setting } from "@triarch/host-plan";
 import { hasFailed, messageOf, OperationError } from "@triarch/operation";
 import { detectAddress, isOwnAddress } from "../machine/checks.ts";

@@ -3,10 +3,10 @@ import { readFile } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import { decodeText } from "@triarch/base";
 import { ConfigFileError, readYamlFile } from "@triarch/config-file";
-import { defaultHostDataDir, parseSettings, settingsFromFlags } from "@triarch/data-dir";
+import { parseJoinToken, type JoinToken } from "@triarch/enrollment";
+import { defaultHostDataDir, parseSettings, settingsFromFlags } from "@triarch/host-files";
 import { settingNames, settingsOf, settingTable, type HostRole, type Settings } from "@triarch/host-plan";
 import { messageOf, OperationError, usageError } from "@triarch/operation";
-import { parseJoinToken, type JoinToken } from "../join/protocol.ts";
 
 /** Commander's options; the settings are further properties. */
 export interface HostFlags {

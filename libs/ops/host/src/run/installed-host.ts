@@ -2,7 +2,7 @@
 import { access, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { serialQueue } from "@triarch/base";
-import { certificateInfo, createCsr, keyPairPaths, publicKeyPin, readOptionalFile, writeKeyPair } from "@triarch/pki";
+import type { ClusterInfo, SignResponse } from "@triarch/enrollment";
 import {
   busyHealthPorts,
   caNames,
@@ -20,10 +20,10 @@ import {
   type HostPaths,
   type HostSpec,
   type Topology,
-} from "@triarch/data-dir";
+} from "@triarch/host-files";
 import { emptyKeyring, type DesiredHost, type ServerEndpoint } from "@triarch/host-plan";
+import { certificateInfo, createCsr, keyPairPaths, publicKeyPin, readOptionalFile, writeKeyPair } from "@triarch/pki";
 import { callServer, discoverCa, firstAvailable, isCertificateFailure, Unavailable } from "../join/join-client.ts";
-import type { ClusterInfo, SignResponse } from "../join/protocol.ts";
 import { isOwnAddress } from "../machine/checks.ts";
 
 export class InstalledHost {

@@ -2,7 +2,7 @@
 import type { IncomingMessage } from "node:http";
 import type { TLSSocket } from "node:tls";
 import { ageEncrypter } from "@triarch/backup";
-import { isRecoveryKey, readKeyring, requireKeyPair, writeKeyring } from "@triarch/data-dir";
+import { isRecoveryKey, readKeyring, requireKeyPair, writeKeyring } from "@triarch/host-files";
 import { withRecoveryKey, type RecoveryKey } from "@triarch/host-plan";
 import { messageOf } from "@triarch/operation";
 import {

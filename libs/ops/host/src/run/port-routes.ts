@@ -4,7 +4,14 @@ import type { IncomingMessage } from "node:http";
 import { join } from "node:path";
 import { hostOfCertificate, isCertificateRevoked, nodeNameOf } from "@triarch/auth";
 import { serialQueue } from "@triarch/base";
-import { readKeyring, sharedFileBytesMax } from "@triarch/data-dir";
+import {
+  protocolVersion,
+  HostRegistry,
+  type ClusterInfo,
+  type JoinRequest,
+  type JoinResponse,
+} from "@triarch/enrollment";
+import { readKeyring, sharedFileBytesMax } from "@triarch/host-files";
 import {
   compareIncarnations,
   expectedStoreId,
@@ -15,7 +22,6 @@ import {
   type ServerEndpoint,
 } from "@triarch/host-plan";
 import { HttpFailure, readJson } from "@triarch/supervisor";
-import { protocolVersion, type ClusterInfo, type JoinRequest, type JoinResponse } from "../join/protocol.ts";
 import { readRevoked } from "../keys/revoked-list.ts";
 import type { AgentReceipts } from "../peers/agent-receipts.ts";
 import { parseAgentStatus } from "../peers/agent-status.ts";
@@ -188,7 +194,6 @@ export class PortRoutes {
     if (host === undefined) return;
     const parsed = parseAgentStatus(status);
     await this.#options.supervised().objects?.hosts.writeAgent(host.name, parsed, async () => {
-      const { HostRegistry } = await import("../join/host-registry.ts");
       const registry = HostRegistry.of(this.#options.host.topology);
       const [record, node] = await Promise.all([registry.get(host.name), registry.node(host.name)]);
       const uid = node?.metadata?.uid;

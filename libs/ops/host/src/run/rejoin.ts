@@ -3,7 +3,15 @@
 import { randomBytes } from "node:crypto";
 import { cp, readFile, rm } from "node:fs/promises";
 import { basename, join } from "node:path";
-import { keyringName, noMemberState, parseKeyring, readKeyring, writeKeyring, type HostSpec } from "@triarch/data-dir";
+import { discardEnrolledKeys, type JoinRequest, type JoinResponse, type JoinToken } from "@triarch/enrollment";
+import {
+  keyringName,
+  noMemberState,
+  parseKeyring,
+  readKeyring,
+  writeKeyring,
+  type HostSpec,
+} from "@triarch/host-files";
 import {
   emptyKeyring,
   isEmptyKeyring,
@@ -16,8 +24,6 @@ import {
 import { messageOf, OperationError } from "@triarch/operation";
 import { readOptionalFile, writePrivateFile } from "@triarch/pki";
 import { callServer, contactTimeoutMs, discoverCa, firstAvailable, whenAvailable } from "../join/join-client.ts";
-import type { JoinRequest, JoinResponse, JoinToken } from "../join/protocol.ts";
-import { discardEnrolledKeys } from "../join/enrolled-keys.ts";
 import { serverWithOtherCas } from "../peers/other-cas.ts";
 import type { HostOptions } from "./host-options.ts";
 import type { InstalledHost } from "./installed-host.ts";

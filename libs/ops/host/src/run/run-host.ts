@@ -2,7 +2,7 @@
 import { appendFileSync } from "node:fs";
 import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
-import type { HostPaths } from "@triarch/data-dir";
+import type { HostPaths } from "@triarch/host-files";
 import { isEnabled } from "@triarch/host-plan";
 import { watchShutdown } from "@triarch/machine";
 import { messageOf, printable } from "@triarch/operation";

@@ -1,9 +1,9 @@
 // What each server does beside its plan while it has a quorum. Agents never load this module.
-import { callApi, isListening } from "@triarch/data-dir";
+import { ifExists, serverClient } from "@triarch/access";
+import { HostRegistry, Reservations } from "@triarch/enrollment";
+import { isListening } from "@triarch/host-files";
 import { addressOf, lifecycleProgress, settingList, type Quorum, type QuorumMember } from "@triarch/host-plan";
-import { HostRegistry } from "../join/host-registry.ts";
-import { Reservations } from "../join/reservations.ts";
-import { clusterName, clustersPath, type ClusterObject } from "../objects/definitions.ts";
+import { clusterName, objectRefs, type ClusterObject } from "@triarch/objects";
 import { changeMember } from "../reconcile/store-members.ts";
 import type { InstalledHost } from "./installed-host.ts";
 
@@ -33,7 +33,8 @@ export class ServerChores {
   async #joiningLearner(members: readonly QuorumMember[]): Promise<QuorumMember | undefined> {
     const find = () => members.findLast(({ id, isLearner }) => isLearner && !this.#standbyIds.includes(id));
     if (find() === undefined) return undefined;
-    const cluster = await callApi<ClusterObject>(this.#host.topology, `${clustersPath}/${clusterName}`);
+    const kube = serverClient(this.#host.topology);
+    const cluster = await ifExists(kube.get<ClusterObject>(objectRefs.clusters, { name: clusterName }));
     this.#standbyIds = (lifecycleProgress(cluster?.status?.operations).healing?.standbys ?? []).map(({ id }) => id);
     return find();
   }

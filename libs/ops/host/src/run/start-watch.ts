@@ -1,5 +1,5 @@
 // Decides when a server or an agent is up, and when its start has failed for good.
-import { isListening } from "@triarch/data-dir";
+import { isListening } from "@triarch/host-files";
 import { hasFailed, OperationError } from "@triarch/operation";
 import { requireNoCrashLoop, type Supervisor } from "@triarch/supervisor";
 import { recoveryKeyNotice } from "../keys/recovery-key-notice.ts";

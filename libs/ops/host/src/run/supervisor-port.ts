@@ -3,9 +3,9 @@ import { once } from "node:events";
 import type { IncomingMessage } from "node:http";
 import { createServer, type Server } from "node:https";
 import type { TLSSocket } from "node:tls";
-import { limitConnections } from "@triarch/listener";
-import { bindAddress, readTls, supervisorPort, type ClientTls } from "@triarch/data-dir";
+import { bindAddress, readTls, supervisorPort, type ClientTls } from "@triarch/host-files";
 import type { GroupState } from "@triarch/host-plan";
+import { limitConnections } from "@triarch/listener";
 import {
   clientCertificateOf,
   ClientGuard,

@@ -1,7 +1,7 @@
 // Follows whether this server's API could serve at the virtual IP: it is ready, which includes a linearizable read
 // through a quorum, and its certificate is valid for the address.
 import { checkServerIdentity } from "node:tls";
-import { readTls, type HostPaths } from "@triarch/data-dir";
+import { readTls, type HostPaths } from "@triarch/host-files";
 import { Poller, pollTicks, tickMs } from "./polling.ts";
 
 /**

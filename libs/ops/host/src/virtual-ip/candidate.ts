@@ -2,7 +2,7 @@
 import { networkInterfaces } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { ownEndpoint, type HostPaths, type HostSpec } from "@triarch/data-dir";
+import { ownEndpoint, type HostPaths, type HostSpec } from "@triarch/host-files";
 import { planVirtualIp, virtualIpReport, type VirtualIpView } from "@triarch/host-plan";
 import { hasFailed, messageOf, OperationError } from "@triarch/operation";
 import type { VirtualIpResponse } from "../peers/virtual-ip-probe.ts";

@@ -1,8 +1,8 @@
 // Follows what one other server reports about the virtual IP.
 import { readFile } from "node:fs/promises";
-import { serverCommonName } from "@triarch/data-dir";
+import { supervisorUrl } from "@triarch/enrollment";
+import { serverCommonName } from "@triarch/host-files";
 import { addressOf, type VirtualIpPeer, type VirtualIpReport } from "@triarch/host-plan";
-import { supervisorUrl } from "../join/protocol.ts";
 import type { VirtualIpResponse } from "../peers/virtual-ip-probe.ts";
 import { knock, Poller, pollTicks, tickMs, type PollResponse } from "./polling.ts";
 

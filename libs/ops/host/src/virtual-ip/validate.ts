@@ -2,7 +2,7 @@
 import { readFile } from "node:fs/promises";
 import { networkInterfaces } from "node:os";
 import { join } from "node:path";
-import type { HostOutline } from "@triarch/data-dir";
+import type { HostOutline } from "@triarch/host-files";
 import { setting, settingNumber, virtualIpUrl } from "@triarch/host-plan";
 import { hasCommand } from "@triarch/machine";
 import { usageError } from "@triarch/operation";

@@ -1,7 +1,7 @@
 // What `snapshot restore --copy` takes along. A copy has the original's credentials, so whatever leads to the original's
 // addresses, machines, backups or volumes is omitted. A new setting, kind or field does not compile until it is listed.
-import type { ObjectKinds } from "@triarch/host";
 import type { SettingName } from "@triarch/host-plan";
+import type { ObjectKinds } from "@triarch/objects";
 
 export type CopyDecision = "copied" | "omitted";
 

@@ -1,6 +1,6 @@
 // Finds the present state of the cluster, and what a restore must therefore change in the snapshot's rows.
 import { snapshotStatus } from "@triarch/bbolt";
-import type { DirectoryOf } from "@triarch/data-dir";
+import type { DirectoryOf } from "@triarch/host-files";
 import type { Keyring } from "@triarch/host-plan";
 import { mergeLedgers, readLedger } from "@triarch/pki";
 import { bundledLedger, encryptionConfiguration, readManifest } from "../bundle.ts";

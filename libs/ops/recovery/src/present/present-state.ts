@@ -1,9 +1,9 @@
 // A restore brings back the objects of the past, but not its backup policy or its access. Those are read from the newest
 // state of the cluster that can still be found: in the store that is replaced, or at the end of the archive.
 import { backupKeyPrefix, policyStateOf, type PolicyState } from "@triarch/archive";
-import { readKeyring, type DirectoryOf } from "@triarch/data-dir";
 import type { EncryptionConfiguration } from "@triarch/encryption";
 import { liveRows, salvageMember, type LiveRow, type SalvagedMember } from "@triarch/etcd-server";
+import { readKeyring, type DirectoryOf } from "@triarch/host-files";
 import { messageOf } from "@triarch/operation";
 import { encryptionConfiguration } from "../bundle.ts";
 import { EditableRows } from "../row-edits.ts";

@@ -1,0 +1,108 @@
+// Administrator access to the API and the etcd ports, from a data directory or from a kubeconfig.
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
+import { seededRng, systemClock } from "@triarch/base";
+import { kubeClientFromFile, type BalancedKubeClient } from "@triarch/client";
+import {
+  etcdTls,
+  readTls,
+  readKeyring,
+  etcdUrlOf,
+  peerUrlOf,
+  requireDataDirectory,
+  type ClientTls,
+  type DirectoryOf,
+  type SupervisedDirectory,
+} from "@triarch/host-files";
+import { setting, settingList, type SecretsKeys, type ServerEndpoint, type Settings } from "@triarch/host-plan";
+
+/** Names a cluster. A kubeconfig takes precedence over the data directory. */
+export interface ClusterTarget {
+  readonly dataDir: string;
+  readonly kubeconfig?: string | undefined;
+}
+
+/** What an administrator's commands need of a cluster, on one of its machines or on another. */
+export interface ClusterConnection {
+  readonly target: ClusterTarget;
+  /** Undefined on another machine. */
+  readonly directory: DirectoryOf<"local" | "server"> | undefined;
+  readonly clusterId: string;
+  readonly runtime: string;
+  readonly servers: readonly ServerEndpoint[];
+  /** The settings of one server, whose files are on that server, and its default folder for scheduled snapshots. */
+  readonly settings: Settings;
+  readonly snapshotsDir: string;
+  readonly etcdTls: ClientTls;
+  /** Replaces `etcdTls`, after a phase of a rotation. */
+  readonly renewEtcdTls: () => Promise<void>;
+  /** For the API and the supervisors' ports. */
+  readonly adminTls: () => Promise<ClientTls>;
+  /** The content of the EncryptionConfiguration, if there is one. */
+  readonly readEncryptionFile: () => Promise<Uint8Array | undefined>;
+  /** The keys that `triarch secrets-encryption` manages. */
+  readonly readSecretsKeys: () => Promise<SecretsKeys>;
+  /** A balanced client that the caller closes. */
+  readonly connect: (userAgent: string, requestTimeoutMs?: number) => Promise<BalancedKubeClient>;
+}
+
+export interface AdminAccess extends ClusterConnection {
+  readonly directory: DirectoryOf<"local" | "server">;
+}
+
+/** @throws OperationError if the target has no administrator's credentials, or no remote server responds */
+export async function openCluster({ dataDir, kubeconfig }: ClusterTarget): Promise<ClusterConnection> {
+  if (kubeconfig === undefined) return openAdminAccess(dataDir);
+  return (await import("./remote-access.ts")).openRemoteCluster(kubeconfig);
+}
+
+/** @throws OperationError for a kind of directory that has no admin credentials */
+export async function openAdminAccess(dataDir: string): Promise<AdminAccess> {
+  const directory = await requireDataDirectory(dataDir, ["local", "server"]);
+  const { spec, paths } = directory;
+  const { settings = {} } = spec;
+  const [encryptionFile] = settingList(settings, "encryption-provider-config");
+  let storeTls = await etcdTls(paths);
+  return {
+    target: { dataDir },
+    directory,
+    clusterId: spec.clusterId,
+    runtime: "role" in spec ? setting(settings, "runtime") : spec.runtime,
+    servers: serversOf(directory),
+    settings,
+    snapshotsDir: join(paths.root, "snapshots"),
+    get etcdTls() {
+      return storeTls;
+    },
+    renewEtcdTls: async () => void (storeTls = await etcdTls(paths)),
+    adminTls: () => readTls(paths, "admin"),
+    readEncryptionFile: async () => (encryptionFile === undefined ? undefined : readFile(encryptionFile)),
+    readSecretsKeys: async () => (await readKeyring(paths.pki)).secrets,
+    connect: (userAgent, requestTimeoutMs) => connectWith(paths.kubeconfig, userAgent, requestTimeoutMs),
+  };
+}
+
+/** A balanced client for a kubeconfig file. */
+export function connectWith(
+  kubeconfig: string,
+  userAgent: string,
+  requestTimeoutMs = 10_000,
+): Promise<BalancedKubeClient> {
+  return kubeClientFromFile(kubeconfig, {
+    clock: systemClock,
+    rng: seededRng(process.pid),
+    userAgent,
+    requestTimeoutMs,
+  });
+}
+
+/** Every master, as reached from this machine. */
+export function serversOf({ spec }: Pick<SupervisedDirectory, "spec">): readonly ServerEndpoint[] {
+  if ("role" in spec) return spec.servers;
+  return spec.masters.map((master) => ({
+    name: master.name,
+    apiUrl: `https://127.0.0.1:${master.apiPort}`,
+    etcdUrl: etcdUrlOf(master),
+    peerUrl: peerUrlOf(master),
+  }));
+}

@@ -1,0 +1,107 @@
+// A supervisor's client of one API server. Unlike the balanced client it neither probes nor retries: an idle host stays
+// idle, and the reconciler's next pass is the retry. Each request reads the certificate files, so it follows a rotation.
+import type { IncomingMessage } from "node:http";
+import { Agent, request as httpsRequest, type RequestOptions } from "node:https";
+import {
+  ApiError,
+  TransportError,
+  typedClient,
+  type FinalResponse,
+  type HttpRequest,
+  type KubeClient,
+} from "@triarch/client";
+import { readTls, type Topology } from "@triarch/host-files";
+import { isCode, messageOf, OperationError } from "@triarch/operation";
+
+export interface ServerClientOptions {
+  /** An index into `urls.api`, which wraps around. Default: 0, this machine's own server. */
+  readonly server?: number;
+  /** The client certificate. Default: admin. */
+  readonly identity?: string;
+  /** The user to impersonate. Without one, the client has the rights of its certificate. */
+  readonly user?: string;
+  /** For each request. Default: 10 s. */
+  readonly timeoutMs?: number;
+}
+
+/** A larger response is an `ApiError` 413, on which `eachObject` requests smaller pages. */
+const responseBytesMax = 4 * 1024 * 1024;
+const userAgent = "triarch-supervisor";
+/**
+ * Reads share connections, which the agent separates by server and credentials. A write gets a new one, so that it never
+ * meets a connection that the server is just closing.
+ */
+const readAgent = new Agent({ keepAlive: true, maxFreeSockets: 2, timeout: 10_000 });
+
+/** It cannot watch, and needs no `close`. */
+export function serverClient(
+  topology: Pick<Topology, "paths" | "urls">,
+  options: ServerClientOptions = {},
+): KubeClient {
+  const requests = {
+    request: (request: HttpRequest) => send(topology, options, request),
+    close: () => Promise.resolve(),
+  };
+  return typedClient(requests, { userAgent });
+}
+
+/** Whether a master passes its readiness check. */
+export function isApiReady(topology: Topology, master: string): Promise<boolean> {
+  const server = topology.masters.findIndex(({ name }) => name === master);
+  const client = serverClient(topology, { server, timeoutMs: 2_000 });
+  return client.raw({ method: "GET", path: "/readyz" }).then(
+    ({ statusCode }) => statusCode === 200,
+    () => false,
+  );
+}
+
+async function send(
+  { paths, urls }: Pick<Topology, "paths" | "urls">,
+  options: ServerClientOptions,
+  request: HttpRequest,
+): Promise<FinalResponse> {
+  const { server = 0, identity = "admin", user, timeoutMs = 10_000 } = options;
+  const { method, path, body = "" } = request;
+  if (request.streaming === true) throw new OperationError("unsupported", "a supervisor's client cannot watch");
+  const url = urls.api[server % urls.api.length];
+  if (url === undefined) throw new TransportError("this host knows no such API server", true);
+  const { caPem: ca, certificatePem: cert, keyPem: key } = await readTls(paths, identity);
+  const timeout = AbortSignal.timeout(timeoutMs);
+  const signal = AbortSignal.any(request.signal === undefined ? [timeout] : [timeout, request.signal]);
+  const headers = {
+    ...request.headers,
+    ...(user !== undefined && { "impersonate-user": user }),
+    "user-agent": userAgent,
+    // Without a length, Node sends the body of a DELETE unframed.
+    "content-length": Buffer.byteLength(body),
+  };
+  const exchangeOn = (agent: Agent | false): Promise<FinalResponse> =>
+    exchange(url, { method, path, headers, ca, cert, key, allowPartialTrustChain: true, signal, agent }, body);
+  try {
+    if (method !== "GET") return await exchangeOn(false);
+    return await exchangeOn(readAgent).catch((error: unknown) => {
+      if (isCode(error, "ECONNRESET") || isCode(error, "EPIPE")) return exchangeOn(false);
+      throw error;
+    });
+  } catch (error) {
+    if (error instanceof ApiError) throw error;
+    const message = timeout.aborted ? `no response in ${timeoutMs / 1000} s` : messageOf(error);
+    throw new TransportError(message, isCode(error, "ECONNREFUSED"), { cause: error });
+  }
+}
+
+async function exchange(url: string, options: RequestOptions, body: string | Uint8Array): Promise<FinalResponse> {
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
+    httpsRequest(url, options, resolve).on("error", reject).end(body);
+  });
+  const chunks: Buffer[] = [];
+  let sizeBytes = 0;
+  for await (const chunk of response as AsyncIterable<Buffer>) {
+    sizeBytes += chunk.length;
+    if (sizeBytes > responseBytesMax)
+      throw new ApiError(413, { message: `the response is larger than ${responseBytesMax} bytes` });
+    chunks.push(chunk);
+  }
+  const { statusCode = 0, headers } = response;
+  return { statusCode, headers, body: Buffer.concat(chunks), afterUnknownOutcome: false };
+}

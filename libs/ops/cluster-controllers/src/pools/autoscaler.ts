@@ -1,0 +1,81 @@
+// Reads the cluster for pools that have bounds, and says which should grow and which machines are idle.
+import { listObjects } from "@triarch/access";
+import type { Node, Pod } from "@triarch/apimachinery";
+import { resourceRefs, type KubeClient } from "@triarch/client";
+import { ConditionTimers } from "@triarch/host-plan";
+import {
+  idleMachines,
+  isUnschedulable,
+  machinesWanted,
+  poolPolicy,
+  type ClusterView,
+  type NodePool,
+} from "@triarch/pool-plan";
+import type { LeaderPass } from "../leader-task.ts";
+
+/** A simulation lists every pod, so it runs no more often than this, or than a fifth of a short `idleAfter`. */
+const simulationIntervalMs = 15_000;
+
+export interface ScalingAdvice {
+  readonly wanted: ReadonlyMap<string, readonly (string | undefined)[]>;
+  /** At most one in the cluster, because its pods need the space on the others. */
+  readonly idle: string | undefined;
+}
+
+export class Autoscaler {
+  readonly #idleTimers = new ConditionTimers();
+  #last = { atMs: -Infinity, pending: "" };
+
+  async advise(
+    { kube, clock }: Pick<LeaderPass, "kube" | "clock">,
+    pools: readonly NodePool[],
+    nodes: readonly Node[],
+  ): Promise<ScalingAdvice> {
+    const none = { wanted: new Map(), idle: undefined };
+    const growing = pools.filter((pool) => (pool.status?.desired ?? Infinity) < poolPolicy(pool).maxSize);
+    const shrinking = pools.filter((pool) => (pool.status?.desired ?? 0) > poolPolicy(pool).minSize);
+    if (growing.length + shrinking.length === 0) return none;
+    const unbound = await listObjects<Pod>(kube, resourceRefs.pods, {
+      fieldSelector: "spec.nodeName=,status.phase=Pending",
+    });
+    const pending = unbound.filter(isUnschedulable).map(({ metadata }) => metadata?.uid);
+    const intervalMs = Math.min(simulationIntervalMs, ...shrinking.map((pool) => poolPolicy(pool).idleAfterMs / 5));
+    const isDue = clock.monotonicMs() - this.#last.atMs >= intervalMs || pending.join() !== this.#last.pending;
+    if (!isDue || pending.length + shrinking.length === 0) return none;
+
+    const view = await readView(kube, nodes);
+    this.#last = { atMs: clock.monotonicMs(), pending: pending.join() };
+    const wanted = machinesWanted(pools, view);
+    const machines = pools.flatMap((pool) => pool.status?.machines ?? []);
+    const isSettled = machines.every(({ phase }) => phase !== "Draining") && [...wanted.values()].flat().length === 0;
+    const idleAfterMs = new Map(
+      shrinking.flatMap((pool) =>
+        (pool.status?.machines ?? []).map(({ name }) => [name, poolPolicy(pool).idleAfterMs]),
+      ),
+    );
+    const ages = this.#idleTimers.observe(idleMachines([...idleAfterMs.keys()], view), clock.monotonicMs());
+    const idle = [...ages].find(([name, ageMs]) => ageMs >= (idleAfterMs.get(name) ?? Infinity))?.[0];
+    return { wanted, idle: isSettled ? idle : undefined };
+  }
+}
+
+async function readView(kube: KubeClient, nodes: readonly Node[]): Promise<ClusterView> {
+  const capacities = {
+    ...resourceRefs.csiDrivers,
+    resource: "csistoragecapacities",
+    kind: "CSIStorageCapacity",
+    namespaced: true,
+  };
+  return {
+    nodes,
+    pods: await listObjects(kube, resourceRefs.pods, { fieldSelector: "status.phase!=Succeeded,status.phase!=Failed" }),
+    namespaces: await listObjects(kube, resourceRefs.namespaces),
+    budgets: await listObjects(kube, resourceRefs.podDisruptionBudgets),
+    claims: await listObjects(kube, resourceRefs.persistentVolumeClaims),
+    volumes: await listObjects(kube, resourceRefs.persistentVolumes),
+    storageClasses: await listObjects(kube, resourceRefs.storageClasses),
+    csiNodes: await listObjects(kube, resourceRefs.csiNodes),
+    csiDrivers: await listObjects(kube, resourceRefs.csiDrivers),
+    capacities: await listObjects(kube, capacities),
+  };
+}
