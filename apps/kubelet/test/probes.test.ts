@@ -131,10 +131,13 @@ t.test("a gRPC probe fails on a compressed, oversized or incomplete response", a
   const port = await listen(t, server);
   for (const [bytes, failure] of [
     [[1, 0, 0, 0, 2, 8, 1], "is compressed"],
-    [[0, 0, 0, 4, 0, 8, 1], "1024 bytes is too large"],
+    [[0, 0, 0x40, 0, 1, 8, 1], "4194305 bytes is too large"],
     [[0, 0, 0, 0, 3, 8, 1], "UNKNOWN"],
   ] as const) {
     body = Buffer.from(bytes);
     t.match(await runProbe({ grpc: { port }, timeoutSeconds: 60 }, target(), signal), { ok: false, failure });
   }
+  // SERVING, and an unknown field of 2,048 bytes.
+  body = Buffer.concat([Buffer.from([0, 0, 0, 8, 5, 8, 1, 0x12, 0x80, 0x10]), Buffer.alloc(2_048)]);
+  t.match(await runProbe({ grpc: { port }, timeoutSeconds: 60 }, target(), signal), { ok: true });
 });

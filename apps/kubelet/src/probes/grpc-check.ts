@@ -1,11 +1,11 @@
 // One call of grpc.health.v1.Health/Check. Both messages have a single field, so they are encoded here.
 import { once } from "node:events";
 import { connect, type IncomingHttpHeaders } from "node:http2";
-import { encodeFrame, FrameDecoder, frameHeader, grpcCodes, statusOf, type FrameFailure } from "@triarch/grpc-framing";
+import { encodeFrame, FrameDecoder, grpcCodes, statusOf, type FrameFailure } from "@triarch/grpc-framing";
 
 const statusNames = ["UNKNOWN", "SERVING", "NOT_SERVING", "SERVICE_UNKNOWN"];
-const responseBytesMax = 1024;
-const messageBytesMax = responseBytesMax - frameHeader(0).length;
+/** The default of Go's gRPC client, which Kubernetes' kubelet uses. */
+const messageBytesMax = 4 * 1024 * 1024;
 
 /** @throws Error unless the service reports SERVING */
 export async function grpcCheck(authority: string, service: string, signal: AbortSignal): Promise<void> {
@@ -17,15 +17,21 @@ export async function grpcCheck(authority: string, service: string, signal: Abor
     const path = "/grpc.health.v1.Health/Check";
     const call = session.request({ ":method": "POST", ":path": path, ...headers }, { signal });
     let metadata: IncomingHttpHeaders = {};
-    let body = Buffer.alloc(0);
+    const decoder = new FrameDecoder(messageBytesMax, frameError);
+    let response: Uint8Array | undefined;
     const merge = (more: IncomingHttpHeaders): unknown => (metadata = { ...metadata, ...more });
     call.on("response", merge).on("trailers", merge);
-    call.on("data", (chunk: Buffer) => (body = Buffer.concat([body, chunk]).subarray(0, responseBytesMax)));
+    call.on("data", (chunk: Buffer) => {
+      try {
+        response ??= decoder.push(chunk)[0];
+      } catch (error) {
+        call.destroy(error as Error);
+      }
+    });
     call.end(requestFrame(service));
     await once(call, "close", { signal });
     const { code, message = "" } = statusOf(metadata) ?? {};
     if (code !== grpcCodes.ok) throw new Error(`health rpc failed with code ${String(code)} ${message}`.trim());
-    const [response] = new FrameDecoder(messageBytesMax, frameError).push(body);
     // Field 1 is a varint. An empty message means UNKNOWN.
     const status = statusNames[response?.[0] === 0x08 ? (response[1] ?? 0) : 0];
     if (status !== "SERVING") throw new Error(`service unhealthy (responded with "${status}")`);
