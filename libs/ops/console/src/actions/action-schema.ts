@@ -1,4 +1,4 @@
-import { z } from "zod";
+import * as z from "zod";
 import type { Action } from "@triarch/console-model";
 import { name, text } from "../cluster/schemas.ts";
 

@@ -1,5 +1,5 @@
 // The values that the page may send.
-import { z } from "zod";
+import * as z from "zod";
 
 const textLengthMax = 253;
 

@@ -1,7 +1,7 @@
 // One open page: its subscriptions and its actions.
 import { setTimeout as delay } from "node:timers/promises";
 import type { WebSocket } from "ws";
-import { z } from "zod";
+import * as z from "zod";
 import { describeAction, type Action, type ServerMessage, type TopicName } from "@triarch/console-model";
 import { OperationError } from "@triarch/operation";
 import { actionSchema } from "../actions/action-schema.ts";

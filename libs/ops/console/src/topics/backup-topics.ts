@@ -1,5 +1,5 @@
 // The backups, and three ways to read them. Each of those opens a snapshot, so they run one at a time.
-import { z } from "zod";
+import * as z from "zod";
 import { listSnapshots, snapshotDifferences, type Difference } from "@triarch/admin";
 import { exactJson, type JsonValue } from "@triarch/apimachinery";
 import { serialQueue } from "@triarch/base";

@@ -1,4 +1,4 @@
-import { z } from "zod";
+import * as z from "zod";
 import type { Drills, DrillScenario } from "@triarch/console-model";
 import { allDrills, readDrills, renderDrillPage } from "@triarch/drill";
 import type { DrillObject } from "@triarch/objects";

@@ -1,5 +1,5 @@
 // Everything that the page can subscribe to.
-import { z } from "zod";
+import * as z from "zod";
 import { findBackups } from "../cluster/backup-source.ts";
 import { none, selection } from "../cluster/schemas.ts";
 import { commandContextOf } from "../cluster/settings.ts";

@@ -1,4 +1,4 @@
-import { z } from "zod";
+import * as z from "zod";
 import { ApiError, resourcePath, resourceRefs, type KubeClient } from "@triarch/client";
 import type { NodeRow, PodRow, Tone } from "@triarch/console-model";
 import { ignoreForbidden } from "../cluster/problem.ts";
