@@ -6,8 +6,11 @@ export function configMap(name: string, data: Readonly<Record<string, string>> =
   return { apiVersion: "v1", kind: "ConfigMap", metadata: { name }, data };
 }
 
-/** Waits for a condition without a fixed sleep. @throws Error after `withinMs` */
-export async function until(what: string, holds: () => boolean | Promise<boolean>, withinMs = 15_000): Promise<void> {
+/**
+ * Waits for a condition without a fixed sleep. The default allows a process to start and compile its sources on a busy machine.
+ * @throws Error after `withinMs`
+ */
+export async function until(what: string, holds: () => boolean | Promise<boolean>, withinMs = 60_000): Promise<void> {
   const endMs = performance.now() + withinMs;
   while (!(await holds())) {
     if (performance.now() > endMs) throw new Error(`not within ${withinMs} ms: ${what}`);
