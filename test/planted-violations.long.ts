@@ -77,6 +77,7 @@ const planted = {
     `import t from "tap";\n\nt.test("a test", async (t) => {\n  t.rejects(Promise.resolve());\n});\n`,
   ],
   upward: ["libs/store/raft/src/planted-upward.ts", `export * from "@triarch/telemetry";\n`],
+  area: ["libs/system/telemetry/src/planted-area.ts", `export * from "@triarch/raft";\n`],
   deep: ["libs/store/raft/src/planted-deep.ts", `export * from "@triarch/base/src/assert.ts";\n`],
 } as const;
 
@@ -120,6 +121,7 @@ t.test("violations of lint and layer rules fail the lint step", async (t) => {
   found("cycle", "import cycle");
   found("unawaited", "no-floating-promises");
   found("upward", "layer:core must not import layer:edge (@triarch/telemetry)");
+  found("area", "area:system must not import area:store (@triarch/raft)");
   found("deep", `deep import "@triarch/base/src/assert.ts"`);
 });
 

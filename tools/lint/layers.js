@@ -1,11 +1,27 @@
 // Lint rule: dependencies point down only (apps -> edge -> core -> base).
 // A package's layer is the `layer:*` tag in its package.json; a package may import its own layer or a lower one,
 // never a path inside another package, and only packages that its package.json names.
+// Its `area:*` tag orders it a second time, so that the store, for example, imports nothing from operations.
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join, relative, resolve, sep } from "node:path";
 import { workspacePackages } from "./packages.js";
 
 const rank = { "layer:base": 0, "layer:core": 1, "layer:edge": 2, "layer:app": 3 };
+/** Each area imports only itself and the areas after it. `src/compat/` is exempt, because it re-exports what has moved. */
+const areas = [
+  "apps",
+  "testing",
+  "apiserver",
+  "ops",
+  "control",
+  "node",
+  "network",
+  "clients",
+  "kube",
+  "store",
+  "system",
+  "base",
+].map((name) => `area:${name}`);
 const top = join(import.meta.dirname, "../..");
 const packagesByName = new Map(workspacePackages(top).map(({ manifest }) => [manifest.name, manifest]));
 const manifestCache = new Map();
@@ -31,6 +47,10 @@ function layerOf(manifest) {
   return manifest?.nx?.tags?.find((tag) => tag in rank);
 }
 
+function areaOf(manifest) {
+  return manifest?.nx?.tags?.find((tag) => areas.includes(tag));
+}
+
 const downwardImports = {
   meta: { type: "problem", schema: [], docs: { description: "imports must point to the same layer or a lower one" } },
   create(context) {
@@ -39,6 +59,17 @@ const downwardImports = {
     const layer = layerOf(manifest);
     if (layer === undefined) return {}; // tools/ and test/ may import anything
     const inSources = relative(folder, context.filename).startsWith(`src${sep}`);
+
+    const inCompat = relative(folder, context.filename).startsWith(join("src", "compat", sep));
+
+    function checkArea(node, target) {
+      const [area, targetArea] = [areaOf(manifest), areaOf(target)];
+      if (area === undefined || targetArea === undefined) {
+        context.report({ node, message: `${area === undefined ? manifest.name : target.name} has no area tag` });
+      } else if (!inCompat && areas.indexOf(targetArea) < areas.indexOf(area)) {
+        context.report({ node, message: `${area} must not import ${targetArea} (${target.name})` });
+      }
+    }
 
     function check(node, specifier) {
       if (typeof specifier !== "string") return;
@@ -62,6 +93,7 @@ const downwardImports = {
         context.report({ node, message: `${name[1]} is not a workspace package with a layer tag` });
         return;
       }
+      checkArea(node, packagesByName.get(name[1]));
       if (rank[targetLayer] > rank[layer]) {
         context.report({ node, message: `${layer} must not import ${targetLayer} (${name[1]})` });
       }
