@@ -1,18 +1,18 @@
 // The Drill objects: each run adds a record to the one with its name, which can also hold a schedule.
 import type { ClusterConnection } from "@triarch/access";
-import { ApiError, type KubeClient, type ResourceRef } from "@triarch/client";
-import { objectsGroup, withRecord, type DrillObject, type DrillRecord, type DrillSchedule } from "@triarch/objects";
+import { ApiError, type KubeClient } from "@triarch/client";
+import {
+  objectRefs,
+  objectsApiVersion,
+  withRecord,
+  type DrillObject,
+  type DrillRecord,
+  type DrillSchedule,
+} from "@triarch/objects";
 import { OperationError } from "@triarch/operation";
 import { figureLabels, type DrillReport, type Figure } from "./report.ts";
 
-const drillsRef: ResourceRef = {
-  group: objectsGroup,
-  version: "v1alpha1",
-  namespaced: false,
-  resource: "drills",
-  kind: "Drill",
-};
-const header = { apiVersion: `${objectsGroup}/v1alpha1`, kind: "Drill" };
+const header = { apiVersion: objectsApiVersion, kind: "Drill" };
 const attemptsMax = 5;
 const messageLengthMax = 500;
 
@@ -33,7 +33,9 @@ export function recordOf(report: DrillReport, window: string | undefined): Drill
 export function recordDrill(access: Connector, name: string, record: DrillRecord): Promise<void> {
   return withClient(access, async (client) => {
     await untilWritten(async () => {
-      await client.update(drillsRef, withRecord(await ensureDrill(client, name), record), { subresource: "status" });
+      await client.update(objectRefs.drills, withRecord(await ensureDrill(client, name), record), {
+        subresource: "status",
+      });
     });
   });
 }
@@ -42,21 +44,21 @@ export function recordDrill(access: Connector, name: string, record: DrillRecord
 export function writeSchedule(access: Connector, name: string, schedule: DrillSchedule | undefined): Promise<void> {
   return withClient(access, (client) =>
     untilWritten(async () => {
-      await client.update(drillsRef, { ...(await ensureDrill(client, name)), spec: schedule });
+      await client.update(objectRefs.drills, { ...(await ensureDrill(client, name)), spec: schedule });
     }),
   );
 }
 
 export function readDrills(access: Connector): Promise<readonly DrillObject[]> {
-  return withClient(access, async (client) => (await client.list<DrillObject>(drillsRef)).items);
+  return withClient(access, async (client) => (await client.list<DrillObject>(objectRefs.drills)).items);
 }
 
 async function ensureDrill(client: KubeClient, name: string): Promise<DrillObject> {
   try {
-    return await client.get<DrillObject>(drillsRef, { name });
+    return await client.get<DrillObject>(objectRefs.drills, { name });
   } catch (error) {
     if (!(error instanceof ApiError && error.code === 404)) throw error;
-    return client.create<DrillObject>(drillsRef, { ...header, metadata: { name } });
+    return client.create<DrillObject>(objectRefs.drills, { ...header, metadata: { name } });
   }
 }
 

@@ -1,20 +1,18 @@
 // The Cluster and Host objects. A cluster of 0.2.0 has neither.
-import { ApiError, TransportError, type KubeClient, type KubeObject, type ResourceRef } from "@triarch/client";
+import { ApiError, TransportError, type KubeClient, type KubeObject } from "@triarch/client";
 import type { RolloutStatus } from "@triarch/host-plan";
-import { clusterName, objectsGroup, type ClusterObject, type HostStatus } from "@triarch/objects";
+import { clusterName, objectRefs, type ClusterObject, type HostStatus } from "@triarch/objects";
 
 export type NamedHostStatus = HostStatus & { readonly name: string };
 
-const scope = { group: objectsGroup, version: "v1alpha1", namespaced: false };
-export const clustersRef: ResourceRef = { ...scope, resource: "clusters", kind: "Cluster" };
-const hostsRef: ResourceRef = { ...scope, resource: "hosts", kind: "Host" };
-
 export function readClusterObject(client: KubeClient): Promise<ClusterObject | undefined> {
-  return client.get<ClusterObject>(clustersRef, { name: clusterName }).catch(ignoreNotFound);
+  return client.get<ClusterObject>(objectRefs.clusters, { name: clusterName }).catch(ignoreNotFound);
 }
 
 export async function readHosts(client: KubeClient): Promise<readonly NamedHostStatus[]> {
-  const hosts = await client.list<KubeObject & { readonly status?: HostStatus }>(hostsRef).catch(ignoreNotFound);
+  const hosts = await client
+    .list<KubeObject & { readonly status?: HostStatus }>(objectRefs.hosts)
+    .catch(ignoreNotFound);
   return (hosts?.items ?? []).flatMap(({ metadata, status }) =>
     status?.role === undefined ? [] : [{ name: metadata?.name ?? "", ...status }],
   );

@@ -3,9 +3,9 @@ import { setTimeout as delay } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import type { KubeClient } from "@triarch/client";
 import type { RolloutStatus, SharedSettings } from "@triarch/host-plan";
-import type { ClusterObject } from "@triarch/objects";
+import { objectRefs, type ClusterObject } from "@triarch/objects";
 import { durationText, messageOf, OperationError } from "@triarch/operation";
-import { clustersRef, isTransient, readClusterObject } from "../cluster/objects.ts";
+import { isTransient, readClusterObject } from "../cluster/objects.ts";
 
 export interface SettingsState {
   readonly object: ClusterObject;
@@ -37,8 +37,9 @@ export class SettingsObject {
       // This also recognises an earlier attempt whose response was lost.
       if (isDeepStrictEqual(spec, settings)) return generation;
       if (!isDeepStrictEqual(spec, base.spec)) throw changedMeanwhile();
-      return (await this.#client.update<ClusterObject>(clustersRef, { ...object, spec: { ...object.spec, settings } }))
-        .metadata.generation;
+      return (
+        await this.#client.update<ClusterObject>(objectRefs.clusters, { ...object, spec: { ...object.spec, settings } })
+      ).metadata.generation;
     }, requestPatienceMs);
   }
 

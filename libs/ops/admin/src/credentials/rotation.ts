@@ -10,10 +10,10 @@ import {
   type RotationProgress,
   type RotationRequest,
 } from "@triarch/host-plan";
-import type { ClusterObject } from "@triarch/objects";
+import { objectRefs, type ClusterObject } from "@triarch/objects";
 import { durationText, hasFailed, messageOf, OperationError, usageError, type Progress } from "@triarch/operation";
 import { mayCrossSign } from "@triarch/pki";
-import { clustersRef, readClusterObject } from "../cluster/objects.ts";
+import { readClusterObject } from "../cluster/objects.ts";
 import { readReports } from "../cluster/reports.ts";
 import { renewKubeconfig } from "./kubeconfigs.ts";
 import { followedRotation, progressOf, requestOf, unfinishedRotation } from "./rotation-turn.ts";
@@ -135,7 +135,7 @@ async function requestInTurn(
 
 function writeRequest(client: KubeClient, object: ClusterObject, request: RotationRequest): Promise<ClusterObject> {
   const spec = { ...object.spec, operations: { ...object.spec?.operations, [rotationOperation]: request } };
-  return client.update<ClusterObject>(clustersRef, { ...object, spec });
+  return client.update<ClusterObject>(objectRefs.clusters, { ...object, spec });
 }
 
 async function requireServers(cluster: ClusterConnection): Promise<void> {

@@ -4,9 +4,9 @@ import { isDeepStrictEqual } from "node:util";
 import type { ClusterConnection } from "@triarch/access";
 import type { BalancedKubeClient, KubeClient } from "@triarch/client";
 import { lifecycleProgress, type LifecycleProgress } from "@triarch/host-plan";
-import type { ClusterObject } from "@triarch/objects";
+import { objectRefs, type ClusterObject } from "@triarch/objects";
 import { messageOf, OperationError } from "@triarch/operation";
-import { clustersRef, isTransient, readClusterObject } from "../cluster/objects.ts";
+import { isTransient, readClusterObject } from "../cluster/objects.ts";
 
 export interface LifecycleState extends LifecycleProgress {
   readonly object: ClusterObject;
@@ -40,7 +40,10 @@ export class LifecycleObject implements AsyncDisposable {
       const request = change(stored);
       if (isDeepStrictEqual(request, stored)) return true;
       const operations = { ...object.spec?.operations, [name]: request };
-      return this.#client.update<ClusterObject>(clustersRef, { ...object, spec: { ...object.spec, operations } });
+      return this.#client.update<ClusterObject>(objectRefs.clusters, {
+        ...object,
+        spec: { ...object.spec, operations },
+      });
     });
   }
 

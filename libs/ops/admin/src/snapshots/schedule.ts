@@ -15,10 +15,10 @@ import {
 } from "@triarch/archive";
 import { cipherOf, type Protection } from "@triarch/backup";
 import { utf8 } from "@triarch/base";
-import { withMirroredBackup } from "@triarch/objects";
+import { objectRefs, withMirroredBackup } from "@triarch/objects";
 import { messageOf, OperationError, usageError, type Progress } from "@triarch/operation";
 import { newestMember, withMember } from "@triarch/recovery";
-import { clustersRef, isRollingOut, readClusterObject } from "../cluster/objects.ts";
+import { isRollingOut, readClusterObject } from "../cluster/objects.ts";
 import { policyInEffect, scheduleReportOf, type ScheduleReport } from "../status/snapshots.ts";
 import { applyFlags, givenFlags, readScheduleFlags, type ScheduleOptions } from "./schedule-flags.ts";
 
@@ -105,7 +105,7 @@ async function mirrorToObject(cluster: ClusterConnection, { policy, policyRevisi
   const object = await readClusterObject(client);
   if (object === undefined || isRollingOut(object.status?.rollout)) return;
   if ((await readRecords(cluster)).policyRevision !== policyRevision) return;
-  await client.update(clustersRef, withMirroredBackup(object, specOfPolicy(policy)));
+  await client.update(objectRefs.clusters, withMirroredBackup(object, specOfPolicy(policy)));
 }
 
 async function asUsage<T>(read: () => Promise<T>): Promise<T> {
