@@ -1,0 +1,72 @@
+// This process and its machine, and the programs and threads that it starts.
+import type { spawn } from "node:child_process";
+import os from "node:os";
+import {
+  MessageChannel,
+  parentPort,
+  Worker,
+  workerData,
+  type MessagePort,
+  type WorkerOptions,
+} from "node:worker_threads";
+
+type Stream = Pick<NodeJS.WriteStream, "write" | "isTTY" | "columns"> & { readonly fd: number };
+
+/** A part of Node's `process`. */
+export interface CurrentProcess extends Pick<
+  NodeJS.Process,
+  "pid" | "env" | "argv" | "exitCode" | "exit" | "kill" | "execve" | "getuid" | "stdin"
+> {
+  readonly stdout: Stream & NodeJS.WritableStream;
+  readonly stderr: Stream;
+  on(signal: NodeJS.Signals, listener: () => void): this;
+  once(signal: NodeJS.Signals, listener: () => void): this;
+  off(signal: NodeJS.Signals, listener: () => void): this;
+}
+
+export type OperatingSystem = Pick<
+  typeof os,
+  | "availableParallelism"
+  | "cpus"
+  | "freemem"
+  | "getPriority"
+  | "homedir"
+  | "hostname"
+  | "loadavg"
+  | "networkInterfaces"
+  | "setPriority"
+  | "tmpdir"
+  | "totalmem"
+  | "uptime"
+>;
+
+export interface Programs {
+  readonly spawn: typeof spawn;
+}
+
+export type ThreadPort = MessagePort;
+export type Thread = Worker;
+
+export interface Threads {
+  /** @param module exports `main(platform)`, which it calls itself if it is a thread's entry point */
+  start(module: URL | string, options: WorkerOptions): Thread;
+  channel(): { readonly port1: ThreadPort; readonly port2: ThreadPort };
+  /** Null on the main thread. */
+  readonly parentPort: ThreadPort | null;
+  readonly workerData: unknown;
+}
+
+export const systemOs: OperatingSystem = os;
+
+export const systemPrograms: Programs = {
+  get spawn() {
+    return process.getBuiltinModule("node:child_process").spawn;
+  },
+};
+
+export const systemThreads: Threads = {
+  start: (module, options) => new Worker(module, options),
+  channel: () => new MessageChannel(),
+  parentPort,
+  workerData,
+};

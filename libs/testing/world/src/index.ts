@@ -1,0 +1,2 @@
+export { Simulation } from "./time/simulation.ts";
+export { Task } from "./time/task.ts";
