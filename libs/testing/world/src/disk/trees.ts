@@ -1,7 +1,7 @@
 // The recursive operations that Node builds from system calls.
 import { dirname, join } from "node:path";
-import { codedError, codeOf, ignoring } from "./errors.ts";
-import { Directory, type Inode } from "./inode.ts";
+import { codedError, codeOf, fail, ignoring } from "./errors.ts";
+import { Directory, SymbolicLink, type Inode } from "./inode.ts";
 import { childOf } from "./lookup.ts";
 import type { SystemCalls } from "./system-calls.ts";
 
@@ -14,6 +14,8 @@ export function makeDirectories(calls: SystemCalls, path: string, mode?: number)
     if (codeOf(error) === "EEXIST" && calls.stat(path, "mkdir") instanceof Directory) return undefined;
     if (codeOf(error) !== "ENOENT") throw error;
   }
+  const parent = ignoring(["ENOENT"], () => calls.lstat(dirname(path)));
+  if (parent instanceof SymbolicLink) fail("ENOTDIR", { syscall: "mkdir", path });
   const first = makeDirectories(calls, dirname(path), mode);
   calls.mkdir(path, mode);
   return first ?? path;
