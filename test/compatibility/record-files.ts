@@ -7,6 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { NodeRuntime } from "@triarch/cri";
 import type * as etcdServer from "@triarch/etcd-server";
+import { systemPlatform } from "@triarch/platform";
 import { silentLogger as logger } from "@triarch/telemetry";
 import type * as nodeDirectories from "../../apps/kubelet/src/volumes/node-directories.ts";
 import type * as checkpoints from "../../apps/kubelet/src/pods/checkpoint.ts";
@@ -32,16 +33,16 @@ export async function recordFiles(checkout: string, out: string): Promise<void> 
 
   const { NodeDirectories } = await load<typeof nodeDirectories>("apps/kubelet/src/**/node-directories.ts");
   const { checkpointWriter } = await load<typeof checkpoints>("apps/kubelet/src/**/checkpoint.ts");
-  const directories = new NodeDirectories(folder);
-  await checkpointWriter(directories)(checkpoint);
+  const directories = new NodeDirectories(systemPlatform, folder);
+  await checkpointWriter(systemPlatform, directories)(checkpoint);
   copyFileSync(directories.memory(checkpoint.pod.metadata.uid, "checkpoint.json"), join(out, "checkpoint.json"));
 
   const { PulledImages } = await load<typeof pulledImages>("apps/kubelet/src/**/pulled-images.ts");
-  const images = new PulledImages({} as NodeRuntime, join(out, "pulled-images.json"));
+  const images = new PulledImages(systemPlatform, {} as NodeRuntime, join(out, "pulled-images.json"));
   await images.pulled(pulledImage.image, pulledImage.id, undefined);
 
   const { CompactionProgressFile } = await load<typeof compaction>("libs/**/etcd-server/src/**/compaction-progress.ts");
-  const progress = new CompactionProgressFile(join(out, "compaction.json"), logger);
+  const progress = new CompactionProgressFile(systemPlatform, join(out, "compaction.json"), logger);
   progress.save(compactionProgress);
   await progress.close();
 

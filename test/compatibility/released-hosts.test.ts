@@ -9,6 +9,7 @@ import { finishReplacement } from "@triarch/backup";
 import type { NodeRuntime } from "@triarch/cri";
 import { startStore } from "@triarch/etcd-server";
 import { runCommand } from "@triarch/machine";
+import { systemPlatform } from "@triarch/platform";
 import { silentLogger as logger } from "@triarch/telemetry";
 import { PulledImages } from "../../apps/kubelet/src/images/pulled-images.ts";
 import { readCheckpoints } from "../../apps/kubelet/src/pods/checkpoint.ts";
@@ -32,20 +33,23 @@ for (const [version, released] of Object.entries({ "0.2.0": second, "0.3.0": thi
   const fixture = (name: string) => join(import.meta.dirname, "fixtures", version, name);
 
   t.test(`${version}: the kubelet's checkpoint and pulled images, and compaction.json`, async (t) => {
-    const directories = new NodeDirectories(t.testdir());
+    const directories = new NodeDirectories(systemPlatform, t.testdir());
     const { uid } = checkpoint.pod.metadata;
     await mkdir(directories.disk(uid), { recursive: true });
     await cp(fixture("checkpoint.json"), directories.memory(uid, "checkpoint.json"));
-    t.match(await readCheckpoints(directories), [checkpoint]);
+    t.match(await readCheckpoints(systemPlatform, directories), [checkpoint]);
 
     const file = join(directories.root, "pulled-images.json");
     await cp(fixture("pulled-images.json"), file);
     const runtime = { imageId: async () => pulledImage.id, removeImage: async () => true };
-    const images = new PulledImages(runtime as unknown as NodeRuntime, file);
+    const images = new PulledImages(systemPlatform, runtime as unknown as NodeRuntime, file);
     await images.load();
     t.strictSame(await images.collect(new Set(), async () => true), [pulledImage.image]);
 
-    t.strictSame(new CompactionProgressFile(fixture("compaction.json"), logger).read(20), compactionProgress);
+    t.strictSame(
+      new CompactionProgressFile(systemPlatform, fixture("compaction.json"), logger).read(20),
+      compactionProgress,
+    );
   });
 
   t.test(`${version}: the peer handshake`, async (t) => {

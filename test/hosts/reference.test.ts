@@ -1,6 +1,7 @@
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import t from "tap";
+import { systemPlatform } from "@triarch/platform";
 import { readConfig } from "../../libs/kube/apiserver/src/server/config.ts";
 import { configurationReference, referenceFile } from "../../tools/reference/configuration.ts";
 import { masterKeys } from "../../tools/reference/master-keys.ts";
@@ -16,7 +17,7 @@ t.test("docs/reference/configuration.md is current", async (t) => {
 t.test("the reference has every section that a master accepts", async (t) => {
   const file = join(t.testdir(), "master.yaml");
   await writeFile(file, "unknown: 1");
-  const message = await readConfig(file).then(() => "", String);
+  const message = await readConfig(systemPlatform, file).then(() => "", String);
   const accepted = /\bname(, \w+)+/.exec(message)?.[0].split(", ").sort();
   t.same([...new Set(Object.keys(masterKeys).map((key) => key.split(".")[0]))].sort(), accepted);
 });

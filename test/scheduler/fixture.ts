@@ -2,6 +2,7 @@
 import type { Pod, PodSpec } from "@triarch/apimachinery";
 import { ManualClock, seededRng, systemClock, systemTimers } from "@triarch/base";
 import { type KubeClient, kubeClientFromFile, resourceRefs } from "@triarch/client";
+import { systemPlatform } from "@triarch/platform";
 import { defaultProfile } from "@triarch/scheduling";
 import { Registry, silentLogger } from "@triarch/telemetry";
 import { Scheduler } from "../../apps/scheduler/src/scheduler.ts";
@@ -24,7 +25,7 @@ export function startScheduler(
 ) {
   const stop = new AbortController();
   const skipped = new ManualClock();
-  const running = new Scheduler({
+  const running = new Scheduler(systemPlatform, {
     client: { ...client, createSubresource },
     profiles: [defaultProfile],
     backoff: { initialMs: 20, maxMs: 100 },

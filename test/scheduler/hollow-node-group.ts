@@ -7,6 +7,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { assertDefined, seededRng, systemClock as clock } from "@triarch/base";
 import { createKubeClient, loadKubeconfig } from "@triarch/client";
 import { issueCertificate, keyPairPaths, readKeyPair } from "@triarch/pki";
+import { systemPlatform } from "@triarch/platform";
 import { createHollowRuntime } from "@triarch/runtime-hollow";
 import { createLogger, Registry } from "@triarch/telemetry";
 import { runKubelet } from "../../apps/kubelet/src/kubelet.ts";
@@ -42,6 +43,7 @@ async function runNode(index: number): Promise<void> {
   setMaxListeners(0, signal);
   const nodeName = `hollow-${index}`;
   await runKubelet(
+    systemPlatform,
     {
       ...heartbeats,
       client,

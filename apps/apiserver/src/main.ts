@@ -10,15 +10,20 @@ import {
   startMaster,
   UsageError,
 } from "@triarch/kube-apiserver";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { parseLogLevels, serveLiveness, shrinkWhenIdle } from "@triarch/telemetry";
 
 export { adminToken, standaloneFiles, standaloneMaster, validateSettingFile } from "@triarch/kube-apiserver";
 export type { ListenAddress, MasterOptions, RunningMaster, StandaloneOptions } from "@triarch/kube-apiserver";
 
 /** @throws Error | UsageError with a one-line message about the port, data directory, certificates or quorum */
-export function startApiServer(options: MasterOptions, signal?: AbortSignal): Promise<RunningMaster> {
+export function startApiServer(
+  options: MasterOptions,
+  signal?: AbortSignal,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<RunningMaster> {
   const storeThread = import.meta.url.endsWith(".ts") ? "./store-thread.ts" : "./store-thread.js";
-  return startMaster(options, new URL(storeThread, import.meta.url), signal);
+  return startMaster(platform, options, new URL(storeThread, import.meta.url), signal);
 }
 
 interface Flags {
@@ -73,23 +78,25 @@ function parseLevels(text: string): string {
   return text;
 }
 
-async function optionsOf(flags: Flags): Promise<MasterOptions> {
+async function optionsOf(platform: Platform, flags: Flags): Promise<MasterOptions> {
   const { logLevel: logLevels, port, token, dataDir, plainHttp, serviceCidr, history: historyMs } = flags;
-  if (flags.config !== undefined) return { ...(await readConfig(flags.config)), logLevels };
+  if (flags.config !== undefined) return { ...(await readConfig(platform, flags.config)), logLevels };
   if (flags.standalone !== true) throw new UsageError("specify --config FILE or --standalone");
-  return standaloneMaster({ dataDir, port, token, secure: plainHttp !== true, serviceCidr, historyMs, logLevels });
+  return standaloneMaster(
+    { dataDir, port, token, secure: plainHttp !== true, serviceCidr, historyMs, logLevels },
+    { platform },
+  );
 }
 
 /** @returns the exit code */
-async function main(argv: readonly string[]): Promise<number> {
+async function serve(platform: Platform, argv: readonly string[]): Promise<number> {
   const stop = new AbortController();
-  for (const name of ["SIGTERM", "SIGINT"] as const) process.once(name, () => stop.abort());
+  for (const name of ["SIGTERM", "SIGINT"] as const) platform.process.once(name, () => stop.abort());
   const flags = parseFlags(argv);
   // Hides the token from `ps`.
   if (flags.token !== undefined) process.title = `triarch apiserver --standalone --data-dir ${flags.dataDir}`;
-  const master = await startApiServer(await optionsOf(flags), stop.signal);
-  serveLiveness({ otherThreads: () => master.pingStore() });
-  shrinkWhenIdle();
+  const master = await startApiServer(await optionsOf(platform, flags), stop.signal, { platform });
+  serveLiveness({ otherThreads: () => master.pingStore() }, { platform });
   const stopped = new Promise<undefined>((resolve) => {
     if (stop.signal.aborted) resolve(undefined);
     else stop.signal.addEventListener("abort", () => resolve(undefined));
@@ -100,13 +107,20 @@ async function main(argv: readonly string[]): Promise<number> {
   return 0;
 }
 
-function exitCodeOf(error: unknown): number {
+function exitCodeOf(platform: Platform, error: unknown): number {
   if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2;
-  process.stderr.write(`apiserver: ${messageOf(error)}\n`);
+  platform.process.stderr.write(`apiserver: ${messageOf(error)}\n`);
   return error instanceof UsageError ? 2 : 1;
 }
 
-if (import.meta.main) {
+export async function main(platform: Platform): Promise<void> {
   // Exit explicitly, so that a stuck worker thread cannot keep the process alive.
-  process.exit(await main(process.argv.slice(2)).catch(exitCodeOf));
+  platform.process.exit(
+    await serve(platform, platform.process.argv.slice(2)).catch((error) => exitCodeOf(platform, error)),
+  );
+}
+
+if (import.meta.main) {
+  shrinkWhenIdle();
+  await main(systemPlatform);
 }

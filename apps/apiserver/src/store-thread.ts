@@ -1,5 +1,10 @@
 // The entry point of the store thread: a member of the store, with the backup controller beside it (ADR 16).
 import { backupExtension } from "@triarch/archive";
 import { runStoreThread } from "@triarch/kube-apiserver";
+import { runIfThread, type Platform } from "@triarch/platform";
 
-await runStoreThread(backupExtension);
+export function main(platform: Platform): Promise<void> {
+  return runStoreThread(platform, (options, options1) => backupExtension(platform, options, options1));
+}
+
+await runIfThread(main);

@@ -17,6 +17,7 @@ import {
   ensureCertificate,
   issueCertificate,
 } from "@triarch/pki";
+import { systemPlatform } from "@triarch/platform";
 import { freePorts } from "@triarch/test-ports";
 import { startApiServer } from "../src/main.ts";
 import { until } from "./support/fixtures.ts";
@@ -89,7 +90,10 @@ const config = {
 await issue("expired", -1_000);
 for (const name of ["sa.key", "sa.pub"]) await writeFile(join(folder, name), rsaPem);
 await writeFile(join(folder, "m1.yaml"), `\ufeff${JSON.stringify(config)}`, "utf16le");
-const master = await startApiServer({ ...(await readConfig(join(folder, "m1.yaml"))), logLevels: "silent" });
+const master = await startApiServer({
+  ...(await readConfig(systemPlatform, join(folder, "m1.yaml"))),
+  logLevels: "silent",
+});
 const dispatcher = new Agent({ connect: { ca } });
 t.teardown(async () => {
   await dispatcher.destroy();

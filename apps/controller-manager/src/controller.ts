@@ -3,6 +3,7 @@ import type { ObjectReference } from "@triarch/apimachinery";
 import { type Clock, messageOf, type Rng, type Timers } from "@triarch/base";
 import type { EventRecorder, KubeClient, KubeObject } from "@triarch/client";
 import { createWorkQueue, runWorkers, workQueueMetrics, type WorkQueue } from "@triarch/informer";
+import type { Platform } from "@triarch/platform";
 import type { EvictionLimits, Now } from "@triarch/reconcile";
 import { Counter, type Logger, type Registry } from "@triarch/telemetry";
 import type { CredentialFlags } from "./credentials/options.ts";
@@ -13,6 +14,7 @@ import type { SharedInformers } from "./toolkit/shared-informers.ts";
 export { controllerIndex, nodeIndex, SharedInformers } from "./toolkit/shared-informers.ts";
 
 export interface ControllerContext {
+  readonly platform: Platform;
   /** Has the controller's own identity. */
   readonly client: KubeClient;
   /** Confirms what the shared informers hold, with the identity that fills them. */
@@ -63,7 +65,10 @@ export function queueController(
     readonly reconcile: (key: string, signal: AbortSignal) => Promise<number | void>;
   },
 ): Controller & { readonly queue: WorkQueue } {
-  const queue = createWorkQueue({ ...context, metrics: workQueueMetrics(context.registry, name) });
+  const queue = createWorkQueue(
+    { ...context, metrics: workQueueMetrics(context.registry, name) },
+    { platform: context.platform },
+  );
   const logger = context.logger.child({ controller: name });
   const counter = reconcileCounter(context.registry);
   return {

@@ -1,5 +1,5 @@
 // kube-controller-manager: one runs on each master, and the holder of the Lease runs the controllers.
-import { InvalidArgumentError, Option } from "commander";
+import { InvalidArgumentError, Option, type Command } from "commander";
 import type { BalancedKubeClient, TokenSource } from "@triarch/client";
 import {
   addLeaderElectionFlags,
@@ -9,9 +9,11 @@ import {
   durationFlag,
   runComponent,
   runElected,
+  type Component,
   type ComponentFlags,
   type LeaderElectionFlags,
 } from "@triarch/component";
+import { systemPlatform, type Platform } from "@triarch/platform";
 import type { EvictionLimits } from "@triarch/reconcile";
 import type { ControllerOptions } from "./controller.ts";
 import { addCredentialFlags, type CredentialFlags, validateCredentialFlags } from "./credentials/options.ts";
@@ -41,34 +43,40 @@ function duration(flag: string, description: string, byDefault: string): Option 
   return new Option(`${flag} <duration>`, description).argParser(parse).default(parse(byDefault), byDefault);
 }
 
-const command = componentCommand({
-  name: "kube-controller-manager",
-  description: "runs the controllers that reconcile the cluster with its desired state",
-  healthPort: 10_257,
-})
-  .requiredOption("--kubeconfig <file>", "kubeconfig with the API servers and credentials")
-  .option("--cluster-cidr <cidr>", "address range of pods, or one per IP family", "10.244.0.0/16")
-  .option("--root-ca-file <file>", "CA bundle to publish in every namespace")
-  .addOption(duration("--node-monitor-grace-period", "time without a heartbeat until a node is Unknown", "40s"))
-  .option("--node-eviction-rate <rate>", "failed nodes per second to evict pods from, per zone", numberFlag, 0.1)
-  .option("--secondary-node-eviction-rate <rate>", "eviction rate in a large unhealthy zone", numberFlag, 0.01)
-  .option("--large-cluster-size-threshold <nodes>", "unhealthy zones up to this size stop evicting", numberFlag, 50)
-  .option("--unhealthy-zone-threshold <fraction>", "share of failed nodes in an unhealthy zone", numberFlag, 0.55)
-  .addOption(duration("--horizontal-pod-autoscaler-sync-period", "interval between autoscaler evaluations", "15s"))
-  .addOption(duration("--horizontal-pod-autoscaler-downscale-stabilization", "default scale-down window", "5m"))
-  .option("--default-storage-class [boolean]", "create the local-path class if no class exists", booleanFlag, true)
-  .option(
-    "--use-service-account-credentials [boolean]",
-    "run each controller under its own service account; all masters must share the signing key",
-    booleanFlag,
-    false,
-  );
-addCredentialFlags(command);
-addNetworkFlags(command);
-addSecureMetricsFlags(command, 10_257);
+function managerCommand(platform: Platform): Command {
+  const command = componentCommand(
+    {
+      name: "kube-controller-manager",
+      description: "runs the controllers that reconcile the cluster with its desired state",
+      healthPort: 10_257,
+    },
+    { platform },
+  )
+    .requiredOption("--kubeconfig <file>", "kubeconfig with the API servers and credentials")
+    .option("--cluster-cidr <cidr>", "address range of pods, or one per IP family", "10.244.0.0/16")
+    .option("--root-ca-file <file>", "CA bundle to publish in every namespace")
+    .addOption(duration("--node-monitor-grace-period", "time without a heartbeat until a node is Unknown", "40s"))
+    .option("--node-eviction-rate <rate>", "failed nodes per second to evict pods from, per zone", numberFlag, 0.1)
+    .option("--secondary-node-eviction-rate <rate>", "eviction rate in a large unhealthy zone", numberFlag, 0.01)
+    .option("--large-cluster-size-threshold <nodes>", "unhealthy zones up to this size stop evicting", numberFlag, 50)
+    .option("--unhealthy-zone-threshold <fraction>", "share of failed nodes in an unhealthy zone", numberFlag, 0.55)
+    .addOption(duration("--horizontal-pod-autoscaler-sync-period", "interval between autoscaler evaluations", "15s"))
+    .addOption(duration("--horizontal-pod-autoscaler-downscale-stabilization", "default scale-down window", "5m"))
+    .option("--default-storage-class [boolean]", "create the local-path class if no class exists", booleanFlag, true)
+    .option(
+      "--use-service-account-credentials [boolean]",
+      "run each controller under its own service account; all masters must share the signing key",
+      booleanFlag,
+      false,
+    );
+  addCredentialFlags(command);
+  addNetworkFlags(command);
+  addSecureMetricsFlags(command, 10_257);
+  return addLeaderElectionFlags(command);
+}
 
-async function controllerOptions(flags: Flags): Promise<ControllerOptions> {
-  await validateCredentialFlags(flags);
+async function controllerOptions(platform: Platform, flags: Flags): Promise<ControllerOptions> {
+  await validateCredentialFlags(platform, flags);
   podRanges(flags.clusterCidr, flags);
   const options = {
     credentials: flags,
@@ -80,11 +88,11 @@ async function controllerOptions(flags: Flags): Promise<ControllerOptions> {
     autoscalerDownscaleStabilizationMs: flags.horizontalPodAutoscalerDownscaleStabilization,
     defaultStorageClass: flags.defaultStorageClass,
   };
-  return withRootCa(options, flags.rootCaFile);
+  return withRootCa(platform, options, flags.rootCaFile);
 }
 
-await runComponent<Flags>(addLeaderElectionFlags(command), async (flags, component) => {
-  const options = await controllerOptions(flags);
+async function run(flags: Flags, component: Component): Promise<void> {
+  const options = await controllerOptions(component.platform, flags);
   const client = await component.connect(flags.kubeconfig, { exactIntegers: true });
   let manager: Manager | undefined;
   await component.serveHealth([
@@ -100,8 +108,14 @@ await runComponent<Flags>(addLeaderElectionFlags(command), async (flags, compone
     const withToken = flags.useServiceAccountCredentials
       ? (tokens: TokenSource) => fenced.withToken(tokens)
       : undefined;
-    manager = createManager({ ...component, client: fenced, withToken, options });
+    manager = createManager(component.platform, { ...component, client: fenced, withToken, options });
     await manager.run(signal);
   };
   await runElected(component, client, flags, lead, () => void loadControllers().catch(() => undefined));
-});
+}
+
+export async function main(platform: Platform): Promise<void> {
+  await runComponent(managerCommand(platform), run, { platform });
+}
+
+if (import.meta.main) await main(systemPlatform);

@@ -7,6 +7,7 @@ import {
   type KubeClient,
   type TokenSource,
 } from "@triarch/client";
+import type { Platform } from "@triarch/platform";
 import { controllers } from "./all-controllers.ts";
 import { SharedInformers, type ControllerContext } from "./controller.ts";
 import { limitEvents } from "./toolkit/event-limit.ts";
@@ -26,9 +27,9 @@ export interface ManagerOptions extends Omit<ControllerContext, "informers" | "r
 const namespace = "kube-system";
 
 /** A resource that cannot be listed blocks only the controllers that read it. */
-export function createManager({ withToken, ...base }: ManagerOptions): Manager {
+export function createManager(platform: Platform, { withToken, ...base }: ManagerOptions): Manager {
   const { client: own, clock, rng, logger } = base;
-  const informers = new SharedInformers({ client: own, clock, rng, logger });
+  const informers = new SharedInformers(platform, { client: own, clock, rng, logger });
   const accounts = new Map<string, KubeClient>();
   const clientOf = (name: string | undefined): KubeClient => {
     if (name === undefined || withToken === undefined) return own;

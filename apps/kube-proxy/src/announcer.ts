@@ -3,6 +3,7 @@
 import { get } from "node:http";
 import { announceAddress, AnnounceError } from "@triarch/announcer";
 import { connectedLink, linkWithAddress, listLinks, type Link } from "@triarch/cni";
+import { systemPlatform } from "@triarch/platform";
 import { familyOf, hostCidr } from "@triarch/service-rules";
 import { heldAddresses, holdAddresses, releaseAddress, type OwnAddress } from "./addresses.ts";
 import { candidacies, type Candidacy } from "./announcer-election.ts";
@@ -99,7 +100,7 @@ export class Announcer {
     const mac = this.#links.find(({ name }) => name === device)?.mac;
     if (mac === undefined) return;
     try {
-      announceAddress({ address: ip, device, mac });
+      announceAddress(systemPlatform, { address: ip, device, mac });
       this.#problemsByDevice.delete(device);
     } catch (error) {
       if (!(error instanceof AnnounceError)) throw error;

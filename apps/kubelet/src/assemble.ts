@@ -1,5 +1,4 @@
 // Builds what the workers of all pods share, and the agent that reports the Node.
-import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import {
   localPath,
@@ -8,10 +7,10 @@ import {
   type PersistentVolume,
   type Service,
 } from "@triarch/apimachinery";
-import { systemTimers as timers } from "@triarch/base";
 import { createEventRecorder, resourceRefs } from "@triarch/client";
 import type { Informer } from "@triarch/informer";
 import { PodCgroups } from "@triarch/machine";
+import type { Platform } from "@triarch/platform";
 import { PodAdmission } from "./admission/pod-admission.ts";
 import { apiConfigSource } from "./containers/config-source.ts";
 import type { DeviceManager } from "./devices/device-manager.ts";
@@ -29,6 +28,7 @@ import { ObjectWatches } from "./volumes/object-watches.ts";
 import { VolumeManager } from "./volumes/volume-manager.ts";
 
 export async function assemble(
+  platform: Platform,
   options: KubeletOptions,
   api: {
     nodes: Informer<Node>;
@@ -46,22 +46,22 @@ export async function assemble(
 }> {
   const { client, runtime, clock, rng, logger, nodeName, dataDir, allowedUnsafeSysctls = [] } = options;
   const isReal = runtime.simulated !== true;
-  const directories = new NodeDirectories(dataDir);
-  const pulledImages = new PulledImages(runtime, join(dataDir, "pulled-images.json"));
-  await mkdir(dataDir, { recursive: true });
+  const directories = new NodeDirectories(platform, dataDir);
+  const pulledImages = new PulledImages(platform, runtime, join(dataDir, "pulled-images.json"));
+  await platform.files.mkdir(dataDir, { recursive: true });
   if (isReal) await directories.create();
   await pulledImages.load().catch((error: unknown) => {
     logger.warn({ error }, "pulled-images.json is damaged; the images that it lists will not be collected");
   });
-  const facts = await machineFacts(dataDir);
+  const facts = await machineFacts(platform, dataDir);
   const thresholds = isReal ? (options.evictionThresholds ?? parseThresholds(defaultThresholds)) : [];
   const allocatable = allocatableOf(facts, options, thresholds);
   const annotations = { [localPath.rootAnnotation]: directories.localPath, [managedAttachAnnotation]: "true" };
-  const devices = isReal ? await deviceManager(options, () => agent.changed()) : undefined;
+  const devices = isReal ? await deviceManager(platform, options, () => agent.changed()) : undefined;
   const deviceCounts = () => devices?.counts();
-  const agent: NodeAgent = new NodeAgent({
+  const agent: NodeAgent = new NodeAgent(platform, {
     ...options,
-    timers,
+    timers: platform.timers,
     nodes: api.nodes.lister,
     facts,
     allocatable,
@@ -76,7 +76,14 @@ export async function assemble(
     recorder: createEventRecorder({ client, component: "kubelet", host: nodeName, clock, rng }),
   };
   const volumes: VolumeManager | undefined = isReal
-    ? new VolumeManager({ ...options, ...api, ...shared, timers, directories, nodeReporter: agent })
+    ? new VolumeManager(platform, {
+        ...options,
+        ...api,
+        ...shared,
+        timers: platform.timers,
+        directories,
+        nodeReporter: agent,
+      })
     : undefined;
   await volumes?.start();
   await devices?.start().catch((error: unknown) => logger.warn({ error }, "device plugins cannot register"));
@@ -84,19 +91,20 @@ export async function assemble(
   const freshNode = async (): Promise<Node> =>
     agent.view(await client.get<Node>(resourceRefs.nodes, { name: nodeName }));
   const context: PodContext = {
+    platform: platform,
     ...api,
     ...shared,
     runtime,
     client,
     clock,
-    timers,
+    timers: platform.timers,
     logger,
     directories: isReal ? directories : undefined,
     pulledImages: isReal ? pulledImages : undefined,
     devices,
     volumes,
-    cgroups: driver === undefined ? undefined : api.metrics.measureCgroups(new PodCgroups({ driver })),
-    watches: new ObjectWatches({ client, clock, rng, logger }),
+    cgroups: driver === undefined ? undefined : api.metrics.measureCgroups(new PodCgroups({ driver }, { platform })),
+    watches: new ObjectWatches(platform, { client, clock, rng, logger }),
     services: api.services.lister,
     dns: options.dns,
     vxlanPort: options.vxlanPort,
@@ -107,12 +115,13 @@ export async function assemble(
 }
 
 async function deviceManager(
+  platform: Platform,
   { devicePluginDir: directory, dataDir, logger }: KubeletOptions,
   changed: () => void,
 ): Promise<DeviceManager | undefined> {
   if (directory === undefined) return undefined;
   const { DeviceManager } = await import("./devices/device-manager.ts");
-  return new DeviceManager({ directory, file: join(dataDir, "devices.json"), logger, changed });
+  return new DeviceManager(platform, { directory, file: join(dataDir, "devices.json"), logger, changed });
 }
 
 function allocatableOf(

@@ -2,10 +2,10 @@
 import { once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
 import { deepEqual, type Node, type PersistentVolume, type Pod, type Service } from "@triarch/apimachinery";
-import { systemTimers as timers } from "@triarch/base";
 import { resourceRefs } from "@triarch/client";
 import { createInformer, type Informer } from "@triarch/informer";
 import { watchShutdown } from "@triarch/machine";
+import type { Platform } from "@triarch/platform";
 import { createRegistry } from "@triarch/telemetry";
 import { assemble } from "./assemble.ts";
 import type { KubeletOptions } from "./kubelet-options.ts";
@@ -31,7 +31,7 @@ const defaultHousekeepingMs = 10_000;
 const defaultPressureTransitionMs = 300_000;
 
 /** Runs until the signal aborts. Containers keep running, and the next kubelet of this node takes them over. */
-export async function runKubelet(given: KubeletOptions, signal: AbortSignal): Promise<void> {
+export async function runKubelet(platform: Platform, given: KubeletOptions, signal: AbortSignal): Promise<void> {
   const registry = given.registry ?? createRegistry("kubelet");
   const metrics = new KubeletMetrics(registry, given.clock);
   const options = { ...given, registry, runtime: metrics.measureRuntime(given.runtime) };
@@ -41,19 +41,22 @@ export async function runKubelet(given: KubeletOptions, signal: AbortSignal): Pr
   const common = { client, clock, rng, logger };
   const ownPods = { fieldSelector: `spec.nodeName=${nodeName}` };
   const ownNode = { fieldSelector: `metadata.name=${nodeName}` };
-  const pods = createInformer<Pod>({ ...common, ref: resourceRefs.pods, select: ownPods });
-  const nodes = createInformer<Node>({ ...common, ref: resourceRefs.nodes, select: ownNode });
-  const services = createInformer<Service>({ ...common, ref: resourceRefs.services });
-  const volumes = createInformer<PersistentVolume>({
-    ...common,
-    ref: resourceRefs.persistentVolumes,
-    indexers: { claim: claimIndex },
-  });
+  const pods = createInformer<Pod>({ ...common, ref: resourceRefs.pods, select: ownPods }, { platform });
+  const nodes = createInformer<Node>({ ...common, ref: resourceRefs.nodes, select: ownNode }, { platform });
+  const services = createInformer<Service>({ ...common, ref: resourceRefs.services }, { platform });
+  const volumes = createInformer<PersistentVolume>(
+    {
+      ...common,
+      ref: resourceRefs.persistentVolumes,
+      indexers: { claim: claimIndex },
+    },
+    { platform },
+  );
   let synced = false;
   const isSynced = (): boolean => synced;
 
-  const reporter = new StatusReporter({ client, logger, mirrorOf: (pod) => mirrorOf(pods.lister, pod) });
-  const { context, agent, thresholds, deletedVolumes } = await assemble(options, {
+  const reporter = new StatusReporter(platform, { client, logger, mirrorOf: (pod) => mirrorOf(pods.lister, pod) });
+  const { context, agent, thresholds, deletedVolumes } = await assemble(platform, options, {
     nodes,
     persistentVolumes: volumes,
     services,
@@ -65,12 +68,20 @@ export async function runKubelet(given: KubeletOptions, signal: AbortSignal): Pr
   resources.defer(() => context.volumes?.close());
   const manager = new PodManager(context);
   const usage = startHousekeeping(options, { context, manager, agent, thresholds }, resources);
-  await serveEndpoints(options, { manager, agent, isSynced, usage, metrics }, resources);
+  await serveEndpoints(platform, options, { manager, agent, isSynced, usage, metrics }, resources);
   resources.defer(() => manager.close());
   await manager.start(signal);
   const node = (): Node | undefined => (synced ? nodes.lister.get(nodeName) : undefined);
   const directory = options.podManifestPath;
-  const statics = new StaticPods({ ...common, directory, nodeName, manager, apiPods: pods.lister, node, timers });
+  const statics = new StaticPods(platform, {
+    ...common,
+    directory,
+    nodeName,
+    manager,
+    apiPods: pods.lister,
+    node,
+    timers: platform.timers,
+  });
   resources.defer(() => statics.close());
   await statics.start();
   followNode(nodes, { runtime, agent, statics });
@@ -81,7 +92,7 @@ export async function runKubelet(given: KubeletOptions, signal: AbortSignal): Pr
     synced = true;
     followPods(pods, manager, statics);
     await volumes.start(signal);
-    await runLocalPathReclaimer({ ...options, deletedVolumes, volumes, nodes }, signal);
+    await runLocalPathReclaimer(platform, { ...options, deletedVolumes, volumes, nodes }, signal);
   };
   const parts = Promise.all([agent.run(signal), reporter.run(signal), followApi()]);
   // Requests in flight to an unreachable API must not delay the exit.
@@ -115,6 +126,7 @@ async function followShutdown(
   await watchShutdown(
     { reason: "Stopping pods", wantedDelayMs, prepare, resume: () => setShuttingDown(false), warn },
     signal,
+    { platform: context.platform },
   );
 }
 
@@ -126,7 +138,12 @@ function startHousekeeping(
 ): () => UsageMonitor["latest"] {
   const { runtime, directories, pulledImages: images, clock, logger } = parts.context;
   if (directories === undefined || images === undefined) return () => undefined;
-  const monitor = new UsageMonitor({ runtime, directories, clock, volumes: parts.context.volumes?.statistics });
+  const monitor = new UsageMonitor(parts.context.platform, {
+    runtime,
+    directories,
+    clock,
+    volumes: parts.context.volumes?.statistics,
+  });
   const evictions = new EvictionManager({
     ...parts,
     monitor,
@@ -138,7 +155,7 @@ function startHousekeeping(
     pressureChanged: (pressure) => parts.agent.setPressure(pressure),
     evicted: (signal) => parts.context.metrics?.evicted(signal),
   });
-  const rounds = new SerialTask(timers, async () => {
+  const rounds = new SerialTask(parts.context.platform.timers, async () => {
     await evictions.round().catch((error: unknown) => logger.warn({ error }, "housekeeping failed"));
     return housekeepingMs;
   });

@@ -1,4 +1,5 @@
 // kubelet: one process per node, inside the node's network namespace unless its containers are simulated.
+import type { Command } from "commander";
 import type { Taint } from "@triarch/apimachinery";
 import {
   componentCommand,
@@ -9,9 +10,9 @@ import {
   type Component,
   type ComponentFlags,
 } from "@triarch/component";
-import { readFile } from "node:fs/promises";
-import { parseDurationMs, systemClock } from "@triarch/base";
+import { parseDurationMs } from "@triarch/base";
 import { findCniPluginDir, localImage } from "@triarch/machine";
+import { systemPlatform, type Platform } from "@triarch/platform";
 import { runKubelet } from "./kubelet.ts";
 import { labelsFlag, taintsFlag } from "./node/registration-flags.ts";
 import { defaultThresholds, type Threshold } from "./resources/eviction-plan.ts";
@@ -47,56 +48,65 @@ interface Options extends ComponentFlags, RuntimeFlags {
   readonly leaseDuration: number;
 }
 
-const command = componentCommand({ name: "kubelet", description: "runs the pods of one node", healthPort: 10_248 })
-  .requiredOption("--node-name <name>", "name of the Node object")
-  .requiredOption("--node-ip <ip>", "address of this node; the kubelet API listens there")
-  .requiredOption("--kubeconfig <file>", "how to reach the API")
-  .requiredOption("--data-dir <folder>", "volumes and network state of this node's pods")
-  .requiredOption("--cluster-id <id>", "marks this cluster's containers")
-  .requiredOption("--tls-cert <file>", "certificate of the kubelet API")
-  .requiredOption("--tls-key <file>", "its key")
-  .requiredOption("--client-ca <file>", "CA that verifies clients of the kubelet API")
-  .option("--port <port>", "port of the kubelet API", "10250")
-  .option("--runtime <name>", "docker, cri or hollow", "docker")
-  .option("--container-runtime-endpoint <socket>", "of the CRI runtime (default: containerd's, or CRI-O's)")
-  .option("--container-log-dir <folder>", "gets the containers' logs (default: container-logs in --data-dir)")
-  .option("--device-plugin-dir <folder>", "where device plugins register (default: none can)")
-  .option("--csi-root-dir <folder>", "what CSI drivers see as /var/lib/kubelet (default: kubelet in --data-dir)")
-  .option(
-    "--shutdown-grace-period <duration>",
-    "time to stop pods when the machine shuts down (default: 0)",
-    durationOrZeroFlag,
+function kubeletCommand(platform: Platform): Command {
+  return componentCommand(
+    { name: "kubelet", description: "runs the pods of one node", healthPort: 10_248 },
+    { platform },
   )
-  .option(
-    "--deleted-volume-retention <duration>",
-    "how long the data of a deleted local-path volume is kept (default: 24h)",
-    durationOrZeroFlag,
-  )
-  .option("--max-pods <count>", "maximum number of pods", "110")
-  .option("--pause-image <image>", "image of pod sandboxes on Docker; it needs a `sleep`", localImage)
-  .option("--cni-plugin-dir <folder>", "where the CNI plugins are", findCniPluginDir())
-  .option("--cluster-dns <ip>", "name server of pods; without it they use the node's")
-  .option("--cluster-domain <domain>", "domain of Services", "cluster.local")
-  .option("--status-period <seconds>", "time between checks of the node status", secondsFlag, 10)
-  .option("--lease-period <seconds>", "time between renewals of the node's lease", secondsFlag, 2)
-  .option("--lease-duration <seconds>", "age at which the lease counts as expired", secondsFlag, 8)
-  .option("--resolv-conf <file>", "resolver file of pods that use the node's DNS (default: /etc/resolv.conf)")
-  .option("--node-labels <list>", "labels of a new Node: KEY=VALUE,...", labelsFlag)
-  .option("--register-with-taints <list>", "taints of a new Node: KEY[=VALUE]:EFFECT,...", taintsFlag)
-  .option("--pod-manifest-path <folder>", "directory of static pod manifests")
-  .option("--cni-conf-dir <folder>", "directory of a third-party CNI configuration, instead of the built-in network")
-  .option("--allowed-unsafe-sysctls <list>", "sysctls that pods may set beyond the safe ones: NAME,PREFIX*,...")
-  .option("--reserved-ports <list>", "TCP ports of the control plane, which no hostPort may take", portsFlag)
-  .option("--vxlan-port <port>", "UDP port of the tunnel, which no hostPort may take (default: 8472)", portFlag)
-  .option("--system-reserved <list>", "not available to pods: cpu=500m,memory=1Gi,ephemeral-storage=5Gi", reservedFlag)
-  .option("--eviction-hard <list>", `evict pods below these levels (default: ${defaultThresholds})`, thresholdsFlag)
-  .option(
-    "--eviction-pressure-transition-period <duration>",
-    "how long pressure is reported (default: 5m)",
-    durationFlag,
-  )
-  .option("--housekeeping-interval <duration>", "time between usage samples (default: 10s)", durationFlag)
-  .option("--runtime-request-timeout <duration>", "timeout of each call to the runtime (default: 2m)", durationFlag);
+    .requiredOption("--node-name <name>", "name of the Node object")
+    .requiredOption("--node-ip <ip>", "address of this node; the kubelet API listens there")
+    .requiredOption("--kubeconfig <file>", "how to reach the API")
+    .requiredOption("--data-dir <folder>", "volumes and network state of this node's pods")
+    .requiredOption("--cluster-id <id>", "marks this cluster's containers")
+    .requiredOption("--tls-cert <file>", "certificate of the kubelet API")
+    .requiredOption("--tls-key <file>", "its key")
+    .requiredOption("--client-ca <file>", "CA that verifies clients of the kubelet API")
+    .option("--port <port>", "port of the kubelet API", "10250")
+    .option("--runtime <name>", "docker, cri or hollow", "docker")
+    .option("--container-runtime-endpoint <socket>", "of the CRI runtime (default: containerd's, or CRI-O's)")
+    .option("--container-log-dir <folder>", "gets the containers' logs (default: container-logs in --data-dir)")
+    .option("--device-plugin-dir <folder>", "where device plugins register (default: none can)")
+    .option("--csi-root-dir <folder>", "what CSI drivers see as /var/lib/kubelet (default: kubelet in --data-dir)")
+    .option(
+      "--shutdown-grace-period <duration>",
+      "time to stop pods when the machine shuts down (default: 0)",
+      durationOrZeroFlag,
+    )
+    .option(
+      "--deleted-volume-retention <duration>",
+      "how long the data of a deleted local-path volume is kept (default: 24h)",
+      durationOrZeroFlag,
+    )
+    .option("--max-pods <count>", "maximum number of pods", "110")
+    .option("--pause-image <image>", "image of pod sandboxes on Docker; it needs a `sleep`", localImage)
+    .option("--cni-plugin-dir <folder>", "where the CNI plugins are", findCniPluginDir(undefined, { platform }))
+    .option("--cluster-dns <ip>", "name server of pods; without it they use the node's")
+    .option("--cluster-domain <domain>", "domain of Services", "cluster.local")
+    .option("--status-period <seconds>", "time between checks of the node status", secondsFlag, 10)
+    .option("--lease-period <seconds>", "time between renewals of the node's lease", secondsFlag, 2)
+    .option("--lease-duration <seconds>", "age at which the lease counts as expired", secondsFlag, 8)
+    .option("--resolv-conf <file>", "resolver file of pods that use the node's DNS (default: /etc/resolv.conf)")
+    .option("--node-labels <list>", "labels of a new Node: KEY=VALUE,...", labelsFlag)
+    .option("--register-with-taints <list>", "taints of a new Node: KEY[=VALUE]:EFFECT,...", taintsFlag)
+    .option("--pod-manifest-path <folder>", "directory of static pod manifests")
+    .option("--cni-conf-dir <folder>", "directory of a third-party CNI configuration, instead of the built-in network")
+    .option("--allowed-unsafe-sysctls <list>", "sysctls that pods may set beyond the safe ones: NAME,PREFIX*,...")
+    .option("--reserved-ports <list>", "TCP ports of the control plane, which no hostPort may take", portsFlag)
+    .option("--vxlan-port <port>", "UDP port of the tunnel, which no hostPort may take (default: 8472)", portFlag)
+    .option(
+      "--system-reserved <list>",
+      "not available to pods: cpu=500m,memory=1Gi,ephemeral-storage=5Gi",
+      reservedFlag,
+    )
+    .option("--eviction-hard <list>", `evict pods below these levels (default: ${defaultThresholds})`, thresholdsFlag)
+    .option(
+      "--eviction-pressure-transition-period <duration>",
+      "how long pressure is reported (default: 5m)",
+      durationFlag,
+    )
+    .option("--housekeeping-interval <duration>", "time between usage samples (default: 10s)", durationFlag)
+    .option("--runtime-request-timeout <duration>", "timeout of each call to the runtime (default: 2m)", durationFlag);
+}
 
 /** A number of seconds, or a duration. */
 function secondsFlag(value: string): number {
@@ -107,19 +117,20 @@ function durationOrZeroFlag(value: string): number {
   return value === "0" || parseDurationMs(value) === 0 ? 0 : durationFlag(value);
 }
 
-async function run(options: Options, { logger, rng, registry, signal, connect }: Component): Promise<void> {
+async function run(options: Options, { platform, logger, rng, registry, signal, connect }: Component): Promise<void> {
   const [cert, key, clientCa] = await Promise.all(
-    [options.tlsCert, options.tlsKey, options.clientCa].map((file) => readFile(file)),
+    [options.tlsCert, options.tlsKey, options.clientCa].map((file) => platform.files.readFile(file)),
   );
   if (cert === undefined || key === undefined || clientCa === undefined)
     throw new Error("certificate files are missing");
-  const runtime = await createRuntime(options, (message) => logger.warn({}, message));
+  const runtime = await createRuntime(platform, options, (message) => logger.warn({}, message));
   const client = await connect(options.kubeconfig);
   await runKubelet(
+    platform,
     {
       client,
       runtime,
-      clock: systemClock,
+      clock: platform.clock,
       rng,
       logger,
       nodeName: options.nodeName,
@@ -159,6 +170,10 @@ async function run(options: Options, { logger, rng, registry, signal, connect }:
   );
 }
 
-await runComponent(command, run);
-// A long call to the runtime, such as a stop with a grace period, must not keep the process alive.
-process.exit();
+export async function main(platform: Platform): Promise<void> {
+  await runComponent(kubeletCommand(platform), run, { platform });
+  // A long call to the runtime, such as a stop with a grace period, must not keep the process alive.
+  platform.process.exit();
+}
+
+if (import.meta.main) await main(systemPlatform);

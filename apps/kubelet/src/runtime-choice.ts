@@ -1,8 +1,8 @@
 // Creates the runtime that the flags name. Only that runtime's code is loaded.
 import { join } from "node:path";
-import { systemClock } from "@triarch/base";
 import type { NodeRuntime } from "@triarch/cri";
 import { dockerClient, ensureLocalImage, localImage, systemCriEndpoint } from "@triarch/machine";
+import type { Platform } from "@triarch/platform";
 
 export interface RuntimeFlags {
   readonly runtime: string;
@@ -20,6 +20,7 @@ export interface RuntimeFlags {
 
 /** @throws Error if the runtime does not respond, or a flag does not apply to it */
 export async function createRuntime(
+  platform: Platform,
   flags: RuntimeFlags,
   warn: (message: string) => void = () => undefined,
 ): Promise<NodeRuntime> {
@@ -38,7 +39,7 @@ export async function createRuntime(
   if (endpoint !== undefined) throw new Error("--container-runtime-endpoint needs --runtime cri");
   if (runtime === "docker") return dockerRuntime(flags, warn);
   if (runtime !== "hollow") throw new Error(`--runtime ${runtime}: use docker, cri or hollow`);
-  return (await import("@triarch/runtime-hollow")).createHollowRuntime({ clock: systemClock, nodeName });
+  return (await import("@triarch/runtime-hollow")).createHollowRuntime({ clock: platform.clock, nodeName });
 }
 
 async function dockerRuntime(flags: RuntimeFlags, warn: (message: string) => void): Promise<NodeRuntime> {

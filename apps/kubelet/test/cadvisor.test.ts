@@ -4,6 +4,7 @@ import { dirname, join } from "node:path";
 import t from "tap";
 import type { Pod } from "@triarch/apimachinery";
 import { KernelStats } from "@triarch/machine";
+import { systemPlatform } from "@triarch/platform";
 import { CadvisorCollector, collectionCacheMs } from "../src/resources/cadvisor-collector.ts";
 
 const identity = { uid: "1234-abcd", namespace: "shop", name: "web" };
@@ -59,7 +60,10 @@ function collectorOn(root: string, files: Readonly<Record<string, string>>, pods
   };
   const clock = { nowMs: () => state.nowMs, monotonicMs: () => state.nowMs };
   const kernel = new KernelStats(root);
-  return { state, collector: new CadvisorCollector({ runtime: { processes }, pods: () => pods, clock, kernel }) };
+  return {
+    state,
+    collector: new CadvisorCollector(systemPlatform, { runtime: { processes }, pods: () => pods, clock, kernel }),
+  };
 }
 
 /** The values of one cgroup, by metric name without `container_`. */

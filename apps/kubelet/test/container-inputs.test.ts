@@ -6,6 +6,7 @@ import t from "tap";
 import { timeText, type Container, type Pod, type PodSpec } from "@triarch/apimachinery";
 import { ManualClock, utf8 } from "@triarch/base";
 import type { KubeClient } from "@triarch/client";
+import { systemPlatform } from "@triarch/platform";
 import { containerResources, oomScoreAdjust } from "../src/containers/container-resources.ts";
 import { containerSecurity } from "../src/containers/container-security.ts";
 import { parseEnvFile } from "../src/volumes/env-file.ts";
@@ -138,18 +139,18 @@ t.test("files of a volume change all at once", async (t) => {
   t.teardown(() => rm(folder, { recursive: true }));
   const file = (path: string, text: string, mode = 0o644) => ({ path, content: utf8(text), mode });
   const names = async (): Promise<string[]> => (await readdir(folder)).filter((name) => !name.startsWith("..")).sort();
-  await writeVolumeFiles(folder, [file("a", "1", 0o600), file("sub/b", "2")]);
+  await writeVolumeFiles(systemPlatform, folder, [file("a", "1", 0o600), file("sub/b", "2")]);
   t.same(await names(), ["a", "sub"]);
   t.equal(await readFile(join(folder, "sub/b"), "utf8"), "2");
   t.equal((await stat(join(folder, "a"))).mode & 0o777, 0o600);
   const link = await readlink(join(folder, "..data"));
-  await writeVolumeFiles(folder, [file("a", "1", 0o600), file("sub/b", "2")]);
+  await writeVolumeFiles(systemPlatform, folder, [file("a", "1", 0o600), file("sub/b", "2")]);
   t.equal(await readlink(join(folder, "..data")), link, "the same content changes nothing");
-  await writeVolumeFiles(folder, [file("a", "3")]);
+  await writeVolumeFiles(systemPlatform, folder, [file("a", "3")]);
   t.same(await names(), ["a"]);
   t.equal(await readFile(join(folder, "a"), "utf8"), "3");
   t.equal((await readdir(folder)).length, 3, "old files are gone: ..data, the new folder, a");
-  await t.rejects(writeVolumeFiles(folder, [file("../x", "1")]), ConfigError);
+  await t.rejects(writeVolumeFiles(systemPlatform, folder, [file("../x", "1")]), ConfigError);
 });
 
 t.test("the image's user counts", (t) => {

@@ -2,6 +2,7 @@ import { readdirSync, readFileSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import t, { type Test } from "tap";
 import { ManualClock } from "@triarch/base";
+import { systemPlatform } from "@triarch/platform";
 import { createLogger } from "@triarch/telemetry";
 import { EvictionManager } from "../src/resources/eviction-manager.ts";
 import { parseThresholds, signals, type Levels } from "../src/resources/eviction-plan.ts";
@@ -16,7 +17,7 @@ const volume = (name: string, namespace = "shop") => ({ metadata: { name }, spec
 /** The volumes c, b and a, deleted at the hours 2, 3 and 4. */
 async function threeDeleted(t: Test) {
   const root = t.testdir({ a: { file: "a" }, b: { file: "b" }, c: { file: "c" } });
-  const deletedVolumes = new DeletedVolumes(root);
+  const deletedVolumes = new DeletedVolumes(systemPlatform, root);
   for (const [i, name] of ["c", "b", "a"].entries()) await deletedVolumes.keep(volume(name), (i + 2) * hourMs);
   const kept = () =>
     readdirSync(join(root, ".deleted"))
@@ -56,7 +57,7 @@ t.test("directories expire after 24 hours, or as configured", async (t) => {
       deletedVolumes,
       deletedVolumeRetentionMs,
     };
-    await runLocalPathReclaimer(options as unknown as ReclaimerOptions, stop.signal);
+    await runLocalPathReclaimer(systemPlatform, options as unknown as ReclaimerOptions, stop.signal);
     return kept();
   };
   t.same(await keptAt(26 * hourMs - 1), ["a", "b", "c"]);

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import t from "tap";
 import type { Pod } from "@triarch/apimachinery";
 import { ManualClock } from "@triarch/base";
+import { systemPlatform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
 import { DeviceManager } from "../src/devices/device-manager.ts";
 import type { ContainerRole } from "../src/model/pod-containers.ts";
@@ -17,7 +18,7 @@ t.test("a device belongs to one pod, also across restarts of the plugin and the 
   const directory = folder.path;
   const logger = { warn: () => undefined } as unknown as Logger;
   const start = async () => {
-    const manager = new DeviceManager({
+    const manager = new DeviceManager(systemPlatform, {
       directory,
       file: join(directory, "devices.json"),
       logger,

@@ -2,6 +2,7 @@ import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import t from "tap";
 import { mountTmpfs, runCommand } from "@triarch/machine";
+import { systemPlatform } from "@triarch/platform";
 import { containerMounts } from "../src/volumes/container-mounts.ts";
 import { needsRoot, podWith, volumeNode } from "./support/volume-node.ts";
 
@@ -18,7 +19,14 @@ t.test("on a private mount, only a CSI driver's directories can propagate", need
     const fixed = { dns: { domain: "test" }, attempt: 0, podIps: [], env: new Map(), recursiveReadOnly: false };
     const volumes = (await node.setUp(pod)).podVolumes.paths;
     return (
-      await containerMounts({ ...fixed, remoteFiles: manager.remoteFiles, directories, pod, container, volumes })
+      await containerMounts(systemPlatform, {
+        ...fixed,
+        remoteFiles: manager.remoteFiles,
+        directories,
+        pod,
+        container,
+        volumes,
+      })
     )[0];
   };
   await t.rejects(mount(disk, "HostToContainer"), { name: "ConfigError", message: `"mount --make-rshared ${disk}"` });

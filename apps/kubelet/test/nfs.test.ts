@@ -4,6 +4,7 @@ import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import t, { type Test } from "tap";
 import { systemTimers } from "@triarch/base";
+import { systemPlatform } from "@triarch/platform";
 import { RemoteFiles } from "../src/volumes/remote-files.ts";
 import { until } from "./support/test-node.ts";
 import { claimed, needsRoot, podWith, volumeNode } from "./support/volume-node.ts";
@@ -67,7 +68,7 @@ t.test("mounts that hang do not hold up another pod", needsRoot, async (t) => {
 
 t.test("calls on remote volumes take at most two threads, and tenants' servers one", async (t) => {
   const timeouts = new Set<() => void>();
-  const files = new RemoteFiles({
+  const files = new RemoteFiles(systemPlatform, {
     ...systemTimers,
     after: (_delayMs, fire) => {
       timeouts.add(fire);

@@ -8,6 +8,7 @@ import { text } from "node:stream/consumers";
 import t from "tap";
 import { systemClock } from "@triarch/base";
 import { createCa, issueCertificate } from "@triarch/pki";
+import { systemPlatform } from "@triarch/platform";
 import { createHollowRuntime } from "@triarch/runtime-hollow";
 import { Registry, silentLogger } from "@triarch/telemetry";
 import { startKubeletServer } from "../src/server/kubelet-server.ts";
@@ -27,7 +28,7 @@ const folder = t.testdir({
   },
 });
 execFileSync("mkfifo", [join(folder, "log/pipe")]);
-const server = await startKubeletServer({
+const server = await startKubeletServer(systemPlatform, {
   host,
   port: 0,
   cert: pair.certificatePem,

@@ -1,5 +1,6 @@
 import t from "tap";
 import type { KubeClient } from "@triarch/client";
+import { systemPlatform } from "@triarch/platform";
 import { createLogger } from "@triarch/telemetry";
 import { keepNodeLease } from "../src/node/node-lease.ts";
 
@@ -21,7 +22,7 @@ async function attemptTimes(attempts: readonly { takesMs: number; fails?: true }
   const clock = { nowMs: () => nowMs, monotonicMs: () => nowMs };
   const logger = createLogger({ component: "test", levels: "error" });
   const options = { client, clock, logger, nodeName: "n1", leasePeriodMs: 10_000, leaseDurationSeconds: 40 };
-  await keepNodeLease(options, stop.signal, async (ms) => void (nowMs += ms));
+  await keepNodeLease(systemPlatform, options, stop.signal, async (ms) => void (nowMs += ms));
   return started;
 }
 

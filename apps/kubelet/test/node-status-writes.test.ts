@@ -1,6 +1,7 @@
 // Each write of a Node is a backup segment and an upload, of which an idle cluster of ten nodes may have 500 a day.
 import t from "tap";
 import type { Node } from "@triarch/apimachinery";
+import { systemPlatform } from "@triarch/platform";
 import { createLogger } from "@triarch/telemetry";
 import { NodeAgent, type NodeAgentOptions } from "../src/node/node-agent.ts";
 import { machineFacts, nodeLabels } from "../src/node/node-status.ts";
@@ -10,14 +11,14 @@ const statusPeriodMs = 10_000;
 
 t.test("an idle node writes its status 24 times a day, and any change within one period", async (t) => {
   const timers = new ManualTimers();
-  const facts = await machineFacts(import.meta.dirname);
+  const facts = await machineFacts(systemPlatform, import.meta.dirname);
   let node: Node = { metadata: { labels: nodeLabels("n1", facts) }, spec: { podCIDR: "10.244.0.0/24" } };
   let [writes, stepMs, version] = [0, 0, "1"];
   const patch = async (_ref: unknown, _key: unknown, change: Node): Promise<Node> => {
     writes += 1;
     return (node = { ...node, ...change });
   };
-  const agent = new NodeAgent({
+  const agent = new NodeAgent(systemPlatform, {
     client: { get: async () => node, patch },
     clock: { nowMs: () => timers.nowMs() + stepMs, monotonicMs: () => timers.monotonicMs() },
     timers,

@@ -7,6 +7,7 @@ import t from "tap";
 import { localPath, type Container, type Pod, type Volume } from "@triarch/apimachinery";
 import { PathError, utf8 } from "@triarch/base";
 import type { KubeClient } from "@triarch/client";
+import { systemPlatform } from "@triarch/platform";
 import { ConfigError, type ConfigSource } from "../src/containers/config-source.ts";
 import { checkpointWriter } from "../src/pods/checkpoint.ts";
 import { containerMounts } from "../src/volumes/container-mounts.ts";
@@ -20,7 +21,7 @@ const skip = process.platform === "linux" ? false : "needs Linux";
 const scratch = realpathSync(mkdtempSync(join(tmpdir(), "confinement-")));
 t.teardown(() => rmSync(scratch, { recursive: true }));
 /** Deeper than any generated path can climb, for the commands that the guard does not see. */
-const directories = new NodeDirectories(join(scratch, "1/2/3/4/5/6/7/8"));
+const directories = new NodeDirectories(systemPlatform, join(scratch, "1/2/3/4/5/6/7/8"));
 const fsGroup = process.getgid?.() ?? 0;
 
 const names = ["", ".", "..", "a", "b", "..data", "..data-new", "out", "up", " ", "\n", "\0", "é".repeat(128)];
@@ -81,10 +82,10 @@ async function runPod({ uid = "uid", key = "key", persistentVolume, ...parts }: 
   const manager = volumeManager({ directories, client, source });
   const volumes = manager.forPod(async () => undefined);
   try {
-    await checkpointWriter(directories)({ pod, volumes: {}, environments: {} });
+    await checkpointWriter(systemPlatform, directories)({ pod, volumes: {}, environments: {} });
     await volumes.setUp(pod, false, new AbortController().signal);
     const fixed = { dns: { domain: "test" }, attempt: 0, podIps: [], env: new Map(), recursiveReadOnly: false };
-    await containerMounts({
+    await containerMounts(systemPlatform, {
       ...fixed,
       remoteFiles: manager.remoteFiles,
       directories,
@@ -129,7 +130,7 @@ t.test("subPath, among a container's symbolic links", { skip }, async (t) => {
   using guard = guardFiles();
   guard.allowed = [volume];
   const property = fc.asyncProperty(hostile, async (subPath) => {
-    await using file = await pinInside(volume, subPath, true).catch((error: unknown) => {
+    await using file = await pinInside(systemPlatform, volume, subPath, true).catch((error: unknown) => {
       if (!(error instanceof ConfigError)) throw error;
       return undefined;
     });
@@ -145,6 +146,7 @@ t.test("paths of a volume's files", { skip }, async (t) => {
   guard.allowed = [folder];
   const write = (...paths: string[]) =>
     writeVolumeFiles(
+      systemPlatform,
       folder,
       paths.map((path) => ({ path, content: utf8(path), mode: 0o644 })),
     );

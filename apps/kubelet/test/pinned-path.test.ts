@@ -4,6 +4,7 @@ import { mkdir, mkdtemp, readdir, readlink, realpath, rename, rm, stat, symlink,
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import t, { type Test } from "tap";
+import { systemPlatform } from "@triarch/platform";
 import { pinInside } from "../src/volumes/pinned-path.ts";
 
 const skip = process.platform === "linux" ? false : "needs Linux";
@@ -14,7 +15,7 @@ async function folders(t: Test) {
   const [volume, outside] = [join(root, "volume"), join(root, "volume-2")];
   await Promise.all([mkdir(volume), mkdir(outside)]);
   const resolve = async (subPath: string): Promise<string> => {
-    await using file = await pinInside(volume, subPath, true);
+    await using file = await pinInside(systemPlatform, volume, subPath, true);
     return await readlink(file.path);
   };
   return { volume, outside, resolve };
@@ -36,7 +37,7 @@ t.test("paths stay inside the volume", { skip }, async (t) => {
 
 t.test("a pinned path ignores a later swap", { skip }, async (t) => {
   const { volume, outside } = await folders(t);
-  await using file = await pinInside(volume, "a", true);
+  await using file = await pinInside(systemPlatform, volume, "a", true);
   await rename(join(volume, "a"), join(volume, "b"));
   await symlink(outside, join(volume, "a"));
   t.equal(await readlink(file.path), join(volume, "b"));

@@ -6,6 +6,7 @@ import { buffer } from "node:stream/consumers";
 import t, { type Test } from "tap";
 import type { Container, Probe } from "@triarch/apimachinery";
 import { CommandTimeoutError } from "@triarch/cri";
+import { systemPlatform } from "@triarch/platform";
 import { runHook, runProbe, type CheckResult } from "../src/probes/probe-check.ts";
 import { ProbeManager } from "../src/probes/probe-manager.ts";
 import { ManualTimers } from "./support/manual-timers.ts";
@@ -22,7 +23,7 @@ function probed(container: Partial<Container>, result: () => CheckResult, { ageM
   const time = new ManualTimers();
   const seconds: number[] = [];
   const check = async () => (seconds.push(time.monotonicMs() / 1000), result());
-  const manager = new ProbeManager({
+  const manager = new ProbeManager(systemPlatform, {
     clock: time,
     timers: time,
     check,
@@ -62,7 +63,9 @@ t.test("a restarted kubelet keeps readiness, and counts the delay from the conta
 t.test("a failing runtime does not kill containers, but a slow command does", async (t) => {
   const probe = { exec: { command: ["true"] } };
   const [down, slow] = await Promise.all(
-    [new Error("down"), new CommandTimeoutError("slow")].map((error) => runProbe(probe, target({}, error), signal)),
+    [new Error("down"), new CommandTimeoutError("slow")].map((error) =>
+      runProbe(systemPlatform, probe, target({}, error), signal),
+    ),
   );
   for (const [result = failure, isKilled] of [
     [down, false],
@@ -83,11 +86,16 @@ t.test("HTTP probes follow redirects on the same host only", async (t) => {
   });
   const port = await listen(t, server);
   const run = (path: string, more: Probe = { timeoutSeconds: 60 }) =>
-    runProbe({ httpGet: { port, path }, ...more }, target(), signal);
+    runProbe(systemPlatform, { httpGet: { port, path }, ...more }, target(), signal);
   t.same(await run("/local"), { ok: false, failure: "HTTP probe failed with statuscode: 500" });
   t.same(await run("/away"), { ok: true, warning: "Probe terminated redirects, Response body: Found" });
   t.same(
-    await runProbe({ httpGet: { port, path: "/away", host: "127.0.0.1" }, timeoutSeconds: 60 }, target(), signal),
+    await runProbe(
+      systemPlatform,
+      { httpGet: { port, path: "/away", host: "127.0.0.1" }, timeoutSeconds: 60 },
+      target(),
+      signal,
+    ),
     { ok: true, warning: "Probe terminated redirects, Response body: " },
     "the body of a host that the pod names is not shown",
   );
@@ -95,7 +103,11 @@ t.test("HTTP probes follow redirects on the same host only", async (t) => {
   t.same(await run("/hang", {}), { ok: false, failure: "timed out after 1 s" });
   const httpHeaders = ["a", "b"].map((value) => ({ name: "X-Token", value }));
   t.same(await run("", { httpGet: { port, httpHeaders }, timeoutSeconds: 60 }), { ok: true });
-  t.same(await runHook({ httpGet: { port } }, target(), signal, 59_999.5), { ok: true }, "a hook accepts any response");
+  t.same(
+    await runHook(systemPlatform, { httpGet: { port } }, target(), signal, 59_999.5),
+    { ok: true },
+    "a hook accepts any response",
+  );
 });
 
 t.test("gRPC probes", async (t) => {
@@ -113,7 +125,8 @@ t.test("gRPC probes", async (t) => {
     });
   });
   const port = await listen(t, server);
-  const run = (service: string) => runProbe({ grpc: { port, service }, timeoutSeconds: 60 }, target(), signal);
+  const run = (service: string) =>
+    runProbe(systemPlatform, { grpc: { port, service }, timeoutSeconds: 60 }, target(), signal);
   t.same([await run(""), await run(long)], [{ ok: true }, { ok: true }]);
   t.match(await run("down"), { ok: false, failure: "NOT_SERVING" });
   t.match(await run("unknown"), { ok: false, failure: "code 5" });
@@ -135,9 +148,12 @@ t.test("a gRPC probe fails on a compressed, oversized or incomplete response", a
     [[0, 0, 0, 0, 3, 8, 1], "UNKNOWN"],
   ] as const) {
     body = Buffer.from(bytes);
-    t.match(await runProbe({ grpc: { port }, timeoutSeconds: 60 }, target(), signal), { ok: false, failure });
+    t.match(await runProbe(systemPlatform, { grpc: { port }, timeoutSeconds: 60 }, target(), signal), {
+      ok: false,
+      failure,
+    });
   }
   // SERVING, and an unknown field of 2,048 bytes.
   body = Buffer.concat([Buffer.from([0, 0, 0, 8, 5, 8, 1, 0x12, 0x80, 0x10]), Buffer.alloc(2_048)]);
-  t.match(await runProbe({ grpc: { port }, timeoutSeconds: 60 }, target(), signal), { ok: true });
+  t.match(await runProbe(systemPlatform, { grpc: { port }, timeoutSeconds: 60 }, target(), signal), { ok: true });
 });

@@ -4,6 +4,7 @@ import { connect as connectTls } from "node:tls";
 import t from "tap";
 import { systemClock } from "@triarch/base";
 import { createCa, issueCertificate } from "@triarch/pki";
+import { systemPlatform } from "@triarch/platform";
 import { createHollowRuntime } from "@triarch/runtime-hollow";
 import { createRegistry, silentLogger } from "@triarch/telemetry";
 import { startKubeletServer } from "../src/server/kubelet-server.ts";
@@ -12,7 +13,7 @@ const host = "127.0.0.1";
 const validity = { nowMs: Date.now(), validityDays: 1 };
 const ca = await createCa({ commonName: "test", ...validity });
 const pair = await issueCertificate(ca, { commonName: "node", usages: ["server"], ...validity });
-const server = await startKubeletServer({
+const server = await startKubeletServer(systemPlatform, {
   host,
   port: 0,
   cert: pair.certificatePem,

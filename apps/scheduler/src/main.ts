@@ -1,14 +1,16 @@
 // kube-scheduler: one process runs per master, and the holder of the Lease schedules.
-import { systemTimers } from "@triarch/base";
+import type { Command } from "commander";
 import {
   addLeaderElectionFlags,
   addSecureMetricsFlags,
   componentCommand,
+  type Component,
   type ComponentFlags,
   type LeaderElectionFlags,
   runComponent,
   runElected,
 } from "@triarch/component";
+import { systemPlatform, type Platform } from "@triarch/platform";
 import { defaultProfile } from "@triarch/scheduling";
 import type { SchedulerConfig } from "./config/load.ts";
 import { Scheduler } from "./scheduler.ts";
@@ -19,25 +21,29 @@ interface Flags extends ComponentFlags, LeaderElectionFlags {
   readonly config?: string;
 }
 
-const command = addLeaderElectionFlags(
-  componentCommand({ name: "kube-scheduler", description: "assigns pods to nodes", healthPort: 10259 })
-    .option("--kubeconfig <file>", "kubeconfig with the API server's address and credentials")
-    .option("--config <file>", "KubeSchedulerConfiguration file; flags take precedence over it"),
-);
-addSecureMetricsFlags(command, 10_259);
+function schedulerCommand(platform: Platform): Command {
+  const command = addLeaderElectionFlags(
+    componentCommand({ name: "kube-scheduler", description: "assigns pods to nodes", healthPort: 10259 }, { platform })
+      .option("--kubeconfig <file>", "kubeconfig with the API server's address and credentials")
+      .option("--config <file>", "KubeSchedulerConfiguration file; flags take precedence over it"),
+  );
+  addSecureMetricsFlags(command, 10_259);
+  return command;
+}
 
 /** Reads the file, and uses its values for the flags that were not given. */
-async function applyConfig(file: string): Promise<SchedulerConfig> {
+async function applyConfig(platform: Platform, command: Command, file: string): Promise<SchedulerConfig> {
   const { loadConfig } = await import("./config/load.ts");
-  const config = await loadConfig(file);
+  const config = await loadConfig(platform, file);
   for (const [name, value] of Object.entries(config.flags)) {
     if (value !== undefined && command.getOptionValueSource(name) !== "cli") command.setOptionValue(name, value);
   }
   return config;
 }
 
-await runComponent<Flags>(command, async ({ config: file }, component) => {
-  const config = file === undefined ? undefined : await applyConfig(file);
+async function run(command: Command, component: Component): Promise<void> {
+  const { config: file } = command.opts<Flags>();
+  const config = file === undefined ? undefined : await applyConfig(component.platform, command, file);
   const { profiles = [defaultProfile], backoff = defaultBackoff, ignoredFields = [] } = config ?? {};
   for (const field of ignoredFields) component.logger.warn({ file, field }, "configuration field has no effect");
   const flags = command.opts<Flags>();
@@ -49,7 +55,21 @@ await runComponent<Flags>(command, async ({ config: file }, component) => {
     { name: "informer-sync", check: () => (scheduler?.hasSynced === false ? "informers are not synced" : undefined) },
   ]);
   await runElected(component, client, flags, (signal, fenced) => {
-    scheduler = new Scheduler({ ...component, client: fenced, profiles, backoff, timers: systemTimers, signal });
+    scheduler = new Scheduler(component.platform, {
+      ...component,
+      client: fenced,
+      profiles,
+      backoff,
+      timers: component.platform.timers,
+      signal,
+    });
     return scheduler.run();
   });
-});
+}
+
+export async function main(platform: Platform): Promise<void> {
+  const command = schedulerCommand(platform);
+  await runComponent<Flags>(command, (_flags, component) => run(command, component), { platform });
+}
+
+if (import.meta.main) await main(systemPlatform);

@@ -2,6 +2,7 @@
 import type { Pod } from "@triarch/apimachinery";
 import { assertDefined, type Clock, type Rng, type Timers } from "@triarch/base";
 import type { KubeClient } from "@triarch/client";
+import type { Platform } from "@triarch/platform";
 import { ClusterCache, defaultProfile, Planner, type Profile } from "@triarch/scheduling";
 import type { Logger, Registry } from "@triarch/telemetry";
 import { addEventHandlers } from "./event-handlers.ts";
@@ -43,12 +44,12 @@ export class Scheduler {
   readonly #running = new Set<Promise<void>>();
   #idle: { readonly untilMs: number; readonly wake: () => void } | undefined;
 
-  constructor(options: SchedulerOptions) {
+  constructor(platform: Platform, options: SchedulerOptions) {
     const { client, clock, rng, logger } = options;
     const cache = new ClusterCache();
     const queue = new SchedulingQueue(clock, options.backoff);
     const metrics = createMetrics(options.registry, queue);
-    const sources = createSources({ client, clock, rng, logger });
+    const sources = createSources(platform, { client, clock, rng, logger });
     const volumes = new VolumeBinder(client, sources);
     const events = new PodEvents({ ...options, onDropped: () => metrics.droppedEvents.inc() });
     const writer = new PodWriter(client, clock);

@@ -21,14 +21,18 @@ import {
 } from "@triarch/apimachinery";
 import { type KubeObject, type ResourceRef, resourceRefs } from "@triarch/client";
 import { createInformer, type InformerOptions, namespaceIndex, objectKey } from "@triarch/informer";
+import type { Platform } from "@triarch/platform";
 import { claimKeys, type Listers } from "@triarch/scheduling";
 
 export type Sources = ReturnType<typeof createSources>;
 
 /** Creates the informers without starting them. */
-export function createSources(common: Pick<InformerOptions<KubeObject>, "client" | "clock" | "rng" | "logger">) {
+export function createSources(
+  platform: Platform,
+  common: Pick<InformerOptions<KubeObject>, "client" | "clock" | "rng" | "logger">,
+) {
   const informer = <T extends KubeObject>(ref: ResourceRef, options?: Partial<InformerOptions<T>>) =>
-    createInformer<T>({ ...common, ref, transform: withoutManagedFields, ...options });
+    createInformer<T>({ ...common, ref, transform: withoutManagedFields, ...options }, { platform });
   return {
     pods: informer<Pod>(resourceRefs.pods, {
       select: { fieldSelector: "status.phase!=Succeeded,status.phase!=Failed" },

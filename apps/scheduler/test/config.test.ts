@@ -1,5 +1,6 @@
 import t from "tap";
 import { seededRng } from "@triarch/base";
+import { systemPlatform } from "@triarch/platform";
 import { defaultProfile } from "@triarch/scheduling";
 import { loadConfig, parseConfig } from "../src/config/load.ts";
 
@@ -60,7 +61,7 @@ t.test("an invalid file is rejected with the offending field", async (t) => {
   ] as const) {
     t.throws(() => parseConfig(header + body), { message });
   }
-  await t.rejects(loadConfig("absent.yaml"), { message: "absent.yaml: cannot be read (ENOENT)" });
+  await t.rejects(loadConfig(systemPlatform, "absent.yaml"), { message: "absent.yaml: cannot be read (ENOENT)" });
 });
 
 t.test("a damaged file never crashes the validation", async (t) => {

@@ -16,6 +16,7 @@ import {
   writeHostSpec,
 } from "@triarch/host-files";
 import { hasCommand, tryCommand } from "@triarch/machine";
+import { systemPlatform } from "@triarch/platform";
 import { rotateLog } from "@triarch/supervisor";
 import { apiCommand } from "../src/commands/api.ts";
 import { serviceInstallCommand, serviceUninstallCommand } from "../src/commands/service.ts";
@@ -39,7 +40,7 @@ t.test("every kind of data directory is recognised", async (t) => {
     await writeHostSpec(hostPaths(join(root, role)), { ...server, role });
   for (const kind of ["local", "server", "agent", "standalone", "member", "empty", "foreign"])
     t.equal((await inspectDataDirectory(join(root, kind))).kind, kind);
-  await t.rejects(apiCommand({ dataDir: join(root, "local"), port: 0, token: "t" }, signal), {
+  await t.rejects(apiCommand(systemPlatform, { dataDir: join(root, "local"), port: 0, token: "t" }, signal), {
     message: /holds a local cluster/,
     remedy: /triarch up/,
   });
@@ -139,12 +140,12 @@ t.test(
     for (const role of ["server", "agent"] as const) {
       const dataDir = join(unitDir, `${role} "100%" $HOME`);
       await writeHostSpec(hostPaths(dataDir), { ...server, role });
-      await serviceInstallCommand(undefined, { dataDir, unitDir }, signal);
+      await serviceInstallCommand(systemPlatform, undefined, { dataDir, unitDir }, signal);
       const file = join(unitDir, `triarch-${role}.service`);
       t.match(readFileSync(file, "utf8"), `/${role} \\"100%%\\" $$HOME"\n`);
       const { exitCode, stderr } = await tryCommand("systemd-analyze", ["verify", file]);
       t.same([exitCode, stderr.split("\n").filter((line) => line.includes("triarch-"))], [0, []]);
-      await serviceUninstallCommand(undefined, { unitDir });
+      await serviceUninstallCommand(systemPlatform, undefined, { unitDir });
       t.throws(() => readFileSync(file), /ENOENT/);
     }
   },

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import t from "tap";
 import { clusterPaths, defaultHostDataDir } from "@triarch/host-files";
 import { hasCommand, runCommand } from "@triarch/machine";
+import { systemPlatform } from "@triarch/platform";
 import { requireStartable } from "../bin/own-node.js";
 import { buildProgram } from "../src/cli/program.ts";
 import { serviceInstallCommand } from "../src/commands/service.ts";
@@ -41,7 +42,7 @@ t.test("a unit waits for the mounts of its data, its store and its configuration
   symlinkSync(join(folder, "disk"), join(folder, "data/store"));
   const flags = { dataDir: join(folder, "data"), config: join(folder, "host.yaml"), dryRun: true };
   const written = t.capture(process.stdout, "write");
-  await serviceInstallCommand("server", flags, new AbortController().signal);
+  await serviceInstallCommand(systemPlatform, "server", flags, new AbortController().signal);
   written.restore();
   const lines = String(written()[0]?.args[0]).split("\n");
   const expected = [

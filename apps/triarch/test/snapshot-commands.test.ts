@@ -8,6 +8,7 @@ import { planSnapshot } from "@triarch/bbolt";
 import { KeyValue } from "@triarch/etcd-proto";
 import { snapshotLine } from "@triarch/admin";
 import { durationText } from "@triarch/operation";
+import { systemPlatform } from "@triarch/platform";
 import { snapshotListCommand, snapshotScheduleCommand } from "../src/commands/snapshot-schedule.ts";
 import { snapshotRestoreCommand, snapshotStatusCommand } from "../src/commands/snapshot.ts";
 
@@ -59,15 +60,15 @@ t.test("status and restore reject a snapshot that cannot be served, and change n
   const dir = t.testdir({});
   const good = join(dir, "good.db");
   await writeSnapshot(good);
-  const status = await printed(() => snapshotStatusCommand(good, { output: "json" }));
+  const status = await printed(() => snapshotStatusCommand(systemPlatform, good, { output: "json" }));
   t.match(JSON.parse(status), { revision: 11, totalKeys: 10, encrypted: false });
   t.match(
-    await printed(() => snapshotStatusCommand(good, {})),
+    await printed(() => snapshotStatusCommand(systemPlatform, good, {})),
     /^HASH +REVISION +TOTAL KEYS +TOTAL SIZE\n[0-9a-f]{8} +11 +10 /,
   );
   const gap = join(dir, "gap.db");
   await writeSnapshot(gap, 5);
-  await t.rejects(snapshotStatusCommand(gap, {}), /revisions 2 to 4 are missing/);
+  await t.rejects(snapshotStatusCommand(systemPlatform, gap, {}), /revisions 2 to 4 are missing/);
   const cut = join(dir, "cut.db");
   writeFileSync(cut, readFileSync(good).subarray(0, 9_000));
   const target = join(dir, "cluster");
@@ -77,14 +78,15 @@ t.test("status and restore reject a snapshot that cannot be served, and change n
     [join(dir, "none.db"), /cannot read/],
     [import.meta.filename, /not a good snapshot/],
   ] as const) {
-    await t.rejects(snapshotRestoreCommand(file, { dataDir: target }), message);
+    await t.rejects(snapshotRestoreCommand(systemPlatform, file, { dataDir: target }), message);
     t.notOk(existsSync(target) || existsSync(`${target}.restoring`));
   }
 });
 
 t.test("an invalid schedule is rejected before any request is sent", async (t) => {
   const dir = t.testdir({});
-  const schedule = (options: object): Promise<number> => snapshotScheduleCommand({ dataDir: dir, ...options });
+  const schedule = (options: object): Promise<number> =>
+    snapshotScheduleCommand(systemPlatform, { dataDir: dir, ...options });
   await t.rejects(schedule({ every: "soon" }), /--every "soon" is not a duration/);
   await t.rejects(schedule({ every: "1s" }), /at least 10 s/);
   await t.rejects(schedule({ every: "1h", keep: "0" }), /at least one/);
@@ -101,7 +103,7 @@ t.test("list shows what is there, newest first, also without a cluster", async (
     "notes.txt": "",
   });
   const list = (options: object): Promise<string> =>
-    printed(() => snapshotListCommand({ dataDir: directory, directory, ...options }));
+    printed(() => snapshotListCommand(systemPlatform, { dataDir: directory, directory, ...options }));
   t.match(JSON.parse(await list({ output: "json" })), [
     { name: "triarch-20261121T180000Z-r20.db.sealed", revision: 20, encrypted: true },
     { name: "triarch-20261121T170000Z-r12.db", revision: 12, encrypted: false, sizeBytes: 2048 },

@@ -37,3 +37,4 @@ export type { Timer, Timers } from "./timers.ts";
 export { isNestedTooDeeply, jsonDepthMax, parseUntrustedJson } from "./untrusted-json.ts";
 export { connectionFailureText } from "./tls-failure.ts";
 export { lookupTable } from "./lookup-table.ts";
+export { version } from "./version.ts";

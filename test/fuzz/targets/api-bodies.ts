@@ -4,6 +4,7 @@ import { encodeProtobuf } from "@triarch/api";
 import { documentValuesMax, exactJson, type JsonValue, parseExactJson, StatusError } from "@triarch/apimachinery";
 import { utf8Text } from "@triarch/base";
 import { stringify } from "yaml";
+import { systemPlatform } from "@triarch/platform";
 import { decodeBody } from "../../../libs/kube/apiserver/src/codec/body.ts";
 import { readYaml, YamlError } from "../../../libs/kube/apiserver/src/codec/yaml.ts";
 import { yamlText } from "../../../libs/kube/apiserver/src/codec/yaml-text.ts";
@@ -29,7 +30,7 @@ export const targets: readonly FuzzTarget[] = [
       "unknown fields": (bytes) => `{${repeat(bytes / 4, (i) => `"k${i}":1,`)}"a":1}`,
       "repeated fields": (bytes) => `{"metadata":{${repeat(bytes / 4, (i) => `"labels":{"k${i}":""},`)}"name":"a"}}`,
     },
-    run: (input) => decodeBody(requestOf("application/json", input), deploymentKind, "Warn"),
+    run: (input) => decodeBody(systemPlatform, requestOf("application/json", input), deploymentKind, "Warn"),
     isRejection: isClientError,
   },
   {
@@ -83,7 +84,8 @@ export const targets: readonly FuzzTarget[] = [
           spec: { template: { spec: { containers: Array.from({ length: bytes / 64 }, () => ({})) } } },
         }),
     },
-    run: (input) => decodeBody(requestOf("application/vnd.kubernetes.protobuf", input), deploymentKind, "Warn"),
+    run: (input) =>
+      decodeBody(systemPlatform, requestOf("application/vnd.kubernetes.protobuf", input), deploymentKind, "Warn"),
     isRejection: isClientError,
   },
 ];

@@ -2,6 +2,7 @@
 import { applyConfiguration, findResource, trackCreate, trackUpdate } from "@triarch/api";
 import { deepCopy, StatusError } from "@triarch/apimachinery";
 import { assertDefined } from "@triarch/base";
+import { systemPlatform } from "@triarch/platform";
 import { decodeBody } from "../../../libs/kube/apiserver/src/codec/body.ts";
 import { readConfiguration } from "../../../libs/kube/apiserver/src/codec/configuration.ts";
 import { readPatch } from "../../../libs/kube/apiserver/src/handlers/patched-document.ts";
@@ -21,7 +22,7 @@ const common = {
 
 function patchWith(type: string): FuzzTarget["run"] {
   return (input) => {
-    const patch = readPatch(requestOf(`application/${type}-patch+json`, input), deploymentKind, "Warn");
+    const patch = readPatch(systemPlatform, requestOf(`application/${type}-patch+json`, input), deploymentKind, "Warn");
     trackUpdate(write, patch(stored), stored);
   };
 }
@@ -79,7 +80,11 @@ export const targets: readonly FuzzTarget[] = [
     ],
     dictionary: jsonTokens,
     run: async (input) => {
-      const { config } = await readConfiguration(requestOf("application/apply-patch+yaml", input), "Warn");
+      const { config } = await readConfiguration(
+        systemPlatform,
+        requestOf("application/apply-patch+yaml", input),
+        "Warn",
+      );
       const applied = applyConfiguration({ ...write, force: true }, stored, config);
       applyConfiguration({ ...write, force: true }, applied, deployment);
     },
@@ -91,7 +96,7 @@ export const targets: readonly FuzzTarget[] = [
     dictionary: [...jsonTokens, '".":{},', '"i:0":{},', '"v:1":{},', '"k:{}":{},', "Apply"],
     growing: { updaters: managers("Update"), appliers: managers("Apply") },
     run: async (input) => {
-      const object = await decodeBody(requestOf("application/json", input), deploymentKind, "Ignore");
+      const object = await decodeBody(systemPlatform, requestOf("application/json", input), deploymentKind, "Ignore");
       trackUpdate(write, object, stored);
       const applied = applyConfiguration({ ...write, force: true }, object, deployment);
       applyConfiguration({ ...write, force: false }, applied, { apiVersion: "apps/v1", kind: "Deployment" });

@@ -1,6 +1,5 @@
 // Deletes objects whose owners are gone. It watches every resource that can be listed, watched and deleted. The owner
 // graph only selects candidates; each decision uses a fresh read of the candidate and of its owners.
-import { setTimeout as delay } from "node:timers/promises";
 import type { OwnerReference } from "@triarch/apimachinery";
 import { messageOf } from "@triarch/base";
 import type { KubeObject, ResourceRef } from "@triarch/client";
@@ -146,7 +145,7 @@ export function garbageCollector(context: ControllerContext): Controller {
 
   async function keepFresh(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
-      await delay(discoveryIntervalMs, undefined, { signal }).catch(() => undefined);
+      await context.platform.timers.sleep(discoveryIntervalMs, { signal }).catch(() => undefined);
       if (!signal.aborted) await refresh(signal).catch((error: unknown) => warn(error));
     }
   }
@@ -159,7 +158,7 @@ export function garbageCollector(context: ControllerContext): Controller {
     while (!signal.aborted && clock.monotonicMs() < untilMs) {
       if (monitored.size === 0) await refresh(signal).catch((error: unknown) => warn(error));
       if (monitored.size > 0 && [...monitored.values()].every((monitor) => monitor.synced())) return;
-      await delay(syncPollMs, undefined, { signal }).catch(() => undefined);
+      await context.platform.timers.sleep(syncPollMs, { signal }).catch(() => undefined);
     }
     const missing = [...monitored].filter(([, monitor]) => !monitor.synced()).map(([name]) => name);
     if (!signal.aborted) logger.warn({ missing }, "not all resources are listed, collecting garbage anyway");

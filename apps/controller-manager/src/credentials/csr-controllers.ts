@@ -49,7 +49,7 @@ export function csrSigningController(context: ControllerContext): Controller {
   return csrController(context, "certificatesigningrequest-signing", async (csr) => {
     const purpose = signerPurposes.get(csr.spec.signerName);
     if (csrPhase(csr) !== "approved" || purpose === undefined) return;
-    const ca = await readSigningCa(flags);
+    const ca = await readSigningCa(context.platform, flags);
     if (ca === undefined) return;
     const message = await parseCsr(requestPem(csr)).then(
       (request) => signerViolation(csr.spec, request),

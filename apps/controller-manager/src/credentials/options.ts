@@ -1,9 +1,9 @@
 // The flags of the certificate and token controllers. Key files are read on each use, so rotation needs no restart.
-import { readFile } from "node:fs/promises";
 import { signingKey } from "@triarch/auth";
 import { parseDurationMs } from "@triarch/base";
 import { isMatchingPair, type KeyPair, readKeyPair } from "@triarch/pki";
 import { type Command, InvalidArgumentError } from "commander";
+import type { Platform } from "@triarch/platform";
 
 /** The parsed flags. A controller whose key is not given does nothing. */
 export interface CredentialFlags {
@@ -28,11 +28,11 @@ export function addCredentialFlags(command: Command): void {
 }
 
 /** Reads the key files once, so that a mistake stops the start. @throws Error naming the flag */
-export async function validateCredentialFlags(flags: CredentialFlags): Promise<void> {
-  await readSigningCa(flags);
+export async function validateCredentialFlags(platform: Platform, flags: CredentialFlags): Promise<void> {
+  await readSigningCa(platform, flags);
   if (flags.serviceAccountPrivateKeyFile === undefined) return;
   try {
-    signingKey(await readFile(flags.serviceAccountPrivateKeyFile, "utf8"));
+    signingKey(await platform.files.readFile(flags.serviceAccountPrivateKeyFile, "utf8"));
   } catch (error) {
     throw new Error(`--service-account-private-key-file must name a PEM private key: ${(error as Error).message}`, {
       cause: error,
@@ -41,13 +41,13 @@ export async function validateCredentialFlags(flags: CredentialFlags): Promise<v
 }
 
 /** @returns undefined if signing is not configured */
-export async function readSigningCa(flags: CredentialFlags): Promise<KeyPair | undefined> {
+export async function readSigningCa(platform: Platform, flags: CredentialFlags): Promise<KeyPair | undefined> {
   const { clusterSigningCertFile: certificateFile, clusterSigningKeyFile: keyFile } = flags;
   if (certificateFile === undefined && keyFile === undefined) return undefined;
   const ca =
     certificateFile === undefined || keyFile === undefined
       ? undefined
-      : await readKeyPair({ certificateFile, keyFile });
+      : await readKeyPair({ certificateFile, keyFile }, { platform });
   if (ca !== undefined && isMatchingPair(ca)) return ca;
   throw new Error("--cluster-signing-cert-file and --cluster-signing-key-file must name a certificate and its key");
 }

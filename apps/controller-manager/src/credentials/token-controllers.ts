@@ -1,5 +1,4 @@
 // Fills in service account token Secrets and deletes expired bootstrap tokens. Each watches only its own type of Secret.
-import { readFile } from "node:fs/promises";
 import type { Secret, ServiceAccount } from "@triarch/apimachinery";
 import { bootstrapSecretType, bootstrapTokenExpiryMs, signSecretToken } from "@triarch/auth";
 import { ApiError, resourceRefs } from "@triarch/client";
@@ -52,7 +51,7 @@ async function accountOf({ client }: ControllerContext, secret: Secret): Promise
 }
 
 async function populate(
-  { client, options }: ControllerContext,
+  { platform, client, options }: ControllerContext,
   secret: Secret,
   account: ServiceAccount,
   keyFile: string,
@@ -63,7 +62,11 @@ async function populate(
   const data = { ...secret.data };
   data["namespace"] ||= encode(namespace);
   data["token"] ||= encode(
-    await signSecretToken(await readFile(keyFile, "utf8"), { namespace, secretName, serviceAccount: { name, uid } }),
+    await signSecretToken(await platform.files.readFile(keyFile, "utf8"), {
+      namespace,
+      secretName,
+      serviceAccount: { name, uid },
+    }),
   );
   if (options.rootCa !== undefined) data["ca.crt"] = encode(options.rootCa);
   if (Object.entries(data).every(([key, value]) => secret.data?.[key] === value)) return;
@@ -83,7 +86,10 @@ function secretController(
   reconcile: (secret: Secret) => Promise<number | void>,
 ): Controller & { enqueueNamespace(namespace: string): void; readonly enqueueAll: () => void } {
   const { client, clock, rng, logger } = context;
-  const secrets = createInformer<Secret>({ client, clock, rng, logger, ref: resourceRefs.secrets, select });
+  const secrets = createInformer<Secret>(
+    { client, clock, rng, logger, ref: resourceRefs.secrets, select },
+    { platform: context.platform },
+  );
   const controller = queueController(context, name, {
     concurrency: 2,
     reconcile: async (key) => {

@@ -3,6 +3,7 @@ import { setMaxListeners } from "node:events";
 import { labelSelectorMatcher, type LabelSelector, type Pod } from "@triarch/apimachinery";
 import type { KubeObject, ResourceRef } from "@triarch/client";
 import { createInformer, type IndexFunction, type InformerOptions, type SharedInformer } from "@triarch/informer";
+import type { Platform } from "@triarch/platform";
 import { controllerOf } from "@triarch/reconcile";
 
 /** Name of the index by the uid of an object's controller. */
@@ -16,12 +17,14 @@ type Select = NonNullable<InformerOptions<KubeObject>["select"]>;
 
 /** Cached objects have no `managedFields`; an update that omits the field leaves it unchanged. */
 export class SharedInformers {
+  readonly #platform: Platform;
   readonly #dependencies: Dependencies;
   readonly #informers = new Map<string, SharedInformer<KubeObject>>();
   readonly #syncs = new Map<string, Promise<void>>();
   #requested = new Set<string>();
 
-  constructor(dependencies: Dependencies) {
+  constructor(platform: Platform, dependencies: Dependencies) {
+    this.#platform = platform;
     this.#dependencies = dependencies;
   }
 
@@ -115,7 +118,7 @@ export class SharedInformers {
     };
     if (ref.resource === "pods") indexers[nodeIndex] = (pod: Pod) => indexValue(pod.spec?.nodeName);
     const transform = select.metadataOnly === true ? identityAndOwners : withoutManagedFields;
-    return createInformer({ ...this.#dependencies, ref, indexers, select, transform });
+    return createInformer({ ...this.#dependencies, ref, indexers, select, transform }, { platform: this.#platform });
   }
 }
 

@@ -2,6 +2,7 @@
 import { seededRng, systemClock, systemTimers } from "@triarch/base";
 import { adminToken, standaloneMaster, startApiServer } from "@triarch/apiserver";
 import { createKubeClient, resourceRefs, type KubeClient } from "@triarch/client";
+import { systemPlatform } from "@triarch/platform";
 import { nameOf } from "@triarch/reconcile";
 import { createLogger, Registry } from "@triarch/telemetry";
 import { createManager } from "../../src/manager.ts";
@@ -84,7 +85,8 @@ export async function startCluster(options: TestClusterOptions): Promise<TestClu
   const managerClient = clientOf(managerToken);
   const lead = (): (() => Promise<void>) => {
     const term = new AbortController();
-    const running = createManager({
+    const running = createManager(systemPlatform, {
+      platform: systemPlatform,
       client: wrapClient(observed(managerClient)),
       withToken: (tokens) => wrapClient(observed(managerClient.withToken(tokens))),
       clock,
@@ -106,7 +108,7 @@ export async function startCluster(options: TestClusterOptions): Promise<TestClu
       return running;
     };
   };
-  const informers = new SharedInformers({ client, clock, rng, logger });
+  const informers = new SharedInformers(systemPlatform, { client, clock, rng, logger });
   const stop = new AbortController();
   prepare(informers);
   const [silentNodes, unreadyNodes] = [new Set<string>(), new Set<string>()];

@@ -1,8 +1,8 @@
 // Assigns the devices of plugins to containers. Assignments are on disk, so a container keeps its devices when it, the
 // plugin or the kubelet restarts, and no device is ever given to two pods.
-import { readFile, rename, writeFile } from "node:fs/promises";
 import { amounts, type Pod } from "@triarch/apimachinery";
 import { serialQueue } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import { ConfigError } from "../containers/config-source.ts";
 import { uidOf, type PodContainer } from "../model/pod-containers.ts";
 import { pluginApi, type DeviceGrant } from "./plugin-api.ts";
@@ -28,13 +28,15 @@ interface State {
 export type DeviceCounts = ReadonlyMap<string, { readonly total: number; readonly healthy: number }>;
 
 export class DeviceManager {
+  readonly #platform: Platform;
   readonly #file: string;
   readonly #registry: PluginRegistry;
   #state: State = { resources: [], assignments: [] };
   /** Changes of the state run one after the other. */
   readonly #inTurn = serialQueue();
 
-  constructor({ file, ...options }: PluginRegistryOptions & { readonly file: string }) {
+  constructor(platform: Platform, { file, ...options }: PluginRegistryOptions & { readonly file: string }) {
+    this.#platform = platform;
     this.#file = file;
     const changed = (resource: string): void => {
       if (!this.#state.resources.includes(resource)) {
@@ -45,11 +47,11 @@ export class DeviceManager {
       }
       options.changed(resource);
     };
-    this.#registry = new PluginRegistry({ ...options, changed });
+    this.#registry = new PluginRegistry(platform, { ...options, changed });
   }
 
   async start(): Promise<void> {
-    const stored = await readFile(this.#file, "utf8").catch(() => undefined);
+    const stored = await this.#platform.files.readFile(this.#file, "utf8").catch(() => undefined);
     if (stored !== undefined) this.#state = JSON.parse(stored) as State;
     await this.#registry.start();
   }
@@ -127,8 +129,11 @@ export class DeviceManager {
   }
 
   async #save(): Promise<void> {
-    await writeFile(`${this.#file}.new`, JSON.stringify(this.#state), { flush: true, mode: 0o600 });
-    await rename(`${this.#file}.new`, this.#file);
+    await this.#platform.files.writeFile(`${this.#file}.new`, JSON.stringify(this.#state), {
+      flush: true,
+      mode: 0o600,
+    });
+    await this.#platform.files.rename(`${this.#file}.new`, this.#file);
   }
 }
 

@@ -1,5 +1,4 @@
 // Accepts the registrations of device plugins, and follows the devices that each one lists.
-import { mkdir, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { isFileName } from "@triarch/base";
 import {
@@ -11,6 +10,7 @@ import {
   type GrpcServer,
   type Value,
 } from "@triarch/local-grpc";
+import type { Platform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
 import { pluginApi, pluginApiVersion, registrationSocket } from "./plugin-api.ts";
 
@@ -34,6 +34,7 @@ const extendedResourceName =
   /^(?!requests\.)(?!(.*\.)?kubernetes\.io\/)[a-z\d][a-z\d.-]{0,252}\/[a-z\d]([\w.-]{0,61}[a-z\d])?$/i;
 
 export class PluginRegistry {
+  readonly #platform: Platform;
   /** The connected plugins, by resource name. */
   readonly plugins = new Map<string, Plugin>();
   readonly #options: PluginRegistryOptions;
@@ -41,16 +42,17 @@ export class PluginRegistry {
   readonly #clients = new Map<string, GrpcClient>();
   #server: GrpcServer | undefined;
 
-  constructor(options: PluginRegistryOptions) {
+  constructor(platform: Platform, options: PluginRegistryOptions) {
+    this.#platform = platform;
     this.#options = options;
   }
 
   /** Plugins register again when their sockets vanish or the kubelet's is created. */
   async start(): Promise<void> {
     const { directory } = this.#options;
-    await mkdir(directory, { recursive: true, mode: 0o750 });
-    for (const entry of await readdir(directory, { withFileTypes: true })) {
-      if (entry.isSocket()) await rm(join(directory, entry.name), { force: true });
+    await this.#platform.files.mkdir(directory, { recursive: true, mode: 0o750 });
+    for (const entry of await this.#platform.files.readdir(directory, { withFileTypes: true })) {
+      if (entry.isSocket()) await this.#platform.files.rm(join(directory, entry.name), { force: true });
     }
     const register = handle(pluginApi.register, (request) => this.#register(request));
     this.#server = await serveGrpc(join(directory, registrationSocket), [register]);

@@ -1,10 +1,9 @@
 // Provides one pod's images according to their pull policy, with a back-off for each image.
-import { readFile } from "node:fs/promises";
-import { homedir } from "node:os";
 import { join } from "node:path";
 import type { Pod } from "@triarch/apimachinery";
 import { type Clock, messageOf } from "@triarch/base";
 import type { ImageInfo, NodeRuntime, RegistryCredentials } from "@triarch/cri";
+import type { Platform } from "@triarch/platform";
 import type { ConfigSource } from "../containers/config-source.ts";
 import { RestartBackoff } from "../model/restart-backoff.ts";
 import type { EventSink } from "../model/outcomes.ts";
@@ -38,12 +37,14 @@ interface PullContext {
 }
 
 export class ImagePuller {
+  readonly #platform: Platform;
   readonly #context: PullContext;
   readonly #backoff: RestartBackoff;
   /** The last error of each image that is in back-off. */
   readonly #errors = new Map<string, string>();
 
-  constructor(context: PullContext) {
+  constructor(platform: Platform, context: PullContext) {
+    this.#platform = platform;
     this.#context = context;
     this.#backoff = new RestartBackoff(context.clock, 0);
   }
@@ -121,8 +122,11 @@ export class ImagePuller {
         return file;
       });
     }
-    const nodeFile = join(process.env["DOCKER_CONFIG"] ?? join(homedir(), ".docker"), "config.json");
-    await add(nodeFile, () => readFile(nodeFile).catch(() => undefined));
+    const nodeFile = join(
+      this.#platform.process.env["DOCKER_CONFIG"] ?? join(this.#platform.os.homedir(), ".docker"),
+      "config.json",
+    );
+    await add(nodeFile, () => this.#platform.files.readFile(nodeFile).catch(() => undefined));
     return found;
   }
 }

@@ -2,6 +2,7 @@
 import { serialQueue } from "@triarch/base";
 import type { NodeRuntime } from "@triarch/cri";
 import { readOptionalFile, writePrivateFile } from "@triarch/pki";
+import type { Platform } from "@triarch/platform";
 
 interface Entry {
   readonly image: string;
@@ -12,20 +13,24 @@ interface Entry {
 const entriesMax = 4_096;
 
 export class PulledImages {
+  readonly #platform: Platform;
   readonly #runtime: NodeRuntime;
   readonly #file: string;
   /** Image ids by reference, least recently used first. */
   readonly #ids = new Map<string, string>();
   readonly #serially = serialQueue();
 
-  constructor(runtime: NodeRuntime, file: string) {
+  constructor(platform: Platform, runtime: NodeRuntime, file: string) {
+    this.#platform = platform;
     this.#runtime = runtime;
     this.#file = file;
   }
 
   /** @throws Error if the file is damaged; no image counts as ours then */
   async load(): Promise<void> {
-    const { images = [] } = JSON.parse((await readOptionalFile(this.#file)) ?? "{}") as { images?: Entry[] };
+    const { images = [] } = JSON.parse((await readOptionalFile(this.#file, { platform: this.#platform })) ?? "{}") as {
+      images?: Entry[];
+    };
     for (const { image, id } of images) this.#ids.set(image, id);
   }
 
@@ -62,7 +67,9 @@ export class PulledImages {
   #save(): Promise<unknown> {
     const write = (): Promise<void> => {
       const images = [...this.#ids].map(([image, id]): Entry => ({ image, id }));
-      return writePrivateFile(this.#file, JSON.stringify({ formatVersion: 1, images }));
+      return writePrivateFile(this.#file, JSON.stringify({ formatVersion: 1, images }), undefined, {
+        platform: this.#platform,
+      });
     };
     return this.#serially(write);
   }

@@ -5,6 +5,7 @@ import { type Clock, messageOf, type Timers } from "@triarch/base";
 import { ApiError, resourceRefs, type KubeClient } from "@triarch/client";
 import type { Lister } from "@triarch/informer";
 import type { ContainerRuntime } from "@triarch/cri";
+import type { Platform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
 import { SerialTask } from "../model/serial-task.ts";
 import type { Pressure } from "../resources/eviction-manager.ts";
@@ -55,6 +56,7 @@ export interface NodeAgentOptions extends Registration {
 }
 
 export class NodeAgent {
+  readonly #platform: Platform;
   readonly #options: NodeAgentOptions;
   readonly #statusUpdates: SerialTask;
   #pressure: Pressure = { memory: false, disk: false };
@@ -68,7 +70,8 @@ export class NodeAgent {
   /** The callers of `report` that wait for the next update to begin. */
   #nextReport: PromiseWithResolvers<Node> | undefined;
 
-  constructor(options: NodeAgentOptions) {
+  constructor(platform: Platform, options: NodeAgentOptions) {
+    this.#platform = platform;
     this.#options = options;
     this.#statusUpdates = new SerialTask(options.timers, () => this.#heartbeat());
   }
@@ -118,7 +121,7 @@ export class NodeAgent {
 
   async run(signal: AbortSignal): Promise<void> {
     this.changed();
-    await keepNodeLease(this.#options, signal);
+    await keepNodeLease(this.#platform, this.#options, signal);
     void this.#statusUpdates.close();
   }
 

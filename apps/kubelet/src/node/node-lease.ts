@@ -1,8 +1,8 @@
 // The node's Lease: its small, frequent heartbeat.
-import { setTimeout as delay } from "node:timers/promises";
 import { type Lease, microTimeText, type Node } from "@triarch/apimachinery";
 import { backoffDelayMs, type Clock } from "@triarch/base";
 import { ApiError, resourceRefs, type KubeClient } from "@triarch/client";
+import type { Platform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
 
 const namespace = "kube-node-lease";
@@ -22,9 +22,10 @@ export interface NodeLeaseOptions {
 
 /** Renews the Lease until the signal aborts. Waits count from an attempt's start, so a slow one does not delay the next. */
 export async function keepNodeLease(
+  platform: Platform,
   options: NodeLeaseOptions,
   signal: AbortSignal,
-  sleep = (ms: number): Promise<void> => delay(ms, undefined, { signal }).catch(() => undefined),
+  sleep = (ms: number): Promise<void> => platform.timers.sleep(ms, { signal }).catch(() => undefined),
 ): Promise<void> {
   const { clock, logger, leasePeriodMs } = options;
   let lease: Lease | undefined;
@@ -32,7 +33,7 @@ export async function keepNodeLease(
   while (!signal.aborted) {
     const startedMs = clock.monotonicMs();
     try {
-      lease = await renew(options, lease);
+      lease = await renew(platform, options, lease);
       failures = 0;
     } catch (error) {
       // It may have been changed or deleted, so the next attempt reads it again.
@@ -46,9 +47,9 @@ export async function keepNodeLease(
   }
 }
 
-async function renew(options: NodeLeaseOptions, known: Lease | undefined): Promise<Lease> {
+async function renew(platform: Platform, options: NodeLeaseOptions, known: Lease | undefined): Promise<Lease> {
   const { client, clock, nodeName: name, leaseDurationSeconds } = options;
-  const bounded = { signal: AbortSignal.timeout(attemptTimeoutMs) };
+  const bounded = { signal: platform.timers.timeout(attemptTimeoutMs) };
   const spec = { holderIdentity: name, leaseDurationSeconds, renewTime: microTimeText(clock.nowMs()) };
   const present = known ?? (await client.get<Lease>(resourceRefs.leases, { namespace, name }, bounded).catch(ifAbsent));
   if (present !== undefined) return client.update<Lease>(resourceRefs.leases, { ...present, spec }, bounded);

@@ -1,6 +1,5 @@
 // Builds the Node object's status. Pure, except for reading the machine's facts once.
-import { readFile, statfs } from "node:fs/promises";
-import { arch, cpus, release, totalmem } from "node:os";
+import { arch, release } from "node:os";
 import {
   canonicalQuantity,
   kubernetesVersion,
@@ -10,6 +9,7 @@ import {
   type Taint,
   timeText,
 } from "@triarch/apimachinery";
+import type { Platform } from "@triarch/platform";
 import type { DeviceCounts } from "../devices/device-manager.ts";
 import type { Pressure } from "../resources/eviction-manager.ts";
 
@@ -25,17 +25,17 @@ export interface MachineFacts {
   readonly bootId: string;
 }
 
-export async function machineFacts(dataDir: string): Promise<MachineFacts> {
+export async function machineFacts(platform: Platform, dataDir: string): Promise<MachineFacts> {
   const text = (path: string): Promise<string> =>
-    readFile(path, "utf8").then(
+    platform.files.readFile(path, "utf8").then(
       (all) => all.trim(),
       () => "",
     );
-  const disk = await statfs(dataDir);
+  const disk = await platform.files.statfs(dataDir);
   const osRelease = await text("/etc/os-release");
   return {
-    cpuMillis: cpus().length * 1000,
-    memoryBytes: totalmem(),
+    cpuMillis: platform.os.cpus().length * 1000,
+    memoryBytes: platform.os.totalmem(),
     storageBytes: disk.blocks * disk.bsize,
     architecture: arch() === "x64" ? "amd64" : arch(),
     kernelVersion: release(),

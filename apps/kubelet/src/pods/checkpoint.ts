@@ -1,8 +1,8 @@
 // The state that a restarted kubelet needs to manage a pod while the API is unreachable. It holds Secret values, so it
 // is stored on the tmpfs, and like the pod's sandbox it does not survive a reboot.
-import { mkdir, readFile, rename, writeFile } from "node:fs/promises";
 import type { Pod } from "@triarch/apimachinery";
 import { isFileName } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import type { NodeDirectories } from "../volumes/node-directories.ts";
 import type { VolumePath } from "../volumes/volume-plugin.ts";
 import { uidOf } from "../model/pod-containers.ts";
@@ -19,7 +19,10 @@ const formatVersion = 1;
 const fileName = "checkpoint.json";
 
 /** @returns a function that saves a pod's checkpoint if it has changed. Calls must not overlap. */
-export function checkpointWriter(directories: NodeDirectories): (checkpoint: Checkpoint) => Promise<void> {
+export function checkpointWriter(
+  platform: Platform,
+  directories: NodeDirectories,
+): (checkpoint: Checkpoint) => Promise<void> {
   let saved = "";
   return async (checkpoint) => {
     // Such a pod cannot start, and its status must still be reported.
@@ -28,17 +31,20 @@ export function checkpointWriter(directories: NodeDirectories): (checkpoint: Che
     const text = JSON.stringify({ formatVersion, ...checkpoint, pod: { ...checkpoint.pod, metadata } });
     if (text === saved) return;
     const file = directories.memory(uidOf(checkpoint.pod), fileName);
-    await mkdir(directories.memory(uidOf(checkpoint.pod)), { recursive: true });
-    await writeFile(`${file}.new`, text, { mode: 0o600 });
-    await rename(`${file}.new`, file);
+    await platform.files.mkdir(directories.memory(uidOf(checkpoint.pod)), { recursive: true });
+    await platform.files.writeFile(`${file}.new`, text, { mode: 0o600 });
+    await platform.files.rename(`${file}.new`, file);
     saved = text;
   };
 }
 
 /** A pod without a usable checkpoint waits for the API. */
-export async function readCheckpoints(directories: NodeDirectories): Promise<readonly Checkpoint[]> {
+export async function readCheckpoints(
+  platform: Platform,
+  directories: NodeDirectories,
+): Promise<readonly Checkpoint[]> {
   const read = async (uid: string): Promise<Checkpoint[]> => {
-    const text = await readFile(directories.memory(uid, fileName), "utf8");
+    const text = await platform.files.readFile(directories.memory(uid, fileName), "utf8");
     const stored = JSON.parse(text) as Checkpoint & { readonly formatVersion: number };
     return stored.formatVersion === formatVersion ? [stored] : [];
   };

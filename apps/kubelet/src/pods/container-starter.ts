@@ -1,9 +1,9 @@
 // Takes one container from its spec to a running process: image, environment, mounts, create, start, postStart.
-import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { dirname } from "node:path";
 import type { Container, Pod } from "@triarch/apimachinery";
 import { confinedPath, decodeText, messageOf, PathError } from "@triarch/base";
 import type { ContainerSecurity, ImageInfo, Mount, Sandbox } from "@triarch/cri";
+import type { Platform } from "@triarch/platform";
 import { rejectUnsupported } from "../admission/unsupported-fields.ts";
 import { ConfigError } from "../containers/config-source.ts";
 import { containerConfig } from "../containers/container-config.ts";
@@ -77,7 +77,7 @@ async function create(context: PodContext, request: StartRequest, image: ImageIn
 }
 
 async function mountsOf(
-  { directories, dns, runtime, volumes: manager }: PodContext,
+  { platform, directories, dns, runtime, volumes: manager }: PodContext,
   { pod, container, attempt, resources }: StartRequest,
   env: ReadonlyMap<string, string>,
   podIps: readonly string[],
@@ -86,7 +86,7 @@ async function mountsOf(
   if (directories === undefined || manager === undefined || volumes === undefined) return [];
   const { remoteFiles } = manager;
   const { recursiveReadOnly } = await runtime.features();
-  return containerMounts({
+  return containerMounts(platform, {
     directories,
     dns,
     pod,
@@ -121,17 +121,17 @@ async function securityOf(
   const { type, localhostProfile = "" } = seccompProfileOf(pod, container) ?? {};
   const input = { imageUser: image.user, strictGroups: features.strictGroups };
   if (type !== "Localhost") return containerSecurity(pod, container, input);
-  const seccompJson = await readProfile(confinedPath(directories.seccomp, localhostProfile));
+  const seccompJson = await readProfile(context.platform, confinedPath(directories.seccomp, localhostProfile));
   // A CRI runtime reads a file, and only plain UTF-8, so it gets a copy of what was validated.
   const seccompFile = directories.disk(uidOf(pod), "etc", container.name, "seccomp.json");
-  await mkdir(dirname(seccompFile), { recursive: true });
-  await writeFile(seccompFile, seccompJson);
+  await context.platform.files.mkdir(dirname(seccompFile), { recursive: true });
+  await context.platform.files.writeFile(seccompFile, seccompJson);
   return containerSecurity(pod, container, { ...input, seccompJson, seccompFile });
 }
 
-async function readProfile(file: string): Promise<string> {
+async function readProfile(platform: Platform, file: string): Promise<string> {
   try {
-    return JSON.stringify(JSON.parse(decodeText(await readFile(file))));
+    return JSON.stringify(JSON.parse(decodeText(await platform.files.readFile(file))));
   } catch (cause) {
     throw new ConfigError(`cannot load seccomp profile ${file}: ${messageOf(cause)}`, { cause });
   }
@@ -155,7 +155,7 @@ async function postStart(
   const hook = container.lifecycle?.postStart;
   if (hook === undefined) return undefined;
   const [podIp = ""] = podIpsOf(pod, sandbox, node.hostIp);
-  const result = await runHook(hook, { container, containerId, podIp, runtime }, signal);
+  const result = await runHook(context.platform, hook, { container, containerId, podIp, runtime }, signal);
   signal.throwIfAborted();
   if (result.ok) return undefined;
   eventsOf(context, pod, container.name)("Warning", "FailedPostStartHook", `PostStartHook failed: ${result.failure}`);

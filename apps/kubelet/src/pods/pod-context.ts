@@ -5,6 +5,7 @@ import type { EventRecorder, KubeClient } from "@triarch/client";
 import type { NodeRuntime } from "@triarch/cri";
 import type { Lister } from "@triarch/informer";
 import type { PodCgroups } from "@triarch/machine";
+import type { Platform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
 import type { PodAdmission } from "../admission/pod-admission.ts";
 import type { ConfigSource } from "../containers/config-source.ts";
@@ -21,6 +22,7 @@ import { podReference } from "../model/pod-containers.ts";
 import type { StatusReporter } from "./status-reporter.ts";
 
 export interface PodContext {
+  readonly platform: Platform;
   readonly runtime: NodeRuntime;
   /** Absent with the hollow runtime, which needs no files. */
   readonly directories: NodeDirectories | undefined;

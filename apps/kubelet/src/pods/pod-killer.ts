@@ -62,6 +62,7 @@ async function preStop(context: PodContext, request: StopRequest, { id, name }: 
   if (container === undefined || hook === undefined || timeoutMs <= 0 || hooked.has(id)) return;
   hooked.add(id);
   const result = await runHook(
+    context.platform,
     hook,
     { container, containerId: id, podIp, runtime: context.runtime },
     signal,

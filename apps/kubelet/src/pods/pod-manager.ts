@@ -1,6 +1,5 @@
 // All pods of the node. Each change in the API, a manifest or the runtime goes to its pod's worker. A periodic relist finds
 // missed changes, and removes containers and files that belong to no pod.
-import { setTimeout as delay } from "node:timers/promises";
 import type { Pod } from "@triarch/apimachinery";
 import { readCheckpoints, type Checkpoint } from "./checkpoint.ts";
 import { isStatic, uidOf, type PodFailure } from "../model/pod-containers.ts";
@@ -34,7 +33,9 @@ export class PodManager {
   async start(signal: AbortSignal): Promise<void> {
     const { runtime, directories } = this.#context;
     runtime.subscribe((uid) => this.#workers.get(uid)?.runtimeChanged(), signal);
-    for (const checkpoint of directories === undefined ? [] : await readCheckpoints(directories)) {
+    for (const checkpoint of directories === undefined
+      ? []
+      : await readCheckpoints(this.#context.platform, directories)) {
       this.#add(checkpoint.pod, checkpoint);
     }
     this.relist();
@@ -44,7 +45,7 @@ export class PodManager {
   async close(): Promise<void> {
     this.#closed = true;
     const closed = Promise.all([this.#relists, ...this.#workers.values()].map((part) => part.close()));
-    await Promise.race([closed, delay(closeMs, undefined, { ref: false })]);
+    await Promise.race([closed, this.#context.platform.timers.sleep(closeMs, { ref: false })]);
   }
 
   update(pod: Pod): void {

@@ -1,7 +1,7 @@
 // What one pod's containers are made from: its images, its volumes and their environments.
-import { setTimeout as delay } from "node:timers/promises";
 import type { Container, Pod } from "@triarch/apimachinery";
 import { messageOf } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import { ConfigError } from "../containers/config-source.ts";
 import { readEnvFile } from "../volumes/env-file.ts";
 import { environment } from "../containers/environment.ts";
@@ -27,7 +27,7 @@ export class PodResources {
   constructor(context: PodContext, checkpoint: Checkpoint | undefined) {
     this.#context = context;
     this.#environments = new Map(Object.entries(checkpoint?.environments ?? {}));
-    this.images = new ImagePuller(context);
+    this.images = new ImagePuller(context.platform, context);
     this.volumes = context.volumes?.forPod(async (pod, volume, directory, signal) => {
       const { reference: image = "", pullPolicy: policy } = volume.image ?? {};
       await this.images.ensure({ pod, image, policy, event: eventsOf(context, pod), signal });
@@ -50,10 +50,12 @@ export class PodResources {
     if (previous !== undefined && !isSynced()) return new Map(previous);
     const envFile = async (volumeName: string, path: string) => {
       const volume = this.volumes?.paths.get(volumeName);
-      return volume && readEnvFile(volume.path, path);
+      return volume && readEnvFile(this.#context.platform, volume.path, path);
     };
     const current = environment({ pod, container, podIps, node, source, services: services.list(), envFile });
-    const values = await (previous === undefined ? current : unlessUnreachable(current, new Map(previous)));
+    const values = await (previous === undefined
+      ? current
+      : unlessUnreachable(this.#context.platform, current, new Map(previous)));
     this.#environments.set(container.name, [...values]);
     return values;
   }
@@ -70,17 +72,17 @@ export class PodResources {
     } catch (error) {
       // An orphan may have no name.
       if (pod.metadata?.name !== undefined) eventsOf(this.#context, pod)("Warning", "FailedUnmount", messageOf(error));
-      await delay(this.#releaseDelayMs, undefined, { signal });
+      await this.#context.platform.timers.sleep(this.#releaseDelayMs, { signal });
       this.#releaseDelayMs = Math.min(releaseDelayMaxMs, 2 * this.#releaseDelayMs + 100);
       throw error;
     }
   }
 }
 
-function unlessUnreachable<T>(read: Promise<T>, fallback: T): Promise<T> {
+function unlessUnreachable<T>(platform: Platform, read: Promise<T>, fallback: T): Promise<T> {
   const settled = read.catch((error: unknown) => {
     if (error instanceof ConfigError) throw error;
     return fallback;
   });
-  return Promise.race([settled, delay(apiPatienceMs, fallback, { ref: false })]);
+  return Promise.race([settled, platform.timers.sleep(apiPatienceMs, { ref: false }).then(() => fallback)]);
 }

@@ -112,7 +112,10 @@ export class PodRunner {
     if (state.kind === "running" && awaitsHook) return { ...record, state: { kind: "created" } };
     if (state.kind !== "exited" || container === undefined) return record;
     if (directories !== undefined && !this.#messages.has(id)) {
-      this.#messages.set(id, await terminationMessage({ directories, runtime }, container, record));
+      this.#messages.set(
+        id,
+        await terminationMessage(this.#context.platform, { directories, runtime }, container, record),
+      );
     }
     const message = [state.message, this.#messages.get(id)].filter((part) => part).join(": ");
     return { ...record, state: message === "" ? state : { ...state, message }, replacing: this.#replacing.has(id) };
@@ -139,7 +142,9 @@ export class PodRunner {
         ...sandboxConfig(pod, { attempt, nodeName: node.nodeName, domain: dns.domain, runtimeHandler }),
         cgroupParent: await this.#cgroup.apply(pod),
         userNamespace:
-          pod.spec?.hostUsers === false ? directories && assignIdRange(directories, uidOf(pod)) : undefined,
+          pod.spec?.hostUsers === false
+            ? directories && assignIdRange(this.#context.platform, directories, uidOf(pod))
+            : undefined,
       });
       this.waits.stepSucceeded(sandboxName);
     } catch (error) {

@@ -73,10 +73,10 @@ export class PodWorker {
     this.#metrics = context.metrics?.forPod();
     this.#resources = new PodResources(context, options.checkpoint);
     this.#runner = new PodRunner(context, this.#resources);
-    this.#saveCheckpoint = directories && checkpointWriter(directories);
+    this.#saveCheckpoint = directories && checkpointWriter(context.platform, directories);
     this.#syncs = new SerialTask(timers, () => this.#sync().catch((error: unknown) => this.#failed(error)));
     this.#refresher = new VolumeRefresher(context, this.#resources.volumes, () => this.#retryNow());
-    this.#probes = new ProbeManager({
+    this.#probes = new ProbeManager(context.platform, {
       clock,
       timers,
       changed: () => this.#syncs.request(),

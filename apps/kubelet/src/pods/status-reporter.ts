@@ -4,6 +4,7 @@
 import { deepEqual, type JsonObject, type Pod, type PodStatus } from "@triarch/apimachinery";
 import { ApiError, resourceRefs, type KubeClient } from "@triarch/client";
 import { createWorkQueue, type WorkQueue } from "@triarch/informer";
+import type { Platform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
 import { isStatic, isTerminal, uidOf } from "../model/pod-containers.ts";
 import { resizeConditions } from "./pod-status.ts";
@@ -26,13 +27,14 @@ export interface StatusReporterOptions {
 
 export class StatusReporter {
   readonly #options: StatusReporterOptions;
-  readonly #queue: WorkQueue = createWorkQueue();
+  readonly #queue: WorkQueue;
   /** By uid; bounded by the pods of the node. */
   readonly #reports = new Map<string, Report>();
   /** The responses to our own patches, which are newer than the informer for a moment. */
   readonly #responses = new Map<string, Pod>();
 
-  constructor(options: StatusReporterOptions) {
+  constructor(platform: Platform, options: StatusReporterOptions) {
+    this.#queue = createWorkQueue(undefined, { platform });
     this.#options = options;
   }
 

@@ -1,15 +1,21 @@
 // One call of grpc.health.v1.Health/Check. Both messages have a single field, so they are encoded here.
 import { once } from "node:events";
-import { connect, type IncomingHttpHeaders } from "node:http2";
+import type { IncomingHttpHeaders } from "node:http2";
 import { encodeFrame, FrameDecoder, grpcCodes, statusOf, type FrameFailure } from "@triarch/grpc-framing";
+import type { Platform } from "@triarch/platform";
 
 const statusNames = ["UNKNOWN", "SERVING", "NOT_SERVING", "SERVICE_UNKNOWN"];
 /** The default of Go's gRPC client, which Kubernetes' kubelet uses. */
 const messageBytesMax = 4 * 1024 * 1024;
 
 /** @throws Error unless the service reports SERVING */
-export async function grpcCheck(authority: string, service: string, signal: AbortSignal): Promise<void> {
-  const session = connect(`http://${authority}`);
+export async function grpcCheck(
+  platform: Platform,
+  authority: string,
+  service: string,
+  signal: AbortSignal,
+): Promise<void> {
+  const session = platform.network.connectHttp2(`http://${authority}`, {});
   // The request fails with the same error.
   session.on("error", () => undefined);
   try {

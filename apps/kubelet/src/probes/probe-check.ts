@@ -1,12 +1,10 @@
 // One run of a probe or of a lifecycle hook.
 import { once } from "node:events";
-import { request as httpRequest, type IncomingMessage } from "node:http";
-import { request as httpsRequest } from "node:https";
-import { connect } from "node:net";
-import { setTimeout as delay } from "node:timers/promises";
+import type { IncomingMessage } from "node:http";
 import type { Container, HTTPGetAction, LifecycleHandler, Probe } from "@triarch/apimachinery";
 import { messageOf } from "@triarch/base";
 import { CommandTimeoutError, type ContainerRuntime } from "@triarch/cri";
+import type { Platform } from "@triarch/platform";
 import { ConfigError } from "../containers/config-source.ts";
 import { expandAll } from "../containers/expansion.ts";
 import { grpcCheck } from "./grpc-check.ts";
@@ -27,7 +25,12 @@ const outputLengthMax = 1024;
 const redirectsMax = 10;
 const timerMaxMs = 2 ** 31 - 1;
 
-export async function runProbe(probe: Probe, target: ProbeTarget, signal: AbortSignal): Promise<CheckResult> {
+export async function runProbe(
+  platform: Platform,
+  probe: Probe,
+  target: ProbeTarget,
+  signal: AbortSignal,
+): Promise<CheckResult> {
   const timeoutMs = (probe.timeoutSeconds || 1) * 1000;
   // Simulated containers have no network. A request would reach whatever has that address on the real one.
   if (target.runtime.simulated === true) return { ok: true };
@@ -42,17 +45,21 @@ export async function runProbe(probe: Probe, target: ProbeTarget, signal: AbortS
       return { ok: false, failure: error.message };
     }
   }
-  return attempt(timeoutMs, signal, async (limited) => {
+  return attempt(platform, timeoutMs, signal, async (limited) => {
     if (httpGet !== undefined) {
-      const { statusCode, redirectBody } = await get(httpGet, target, limited);
+      const { statusCode, redirectBody } = await get(platform, httpGet, target, limited);
       if (statusCode < 200 || statusCode >= 400) throw new Error(`HTTP probe failed with statuscode: ${statusCode}`);
       if (statusCode >= 300) return `Probe terminated redirects, Response body: ${redirectBody}`;
     } else if (tcpSocket !== undefined) {
       const host = tcpSocket.host || target.podIp;
-      const socket = connect({ host, port: portNumber(tcpSocket.port, target.container), signal: limited });
+      const socket = platform.network.connect({
+        host,
+        port: portNumber(tcpSocket.port, target.container),
+        signal: limited,
+      });
       await once(socket, "connect").finally(() => socket.destroy());
     } else if (grpc !== undefined) {
-      await grpcCheck(authorityOf(target.podIp, grpc.port), grpc.service ?? "", limited);
+      await grpcCheck(platform, authorityOf(target.podIp, grpc.port), grpc.service ?? "", limited);
     } else throw new Error("the probe has no handler");
     return undefined;
   });
@@ -60,6 +67,7 @@ export async function runProbe(probe: Probe, target: ProbeTarget, signal: AbortS
 
 /** As in Kubernetes, any HTTP response counts as success. */
 export async function runHook(
+  platform: Platform,
   { exec, httpGet, sleep }: LifecycleHandler,
   target: ProbeTarget,
   signal: AbortSignal,
@@ -67,9 +75,10 @@ export async function runHook(
 ): Promise<CheckResult> {
   if (target.runtime.simulated === true && sleep === undefined) return { ok: true };
   if (exec !== undefined) return runCommand(exec.command ?? [], target, timeoutMs, signal);
-  return attempt(timeoutMs, signal, async (limited) => {
-    if (sleep !== undefined) await delay(Math.min(sleep.seconds * 1000, timerMaxMs), undefined, { signal: limited });
-    else if (httpGet !== undefined) await get(httpGet, target, limited);
+  return attempt(platform, timeoutMs, signal, async (limited) => {
+    if (sleep !== undefined)
+      await platform.timers.sleep(Math.min(sleep.seconds * 1000, timerMaxMs), { signal: limited });
+    else if (httpGet !== undefined) await get(platform, httpGet, target, limited);
     else throw new Error("a hook needs exec, httpGet or sleep");
     return undefined;
   });
@@ -92,13 +101,14 @@ async function runCommand(
 
 /** @param check resolves with a warning or nothing, and rejects for a failure */
 async function attempt(
+  platform: Platform,
   timeoutMs: number,
   signal: AbortSignal,
   check: (signal: AbortSignal) => Promise<string | undefined>,
 ): Promise<CheckResult> {
   const limit = new AbortController();
   const abort = (): void => limit.abort();
-  const timer = setTimeout(abort, Math.min(timeoutMs, timerMaxMs));
+  const timer = platform.timers.after(Math.min(timeoutMs, timerMaxMs), abort);
   signal.addEventListener("abort", abort);
   try {
     signal.throwIfAborted();
@@ -107,13 +117,14 @@ async function attempt(
   } catch (error) {
     return { ok: false, failure: limit.signal.aborted ? `timed out after ${timeoutMs / 1000} s` : messageOf(error) };
   } finally {
-    clearTimeout(timer);
+    timer.cancel();
     signal.removeEventListener("abort", abort);
   }
 }
 
 /** Follows redirects to the same host. @returns the last response */
 async function get(
+  platform: Platform,
   action: HTTPGetAction,
   target: ProbeTarget,
   signal: AbortSignal,
@@ -128,13 +139,13 @@ async function get(
   }
   for (let redirects = 0; redirects <= redirectsMax; redirects += 1) {
     const options = { headers, agent: false, signal, rejectUnauthorized: false };
-    const request = (url.protocol === "https:" ? httpsRequest : httpRequest)(url, options);
+    const request = platform.network.request(url, options);
     request.on("error", () => undefined).end();
     const [response] = (await once(request, "response").catch((cause: unknown) => {
       throw new Error(`Get "${url.href}": ${messageOf(cause)}`, { cause });
     })) as [IncomingMessage];
     const { statusCode = 0, headers: { location } = {} } = response;
-    const body = startOfBody(response);
+    const body = startOfBody(platform, response);
     const isRedirect = statusCode >= 300 && statusCode < 400;
     const next = isRedirect && location !== undefined ? new URL(location, url) : undefined;
     if (next?.hostname !== url.hostname) {
@@ -147,14 +158,14 @@ async function get(
 }
 
 /** Reads a short body, so that the server sees an orderly close, and cuts off a long or slow one. */
-function startOfBody(response: IncomingMessage): Promise<string> {
-  const timer = setTimeout(() => response.destroy(), 1000).unref();
+function startOfBody(platform: Platform, response: IncomingMessage): Promise<string> {
+  const timer = platform.timers.after(1000, () => response.destroy()).unref();
   let text = "";
   response.setEncoding("utf8").on("data", (part: string) => (text = (text + part).slice(0, outputLengthMax)));
   return new Promise((resolve) => {
     response.on("error", () => undefined);
     response.on("close", () => {
-      clearTimeout(timer);
+      timer.cancel();
       resolve(text);
     });
   });

@@ -2,6 +2,7 @@
 // outcome wakes the pod's worker. Liveness and readiness begin when the startup probe has passed.
 import type { Container, Probe } from "@triarch/apimachinery";
 import type { Clock, Timer, Timers } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import type { ProbeObservation } from "../metrics/pod-metrics.ts";
 import type { ProbeOutcome } from "../model/outcomes.ts";
 import { runProbe, type CheckResult, type ProbeTarget } from "./probe-check.ts";
@@ -17,7 +18,7 @@ export interface ProbedContainer extends ProbeTarget {
 export interface ProbeManagerOptions {
   readonly clock: Clock;
   readonly timers: Timers;
-  readonly check?: typeof runProbe;
+  readonly check?: (probe: Probe, target: ProbeTarget, signal: AbortSignal) => ReturnType<typeof runProbe>;
   /** An outcome changed. */
   readonly changed: () => void;
   /** For the Unhealthy event. */
@@ -48,11 +49,13 @@ interface ContainerProbes {
 }
 
 export class ProbeManager {
+  readonly #platform: Platform;
   readonly #options: ProbeManagerOptions;
   readonly #containers = new Map<string, ContainerProbes>();
   #readinessOnly = false;
 
-  constructor(options: ProbeManagerOptions) {
+  constructor(platform: Platform, options: ProbeManagerOptions) {
+    this.#platform = platform;
     this.#options = options;
   }
 
@@ -121,7 +124,13 @@ export class ProbeManager {
 
   async #probe(probes: ContainerProbes, run: ProbeRun): Promise<void> {
     if (this.#readinessOnly && run.kind !== "Readiness") return;
-    const { clock, check = runProbe, changed, failed, probed } = this.#options;
+    const {
+      clock,
+      check = (probe, target, signal) => runProbe(this.#platform, probe, target, signal),
+      changed,
+      failed,
+      probed,
+    } = this.#options;
     const { target, stop } = probes;
     const startedMs = clock.monotonicMs();
     const nextAtMs = startedMs + (run.probe.periodSeconds || 10) * 1000;

@@ -1,10 +1,10 @@
 // Reads the cgroups of the node's containers and pods when a client requests them, and never otherwise.
-import { cpus, totalmem } from "node:os";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Pod } from "@triarch/apimachinery";
 import type { Clock } from "@triarch/base";
 import type { ContainerProcess, NodeRuntime } from "@triarch/cri";
 import { cgroupName, KernelStats, parentCgroup, type CgroupPaths } from "@triarch/machine";
+import type { Platform } from "@triarch/platform";
 import { containerNamed, statusNamed, uidOf } from "../model/pod-containers.ts";
 import { cadvisorMetrics, type MeasuredCgroup } from "./cadvisor-report.ts";
 import type { MemoryDetails } from "./usage-reports.ts";
@@ -23,15 +23,17 @@ export interface CadvisorOptions {
 }
 
 export class CadvisorCollector {
+  readonly #platform: Platform;
   readonly #options: CadvisorOptions;
   readonly #kernel: KernelStats;
   #collection: Promise<string> | undefined;
   /** Infinity while the collection is in flight. */
   #expiresAtMs = 0;
 
-  constructor(options: CadvisorOptions) {
+  constructor(platform: Platform, options: CadvisorOptions) {
+    this.#platform = platform;
     this.#options = options;
-    this.#kernel = options.kernel ?? new KernelStats();
+    this.#kernel = options.kernel ?? new KernelStats(undefined, { platform });
   }
 
   /** Concurrent requests share one collection. @throws Error if the runtime does not respond */
@@ -68,14 +70,21 @@ export class CadvisorCollector {
       // Probes and status updates need not wait for a whole node's reads.
       await nextTurn();
     }
-    return cadvisorMetrics({ atMs: clock.nowMs(), cpuCores: cpus().length, memoryBytes: totalmem(), cgroups });
+    return cadvisorMetrics({
+      atMs: clock.nowMs(),
+      cpuCores: this.#platform.os.cpus().length,
+      memoryBytes: this.#platform.os.totalmem(),
+      cgroups,
+    });
   }
 
   #machine(): MeasuredCgroup {
     return {
       labels: { ...unlabelled, id: "/" },
       stats: this.#kernel.cgroup(this.#kernel.rootCgroup()),
-      interfaces: this.#kernel.interfaces(process.pid).filter(({ name }) => !podSideInterface.test(name)),
+      interfaces: this.#kernel
+        .interfaces(this.#platform.process.pid)
+        .filter(({ name }) => !podSideInterface.test(name)),
     };
   }
 

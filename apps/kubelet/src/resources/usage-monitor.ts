@@ -1,10 +1,9 @@
 // Samples the usage of the node and its containers. CPU rates are averages since the previous sample.
-import { statfs } from "node:fs/promises";
-import { cpus, freemem, totalmem, uptime } from "node:os";
 import type { Pod } from "@triarch/apimachinery";
 import { isFileName, type Clock } from "@triarch/base";
 import type { ContainerUsage, NodeRuntime } from "@triarch/cri";
 import { tryCommand } from "@triarch/machine";
+import type { Platform } from "@triarch/platform";
 import { uidOf } from "../model/pod-containers.ts";
 import { newestByName } from "../pods/pod-history.ts";
 import type { NodeDirectories } from "../volumes/node-directories.ts";
@@ -30,6 +29,7 @@ export interface Sample {
 type VolumeSource = Pick<VolumeStatistics, "summaries"> | undefined;
 
 export class UsageMonitor {
+  readonly #platform: Platform;
   /** Undefined before the first sample. */
   latest: Sample | undefined;
   readonly #runtime: NodeRuntime;
@@ -37,7 +37,11 @@ export class UsageMonitor {
   readonly #clock: Clock;
   readonly #volumes: VolumeSource;
 
-  constructor(parts: { runtime: NodeRuntime; directories: NodeDirectories; clock: Clock; volumes?: VolumeSource }) {
+  constructor(
+    platform: Platform,
+    parts: { runtime: NodeRuntime; directories: NodeDirectories; clock: Clock; volumes?: VolumeSource },
+  ) {
+    this.#platform = platform;
     this.#volumes = parts.volumes;
     this.#runtime = parts.runtime;
     this.#directories = parts.directories;
@@ -54,9 +58,15 @@ export class UsageMonitor {
       const usedNanos = Math.max(0, now.cpuNanos - (before?.cpuNanos ?? 0));
       return { ...now, nanoCores: Math.round(usedNanos / Math.max(1, (atMs - sinceMs) / 1000)) };
     };
-    const busyMs = cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys + times.irq, 0);
+    const busyMs = this.#platform.os
+      .cpus()
+      .reduce((sum, { times }) => sum + times.user + times.nice + times.sys + times.irq, 0);
     const { capacity, available } = levels["memory.available"];
-    const node = { startedAtMs: atMs - uptime() * 1000, cpuNanos: busyMs * 1e6, workingSetBytes: capacity - available };
+    const node = {
+      startedAtMs: atMs - this.#platform.os.uptime() * 1000,
+      cpuNanos: busyMs * 1e6,
+      workingSetBytes: capacity - available,
+    };
     const before = new Map(previous?.containers.map((usage) => [usage.id, usage]));
     return (this.latest = {
       atMs,
@@ -79,14 +89,14 @@ export class UsageMonitor {
   }
 
   async #levelsOf({ nodeDir, storageDir }: { nodeDir: string; storageDir: string }): Promise<Levels> {
-    const nodeFs = await statfs(nodeDir);
-    const imageFs = await statfs(storageDir).catch(() => nodeFs);
+    const nodeFs = await this.#platform.files.statfs(nodeDir);
+    const imageFs = await this.#platform.files.statfs(storageDir).catch(() => nodeFs);
     const bytes = ({ bavail, blocks, bsize }: typeof nodeFs): Level => ({
       available: bavail * bsize,
       capacity: blocks * bsize,
     });
     return {
-      "memory.available": { available: freemem(), capacity: totalmem() },
+      "memory.available": { available: this.#platform.os.freemem(), capacity: this.#platform.os.totalmem() },
       "nodefs.available": bytes(nodeFs),
       "nodefs.inodesFree": { available: nodeFs.ffree, capacity: nodeFs.files },
       "imagefs.available": bytes(imageFs),
@@ -104,7 +114,12 @@ export class UsageMonitor {
       if (emptyDir === undefined || emptyDir.medium === "Memory") continue;
       if (!isFileName(uidOf(pod)) || !isFileName(name)) continue;
       // du exits with an error if a file vanishes, and still prints the total.
-      const { stdout } = await tryCommand("du", ["-skx", this.#directories.disk(uidOf(pod), "volumes", name)]);
+      const { stdout } = await tryCommand(
+        "du",
+        ["-skx", this.#directories.disk(uidOf(pod), "volumes", name)],
+        undefined,
+        { platform: this.#platform },
+      );
       emptyDirs.set(name, (parseInt(stdout, 10) || 0) * 1024);
     }
     return { containers, emptyDirs };

@@ -2,6 +2,7 @@
 import { Transform, type Readable, type TransformCallback } from "node:stream";
 import { parseTime, type Pod } from "@triarch/apimachinery";
 import type { ContainerRuntime } from "@triarch/cri";
+import type { Platform } from "@triarch/platform";
 import { statusNamed } from "../model/pod-containers.ts";
 import type { PodManager } from "../pods/pod-manager.ts";
 
@@ -17,15 +18,18 @@ export class LogRequestError extends Error {
 }
 
 /** @throws LogRequestError 400 or 404 */
-export async function openLogs(options: {
-  readonly pods: Pick<PodManager, "find">;
-  readonly runtime: ContainerRuntime;
-  readonly namespace: string;
-  readonly name: string;
-  readonly container: string;
-  readonly query: URLSearchParams;
-  readonly signal: AbortSignal;
-}): Promise<Readable> {
+export async function openLogs(
+  platform: Platform,
+  options: {
+    readonly pods: Pick<PodManager, "find">;
+    readonly runtime: ContainerRuntime;
+    readonly namespace: string;
+    readonly name: string;
+    readonly container: string;
+    readonly query: URLSearchParams;
+    readonly signal: AbortSignal;
+  },
+): Promise<Readable> {
   const { namespace, name, container, query, runtime } = options;
   const pod = options.pods.find(namespace, name);
   if (pod === undefined) throw new LogRequestError(404, `pod "${namespace}/${name}" is not on this node`);
@@ -38,7 +42,7 @@ export async function openLogs(options: {
   const found = previous ? began.find(({ id }) => `${runtime.scheme}://${id}` === lastId) : began[0];
   if (found === undefined) throw new LogRequestError(400, missing(pod, container, previous));
   const tail = numberOf(query, "tailLines");
-  const sinceMs = since(query);
+  const sinceMs = since(platform, query);
   const stream = query.get("stream")?.toLowerCase();
   const logs = await runtime.logs(found.id, {
     follow: query.get("follow") === "true",
@@ -63,9 +67,9 @@ function missing(pod: Pod, container: string, previous: boolean): string {
   return `container "${container}" in pod "${name}" is waiting to start: ${waiting?.message ?? waiting?.reason ?? "ContainerCreating"}`;
 }
 
-function since(query: URLSearchParams): number | undefined {
+function since(platform: Platform, query: URLSearchParams): number | undefined {
   const seconds = numberOf(query, "sinceSeconds");
-  if (seconds !== undefined) return Date.now() - seconds * 1000;
+  if (seconds !== undefined) return platform.clock.nowMs() - seconds * 1000;
   const time = query.get("sinceTime");
   return time === null ? undefined : parseTime(time);
 }

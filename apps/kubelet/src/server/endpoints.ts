@@ -1,6 +1,7 @@
 // The kubelet's two listeners: its API on the node's address, and health and metrics on loopback.
 import { delegatedAuth } from "@triarch/auth";
 import { utf8Text } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import { HealthSlis, startHealthServer, type Registry } from "@triarch/telemetry";
 import type { KubeletOptions } from "../kubelet-options.ts";
 import type { NodeAgent } from "../node/node-agent.ts";
@@ -26,12 +27,13 @@ export interface EndpointParts {
 
 /** Both listeners close when `resources` is disposed. */
 export async function serveEndpoints(
+  platform: Platform,
   options: KubeletOptions & { readonly registry: Registry },
   { manager, agent, isSynced, usage, metrics }: EndpointParts,
   resources: AsyncDisposableStack,
 ): Promise<void> {
   const { client, clock, registry, runtime } = options;
-  registerNodeGauges(registry, options, manager);
+  registerNodeGauges(platform, registry, options, manager);
   const hasHeartbeat = (): boolean => clock.monotonicMs() - (agent.lastHeartbeatMs ?? -Infinity) < heartbeatOldMs;
   const slis = new HealthSlis({
     readyz: [
@@ -41,15 +43,18 @@ export async function serveEndpoints(
     ],
   });
   const readyz = slis.checks("readyz");
-  const health = await startHealthServer({ host: "127.0.0.1", port: options.healthPort, registry, readyz });
+  const health = await startHealthServer(
+    { host: "127.0.0.1", port: options.healthPort, registry, readyz },
+    { platform },
+  );
   resources.defer(() => health.close());
   const post = async (path: string, body: object): Promise<unknown> => {
-    const response = await client.raw({ method: "POST", path, body, signal: AbortSignal.timeout(reviewTimeoutMs) });
+    const response = await client.raw({ method: "POST", path, body, signal: platform.timers.timeout(reviewTimeoutMs) });
     if (response.statusCode >= 300) throw new Error(`POST ${path}: HTTP ${response.statusCode}`);
     return JSON.parse(utf8Text(response.body));
   };
   const auth = delegatedAuth({ clock, post });
-  const cadvisor = new CadvisorCollector({
+  const cadvisor = new CadvisorCollector(platform, {
     runtime,
     pods: () => [...manager.pods(), ...manager.pods("terminating")],
     clock,
@@ -62,6 +67,6 @@ export async function serveEndpoints(
   // The summary is still served while the runtime is down.
   const memoryDetails = (): Promise<MemoryDetails> => cadvisor.memoryDetails().catch(() => new Map());
   const parts = { host: options.nodeIp, auth, pods: manager, usage, metricsPages, memoryDetails };
-  const server = await startKubeletServer({ ...options, ...options.tls, ...parts });
+  const server = await startKubeletServer(platform, { ...options, ...options.tls, ...parts });
   resources.defer(() => server.close());
 }

@@ -1,12 +1,13 @@
 // HTTPS on the node's address: logs, pods, metrics and the streams of exec, attach and port-forward. The API server
 // authenticates and authorizes each caller, as in Kubernetes.
-import { createServer, type Server } from "node:https";
+import type { Server } from "node:https";
 import { STATUS_CODES, type IncomingMessage, type ServerResponse } from "node:http";
 import type { TLSSocket } from "node:tls";
 import { kubeletAttributes, type Credentials, type DelegatedAuth } from "@triarch/auth";
 import { messageOf } from "@triarch/base";
 import type { ContainerRuntime } from "@triarch/cri";
 import { limitConnections } from "@triarch/listener";
+import type { Platform } from "@triarch/platform";
 import { createStreamingServer } from "@triarch/streaming";
 import { trustEveryCa } from "@triarch/pki";
 import type { Logger, Registry } from "@triarch/telemetry";
@@ -59,9 +60,9 @@ const connectionsMax = 2048;
 const receiveTimeoutDefaultMs = 10_000;
 
 /** @throws Error with `code` EADDRINUSE or EADDRNOTAVAIL */
-export async function startKubeletServer(options: KubeletServerOptions): Promise<KubeletServer> {
+export async function startKubeletServer(platform: Platform, options: KubeletServerOptions): Promise<KubeletServer> {
   const { receiveTimeoutMs = receiveTimeoutDefaultMs } = options;
-  const server: Server = createServer(
+  const server: Server = platform.network.createHttpsServer(
     {
       cert: options.cert,
       key: options.key,
@@ -75,7 +76,7 @@ export async function startKubeletServer(options: KubeletServerOptions): Promise
       connectionsCheckingInterval: Math.ceil(receiveTimeoutMs / 10),
     },
     (request, response) => {
-      handle(options, request, response).catch((error: unknown) => {
+      handle(platform, options, request, response).catch((error: unknown) => {
         options.logger.warn({ path: request.url, error }, "request failed");
         if (response.headersSent) response.destroy();
         else respond(response, 500, messageOf(error));
@@ -84,7 +85,7 @@ export async function startKubeletServer(options: KubeletServerOptions): Promise
   );
   trustEveryCa(server);
   limitConnections(server, connectionsMax);
-  const streaming = createStreamingServer({ target: new PodStreams(options), logger: options.logger });
+  const streaming = createStreamingServer({ target: new PodStreams(options), logger: options.logger }, { platform });
   server.on("upgrade", (request, socket, head) => {
     socket.on("error", () => socket.destroy());
     void rejectionOf(options, request, "/exec").then((rejection) => {
@@ -99,7 +100,7 @@ export async function startKubeletServer(options: KubeletServerOptions): Promise
     server.once("error", reject);
     server.listen(options.port, options.host, resolve);
   });
-  const renewals = options.tlsFiles && followTlsFiles(server, options.tlsFiles, options);
+  const renewals = options.tlsFiles && followTlsFiles(platform, server, options.tlsFiles, options);
   const address = server.address();
   return {
     port: typeof address === "object" && address !== null ? address.port : options.port,
@@ -115,6 +116,7 @@ export async function startKubeletServer(options: KubeletServerOptions): Promise
 }
 
 async function handle(
+  platform: Platform,
   options: KubeletServerOptions,
   request: IncomingMessage,
   response: ServerResponse,
@@ -141,15 +143,16 @@ async function handle(
       return metrics(resourceMetrics(options.usage()));
   }
   const [first, ...rest] = url.pathname.split("/").slice(1);
-  if (first === "logs" && options.logDir !== undefined) return sendNodeLogs(options.logDir, url, response);
+  if (first === "logs" && options.logDir !== undefined) return sendNodeLogs(platform, options.logDir, url, response);
   if (first === "containerLogs" && rest.length === 3) {
     const [namespace = "", name = "", container = ""] = rest.map(decodeURIComponent);
-    return sendLogs(options, response, { namespace, name, container, query: url.searchParams });
+    return sendLogs(platform, options, response, { namespace, name, container, query: url.searchParams });
   }
   respond(response, 404, `404 page not found: ${url.pathname}`);
 }
 
 async function sendLogs(
+  platform: Platform,
   options: KubeletServerOptions,
   response: ServerResponse,
   wanted: {
@@ -162,7 +165,7 @@ async function sendLogs(
   const gone = new AbortController();
   response.on("close", () => gone.abort());
   try {
-    const logs = await openLogs({ ...options, ...wanted, signal: gone.signal });
+    const logs = await openLogs(platform, { ...options, ...wanted, signal: gone.signal });
     response.writeHead(200, { "content-type": "text/plain" });
     response.flushHeaders();
     logs.on("error", () => response.destroy());

@@ -1,12 +1,13 @@
 // Gauges that are read from the kubelet's state on each scrape.
 import { X509Certificate } from "node:crypto";
-import { readFile } from "node:fs/promises";
+import type { Platform } from "@triarch/platform";
 import { Gauge, type Registry } from "@triarch/telemetry";
 import type { KubeletOptions } from "../kubelet-options.ts";
 import { allStatuses } from "../model/pod-containers.ts";
 import type { PodManager } from "../pods/pod-manager.ts";
 
 export function registerNodeGauges(
+  platform: Platform,
   registry: Registry,
   { nodeName, tls, tlsFiles, clock }: Pick<KubeletOptions, "nodeName" | "tls" | "tlsFiles" | "clock">,
   manager: Pick<PodManager, "pods">,
@@ -29,7 +30,8 @@ export function registerNodeGauges(
   let certificate = new X509Certificate(tls.cert);
   const certificateSeconds = async (): Promise<number> => {
     try {
-      if (tlsFiles !== undefined) certificate = new X509Certificate(await readFile(tlsFiles.certificateFile));
+      if (tlsFiles !== undefined)
+        certificate = new X509Certificate(await platform.files.readFile(tlsFiles.certificateFile));
     } catch {
       // The server keeps its last valid certificate too.
     }

@@ -1,8 +1,8 @@
 // /logs/: the files in the node's log directory. Pods can write there through hostPath volumes, so no link is followed
 // out of it, not even one that is swapped in during the request, and only regular files are read.
-import { open, opendir } from "node:fs/promises";
 import type { ServerResponse } from "node:http";
 import { pipeline } from "node:stream/promises";
+import type { Platform } from "@triarch/platform";
 import { ConfigError } from "../containers/config-source.ts";
 import { pinInside, type PinnedFile } from "../volumes/pinned-path.ts";
 
@@ -11,7 +11,12 @@ const listedNamesMax = 10_000;
 const notFoundCodes = ["ENOENT", "ENOTDIR", "ELOOP", "ENAMETOOLONG"];
 
 /** @param url its path is `/logs` or starts with `/logs/` */
-export async function sendNodeLogs(directory: string, url: URL, response: ServerResponse): Promise<void> {
+export async function sendNodeLogs(
+  platform: Platform,
+  directory: string,
+  url: URL,
+  response: ServerResponse,
+): Promise<void> {
   const reject = (statusCode: number, message: string): void =>
     void response.writeHead(statusCode, headers("text/plain")).end(`${message}\n`);
   if (url.searchParams.has("query")) return reject(501, "log queries are not supported; request a file by its path");
@@ -19,7 +24,7 @@ export async function sendNodeLogs(directory: string, url: URL, response: Server
   if (path === undefined) return reject(400, "the path is not valid percent-encoding");
   let file: PinnedFile;
   try {
-    file = await pinInside(directory, path === "" ? "." : path, false);
+    file = await pinInside(platform, directory, path === "" ? "." : path, false);
   } catch (error) {
     if (error instanceof ConfigError) return reject(403, "the path leaves the log directory");
     if (!notFoundCodes.includes((error as NodeJS.ErrnoException).code ?? "")) throw error;
@@ -27,9 +32,9 @@ export async function sendNodeLogs(directory: string, url: URL, response: Server
     return path === "" ? sendListing([], response) : reject(404, "404 page not found");
   }
   await using pinned = file;
-  if (pinned.stats.isDirectory()) return sendListing(await namesIn(pinned.path), response);
+  if (pinned.stats.isDirectory()) return sendListing(await namesIn(platform, pinned.path), response);
   if (!pinned.stats.isFile()) return reject(403, "the path is not a regular file");
-  await using handle = await open(pinned.path);
+  await using handle = await platform.files.open(pinned.path);
   response.writeHead(200, headers("text/plain"));
   // What is appended during the request is left out, so that a busy log cannot prolong it for ever.
   if (pinned.stats.size === 0) response.end();
@@ -45,9 +50,9 @@ function decodedPath(encoded: string): string | undefined {
 }
 
 /** The names of directories end in a slash. */
-async function namesIn(directory: string): Promise<readonly string[]> {
+async function namesIn(platform: Platform, directory: string): Promise<readonly string[]> {
   const names: string[] = [];
-  for await (const entry of await opendir(directory)) {
+  for await (const entry of await platform.files.opendir(directory)) {
     names.push(entry.isDirectory() ? `${entry.name}/` : entry.name);
     if (names.length === listedNamesMax) break;
   }

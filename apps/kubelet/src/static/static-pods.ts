@@ -1,10 +1,10 @@
 // Pods from the manifest files of a directory. They run without the API, and mirror pods show them there.
-import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { Node, Pod } from "@triarch/apimachinery";
 import { messageOf, type Timers } from "@triarch/base";
 import { resourceRefs, type KubeClient } from "@triarch/client";
 import { objectKey, splitKey, type Lister } from "@triarch/informer";
+import type { Platform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
 import { configAnnotations, isMirror, uidOf } from "../model/pod-containers.ts";
 import type { PodManager } from "../pods/pod-manager.ts";
@@ -33,6 +33,7 @@ export function mirrorOf(apiPods: Lister<Pod>, pod: Pod): Pod | undefined {
 }
 
 export class StaticPods {
+  readonly #platform: Platform;
   readonly #options: StaticPodsOptions;
   readonly #scans: SerialTask;
   readonly #mirroring: SerialTask;
@@ -41,7 +42,8 @@ export class StaticPods {
   /** By file name, so that each problem is logged once. */
   #problems = new Map<string, string>();
 
-  constructor(options: StaticPodsOptions) {
+  constructor(platform: Platform, options: StaticPodsOptions) {
+    this.#platform = platform;
     this.#options = options;
     this.#scans = new SerialTask(options.timers, () => this.#scan());
     this.#mirroring = new SerialTask(options.timers, () => this.#mirror());
@@ -69,12 +71,12 @@ export class StaticPods {
     if (directory === undefined) return undefined;
     const problems = new Map<string, string>();
     const pods = new Map<string, Pod>();
-    const names = await readdir(directory).catch((error: NodeJS.ErrnoException) =>
-      error.code === "ENOENT" ? [] : [...this.#pods.keys()],
-    );
+    const names = await this.#platform.files
+      .readdir(directory)
+      .catch((error: NodeJS.ErrnoException) => (error.code === "ENOENT" ? [] : [...this.#pods.keys()]));
     for (const name of names.filter((entry) => /^[^.].*\.(ya?ml|json)$/i.test(entry)).sort()) {
       try {
-        const pod = staticPod(await readFile(join(directory, name)), nodeName);
+        const pod = staticPod(await this.#platform.files.readFile(join(directory, name)), nodeName);
         const twin = [...pods].find(([, other]) => objectKey(other) === objectKey(pod))?.[0];
         if (twin === undefined) pods.set(name, pod);
         else problems.set(name, `${twin} defines the same pod; remove one of the files`);

@@ -1,10 +1,10 @@
 // The bind mounts of one container: its volumes, /etc/hosts, /etc/resolv.conf and the termination message file.
-import { chmod, mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { dirname, join, relative } from "node:path";
 import type { Container, Pod, VolumeMount } from "@triarch/apimachinery";
 import { lookupTable, confinedPath, decodeText } from "@triarch/base";
 import type { Device, Mount } from "@triarch/cri";
 import { bindMount, mountOf, removeMountedTree } from "@triarch/machine";
+import type { Platform } from "@triarch/platform";
 import { ConfigError } from "../containers/config-source.ts";
 import { expand } from "../containers/expansion.ts";
 import { messageFile } from "./termination-message.ts";
@@ -43,17 +43,18 @@ const propagations: Readonly<Record<string, Mount["propagation"]>> = lookupTable
 });
 
 /** Creates what the mounts need. No earlier run of the container may still be running. @throws ConfigError */
-export async function containerMounts(input: MountInput): Promise<readonly Mount[]> {
+export async function containerMounts(platform: Platform, input: MountInput): Promise<readonly Mount[]> {
   const { directories, pod, container } = input;
   const subPaths = directories.disk(uidOf(pod), "subpaths", container.name);
-  await removeMountedTree(subPaths);
+  await removeMountedTree(subPaths, { platform });
   const mounts: PreparedMount[] = [];
   for (const [index, mount] of (container.volumeMounts ?? []).entries()) {
-    mounts.push(await volumeMount(input, mount, join(subPaths, String(index))));
+    mounts.push(await volumeMount(platform, input, mount, join(subPaths, String(index))));
   }
   const taken = new Set(mounts.map(({ mount }) => mount.containerPath));
-  for (const mount of await ownFiles(input)) if (!taken.has(mount.containerPath)) mounts.push({ mount, run: direct });
-  await createNestedMountPoints(input, mounts);
+  for (const mount of await ownFiles(platform, input))
+    if (!taken.has(mount.containerPath)) mounts.push({ mount, run: direct });
+  await createNestedMountPoints(platform, input, mounts);
   return mounts.map(({ mount }) => mount);
 }
 
@@ -66,7 +67,12 @@ export function containerDevices(container: Container, volumes: ReadonlyMap<stri
   });
 }
 
-async function volumeMount(input: MountInput, mount: VolumeMount, subPathTarget: string): Promise<PreparedMount> {
+async function volumeMount(
+  platform: Platform,
+  input: MountInput,
+  mount: VolumeMount,
+  subPathTarget: string,
+): Promise<PreparedMount> {
   const volume = input.volumes.get(mount.name);
   if (volume === undefined) throw new ConfigError(`volume "${mount.name}" is mounted but not declared`);
   if (volume.isDevice === true) throw new ConfigError(`volume "${mount.name}" is a block device; use volumeDevices`);
@@ -78,10 +84,10 @@ async function volumeMount(input: MountInput, mount: VolumeMount, subPathTarget:
   }
   const subPath = subPathOf(mount, input.env);
   const run = volume.remote === undefined ? direct : await input.remoteFiles.open(volume.path, volume.remote);
-  if (subPath !== "") await run(() => bindSubPath(volume.path, subPath, subPathTarget));
+  if (subPath !== "") await run(() => bindSubPath(platform, volume.path, subPath, subPathTarget));
   const hostPath = subPath === "" ? volume.path : subPathTarget;
   const propagation = propagations[mount.mountPropagation ?? ""];
-  if (propagation !== undefined) await run(() => requirePropagation(mount, hostPath));
+  if (propagation !== undefined) await run(() => requirePropagation(platform, mount, hostPath));
   const prepared = {
     hostPath,
     containerPath: join("/", mount.mountPath, "."),
@@ -92,8 +98,12 @@ async function volumeMount(input: MountInput, mount: VolumeMount, subPathTarget:
   return { mount: prepared, run };
 }
 
-async function requirePropagation({ name, mountPropagation }: VolumeMount, hostPath: string): Promise<void> {
-  const { path, propagation = "shared" } = (await mountOf(hostPath)) ?? {};
+async function requirePropagation(
+  platform: Platform,
+  { name, mountPropagation }: VolumeMount,
+  hostPath: string,
+): Promise<void> {
+  const { path, propagation = "shared" } = (await mountOf(hostPath, { platform })) ?? {};
   if (propagation === "shared" || (propagation === "slave" && mountPropagation === "HostToContainer")) return;
   throw new ConfigError(
     `volume "${name}" has mountPropagation ${mountPropagation}, but ${path} is not a shared mount on this node; ` +
@@ -113,27 +123,30 @@ function subPathOf({ subPath = "", subPathExpr = "" }: VolumeMount, env: Readonl
 }
 
 /** The runtime gets a path that no container can change: a bind mount of the file that was validated. */
-async function bindSubPath(volume: string, subPath: string, target: string): Promise<void> {
-  await using pinned = await pinInside(volume, subPath, true);
-  await mkdir(pinned.stats.isDirectory() ? target : dirname(target), { recursive: true });
-  if (!pinned.stats.isDirectory()) await writeFile(target, "");
-  await bindMount(pinned.path, target);
+async function bindSubPath(platform: Platform, volume: string, subPath: string, target: string): Promise<void> {
+  await using pinned = await pinInside(platform, volume, subPath, true);
+  await platform.files.mkdir(pinned.stats.isDirectory() ? target : dirname(target), { recursive: true });
+  if (!pinned.stats.isDirectory()) await platform.files.writeFile(target, "");
+  await bindMount(pinned.path, target, { platform });
 }
 
-async function ownFiles({ directories, dns, pod, container, attempt, podIps }: MountInput): Promise<Mount[]> {
+async function ownFiles(
+  platform: Platform,
+  { directories, dns, pod, container, attempt, podIps }: MountInput,
+): Promise<Mount[]> {
   const uid = uidOf(pod);
-  const nodeFile = (path: string): Promise<string> => readFile(path).then(decodeText, () => "");
+  const nodeFile = (path: string): Promise<string> => platform.files.readFile(path).then(decodeText, () => "");
   const hosts = hostsFile(pod, podIps, dns.domain, await nodeFile("/etc/hosts"));
   const resolver = resolvConf(pod, dns, await nodeFile(dns.resolvConf ?? "/etc/resolv.conf"));
   const { terminationMessagePath = "/dev/termination-log", name, securityContext } = container;
   const file = async (hostPath: string, containerPath: string, content: string, mode: number): Promise<Mount> => {
-    await mkdir(dirname(hostPath), { recursive: true });
-    await writeFile(hostPath, content);
-    await chmod(hostPath, mode);
+    await platform.files.mkdir(dirname(hostPath), { recursive: true });
+    await platform.files.writeFile(hostPath, content);
+    await platform.files.chmod(hostPath, mode);
     const readOnly = securityContext?.readOnlyRootFilesystem === true && containerPath.startsWith("/etc/");
     return { hostPath, containerPath: join("/", containerPath), readOnly };
   };
-  await rm(messageFile(directories, uid, { name, attempt: attempt - 2 }), { force: true });
+  await platform.files.rm(messageFile(directories, uid, { name, attempt: attempt - 2 }), { force: true });
   return Promise.all([
     file(directories.disk(uid, "etc", name, "hosts"), "/etc/hosts", hosts, 0o644),
     file(directories.disk(uid, "etc", name, "resolv.conf"), "/etc/resolv.conf", resolver, 0o644),
@@ -142,15 +155,19 @@ async function ownFiles({ directories, dns, pod, container, attempt, podIps }: M
 }
 
 /** The runtime cannot create a mount point inside a read-only volume. */
-async function createNestedMountPoints({ pod, volumes }: MountInput, mounts: readonly PreparedMount[]): Promise<void> {
+async function createNestedMountPoints(
+  platform: Platform,
+  { pod, volumes }: MountInput,
+  mounts: readonly PreparedMount[],
+): Promise<void> {
   const projected = new Set((pod.spec?.volumes ?? []).filter(isProjected).map(({ name }) => volumes.get(name)?.path));
   for (const { mount: outer } of mounts.filter(({ mount }) => projected.has(mount.hostPath))) {
     for (const { mount: inner, run } of mounts) {
       if (!inner.containerPath.startsWith(`${outer.containerPath}/`)) continue;
-      await using source = await run(() => pinInside(inner.hostPath, "", false));
+      await using source = await run(() => pinInside(platform, inner.hostPath, "", false));
       const point = confinedPath(outer.hostPath, relative(outer.containerPath, inner.containerPath));
-      await mkdir(source.stats.isDirectory() ? point : dirname(point), { recursive: true });
-      if (!source.stats.isDirectory()) await writeFile(point, "", { flag: "a" });
+      await platform.files.mkdir(source.stats.isDirectory() ? point : dirname(point), { recursive: true });
+      if (!source.stats.isDirectory()) await platform.files.writeFile(point, "", { flag: "a" });
     }
   }
 }

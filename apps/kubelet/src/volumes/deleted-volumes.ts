@@ -3,12 +3,11 @@
 //
 // Every change of state is one rename, so callers need no lock, and a partly removed directory is never restored.
 import { createHash } from "node:crypto";
-import { existsSync } from "node:fs";
-import { mkdir, readdir, rename } from "node:fs/promises";
 import { join } from "node:path";
 import type { PersistentVolume } from "@triarch/apimachinery";
 import { confinedNames, isFileName } from "@triarch/base";
 import { removeMountedTree } from "@triarch/machine";
+import type { Platform } from "@triarch/platform";
 
 /** Replaces the time of a directory that is being removed, which makes it the oldest and matches no volume. */
 const removingPrefix = "0_removing-";
@@ -16,11 +15,13 @@ const removingPrefix = "0_removing-";
 const nameLengthMax = 128;
 
 export class DeletedVolumes {
+  readonly #platform: Platform;
   readonly #root: string;
   readonly #folder: string;
 
   /** @param root holds the directories of the volumes that exist */
-  constructor(root: string) {
+  constructor(platform: Platform, root: string) {
+    this.#platform = platform;
     this.#root = root;
     this.#folder = join(root, ".deleted");
   }
@@ -28,13 +29,13 @@ export class DeletedVolumes {
   /** Sets the volume's directory aside, if it has one. A disk that is too full for a rename is freed instead. */
   async keep(volume: PersistentVolume, nowMs: number): Promise<void> {
     const path = this.#pathOf(volume);
-    if (path === undefined || !existsSync(path)) return;
+    if (path === undefined || !this.#platform.files.existsSync(path)) return;
     try {
-      await mkdir(this.#folder, { recursive: true, mode: 0o700 });
-      await rename(path, join(this.#folder, `${Math.floor(nowMs)}_${identityOf(volume)}`));
+      await this.#platform.files.mkdir(this.#folder, { recursive: true, mode: 0o700 });
+      await this.#platform.files.rename(path, join(this.#folder, `${Math.floor(nowMs)}_${identityOf(volume)}`));
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== "ENOSPC") throw error;
-      await removeMountedTree(path);
+      await removeMountedTree(path, { platform: this.#platform });
     }
   }
 
@@ -42,11 +43,11 @@ export class DeletedVolumes {
   async restore(volume: PersistentVolume): Promise<boolean> {
     const path = this.#pathOf(volume);
     if (path === undefined) return false;
-    if (existsSync(path)) return true;
+    if (this.#platform.files.existsSync(path)) return true;
     const identity = identityOf(volume);
     const kept = (await this.#oldestFirst()).findLast((entry) => withoutTime(entry) === identity);
-    if (kept !== undefined) await rename(join(this.#folder, kept), path).catch(ignoreMissing);
-    return existsSync(path);
+    if (kept !== undefined) await this.#platform.files.rename(join(this.#folder, kept), path).catch(ignoreMissing);
+    return this.#platform.files.existsSync(path);
   }
 
   /** Removes directories, the oldest first, until `isDue` is false. @returns their names */
@@ -55,15 +56,15 @@ export class DeletedVolumes {
     for (const entry of await this.#oldestFirst()) {
       if (!(await isDue(timeOf(entry)))) break;
       const removing = join(this.#folder, entry.startsWith(removingPrefix) ? entry : removingPrefix + entry);
-      await rename(join(this.#folder, entry), removing).catch(ignoreMissing);
-      await removeMountedTree(removing);
+      await this.#platform.files.rename(join(this.#folder, entry), removing).catch(ignoreMissing);
+      await removeMountedTree(removing, { platform: this.#platform });
       removed.push(entry);
     }
     return removed;
   }
 
   async #oldestFirst(): Promise<readonly string[]> {
-    const entries = (await readdir(this.#folder).catch(ignoreMissing)) ?? [];
+    const entries = (await this.#platform.files.readdir(this.#folder).catch(ignoreMissing)) ?? [];
     return entries.filter((entry) => /^\d+_/.test(entry)).sort((left, right) => timeOf(left) - timeOf(right));
   }
 

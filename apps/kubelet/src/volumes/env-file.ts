@@ -1,14 +1,18 @@
 // Files of variables that an init container writes and `fileKeyRef` reads.
-import { readFile } from "node:fs/promises";
 import { decodeText } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import { pinInside } from "./pinned-path.ts";
 import { ConfigError } from "../containers/config-source.ts";
 
 const fileBytesMax = 1024 * 1024;
 
 /** @returns undefined if the file does not exist */
-export async function readEnvFile(volume: string, path: string): Promise<ReadonlyMap<string, string> | undefined> {
-  await using file = await pinInside(volume, path, false).catch((error: NodeJS.ErrnoException) => {
+export async function readEnvFile(
+  platform: Platform,
+  volume: string,
+  path: string,
+): Promise<ReadonlyMap<string, string> | undefined> {
+  await using file = await pinInside(platform, volume, path, false).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== "ENOENT") throw error;
     return undefined;
   });
@@ -16,7 +20,7 @@ export async function readEnvFile(volume: string, path: string): Promise<Readonl
   if (!file.stats.isFile() || file.stats.size > fileBytesMax) {
     throw new ConfigError(`${path} must be a regular file of at most 1 MiB`);
   }
-  return parseEnvFile(decodeText(await readFile(file.path)), path);
+  return parseEnvFile(decodeText(await platform.files.readFile(file.path)), path);
 }
 
 /** Lines of `NAME='value'`, where the value may span lines, and `#` comments. The first definition of a name wins. */

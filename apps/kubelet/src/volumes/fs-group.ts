@@ -1,7 +1,7 @@
 // Gives a writable volume to the pod's fsGroup. Each plugin decides when.
-import { chmod, chown, readdir, realpath } from "node:fs/promises";
 import { join } from "node:path";
 import type { PodSecurityContext } from "@triarch/apimachinery";
+import type { Platform } from "@triarch/platform";
 import { pin, type PinnedFile } from "./pinned-path.ts";
 import type { FileCallRunner } from "./remote-files.ts";
 
@@ -11,28 +11,29 @@ const directoryBits = 0o2770;
 
 /** With the policy `OnRootMismatch`, a volume whose root is right is left alone. */
 export async function applyFsGroup(
+  platform: Platform,
   volume: string,
   { fsGroup, fsGroupChangePolicy }: PodSecurityContext = {},
   run: FileCallRunner = (call) => call(),
 ): Promise<void> {
   if (fsGroup === undefined) return;
-  await using root = await run(async () => pin(await realpath(volume)));
-  if (fsGroupChangePolicy !== "OnRootMismatch" || !isOwned(root, fsGroup)) await own(root, fsGroup, run);
+  await using root = await run(async () => pin(platform, await platform.files.realpath(volume)));
+  if (fsGroupChangePolicy !== "OnRootMismatch" || !isOwned(root, fsGroup)) await own(platform, root, fsGroup, run);
 }
 
 /** Children come first, so an interrupted walk leaves the root mismatched. */
-async function own(file: PinnedFile, fsGroup: number, run: FileCallRunner): Promise<void> {
+async function own(platform: Platform, file: PinnedFile, fsGroup: number, run: FileCallRunner): Promise<void> {
   if (file.stats.isSymbolicLink()) return;
-  for (const name of file.stats.isDirectory() ? await run(() => readdir(file.path)) : []) {
-    await using child = await run(() => pin(join(file.path, name))).catch((error: NodeJS.ErrnoException) => {
+  for (const name of file.stats.isDirectory() ? await run(() => platform.files.readdir(file.path)) : []) {
+    await using child = await run(() => pin(platform, join(file.path, name))).catch((error: NodeJS.ErrnoException) => {
       if (error.code !== "ENOENT") throw error;
       return undefined;
     });
-    if (child !== undefined) await own(child, fsGroup, run);
+    if (child !== undefined) await own(platform, child, fsGroup, run);
   }
   if (isOwned(file, fsGroup)) return;
-  await run(() => chown(file.path, -1, fsGroup));
-  await run(() => chmod(file.path, (file.stats.mode & 0o7777) | bitsFor(file)));
+  await run(() => platform.files.chown(file.path, -1, fsGroup));
+  await run(() => platform.files.chmod(file.path, (file.stats.mode & 0o7777) | bitsFor(file)));
 }
 
 function isOwned(file: PinnedFile, fsGroup: number): boolean {

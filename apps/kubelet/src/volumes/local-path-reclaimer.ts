@@ -4,6 +4,7 @@ import { localPath, localPathNode, reclaimingNode, type Node, type PersistentVol
 import type { Clock } from "@triarch/base";
 import { resourceRefs, type KubeClient } from "@triarch/client";
 import { createWorkQueue, type Informer } from "@triarch/informer";
+import type { Platform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
 import type { DeletedVolumes } from "./deleted-volumes.ts";
 
@@ -23,9 +24,13 @@ export interface ReclaimerOptions {
 }
 
 /** Runs until the signal aborts. The informers must have synced. */
-export async function runLocalPathReclaimer(options: ReclaimerOptions, signal: AbortSignal): Promise<void> {
+export async function runLocalPathReclaimer(
+  platform: Platform,
+  options: ReclaimerOptions,
+  signal: AbortSignal,
+): Promise<void> {
   const { volumes, nodes, nodeName, logger } = options;
-  const queue = createWorkQueue();
+  const queue = createWorkQueue(undefined, { platform });
   volumes.onChange(({ object }) => localPathNode(object) === nodeName && queue.add(nodeName));
   nodes.onChange(({ type }) => type === "added" && queue.add(nodeName));
   if (signal.aborted) return;

@@ -6,14 +6,14 @@
 //   kubelet/            sockets and mounts of CSI drivers, unless the node has /var/lib/kubelet; see plugin-directory.ts
 //   seccomp/            profiles that the operator provides
 // NFS and CSI volumes are mounted outside pods/, so that removing a pod's directory cannot reach their data.
-import { existsSync } from "node:fs";
-import { chmod, mkdir, readdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { confinedNames, isFileName } from "@triarch/base";
 import { mountTmpfs, removeMountedTree } from "@triarch/machine";
+import type { Platform } from "@triarch/platform";
 import { DeletedVolumes } from "./deleted-volumes.ts";
 
 export class NodeDirectories {
+  readonly #platform: Platform;
   readonly root: string;
   readonly localPath: string;
   readonly deletedVolumes: DeletedVolumes;
@@ -22,10 +22,11 @@ export class NodeDirectories {
   readonly #memory: string;
   readonly #nfs: string;
 
-  constructor(dataDir: string) {
+  constructor(platform: Platform, dataDir: string) {
+    this.#platform = platform;
     this.root = resolve(dataDir);
     this.localPath = join(this.root, "local-path");
-    this.deletedVolumes = new DeletedVolumes(this.localPath);
+    this.deletedVolumes = new DeletedVolumes(platform, this.localPath);
     this.seccomp = join(this.root, "seccomp");
     this.#disk = join(this.root, "pods");
     this.#memory = join(this.root, "memory");
@@ -35,10 +36,10 @@ export class NodeDirectories {
   /** Needs root. Idempotent. */
   async create(): Promise<void> {
     for (const directory of [this.#disk, this.#memory, this.#nfs, this.localPath]) {
-      await mkdir(directory, { recursive: true });
-      await chmod(directory, 0o700);
+      await this.#platform.files.mkdir(directory, { recursive: true });
+      await this.#platform.files.chmod(directory, 0o700);
     }
-    await mountTmpfs(this.#memory, ["mode=0700", "nodev", "nosuid"]);
+    await mountTmpfs(this.#memory, ["mode=0700", "nodev", "nosuid"], { platform: this.#platform });
   }
 
   /** @throws PathError unless the uid and each part are single file names */
@@ -58,22 +59,26 @@ export class NodeDirectories {
 
   /** The uids of all pods that have files. */
   async pods(): Promise<ReadonlySet<string>> {
-    const withNfs = existsSync(this.#nfs) ? await readdir(this.#nfs) : [];
-    return new Set([...(await readdir(this.#disk)), ...(await readdir(this.#memory)), ...withNfs]);
+    const withNfs = this.#platform.files.existsSync(this.#nfs) ? await this.#platform.files.readdir(this.#nfs) : [];
+    return new Set([
+      ...(await this.#platform.files.readdir(this.#disk)),
+      ...(await this.#platform.files.readdir(this.#memory)),
+      ...withNfs,
+    ]);
   }
 
   /** Removes the volumes of a pod that will not run again. */
   async removeVolumes(podUid: string): Promise<void> {
     if (!isFileName(podUid)) return;
-    await removeMountedTree(this.disk(podUid, "subpaths"));
-    await removeMountedTree(this.disk(podUid, "volumes"));
-    await removeMountedTree(this.memory(podUid, "volumes"));
+    await removeMountedTree(this.disk(podUid, "subpaths"), { platform: this.#platform });
+    await removeMountedTree(this.disk(podUid, "volumes"), { platform: this.#platform });
+    await removeMountedTree(this.memory(podUid, "volumes"), { platform: this.#platform });
   }
 
   /** A pod whose uid is not a file name never got files. */
   async removePod(podUid: string): Promise<void> {
     if (!isFileName(podUid)) return;
-    await removeMountedTree(this.disk(podUid));
-    await removeMountedTree(this.memory(podUid));
+    await removeMountedTree(this.disk(podUid), { platform: this.#platform });
+    await removeMountedTree(this.memory(podUid), { platform: this.#platform });
   }
 }

@@ -3,6 +3,7 @@ import type { Pod } from "@triarch/apimachinery";
 import type { Clock, Rng } from "@triarch/base";
 import { resourceRefs, type KubeClient } from "@triarch/client";
 import { createInformer } from "@triarch/informer";
+import type { Platform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
 import { projectionsOf } from "./projected-files.ts";
 
@@ -15,10 +16,12 @@ interface Watch {
 }
 
 export class ObjectWatches {
+  readonly #platform: Platform;
   readonly #options: { client: KubeClient; clock: Clock; rng: Rng; logger: Logger };
   readonly #watches = new Map<string, Watch>();
 
-  constructor(options: { client: KubeClient; clock: Clock; rng: Rng; logger: Logger }) {
+  constructor(platform: Platform, options: { client: KubeClient; clock: Clock; rng: Rng; logger: Logger }) {
+    this.#platform = platform;
     this.#options = options;
   }
 
@@ -47,7 +50,10 @@ export class ObjectWatches {
   #start(resource: "secrets" | "configMaps", namespace: string, name: string): Watch {
     const watch: Watch = { stop: new AbortController(), listeners: new Set() };
     const select = { namespace, fieldSelector: `metadata.name=${name}`, metadataOnly: true };
-    const informer = createInformer({ ...this.#options, ref: resourceRefs[resource], select });
+    const informer = createInformer(
+      { ...this.#options, ref: resourceRefs[resource], select },
+      { platform: this.#platform },
+    );
     informer.onChange(() => watch.listeners.forEach((listener) => listener()));
     // It rejects only when it is stopped before its first list.
     informer.start(watch.stop.signal).catch(() => undefined);

@@ -1,9 +1,9 @@
 // Access to files inside a volume that a container may be changing at the same time. Each step starts from an open
 // directory and follows no link, so swapping a directory for a link cannot lead out of the volume (CVE-2017-1002101).
 import { constants, type Stats } from "node:fs";
-import { chmod, lstat, mkdir, open, realpath } from "node:fs/promises";
 import { basename, dirname, join, relative } from "node:path";
 import { confinedPath, PathError } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import { ConfigError } from "../containers/config-source.ts";
 
 /** Linux's O_PATH: opens any kind of file without reading it. */
@@ -16,11 +16,15 @@ export interface PinnedFile extends AsyncDisposable {
 }
 
 /** Opens `path` itself; if it is a link, the link. */
-export async function pin(path: string): Promise<PinnedFile> {
-  const handle = await open(path, pathOnly | constants.O_NOFOLLOW);
+export async function pin(platform: Platform, path: string): Promise<PinnedFile> {
+  const handle = await platform.files.open(path, pathOnly | constants.O_NOFOLLOW);
   try {
     const stats = await handle.stat();
-    return { path: `/proc/${process.pid}/fd/${handle.fd}`, stats, [Symbol.asyncDispose]: () => handle.close() };
+    return {
+      path: `/proc/${platform.process.pid}/fd/${handle.fd}`,
+      stats,
+      [Symbol.asyncDispose]: () => handle.close(),
+    };
   } catch (error) {
     await handle.close();
     throw error;
@@ -32,24 +36,29 @@ export async function pin(path: string): Promise<PinnedFile> {
  * @param create creates missing directories, with the mode of the volume
  * @throws ConfigError if the path leaves the volume
  */
-export async function pinInside(volume: string, subPath: string, create: boolean): Promise<PinnedFile> {
+export async function pinInside(
+  platform: Platform,
+  volume: string,
+  subPath: string,
+  create: boolean,
+): Promise<PinnedFile> {
   const leaves = new ConfigError(`subPath "${subPath}" leaves the volume through a symbolic link`);
-  const root = await realpath(volume);
-  const resolved = await resolveExistingPart(confinedSubPath(root, subPath));
+  const root = await platform.files.realpath(volume);
+  const resolved = await resolveExistingPart(platform, confinedSubPath(root, subPath));
   const names = resolved === undefined ? [".."] : relative(root, resolved).split("/");
   if (names[0] === "..") throw leaves;
-  let current = await pin(root);
+  let current = await pin(platform, root);
   const mode = current.stats.mode & 0o7777;
   for (const name of names.filter((part) => part !== "")) {
     await using parent = current;
     const child = join(parent.path, name);
-    const created = create && (await mkdir(child).then(() => true, ignoreExisting));
-    current = await pin(child);
+    const created = create && (await platform.files.mkdir(child).then(() => true, ignoreExisting));
+    current = await pin(platform, child);
     if (current.stats.isSymbolicLink()) {
       await current[Symbol.asyncDispose]();
       throw leaves;
     }
-    if (created && current.stats.isDirectory()) await chmod(current.path, mode);
+    if (created && current.stats.isDirectory()) await platform.files.chmod(current.path, mode);
   }
   return current;
 }
@@ -63,16 +72,16 @@ function confinedSubPath(root: string, subPath: string): string {
 }
 
 /** @returns undefined for a dangling link */
-async function resolveExistingPart(path: string): Promise<string | undefined> {
+async function resolveExistingPart(platform: Platform, path: string): Promise<string | undefined> {
   try {
-    return await realpath(path);
+    return await platform.files.realpath(path);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
   }
-  const parent = await resolveExistingPart(dirname(path));
+  const parent = await resolveExistingPart(platform, dirname(path));
   if (parent === undefined) return undefined;
   const missing = join(parent, basename(path));
-  return (await lstat(missing).catch(() => undefined))?.isSymbolicLink() === true ? undefined : missing;
+  return (await platform.files.lstat(missing).catch(() => undefined))?.isSymbolicLink() === true ? undefined : missing;
 }
 
 function ignoreExisting(error: NodeJS.ErrnoException): false {

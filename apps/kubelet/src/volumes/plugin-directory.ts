@@ -4,21 +4,23 @@
 //   plugins/                                                the sockets of drivers, and staged and block volumes
 //   pods/UID/volumes/kubernetes.io~csi/NAME/mount           published volumes
 // Users' data is mounted here, so nothing in it is ever removed recursively.
-import { mkdir } from "node:fs/promises";
 import { join, normalize, resolve } from "node:path";
 import { serialQueue } from "@triarch/base";
 import { makeSharedMount } from "@triarch/machine";
+import type { Platform } from "@triarch/platform";
 
 export const standardRoot = "/var/lib/kubelet";
 /** It has a flag of its own. */
 const devicePlugins = `${standardRoot}/device-plugins`;
 
 export class PluginDirectory {
+  readonly #platform: Platform;
   readonly registry: string;
   readonly #root: string;
   readonly #serially = serialQueue();
 
-  constructor(root: string) {
+  constructor(platform: Platform, root: string) {
+    this.#platform = platform;
     this.#root = resolve(root);
     this.registry = join(this.#root, "plugins_registry");
   }
@@ -26,7 +28,7 @@ export class PluginDirectory {
   /** Idempotent. */
   async create(): Promise<void> {
     for (const name of ["plugins", "plugins_registry", "pods"]) {
-      await mkdir(join(this.#root, name), { recursive: true, mode: 0o750 });
+      await this.#platform.files.mkdir(join(this.#root, name), { recursive: true, mode: 0o750 });
     }
   }
 
@@ -37,7 +39,7 @@ export class PluginDirectory {
 
   /** As `onNode`, for a container's mount. A driver's mounts must reach the node, so the directory becomes shared. */
   async hostPath(path: string): Promise<string> {
-    if (isTranslated(path)) await this.#serially(() => makeSharedMount(this.#root));
+    if (isTranslated(path)) await this.#serially(() => makeSharedMount(this.#root, { platform: this.#platform }));
     return this.onNode(path);
   }
 }

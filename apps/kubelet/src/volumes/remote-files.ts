@@ -3,6 +3,7 @@
 // two calls run at a time. Servers that tenants choose get one of the two, so that they cannot block other volumes.
 import type { Timers } from "@triarch/base";
 import { tryCommand } from "@triarch/machine";
+import type { Platform } from "@triarch/platform";
 import { ConfigError } from "../containers/config-source.ts";
 
 /** Runs a file call, or a short series of them. */
@@ -16,10 +17,12 @@ const tenantCallsInFlightMax = 1;
 const patienceMs = 20_000;
 
 export class RemoteFiles {
+  readonly #platform: Platform;
   readonly #timers: Timers;
   readonly #runners: Readonly<Record<RemoteOwner, FileCallRunner>>;
 
-  constructor(timers: Timers) {
+  constructor(platform: Platform, timers: Timers) {
+    this.#platform = platform;
     const [all, tenants] = [limited(callsInFlightMax, timers), limited(tenantCallsInFlightMax, timers)];
     this.#timers = timers;
     this.#runners = { administrator: all, tenant: (call) => tenants(() => all(call)) };
@@ -31,7 +34,7 @@ export class RemoteFiles {
     // A process that waits for a disk cannot be killed, so its end is not awaited.
     const timer = this.#timers.after(patienceMs, () => late.resolve(undefined));
     const result = await Promise.race([
-      tryCommand("stat", ["-f", "--", path], { timeoutMs: patienceMs }),
+      tryCommand("stat", ["-f", "--", path], { timeoutMs: patienceMs }, { platform: this.#platform }),
       late.promise,
     ]);
     timer.cancel();

@@ -1,7 +1,7 @@
 // The message that a container leaves for its status.
-import { open } from "node:fs/promises";
 import type { Container } from "@triarch/apimachinery";
 import type { ContainerRecord, ContainerRuntime } from "@triarch/cri";
+import type { Platform } from "@triarch/platform";
 import type { NodeDirectories } from "./node-directories.ts";
 
 const messageBytesMax = 4096;
@@ -20,16 +20,17 @@ export function messageFile(
 
 /** The end of the message file or, if the policy says so and the container failed, of its log. */
 export async function terminationMessage(
+  platform: Platform,
   node: { readonly directories: NodeDirectories; readonly runtime: ContainerRuntime },
   container: Container,
   record: ContainerRecord,
 ): Promise<string> {
-  const message = await tailOf(messageFile(node.directories, record.pod.uid, record)).catch(() => "");
+  const message = await tailOf(platform, messageFile(node.directories, record.pod.uid, record)).catch(() => "");
   const failed = record.state.kind === "exited" && record.state.exitCode !== 0;
   if (message !== "" || !failed || container.terminationMessagePolicy !== "FallbackToLogsOnError") return message;
   let tail = Buffer.alloc(0);
   try {
-    const signal = AbortSignal.timeout(logTimeoutMs);
+    const signal = platform.timers.timeout(logTimeoutMs);
     const log = await node.runtime.logs(record.id, {
       follow: false,
       timestamps: false,
@@ -43,8 +44,8 @@ export async function terminationMessage(
   return tail.toString("utf8");
 }
 
-async function tailOf(path: string): Promise<string> {
-  await using file = await open(path);
+async function tailOf(platform: Platform, path: string): Promise<string> {
+  await using file = await platform.files.open(path);
   const position = Math.max(0, (await file.stat()).size - messageBytesMax);
   const { buffer, bytesRead } = await file.read({ buffer: Buffer.alloc(messageBytesMax), position });
   return buffer.toString("utf8", 0, bytesRead);

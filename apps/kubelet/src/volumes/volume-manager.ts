@@ -4,6 +4,7 @@ import type { Node, PersistentVolume } from "@triarch/apimachinery";
 import type { Clock, Timers } from "@triarch/base";
 import type { EventRecorder, KubeClient } from "@triarch/client";
 import type { Informer } from "@triarch/informer";
+import type { Platform } from "@triarch/platform";
 import { Registry, type Logger } from "@triarch/telemetry";
 import type { ConfigSource } from "../containers/config-source.ts";
 import type { NodeFacts } from "../containers/downward-api.ts";
@@ -61,11 +62,11 @@ export class VolumeManager {
   readonly #host: VolumeHost;
   readonly #rounds: SerialTask;
 
-  constructor(options: VolumeManagerOptions) {
+  constructor(platform: Platform, options: VolumeManagerOptions) {
     const { directories, source, node, registry = new Registry(), timers, persistentVolumes } = options;
-    const pluginDirectory = new PluginDirectory(options.csiRootDir ?? join(directories.root, "kubelet"));
-    this.remoteFiles = new RemoteFiles(timers);
-    this.#csi = new CsiPlugin({
+    const pluginDirectory = new PluginDirectory(platform, options.csiRootDir ?? join(directories.root, "kubelet"));
+    this.remoteFiles = new RemoteFiles(platform, timers);
+    this.#csi = new CsiPlugin(platform, {
       ...options,
       nodeName: node.nodeName,
       pluginDirectory,
@@ -75,14 +76,18 @@ export class VolumeManager {
     options.nodes.onChange(({ type }) => type === "added" && this.#csi.nodeAdded());
     const logDir = resolve(options.logDir ?? "/var/log");
     const plugins = [
-      ...projectedPlugins(directories, source, node),
-      imagePlugin(directories),
-      localPathPlugin(directories),
-      localPlugin,
-      hostPathPlugin(pluginDirectory, logDir.startsWith(`${resolve(directories.root)}/`) ? logDir : undefined),
-      nfsPlugin(directories, options.nfsHelper),
+      ...projectedPlugins(platform, directories, source, node),
+      imagePlugin(platform, directories),
+      localPathPlugin(platform, directories),
+      localPlugin(platform),
+      hostPathPlugin(
+        platform,
+        pluginDirectory,
+        logDir.startsWith(`${resolve(directories.root)}/`) ? logDir : undefined,
+      ),
+      nfsPlugin(platform, directories, options.nfsHelper),
       this.#csi,
-      emptyDirPlugin(directories, node),
+      emptyDirPlugin(platform, directories, node),
     ];
     this.#host = { ...options, plugins, pods: new Map(), timeOperation: operationObserver(registry) };
     const volumeOfClaim = (key: string) => persistentVolumes.lister.byIndex("claim", key)[0];

@@ -3,6 +3,7 @@ import { mkdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { handle, LocalGrpcError, serveGrpc, type Handler, type Method, type Value } from "@triarch/local-grpc";
 import { isMountPoint, runCommand } from "@triarch/machine";
+import { systemPlatform } from "@triarch/platform";
 import { nodeApi, nodeCapabilities, registrationApi, usageUnits } from "../../src/volumes/csi/csi-api.ts";
 import { PluginDirectory } from "../../src/volumes/plugin-directory.ts";
 
@@ -15,7 +16,7 @@ type Requests = { [Name in keyof typeof nodeApi]: Value<(typeof nodeApi)[Name]["
  * @param storage gets a directory for each volume
  */
 export async function startDriver(root: string, storage: string, name = driverName) {
-  const directory = new PluginDirectory(root);
+  const directory = new PluginDirectory(systemPlatform, root);
   const endpoint = "/var/lib/kubelet/plugins/test/csi.sock";
   const state = {
     capabilities: [nodeCapabilities.stage, nodeCapabilities.statistics, nodeCapabilities.expand] as number[],

@@ -8,6 +8,7 @@ import { systemClock, systemTimers, utf8 } from "@triarch/base";
 import { ApiError, type KubeClient, type KubeObject, type ObjectKey, type ResourceRef } from "@triarch/client";
 import type { InformerEvent } from "@triarch/informer";
 import { removeMountedTree } from "@triarch/machine";
+import { systemPlatform } from "@triarch/platform";
 import { Registry, silentLogger } from "@triarch/telemetry";
 import { NodeDirectories } from "../../src/volumes/node-directories.ts";
 import type { PodVolumes } from "../../src/volumes/pod-volumes.ts";
@@ -21,7 +22,7 @@ export function volumeManager(
   options: Pick<VolumeManagerOptions, "directories" | "client"> & Partial<VolumeManagerOptions>,
 ): VolumeManager {
   const claims = Buffer.from(JSON.stringify({ exp: Date.parse(tokenExpiry) / 1000 })).toString("base64url");
-  return new VolumeManager({
+  return new VolumeManager(systemPlatform, {
     clock: systemClock,
     timers: systemTimers,
     logger: silentLogger,
@@ -72,7 +73,7 @@ function fakeClient(objects: Map<string, KubeObject>): KubeClient {
 
 export async function volumeNode(t: Test, options: Partial<VolumeManagerOptions> = {}) {
   const folder = await realpath(await mkdtemp(join(tmpdir(), "volumes-")));
-  const directories = new NodeDirectories(join(folder, "node"));
+  const directories = new NodeDirectories(systemPlatform, join(folder, "node"));
   await directories.create();
   const attachment = { status: { attached: true, attachmentMetadata: { device: "/dev/sdb" } } } as KubeObject;
   const objects = new Map<string, KubeObject>([

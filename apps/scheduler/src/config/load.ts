@@ -3,6 +3,7 @@ import * as z from "zod";
 import { parseDurationMs } from "@triarch/base";
 import type { LeaderElectionFlags } from "@triarch/component";
 import { parseYaml, readYamlFile, validate } from "@triarch/config-file";
+import type { Platform } from "@triarch/platform";
 import type { Profile } from "@triarch/scheduling";
 import { type Backoff, defaultBackoff } from "../scheduling-queue.ts";
 import { distinctList, percentage } from "./plugin-args.ts";
@@ -70,8 +71,8 @@ const schema = z
   });
 
 /** @throws ConfigFileError that names the file and each offending field */
-export async function loadConfig(file: string): Promise<SchedulerConfig> {
-  return configOf(await readYamlFile(file), file);
+export async function loadConfig(platform: Platform, file: string): Promise<SchedulerConfig> {
+  return configOf(await readYamlFile(file, undefined, { platform }), file);
 }
 
 /** Like `loadConfig`, for YAML or JSON that was already read. */

@@ -1,6 +1,7 @@
 import { Argument, Option, type Command } from "commander";
 import { defaultDoctorDataDir } from "@triarch/host-files";
 import { settingTable } from "@triarch/host-plan";
+import type { Platform } from "@triarch/platform";
 import { lazy } from "./action.ts";
 import { addHostFlags } from "./host.ts";
 import { registerCredentialCommands } from "./credentials.ts";
@@ -8,11 +9,11 @@ import { dataDir, duration, json } from "./options.ts";
 import { collect, flagSyntax } from "./setting-flags.ts";
 
 /** Registers `kubeconfig`, `certs`, `doctor`, `support-bundle` and `service`. */
-export function registerHostAdminCommands(program: Command): void {
+export function registerHostAdminCommands(platform: Platform, program: Command): void {
   const kubeconfig = program
     .command("kubeconfig")
     .description("print a kubeconfig with a new client certificate; or list, revoke and renew them")
-    .addOption(dataDir())
+    .addOption(dataDir(platform))
     .option("--user <name>", "user name (default: an administrator)")
     .option("--group <name>", "group of the user (repeatable)", collect)
     .addOption(
@@ -21,26 +22,26 @@ export function registerHostAdminCommands(program: Command): void {
         .default(duration("365d"), "365d"),
     )
     .option("--server <url>", "API address to use, such as a load balancer's")
-    .action(lazy(async () => (await import("../commands/certs.ts")).kubeconfigCommand));
+    .action(lazy(platform, async () => (await import("../commands/certs.ts")).kubeconfigCommand));
 
   const certs = program
     .command("certs")
     .description("inspect and replace this host's certificates, and the cluster's CAs");
   const subcommand = (name: string, description: string): Command =>
-    certs.command(name).description(description).addOption(dataDir()).addOption(json());
+    certs.command(name).description(description).addOption(dataDir(platform)).addOption(json());
   subcommand("check", "list expiry dates; exit code 1 if a certificate cannot be used").action(
-    lazy(async () => (await import("../commands/certs.ts")).certsCheckCommand),
+    lazy(platform, async () => (await import("../commands/certs.ts")).certsCheckCommand),
   );
   subcommand("rotate", "replace all leaf certificates and keys, without a restart").action(
-    lazy(async () => (await import("../commands/certs.ts")).certsRotateCommand),
+    lazy(platform, async () => (await import("../commands/certs.ts")).certsRotateCommand),
   );
 
-  registerCredentialCommands(program, { certs, kubeconfig });
+  registerCredentialCommands(platform, program, { certs, kubeconfig });
 
   const doctor = program
     .command("doctor")
     .description("check this host; the role and settings apply to a host that has not joined yet")
-    .addOption(dataDir().default(defaultDoctorDataDir()))
+    .addOption(dataDir(platform).default(defaultDoctorDataDir({ platform })))
     .addOption(json())
     .addOption(
       new Option("--role <role>", "intended role (default: a server that runs pods)").choices(["server", "agent"]),
@@ -53,20 +54,23 @@ export function registerHostAdminCommands(program: Command): void {
         .argParser(duration)
         .default(duration("2m"), "2m"),
     )
-    .action(lazy(async () => (await import("../commands/doctor.ts")).doctorCommand));
+    .action(lazy(platform, async () => (await import("../commands/doctor.ts")).doctorCommand));
   for (const name of ["name", "bind-address", "advertise-address", "port", "runtime"] as const)
     doctor.option(flagSyntax(name), settingTable[name].description);
 
   program
     .command("support-bundle [file]")
     .description("write this host's status, logs and settings to a .tar.gz, without credentials")
-    .addOption(dataDir())
-    .action(lazy(async () => (await import("../commands/support-bundle.ts")).supportBundleCommand));
+    .addOption(dataDir(platform))
+    .action(lazy(platform, async () => (await import("../commands/support-bundle.ts")).supportBundleCommand));
 
-  registerServiceCommands(program.command("service").description("manage the systemd unit of a server or an agent"));
+  registerServiceCommands(
+    platform,
+    program.command("service").description("manage the systemd unit of a server or an agent"),
+  );
 }
 
-function registerServiceCommands(service: Command): void {
+function registerServiceCommands(platform: Platform, service: Command): void {
   const subcommand = (name: string, description: string): Command =>
     service
       .command(name)
@@ -82,8 +86,8 @@ function registerServiceCommands(service: Command): void {
         .default(duration("15m"), "15m"),
     );
   addHostFlags(install, "server");
-  install.action(lazy(async () => (await import("../commands/service.ts")).serviceInstallCommand));
+  install.action(lazy(platform, async () => (await import("../commands/service.ts")).serviceInstallCommand));
   subcommand("uninstall", "stop and remove the unit; the data stays").action(
-    lazy(async () => (await import("../commands/service.ts")).serviceUninstallCommand),
+    lazy(platform, async () => (await import("../commands/service.ts")).serviceUninstallCommand),
   );
 }

@@ -1,4 +1,5 @@
 import { Option, type Command } from "commander";
+import type { Platform } from "@triarch/platform";
 import { lazy } from "./action.ts";
 import { dataDir, duration, json, port } from "./options.ts";
 import { addSettingFlags } from "./setting-flags.ts";
@@ -9,11 +10,15 @@ const roles = {
 } as const;
 
 /** Registers the commands that set up and run hosts. */
-export function registerHostCommands(program: Command): void {
-  hostCommand(program, "server").action(lazy(async () => (await import("../commands/server.ts")).serverCommand));
-  hostCommand(program, "agent").action(lazy(async () => (await import("../commands/server.ts")).agentCommand));
-  registerTokenCommands(program.command("token").description("manage join tokens"));
-  registerApiCommand(program);
+export function registerHostCommands(platform: Platform, program: Command): void {
+  hostCommand(program, "server").action(
+    lazy(platform, async () => (await import("../commands/server.ts")).serverCommand),
+  );
+  hostCommand(program, "agent").action(
+    lazy(platform, async () => (await import("../commands/server.ts")).agentCommand),
+  );
+  registerTokenCommands(platform, program.command("token").description("manage join tokens"));
+  registerApiCommand(platform, program);
 }
 
 function hostCommand(parent: Command, role: keyof typeof roles): Command {
@@ -39,11 +44,11 @@ export function addHostFlags(command: Command, role: keyof typeof roles): Comman
   return addSettingFlags(command, role);
 }
 
-function registerTokenCommands(token: Command): void {
+function registerTokenCommands(platform: Platform, token: Command): void {
   token
     .command("create")
     .description("print a join token on stdout and the join command on stderr")
-    .addOption(dataDir())
+    .addOption(dataDir(platform))
     .addOption(
       new Option("--role <role>", "what the token may join; a server token grants full control")
         .choices(Object.keys(roles))
@@ -53,21 +58,21 @@ function registerTokenCommands(token: Command): void {
       new Option("--ttl <duration>", "lifetime; 0 never expires").argParser(duration).default(duration("1h"), "1h"),
     )
     .option("--description <text>", "note shown by `token list`")
-    .action(lazy(async () => (await import("../commands/token.ts")).tokenCreateCommand));
+    .action(lazy(platform, async () => (await import("../commands/token.ts")).tokenCreateCommand));
   token
     .command("list")
     .description("list join tokens")
-    .addOption(dataDir())
+    .addOption(dataDir(platform))
     .addOption(json())
-    .action(lazy(async () => (await import("../commands/token.ts")).tokenListCommand));
+    .action(lazy(platform, async () => (await import("../commands/token.ts")).tokenListCommand));
   token
     .command("delete <id>")
     .description("revoke a join token")
-    .addOption(dataDir())
-    .action(lazy(async () => (await import("../commands/token.ts")).tokenDeleteCommand));
+    .addOption(dataDir(platform))
+    .action(lazy(platform, async () => (await import("../commands/token.ts")).tokenDeleteCommand));
 }
 
-function registerApiCommand(program: Command): void {
+function registerApiCommand(platform: Platform, program: Command): void {
   program
     .command("api")
     .description("run a standalone API server, for testing operators and clients")
@@ -76,5 +81,5 @@ function registerApiCommand(program: Command): void {
     .option("--data-dir <dir>", "data directory", ".triarch-api")
     .option("--plain-http", "HTTP without TLS")
     .option("--history <duration>", "how long revisions are kept for watches and paginated lists (default: 5m)")
-    .action(lazy(async () => (await import("../commands/api.ts")).apiCommand));
+    .action(lazy(platform, async () => (await import("../commands/api.ts")).apiCommand));
 }

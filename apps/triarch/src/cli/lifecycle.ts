@@ -1,4 +1,5 @@
 import { Argument, Option, type Command } from "commander";
+import type { Platform } from "@triarch/platform";
 import { lazy } from "./action.ts";
 import { duration, json } from "./options.ts";
 import { targeting } from "./target.ts";
@@ -6,10 +7,10 @@ import { targeting } from "./target.ts";
 const commands = () => import("../commands/lifecycle.ts");
 
 /** Registers `triarch upgrade` and `host maintenance`. */
-export function registerLifecycleCommands(program: Command): void {
+export function registerLifecycleCommands(platform: Platform, program: Command): void {
   const timeout = (description: string, text: string): Option =>
     new Option("--timeout <duration>", description).argParser(duration).default(duration(text), text);
-  targeting(program.command("upgrade"))
+  targeting(platform, program.command("upgrade"))
     .description("restart the hosts on their newly installed version, one at a time")
     .option("--dry-run", "only check the hosts and show the order")
     .option("--snapshot <file>", "where to save the snapshot (default: this server's snapshots folder)")
@@ -20,13 +21,13 @@ export function registerLifecycleCommands(program: Command): void {
     .option("--no-wait", "do not wait for the hosts to restart")
     .addOption(new Option("--cancel", "restart no further host").conflicts("dryRun"))
     .addOption(json())
-    .action(lazy(async () => (await commands()).upgradeCommand));
+    .action(lazy(platform, async () => (await commands()).upgradeCommand));
 
   const host = program.command("host").description("manage single hosts");
-  targeting(host.command("maintenance"))
+  targeting(platform, host.command("maintenance"))
     .description("drain a host and move leadership away so that it may be turned off, or end that")
     .argument("<name>", "a server or an agent")
     .addArgument(new Argument("<state>").choices(["on", "off"]))
     .addOption(timeout("how long to wait for its pods to leave", "10m"))
-    .action(lazy(async () => (await commands()).maintenanceCommand));
+    .action(lazy(platform, async () => (await commands()).maintenanceCommand));
 }

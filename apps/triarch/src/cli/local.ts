@@ -1,12 +1,13 @@
 import { Option, type Command } from "commander";
 import { localDataDir } from "@triarch/host-files";
+import type { Platform } from "@triarch/platform";
 import { lazy } from "./action.ts";
 import { json, port, shape } from "./options.ts";
 import { addSettingFlags } from "./setting-flags.ts";
 import { targeting } from "./target.ts";
 
 /** Registers `up`, `down` and `status`. */
-export function registerLocalCommands(program: Command): void {
+export function registerLocalCommands(platform: Platform, program: Command): void {
   const up = program
     .command("up")
     .description("start a local cluster, or restart the one in the data directory")
@@ -27,7 +28,7 @@ export function registerLocalCommands(program: Command): void {
     .option("--no-system-packages", "do not install system packages")
     .option("--no-example", "do not apply the example")
     .option("--log-level <levels>", "log level, optionally per component: info,raft=debug (default: info)")
-    .action(lazy(async () => (await import("../commands/up.ts")).upCommand));
+    .action(lazy(platform, async () => (await import("../commands/up.ts")).upCommand));
   addSettingFlags(up, "up");
   up.addOption(new Option("--virtual-ip <ip>").hideHelp());
 
@@ -36,11 +37,11 @@ export function registerLocalCommands(program: Command): void {
     .description("stop the local cluster, or the server or agent in --data-dir, and remove its containers")
     .addOption(new Option("--data-dir <dir>", "data directory of the cluster or host").default(localDataDir))
     .option("--delete-data", "also delete its data directory")
-    .action(lazy(async () => (await import("../commands/down.ts")).downCommand));
+    .action(lazy(platform, async () => (await import("../commands/down.ts")).downCommand));
 
-  targeting(program.command("status"))
+  targeting(platform, program.command("status"))
     .description("show members, nodes, how many failures are tolerated, and problems with their remedies")
     .addOption(json())
     .option("--watch", "refresh every second")
-    .action(lazy(async () => (await import("../commands/status.ts")).statusCommand));
+    .action(lazy(platform, async () => (await import("../commands/status.ts")).statusCommand));
 }

@@ -1,13 +1,14 @@
 import { Option, type Command } from "commander";
+import type { Platform } from "@triarch/platform";
 import { lazy } from "./action.ts";
 import { json } from "./options.ts";
 import { targeting } from "./target.ts";
 
 /** Registers `triarch member` and `move-leader`. */
-export function registerMemberCommands(program: Command): void {
+export function registerMemberCommands(platform: Platform, program: Command): void {
   const member = program.command("member").description("list and change the members of the store");
   const access = (command: Command): Command =>
-    targeting(command)
+    targeting(platform, command)
       .option("--endpoints <urls>", "etcd URLs to use instead of the data directory, comma-separated")
       .option("--cacert <file>", "with --endpoints: CA certificate of the etcd ports")
       .option("--cert <file>", "with --endpoints: client certificate")
@@ -16,7 +17,7 @@ export function registerMemberCommands(program: Command): void {
   const logLevel = (): Option =>
     new Option("--log-level <levels>", "log level of the server's processes (default: the cluster's)");
   access(member.command("list").description("list members and their roles")).action(
-    lazy(async () => (await import("../commands/member.ts")).memberListCommand),
+    lazy(platform, async () => (await import("../commands/member.ts")).memberListCommand),
   );
   access(
     member.command("add <name>").description("add a local server as a learner and promote it when it has caught up"),
@@ -26,21 +27,21 @@ export function registerMemberCommands(program: Command): void {
     .option("--peer-url <url>", "with --config-only: the new member's peer URL")
     .option("--client-url <url>", "with --config-only: the new member's etcd URL")
     .addOption(logLevel())
-    .action(lazy(async () => (await import("../commands/member.ts")).memberAddCommand));
+    .action(lazy(platform, async () => (await import("../commands/member.ts")).memberAddCommand));
   access(member.command("promote <member>").description("make a learner that has caught up a voter")).action(
-    lazy(async () => (await import("../commands/member.ts")).memberPromoteCommand),
+    lazy(platform, async () => (await import("../commands/member.ts")).memberPromoteCommand),
   );
   access(member.command("remove <member>").description("remove a member permanently"))
     .option("--delete-data", "also delete its data")
     .option("--log-level <levels>", "deprecated: a removal starts no process")
-    .action(lazy(async () => (await import("../commands/member.ts")).memberRemoveCommand));
+    .action(lazy(platform, async () => (await import("../commands/member.ts")).memberRemoveCommand));
   access(
     member.command("replace <name>").description("replace a local server with an empty one that has a new member id"),
   )
     .option("--delete-data", "delete its previous data instead of keeping it")
     .addOption(logLevel())
-    .action(lazy(async () => (await import("../commands/member.ts")).memberReplaceCommand));
+    .action(lazy(platform, async () => (await import("../commands/member.ts")).memberReplaceCommand));
   access(
     program.command("move-leader [member]").description("transfer leadership (default: the most up-to-date voter)"),
-  ).action(lazy(async () => (await import("../commands/member.ts")).moveLeaderCommand));
+  ).action(lazy(platform, async () => (await import("../commands/member.ts")).moveLeaderCommand));
 }

@@ -3,6 +3,7 @@ import { InvalidArgumentError, Option } from "commander";
 import { parseDurationMs } from "@triarch/base";
 import { defaultDataDir, limits } from "@triarch/host-files";
 import { OperationError } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 
 export function port(text: string): number {
   const value = Number(text);
@@ -23,7 +24,8 @@ export function duration(text: string): number {
   return durationMs;
 }
 
-export const dataDir = (): Option => new Option("--data-dir <dir>", "data directory").default(defaultDataDir());
+export const dataDir = (platform: Platform): Option =>
+  new Option("--data-dir <dir>", "data directory").default(defaultDataDir({ platform }));
 export const keyFile = (): Option =>
   new Option("--key-file <file>", "the recovery key, or the key of an encrypted snapshot");
 export const json = (): Option => new Option("-o, --output <format>", "output format").choices(["json"]);

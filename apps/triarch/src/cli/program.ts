@@ -1,5 +1,5 @@
 import { Command } from "commander";
-import { version } from "@triarch/operation";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import { releaseSignals } from "./action.ts";
 import { registerCompletionCommand } from "./completion.ts";
 import { registerConfigCommands } from "./config.ts";
@@ -16,30 +16,34 @@ import { registerSnapshotCommands } from "./snapshot.ts";
 import { registerWalCommands } from "./wal.ts";
 
 /** The whole command tree. Building it loads no command implementation. */
-export function buildProgram(): Command {
+export function buildProgram({ platform = systemPlatform }: OnPlatform = {}): Command {
   const program = new Command("triarch")
     .description("A highly available Kubernetes control plane")
-    .version(version)
+    .version(platform.version)
+    .configureOutput({
+      writeOut: (text) => platform.process.stdout.write(text),
+      writeErr: (text) => platform.process.stderr.write(text),
+    })
     .exitOverride()
     .showHelpAfterError("(see --help)");
 
-  registerLocalCommands(program);
-  registerHostCommands(program);
-  registerHostAdminCommands(program);
-  registerConfigCommands(program);
-  registerSnapshotCommands(program);
-  registerMemberCommands(program);
-  registerLifecycleCommands(program);
-  registerImageCommands(program);
-  registerWalCommands(program);
-  registerDrillCommands(program);
-  registerConsoleCommand(program);
-  registerRelayCommands(program);
-  registerCompletionCommand(program);
+  registerLocalCommands(platform, program);
+  registerHostCommands(platform, program);
+  registerHostAdminCommands(platform, program);
+  registerConfigCommands(platform, program);
+  registerSnapshotCommands(platform, program);
+  registerMemberCommands(platform, program);
+  registerLifecycleCommands(platform, program);
+  registerImageCommands(platform, program);
+  registerWalCommands(platform, program);
+  registerDrillCommands(platform, program);
+  registerConsoleCommand(platform, program);
+  registerRelayCommands(platform, program);
+  registerCompletionCommand(platform, program);
   program.command("supervise <plan>", { hidden: true }).action(async (plan: string) => {
     const { superviseCommand } = await import("../commands/supervise.ts");
-    releaseSignals();
-    await superviseCommand(plan);
+    releaseSignals(platform);
+    await superviseCommand(platform, plan);
   });
   return program;
 }

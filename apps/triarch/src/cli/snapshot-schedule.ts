@@ -1,4 +1,5 @@
 import { Option, type Command } from "commander";
+import type { Platform } from "@triarch/platform";
 import { lazy } from "./action.ts";
 import { json } from "./options.ts";
 import { recipients, usingS3 } from "./snapshot-options.ts";
@@ -7,8 +8,8 @@ import { targeting } from "./target.ts";
 const commands = () => import("../commands/snapshot-schedule.ts");
 
 /** Registers `triarch snapshot schedule` and `triarch snapshot list`. */
-export function registerSchedule(snapshot: Command): void {
-  usingS3(targeting(snapshot.command("schedule")))
+export function registerSchedule(platform: Platform, snapshot: Command): void {
+  usingS3(targeting(platform, snapshot.command("schedule")))
     .description("show or change the backup policy; omitted flags keep their values")
     .option("--every <duration>", "interval of full snapshots, such as 30m, 6h or 1d")
     .option("--continuous", "archive every change, also to the bucket (default: only to a server's directory)")
@@ -31,12 +32,12 @@ export function registerSchedule(snapshot: Command): void {
     .option("--stop", "stop taking backups, and keep the policy")
     .option("--resume", "take backups again")
     .addOption(json())
-    .action(lazy(async () => (await commands()).snapshotScheduleCommand));
+    .action(lazy(platform, async () => (await commands()).snapshotScheduleCommand));
   const needsCluster = (command: Command): boolean => command.args.length === 0 && !("directory" in command.opts());
-  usingS3(targeting(snapshot.command("list [source]"), needsCluster))
+  usingS3(targeting(platform, snapshot.command("list [source]"), needsCluster))
     .description("list the scheduled snapshots, newest first, and the periods that can be restored")
     .option("--directory <dir>", "directory to list (default: the schedule's)")
     .addOption(new Option("--s3-url <url>", "list s3://BUCKET/PREFIX instead").conflicts("directory"))
     .addOption(json())
-    .action(lazy(async () => (await commands()).snapshotListSourceCommand));
+    .action(lazy(platform, async () => (await commands()).snapshotListSourceCommand));
 }

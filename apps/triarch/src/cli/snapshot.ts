@@ -1,5 +1,6 @@
 import { Option, type Command } from "commander";
 import { usageError } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 import { lazy } from "./action.ts";
 import { count, dataDir, json, port, shape } from "./options.ts";
 import { pointing, reading, readingObjects, recipients, usingS3 } from "./snapshot-options.ts";
@@ -11,54 +12,56 @@ const objects = () => import("../commands/snapshot-objects.ts");
 const recovery = () => import("../commands/recover.ts");
 
 /** Registers `triarch snapshot`, `triarch recover` and `triarch repair`. */
-export function registerSnapshotCommands(program: Command): void {
+export function registerSnapshotCommands(platform: Platform, program: Command): void {
   const snapshot = program
     .command("snapshot")
     .description("save, inspect and restore backups; a source is a file, a directory or an s3:// URL");
-  registerSave(snapshot);
-  registerRestore(snapshot);
-  registerInspection(snapshot);
-  registerSchedule(snapshot);
+  registerSave(platform, snapshot);
+  registerRestore(platform, snapshot);
+  registerInspection(platform, snapshot);
+  registerSchedule(platform, snapshot);
   program
     .command("recover")
     .description("rebuild a cluster that has lost its quorum from the most recent survivor")
-    .addOption(dataDir())
+    .addOption(dataDir(platform))
     .option("-y, --yes", "do not prompt for confirmation")
-    .action(lazy(async () => (await recovery()).recoverCommand));
+    .action(lazy(platform, async () => (await recovery()).recoverCommand));
   program
     .command("repair")
     .description("rebuild the damaged store of a single-member cluster, keeping the original")
-    .addOption(dataDir())
+    .addOption(dataDir(platform))
     .option("-y, --yes", "do not prompt for confirmation")
-    .action(lazy(async () => (await recovery()).repairCommand));
+    .action(lazy(platform, async () => (await recovery()).repairCommand));
 }
 
-function registerSave(snapshot: Command): void {
-  usingS3(targeting(snapshot.command("save <file>")))
+function registerSave(platform: Platform, snapshot: Command): void {
+  usingS3(targeting(platform, snapshot.command("save <file>")))
     .description("save and verify a snapshot of the running cluster")
     .option("--bundle", "include the CAs, keys and configuration; needs --key-file or --recipient")
     .option("--compress", "compress with gzip")
     .option("--key-file <file>", "encrypt for the key in this file")
     .addOption(recipients())
-    .action(lazy(async () => (await files()).snapshotSaveCommand));
+    .action(lazy(platform, async () => (await files()).snapshotSaveCommand));
   pointing(reading(snapshot.command("export <source> <file>")))
     .description("write a backup, or a point in a directory or bucket, as a plain etcd snapshot")
-    .action(lazy(async () => (await files()).snapshotExportCommand));
+    .action(lazy(platform, async () => (await files()).snapshotExportCommand));
   snapshot
     .command("keygen <file>")
     .description("create an age key file and print its public key")
-    .action(lazy(async () => (await files()).snapshotKeygenCommand));
+    .action(lazy(platform, async () => (await files()).snapshotKeygenCommand));
 }
 
-function registerRestore(snapshot: Command): void {
+function registerRestore(platform: Platform, snapshot: Command): void {
   const command = pointing(
-    readingObjects(targeting(snapshot.command("restore <source>"), (command) => "namespace" in command.opts())),
+    readingObjects(
+      targeting(platform, snapshot.command("restore <source>"), (command) => "namespace" in command.opts()),
+    ),
   )
     .description("restore a stopped cluster, create a new one, or restore one namespace of a running cluster")
     .option("-n, --namespace <name>", "recreate the missing objects of this namespace in the running cluster")
     .option("--dry-run", "with --namespace: only print what would be done")
     .option("--drop-unreadable", "omit rows that cannot be served instead of failing")
-    .action(lazy(async () => (await files()).snapshotRestoreCommand));
+    .action(lazy(platform, async () => (await files()).snapshotRestoreCommand));
   const wholeCluster = [
     new Option("--masters <n>", "local cluster: 1, 3, 5 or 7 servers (default: unchanged, or 3)").argParser(
       shape("masters"),
@@ -93,12 +96,12 @@ function registerRestore(snapshot: Command): void {
   });
 }
 
-function registerInspection(snapshot: Command): void {
+function registerInspection(platform: Platform, snapshot: Command): void {
   pointing(reading(snapshot.command("status <source>")))
     .description("verify a snapshot and print its revision and size")
     .addOption(json())
-    .action(lazy(async () => (await files()).snapshotStatusCommand));
-  pointing(readingObjects(targeting(snapshot.command("check [source]"), ({ args }) => args.length === 0)))
+    .action(lazy(platform, async () => (await files()).snapshotStatusCommand));
+  pointing(readingObjects(targeting(platform, snapshot.command("check [source]"), ({ args }) => args.length === 0)))
     .description("list the rows that cannot be served, in a snapshot or in the running cluster")
     .addOption(json())
     .hook("preAction", (check) => {
@@ -106,13 +109,13 @@ function registerInspection(snapshot: Command): void {
       if (check.args.length > 0 && check.getOptionValueSource("dataDir") !== "cli")
         check.setOptionValue("dataDir", undefined);
     })
-    .action(lazy(async () => (await objects()).snapshotCheckCommand));
+    .action(lazy(platform, async () => (await objects()).snapshotCheckCommand));
   pointing(readingObjects(snapshot.command("get <source> <resource> [name]")))
     .description("read objects from a snapshot without a cluster")
     .option("-n, --namespace <name>", "only this namespace (default: all)")
     .addOption(new Option("-o, --output <format>", "output format").choices(["json", "yaml", "name"]))
-    .action(lazy(async () => (await objects()).snapshotGetCommand));
-  pointing(readingObjects(targeting(snapshot.command("diff <source> [other]"), needsRunningCluster)))
+    .action(lazy(platform, async () => (await objects()).snapshotGetCommand));
+  pointing(readingObjects(targeting(platform, snapshot.command("diff <source> [other]"), needsRunningCluster)))
     .description("compare a snapshot with another or with the running cluster; Secret values are hidden")
     .option("-n, --namespace <name>", "only this namespace")
     .option("--from-time <time>", "compare two points of the source, from this one on")
@@ -120,14 +123,14 @@ function registerInspection(snapshot: Command): void {
     .option("--all", "include Events and Leases")
     .option("--exit-code", "exit with 1 if there are differences")
     .addOption(json())
-    .action(lazy(async () => (await objects()).snapshotDiffCommand));
+    .action(lazy(platform, async () => (await objects()).snapshotDiffCommand));
   readingObjects(snapshot.command("history <source> <resource> <name>"))
     .description("list the changes of one object in a directory or bucket of backups")
     .option("-n, --namespace <name>", "only this namespace (default: all)")
     .option("--since <time>", 'only later changes, such as "2h ago"')
     .option("--cluster <id>", "the cluster, if the source holds several")
     .addOption(json())
-    .action(lazy(async () => (await import("../commands/snapshot-history.ts")).snapshotHistoryCommand));
+    .action(lazy(platform, async () => (await import("../commands/snapshot-history.ts")).snapshotHistoryCommand));
 }
 
 function needsRunningCluster(command: Command): boolean {

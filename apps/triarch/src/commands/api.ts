@@ -1,4 +1,5 @@
 import { requireDataDirectory } from "@triarch/host-files";
+import type { Platform } from "@triarch/platform";
 import { runProgram } from "./run-program.ts";
 
 export interface ApiOptions {
@@ -10,8 +11,8 @@ export interface ApiOptions {
 }
 
 /** Runs a standalone API server in the foreground. */
-export async function apiCommand(options: ApiOptions, signal: AbortSignal): Promise<number> {
-  await requireDataDirectory(options.dataDir, ["standalone", "empty", "foreign"]);
+export async function apiCommand(platform: Platform, options: ApiOptions, signal: AbortSignal): Promise<number> {
+  await requireDataDirectory(options.dataDir, ["standalone", "empty", "foreign"], { platform });
   const args = [
     "--standalone",
     "--port",
@@ -23,5 +24,5 @@ export async function apiCommand(options: ApiOptions, signal: AbortSignal): Prom
   ];
   if (options.plainHttp === true) args.push("--plain-http");
   if (options.history !== undefined) args.push("--history", options.history);
-  return runProgram("apiserver", args, signal);
+  return runProgram(platform, "apiserver", args, signal);
 }

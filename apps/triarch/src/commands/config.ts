@@ -1,8 +1,5 @@
 // `triarch config get|set|edit`.
-import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { parse } from "yaml";
@@ -18,6 +15,7 @@ import {
   type SharedSettings,
 } from "@triarch/host-plan";
 import { messageOf, OperationError, printable, printableJson, renderTable, usageError } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 import { printableYaml } from "../output/printable-yaml.ts";
 import { terminalProgress } from "../output/progress.ts";
 
@@ -35,18 +33,19 @@ const editHeader = `# The settings that all hosts share; \`triarch config get --
 `;
 
 export async function configGetCommand(
+  platform: Platform,
   key: string | undefined,
   options: GetOptions,
   signal: AbortSignal,
 ): Promise<number> {
   const only = key === undefined ? undefined : sharedSettingName(key);
-  const settings = await readSharedSettings(await openCluster(options), signal);
+  const settings = await readSharedSettings(await openCluster(options, { platform }), signal);
   const valueOf = (name: SettingName) => settings[name] ?? settingTable[name].default ?? (isList(name) ? [] : "");
   const names = only === undefined ? shareableNames.filter((name) => options.all === true || name in settings) : [only];
   if (options.output === "json")
-    console.log(printableJson(Object.fromEntries(names.map((name) => [name, valueOf(name)]))));
-  else if (only !== undefined) console.log([valueOf(only)].flat().map(printable).join("\n"));
-  else if (names.length === 0) console.log("Every setting has its default; --all lists them.");
+    platform.console.log(printableJson(Object.fromEntries(names.map((name) => [name, valueOf(name)]))));
+  else if (only !== undefined) platform.console.log([valueOf(only)].flat().map(printable).join("\n"));
+  else if (names.length === 0) platform.console.log("Every setting has its default; --all lists them.");
   else {
     const rows = names.map((name) => [
       name,
@@ -54,36 +53,40 @@ export async function configGetCommand(
       settingTable[name].default ?? "-",
       settingTable[name].description,
     ]);
-    console.log(renderTable(["NAME", "VALUE", "DEFAULT", "DESCRIPTION"], rows));
+    platform.console.log(renderTable(["NAME", "VALUE", "DEFAULT", "DESCRIPTION"], rows));
   }
   return 0;
 }
 
 export async function configSetCommand(
+  platform: Platform,
   key: string,
   values: readonly string[],
   options: SetOptions,
   signal: AbortSignal,
 ): Promise<number> {
   const changes = { [sharedSettingName(key)]: values.length === 1 ? values[0] : values };
-  return apply(await openCluster(options), changes, options, signal);
+  return apply(await openCluster(options, { platform }), changes, options, signal);
 }
 
 /** The edited text is deleted only when the change has succeeded. */
-export async function configEditCommand(options: SetOptions, signal: AbortSignal): Promise<number> {
-  const settings = await readSharedSettings(await openCluster(options), signal);
-  const folder = await mkdtemp(join(tmpdir(), "triarch-config-"));
+export async function configEditCommand(platform: Platform, options: SetOptions, signal: AbortSignal): Promise<number> {
+  const settings = await readSharedSettings(await openCluster(options, { platform }), signal);
+  const folder = await platform.files.mkdtemp(join(platform.os.tmpdir(), "triarch-config-"));
   const file = join(folder, "settings.yaml");
-  await writeFile(file, editHeader + (Object.keys(settings).length === 0 ? "" : `${printableYaml(settings)}\n`));
+  await platform.files.writeFile(
+    file,
+    editHeader + (Object.keys(settings).length === 0 ? "" : `${printableYaml(settings)}\n`),
+  );
   try {
-    await runEditor(file);
-    const changes = changesIn(decodeText(await readFile(file)), settings);
-    await apply(await openCluster(options), changes, options, signal);
+    await runEditor(platform, file);
+    const changes = changesIn(decodeText(await platform.files.readFile(file)), settings);
+    await apply(await openCluster(options, { platform }), changes, options, signal);
   } catch (error) {
-    console.error(printable(`Your text is kept in ${file}.`));
+    platform.console.error(printable(`Your text is kept in ${file}.`));
     throw error;
   }
-  await rm(folder, { recursive: true });
+  await platform.files.rm(folder, { recursive: true });
   return 0;
 }
 
@@ -93,19 +96,28 @@ async function apply(
   { wait }: SetOptions,
   signal: AbortSignal,
 ): Promise<number> {
-  const { changed } = await changeSettings(cluster, changes, { wait, signal, progress: terminalProgress() });
-  if (changed.length === 0) console.log("No setting has changed.");
-  else if (wait) console.log(`Changed ${changed.join(", ")} on every server. Agents follow by themselves.`);
-  else console.log(`Requested a change of ${changed.join(", ")}; \`kubectl get cluster\` shows its progress.`);
+  const { changed } = await changeSettings(cluster, changes, {
+    wait,
+    signal,
+    progress: terminalProgress(cluster.platform),
+  });
+  if (changed.length === 0) cluster.platform.console.log("No setting has changed.");
+  else if (wait)
+    cluster.platform.console.log(`Changed ${changed.join(", ")} on every server. Agents follow by themselves.`);
+  else
+    cluster.platform.console.log(
+      `Requested a change of ${changed.join(", ")}; \`kubectl get cluster\` shows its progress.`,
+    );
   return 0;
 }
 
 /** The variable may hold arguments, so a shell reads it. */
-async function runEditor(file: string): Promise<void> {
-  const editor = process.env["EDITOR"] || "vi";
-  const [exitCode] = (await once(spawn("sh", ["-c", `${editor} "$1"`, "sh", file], { stdio: "inherit" }), "exit")) as [
-    number | null,
-  ];
+async function runEditor(platform: Platform, file: string): Promise<void> {
+  const editor = platform.process.env["EDITOR"] || "vi";
+  const [exitCode] = (await once(
+    platform.programs.spawn("sh", ["-c", `${editor} "$1"`, "sh", file], { stdio: "inherit" }),
+    "exit",
+  )) as [number | null];
   if (exitCode !== 0)
     throw new OperationError("notConfirmed", `the editor ${editor} failed`, {
       remedy: "check $EDITOR; nothing was changed",

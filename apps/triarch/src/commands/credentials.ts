@@ -12,6 +12,7 @@ import {
 } from "@triarch/admin";
 import { authorityNames, type AuthorityName, type RotationRequest } from "@triarch/host-plan";
 import { durationText, printable, printableJson, renderTable } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 import { terminalProgress } from "../output/progress.ts";
 
 interface RotateOptions extends ClusterTarget {
@@ -26,6 +27,7 @@ interface ShowOptions extends ClusterTarget {
 const fingerprintLength = 12;
 
 export function rotateCaCommand(
+  platform: Platform,
   names: readonly AuthorityName[],
   options: RotateOptions & Pick<RotationRequest, "stopAfter" | "force">,
   signal: AbortSignal,
@@ -33,6 +35,7 @@ export function rotateCaCommand(
   const { stopAfter, force } = options;
   const keys = names.length === 0 ? authorityNames : names;
   return rotate(
+    platform,
     { keys, stopAfter, force },
     options,
     signal,
@@ -41,15 +44,21 @@ export function rotateCaCommand(
 }
 
 export function rotateServiceAccountKeyCommand(
+  platform: Platform,
   options: RotateOptions & { readonly grace: number },
   signal: AbortSignal,
 ): Promise<number> {
   const done = `Replaced the service account key. Tokens of the old one stop working in ${durationText(options.grace)}.`;
-  return rotate({ keys: ["service-account"], graceSeconds: options.grace / 1_000 }, options, signal, done);
+  return rotate(platform, { keys: ["service-account"], graceSeconds: options.grace / 1_000 }, options, signal, done);
 }
 
-export function encryptionRotateCommand(options: RotateOptions, signal: AbortSignal): Promise<number> {
+export function encryptionRotateCommand(
+  platform: Platform,
+  options: RotateOptions,
+  signal: AbortSignal,
+): Promise<number> {
   return rotate(
+    platform,
     { keys: ["secrets"] },
     options,
     signal,
@@ -57,58 +66,74 @@ export function encryptionRotateCommand(options: RotateOptions, signal: AbortSig
   );
 }
 
-export async function encryptionEnableCommand(options: RotateOptions, signal: AbortSignal): Promise<number> {
-  const status = await readEncryptionStatus(await openCluster(options));
+export async function encryptionEnableCommand(
+  platform: Platform,
+  options: RotateOptions,
+  signal: AbortSignal,
+): Promise<number> {
+  const status = await readEncryptionStatus(await openCluster(options, { platform }));
   const isFinished = (status.rotation?.phase ?? "complete") === "complete";
   if (status.mode !== "enabled" || staleSecrets(status) > 0 || !isFinished)
-    return encryptionRotateCommand(options, signal);
-  console.log("Secrets are already encrypted.");
+    return encryptionRotateCommand(platform, options, signal);
+  platform.console.log("Secrets are already encrypted.");
   return 0;
 }
 
 async function rotate(
+  platform: Platform,
   request: Omit<RotationRequest, "id">,
   options: RotateOptions,
   signal: AbortSignal,
   done: string,
 ): Promise<number> {
-  const outcome = await rotateKeys(options, request, {
-    wait: options.wait,
-    timeoutMs: options.timeout,
-    signal,
-    progress: terminalProgress(),
-  });
-  if (outcome === undefined) console.log("Requested the rotation; repeat the command to follow it.");
-  else if (outcome.phase === "complete") console.log(done);
-  else console.log(`Stopped after the phase ${outcome.phase}; repeat the command without --stop-after to continue.`);
+  const outcome = await rotateKeys(
+    options,
+    request,
+    {
+      wait: options.wait,
+      timeoutMs: options.timeout,
+      signal,
+      progress: terminalProgress(platform),
+    },
+    { platform },
+  );
+  if (outcome === undefined) platform.console.log("Requested the rotation; repeat the command to follow it.");
+  else if (outcome.phase === "complete") platform.console.log(done);
+  else
+    platform.console.log(
+      `Stopped after the phase ${outcome.phase}; repeat the command without --stop-after to continue.`,
+    );
   const { unreadable = 0 } = outcome?.secrets ?? {};
   if (unreadable > 0)
-    console.error(
+    platform.console.error(
       `${unreadable} Secrets have a key that the cluster lacks, and are unchanged; see \`triarch secrets-encryption status\`.`,
     );
   return unreadable > 0 ? 1 : 0;
 }
 
-export async function encryptionStatusCommand(options: ShowOptions): Promise<number> {
-  const status = await readEncryptionStatus(await openCluster(options));
+export async function encryptionStatusCommand(platform: Platform, options: ShowOptions): Promise<number> {
+  const status = await readEncryptionStatus(await openCluster(options, { platform }));
   const { mode, currentKey, keys, servers, rotation } = status;
   const stale = staleSecrets(status);
   if (options.output === "json") {
-    console.log(printableJson(status));
+    platform.console.log(printableJson(status));
     return stale > 0 ? 1 : 0;
   }
-  console.log(`Encryption of Secrets: ${mode === "custom" ? "configured by encryption-provider-config" : mode}`);
+  platform.console.log(
+    `Encryption of Secrets: ${mode === "custom" ? "configured by encryption-provider-config" : mode}`,
+  );
   if (rotation !== undefined && rotation.phase !== "complete")
-    console.log(printable(`Rotation: ${rotation.phase} ${describeWait(rotation)}`.trimEnd()));
+    platform.console.log(printable(`Rotation: ${rotation.phase} ${describeWait(rotation)}`.trimEnd()));
   const keyRows = keys.map(({ name, secrets }) => [
     name || "(plaintext)",
     name === currentKey ? "yes" : "no",
     String(secrets),
   ]);
-  console.log(`\n${renderTable(["KEY", "CURRENT", "SECRETS"], keyRows)}`);
+  platform.console.log(`\n${renderTable(["KEY", "CURRENT", "SECRETS"], keyRows)}`);
   const serverRows = servers.map(({ name, keyring }) => [name, keyring?.slice(0, fingerprintLength) ?? "no response"]);
-  console.log(`\n${renderTable(["SERVER", "KEYRING"], serverRows)}`);
-  if (stale > 0) console.error(`${stale} Secrets lack the current key; run \`triarch secrets-encryption rotate\`.`);
+  platform.console.log(`\n${renderTable(["SERVER", "KEYRING"], serverRows)}`);
+  if (stale > 0)
+    platform.console.error(`${stale} Secrets lack the current key; run \`triarch secrets-encryption rotate\`.`);
   return stale > 0 ? 1 : 0;
 }
 
@@ -117,13 +142,13 @@ function staleSecrets({ mode, currentKey, keys }: EncryptionStatus): number {
   return others.reduce((sum, { secrets }) => sum + secrets, 0);
 }
 
-export async function encryptionExportCommand(options: ClusterTarget): Promise<number> {
-  process.stdout.write(await exportSecretsKeys(await openCluster(options)));
+export async function encryptionExportCommand(platform: Platform, options: ClusterTarget): Promise<number> {
+  platform.process.stdout.write(await exportSecretsKeys(await openCluster(options, { platform })));
   return 0;
 }
 
-export async function kubeconfigListCommand(options: ShowOptions): Promise<number> {
-  const kubeconfigs = await listKubeconfigs(await openCluster(options));
+export async function kubeconfigListCommand(platform: Platform, options: ShowOptions): Promise<number> {
+  const kubeconfigs = await listKubeconfigs(await openCluster(options, { platform }));
   const rows = kubeconfigs.map(({ serial, user, groups, server, issuedAt, expiresAt, state }) => [
     serial,
     user,
@@ -133,7 +158,7 @@ export async function kubeconfigListCommand(options: ShowOptions): Promise<numbe
     expiresAt,
     state,
   ]);
-  console.log(
+  platform.console.log(
     options.output === "json"
       ? printableJson({ kubeconfigs })
       : renderTable(["SERIAL", "USER", "GROUPS", "SERVER", "ISSUED", "EXPIRES", "STATE"], rows),
@@ -141,28 +166,37 @@ export async function kubeconfigListCommand(options: ShowOptions): Promise<numbe
   return 0;
 }
 
-export async function kubeconfigRevokeCommand(which: string, options: ClusterTarget): Promise<number> {
-  const { revoked, unreached, mayAccept, knowsAllHosts } = await revokeKubeconfigs(await openCluster(options), which);
+export async function kubeconfigRevokeCommand(
+  platform: Platform,
+  which: string,
+  options: ClusterTarget,
+): Promise<number> {
+  const { revoked, unreached, mayAccept, knowsAllHosts } = await revokeKubeconfigs(
+    await openCluster(options, { platform }),
+    which,
+  );
   const except = unreached.length === 0 ? "" : `, but NOT yet on ${unreached.join(", ")}`;
   for (const { serial, user, server } of revoked)
-    console.log(
+    platform.console.log(
       printable(`Revoked ${serial} of ${user}${except}.${server === undefined ? "" : " Its server replaces it."}`),
     );
   for (const name of unreached) {
     const state = mayAccept.includes(name)
       ? "has not confirmed it, and may still accept the certificate"
       : "is stopped";
-    console.error(printable(`${name} ${state}. It learns of the revocation when it reaches a server that has it.`));
+    platform.console.error(
+      printable(`${name} ${state}. It learns of the revocation when it reaches a server that has it.`),
+    );
   }
   if (!knowsAllHosts)
-    console.error("The API did not list the hosts, so an agent that reaches no server may be missing here.");
+    platform.console.error("The API did not list the hosts, so an agent that reaches no server may be missing here.");
   if (mayAccept.length === 0) return 0;
-  console.error("Reconnect or remove those hosts, and repeat the command with a valid kubeconfig to confirm.");
+  platform.console.error("Reconnect or remove those hosts, and repeat the command with a valid kubeconfig to confirm.");
   return 1;
 }
 
-export async function kubeconfigRenewCommand(file: string): Promise<number> {
-  await renewKubeconfig(file);
-  console.log(printable(`Renewed ${file}.`));
+export async function kubeconfigRenewCommand(platform: Platform, file: string): Promise<number> {
+  await renewKubeconfig(file, { platform });
+  platform.console.log(printable(`Renewed ${file}.`));
   return 0;
 }

@@ -3,6 +3,7 @@ import { diagnoseCluster, diagnoseHost } from "@triarch/admin";
 import { settingsFromFlags } from "@triarch/host-files";
 import { settingNames, type HostRole } from "@triarch/host-plan";
 import { printableJson, renderTable } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 
 interface DoctorOptions {
   readonly dataDir: string;
@@ -16,15 +17,21 @@ interface DoctorOptions {
 }
 
 /** @returns 1 if a check failed */
-export async function doctorCommand(options: DoctorOptions, signal: AbortSignal): Promise<number> {
+export async function doctorCommand(platform: Platform, options: DoctorOptions, signal: AbortSignal): Promise<number> {
   const checks = await (options.cluster === true
-    ? diagnoseCluster({ ...options, timeoutMs: options.timeout, signal })
-    : diagnoseHost(options.dataDir, { role: options.role, settings: settingsFromFlags(options, settingNames) }));
+    ? diagnoseCluster({ ...options, timeoutMs: options.timeout, signal }, { platform })
+    : diagnoseHost(
+        options.dataDir,
+        { role: options.role, settings: settingsFromFlags(options, settingNames) },
+        { platform },
+      ));
   const rows = checks.map(({ name, result, detail, remedy }) => [
     name,
     result,
     remedy === undefined ? detail : `${detail}; ${remedy}`,
   ]);
-  console.log(options.output === "json" ? printableJson({ checks }) : renderTable(["CHECK", "RESULT", "DETAIL"], rows));
+  platform.console.log(
+    options.output === "json" ? printableJson({ checks }) : renderTable(["CHECK", "RESULT", "DETAIL"], rows),
+  );
   return checks.some(({ result }) => result === "failed") ? 1 : 0;
 }

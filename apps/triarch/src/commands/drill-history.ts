@@ -3,24 +3,34 @@ import { openCluster, type ClusterTarget } from "@triarch/access";
 import { readDrills, scheduleDrill, unscheduleDrill, type ScheduleRequest } from "@triarch/drill";
 import type { DrillObject, DrillRecord } from "@triarch/objects";
 import { printableJson, renderTable } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 
-export async function drillScheduleCommand(name: string, options: ScheduleRequest): Promise<number> {
+export async function drillScheduleCommand(
+  platform: Platform,
+  name: string,
+  options: ScheduleRequest,
+): Promise<number> {
   const nextMs = await scheduleDrill(name, options);
-  console.log(`${name} is scheduled; its next window opens at ${new Date(nextMs).toISOString()}`);
+  platform.console.log(`${name} is scheduled; its next window opens at ${new Date(nextMs).toISOString()}`);
   return 0;
 }
 
-export async function drillUnscheduleCommand(name: string, options: ClusterTarget): Promise<number> {
+export async function drillUnscheduleCommand(
+  platform: Platform,
+  name: string,
+  options: ClusterTarget,
+): Promise<number> {
   await unscheduleDrill(name, options);
-  console.log(`${name} is not scheduled`);
+  platform.console.log(`${name} is not scheduled`);
   return 0;
 }
 
 export async function drillHistoryCommand(
+  platform: Platform,
   name: string | undefined,
   options: ClusterTarget & { readonly output?: "json" },
 ): Promise<number> {
-  const all = await readDrills(await openCluster(options));
+  const all = await readDrills(await openCluster(options, { platform }));
   const drills = all.filter(({ metadata }) => name === undefined || metadata.name === name);
   if (options.output === "json") {
     const plain = drills.map(({ metadata, spec, status }) => ({
@@ -29,13 +39,13 @@ export async function drillHistoryCommand(
       history: [],
       ...status,
     }));
-    console.log(printableJson(plain));
+    platform.console.log(printableJson(plain));
   } else if (drills.length === 0) {
-    console.log(
+    platform.console.log(
       `${name ?? "No drill"} has ${name === undefined ? "" : "not "}run; start one with \`triarch drill run\``,
     );
   } else {
-    console.log(name === undefined ? overview(drills) : runs(drills[0]?.status?.history ?? []));
+    platform.console.log(name === undefined ? overview(drills) : runs(drills[0]?.status?.history ?? []));
   }
   return 0;
 }

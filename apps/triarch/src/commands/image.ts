@@ -1,10 +1,15 @@
 import { requireDataDirectory, topologyOf } from "@triarch/host-files";
 import { printable } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 import { importImage } from "@triarch/provision";
 
-export async function imageImportCommand(file: string, { dataDir }: { readonly dataDir: string }): Promise<number> {
-  const directory = await requireDataDirectory(dataDir, ["local", "server", "agent"]);
-  for (const runtime of await importImage(topologyOf(directory), file))
-    console.log(printable(`Imported into ${runtime}.`));
+export async function imageImportCommand(
+  platform: Platform,
+  file: string,
+  { dataDir }: { readonly dataDir: string },
+): Promise<number> {
+  const directory = await requireDataDirectory(dataDir, ["local", "server", "agent"], { platform });
+  for (const runtime of await importImage(topologyOf(directory), file, { platform }))
+    platform.console.log(printable(`Imported into ${runtime}.`));
   return 0;
 }

@@ -10,6 +10,7 @@ import {
 } from "@triarch/admin";
 import { assertNever } from "@triarch/base";
 import { printable, printableJson } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 import { terminalProgress } from "../output/progress.ts";
 
 interface UpgradeFlags extends Omit<UpgradeOptions, "timeoutMs"> {
@@ -18,15 +19,17 @@ interface UpgradeFlags extends Omit<UpgradeOptions, "timeoutMs"> {
   readonly output?: "json";
 }
 
-export async function upgradeCommand(flags: UpgradeFlags, signal: AbortSignal): Promise<number> {
+export async function upgradeCommand(platform: Platform, flags: UpgradeFlags, signal: AbortSignal): Promise<number> {
   const print = (value: object, text: string): void =>
-    console.log(flags.output === "json" ? printableJson(value) : printable(text));
+    platform.console.log(flags.output === "json" ? printableJson(value) : printable(text));
   if (flags.cancel === true) {
-    const cancelled = await cancelUpgrade(flags, signal);
+    const cancelled = await cancelUpgrade(flags, signal, { platform });
     print({ cancelled }, cancelled ? "Cancelled. A host that is restarting finishes." : "No upgrade is in progress.");
     return 0;
   }
-  const outcome = await upgradeCluster({ ...flags, timeoutMs: flags.timeout }, terminalProgress(), signal);
+  const outcome = await upgradeCluster({ ...flags, timeoutMs: flags.timeout }, terminalProgress(platform), signal, {
+    platform,
+  });
   const snapshot = outcome.snapshot === undefined ? "" : ` The snapshot is ${outcome.snapshot}`;
   print(outcome, describeUpgrade(outcome) + snapshot);
   return 0;
@@ -48,13 +51,20 @@ function describeUpgrade({ state, version, hosts, skipped }: UpgradeOutcome): st
 }
 
 export async function maintenanceCommand(
+  platform: Platform,
   name: string,
   state: "on" | "off",
   flags: ClusterTarget & { readonly timeout: number },
   signal: AbortSignal,
 ): Promise<number> {
   const change = state === "on" ? beginMaintenance : endMaintenance;
-  await change(await openCluster(flags), name, { timeoutMs: flags.timeout, progress: terminalProgress(), signal });
-  console.log(state === "on" ? `${name} is in maintenance and may be turned off.` : `${name} is not in maintenance.`);
+  await change(await openCluster(flags, { platform }), name, {
+    timeoutMs: flags.timeout,
+    progress: terminalProgress(platform),
+    signal,
+  });
+  platform.console.log(
+    state === "on" ? `${name} is in maintenance and may be turned off.` : `${name} is not in maintenance.`,
+  );
   return 0;
 }

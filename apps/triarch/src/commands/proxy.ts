@@ -1,9 +1,9 @@
 // `triarch proxy`.
 import { once } from "node:events";
-import { homedir } from "node:os";
 import { delimiter, join } from "node:path";
 import { startProxy, type ProxyEvent } from "@triarch/admin";
 import { printable } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 
 export interface ProxyFlags {
   readonly kubeconfig?: string;
@@ -11,12 +11,15 @@ export interface ProxyFlags {
 }
 
 /** Runs until `signal` aborts. */
-export async function proxyCommand(flags: ProxyFlags, signal: AbortSignal): Promise<number> {
+export async function proxyCommand(platform: Platform, flags: ProxyFlags, signal: AbortSignal): Promise<number> {
   const kubeconfig =
-    flags.kubeconfig ?? process.env["KUBECONFIG"]?.split(delimiter).find(Boolean) ?? join(homedir(), ".kube", "config");
-  const onEvent = (event: ProxyEvent): void => console.error(printable(`${new Date().toISOString()} ${lineOf(event)}`));
-  const proxy = await startProxy({ kubeconfig, port: flags.port, onEvent });
-  console.log(`Listening on ${proxy.url}. Try:\n  kubectl --server ${proxy.url} get nodes`);
+    flags.kubeconfig ??
+    platform.process.env["KUBECONFIG"]?.split(delimiter).find(Boolean) ??
+    join(platform.os.homedir(), ".kube", "config");
+  const onEvent = (event: ProxyEvent): void =>
+    platform.console.error(printable(`${new Date(platform.clock.nowMs()).toISOString()} ${lineOf(event)}`));
+  const proxy = await startProxy({ kubeconfig, port: flags.port, onEvent }, { platform });
+  platform.console.log(`Listening on ${proxy.url}. Try:\n  kubectl --server ${proxy.url} get nodes`);
   if (!signal.aborted) await once(signal, "abort");
   await proxy.close();
   return 0;

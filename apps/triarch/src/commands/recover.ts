@@ -1,6 +1,7 @@
 // `triarch recover` rebuilds a cluster that has lost its quorum; `triarch repair` rebuilds a single member.
 import { createInterface } from "node:readline/promises";
 import { printable } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 import {
   nextSteps,
   recoverCluster,
@@ -16,26 +17,38 @@ export interface RecoverOptions {
   readonly yes?: boolean;
 }
 
-export async function recoverCommand(options: RecoverOptions, signal: AbortSignal): Promise<number> {
-  const result = await recoverCluster(options.dataDir, {
-    progress: terminalProgress(),
-    confirm: ({ survey, best }) => confirm(renderSurvey(survey, best), options, signal),
-    signal,
-  });
-  console.log(describe(result));
+export async function recoverCommand(
+  platform: Platform,
+  options: RecoverOptions,
+  signal: AbortSignal,
+): Promise<number> {
+  const result = await recoverCluster(
+    options.dataDir,
+    {
+      progress: terminalProgress(platform),
+      confirm: ({ survey, best }) => confirm(platform, renderSurvey(survey, best), options, signal),
+      signal,
+    },
+    { platform },
+  );
+  platform.console.log(describe(result));
   return 0;
 }
 
-export async function repairCommand(options: RecoverOptions, signal: AbortSignal): Promise<number> {
-  const result = await repairStore(options.dataDir, {
-    progress: terminalProgress(),
-    confirm: ({ damage, revision }) => {
-      const outcome = `The repair keeps everything up to revision ${revision}. Later writes, if any, will be lost.`;
-      return confirm([...damage.map(printable), outcome].join("\n"), options, signal);
+export async function repairCommand(platform: Platform, options: RecoverOptions, signal: AbortSignal): Promise<number> {
+  const result = await repairStore(
+    options.dataDir,
+    {
+      progress: terminalProgress(platform),
+      confirm: ({ damage, revision }) => {
+        const outcome = `The repair keeps everything up to revision ${revision}. Later writes, if any, will be lost.`;
+        return confirm(platform, [...damage.map(printable), outcome].join("\n"), options, signal);
+      },
+      signal,
     },
-    signal,
-  });
-  console.log(describe(result));
+    { platform },
+  );
+  platform.console.log(describe(result));
   return 0;
 }
 
@@ -46,10 +59,15 @@ function describe(result: RecoveryResult | RepairResult): string {
   return `Rebuilt ${root} from revision ${revision}.\n${nextSteps(target, root, kept)}`;
 }
 
-async function confirm(plan: string, { yes }: RecoverOptions, signal: AbortSignal): Promise<boolean> {
-  console.log(plan);
+async function confirm(
+  platform: Platform,
+  plan: string,
+  { yes }: RecoverOptions,
+  signal: AbortSignal,
+): Promise<boolean> {
+  platform.console.log(plan);
   if (yes === true) return true;
-  if (!process.stdin.isTTY) return false;
-  using prompt = createInterface({ input: process.stdin, output: process.stderr });
+  if (!platform.process.stdin.isTTY) return false;
+  using prompt = createInterface({ input: platform.process.stdin, output: platform.process.stderr });
   return /^y(es)?$/i.test((await prompt.question("Continue? [y/N] ", { signal })).trim());
 }

@@ -2,15 +2,17 @@
 import { openCluster, type ClusterTarget } from "@triarch/access";
 import { exportRecoveryKey, type RecoveryExportOptions } from "@triarch/admin";
 import { OperationError, printable } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 
 export async function recoveryKeyExportCommand(
+  platform: Platform,
   file: string,
   options: ClusterTarget & RecoveryExportOptions,
 ): Promise<number> {
-  const { recipient, unreached } = await exportRecoveryKey(await openCluster(options), file, options);
-  console.log(printable(`The recovery key ${recipient} is in ${file}.`));
-  console.log("Keep that file off the servers and apart from the backups: together they rebuild the cluster.");
-  if (options.new === true) console.log("Backups and copies of them from before now may need the former key.");
+  const { recipient, unreached } = await exportRecoveryKey(await openCluster(options, { platform }), file, options);
+  platform.console.log(printable(`The recovery key ${recipient} is in ${file}.`));
+  platform.console.log("Keep that file off the servers and apart from the backups: together they rebuild the cluster.");
+  if (options.new === true) platform.console.log("Backups and copies of them from before now may need the former key.");
   if (unreached.length > 0) {
     throw new OperationError(
       "unavailable",
@@ -21,7 +23,7 @@ export async function recoveryKeyExportCommand(
       },
     );
   }
-  console.log(
+  platform.console.log(
     options.keep === true
       ? "The servers keep the private half for scheduled drills."
       : "The servers no longer have the private half. For scheduled drills, repeat the command with --keep.",

@@ -11,25 +11,31 @@ import {
 } from "@triarch/host";
 import { hostPaths } from "@triarch/host-files";
 import { usageError } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 import { runProgram } from "./run-program.ts";
 
 /** Runs a server, or a bare API server if --config names the configuration of one. */
-export async function serverCommand(flags: HostFlags, signal: AbortSignal): Promise<number> {
-  const config = await readConfigFile(flags.config);
-  if (!isMasterConfig(config)) return run(hostOptions("server", flags, config), flags, signal);
+export async function serverCommand(platform: Platform, flags: HostFlags, signal: AbortSignal): Promise<number> {
+  const config = await readConfigFile(flags.config, { platform });
+  if (!isMasterConfig(config)) return run(platform, hostOptions("server", flags, config, { platform }), flags, signal);
   const { config: file = "", logLevel = "info", ...others } = flags;
   if (Object.keys(others).length > 0)
     throw usageError(`${file} configures a bare API server, which accepts only the flag --log-level`);
-  return runProgram("apiserver", ["--config", file, "--log-level", logLevel], signal);
+  return runProgram(platform, "apiserver", ["--config", file, "--log-level", logLevel], signal);
 }
 
 /** Runs an agent. */
-export async function agentCommand(flags: HostFlags, signal: AbortSignal): Promise<number> {
-  return run(hostOptions("agent", flags, await readConfigFile(flags.config)), flags, signal);
+export async function agentCommand(platform: Platform, flags: HostFlags, signal: AbortSignal): Promise<number> {
+  return run(
+    platform,
+    hostOptions("agent", flags, await readConfigFile(flags.config, { platform }), { platform }),
+    flags,
+    signal,
+  );
 }
 
-async function run(options: HostOptions, flags: HostFlags, signal: AbortSignal): Promise<number> {
-  const context = { signal, say: hostLogger(hostPaths(options.dataDir)), configFile: flags.config };
-  await runHost(await enroll(options, context), context);
+async function run(platform: Platform, options: HostOptions, flags: HostFlags, signal: AbortSignal): Promise<number> {
+  const context = { signal, say: hostLogger(hostPaths(options.dataDir), { platform }), configFile: flags.config };
+  await runHost(await enroll(options, context, { platform }), context);
   return 0;
 }

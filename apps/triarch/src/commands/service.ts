@@ -1,6 +1,4 @@
 // `triarch service`: systemd units. The host is enrolled first, so that the unit needs no token and no settings.
-import { existsSync } from "node:fs";
-import { mkdir, realpath, rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import {
   enroll,
@@ -8,7 +6,7 @@ import {
   readConfigFile,
   recoveryKeyNotice,
   startUnit,
-  systemctl,
+  systemctlOn,
   systemdUnit,
   unitCacheFolder,
   unitName,
@@ -27,6 +25,7 @@ import { settingNames, settingsOf, type HostRole } from "@triarch/host-plan";
 import { tryCommand } from "@triarch/machine";
 import { OperationError, printable, usageError } from "@triarch/operation";
 import { writePrivateFile } from "@triarch/pki";
+import type { Platform } from "@triarch/platform";
 import { ownProgram, SupervisorClient } from "@triarch/supervisor";
 
 const systemUnitDir = "/etc/systemd/system";
@@ -42,62 +41,76 @@ interface ServiceFlags extends HostFlags {
 
 /** Enrolls the host if it is new, writes its unit, starts it and waits until it is ready. */
 export async function serviceInstallCommand(
+  platform: Platform,
   givenRole: HostRole | undefined,
   flags: ServiceFlags,
   signal: AbortSignal,
 ): Promise<number> {
-  const role = givenRole ?? (await storedRole(flags));
+  const role = givenRole ?? (await storedRole(platform, flags));
   const misplaced = settingNames.find(
     (name) => name in settingsFromFlags(flags, [name]) && !settingsOf(role).includes(name),
   );
   if (misplaced !== undefined || (role === "agent" && (flags.clusterInit ?? flags.rejoin) === true)) {
     throw usageError(`--${misplaced ?? (flags.rejoin === true ? "rejoin" : "cluster-init")} applies only to servers`);
   }
-  const options = hostOptions(role, flags, await readConfigFile(flags.config));
-  const unit = await unitOf(options, flags.config);
+  const options = hostOptions(role, flags, await readConfigFile(flags.config, { platform }), { platform });
+  const unit = await unitOf(platform, options, flags.config);
   if (flags.dryRun === true) {
-    process.stdout.write(unit);
+    platform.process.stdout.write(unit);
     return 0;
   }
   const managed = flags.unitDir === undefined;
-  if (managed) requireSystemd();
+  if (managed) requireSystemd(platform);
   const file = join(flags.unitDir ?? systemUnitDir, unitName(role));
-  await mkdir(flags.unitDir ?? systemUnitDir, { recursive: true });
-  const { kind, paths } = await inspectDataDirectory(options.dataDir);
-  if (managed) await new SupervisorClient(paths).shutDown();
+  await platform.files.mkdir(flags.unitDir ?? systemUnitDir, { recursive: true });
+  const { kind, paths } = await inspectDataDirectory(options.dataDir, { platform });
+  if (managed) await new SupervisorClient(paths, { platform }).shutDown();
   // A unit that keeps failing would start again during the enrolment.
-  if (managed && existsSync(file)) await systemctl("stop", unitName(role));
+  if (managed && platform.files.existsSync(file)) await systemctlOn(platform)("stop", unitName(role));
   const hasChanges = Object.keys(options.settings).length > 0 || options.rejoin || options.joinUrl !== undefined;
-  if (kind === "empty" || hasChanges) await (await enroll(options, { signal, say: console.error })).deferStart();
+  if (kind === "empty" || hasChanges)
+    await (await enroll(options, { signal, say: platform.console.error }, { platform })).deferStart();
   // The enrolment may have detected the runtime.
-  await writePrivateFile(file, await unitOf(options, flags.config), 0o644);
-  console.log(`Wrote ${file}.`);
+  await writePrivateFile(file, await unitOf(platform, options, flags.config), 0o644, { platform });
+  platform.console.log(`Wrote ${file}.`);
   if (!managed) return 0;
-  await systemctl("daemon-reload");
-  await systemctl("enable", unitName(role));
-  await startHost(options, flags.wait ?? 0, signal);
-  const notice = role === "server" ? await recoveryKeyNotice(paths) : undefined;
-  if (notice !== undefined) console.log(printable(`Next, ${notice}.`));
+  await systemctlOn(platform)("daemon-reload");
+  await systemctlOn(platform)("enable", unitName(role));
+  await startHost(platform, options, flags.wait ?? 0, signal);
+  const notice = role === "server" ? await recoveryKeyNotice(platform, paths) : undefined;
+  if (notice !== undefined) platform.console.log(printable(`Next, ${notice}.`));
   return 0;
 }
 
 /** @throws OperationError unless the host is ready within the timeout, or that is 0 */
-async function startHost({ role, dataDir }: HostOptions, timeoutMs: number, signal: AbortSignal): Promise<void> {
+async function startHost(
+  platform: Platform,
+  { role, dataDir }: HostOptions,
+  timeoutMs: number,
+  signal: AbortSignal,
+): Promise<void> {
   const unit = unitName(role);
-  const since = `@${(Date.now() / 1000).toFixed(3)}`;
-  const outcome = await startUnit(unit, { timeoutMs, signal, say: (line) => console.error(printable(line)) });
+  const since = `@${(platform.clock.nowMs() / 1000).toFixed(3)}`;
+  const outcome = await startUnit(
+    unit,
+    { timeoutMs, signal, say: (line) => platform.console.error(printable(line)) },
+    { platform },
+  );
   const follow = `\`journalctl -fu ${unit}\``;
-  if (outcome.kind === "ready") return console.log(`The ${printable(outcome.status)}. Its log is in ${follow}.`);
+  if (outcome.kind === "ready")
+    return platform.console.log(`The ${printable(outcome.status)}. Its log is in ${follow}.`);
   if (outcome.kind === "waiting") {
-    if (timeoutMs === 0) return console.log(`Started it. Follow it with ${follow}.`);
+    if (timeoutMs === 0) return platform.console.log(`Started it. Follow it with ${follow}.`);
     throw new OperationError(signal.aborted ? "interrupted" : "timeout", `${unit} is not ready yet`, {
       remedy: `it keeps starting; follow it with ${follow}`,
     });
   }
-  const journal = await tryCommand("journalctl", ["-u", unit, "--since", since, "-o", "cat", "--no-pager"]);
+  const journal = await tryCommand("journalctl", ["-u", unit, "--since", since, "-o", "cat", "--no-pager"], undefined, {
+    platform,
+  });
   const lines = journal.stdout.trimEnd().split("\n").slice(-journalLinesMax);
-  const isRolledBack = !existsSync(hostPaths(dataDir).spec);
-  if (isRolledBack) await removeUnit(unit, undefined);
+  const isRolledBack = !platform.files.existsSync(hostPaths(dataDir).spec);
+  if (isRolledBack) await removeUnit(platform, unit, undefined);
   throw new OperationError("notRunning", [`${unit} failed:`, ...lines].join("\n  "), {
     remedy: isRolledBack
       ? "the join was rolled back and the unit removed; correct the cause and repeat the command"
@@ -106,30 +119,38 @@ async function startHost({ role, dataDir }: HostOptions, timeoutMs: number, sign
 }
 
 /** Stops and removes the units. Data and containers stay. */
-export async function serviceUninstallCommand(role: HostRole | undefined, { unitDir }: ServiceFlags): Promise<number> {
+export async function serviceUninstallCommand(
+  platform: Platform,
+  role: HostRole | undefined,
+  { unitDir }: ServiceFlags,
+): Promise<number> {
   const folder = unitDir ?? systemUnitDir;
   const units = (role === undefined ? (["server", "agent"] as const) : [role])
     .map(unitName)
-    .filter((name) => existsSync(join(folder, name)));
-  if (units.length === 0) console.log(`There is no triarch unit in ${folder}.`);
+    .filter((name) => platform.files.existsSync(join(folder, name)));
+  if (units.length === 0) platform.console.log(`There is no triarch unit in ${folder}.`);
   for (const name of units) {
-    await removeUnit(name, unitDir);
-    console.log(`Removed ${name}. \`triarch down --data-dir DIR --delete-data\` removes containers and data.`);
+    await removeUnit(platform, name, unitDir);
+    platform.console.log(`Removed ${name}. \`triarch down --data-dir DIR --delete-data\` removes containers and data.`);
   }
   return 0;
 }
 
-async function removeUnit(name: string, unitDir: string | undefined): Promise<void> {
-  if (unitDir !== undefined) return rm(join(unitDir, name));
-  requireSystemd();
-  await systemctl("disable", "--now", name);
-  await rm(join(systemUnitDir, name));
-  await systemctl("daemon-reload");
-  await rm(unitCacheFolder, { recursive: true, force: true });
+async function removeUnit(platform: Platform, name: string, unitDir: string | undefined): Promise<void> {
+  if (unitDir !== undefined) return platform.files.rm(join(unitDir, name));
+  requireSystemd(platform);
+  await systemctlOn(platform)("disable", "--now", name);
+  await platform.files.rm(join(systemUnitDir, name));
+  await systemctlOn(platform)("daemon-reload");
+  await platform.files.rm(unitCacheFolder, { recursive: true, force: true });
 }
 
-async function unitOf({ role, dataDir, settings: given }: HostOptions, config: string | undefined): Promise<string> {
-  const directory = await requireDataDirectory(dataDir, [role, "empty"]);
+async function unitOf(
+  platform: Platform,
+  { role, dataDir, settings: given }: HostOptions,
+  config: string | undefined,
+): Promise<string> {
+  const directory = await requireDataDirectory(dataDir, [role, "empty"], { platform });
   const spec = directory.kind === "empty" ? undefined : directory.spec;
   const settings = mergeSettings(
     spec && { ...spec.settings, name: spec.name, "advertise-address": spec.address },
@@ -145,7 +166,7 @@ async function unitOf({ role, dataDir, settings: given }: HostOptions, config: s
   const { root, store, kubelet, spec: awaitedFile } = hostPaths(dataDir);
   const used = [root, role === "server" ? store : [], kubelet, config === undefined ? [] : resolve(config)].flat();
   // systemd does not follow links, and the store may be one.
-  const targets = await Promise.all(used.map((path) => realpath(path).catch(() => path)));
+  const targets = await Promise.all(used.map((path) => platform.files.realpath(path).catch(() => path)));
   return systemdUnit({
     role,
     command,
@@ -155,8 +176,11 @@ async function unitOf({ role, dataDir, settings: given }: HostOptions, config: s
   });
 }
 
-async function storedRole({ dataDir = defaultHostDataDir() }: ServiceFlags): Promise<HostRole> {
-  const { kind } = await requireDataDirectory(dataDir, ["server", "agent", "empty"]);
+async function storedRole(
+  platform: Platform,
+  { dataDir = defaultHostDataDir({ platform }) }: ServiceFlags,
+): Promise<HostRole> {
+  const { kind } = await requireDataDirectory(dataDir, ["server", "agent", "empty"], { platform });
   if (kind === "empty")
     throw usageError(
       `there is no server or agent in ${dataDir}`,
@@ -165,8 +189,8 @@ async function storedRole({ dataDir = defaultHostDataDir() }: ServiceFlags): Pro
   return kind;
 }
 
-function requireSystemd(): void {
-  if (existsSync("/run/systemd/system") && process.getuid?.() === 0) return;
+function requireSystemd(platform: Platform): void {
+  if (platform.files.existsSync("/run/systemd/system") && platform.process.getuid?.() === 0) return;
   throw new OperationError("hostCheckFailed", "managing a service needs root and a running systemd", {
     remedy: "use sudo; --dry-run prints the unit and --unit-dir only writes it",
   });

@@ -1,5 +1,6 @@
 // `triarch snapshot history`.
 import { OperationError, printableJson, renderTable } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 import {
   firstChangeToUndo,
   objectHistory,
@@ -12,19 +13,20 @@ import { withNotes } from "../output/progress.ts";
 const shownFieldsMax = 4;
 
 export async function snapshotHistoryCommand(
+  platform: Platform,
   source: string,
   type: string,
   name: string,
   options: HistoryOptions & { readonly output?: "json" },
   signal?: AbortSignal,
 ): Promise<number> {
-  const entries = await objectHistory(source, { type, name }, withNotes(options), signal);
+  const entries = await objectHistory(source, { type, name }, withNotes(platform, options), signal, { platform });
   if (entries.length === 0) {
     throw new OperationError("notFound", `${source} records no change of ${type} "${name}"`, {
       remedy: "check the name, the namespace and --since",
     });
   }
-  console.log(options.output === "json" ? printableJson(entries) : renderHistory(entries));
+  platform.console.log(options.output === "json" ? printableJson(entries) : renderHistory(entries));
   return 0;
 }
 

@@ -3,6 +3,7 @@ import { apiVersionOf, convertToVersion } from "@triarch/api";
 import { exactJson, objectAt, type JsonObject, type JsonValue } from "@triarch/apimachinery";
 import { differenceTitle, snapshotDifferences, type Difference } from "@triarch/admin";
 import { OperationError, printable, printableJson, printableLines, renderTable, usageError } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 import {
   metadataField,
   namesPoint,
@@ -25,13 +26,14 @@ export interface SnapshotObjectOptions extends ObjectSourceOptions {
 
 /** Prints the readable objects, and exits with 1 if some were unreadable. */
 export async function snapshotGetCommand(
+  platform: Platform,
   file: string,
   type: string,
   name: string | undefined,
   options: SnapshotObjectOptions,
   signal?: AbortSignal,
 ): Promise<number> {
-  await using snapshot = await openObjects(file, withNotes(options), signal);
+  await using snapshot = await openObjects(file, withNotes(platform, options), signal, { platform });
   const resource = await resolveResource(snapshot, type);
   const scope = resource.namespaced && options.namespace !== undefined ? `${options.namespace}/` : "";
   const select = (key: string): boolean =>
@@ -41,7 +43,7 @@ export async function snapshotGetCommand(
   for await (const { key, modRevision, decode } of snapshot.rows(select)) {
     const stored = decode();
     if (typeof stored === "string") {
-      console.error(printable(`cannot read ${JSON.stringify(key)}: ${stored}`));
+      platform.console.error(printable(`cannot read ${JSON.stringify(key)}: ${stored}`));
       exitCode = 1;
       continue;
     }
@@ -66,17 +68,18 @@ export async function snapshotGetCommand(
         items.map((item) => columns.map((column) => metadataField(item, column))),
       ),
   };
-  console.log(formats[options.output ?? "table"]());
+  platform.console.log(formats[options.output ?? "table"]());
   return exitCode;
 }
 
 /** Exits with 1 if a row cannot be served. */
 export async function snapshotCheckCommand(
+  platform: Platform,
   file: string | undefined,
   options: SnapshotObjectOptions,
   signal?: AbortSignal,
 ): Promise<number> {
-  await using snapshot = await openObjects(file, withNotes(options), signal);
+  await using snapshot = await openObjects(file, withNotes(platform, options), signal, { platform });
   const unreadable = [];
   let objects = 0;
   for await (const { key, decode } of snapshot.rows()) {
@@ -95,12 +98,15 @@ export async function snapshotCheckCommand(
         : "`triarch snapshot restore --drop-unreadable` omits them.",
     );
   }
-  console.log(options.output === "json" ? printableJson({ objects, unreadable }) : lines.map(printable).join("\n"));
+  platform.console.log(
+    options.output === "json" ? printableJson({ objects, unreadable }) : lines.map(printable).join("\n"),
+  );
   return unreadable.length > 0 || snapshot.recoveryProblem !== undefined ? 1 : 0;
 }
 
 /** Prints what changed from `file` to `other` or the running cluster, or between two points of `file`. */
 export async function snapshotDiffCommand(
+  platform: Platform,
   file: string,
   other: string | undefined,
   options: SnapshotObjectOptions,
@@ -110,12 +116,16 @@ export async function snapshotDiffCommand(
   const hasTwoPoints = (fromTime ?? fromRevision) !== undefined;
   if (hasTwoPoints && other !== undefined)
     throw usageError("--from-time and --from-revision compare within one source");
-  const from = withNotes({ ...options, toTime: fromTime, toRevision: fromRevision, latest: false });
-  await using before = await openObjects(file, hasTwoPoints ? from : withNotes(options), signal);
-  const to = withNotes({ ...options, latest: options.latest === true || !namesPoint(options) });
-  await using after = await (hasTwoPoints ? openObjects(file, to, signal) : openObjects(other, from, signal));
+  const from = withNotes(platform, { ...options, toTime: fromTime, toRevision: fromRevision, latest: false });
+  await using before = await openObjects(file, hasTwoPoints ? from : withNotes(platform, options), signal, {
+    platform,
+  });
+  const to = withNotes(platform, { ...options, latest: options.latest === true || !namesPoint(options) });
+  await using after = await (hasTwoPoints
+    ? openObjects(file, to, signal, { platform })
+    : openObjects(other, from, signal, { platform }));
   const differences = await snapshotDifferences({ before, after }, options);
-  console.log(
+  platform.console.log(
     options.output === "json"
       ? printableLines(exactJson(differences, 2))
       : differences.map(renderDifference).join("\n") || "No differences.",

@@ -17,6 +17,7 @@ import {
   usageError,
   type Progress,
 } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 import { terminalProgress } from "../output/progress.ts";
 
 type Row = [label: string, value: string];
@@ -25,46 +26,49 @@ const time = (ms: number): string => new Date(ms).toISOString();
 const silentStep: Progress["step"] = (_title, work) => work({ detail: () => undefined });
 
 export async function snapshotScheduleCommand(
+  platform: Platform,
   options: ScheduleOptions & { readonly output?: "json" },
   signal?: AbortSignal,
 ): Promise<number> {
   // A script that reads JSON may take any line on standard error for a warning.
-  const progress = { ...terminalProgress(), ...(options.output === "json" && { step: silentStep }) };
-  const report = await scheduleSnapshots(options, progress, signal);
-  console.log(options.output === "json" ? printableJson(report) : renderSchedule(report));
+  const progress = { ...terminalProgress(platform), ...(options.output === "json" && { step: silentStep }) };
+  const report = await scheduleSnapshots(options, progress, signal, { platform });
+  platform.console.log(options.output === "json" ? printableJson(report) : renderSchedule(platform, report));
   return 0;
 }
 
 /** `snapshot list` with its optional argument. */
 export function snapshotListSourceCommand(
+  platform: Platform,
   source: string | undefined,
   options: SnapshotListOptions & { readonly output?: "json" },
 ): Promise<number> {
   if (source !== undefined && (options.directory ?? options.s3Url) !== undefined)
     throw usageError("a source excludes --directory and --s3-url");
-  return snapshotListCommand({ ...options, directory: source ?? options.directory });
+  return snapshotListCommand(platform, { ...options, directory: source ?? options.directory });
 }
 
 export async function snapshotListCommand(
+  platform: Platform,
   options: SnapshotListOptions & { readonly output?: "json" },
 ): Promise<number> {
-  const { location, files, windows } = await listSnapshots(options, terminalProgress());
+  const { location, files, windows } = await listSnapshots(options, terminalProgress(platform), { platform });
   if (options.output === "json") {
-    console.log(printableJson(files));
+    platform.console.log(printableJson(files));
   } else if (files.length === 0) {
-    console.log(printable(`No snapshots in ${location}.`));
+    platform.console.log(printable(`No snapshots in ${location}.`));
   } else {
     const rows = files.map(({ name, atMs, revision, sizeBytes, encrypted, server }) => [
       name,
       new Date(atMs).toISOString(),
-      durationText(Date.now() - atMs),
+      durationText(platform.clock.nowMs() - atMs),
       String(revision),
       bytesText(sizeBytes),
       encrypted ? "yes" : "no",
       ...(server === undefined ? [] : [server]),
     ]);
     const origin = files[0]?.server === undefined ? [] : ["SERVER"];
-    console.log(renderTable(["NAME", "TIME", "AGE", "REVISION", "SIZE", "ENCRYPTED", ...origin], rows));
+    platform.console.log(renderTable(["NAME", "TIME", "AGE", "REVISION", "SIZE", "ENCRYPTED", ...origin], rows));
     const periods = windows
       .filter(({ from, to }) => to.revision > from.revision)
       .map(({ from, to, series = "", server }) => [
@@ -75,15 +79,17 @@ export async function snapshotListCommand(
         ...(server === undefined ? [] : [server]),
       ]);
     if (periods.length > 0)
-      console.log(`\n${renderTable(["RESTORABLE FROM", "LAST CHANGE", "REVISIONS", "SERIES", ...origin], periods)}`);
+      platform.console.log(
+        `\n${renderTable(["RESTORABLE FROM", "LAST CHANGE", "REVISIONS", "SERIES", ...origin], periods)}`,
+      );
   }
   return 0;
 }
 
-function renderSchedule(report: ScheduleReport): string {
+function renderSchedule(platform: Platform, report: ScheduleReport): string {
   const { schedule, last, destinations = [], gap, drill } = report;
   const rows: Row[] = schedule
-    ? policyRows(schedule, report)
+    ? policyRows(platform, schedule, report)
     : [["schedule", "none; set one with --every, or --resume"]];
   if (last !== undefined) {
     rows.push(["last", `${time(last.atMs)} by ${last.member}`]);
@@ -107,13 +113,13 @@ function renderSchedule(report: ScheduleReport): string {
   return renderTable(["SNAPSHOTS", ""], rows);
 }
 
-function policyRows(schedule: SnapshotSchedule, { continuous, last }: ScheduleReport): Row[] {
+function policyRows(platform: Platform, schedule: SnapshotSchedule, { continuous, last }: ScheduleReport): Row[] {
   const { intervalMs, keepCount, keepAgeMs, keepHourly, keepDaily, keepWeekly, recipients = [], s3, drill } = schedule;
   const thinned = Object.entries({ hourly: keepHourly, daily: keepDaily, weekly: keepWeekly })
     .filter(([, count = 0]) => count > 0)
     .map(([period, count]) => `${count} ${period}`);
   const toDirectory = s3 === undefined ? "yes" : "to the directory only; --continuous also uploads the changes";
-  const dueMs = nextDueMs(schedule, last, Date.now());
+  const dueMs = nextDueMs(schedule, last, platform.clock.nowMs());
   const rows: Row[] = [
     ["every", durationText(intervalMs)],
     ["continuous", continuous?.bucket === true ? "yes" : continuous?.directory === true ? toDirectory : "no"],
@@ -125,5 +131,5 @@ function policyRows(schedule: SnapshotSchedule, { continuous, last }: ScheduleRe
   else rows.push(["key file", schedule.keyFile ?? "none: the snapshots are not encrypted"]);
   rows.push(["compression", schedule.compress === true ? "gzip" : "none"], ["upload to", s3?.url ?? "none"]);
   if (drill !== undefined) rows.push(["drill every", durationText(drill.intervalMs)]);
-  return [...rows, ["next", dueMs <= Date.now() ? "now" : time(dueMs)]];
+  return [...rows, ["next", dueMs <= platform.clock.nowMs() ? "now" : time(dueMs)]];
 }

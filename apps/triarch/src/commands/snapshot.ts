@@ -1,10 +1,9 @@
 // `triarch snapshot save`, `export`, `status`, `restore` and `keygen`.
-import { existsSync } from "node:fs";
-import { writeFile } from "node:fs/promises";
 import { dirname } from "node:path";
 import { generateAgeKey, syncPath } from "@triarch/backup";
 import { exportSnapshot, saveSnapshot, verifySnapshotFile, type SnapshotSaveOptions } from "@triarch/admin";
 import { bytesText, OperationError, printable, renderTable, usageError } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 import {
   restoreCluster,
   restoreNamespace,
@@ -16,41 +15,55 @@ import {
 import { terminalProgress, withNotes } from "../output/progress.ts";
 
 export async function snapshotSaveCommand(
+  platform: Platform,
   destination: string,
   options: SnapshotSaveOptions,
   signal?: AbortSignal,
 ): Promise<number> {
-  printSaved(destination, await saveSnapshot(destination, options, terminalProgress(), signal));
+  printSaved(
+    platform,
+    destination,
+    await saveSnapshot(destination, options, terminalProgress(platform), signal, { platform }),
+  );
   return 0;
 }
 
 export async function snapshotExportCommand(
+  platform: Platform,
   source: string,
   destination: string,
   options: SourceOptions,
   signal?: AbortSignal,
 ): Promise<number> {
   printSaved(
+    platform,
     destination,
-    await exportSnapshot({ source, destination }, withNotes(options), terminalProgress(), signal),
+    await exportSnapshot({ source, destination }, withNotes(platform, options), terminalProgress(platform), signal, {
+      platform,
+    }),
   );
   return 0;
 }
 
-function printSaved(file: string, { revision, totalKeys, sizeBytes, hash }: Awaited<ReturnType<typeof saveSnapshot>>) {
+function printSaved(
+  platform: Platform,
+  file: string,
+  { revision, totalKeys, sizeBytes, hash }: Awaited<ReturnType<typeof saveSnapshot>>,
+) {
   const row = [file, String(revision), String(totalKeys), bytesText(sizeBytes), hash];
-  console.log(renderTable(["FILE", "REVISION", "ROWS", "SIZE", "HASH"], [row]));
+  platform.console.log(renderTable(["FILE", "REVISION", "ROWS", "SIZE", "HASH"], [row]));
 }
 
 /** Verifies a snapshot and prints what `etcdutl snapshot status` prints. */
 export async function snapshotStatusCommand(
+  platform: Platform,
   file: string,
   options: SourceOptions & { readonly output?: "json" },
   signal?: AbortSignal,
 ): Promise<number> {
-  const status = await verifySnapshotFile(file, withNotes(options), signal);
+  const status = await verifySnapshotFile(file, withNotes(platform, options), signal, { platform });
   const row = [status.hash, String(status.revision), String(status.totalKeys), bytesText(status.totalSizeBytes)];
-  console.log(
+  platform.console.log(
     options.output === "json"
       ? JSON.stringify({ file, ...status }, undefined, 2)
       : renderTable(["HASH", "REVISION", "TOTAL KEYS", "TOTAL SIZE"], [row]),
@@ -65,6 +78,7 @@ export interface SnapshotRestoreOptions extends ClusterRestoreOptions {
 
 /** Restores a stopped cluster, or with `--namespace` one namespace of a running cluster. */
 export async function snapshotRestoreCommand(
+  platform: Platform,
   file: string,
   options: SnapshotRestoreOptions,
   signal?: AbortSignal,
@@ -72,14 +86,25 @@ export async function snapshotRestoreCommand(
   const { namespace } = options;
   try {
     if (namespace !== undefined) {
-      const print = ({ label, outcome }: ObjectOutcome): void => console.log(printable(`${label} ${outcome}`));
-      const { failed } = await restoreNamespace(file, withNotes({ ...options, namespace }), print, signal);
-      if (failed > 0) console.error(`Objects that are not as in the backup: ${failed}. See the lines with FAILED.`);
+      const print = ({ label, outcome }: ObjectOutcome): void => platform.console.log(printable(`${label} ${outcome}`));
+      const { failed } = await restoreNamespace(file, withNotes(platform, { ...options, namespace }), print, signal, {
+        platform,
+      });
+      if (failed > 0)
+        platform.console.error(`Objects that are not as in the backup: ${failed}. See the lines with FAILED.`);
       return failed > 0 ? 1 : 0;
     }
     if (options.dryRun === true)
       throw usageError("--dry-run needs --namespace", "`triarch snapshot check` validates a whole snapshot");
-    console.log(await restoreCluster(file, { ...withNotes(options), validateFile }, terminalProgress(), signal));
+    platform.console.log(
+      await restoreCluster(
+        file,
+        { ...withNotes(platform, options), validateFile },
+        terminalProgress(platform),
+        signal,
+        { platform },
+      ),
+    );
     return 0;
   } catch (error) {
     throw snapshotFailure(file, error);
@@ -87,15 +112,15 @@ export async function snapshotRestoreCommand(
 }
 
 /** Writes a new age key and prints its public half. Never replaces a file. */
-export async function snapshotKeygenCommand(file: string): Promise<number> {
-  if (existsSync(file))
+export async function snapshotKeygenCommand(platform: Platform, file: string): Promise<number> {
+  if (platform.files.existsSync(file))
     throw new OperationError("alreadyExists", `${file} exists`, {
       remedy: "choose another name; backups may depend on that key",
     });
   const { content, recipient } = await generateAgeKey();
-  await writeFile(file, content, { flag: "wx", mode: 0o600, flush: true });
-  await syncPath(dirname(file));
-  console.log(recipient);
+  await platform.files.writeFile(file, content, { flag: "wx", mode: 0o600, flush: true });
+  await syncPath(dirname(file), { platform });
+  platform.console.log(recipient);
   return 0;
 }
 

@@ -1,8 +1,8 @@
-import { setTimeout as delay } from "node:timers/promises";
 import colours from "picocolors";
 import type { ClusterTarget } from "@triarch/access";
 import { snapshotLine, statusReader, type ClusterStatus } from "@triarch/admin";
 import { printable, printableJson, renderTable, type Cell } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 
 export interface StatusOptions extends ClusterTarget {
   readonly output?: "json";
@@ -13,20 +13,20 @@ export interface StatusOptions extends ClusterTarget {
 const watchIntervalMs = 1_000;
 
 /** @returns 1 if the cluster does not serve or is split */
-export async function statusCommand(options: StatusOptions, signal: AbortSignal): Promise<number> {
-  const readStatus = statusReader(options);
+export async function statusCommand(platform: Platform, options: StatusOptions, signal: AbortSignal): Promise<number> {
+  const readStatus = statusReader(options, { platform });
   for (;;) {
     const status = await readStatus();
-    const text = options.output === "json" ? printableJson(status) : renderStatus(status);
-    if (options.watch === true && process.stdout.isTTY) process.stdout.write("\u001b[H\u001b[2J");
-    console.log(text);
+    const text = options.output === "json" ? printableJson(status) : renderStatus(platform, status);
+    if (options.watch === true && platform.process.stdout.isTTY) platform.process.stdout.write("\u001b[H\u001b[2J");
+    platform.console.log(text);
     if (options.watch !== true || signal.aborted) return status.available ? 0 : 1;
-    await delay(watchIntervalMs, undefined, { signal }).catch(() => undefined);
+    await platform.timers.sleep(watchIntervalMs, { signal }).catch(() => undefined);
     if (signal.aborted) return 0;
   }
 }
 
-function renderStatus(status: ClusterStatus): string {
+function renderStatus(platform: Platform, status: ClusterStatus): string {
   const role = (text: string): Cell => {
     if (text === "leader") return { text, colour: colours.green };
     return text === "unreachable" ? { text, colour: colours.red } : text;
@@ -74,7 +74,7 @@ function renderStatus(status: ClusterStatus): string {
   if (standbys.length > 0) parts.push(printable(`standbys: ${standbys.join(", ")}`));
   if (status.components.length > 0) parts.push(components);
   if (status.nodes.length > 0) parts.push(nodes);
-  const snapshots = status.snapshots === undefined ? undefined : snapshotLine(status.snapshots, Date.now());
+  const snapshots = status.snapshots === undefined ? undefined : snapshotLine(status.snapshots, platform.clock.nowMs());
   if (snapshots !== undefined) parts.push(`snapshots: ${printable(snapshots)}`);
   const risks = (status.snapshots?.risks ?? []).map(({ message, remedy }) => printable(`${message}; ${remedy}`));
   if (risks.length > 0) parts.push(risks.map((line) => `${colours.yellow("warning:")} ${line}`).join("\n"));

@@ -1,6 +1,7 @@
 // The hidden command that runs in the background of `up`.
+import type { Platform } from "@triarch/platform";
 import { runLocalSupervisor } from "@triarch/provision";
 
-export function superviseCommand(planFile: string): Promise<void> {
-  return runLocalSupervisor(planFile);
+export function superviseCommand(platform: Platform, planFile: string): Promise<void> {
+  return runLocalSupervisor(planFile, { platform });
 }

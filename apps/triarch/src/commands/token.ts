@@ -1,31 +1,41 @@
 // `triarch token`.
 import { createJoinToken, deleteJoinToken, listJoinTokens, type TokenRequest } from "@triarch/admin";
 import { printableJson, renderTable } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 
 interface TokenOptions {
   readonly dataDir: string;
 }
 
 /** Prints the token on standard output and the join command on standard error. */
-export async function tokenCreateCommand(options: TokenOptions & TokenRequest): Promise<number> {
+export async function tokenCreateCommand(platform: Platform, options: TokenOptions & TokenRequest): Promise<number> {
   const { role } = options;
-  const { token, joinUrl, expiresAtMs } = await createJoinToken(options.dataDir, options);
-  console.log(token);
+  const { token, joinUrl, expiresAtMs } = await createJoinToken(options.dataDir, options, { platform });
+  platform.console.log(token);
   const deadline = expiresAtMs === undefined ? "" : ` before ${new Date(expiresAtMs).toISOString()}`;
-  console.error(`Run this on each new ${role}${deadline}:\n  triarch ${role} --join ${joinUrl} --token ${token}`);
+  platform.console.error(
+    `Run this on each new ${role}${deadline}:\n  triarch ${role} --join ${joinUrl} --token ${token}`,
+  );
   return 0;
 }
 
-export async function tokenListCommand(options: TokenOptions & { output?: "json" }): Promise<number> {
-  const tokens = await listJoinTokens(options.dataDir);
+export async function tokenListCommand(
+  platform: Platform,
+  options: TokenOptions & { output?: "json" },
+): Promise<number> {
+  const tokens = await listJoinTokens(options.dataDir, { platform });
   const rows = tokens.map((token) => Object.values(token));
-  console.log(
+  platform.console.log(
     options.output === "json" ? printableJson(tokens) : renderTable(["ID", "ROLE", "EXPIRES", "DESCRIPTION"], rows),
   );
   return 0;
 }
 
-export async function tokenDeleteCommand(idOrToken: string, { dataDir }: TokenOptions): Promise<number> {
-  console.log(`Deleted token ${await deleteJoinToken(dataDir, idOrToken)}.`);
+export async function tokenDeleteCommand(
+  platform: Platform,
+  idOrToken: string,
+  { dataDir }: TokenOptions,
+): Promise<number> {
+  platform.console.log(`Deleted token ${await deleteJoinToken(dataDir, idOrToken, { platform })}.`);
   return 0;
 }

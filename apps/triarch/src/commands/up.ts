@@ -2,6 +2,7 @@ import { once } from "node:events";
 import colours from "picocolors";
 import { clusterPaths, localVirtualIpError, settingsFromFlags, type ClusterPaths } from "@triarch/host-files";
 import { settingsOf } from "@triarch/host-plan";
+import type { Platform } from "@triarch/platform";
 import { startLocalCluster, type LocalClusterOptions, type RunningCluster } from "@triarch/provision";
 import { terminalProgress } from "../output/progress.ts";
 
@@ -12,28 +13,32 @@ export interface UpOptions extends Omit<LocalClusterOptions, "settings" | "logLe
   readonly virtualIp?: string;
 }
 
-export async function upCommand(options: UpOptions, signal: AbortSignal): Promise<number> {
+export async function upCommand(platform: Platform, options: UpOptions, signal: AbortSignal): Promise<number> {
   if (options.virtualIp !== undefined) throw localVirtualIpError();
-  const progress = terminalProgress();
+  const progress = terminalProgress(platform);
   const settings = settingsFromFlags(options, settingsOf("up"));
   let cluster: RunningCluster | undefined;
   try {
-    cluster = await startLocalCluster({ ...options, logLevel: options.logLevel, settings }, progress, signal);
+    cluster = await startLocalCluster({ ...options, logLevel: options.logLevel, settings }, progress, signal, {
+      platform,
+    });
   } catch (error) {
     if (signal.aborted) return 130;
     throw error;
   }
-  const steps = whatToTry(clusterPaths(options.dataDir), process.env["npm_lifecycle_event"]);
+  const steps = whatToTry(clusterPaths(options.dataDir), platform.process.env["npm_lifecycle_event"]);
   if (cluster === undefined) {
-    console.log(`This cluster is running already. See \`triarch status\`, stop it with \`triarch down\`.\n\n${steps}`);
+    platform.console.log(
+      `This cluster is running already. See \`triarch status\`, stop it with \`triarch down\`.\n\n${steps}`,
+    );
     return 0;
   }
-  console.log(`\n${steps}`);
+  platform.console.log(`\n${steps}`);
   if (options.detach === true) {
     await cluster.detach();
     return 0;
   }
-  console.log(`\n${colours.dim("Ctrl-C stops everything; the data stays.")}`);
+  platform.console.log(`\n${colours.dim("Ctrl-C stops everything; the data stays.")}`);
   if (!signal.aborted) await Promise.race([cluster.exited, once(signal, "abort")]);
   await progress.step("Stopping", () => cluster.stop());
   return 0;

@@ -1,7 +1,7 @@
 // The write-ahead log seen from outside: `triarch wal inspect` prints its records, `triarch wal verify` checks them. Both
 // only read, and may look at a member that runs; the tail may then move while they look.
-import { existsSync } from "node:fs";
 import { join } from "node:path";
+import type { Platform } from "@triarch/platform";
 import { nodeWalDisk, verifyWal, WalError, walRecords, type WalDisk, type WalRecord } from "@triarch/wal";
 import { isCode, OperationError, renderTable } from "@triarch/operation";
 import { describeEntry, type EntryDescription } from "@triarch/recovery";
@@ -18,8 +18,8 @@ const headings = ["SEGMENT", "OFFSET", "KIND", "INDEX", "TERM", "BYTES", "REQUES
 /** Lines written at once. */
 const linesMax = 512;
 
-export async function walInspectCommand(dir: string, options: WalInspectOptions): Promise<number> {
-  const disk = walDiskIn(dir);
+export async function walInspectCommand(platform: Platform, dir: string, options: WalInspectOptions): Promise<number> {
+  const disk = walDiskIn(platform, dir);
   const json = options.output === "json";
   const line = json ? jsonLine : tableLine;
   let lines = json ? [] : [tableRow(headings)];
@@ -28,21 +28,25 @@ export async function walInspectCommand(dir: string, options: WalInspectOptions)
     if (left > 0) {
       for await (const record of walRecords(disk, { fromIndex: options.from ?? 0 })) {
         lines.push(line(record));
-        if (lines.length >= linesMax) lines = await print(lines);
+        if (lines.length >= linesMax) lines = await print(platform, lines);
         if (--left <= 0) break;
       }
     }
   } catch (error) {
     if (isCode(error, "EPIPE")) return 0; // `| head` has what it wanted
-    await print(lines);
+    await print(platform, lines);
     throw failureOf(error);
   }
-  await print(lines);
+  await print(platform, lines);
   return 0;
 }
 
-export async function walVerifyCommand(dir: string, options: { readonly output?: "json" }): Promise<number> {
-  const disk = walDiskIn(dir);
+export async function walVerifyCommand(
+  platform: Platform,
+  dir: string,
+  options: { readonly output?: "json" },
+): Promise<number> {
+  const disk = walDiskIn(platform, dir);
   const summary = await verifyWal(disk).catch((error: unknown) => {
     throw failureOf(error);
   });
@@ -52,7 +56,7 @@ export async function walVerifyCommand(dir: string, options: { readonly output?:
     const state = { ...hardState, vote: hardState.vote.toString(16) };
     const { index, term } = snapshot;
     const shown = { directory: disk.directory, ...ids, ...counts, hardState: state, snapshot: { index, term }, tear };
-    console.log(JSON.stringify(shown, undefined, 2));
+    platform.console.log(JSON.stringify(shown, undefined, 2));
     return 0;
   }
   const range = counts.entries === 0 ? "none" : `${counts.entries}, ${counts.firstIndex} to ${counts.lastIndex}`;
@@ -68,9 +72,9 @@ export async function walVerifyCommand(dir: string, options: { readonly output?:
       tear === undefined ? "every byte checks out" : `${tear.droppedBytes} bytes of an unfinished write at its end`,
     ],
   ];
-  console.log(renderTable(["CHECKED", "FOUND"], rows));
+  platform.console.log(renderTable(["CHECKED", "FOUND"], rows));
   if (tear !== undefined) {
-    console.log(
+    platform.console.log(
       `\n${tear.file} at byte ${tear.offset}: a write that a crash cut short, or that a running member is making now. ` +
         "It was never acknowledged, and the next start truncates it.",
     );
@@ -79,9 +83,9 @@ export async function walVerifyCommand(dir: string, options: { readonly output?:
 }
 
 /** `dir` itself, or the log of the member or the data directory that it is. */
-function walDiskIn(dir: string): WalDisk {
-  const found = [join(dir, "member", "wal"), join(dir, "wal")].find((inner) => existsSync(inner));
-  return nodeWalDisk(found ?? dir);
+function walDiskIn(platform: Platform, dir: string): WalDisk {
+  const found = [join(dir, "member", "wal"), join(dir, "wal")].find((inner) => platform.files.existsSync(inner));
+  return nodeWalDisk(found ?? dir, { platform });
 }
 
 function failureOf(error: unknown): unknown {
@@ -145,11 +149,11 @@ function columnsOf(record: WalRecord): Columns {
 }
 
 /** Waits while the reader is slower. @returns an empty list @throws Error with `code` EPIPE when the reader has gone */
-async function print(lines: readonly string[]): Promise<string[]> {
+async function print(platform: Platform, lines: readonly string[]): Promise<string[]> {
   if (lines.length === 0) return [];
-  if (process.stdout.listenerCount("error") === 0) process.stdout.on("error", () => undefined); // each write tells it
+  if (platform.process.stdout.listenerCount("error") === 0) platform.process.stdout.on("error", () => undefined); // each write tells it
   await new Promise<void>((resolve, reject) => {
-    process.stdout.write(`${lines.join("\n")}\n`, (error) =>
+    platform.process.stdout.write(`${lines.join("\n")}\n`, (error) =>
       error === null || error === undefined ? resolve() : reject(error),
     );
   });

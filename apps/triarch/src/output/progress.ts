@@ -2,17 +2,18 @@
 // a moving mark and the latest detail; elsewhere a long step writes a line whenever its detail has changed.
 import colours from "picocolors";
 import { messageOf, printable, type Progress } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 
 const frames = ["⠋", "⠙", "⠹", "⠸", "⠼", "⠴", "⠦", "⠧", "⠇", "⠏"];
 const titleWidth = 34;
 const logPeriodMs = 10_000;
 
-export function terminalProgress(stream: NodeJS.WriteStream = process.stderr): Progress {
+export function terminalProgress(platform: Platform, stream = platform.process.stderr): Progress {
   const live = stream.isTTY;
   const write = (line: string): void => void stream.write(`${live ? "\r\u001b[2K" : ""}${line}\n`);
   return {
     async step(title, work, summary) {
-      const startedAt = performance.now();
+      const startedAt = platform.clock.monotonicMs();
       let detail = "";
       let frame = 0;
       const paint = (): void => {
@@ -27,17 +28,17 @@ export function terminalProgress(stream: NodeJS.WriteStream = process.stderr): P
         if (detail !== logged) write(`… ${title.padEnd(titleWidth)} ${[detail, seconds()].filter(Boolean).join("  ")}`);
         logged = detail;
       };
-      const timer = live ? setInterval(paint, 100) : setInterval(log, logPeriodMs).unref();
-      const seconds = (): string => colours.dim(`${((performance.now() - startedAt) / 1000).toFixed(1)} s`);
+      const timer = live ? platform.timers.every(100, paint) : platform.timers.every(logPeriodMs, log).unref();
+      const seconds = (): string => colours.dim(`${((platform.clock.monotonicMs() - startedAt) / 1000).toFixed(1)} s`);
       try {
         const result = await work({ detail: (text) => (detail = printable(text)) });
-        clearInterval(timer);
+        timer.cancel();
         write(
           `${colours.green("✓")} ${title.padEnd(titleWidth)} ${[printable(summary?.(result) ?? ""), seconds()].filter(Boolean).join("  ")}`,
         );
         return result;
       } catch (error) {
-        clearInterval(timer);
+        timer.cancel();
         write(
           `${colours.red("✗")} ${title.padEnd(titleWidth)} ${printable(messageOf(error).split("\n")[0] ?? "")}  ${seconds()}`,
         );
@@ -50,7 +51,8 @@ export function terminalProgress(stream: NodeJS.WriteStream = process.stderr): P
 
 /** Makes a source's notes, such as the point that was found, appear on standard error. */
 export function withNotes<Options extends object>(
+  platform: Platform,
   options: Options,
 ): Options & { readonly note: (text: string) => void } {
-  return { ...options, note: (text) => console.error(printable(text)) };
+  return { ...options, note: (text) => platform.console.error(printable(text)) };
 }

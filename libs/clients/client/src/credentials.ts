@@ -1,6 +1,7 @@
 // Turns a `ClusterAccess` into request headers and a client certificate, running its credential plugin when needed.
 import { execFile } from "node:child_process";
 import type { Clock } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import type { ClusterAccess, ExecPlugin } from "./cluster-access.ts";
 
 const pluginTimeoutMs = 30_000;
@@ -20,12 +21,14 @@ interface PluginStatus {
 
 /** Caches credentials until they expire or are rejected. Concurrent requests share one run of the plugin. */
 export class CredentialSource {
+  readonly #platform: Platform;
   readonly #access: ClusterAccess;
   readonly #clock: Clock;
   #cached: { readonly credentials: Credentials; readonly expiresAtMs: number } | undefined;
   #loading: Promise<Credentials> | undefined;
 
-  constructor(access: ClusterAccess, clock: Clock) {
+  constructor(platform: Platform, access: ClusterAccess, clock: Clock) {
+    this.#platform = platform;
     this.#access = access;
     this.#clock = clock;
   }
@@ -43,7 +46,7 @@ export class CredentialSource {
     const { exec, token, basicAuth, clientCertificatePem, clientKeyPem } = this.#access;
     // As in kubectl, static credentials take precedence over the plugin.
     const isStatic = exec === undefined || (token ?? basicAuth ?? clientCertificatePem) !== undefined;
-    const status = isStatic ? {} : await runPlugin(exec);
+    const status = isStatic ? {} : await runPlugin(this.#platform, exec);
     const credentials = {
       headers: headersOf(this.#access, token ?? status.token),
       cert: clientCertificatePem ?? status.clientCertificateData,
@@ -71,11 +74,11 @@ function headersOf({ basicAuth, impersonate }: ClusterAccess, token: string | un
   return headers;
 }
 
-async function runPlugin(plugin: ExecPlugin): Promise<PluginStatus> {
+async function runPlugin(platform: Platform, plugin: ExecPlugin): Promise<PluginStatus> {
   const { apiVersion, command, args, cluster } = plugin;
   const failure = (cause: string): Error => new Error(`credential plugin ${command}: ${cause}`.trim());
   const info = JSON.stringify({ apiVersion, kind: "ExecCredential", spec: { interactive: false, cluster } });
-  const env = { ...process.env, ...plugin.env, KUBERNETES_EXEC_INFO: info };
+  const env = { ...platform.process.env, ...plugin.env, KUBERNETES_EXEC_INFO: info };
   const output = await new Promise<string>((resolve, reject) => {
     execFile(command, args, { env, timeout: pluginTimeoutMs, killSignal: "SIGKILL" }, (error, stdout, stderr) => {
       if (error === null) resolve(stdout);

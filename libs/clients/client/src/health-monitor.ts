@@ -1,6 +1,7 @@
 // Failure detection for the client and the TCP balancer. Every master has at most one probe in flight. The longer that
 // probe goes without a response, the more work is moved off the master, starting with what is cheapest to move.
 import type { Clock, Rng } from "@triarch/base";
+import type { Platform, PlatformTimer } from "@triarch/platform";
 import { Balancer, isHealthy, type Master } from "./balancer.ts";
 import { Congestion } from "./congestion.ts";
 import { Heartbeats, type Subscribe } from "./heartbeats.ts";
@@ -59,16 +60,18 @@ export interface HealthMonitorOptions {
 
 /** Probes the masters, keeps `balancer` informed, and aborts work that is stuck on a failed master. */
 export class HealthMonitor {
+  readonly #platform: Platform;
   readonly balancer: Balancer;
   readonly #options: HealthMonitorOptions;
   readonly #probeIntervalMs: number;
   readonly #observations = new Map<Master, Observation>();
   readonly #congestion = new Congestion();
   #slowest = { latencyMs: 0, atMs: 0 };
-  #timer: NodeJS.Timeout | undefined;
+  #timer: PlatformTimer | undefined;
   #closed = false;
 
-  constructor(urls: readonly string[], options: HealthMonitorOptions) {
+  constructor(platform: Platform, urls: readonly string[], options: HealthMonitorOptions) {
+    this.#platform = platform;
     this.#options = options;
     this.#probeIntervalMs = options.probeIntervalMs ?? probeIntervalMsDefault;
     this.balancer = new Balancer(urls, options);
@@ -76,7 +79,7 @@ export class HealthMonitor {
 
   /** Begins periodic probes. Calling it again has no effect. */
   start(): void {
-    if (!this.#closed) this.#timer ??= setInterval(() => this.#round(), this.#probeIntervalMs).unref();
+    if (!this.#closed) this.#timer ??= this.#platform.timers.every(this.#probeIntervalMs, () => this.#round()).unref();
   }
 
   /** Registers work in flight on `master`. Call the result when the work has ended. */
@@ -112,7 +115,7 @@ export class HealthMonitor {
   /** Stops probing and aborts all work. */
   close(): void {
     this.#closed = true;
-    clearInterval(this.#timer);
+    this.#timer?.cancel();
     for (const [master, { heartbeats }] of this.#observations) {
       heartbeats?.cancel();
       this.#abort(master, Infinity, "the client was closed");
@@ -145,9 +148,9 @@ export class HealthMonitor {
     observation.probing = true;
     observation.probeMs = 0;
     observation.probedAtMs = this.#options.clock.monotonicMs();
-    const ticker = setInterval(() => this.#onSilence(master, observation), tickMs).unref();
+    const ticker = this.#platform.timers.every(tickMs, () => this.#onSilence(master, observation)).unref();
     const result = await this.#options.probe(master.url).catch(() => undefined);
-    clearInterval(ticker);
+    ticker.cancel();
     observation.probing = false;
     if (this.#closed) return;
     if (result === undefined) this.#onFailure(master);
@@ -238,7 +241,7 @@ export class HealthMonitor {
   #heartbeatsOf(master: Master): Heartbeats | undefined {
     const { subscribe, clock } = this.#options;
     if (subscribe === undefined) return undefined;
-    return new Heartbeats({
+    return new Heartbeats(this.#platform, {
       url: master.url,
       subscribe,
       clock,

@@ -1,6 +1,7 @@
 // A ready master sends a heartbeat to its subscribers, which costs both sides far less than a probe. The health monitor
 // probes a master only when its heartbeats are late or have ended.
 import type { Clock } from "@triarch/base";
+import type { Platform, PlatformTimer } from "@triarch/platform";
 
 /** Masters of earlier releases have no heartbeats, so a subscription that ends is not repeated sooner than this. */
 const resubscribeAfterMs = 5_000;
@@ -27,13 +28,15 @@ export interface HeartbeatsOptions {
 
 /** One client's subscription to one master. */
 export class Heartbeats {
+  readonly #platform: Platform;
   readonly #options: HeartbeatsOptions;
   #cancel: (() => void) | undefined;
   #subscribedAtMs = -Infinity;
   /** Set while heartbeats are on time. */
-  #deadline: NodeJS.Timeout | undefined;
+  #deadline: PlatformTimer | undefined;
 
-  constructor(options: HeartbeatsOptions) {
+  constructor(platform: Platform, options: HeartbeatsOptions) {
+    this.#platform = platform;
     this.#options = options;
   }
 
@@ -61,8 +64,8 @@ export class Heartbeats {
   }
 
   #onHeartbeat(): void {
-    clearTimeout(this.#deadline);
-    this.#deadline = setTimeout(() => this.#onMissing(), this.#options.timeoutMs).unref();
+    this.#deadline?.cancel();
+    this.#deadline = this.#platform.timers.after(this.#options.timeoutMs, () => this.#onMissing()).unref();
     this.#options.onHeartbeat();
   }
 
@@ -73,7 +76,7 @@ export class Heartbeats {
   }
 
   #clearDeadline(): void {
-    clearTimeout(this.#deadline);
+    this.#deadline?.cancel();
     this.#deadline = undefined;
   }
 }

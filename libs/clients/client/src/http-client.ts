@@ -1,10 +1,10 @@
 // Sends each request to a healthy master and retries it on others. A request that is not idempotent is retried only
 // when it provably was not processed.
 import { setMaxListeners } from "node:events";
-import { setTimeout as delay } from "node:timers/promises";
 import { connectionFailureText } from "@triarch/base";
 import { fencedPathPrefix, fencedResponseHeader, fencingTokenHeader } from "@triarch/apimachinery";
 import type { Clock, Rng } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
 import { isHealthy, type Master } from "./balancer.ts";
 import type { ClusterAccess } from "./cluster-access.ts";
@@ -81,6 +81,7 @@ export interface MasterEvent {
 
 /** HTTP over all masters. */
 export class HttpClient {
+  readonly #platform: Platform;
   readonly #options: HttpClientOptions;
   readonly #timeoutMs: number;
   readonly #transport: Transport;
@@ -89,17 +90,18 @@ export class HttpClient {
   readonly #masterHandlers: ((event: MasterEvent) => void)[] = [];
   readonly #closing = new AbortController();
 
-  constructor(options: HttpClientOptions) {
+  constructor(platform: Platform, options: HttpClientOptions) {
+    this.#platform = platform;
     const { access, clock, rng, logger } = options;
     this.#options = options;
     this.#timeoutMs = options.requestTimeoutMs ?? 30_000;
-    this.#transport = new Transport(options);
+    this.#transport = new Transport(platform, options);
     this.#budget = new RetryBudget(clock);
     const notify = (event: MasterEvent): void => {
       logger?.info({ url: event.url }, `master is ${event.kind}`);
       for (const handler of this.#masterHandlers) handler(event);
     };
-    this.#monitor = new HealthMonitor(access.servers, {
+    this.#monitor = new HealthMonitor(platform, access.servers, {
       clock,
       rng,
       probe: (url) => this.#transport.probe(url),
@@ -189,7 +191,7 @@ export class HttpClient {
     call.round += 1;
     call.retryAfterMs = undefined;
     call.tried.clear();
-    await delay(Math.max(waitMs, 1), undefined, { signal }).catch(() => undefined);
+    await this.#platform.timers.sleep(Math.max(waitMs, 1), { signal }).catch(() => undefined);
   }
 
   async #attempt(call: Call, master: Master): Promise<HttpResponse | TransportError> {
@@ -233,11 +235,10 @@ export class HttpClient {
     if (request.signal !== undefined) setMaxListeners(0, request.signal);
     request.signal?.addEventListener("abort", cancel);
     // Timers may fire a millisecond early.
-    const deadline = setTimeout(
-      () => exchange.abort(new Error("the request timed out")),
-      Math.max(0, Math.ceil(timeoutMs)) + 2,
+    const deadline = this.#platform.timers.after(Math.max(0, Math.ceil(timeoutMs)) + 2, () =>
+      exchange.abort(new Error("the request timed out")),
     );
-    const slow = setTimeout(() => monitor.probeSoon(master), slowRequestMs);
+    const slow = this.#platform.timers.after(slowRequestMs, () => monitor.probeSoon(master));
     try {
       const response = await exchange.response;
       monitor.heardFrom(master);
@@ -249,8 +250,8 @@ export class HttpClient {
       if (!exchange.aborted) monitor.suspect(master);
       return new TransportError(`${master.url}: ${connectionFailureText(error)}`, !exchange.sent, { cause: error });
     } finally {
-      clearTimeout(deadline);
-      clearTimeout(slow);
+      deadline.cancel();
+      slow.cancel();
     }
   }
 }

@@ -1,3 +1,4 @@
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { HttpClient, type HttpClientOptions, type MasterEvent } from "./http-client.ts";
 import { KubeconfigFile } from "./kubeconfig-file.ts";
 import type { TokenSource } from "./service-account-token.ts";
@@ -27,12 +28,13 @@ export interface BalancedKubeClient extends KubeClient {
 export async function kubeClientFromFile(
   file: string,
   options: Omit<KubeClientOptions, "access">,
+  { platform = systemPlatform }: OnPlatform = {},
 ): Promise<BalancedKubeClient> {
-  const kubeconfig = new KubeconfigFile(file);
-  const http = new HttpClient({ ...options, access: await kubeconfig.load() });
+  const kubeconfig = new KubeconfigFile(platform, file);
+  const http = new HttpClient(platform, { ...options, access: await kubeconfig.load() });
   kubeconfig.follow((access) => http.setAccess(access), options.logger);
   return {
-    ...balancedClient(http, options),
+    ...balancedClient(platform, http, options),
     close: () => {
       kubeconfig.close();
       return http.close();
@@ -41,18 +43,26 @@ export async function kubeClientFromFile(
 }
 
 /** A client with fixed credentials. */
-export function createKubeClient(options: KubeClientOptions): BalancedKubeClient {
-  return balancedClient(new HttpClient(options), options);
+export function createKubeClient(
+  options: KubeClientOptions,
+  { platform = systemPlatform }: OnPlatform = {},
+): BalancedKubeClient {
+  return balancedClient(platform, new HttpClient(platform, options), options);
 }
 
-function balancedClient(http: HttpClient, options: TypedOptions, requests: Requests = http): BalancedKubeClient {
+function balancedClient(
+  platform: Platform,
+  http: HttpClient,
+  options: TypedOptions,
+  requests: Requests = http,
+): BalancedKubeClient {
   return {
-    ...typedClient(requests, options),
+    ...typedClient(platform, requests, options),
     setServers: (urls) => http.setServers(urls),
     masters: () => http.masters(),
     onMasterEvent: (handler) => http.onMasterEvent(handler),
-    withToken: (tokens) => typedClient(withToken(requests, tokens), options),
-    fenced: (fencingToken) => balancedClient(http, options, withFencingToken(requests, fencingToken)),
+    withToken: (tokens) => typedClient(platform, withToken(requests, tokens), options),
+    fenced: (fencingToken) => balancedClient(platform, http, options, withFencingToken(requests, fencingToken)),
   };
 }
 

@@ -1,7 +1,6 @@
 // Follows a kubeconfig on disk, so that a running process picks up new masters, certificates and tokens.
-import { statSync } from "node:fs";
-import { createSecureContext } from "node:tls";
 import { serialQueue } from "@triarch/base";
+import type { Platform, PlatformTimer } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
 import type { ClusterAccess } from "./cluster-access.ts";
 import { readKubeconfig } from "./kubeconfig.ts";
@@ -11,15 +10,17 @@ const pollIntervalMs = 1_000;
 
 /** A kubeconfig and the files that it refers to. */
 export class KubeconfigFile {
+  readonly #platform: Platform;
   readonly #file: string;
   /** The version of each file just before it was read. */
   readonly #versions = new Map<string, string>();
   #applied = "";
   readonly #serially = serialQueue();
   #onChange: ((access: ClusterAccess) => void) | undefined;
-  #timer: NodeJS.Timeout | undefined;
+  #timer: PlatformTimer | undefined;
 
-  constructor(file: string) {
+  constructor(platform: Platform, file: string) {
+    this.#platform = platform;
     this.#file = file;
   }
 
@@ -33,12 +34,14 @@ export class KubeconfigFile {
   /** Calls `onChange` after each valid change. An invalid or half-written state is logged and skipped. */
   follow(onChange: (access: ClusterAccess) => void, logger: Logger | undefined): void {
     this.#onChange = onChange;
-    this.#timer = setInterval(() => {
-      if ([...this.#versions].every(([path, version]) => versionOf(path) === version)) return;
-      this.reload().catch((error: unknown) =>
-        logger?.warn({ file: this.#file, error: String(error) }, "kubeconfig not reloaded; keeping the previous one"),
-      );
-    }, pollIntervalMs).unref();
+    this.#timer = this.#platform.timers
+      .every(pollIntervalMs, () => {
+        if ([...this.#versions].every(([path, version]) => versionOf(this.#platform, path) === version)) return;
+        this.reload().catch((error: unknown) =>
+          logger?.warn({ file: this.#file, error: String(error) }, "kubeconfig not reloaded; keeping the previous one"),
+        );
+      })
+      .unref();
   }
 
   /** Reads the files now, after any reload that is in progress. */
@@ -47,26 +50,28 @@ export class KubeconfigFile {
       const access = await this.#read();
       if (JSON.stringify(access) === this.#applied) return;
       // Throws when only one of certificate and key has been replaced so far.
-      createSecureContext({ cert: access.clientCertificatePem, key: access.clientKeyPem });
+      this.#platform.network.createSecureContext({ cert: access.clientCertificatePem, key: access.clientKeyPem });
       this.#applied = JSON.stringify(access);
       this.#onChange?.(access);
     });
   }
 
   close(): void {
-    clearInterval(this.#timer);
+    this.#timer?.cancel();
     this.#onChange = undefined;
   }
 
   #read(): Promise<ClusterAccess> {
     this.#versions.clear();
-    return readKubeconfig(this.#file, (path) => this.#versions.set(path, versionOf(path)));
+    return readKubeconfig(this.#file, (path) => this.#versions.set(path, versionOf(this.#platform, path)), {
+      platform: this.#platform,
+    });
   }
 }
 
-function versionOf(path: string): string {
+function versionOf(platform: Platform, path: string): string {
   try {
-    const { ino, size, ctimeMs } = statSync(path);
+    const { ino, size, ctimeMs } = platform.files.statSync(path);
     return `${ino}/${size}/${ctimeMs}`;
   } catch {
     return "unreadable";

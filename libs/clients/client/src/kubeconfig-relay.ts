@@ -1,5 +1,6 @@
 // A relay to the masters of a kubeconfig file, which it follows.
-import { seededRng, systemClock } from "@triarch/base";
+import { seededRng } from "@triarch/base";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
 import type { ClusterAccess } from "./cluster-access.ts";
 import { KubeconfigFile } from "./kubeconfig-file.ts";
@@ -14,31 +15,37 @@ export interface KubeconfigRelay extends ReloadableRelay {
 }
 
 /** @throws Error when the kubeconfig is invalid or the port is taken */
-export async function startKubeconfigRelay(options: {
-  readonly host: string;
-  readonly port: number;
-  readonly kubeconfigFile: string;
-  readonly logger?: Logger;
-  /** Default: the file's servers. */
-  readonly backendsOf?: (access: ClusterAccess) => readonly string[];
-  readonly onChange?: (url: string, healthy: boolean) => void;
-}): Promise<KubeconfigRelay> {
+export async function startKubeconfigRelay(
+  options: {
+    readonly host: string;
+    readonly port: number;
+    readonly kubeconfigFile: string;
+    readonly logger?: Logger;
+    /** Default: the file's servers. */
+    readonly backendsOf?: (access: ClusterAccess) => readonly string[];
+    readonly onChange?: (url: string, healthy: boolean) => void;
+  },
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<KubeconfigRelay> {
   const { host, port, logger, onChange, backendsOf = ({ servers }) => servers } = options;
-  const file = new KubeconfigFile(options.kubeconfigFile);
+  const file = new KubeconfigFile(platform, options.kubeconfigFile);
   let access = await file.load();
-  const transport = new Transport({ access, clock: systemClock, userAgent: "triarch-balancer" });
-  const relay = await startRelay({
-    host,
-    port,
-    backends: backendsOf(access),
-    rng: seededRng(process.pid),
-    probe: (url) => transport.authenticate().then(() => transport.probe(url)),
-    subscribe: (url, handlers) => transport.subscribe(url, handlers),
-    onChange: (url, healthy) => {
-      logger?.info({ url }, healthy ? "master is healthy" : "master is unhealthy");
-      onChange?.(url, healthy);
+  const transport = new Transport(platform, { access, clock: platform.clock, userAgent: "triarch-balancer" });
+  const relay = await startRelay(
+    {
+      host,
+      port,
+      backends: backendsOf(access),
+      rng: seededRng(platform.process.pid),
+      probe: (url) => transport.authenticate().then(() => transport.probe(url)),
+      subscribe: (url, handlers) => transport.subscribe(url, handlers),
+      onChange: (url, healthy) => {
+        logger?.info({ url }, healthy ? "master is healthy" : "master is unhealthy");
+        onChange?.(url, healthy);
+      },
     },
-  });
+    { platform },
+  );
   file.follow((changed) => {
     access = changed;
     transport.setAccess(changed);

@@ -1,29 +1,38 @@
 // Reads and writes kubeconfig files.
-import { readFile } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import { stringify } from "yaml";
 import { decodeText } from "@triarch/base";
 import { parseYaml } from "@triarch/config-file";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import type { ClusterAccess } from "./cluster-access.ts";
 import { accessOf, entryNamed, fail, fieldsOf, serversExtension, stringOf, type Fields } from "./kubeconfig-entries.ts";
 
 /** Reads the current context of a file. @throws Error that names the file and the field */
-export function loadKubeconfig(file: string): Promise<ClusterAccess> {
-  return readKubeconfig(file, () => undefined);
+export function loadKubeconfig(file: string, { platform = systemPlatform }: OnPlatform = {}): Promise<ClusterAccess> {
+  return readKubeconfig(file, () => undefined, { platform });
 }
 
 /** Like `loadKubeconfig`, for content that was already read. Paths inside are relative to `file`. */
-export function parseKubeconfig(text: string, file: string): Promise<ClusterAccess> {
-  return interpret(text, file, () => undefined);
+export function parseKubeconfig(
+  text: string,
+  file: string,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<ClusterAccess> {
+  return interpret(platform, text, file, () => undefined);
 }
 
 /** Like `loadKubeconfig`, and reports each file before it is read. */
-export async function readKubeconfig(file: string, beforeRead: (path: string) => void): Promise<ClusterAccess> {
+export async function readKubeconfig(
+  file: string,
+  beforeRead: (path: string) => void,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<ClusterAccess> {
   beforeRead(file);
-  return interpret(await readFile(file), file, beforeRead);
+  return interpret(platform, await platform.files.readFile(file), file, beforeRead);
 }
 
 async function interpret(
+  platform: Platform,
   content: string | Uint8Array,
   file: string,
   beforeRead: (path: string) => void,
@@ -32,7 +41,9 @@ async function interpret(
   const read = (field: string, relativePath: string): Promise<string> => {
     const path = resolve(directory, relativePath);
     beforeRead(path);
-    return readFile(path).then(decodeText, (error: unknown) => fail(`${field}: ${(error as Error).message}`));
+    return platform.files
+      .readFile(path)
+      .then(decodeText, (error: unknown) => fail(`${field}: ${(error as Error).message}`));
   };
   const document = parseYaml(content, `kubeconfig ${file}`, { allowDuplicateKeys: true, keepNulls: true });
   try {

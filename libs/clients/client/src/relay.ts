@@ -1,9 +1,10 @@
 // One address for clients that know only one, such as kubectl: TCP pass-through to a healthy master. A connection whose
 // TLS handshake has had no reply moves to another master unnoticed. An established one can only be reset.
 import { once } from "node:events";
-import { connect, createServer, type AddressInfo, type Socket } from "node:net";
-import { systemClock, type Clock, type Rng } from "@triarch/base";
+import type { AddressInfo, Socket } from "node:net";
+import type { Clock, Rng } from "@triarch/base";
 import { limitConnections } from "@triarch/listener";
+import { systemPlatform, type OnPlatform, type Platform, type PlatformTimer } from "@triarch/platform";
 import { isHealthy, type Master } from "./balancer.ts";
 import { HealthMonitor, type ProbeResult } from "./health-monitor.ts";
 import type { Subscribe } from "./heartbeats.ts";
@@ -53,14 +54,17 @@ export interface ReloadableRelay extends Relay {
 }
 
 /** @throws Error with `code` EADDRINUSE when the port is taken */
-export async function startRelay(options: RelayOptions): Promise<ReloadableRelay> {
-  const monitor = new HealthMonitor(options.backends, { ...options, clock: options.clock ?? systemClock });
+export async function startRelay(
+  options: RelayOptions,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<ReloadableRelay> {
+  const monitor = new HealthMonitor(platform, options.backends, { ...options, clock: options.clock ?? platform.clock });
   const { balancer } = monitor;
   const clients = new Set<Socket>();
-  const server = createServer({ ...socketOptions, pauseOnConnect: true }, (client) => {
+  const server = platform.network.createServer({ ...socketOptions, pauseOnConnect: true }, (client) => {
     clients.add(client);
     client.once("close", () => clients.delete(client));
-    new RelayedConnection(client, monitor, options.clientTimeoutMs ?? clientTimeoutMsDefault).dial();
+    new RelayedConnection(platform, client, monitor, options.clientTimeoutMs ?? clientTimeoutMsDefault).dial();
   });
   limitConnections(server, connectionsMax);
   await once(server.listen(options.port, options.host), "listening");
@@ -80,22 +84,24 @@ export async function startRelay(options: RelayOptions): Promise<ReloadableRelay
 }
 
 class RelayedConnection {
+  readonly #platform: Platform;
   readonly #client: Socket;
   readonly #monitor: HealthMonitor;
   readonly #tried = new Set<Master>();
   readonly #timeoutMs: number;
   /** Runs until the master's first byte and after its last. In between, the master's own timeouts apply. */
-  #deadline: NodeJS.Timeout | undefined;
+  #deadline: PlatformTimer | undefined;
   #backend: Socket | undefined;
   /** What the client has sent; undefined once it is no longer safe to send that to another master. */
   #hello: Buffer | undefined = Buffer.alloc(0);
 
-  constructor(client: Socket, monitor: HealthMonitor, timeoutMs: number) {
+  constructor(platform: Platform, client: Socket, monitor: HealthMonitor, timeoutMs: number) {
+    this.#platform = platform;
     this.#client = client;
     this.#monitor = monitor;
     this.#timeoutMs = timeoutMs;
     this.#startDeadline();
-    client.once("close", () => clearTimeout(this.#deadline));
+    client.once("close", () => this.#deadline?.cancel());
     client.on("error", () => client.destroy()).once("close", () => this.#backend?.destroy());
     client.on("data", (chunk: Buffer) => {
       if (this.#hello === undefined) return;
@@ -113,20 +119,23 @@ class RelayedConnection {
     if (client.destroyed) return;
     if (master === undefined || hello === undefined) return reset(client);
     this.#tried.add(master);
-    const backend = (this.#backend = connectTo(master.url));
+    const backend = (this.#backend = connectTo(this.#platform, master.url));
     const untrack = monitor.track(
       master,
       (reason) => backend.destroy(reason),
       () => (this.#hello === undefined ? "unrepeatable" : "retryable"),
     );
-    const slow = setTimeout(() => this.#hello !== undefined && monitor.probeSoon(master), slowHandshakeMs);
+    const slow = this.#platform.timers.after(
+      slowHandshakeMs,
+      () => this.#hello !== undefined && monitor.probeSoon(master),
+    );
     backend.once("connect", () => {
       backend.write(hello);
       backend.on("data", () => {
         this.#hello = undefined;
         monitor.heardFrom(master);
       });
-      backend.once("data", () => clearTimeout(this.#deadline));
+      backend.once("data", () => this.#deadline?.cancel());
       backend.once("end", () => {
         this.#hello = undefined;
         this.#startDeadline();
@@ -140,21 +149,21 @@ class RelayedConnection {
       this.dial();
     });
     backend.once("close", () => {
-      clearTimeout(slow);
+      slow.cancel();
       untrack();
     });
   }
 
   #startDeadline(): void {
-    clearTimeout(this.#deadline);
-    this.#deadline = setTimeout(() => this.#client.destroy(), this.#timeoutMs).unref();
+    this.#deadline?.cancel();
+    this.#deadline = this.#platform.timers.after(this.#timeoutMs, () => this.#client.destroy()).unref();
   }
 }
 
-function connectTo(url: string): Socket {
+function connectTo(platform: Platform, url: string): Socket {
   const { hostname, port } = new URL(url);
   const host = hostname.replace(/^\[|\]$/g, "");
-  const socket = connect({ ...socketOptions, host, port: Number(port === "" ? 443 : port) });
+  const socket = platform.network.connect({ ...socketOptions, host, port: Number(port === "" ? 443 : port) });
   socket.setTimeout(dialTimeoutMs, () => socket.destroy(new Error("the connection timed out")));
   return socket.once("connect", () => socket.setTimeout(0));
 }

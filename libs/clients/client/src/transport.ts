@@ -1,8 +1,9 @@
 // Connections and credentials. Each master has a separate pool for each lane, so that no kind of traffic waits for another.
-import { createSecureContext, type SecureContext } from "node:tls";
+import type { SecureContext } from "node:tls";
 import { Pool, ProxyAgent, type Dispatcher } from "undici";
 import { heartbeatsContentType, heartbeatsParameter } from "@triarch/apimachinery";
 import type { Clock } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import type { ClusterAccess } from "./cluster-access.ts";
 import { CredentialSource, type Credentials } from "./credentials.ts";
 import { Exchange } from "./exchange.ts";
@@ -45,6 +46,7 @@ interface TransportOptions {
 
 /** Sends single requests to a given master. It never retries. */
 export class Transport {
+  readonly #platform: Platform;
   readonly #options: TransportOptions;
   readonly #servers = new Map<string, Server>();
   /** Replaced pools that still finish their requests. */
@@ -57,16 +59,17 @@ export class Transport {
   #secureContext: SecureContext | undefined;
   #usesLeases = false;
 
-  constructor(options: TransportOptions) {
+  constructor(platform: Platform, options: TransportOptions) {
+    this.#platform = platform;
     this.#options = options;
     this.#access = options.access;
-    this.#source = new CredentialSource(options.access, options.clock);
+    this.#source = new CredentialSource(platform, options.access, options.clock);
   }
 
   /** New requests use new connections; those in flight finish on the old ones. */
   setAccess(access: ClusterAccess): void {
     this.#access = access;
-    this.#source = new CredentialSource(access, this.#options.clock);
+    this.#source = new CredentialSource(this.#platform, access, this.#options.clock);
     this.#reconnect();
   }
 
@@ -111,9 +114,9 @@ export class Transport {
   async probe(url: string): Promise<ProbeResult> {
     const exchange = this.send(url, "probe", { method: "GET", path: "/readyz" });
     let ticks = 0;
-    const timer = setInterval(() => {
+    const timer = this.#platform.timers.every(probeTickMs, () => {
       if (++ticks >= probeTicksMax) exchange.abort(new Error("the health check timed out"));
-    }, probeTickMs);
+    });
     try {
       const { statusCode, body } = await exchange.response;
       if (statusCode < 500) {
@@ -125,7 +128,7 @@ export class Transport {
       if (error instanceof Error && "code" in error && error.code === "ECONNREFUSED") return false;
       throw error;
     } finally {
-      clearInterval(timer);
+      timer.cancel();
     }
   }
 
@@ -198,12 +201,18 @@ export class Transport {
       rejectUnauthorized: !insecureSkipTlsVerify,
       // Shared, because parsing the keys for each of hundreds of watches costs time and memory.
       ...(origin.startsWith("https:") && {
-        secureContext: (this.#secureContext ??= createSecureContext({ ca, cert, key, allowPartialTrustChain: true })),
+        secureContext: (this.#secureContext ??= this.#platform.network.createSecureContext({
+          ca,
+          cert,
+          key,
+          allowPartialTrustChain: true,
+        })),
       }),
       ...(tlsServerName !== undefined && { servername: tlsServerName }),
     };
     const options = { connections: connectionsMax[lane], allowH2: false, keepAliveTimeout: 30_000 };
-    if (proxyUrl === undefined) return new Pool(origin, { ...options, connect });
+    if (proxyUrl === undefined)
+      return new Pool(origin, this.#platform.network.dispatcherOptions({ ...options, connect }));
     return new ProxyAgent({ ...options, uri: proxyUrl, requestTls: connect });
   }
 }

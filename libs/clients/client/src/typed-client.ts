@@ -1,6 +1,7 @@
 // The verbs of `KubeClient`, as HTTP requests. It has no connections of its own, so it serves any transport.
 import { exactJson, parseExactJson, type Status } from "@triarch/apimachinery";
 import { parseUntrustedJson } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import type { FinalResponse, HttpRequest } from "./http-client.ts";
 import { jsonLines } from "./json-lines.ts";
 import { apiVersionOf, resourcePath } from "./resource-refs.ts";
@@ -47,7 +48,7 @@ interface RequestParts {
   readonly signal?: AbortSignal | undefined;
 }
 
-export function typedClient(http: Requests, options: TypedOptions): KubeClient {
+export function typedClient(platform: Platform, http: Requests, options: TypedOptions): KubeClient {
   const parse: (text: string) => unknown = options.exactIntegers === true ? parseExactJson : JSON.parse;
   const send = (method: string, path: string, parts: RequestParts): Promise<FinalResponse> =>
     http.request({
@@ -120,7 +121,7 @@ export function typedClient(http: Requests, options: TypedOptions): KubeClient {
         if (response.statusCode !== 404 || !response.afterUnknownOutcome) successBody(response);
       } catch (error) {
         if (idempotent || !(error instanceof TransportError) || error.notSent) throw error;
-        const signal = AbortSignal.timeout(deleteCheckTimeoutMs);
+        const signal = platform.timers.timeout(deleteCheckTimeoutMs);
         const current = await send("GET", path, { idempotent: true, signal }).catch(() => undefined);
         if (current?.statusCode !== 404) throw error;
       }

@@ -2,6 +2,7 @@ import { mock } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import t from "tap";
 import { seededRng } from "@triarch/base";
+import { systemPlatform } from "@triarch/platform";
 import { HealthMonitor } from "../src/health-monitor.ts";
 
 const stepMs = 50;
@@ -12,7 +13,7 @@ async function hangAfter(latencyMs: number) {
   let nowMs = 0;
   let hung = false;
   let probes = 0;
-  const monitor = new HealthMonitor(["https://a", "https://b"], {
+  const monitor = new HealthMonitor(systemPlatform, ["https://a", "https://b"], {
     clock: { nowMs: () => nowMs, monotonicMs: () => nowMs },
     rng: seededRng(1),
     probe: (url) =>
@@ -69,7 +70,7 @@ t.test("a silent master is reported as lost once, and only while another is heal
   let nowMs = 0;
   const hung = new Map<string, (ready: boolean) => void>([["https://b", () => undefined]]);
   const lost: string[] = [];
-  const monitor = new HealthMonitor(["https://a", "https://b"], {
+  const monitor = new HealthMonitor(systemPlatform, ["https://a", "https://b"], {
     clock: { nowMs: () => nowMs, monotonicMs: () => nowMs },
     rng: seededRng(1),
     probe: (url) => new Promise((resolve) => (hung.has(url) ? hung.set(url, resolve) : resolve(true))),

@@ -3,6 +3,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import t, { type Test } from "tap";
 import { heartbeatPeriodMs } from "@triarch/apimachinery";
 import { seededRng } from "@triarch/base";
+import { systemPlatform } from "@triarch/platform";
 import { HealthMonitor } from "../src/health-monitor.ts";
 import type { HeartbeatHandlers } from "../src/heartbeats.ts";
 
@@ -19,7 +20,7 @@ function start(t: Test, { hasHeartbeats = true } = {}) {
     streams.delete(url);
     handlers?.onEnd();
   };
-  const monitor = new HealthMonitor(["a", "b"], {
+  const monitor = new HealthMonitor(systemPlatform, ["a", "b"], {
     clock: { nowMs: () => nowMs, monotonicMs: () => nowMs },
     rng: seededRng(1),
     probe: (url) => {

@@ -5,6 +5,7 @@ import type { AddressInfo } from "node:net";
 import t, { type Test } from "tap";
 import { buildConnector, Pool } from "undici";
 import { systemClock } from "@triarch/base";
+import { systemPlatform } from "@triarch/platform";
 import { Exchange } from "../src/exchange.ts";
 import { RequestQueue } from "../src/request-queue.ts";
 import { Transport } from "../src/transport.ts";
@@ -75,7 +76,7 @@ t.test("a client that uses Leases keeps a connection for them open to every mast
   const master = await fakeMaster((_, response) => response.end());
   const other = await fakeMaster((_, response) => response.end());
   const access = { servers: [master.url, other.url], insecureSkipTlsVerify: false };
-  const transport = new Transport({ access, clock: systemClock, userAgent: "test" });
+  const transport = new Transport(systemPlatform, { access, clock: systemClock, userAgent: "test" });
   t.teardown(() => Promise.all([transport.close(), master.kill(), other.kill()]));
   await transport.probe(master.url);
   await transport.send(other.url, "lease", { method: "GET", path: "/lease" }).response;

@@ -1,10 +1,9 @@
 // The lifecycle that all component programs share: parse flags, run until a signal, release resources, set the exit code.
-import { randomInt } from "node:crypto";
-import { writeSync } from "node:fs";
 import { Command, CommanderError } from "commander";
 import { kubernetesVersion } from "@triarch/apimachinery";
-import { seededRng, systemClock, type Clock, type Rng } from "@triarch/base";
+import { seededRng, type Clock, type Rng } from "@triarch/base";
 import { type BalancedKubeClient, kubeClientFromFile, type KubeClientOptions } from "@triarch/client";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import {
   createLogger,
   createRegistry,
@@ -29,6 +28,7 @@ export interface ComponentFlags extends SecureMetricsFlags {
 
 /** What a running program is given. Its clients and health server are closed when the program returns. */
 export interface Component {
+  readonly platform: Platform;
   readonly name: string;
   readonly logger: Logger;
   readonly registry: Registry;
@@ -53,12 +53,15 @@ export interface Component {
 }
 
 /** A command with `--health-port` and `--log-level`, to which the program adds its own flags. */
-export function componentCommand(program: { name: string; description: string; healthPort: number }): Command {
+export function componentCommand(
+  program: { name: string; description: string; healthPort: number },
+  { platform = systemPlatform }: OnPlatform = {},
+): Command {
   return new Command(program.name)
     .description(program.description)
     .option("--health-port <port>", "port of /metrics, /livez and /readyz on 127.0.0.1", portFlag, program.healthPort)
     .option("--log-level <levels>", "log level, optionally per component: info,NAME=debug", logLevelFlag, "info")
-    .configureOutput({ writeErr: writeToLog })
+    .configureOutput({ writeErr: (text) => writeToLog(platform, text) })
     .exitOverride();
 }
 
@@ -66,55 +69,58 @@ export function componentCommand(program: { name: string; description: string; h
 export async function runComponent<Flags extends ComponentFlags>(
   command: Command,
   program: (flags: Flags, component: Component) => Promise<void>,
+  { platform = systemPlatform }: OnPlatform = {},
 ): Promise<void> {
   const stop = new AbortController();
-  process.once("SIGTERM", () => stop.abort()).once("SIGINT", () => stop.abort());
+  platform.process.once("SIGTERM", () => stop.abort()).once("SIGINT", () => stop.abort());
   const resources = new AsyncDisposableStack();
   try {
-    const flags = command.parse().opts<Flags>();
-    await program(flags, createComponent(command.name(), flags, stop.signal, resources));
+    const flags = command.parse(platform.process.argv).opts<Flags>();
+    await program(flags, createComponent(platform, command.name(), flags, stop.signal, resources));
   } catch (error) {
     const cancelled = stop.signal.aborted && error instanceof Error && error.name === "AbortError";
-    if (!cancelled) process.exitCode = reportFailure(command.name(), error);
+    if (!cancelled) platform.process.exitCode = reportFailure(platform, command.name(), error);
   } finally {
     stop.abort();
     await resources.disposeAsync();
   }
 }
 
-function reportFailure(name: string, error: unknown): number {
+function reportFailure(platform: Platform, name: string, error: unknown): number {
   // commander has printed its own message.
   if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2;
-  writeToLog(`${name}: ${error instanceof Error ? error.message : String(error)}\n`);
+  writeToLog(platform, `${name}: ${error instanceof Error ? error.message : String(error)}\n`);
   return 1;
 }
 
 /** A thread's standard error is the supervisor's, which names the thread's log as the place to look. */
-function writeToLog(text: string): void {
+function writeToLog(platform: Platform, text: string): void {
   try {
-    writeSync(logFd(), text);
+    platform.files.writeSync(logFd({ platform }), text);
   } catch {
-    process.stderr.write(text);
+    platform.process.stderr.write(text);
   }
 }
 
 function createComponent(
+  platform: Platform,
   name: string,
   flags: ComponentFlags,
   signal: AbortSignal,
   resources: AsyncDisposableStack,
 ): Component {
-  const logger = createLogger({ component: name, levels: flags.logLevel });
+  const logger = createLogger({ component: name, levels: flags.logLevel }, { platform });
   const registry = createRegistry(name);
   registerBuildInfo(registry, kubernetesVersion);
   const listening = secureListening(flags);
-  const clock = systemClock;
-  const rng = seededRng(randomInt(2 ** 31));
+  const clock = platform.clock;
+  const rng = seededRng(platform.random.int(2 ** 31));
   const clients: BalancedKubeClient[] = [];
   const observer = clientMetrics(registry, clients);
   let readiness: readonly HealthCheck[] = [];
-  serveLiveness({ readyz: () => readiness });
+  serveLiveness({ readyz: () => readiness }, { platform });
   return {
+    platform: platform,
     name,
     logger,
     registry,
@@ -122,15 +128,19 @@ function createComponent(
     rng,
     signal,
     connect: async (kubeconfigFile, options) => {
-      const client = await kubeClientFromFile(kubeconfigFile, {
-        heartbeats: true,
-        ...options,
-        clock,
-        rng,
-        logger,
-        observer,
-        userAgent: name,
-      });
+      const client = await kubeClientFromFile(
+        kubeconfigFile,
+        {
+          heartbeats: true,
+          ...options,
+          clock,
+          rng,
+          logger,
+          observer,
+          userAgent: name,
+        },
+        { platform },
+      );
       clients.push(client);
       resources.defer(() => client.close());
       return client;
@@ -139,14 +149,17 @@ function createComponent(
       readiness = readyz;
       const slis = new HealthSlis({ readyz, livez });
       const sliPage = ["/metrics/slis", () => slis.text()] as const;
-      const server = await startHealthServer({
-        host: "127.0.0.1",
-        port: flags.healthPort,
-        registry,
-        readyz: slis.checks("readyz"),
-        livez: slis.checks("livez"),
-        pages: new Map([...pages, sliPage]),
-      });
+      const server = await startHealthServer(
+        {
+          host: "127.0.0.1",
+          port: flags.healthPort,
+          registry,
+          readyz: slis.checks("readyz"),
+          livez: slis.checks("livez"),
+          pages: new Map([...pages, sliPage]),
+        },
+        { platform },
+      );
       resources.defer(() => server.close());
       const [client] = clients;
       if (listening === undefined || client === undefined) return;
@@ -154,7 +167,7 @@ function createComponent(
         ["/metrics", () => registry.metrics()],
         sliPage,
       ]);
-      const secure = listenForMetrics({ ...listening, client, pages: securePages, clock, logger }, signal);
+      const secure = listenForMetrics(platform, { ...listening, client, pages: securePages, clock, logger }, signal);
       resources.defer(async () => (await secure)?.close());
     },
   };

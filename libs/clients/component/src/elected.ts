@@ -1,5 +1,4 @@
 // Leader election for a component program, with Kubernetes' flags and defaults.
-import { randomUUID } from "node:crypto";
 import { Option, type Command } from "commander";
 import type { BalancedKubeClient } from "@triarch/client";
 import { runLeaderElection, type Fencing } from "@triarch/leader-election";
@@ -68,7 +67,7 @@ export async function runElected(
       client,
       name,
       namespace: flags.leaderElectResourceNamespace,
-      identity: `${flags.identity ?? component.name}_${randomUUID()}`,
+      identity: `${flags.identity ?? component.name}_${component.platform.random.uuid()}`,
       clock: component.clock,
       rng: component.rng,
       logger: component.logger,
@@ -83,6 +82,7 @@ export async function runElected(
       },
     },
     component.signal,
+    { platform: component.platform },
   );
   if (outcome === "lost") throw new Error(`leader election lost: could not renew Lease ${name}`);
 }

@@ -1,14 +1,13 @@
 // /metrics and /metrics/slis for clients on the network: TLS, and a bearer token that RBAC allows to `get` the path.
 import { once } from "node:events";
-import { readFile } from "node:fs/promises";
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { delegatedAuth, type DelegatedAuth } from "@triarch/auth";
 import { utf8Text, type Clock } from "@triarch/base";
 import type { KubeClient } from "@triarch/client";
 import { limitConnections } from "@triarch/listener";
 import { watchKeyPair, type KeyPairPaths } from "@triarch/pki";
+import type { Platform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
 
 const connectionsMax = 256;
@@ -40,13 +39,13 @@ export interface MetricsServer {
 }
 
 /** @throws Error with `code` EADDRINUSE or EADDRNOTAVAIL, or that of a certificate file that cannot be read */
-export async function startMetricsServer(options: MetricsServerOptions): Promise<MetricsServer> {
+export async function startMetricsServer(platform: Platform, options: MetricsServerOptions): Promise<MetricsServer> {
   const { tlsFiles, logger } = options;
-  const auth = delegatedAuth({ clock: options.clock, post: reviewSender(options.client) });
-  const server = createServer(
+  const auth = delegatedAuth({ clock: options.clock, post: reviewSender(platform, options.client) });
+  const server = platform.network.createHttpsServer(
     {
-      cert: await readFile(tlsFiles.certificateFile),
-      key: await readFile(tlsFiles.keyFile),
+      cert: await platform.files.readFile(tlsFiles.certificateFile),
+      key: await platform.files.readFile(tlsFiles.keyFile),
       handshakeTimeout: receiveTimeoutMs,
       headersTimeout: receiveTimeoutMs,
       requestTimeout: receiveTimeoutMs,
@@ -61,10 +60,14 @@ export async function startMetricsServer(options: MetricsServerOptions): Promise
   );
   limitConnections(server, connectionsMax);
   await once(server.listen(options.port, options.host), "listening");
-  const renewals = watchKeyPair(tlsFiles, {
-    onChange: ({ certificatePem, keyPem }) => server.setSecureContext({ cert: certificatePem, key: keyPem }),
-    onError: (error) => logger.warn({ error }, "cannot reload the serving certificate"),
-  });
+  const renewals = watchKeyPair(
+    tlsFiles,
+    {
+      onChange: ({ certificatePem, keyPem }) => server.setSecureContext({ cert: certificatePem, key: keyPem }),
+      onError: (error) => logger.warn({ error }, "cannot reload the serving certificate"),
+    },
+    { platform },
+  );
   return {
     port: (server.address() as AddressInfo).port,
     close: async () => {
@@ -92,13 +95,21 @@ async function handle(
   respond(response, 200, await page(), "text/plain; version=0.0.4; charset=utf-8");
 }
 
-function reviewSender(client: MetricsServerOptions["client"]): (path: string, body: object) => Promise<unknown> {
+function reviewSender(
+  platform: Platform,
+  client: MetricsServerOptions["client"],
+): (path: string, body: object) => Promise<unknown> {
   let inFlight = 0;
   return async (path, body) => {
     if (inFlight >= reviewsInFlightMax) throw new Error("too many reviews are in flight");
     inFlight += 1;
     try {
-      const response = await client.raw({ method: "POST", path, body, signal: AbortSignal.timeout(reviewTimeoutMs) });
+      const response = await client.raw({
+        method: "POST",
+        path,
+        body,
+        signal: platform.timers.timeout(reviewTimeoutMs),
+      });
       if (response.statusCode >= 300) throw new Error(`POST ${path}: HTTP ${response.statusCode}`);
       return JSON.parse(utf8Text(response.body)) as unknown;
     } finally {

@@ -1,7 +1,7 @@
 // The flags of a component's authenticated metrics port, and the retries that keep a problem with it from being fatal.
 import { isIP } from "node:net";
-import { setTimeout as delay } from "node:timers/promises";
 import { InvalidArgumentError, type Command } from "commander";
+import type { Platform } from "@triarch/platform";
 import { portFlag } from "./flags.ts";
 import type { MetricsServer, MetricsServerOptions } from "./metrics-server.ts";
 
@@ -43,18 +43,19 @@ export function secureListening(flags: SecureMetricsFlags): Listening | undefine
 
 /** Retries while the port is busy or the address is missing. @returns undefined if the signal aborted first */
 export async function listenForMetrics(
+  platform: Platform,
   options: MetricsServerOptions,
   signal: AbortSignal,
 ): Promise<MetricsServer | undefined> {
   const { startMetricsServer } = await import("./metrics-server.ts");
   for (let attempt = 0; !signal.aborted; attempt += 1) {
     try {
-      return await startMetricsServer(options);
+      return await startMetricsServer(platform, options);
     } catch (error) {
       const { host, port, logger } = options;
       if (attempt === 0) logger.warn({ host, port, error }, "cannot serve metrics to the network; retrying");
     }
-    await delay(listenRetryMs, undefined, { signal }).catch(() => undefined);
+    await platform.timers.sleep(listenRetryMs, { signal }).catch(() => undefined);
   }
   return undefined;
 }

@@ -7,6 +7,7 @@ import { text } from "node:stream/consumers";
 import t from "tap";
 import { systemClock, utf8 } from "@triarch/base";
 import { createCa, issueCertificate } from "@triarch/pki";
+import { systemPlatform } from "@triarch/platform";
 import { silentLogger } from "@triarch/telemetry";
 import { reviewsInFlightMax, startMetricsServer, type MetricsServerOptions } from "../src/metrics-server.ts";
 import { listenForMetrics, secureListening } from "../src/secure-metrics.ts";
@@ -46,7 +47,7 @@ const options: MetricsServerOptions = {
     },
   },
 };
-const server = await startMetricsServer(options);
+const server = await startMetricsServer(systemPlatform, options);
 t.teardown(() => server.close());
 
 async function scrape(path: string, token?: string): Promise<{ code: number | undefined; body: string }> {
@@ -80,7 +81,7 @@ t.test("invalid tokens cause a bounded number of reviews, and do not lock out a 
 t.test("a busy port is logged and not fatal", async (t) => {
   const stop = new AbortController();
   const logger = Object.assign(silentLogger.child({}), { warn: () => stop.abort() });
-  t.equal(await listenForMetrics({ ...options, port: server.port, logger }, stop.signal), undefined);
+  t.equal(await listenForMetrics(systemPlatform, { ...options, port: server.port, logger }, stop.signal), undefined);
 });
 
 t.test("flags", async (t) => {

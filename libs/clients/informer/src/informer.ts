@@ -1,7 +1,6 @@
 // The reflector and the informer around it: list, then watch from the list's revision. A broken watch resumes from the
 // last revision seen, on any master. If that revision is unusable, the informer relists and emits the difference.
-import { setTimeout as delay } from "node:timers/promises";
-import { type Clock, nextBackoffMs, type Rng, systemTimers, type Timers } from "@triarch/base";
+import { type Clock, nextBackoffMs, type Rng, type Timers } from "@triarch/base";
 import {
   ApiError,
   type KubeClient,
@@ -11,6 +10,7 @@ import {
   type ResourceRef,
   type WatchEvent,
 } from "@triarch/client";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
 import { Indexer, objectKey, type IndexFunction } from "./indexer.ts";
 import { resumeDelayMs } from "./resume-delay.ts";
@@ -42,11 +42,15 @@ export interface InformerOptions<T extends KubeObject> {
   readonly timers?: Timers;
 }
 
-export function createInformer<T extends KubeObject>(options: InformerOptions<T>): SharedInformer<T> {
-  return new ReflectedInformer(options);
+export function createInformer<T extends KubeObject>(
+  options: InformerOptions<T>,
+  { platform = systemPlatform }: OnPlatform = {},
+): SharedInformer<T> {
+  return new ReflectedInformer(platform, options);
 }
 
 class ReflectedInformer<T extends KubeObject> implements SharedInformer<T> {
+  readonly #platform: Platform;
   readonly #options: InformerOptions<T>;
   readonly #indexer: Indexer<T>;
   #handlers: ((event: InformerEvent<T>) => void)[] = [];
@@ -56,7 +60,8 @@ class ReflectedInformer<T extends KubeObject> implements SharedInformer<T> {
   /** The resourceVersion at which the next watch starts. Undefined when a list is needed first. */
   #resourceVersion: string | undefined;
 
-  constructor(options: InformerOptions<T>) {
+  constructor(platform: Platform, options: InformerOptions<T>) {
+    this.#platform = platform;
     this.#options = options;
     this.#indexer = new Indexer(options.indexers);
   }
@@ -120,7 +125,7 @@ class ReflectedInformer<T extends KubeObject> implements SharedInformer<T> {
       const nowMs = clock.monotonicMs();
       const wasCutOff = watchedFrom !== undefined && nowMs - startedMs < timeoutSeconds * 1_000;
       const waitMs = resumeDelayMs(backoffMs, wasCutOff ? nowMs - this.#activeAtMs : undefined, rng);
-      await delay(waitMs, undefined, { signal }).catch(() => undefined);
+      await this.#platform.timers.sleep(waitMs, { signal }).catch(() => undefined);
       backoffMs = nextBackoffMs(backoffMs, { firstMs: backoffFirstMs, maxMs: backoffMaxMs });
     }
   }
@@ -156,7 +161,7 @@ class ReflectedInformer<T extends KubeObject> implements SharedInformer<T> {
 
   /** Returns when the server ends the watch as planned. */
   async #watch(timeoutSeconds: number, signal: AbortSignal): Promise<void> {
-    const { client, ref, select, clock, timers = systemTimers } = this.#options;
+    const { client, ref, select, clock, timers = this.#platform.timers } = this.#options;
     signal.throwIfAborted();
     this.#activeAtMs = clock.monotonicMs();
     const stop = new AbortController();

@@ -1,4 +1,5 @@
-import { backoffDelayMs, type Clock, systemClock, systemTimers, type Timer, type Timers } from "@triarch/base";
+import { backoffDelayMs, type Clock, type Timer, type Timers } from "@triarch/base";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import type { WorkQueueMetrics } from "@triarch/telemetry";
 import type { WorkQueue } from "./types.ts";
 
@@ -17,8 +18,11 @@ export interface WorkQueueOptions {
  * Invariants: a key is queued at most once, is never processed by two workers at a time, and is queued again if it is
  * added while being processed. The queue has no limit of its own: the number of objects bounds the number of keys.
  */
-export function createWorkQueue(options: WorkQueueOptions = {}): WorkQueue {
-  const { clock = systemClock, metrics } = options;
+export function createWorkQueue(
+  options: WorkQueueOptions = {},
+  { platform = systemPlatform }: OnPlatform = {},
+): WorkQueue {
+  const { clock = platform.clock, metrics } = options;
   // Both map a key to the time at which it entered that state.
   const waiting = new Map<string, number>();
   const active = new Map<string, number>();
@@ -59,7 +63,7 @@ export function createWorkQueue(options: WorkQueueOptions = {}): WorkQueue {
       const known = timers.get(key);
       if (known !== undefined && known.atMs <= atMs) return; // An earlier add is already scheduled.
       known?.timer.cancel();
-      const timer = (options.timers ?? systemTimers).after(Math.min(Math.max(0, delayMs), 2 ** 31 - 1), () => {
+      const timer = (options.timers ?? platform.timers).after(Math.min(Math.max(0, delayMs), 2 ** 31 - 1), () => {
         timers.delete(key);
         queue.add(key);
       });

@@ -1,9 +1,9 @@
 // Leader election on a coordination.k8s.io Lease. Clocks of different machines are never compared: a Lease has expired
 // when this process has not seen it change for its duration, by this process's own monotonic clock.
-import { setTimeout as delay } from "node:timers/promises";
 import type { Lease } from "@triarch/apimachinery";
 import type { Clock, Rng } from "@triarch/base";
 import { resourceRefs, type KubeClient } from "@triarch/client";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
 import { alertPeriodMs, type Fencing } from "./fencing.ts";
 import { LeaseRecord } from "./lease-record.ts";
@@ -55,10 +55,15 @@ export interface LeaderElectionOptions {
 export async function runLeaderElection(
   options: LeaderElectionOptions,
   stop: AbortSignal,
+  { platform = systemPlatform }: OnPlatform = {},
 ): Promise<"stopped" | "lost"> {
   const { leaseDurationMs, renewDeadlineMs, retryPeriodMs } = timingsOf(options);
-  const record = new LeaseRecord({ ...options, leaseDurationMs, requestTimeoutMs: Math.ceil(renewDeadlineMs / 2) });
-  const pause = pacing(options, record, retryPeriodMs);
+  const record = new LeaseRecord(platform, {
+    ...options,
+    leaseDurationMs,
+    requestTimeoutMs: Math.ceil(renewDeadlineMs / 2),
+  });
+  const pause = pacing(platform, options, record, retryPeriodMs);
   const leftMs = (): number => record.writtenAtMs + renewDeadlineMs - options.clock.monotonicMs();
 
   // An acquisition that is acknowledged too late to be renewed does not count: the Lease may have moved on.
@@ -70,7 +75,7 @@ export async function runLeaderElection(
     isHolderActive: () => record.isRenewedWithin(retryPeriodMs * renewalLatenessMax),
   };
   if (!(await standBy(options, steps, stop))) {
-    if (!record.heldByOther) await endsWithin(record.release(), releaseTimeoutMs);
+    if (!record.heldByOther) await endsWithin(platform, record.release(), releaseTimeoutMs);
     return "stopped";
   }
   options.logger?.info({ lease: options.name, identity: options.identity }, "became leader");
@@ -91,20 +96,21 @@ export async function runLeaderElection(
   };
   while (!ended.aborted) {
     // An attempt may outlast the deadline, which must not wait for it.
-    if ((await endsWithin(renew(), leftMs())) && !record.heldByOther) continue;
+    if ((await endsWithin(platform, renew(), leftMs())) && !record.heldByOther) continue;
     leading.abort();
     options.logger?.warn({ lease: options.name }, "lost leadership");
     return "lost";
   }
   leading.abort();
-  if (!(await endsWithin(work, leftMs()))) return "lost";
-  await endsWithin(record.release(), releaseTimeoutMs);
+  if (!(await endsWithin(platform, work, leftMs()))) return "lost";
+  await endsWithin(platform, record.release(), releaseTimeoutMs);
   if (failure !== undefined) throw failure;
   return "stopped";
 }
 
 /** The pause between attempts. It is short while the holder's server is lost, and ends when that begins. */
 function pacing(
+  platform: Platform,
   { fencing, rng, onHolderLost }: LeaderElectionOptions,
   record: LeaseRecord,
   retryPeriodMs: number,
@@ -120,7 +126,7 @@ function pacing(
   return (stop) => {
     const periodMs = record.isHolderServerLost ? Math.min(alertPeriodMs, retryPeriodMs) : retryPeriodMs;
     const signal = AbortSignal.any([stop, alert.signal]);
-    return delay(periodMs * (0.9 + rng.next() / 5), undefined, { signal }).catch(() => undefined);
+    return platform.timers.sleep(periodMs * (0.9 + rng.next() / 5), { signal }).catch(() => undefined);
   };
 }
 
@@ -196,12 +202,12 @@ function unlessAborted(attempt: Promise<boolean>, signal: AbortSignal): Promise<
   return Promise.race([attempt, promise]).finally(() => signal.removeEventListener("abort", onAbort));
 }
 
-async function endsWithin(work: Promise<void>, limitMs: number): Promise<boolean> {
+async function endsWithin(platform: Platform, work: Promise<void>, limitMs: number): Promise<boolean> {
   const overdue = Promise.withResolvers<boolean>();
-  const timer = setTimeout(overdue.resolve, Math.max(limitMs, 0), false);
+  const timer = platform.timers.after(Math.max(limitMs, 0), () => overdue.resolve(false));
   try {
     return await Promise.race([work.then(() => true), overdue.promise]);
   } finally {
-    clearTimeout(timer);
+    timer.cancel();
   }
 }

@@ -1,5 +1,6 @@
 import { formatFencingToken, type Lease } from "@triarch/apimachinery";
 import { ApiError, resourceRefs, type KubeClient } from "@triarch/client";
+import type { Platform } from "@triarch/platform";
 import { fencingAnnotations, isHolderServerLost, takeoverAfterMs } from "./fencing.ts";
 import type { LeaderElectionOptions } from "./leader-election.ts";
 
@@ -14,6 +15,7 @@ type LeaseRecordOptions = LeaderElectionOptions & {
 
 /** The Lease as last seen, and when it was last seen to change. */
 export class LeaseRecord {
+  readonly #platform: Platform;
   readonly #options: LeaseRecordOptions;
   #lease: Lease | undefined;
   #changedAtMs = 0;
@@ -21,7 +23,8 @@ export class LeaseRecord {
   #serverLostAtMs: number | undefined;
   #reported: string | undefined;
 
-  constructor(options: LeaseRecordOptions) {
+  constructor(platform: Platform, options: LeaseRecordOptions) {
+    this.#platform = platform;
     this.#options = options;
   }
 
@@ -151,7 +154,7 @@ export class LeaseRecord {
   }
 
   #bounded(): { readonly signal: AbortSignal } {
-    return { signal: AbortSignal.timeout(this.#options.requestTimeoutMs) };
+    return { signal: this.#platform.timers.timeout(this.#options.requestTimeoutMs) };
   }
 
   #validForOther(): boolean {

@@ -1,5 +1,6 @@
 // An internal watch for the server itself. It delivers every existing object and then every change until it is closed.
 import type { ResourceInfo } from "@triarch/api";
+import { systemPlatform, type OnPlatform, type PlatformTimer } from "@triarch/platform";
 import type { ResourceStore, WatchEvent, WatchSubscription } from "./index.ts";
 import { isCorruptRow } from "./readable.ts";
 
@@ -15,9 +16,10 @@ export function followResource(
   store: ResourceStore,
   resource: ResourceInfo,
   onEvent: (event: WatchEvent & { readonly kind: "object" }) => void,
+  { platform = systemPlatform }: OnPlatform = {},
 ): ResourceFollower {
   let isClosed = false;
-  let timer: NodeJS.Timeout | undefined;
+  let timer: PlatformTimer | undefined;
   let subscription: WatchSubscription | undefined;
   const follow = (): void => {
     subscription = store.watch(
@@ -35,7 +37,8 @@ export function followResource(
         },
         end: (end) => {
           subscription = undefined;
-          if (!isClosed && end.kind !== "closed") timer = setTimeout(follow, end.kind === "timeout" ? 0 : retryMs);
+          if (!isClosed && end.kind !== "closed")
+            timer = platform.timers.after(end.kind === "timeout" ? 0 : retryMs, follow);
         },
       },
     );
@@ -44,7 +47,7 @@ export function followResource(
   return {
     close: () => {
       isClosed = true;
-      clearTimeout(timer);
+      timer?.cancel();
       subscription?.close();
     },
   };

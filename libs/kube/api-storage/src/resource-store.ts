@@ -1,7 +1,8 @@
 // Wires the caches, writes, lists and watches into a `ResourceStore`. See types.ts for its contract.
-import { systemClock, type Clock } from "@triarch/base";
+import type { Clock } from "@triarch/base";
 import type { JsonObject } from "@triarch/apimachinery";
 import type { StoreClient } from "@triarch/etcd-server";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { Caches } from "./caches.ts";
 import { watchBufferEventsMax } from "./client-watch.ts";
 import { StorageError } from "./errors.ts";
@@ -12,7 +13,7 @@ import { readPoint } from "./resource-version.ts";
 import type { DecodeForeign } from "./stored-form.ts";
 import type { FieldsOf, MessageOf, TransformerOf } from "./stored-object.ts";
 import type { EncodeForeign, PreparedObject } from "./stored-values.ts";
-import { systemTimers, type Timers } from "./timers.ts";
+import { timersOf, type Timers } from "./timers.ts";
 import type {
   Decide,
   EncodedObject,
@@ -60,8 +61,11 @@ export interface ResourceStoreOptions {
   readonly watchBufferEventsMax?: number;
 }
 
-export function openResourceStore(options: ResourceStoreOptions): ResourceStore {
-  return new CachedResourceStore(options);
+export function openResourceStore(
+  options: ResourceStoreOptions,
+  { platform = systemPlatform }: OnPlatform = {},
+): ResourceStore {
+  return new CachedResourceStore(platform, options);
 }
 
 class CachedResourceStore implements ResourceStore {
@@ -69,13 +73,13 @@ class CachedResourceStore implements ResourceStore {
   readonly #writes: WriteParts;
   readonly #bufferEventsMax: number;
 
-  constructor(options: ResourceStoreOptions) {
+  constructor(platform: Platform, options: ResourceStoreOptions) {
     const { store } = options;
-    const clock = options.clock ?? systemClock;
+    const clock = options.clock ?? platform.clock;
     this.#caches = new Caches({
       store,
       clock,
-      timers: options.timers ?? systemTimers,
+      timers: options.timers ?? timersOf(platform),
       fieldsOf: options.fieldsOf ?? nameFields,
       messageOf: options.messageOf ?? noMessage,
       transformerOf: options.transformerOf,

@@ -1,3 +1,5 @@
+import { systemPlatform, type Platform } from "@triarch/platform";
+
 /** Timers are injected so that tests control time. Each method returns a function that cancels the call. */
 export interface Timers {
   after(delayMs: number, run: () => void): () => void;
@@ -5,16 +7,20 @@ export interface Timers {
   soon(run: () => void): () => void;
 }
 
-export const systemTimers: Timers = {
-  after: (delayMs, run) => {
-    const timer = setTimeout(run, delayMs);
-    return () => clearTimeout(timer);
-  },
-  soon: (run) => {
-    const immediate = setImmediate(run);
-    return () => clearImmediate(immediate);
-  },
-};
+export function timersOf(platform: Platform): Timers {
+  return {
+    after: (delayMs, run) => {
+      const timer = platform.timers.after(delayMs, run);
+      return () => timer.cancel();
+    },
+    soon: (run) => {
+      const immediate = setImmediate(run);
+      return () => clearImmediate(immediate);
+    },
+  };
+}
+
+export const systemTimers = timersOf(systemPlatform);
 
 /** Resolves true after `delayMs`, or false at once when the signal aborts. */
 export function pause(timers: Timers, delayMs: number, signal: AbortSignal): Promise<boolean> {

@@ -1,4 +1,5 @@
 // The store thread imports this module too. To save its memory, the API thread's code is loaded on first use.
+import type { Platform } from "@triarch/platform";
 import type { MasterOptions, RunningMaster } from "./server/master.ts";
 
 export type { MasterOptions, RunningMaster };
@@ -13,16 +14,17 @@ export { UsageError } from "./usage-error.ts";
  * @throws Error | UsageError with a one-line message about the port, data directory, certificates or quorum
  */
 export async function startMaster(
+  platform: Platform,
   options: MasterOptions,
   storeThread: URL,
   signal?: AbortSignal,
 ): Promise<RunningMaster> {
-  return (await import("./server/master.ts")).startMaster(options, storeThread, signal);
+  return (await import("./server/master.ts")).startMaster(platform, options, storeThread, signal);
 }
 
 /** Reads a master's configuration file. @throws UsageError | Error naming the file and the key */
-export async function readConfig(file: string): Promise<Omit<MasterOptions, "logLevels">> {
-  return (await import("./server/config.ts")).readConfig(file);
+export async function readConfig(platform: Platform, file: string): Promise<Omit<MasterOptions, "logLevels">> {
+  return (await import("./server/config.ts")).readConfig(platform, file);
 }
 
 /** A server loads these schemas only when it has such a file. @throws ConfigFileError */

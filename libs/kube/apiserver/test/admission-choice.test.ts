@@ -2,6 +2,7 @@
 import t from "tap";
 import { type JsonObject, listAt, objectAt } from "@triarch/apimachinery";
 import { systemClock } from "@triarch/base";
+import { systemPlatform } from "@triarch/platform";
 import { loadAdmission } from "../src/configuration/access-control.ts";
 import { writeYaml } from "./support/review-server.ts";
 import { configMap, pod, startTestServer, until } from "./support/test-server.ts";
@@ -191,6 +192,6 @@ t.test("invalid choices and files", async (t) => {
     [() => podSecurity({ defaults: { "warn-version": "1.30" } }), 'defaults["warn-version"]: must be "latest"'],
     [() => podSecurity({ exemptions: { groups: [] } }), "exemptions.groups: unknown field"],
   ] as const) {
-    await t.rejects(loadAdmission(options()), { message: problem }, problem);
+    await t.rejects(loadAdmission(systemPlatform, options()), { message: problem }, problem);
   }
 });

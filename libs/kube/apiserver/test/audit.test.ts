@@ -5,6 +5,7 @@ import t from "tap";
 import type { JsonObject } from "@triarch/apimachinery";
 import type { RequestAttributes } from "@triarch/auth";
 import { systemClock } from "@triarch/base";
+import { systemPlatform } from "@triarch/platform";
 import { createLogger } from "@triarch/telemetry";
 import { stringify } from "yaml";
 import { LogFile, waitingBytesMax } from "../src/audit/log-file.ts";
@@ -172,7 +173,13 @@ t.test("a full file is rotated, old files are deleted, and dropped lines are cou
   let nowMs = Date.UTC(2026, 0, 2);
   const clock = { ...systemClock, nowMs: () => (nowMs += 1000) };
   const onLost = (lines: number): void => void lost.push(lines);
-  const file = new LogFile({ path: join(folder, "audit.log"), sizeBytesMax: 10, backupsMax: 2, clock, onLost });
+  const file = new LogFile(systemPlatform, {
+    path: join(folder, "audit.log"),
+    sizeBytesMax: 10,
+    backupsMax: 2,
+    clock,
+    onLost,
+  });
   for (const line of ["first", "second", "third", "fourth", "fifth"]) {
     file.write(line);
     await file.flushed();
@@ -189,7 +196,7 @@ t.test("a full file is rotated, old files are deleted, and dropped lines are cou
   file.write("one too many");
   await file.close();
   t.same(lost, [1]);
-  const broken = new LogFile({
+  const broken = new LogFile(systemPlatform, {
     path: folder,
     sizeBytesMax: 10,
     backupsMax: 2,

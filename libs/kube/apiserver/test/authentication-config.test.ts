@@ -3,6 +3,7 @@ import { writeFileSync } from "node:fs";
 import t from "tap";
 import { stringify } from "yaml";
 import { objectAt, textAt } from "@triarch/apimachinery";
+import { systemPlatform } from "@triarch/platform";
 import { type Logger, silentLogger } from "@triarch/telemetry";
 import { loadAuthentication } from "../src/configuration/access-control.ts";
 import { startIssuer, startJsonServer, writeWebhookKubeconfig, writeYaml } from "./support/review-server.ts";
@@ -122,7 +123,7 @@ t.test("invalid fields are rejected with their path", async (t) => {
   ] as const) {
     const configFile = writeYaml(file, { ...head, ...document });
     await t.rejects(
-      loadAuthentication({ configFile }, "https://own.test", () => undefined),
+      loadAuthentication(systemPlatform, { configFile }, "https://own.test", () => undefined),
       { message: problem },
       problem,
     );

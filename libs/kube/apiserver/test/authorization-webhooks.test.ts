@@ -1,6 +1,7 @@
 // Authorization webhooks: their order, conditions, failures and caches, and the users that bypass them.
 import t from "tap";
 import { type JsonObject, objectAt, textAt } from "@triarch/apimachinery";
+import { systemPlatform } from "@triarch/platform";
 import { loadAuthorization } from "../src/configuration/access-control.ts";
 import { startJsonServer, writeWebhookKubeconfig, writeYaml } from "./support/review-server.ts";
 import { configMap, startTestServer, until } from "./support/test-server.ts";
@@ -173,7 +174,7 @@ t.test("invalid fields are rejected with their path", async (t) => {
   ] as const) {
     const configFile = writeYaml(`${folder}/authz.yaml`, { ...head, authorizers });
     await t.rejects(
-      loadAuthorization({ configFile }, () => undefined),
+      loadAuthorization(systemPlatform, { configFile }, () => undefined),
       { message: problem },
       problem,
     );

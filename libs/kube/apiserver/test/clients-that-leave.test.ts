@@ -4,6 +4,7 @@ import { connect, constants } from "node:http2";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { connect as connectTls } from "node:tls";
 import t, { type Test } from "tap";
+import { systemPlatform } from "@triarch/platform";
 import { silentLogger } from "@triarch/telemetry";
 import { startHttpServer } from "../src/transport/http-server.ts";
 import type { RawRequest } from "../src/request/raw-request.ts";
@@ -16,7 +17,7 @@ async function heldServer(t: Test, expected: number) {
   const [arrived, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
   const requests: RawRequest[] = [];
   const streams: AbortSignal[] = [];
-  const server = await startHttpServer({
+  const server = await startHttpServer(systemPlatform, {
     addresses: [{ host: "127.0.0.1", port: 0 }],
     tls: { ...serving, clientCaPem: undefined },
     logger: silentLogger,

@@ -2,6 +2,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import { stringify } from "yaml";
+import { systemPlatform } from "@triarch/platform";
 import { readConfig } from "../src/server/config.ts";
 
 const pair = (what: string) => ({ certFile: `pki/${what}.crt`, keyFile: `pki/${what}.key` });
@@ -27,7 +28,7 @@ t.test("a master that joins a running cluster: ids from `member add --config-onl
   const file = join(dir, "m4.yaml");
   const read = (change: object) => {
     writeFileSync(file, stringify({ ...joining, ...change }));
-    return readConfig(file);
+    return readConfig(systemPlatform, file);
   };
   t.match(await read({}), {
     name: "m4",

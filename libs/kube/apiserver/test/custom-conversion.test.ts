@@ -3,6 +3,7 @@ import t, { type Test } from "tap";
 import { customResources } from "@triarch/api";
 import { isObject, type JsonObject, listAt, objectAt, textAt } from "@triarch/apimachinery";
 import { assertDefined } from "@triarch/base";
+import { systemPlatform } from "@triarch/platform";
 import { conversions } from "../src/resources/conversions.ts";
 import { cachedBytesMax } from "../src/resources/converted-objects.ts";
 import { servedObject } from "../src/resources/stored-version.ts";
@@ -142,7 +143,7 @@ t.test("concurrent readers share one conversion, which survives cache eviction",
     const convertedObjects = objects.map((object) => ({ ...object, apiVersion: "shop.example.com/v2" }));
     return { response: { uid, result: { status: "Success" }, convertedObjects } };
   };
-  const converting = conversions({ post }, () => "call");
+  const converting = conversions(systemPlatform, { post }, () => "call");
   const v2 = assertDefined(resource, "v2 is served");
   const first = stored("first");
   const [shown] = await Promise.all([converting.prepare(v2, [first]), converting.prepare(v2, [first])]);

@@ -3,12 +3,13 @@ import { once } from "node:events";
 import { connect, type OutgoingHttpHeaders } from "node:http2";
 import { text } from "node:stream/consumers";
 import t from "tap";
+import { systemPlatform } from "@triarch/platform";
 import { silentLogger } from "@triarch/telemetry";
 import { jsonResponse } from "../src/request/response.ts";
 import { startHttpServer } from "../src/transport/http-server.ts";
 import { serving, testCa } from "./support/test-server.ts";
 
-const server = await startHttpServer({
+const server = await startHttpServer(systemPlatform, {
   addresses: [{ host: "127.0.0.1", port: 0 }],
   tls: { ...serving, clientCaPem: undefined },
   logger: silentLogger,

@@ -2,6 +2,7 @@ import t from "tap";
 import { heartbeatPeriodMs, heartbeatsContentType } from "@triarch/apimachinery";
 import { seededRng, systemClock } from "@triarch/base";
 import { createKubeClient } from "@triarch/client";
+import { systemPlatform } from "@triarch/platform";
 import { silentLogger, type Logger } from "@triarch/telemetry";
 import { request, Agent } from "undici";
 import { HeartbeatStreams, subscribersMax } from "../src/handlers/heartbeats.ts";
@@ -27,7 +28,9 @@ function subscriber(streams: HeartbeatStreams) {
 t.test("a stream ends when its client leaves or stops reading, or the master is no longer ready", async (t) => {
   const timers = new ManualTimers();
   let problem: string | undefined = undefined;
-  const streams = new HeartbeatStreams([{ name: "etcd", check: () => problem }], timers, { nowMs: () => 0 });
+  const streams = new HeartbeatStreams(systemPlatform, [{ name: "etcd", check: () => problem }], timers, {
+    nowMs: () => 0,
+  });
   const [steady, leaving, stalled] = [subscriber(streams), subscriber(streams), subscriber(streams)];
   timers.advance(heartbeatPeriodMs);
   leaving.disconnect.abort();
@@ -52,7 +55,7 @@ t.test("a stream ends when its client leaves or stops reading, or the master is 
 t.test("heartbeats fall on multiples of the period, and a clock that jumps delays none", async (t) => {
   const timers = new ManualTimers();
   let nowMs = 1_000 * heartbeatPeriodMs + 100;
-  const client = subscriber(new HeartbeatStreams([], timers, { nowMs: () => nowMs }));
+  const client = subscriber(new HeartbeatStreams(systemPlatform, [], timers, { nowMs: () => nowMs }));
   const nextGapMs = (): number => {
     const before = client.heartbeats;
     for (let gapMs = 1; gapMs < 10 * heartbeatPeriodMs; gapMs++) {
@@ -70,7 +73,7 @@ t.test("heartbeats fall on multiples of the period, and a clock that jumps delay
 });
 
 t.test("the number of subscribers is bounded", async (t) => {
-  const streams = new HeartbeatStreams([], new ManualTimers());
+  const streams = new HeartbeatStreams(systemPlatform, [], new ManualTimers());
   const all = Array.from({ length: subscribersMax }, () => subscriber(streams));
   t.equal(streams.subscribe(), undefined);
   all[0]!.disconnect.abort();

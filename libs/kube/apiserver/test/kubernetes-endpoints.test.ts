@@ -3,6 +3,7 @@ import t from "tap";
 import { isObject, type JsonObject, listAt, objectAt } from "@triarch/apimachinery";
 import { ManualClock, systemClock, type Clock } from "@triarch/base";
 import { memoryStore } from "@triarch/etcd-server";
+import { systemPlatform } from "@triarch/platform";
 import { masterLeasePrefix, masterLeases, masterLeaseTtlSeconds } from "../src/bootstrap/master-leases.ts";
 import { publishedAddress } from "../src/bootstrap/published-address.ts";
 import { startTestServer, until, type TestServer } from "./support/test-server.ts";
@@ -80,7 +81,7 @@ t.test("a restart does not change existing objects", async (t) => {
 t.test("a standalone server publishes a non-loopback address", async (t) => {
   const server = await startTestServer({ furnishesNamespaces: true });
   t.teardown(() => server.close());
-  const address = publishedAddress("127.0.0.1");
+  const address = publishedAddress(systemPlatform, "127.0.0.1");
   const expected = address === undefined ? [] : [address];
   t.same(await endpoints(server), expected);
   t.same(await slice(server), expected);
@@ -95,10 +96,14 @@ t.test("a standalone server publishes a non-loopback address", async (t) => {
   const local = { family: "IPv4", address: "169.254.7.7", internal: false };
   const eth = { family: "IPv4", address: "192.0.2.7", internal: false };
   for (const host of ["127.0.0.1", "0.0.0.0", "::"]) {
-    t.equal(publishedAddress(host, [lo, six, local, eth]), "192.0.2.7", host);
-    t.equal(publishedAddress(host, [lo, six, local]), undefined, host);
+    t.equal(publishedAddress(systemPlatform, host, [lo, six, local, eth]), "192.0.2.7", host);
+    t.equal(publishedAddress(systemPlatform, host, [lo, six, local]), undefined, host);
   }
-  t.equal(publishedAddress("192.0.2.9", [lo, eth]), "192.0.2.9", "the address it listens on, where it is one");
+  t.equal(
+    publishedAddress(systemPlatform, "192.0.2.9", [lo, eth]),
+    "192.0.2.9",
+    "the address it listens on, where it is one",
+  );
 });
 
 t.test("the Endpoints and the slice have different UIDs, also after an upgrade", async (t) => {

@@ -2,6 +2,7 @@
 import { isProtobuf } from "@triarch/api";
 import t from "tap";
 import { parse } from "yaml";
+import { systemPlatform } from "@triarch/platform";
 import { TurnBudget } from "../src/request/turn-budget.ts";
 import { configMap, pod, startTestServer, type TestClient, type TestResponse, until } from "./support/test-server.ts";
 import { startWebhook } from "./support/test-webhook.ts";
@@ -142,7 +143,7 @@ t.test("concurrent patches all take effect", async (t) => {
 });
 
 t.test("tasks beyond a turn's budget wait for later turns, in order", async (t) => {
-  const budget = new TurnBudget(1);
+  const budget = new TurnBudget(systemPlatform, 1);
   const done: number[] = [];
   const block = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 3);
   const tasks = list(3, (i) => budget.run(() => [block(), done.push(i)]));

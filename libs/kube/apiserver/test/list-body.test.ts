@@ -7,6 +7,7 @@ import t from "tap";
 import { decodeProtobuf, protobufMessage } from "@triarch/api";
 import { isObject, type JsonObject, listAt, objectAt } from "@triarch/apimachinery";
 import { parse as parseYaml } from "yaml";
+import { systemPlatform } from "@triarch/platform";
 import { listParts } from "../src/codec/list-body.ts";
 import { releasePart, joined, listPartBytes } from "../src/codec/part-buffers.ts";
 import { configMap, startTestServer, testCa, token } from "./support/test-server.ts";
@@ -75,7 +76,7 @@ t.test("parts have about the target size and are encoded lazily", async (t) => {
   let made = 0;
   const items = Array.from({ length: 100 }, () => filler.repeat(10));
   const encode = (item: string): Uint8Array => Buffer.from(JSON.stringify({ name: made++, item }));
-  const parts = listParts({ head: { kind: "List" }, field: "items", items, encode }, "json");
+  const parts = listParts(systemPlatform, { head: { kind: "List" }, field: "items", items, encode }, "json");
   const first = parts.next().value as Uint8Array;
   t.equal(first.length, listPartBytes, "a large item is split");
   t.ok(made === 1, `${made} items were made for the first part`);
@@ -159,7 +160,7 @@ t.test("encoding a protobuf list yields to other work", async (t) => {
   const items = Array.from({ length: 1_000 }, (_, at) => ({ metadata: { name: `c${at}` }, data: { a: "1" } }));
   const head = { kind: "ConfigMapList", apiVersion: "v1", metadata: {} };
   const encode = (item: JsonObject) => protobufMessage("v1", "ConfigMap", Buffer.from(JSON.stringify(item))).slice();
-  const parts = [...listParts({ head, field: "items", items, encode }, "protobuf")].filter(
+  const parts = [...listParts(systemPlatform, { head, field: "items", items, encode }, "protobuf")].filter(
     (part) => part instanceof Uint8Array,
   );
   t.equal(parts.filter((part) => part.length === 0).length, 10, "a pause after each hundred");

@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import { connect } from "node:net";
 import t from "tap";
+import { systemPlatform } from "@triarch/platform";
 import { freePort } from "@triarch/test-ports";
 import { listen } from "../src/transport/listeners.ts";
 
@@ -17,7 +18,7 @@ t.test("a burst of connections is accepted in a few turns of the event loop", { 
     turn += 1;
     if (turnOfEach.length < connections) setImmediate(countTurn);
   };
-  const listeners = await listen([{ host, port }], (socket) => {
+  const listeners = await listen(systemPlatform, [{ host, port }], (socket) => {
     socket.destroy();
     if (turnOfEach.push(turn) === connections) all.resolve();
   });
@@ -31,11 +32,11 @@ t.test("a burst of connections is accepted in a few turns of the event loop", { 
 
 t.test("a port is never shared with another server, and stop releases it", async (t) => {
   const address = { host, port: await freePort() };
-  const first = await listen([address], () => undefined);
+  const first = await listen(systemPlatform, [address], () => undefined);
   t.strictSame(first.addresses, [address]);
   const other = { host, port: await freePort() };
   await t.rejects(
-    listen([other, address], () => undefined),
+    listen(systemPlatform, [other, address], () => undefined),
     /is in use by another process/,
   );
   await first.stop();

@@ -5,6 +5,7 @@ import { stringify } from "yaml";
 import { type JsonObject, listAt, objectAt } from "@triarch/apimachinery";
 import { systemClock } from "@triarch/base";
 import { memoryStore } from "@triarch/etcd-server";
+import { systemPlatform } from "@triarch/platform";
 import { parseManifest } from "../src/manifests/parse-manifest.ts";
 import { type Inventory, planFile, type ServerReport } from "../src/manifests/plan-manifests.ts";
 import { configMap, startTestServer, type TestServer, until } from "./support/test-server.ts";
@@ -211,7 +212,7 @@ t.test("a new version keeps the obsolete objects of an interrupted one", async (
 });
 
 t.test("parsing", async (t) => {
-  const parse = (text: string) => parseManifest(text, new AbortController().signal);
+  const parse = (text: string) => parseManifest(systemPlatform, text, new AbortController().signal);
   const [a, b] = [stringify(configMap("a")), stringify(configMap("b"))];
   t.equal(await parse("# nothing\n---\n"), undefined);
   t.match(await parse(`--- # first\n${a}...\n${b}---\n`), [{ name: "a" }, { name: "b" }]);

@@ -11,6 +11,7 @@ import t from "tap";
 import type { ResourceStore } from "@triarch/api-storage";
 import { seededRng, systemClock } from "@triarch/base";
 import { createCa, issueCertificate } from "@triarch/pki";
+import { systemPlatform } from "@triarch/platform";
 import { silentLogger } from "@triarch/telemetry";
 import { oidcLogin } from "../src/identity/oidc-login.ts";
 import { webhookClient } from "../src/tunnel/webhook-client.ts";
@@ -45,7 +46,7 @@ const proxyUrl = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`;
 Object.assign(process.env, { SSL_CERT_FILE: caFile, https_proxy: proxyUrl, no_proxy: "other.test" });
 
 t.test("a webhook with a URL", async (t) => {
-  const client = webhookClient({ store: {} as ResourceStore, rng: seededRng(1) });
+  const client = webhookClient(systemPlatform, { store: {} as ResourceStore, rng: seededRng(1) });
   t.teardown(() => client.close());
   t.match(await client.post({ url: issuer }, {}, 20_000), { issuer });
   const caBundle = btoa((await createCa({ commonName: "other", ...validity })).certificatePem);
@@ -58,6 +59,7 @@ t.test("a webhook with a URL", async (t) => {
 
 t.test("an OIDC provider", async (t) => {
   const verifier = oidcLogin(
+    systemPlatform,
     { issuerUrl: issuer, clientId: "kube" },
     { audiences: ["api"], clock: systemClock, logger: silentLogger },
   );

@@ -1,5 +1,6 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import t from "tap";
+import { systemPlatform } from "@triarch/platform";
 import { quorumCheck } from "../src/server/quorum-check.ts";
 import { ManualTimers } from "./support/manual-timers.ts";
 
@@ -16,7 +17,7 @@ function start({ reportsContact = true } = {}) {
     return 1;
   };
   const contactAgeMs = reportsContact ? () => timers.clock.monotonicMs() - contactAtMs : undefined;
-  const check = quorumCheck({ readBarrier }, { timers, contactAgeMs });
+  const check = quorumCheck(systemPlatform, { readBarrier }, { timers, contactAgeMs });
   /** Runs for `ms`, and returns the time of the first failure. */
   const run = async (ms: number) => {
     let failedAfterMs = Infinity;

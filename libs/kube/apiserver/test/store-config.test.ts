@@ -1,8 +1,9 @@
 import t from "tap";
+import { systemPlatform } from "@triarch/platform";
 import { readStoreTuning } from "../src/server/store-config.ts";
 
 const read = (value: unknown): ReturnType<typeof readStoreTuning> =>
-  readStoreTuning(value, "m1.yaml", (path) => `/etc/${path}`);
+  readStoreTuning(systemPlatform, value, "m1.yaml", (path) => `/etc/${path}`);
 
 t.test("everything has a default", (t) => {
   t.strictSame(read(undefined), {});
@@ -45,7 +46,7 @@ t.test("auth tokens, with key files relative to the configuration", async (t) =>
   const options = { authToken: "jwt,sign-method=HS256,priv-key=secret.key,ttl=90s" };
   const keys = { publicKey: "a shared secret", privateKey: "a shared secret" };
   t.strictSame(
-    readStoreTuning(options, "m1.yaml", (path) => `${dir}/${path}`),
+    readStoreTuning(systemPlatform, options, "m1.yaml", (path) => `${dir}/${path}`),
     { authTokens: { kind: "jwt", algorithm: "HS256", ...keys, ttlSeconds: 90 } },
   );
   t.throws(() => read(options), /store.authToken is wrong: the key file secret.key can't be read/);

@@ -10,6 +10,7 @@ import { Agent, request } from "undici";
 import type { ResourceStore } from "@triarch/api-storage";
 import { type JsonObject, textAt } from "@triarch/apimachinery";
 import { seededRng } from "@triarch/base";
+import { systemPlatform } from "@triarch/platform";
 import { webhookClient } from "../src/tunnel/webhook-client.ts";
 import { configMap, serving, startTestServer, testCa, until } from "./support/test-server.ts";
 
@@ -52,7 +53,7 @@ const { port } = backend.address() as AddressInfo;
 t.teardown(() => backend.close().closeAllConnections());
 
 t.test("a webhook's caBundle", async (t) => {
-  const client = webhookClient({ store: {} as ResourceStore, rng: seededRng(1) });
+  const client = webhookClient(systemPlatform, { store: {} as ResourceStore, rng: seededRng(1) });
   t.teardown(() => client.close());
   const post = (pem: string) => client.post({ url: `https://127.0.0.1:${port}`, caBundle: btoa(pem) }, {}, 20_000);
   for (const [name, { cert }] of Object.entries(trusted)) t.match(await post(cert), { kind: "AdmissionReview" }, name);

@@ -6,6 +6,7 @@ import { connect, type TLSSocket } from "node:tls";
 import t, { type Test } from "tap";
 import { WebSocket } from "ws";
 import { issueCertificate } from "@triarch/pki";
+import { systemPlatform } from "@triarch/platform";
 import { silentLogger } from "@triarch/telemetry";
 import { Tunnels } from "../src/transport/tunnels.ts";
 import { takeUpgrades } from "../src/transport/upgrades.ts";
@@ -237,7 +238,7 @@ t.test("tunnels beyond the limit get 429", async (t) => {
   const held: Socket[] = [];
   const front = createServer();
   const cut = new AbortController();
-  const tunnels = new Tunnels({
+  const tunnels = new Tunnels(systemPlatform, {
     handle: async () => ({
       response: {
         kind: "upgrade",

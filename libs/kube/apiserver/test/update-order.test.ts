@@ -4,6 +4,7 @@ import { findResource, type ResourceInfo } from "@triarch/api";
 import { childOf, type MutableObject, objectAt } from "@triarch/apimachinery";
 import { seededRng, systemClock } from "@triarch/base";
 import { memoryStore } from "@triarch/etcd-server";
+import { systemPlatform } from "@triarch/platform";
 import { admissionChain, type AdmissionPlugin } from "../src/admission/admission.ts";
 import { webhookClient } from "../src/tunnel/webhook-client.ts";
 import { conversions } from "../src/resources/conversions.ts";
@@ -53,17 +54,18 @@ t.test(
         childOf(next, "status")["replicas"] = 9;
       },
     };
-    const webhooks = webhookClient({ store, rng });
+    const webhooks = webhookClient(systemPlatform, { store, rng });
     t.teardown(() => webhooks.close());
     const registry: Registry = {
+      platform: systemPlatform,
       store,
       clock,
       rng,
       newUid,
       services,
       admission: admissionChain([scaler]),
-      customResources: customResourceLookup(store),
-      conversions: conversions(webhooks, newUid),
+      customResources: customResourceLookup(systemPlatform, store),
+      conversions: conversions(systemPlatform, webhooks, newUid),
     };
     await createObject(registry, { ...request, object: deployment() });
     const { object } = await updateObject(registry, {

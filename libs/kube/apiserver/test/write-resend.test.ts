@@ -1,6 +1,7 @@
 import { connect, constants, type ClientHttp2Stream } from "node:http2";
 import { StatusError, tooManyRequests } from "@triarch/apimachinery";
 import { StorageError, type StorageFailure } from "@triarch/api-storage";
+import { systemPlatform } from "@triarch/platform";
 import { silentLogger } from "@triarch/telemetry";
 import t from "tap";
 import { statusResponse } from "../src/request/response.ts";
@@ -39,7 +40,7 @@ t.test("a rejection by admission keeps Retry-After, except in the middle of a co
 t.test("a shutdown never marks a write that reached its handler as unprocessed", async (t) => {
   const handled = new Set<string>();
   const arrived = Promise.withResolvers<void>();
-  const server = await startHttpServer({
+  const server = await startHttpServer(systemPlatform, {
     addresses: [{ host: "127.0.0.1", port: 0 }],
     tls: { ...serving, clientCaPem: undefined },
     logger: silentLogger,

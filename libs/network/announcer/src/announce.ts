@@ -1,5 +1,6 @@
+import type { Platform } from "@triarch/platform";
 import { announcementOf } from "./announcement.ts";
-import { sendFrame } from "./packet-socket.ts";
+import { AnnounceError } from "./errors.ts";
 
 export interface AnnouncedAddress {
   /** IPv4 or IPv6. */
@@ -16,6 +17,13 @@ export interface AnnouncedAddress {
  *
  * @throws AnnounceError "unsupported" | "sendFailed"
  */
-export function announceAddress({ address, device, mac }: AnnouncedAddress): void {
-  sendFrame(device, announcementOf(address, mac));
+export function announceAddress(platform: Platform, { address, device, mac }: AnnouncedAddress): void {
+  const frame = announcementOf(address, mac);
+  try {
+    platform.packets.send(device, frame);
+  } catch (cause) {
+    const { code: systemError = "EIO" } = cause as NodeJS.ErrnoException;
+    if (systemError === "ENOSYS") throw new AnnounceError({ code: "unsupported" }, { cause });
+    throw new AnnounceError({ code: "sendFailed", device, systemError }, { cause });
+  }
 }

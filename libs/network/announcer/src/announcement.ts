@@ -2,20 +2,14 @@
 // unsolicited neighbor advertisement (RFC 4861, section 7.2.6).
 import { isIPv6 } from "node:net";
 import { addressBits } from "@triarch/apimachinery";
-
-export interface Announcement {
-  readonly etherType: number;
-  readonly destination: Buffer;
-  /** What follows the Ethernet header. */
-  readonly payload: Buffer;
-}
+import type { EthernetFrame } from "@triarch/platform";
 
 const icmpv6 = 58;
 const allNodes = "ff02::1";
 const overrideFlag = 0x20;
 
 /** @param mac of the interface that now has the address, as `02:00:00:00:00:01` */
-export function announcementOf(address: string, mac: string): Announcement {
+export function announcementOf(address: string, mac: string): EthernetFrame {
   if (!isIPv6(address)) {
     const payload = arpRequest(bytesOf(address), macBytes(mac));
     return { etherType: 0x0806, destination: macBytes("ff:ff:ff:ff:ff:ff"), payload };

@@ -18,10 +18,11 @@ t.test("importing the package does not load node:ffi", async (t) => {
 t.test("without node:ffi, each announcement fails with a code and a remedy", async (t) => {
   const script = `
     import { announceAddress } from ${entry};
+    import { systemPlatform } from ${JSON.stringify(import.meta.resolve("@triarch/platform"))};
     const errors = [];
     for (const address of ["192.0.2.100", "2001:db8::100"]) {
       try {
-        announceAddress({ address, device: "lo", mac: "02:00:00:00:00:01" });
+        announceAddress(systemPlatform, { address, device: "lo", mac: "02:00:00:00:00:01" });
       } catch ({ name, failure, message }) {
         errors.push({ name, failure, message });
       }

@@ -1,10 +1,10 @@
 // Publishes log files that a runtime writes in a directory of its own. A hard link can be read by a pod that mounts only
 // /var/log, and costs nothing for each line. It keeps its data on disk, so each one is recorded before it is made:
 //   STATE/ID -> containers/LINK -> pods/.../ATTEMPT.log
-import { link, lstat, mkdir, readdir, readlink, rename, rm, rmdir, stat, symlink } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import { confinedNames, serialQueue } from "@triarch/base";
 import type { PodIdentity } from "@triarch/cri";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { ignoring, LogLayout, rotatedFile } from "./log-layout.ts";
 
 export interface RuntimeLog {
@@ -26,6 +26,7 @@ export interface LinkedLogsOptions {
 }
 
 export class LinkedLogs {
+  readonly #platform: Platform;
   readonly #options: LinkedLogsOptions;
   readonly #layout: LogLayout;
   /** Bound: one entry for each container of the runtime. */
@@ -34,9 +35,10 @@ export class LinkedLogs {
   readonly #serially = serialQueue();
   #reportedSymbolic = false;
 
-  constructor(options: LinkedLogsOptions) {
+  constructor(options: LinkedLogsOptions, { platform = systemPlatform }: OnPlatform = {}) {
+    this.#platform = platform;
     this.#options = options;
-    this.#layout = new LogLayout(options.logDir);
+    this.#layout = new LogLayout(options.logDir, { platform });
   }
 
   has(id: string): boolean {
@@ -45,7 +47,7 @@ export class LinkedLogs {
 
   /** The containers that have files, including those of earlier processes. */
   async recorded(): Promise<readonly string[]> {
-    return (await readdir(this.#options.stateDir).catch(ignoring("ENOENT"))) ?? [];
+    return (await this.#platform.files.readdir(this.#options.stateDir).catch(ignoring("ENOENT"))) ?? [];
   }
 
   /** Can be repeated, also after an interruption. */
@@ -53,10 +55,10 @@ export class LinkedLogs {
     return this.#serially(async () => {
       const file = confinedNames(this.#layout.podDirectory(pod), container, `${attempt}.log`);
       const containerLink = this.#layout.linkOf(pod, { id, name: container });
-      await mkdir(this.#options.stateDir, { recursive: true });
-      await symlink(containerLink, this.#recordOf(id)).catch(ignoring("EEXIST"));
+      await this.#platform.files.mkdir(this.#options.stateDir, { recursive: true });
+      await this.#platform.files.symlink(containerLink, this.#recordOf(id)).catch(ignoring("EEXIST"));
       await this.#layout.link(containerLink, file);
-      await mkdir(dirname(file), { recursive: true });
+      await this.#platform.files.mkdir(dirname(file), { recursive: true });
       await this.#follow(source, file);
       this.#published.set(id, { source, file });
     });
@@ -73,36 +75,36 @@ export class LinkedLogs {
   remove(id: string): Promise<void> {
     return this.#serially(async () => {
       this.#published.delete(id);
-      const containerLink = await readlink(this.#recordOf(id)).catch(ignoring("ENOENT"));
+      const containerLink = await this.#platform.files.readlink(this.#recordOf(id)).catch(ignoring("ENOENT"));
       if (containerLink === undefined) return;
-      const target = await readlink(containerLink).catch(ignoring("ENOENT", "EINVAL"));
+      const target = await this.#platform.files.readlink(containerLink).catch(ignoring("ENOENT", "EINVAL"));
       const file = resolve(dirname(containerLink), target ?? "");
       if (file.startsWith(`${this.#layout.pods}/`)) {
-        for (const path of [file, rotatedFile(file)]) await rm(path, { force: true });
+        for (const path of [file, rotatedFile(file)]) await this.#platform.files.rm(path, { force: true });
         for (const path of [dirname(file), dirname(dirname(file))]) {
-          if (path !== this.#layout.pods) await rmdir(path).catch(ignoring("ENOENT", "ENOTEMPTY"));
+          if (path !== this.#layout.pods) await this.#platform.files.rmdir(path).catch(ignoring("ENOENT", "ENOTEMPTY"));
         }
       }
-      await rm(containerLink, { force: true });
-      await rm(this.#recordOf(id), { force: true });
+      await this.#platform.files.rm(containerLink, { force: true });
+      await this.#platform.files.rm(this.#recordOf(id), { force: true });
     });
   }
 
   async #follow(source: string, file: string): Promise<void> {
     const [current, linked] = await Promise.all(
-      [source, file].map((path) => lstat(path, { bigint: true }).catch(ignoring("ENOENT"))),
+      [source, file].map((path) => this.#platform.files.lstat(path, { bigint: true }).catch(ignoring("ENOENT"))),
     );
     if (current === undefined || linked?.isSymbolicLink() === true || linked?.ino === current.ino) return;
-    if (linked !== undefined) await rename(file, rotatedFile(file));
+    if (linked !== undefined) await this.#platform.files.rename(file, rotatedFile(file));
     try {
-      await link(source, file);
+      await this.#platform.files.link(source, file);
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException;
       if (code === "ENOENT") return;
       if (code !== "EXDEV") throw error;
-      const isSameDevice = (await stat(dirname(file), { bigint: true })).dev === current.dev;
+      const isSameDevice = (await this.#platform.files.stat(dirname(file), { bigint: true })).dev === current.dev;
       if (isSameDevice && (await this.#options.linkAcrossMounts?.(source, file)) === true) return;
-      await symlink(source, file);
+      await this.#platform.files.symlink(source, file);
       if (!this.#reportedSymbolic) this.#options.onSymbolicLinks?.(dirname(dirname(source)));
       this.#reportedSymbolic = true;
     }

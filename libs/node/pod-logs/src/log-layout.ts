@@ -1,10 +1,10 @@
 // The log files of a node's containers, in the layout that log shippers expect of Kubernetes.
 //   pods/NAMESPACE_POD_UID/CONTAINER/ATTEMPT.log   after a rotation also ATTEMPT.log.1
 //   containers/POD_NAMESPACE_CONTAINER-ID.log      a link to it
-import { mkdir, symlink } from "node:fs/promises";
 import { dirname, relative, resolve } from "node:path";
 import { confinedNames } from "@triarch/base";
 import type { PodIdentity } from "@triarch/cri";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 
 /** Keeps each file name below the limit of 255 bytes. */
 const podNameLengthMax = 140;
@@ -15,10 +15,12 @@ export function rotatedFile(logPath: string): string {
 }
 
 export class LogLayout {
+  readonly #platform: Platform;
   readonly pods: string;
   readonly #links: string;
 
-  constructor(logDir: string) {
+  constructor(logDir: string, { platform = systemPlatform }: OnPlatform = {}) {
+    this.#platform = platform;
     this.pods = resolve(logDir, "pods");
     this.#links = resolve(logDir, "containers");
   }
@@ -34,8 +36,8 @@ export class LogLayout {
 
   /** Creates the container's link in `containers/`, unless it exists. */
   async link(link: string, file: string): Promise<void> {
-    await mkdir(this.#links, { recursive: true });
-    await symlink(relative(dirname(link), file), link).catch(ignoring("EEXIST"));
+    await this.#platform.files.mkdir(this.#links, { recursive: true });
+    await this.#platform.files.symlink(relative(dirname(link), file), link).catch(ignoring("EEXIST"));
   }
 }
 

@@ -4,7 +4,8 @@
 import type { IncomingMessage } from "node:http";
 import type { Duplex } from "node:stream";
 import type { Socket } from "node:net";
-import { type Clock, systemClock, systemTimers, type Timers } from "@triarch/base";
+import type { Clock, Timers } from "@triarch/base";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
 import { createWebSocketStream, type WebSocket, WebSocketServer } from "ws";
 import { spdyCommand, spdyPorts, type SessionParts } from "./spdy-sessions.ts";
@@ -49,7 +50,10 @@ const tunnels = new WeakSet<IncomingMessage>();
 
 type Session = (parts: SessionParts) => Promise<void>;
 
-export function createStreamingServer(options: StreamingServerOptions): StreamingServer {
+export function createStreamingServer(
+  options: StreamingServerOptions,
+  { platform = systemPlatform }: OnPlatform = {},
+): StreamingServer {
   const webSockets = new WebSocketServer({
     noServer: true,
     maxPayload: messageBytesMax,
@@ -62,7 +66,7 @@ export function createStreamingServer(options: StreamingServerOptions): Streamin
   });
   const running = new Map<Duplex, Promise<void>>();
   const closing = new AbortController();
-  const { clock = systemClock, timers = systemTimers } = options;
+  const { clock = platform.clock, timers = platform.timers } = options;
   const idleTimeoutMs = options.idleTimeoutMs ?? idleTimeoutMsDefault;
 
   const begin = async (wanted: StreamingRequest, request: IncomingMessage, socket: Duplex, head: Buffer) => {

@@ -6,6 +6,7 @@ import t, { type Test } from "tap";
 import { resourceRefs } from "@triarch/client";
 import { clusterPaths, type Topology } from "@triarch/host-files";
 import { createCa, issueCertificate } from "@triarch/pki";
+import { systemPlatform } from "@triarch/platform";
 import { ifExists, isApiReady, listObjects, objectKey, serverClient } from "../src/index.ts";
 
 const validity = { nowMs: Date.now(), validityDays: 1 };
@@ -30,7 +31,7 @@ async function serve(t: Test, listener: RequestListener): Promise<Topology> {
 
 t.test("a 404 is an error for a write, for a list and for readiness", async (t) => {
   const topology = await serve(t, (_request, response) => response.writeHead(404).end("404 page not found"));
-  const kube = serverClient(topology);
+  const kube = serverClient(systemPlatform, topology);
   await t.rejects(kube.update(resourceRefs.nodes, { metadata: { name: "a1" } }), { name: "ApiError", code: 404 });
   await t.rejects(listObjects(kube, resourceRefs.nodes), { name: "ApiError", code: 404 });
   t.equal(await ifExists(kube.get(resourceRefs.nodes, { name: "a1" })), undefined);
@@ -51,7 +52,7 @@ t.test("a page of more than 4 MiB is read again in parts, as the impersonated us
       JSON.stringify({ metadata: { continue: to < nodes.length ? String(to) : "" }, items: nodes.slice(from, to) }),
     );
   });
-  const listed = await listObjects(serverClient(topology, { user: "controller" }), resourceRefs.nodes);
+  const listed = await listObjects(serverClient(systemPlatform, topology, { user: "controller" }), resourceRefs.nodes);
   t.strictSame(
     listed.map(({ metadata }) => metadata?.name),
     ["a1", "a2", "a3", "a4", "a5"],
@@ -65,12 +66,15 @@ t.test("a write without a response has an unknown outcome, and is not repeated",
     requests += 1;
     request.socket.destroy();
   });
-  await t.rejects(serverClient(topology).create(resourceRefs.nodes, {}), { name: "TransportError", notSent: false });
+  await t.rejects(serverClient(systemPlatform, topology).create(resourceRefs.nodes, {}), {
+    name: "TransportError",
+    notSent: false,
+  });
   t.equal(requests, 1);
 });
 
 t.test("a silent server fails the request at its deadline", async (t) => {
-  const kube = serverClient(await serve(t, () => undefined), { timeoutMs: 50 });
+  const kube = serverClient(systemPlatform, await serve(t, () => undefined), { timeoutMs: 50 });
   await t.rejects(kube.list(resourceRefs.nodes), { name: "TransportError", message: "no response in 0.05 s" });
 });
 

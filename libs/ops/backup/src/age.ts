@@ -1,6 +1,6 @@
 // Encryption in the age format (https://age-encryption.org/v1). Key files are those of `age-keygen`.
-import { readFile } from "node:fs/promises";
 import { decodeText } from "@triarch/base";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { BackupError, explaining } from "./errors.ts";
 import type { Chunks } from "./files.ts";
 
@@ -13,9 +13,9 @@ export async function generateAgeKey(): Promise<{ readonly content: string; read
 }
 
 /** The public keys of the identities in a key file. */
-export async function recipientsOf(keyFile: string): Promise<string[]> {
+export async function recipientsOf(keyFile: string, { platform = systemPlatform }: OnPlatform = {}): Promise<string[]> {
   const { identityToRecipient } = await import("age-encryption");
-  const identities = await readIdentities(keyFile);
+  const identities = await readIdentities(platform, keyFile);
   return Promise.all(identities.map(identityToRecipient)).catch(() => {
     // The library's message would quote the secret key.
     throw new BackupError(`the age key in ${keyFile} is damaged`);
@@ -37,26 +37,29 @@ export async function ageEncrypter(recipients: readonly string[]): Promise<(chun
 }
 
 /** @throws BackupError for a wrong key; the stream fails if the content was altered or truncated */
-export async function ageDecrypted(chunks: Chunks, keyFile: string): Promise<Chunks> {
-  const { decrypter, failure } = await decrypterOf(keyFile);
+export async function ageDecrypted(platform: Platform, chunks: Chunks, keyFile: string): Promise<Chunks> {
+  const { decrypter, failure } = await decrypterOf(platform, keyFile);
   return explaining(failure, () => decrypter.decrypt(ReadableStream.from(chunks)));
 }
 
 /** Reads the key once. @returns a function that decrypts small files, and throws BackupError */
-export async function ageDecrypter(keyFile: string): Promise<(content: Uint8Array) => Promise<Uint8Array>> {
-  const { decrypter, failure } = await decrypterOf(keyFile);
+export async function ageDecrypter(
+  keyFile: string,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<(content: Uint8Array) => Promise<Uint8Array>> {
+  const { decrypter, failure } = await decrypterOf(platform, keyFile);
   return (content) => explaining(failure, () => decrypter.decrypt(content));
 }
 
-async function decrypterOf(keyFile: string) {
-  const recipients = await recipientsOf(keyFile);
+async function decrypterOf(platform: Platform, keyFile: string) {
+  const recipients = await recipientsOf(keyFile, { platform });
   const decrypter = new (await import("age-encryption")).Decrypter();
-  for (const identity of await readIdentities(keyFile)) decrypter.addIdentity(identity);
+  for (const identity of await readIdentities(platform, keyFile)) decrypter.addIdentity(identity);
   return { decrypter, failure: `the key in ${keyFile} (${recipients.join(", ")}) does not decrypt it` };
 }
 
-async function readIdentities(keyFile: string): Promise<string[]> {
-  const text = decodeText(await explaining("cannot read the key file", () => readFile(keyFile)));
+async function readIdentities(platform: Platform, keyFile: string): Promise<string[]> {
+  const text = decodeText(await explaining("cannot read the key file", () => platform.files.readFile(keyFile)));
   const identities = text
     .split("\n")
     .map((line) => line.trim())

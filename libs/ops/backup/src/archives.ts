@@ -1,12 +1,11 @@
 // Tar and zip archives around a snapshot. Entry names are never used as paths on disk.
-import { createReadStream } from "node:fs";
-import { stat } from "node:fs/promises";
 import { basename } from "node:path";
 import { pipeline as connect, type Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { promisify } from "node:util";
 import { on } from "node:events";
 import type { Entry, Options, ZipFile } from "yauzl";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { BackupError } from "./errors.ts";
 import { requireWithinQuota, writeChunks, type Chunks, type WriteLimits } from "./files.ts";
 
@@ -24,20 +23,29 @@ const attachmentBytesMax = 16 * 1024 * 1024;
 const entriesMax = 256;
 
 /** A tar archive of `triarch/NAME` for each attachment, and `snapshot.db`. */
-export async function* bundleArchive(snapshotFile: string, attachments: Attachments): Chunks {
-  const { size } = await stat(snapshotFile);
+export async function* bundleArchive(
+  snapshotFile: string,
+  attachments: Attachments,
+  { platform = systemPlatform }: OnPlatform = {},
+): Chunks {
+  const { size } = await platform.files.stat(snapshotFile);
   const archive = (await import("tar-stream")).default.pack();
   for (const [name, content] of attachments)
     archive.entry({ name: attachmentPrefix + name, mode: 0o600 }, Buffer.from(content));
-  connect(createReadStream(snapshotFile), archive.entry({ name: "snapshot.db", mode: 0o600, size }), (error) => {
-    if (error) archive.destroy(error);
-    else archive.finalize();
-  });
+  connect(
+    platform.files.createReadStream(snapshotFile),
+    archive.entry({ name: "snapshot.db", mode: 0o600, size }),
+    (error) => {
+      if (error) archive.destroy(error);
+      else archive.finalize();
+    },
+  );
   yield* archive as Chunks;
 }
 
 /** Extracts the archive's one snapshot to `output`. @throws BackupError if it has none, or several */
 export async function extractSnapshot(
+  platform: Platform,
   { format, file, output }: { readonly format: "tar" | "zip"; readonly file: string; readonly output: string },
   limits: WriteLimits,
 ): Promise<Attachments> {
@@ -45,7 +53,7 @@ export async function extractSnapshot(
   let snapshotName: string | undefined;
   let attachmentBytes = 0;
   let count = 0;
-  for await (const { name, sizeBytes, content } of format === "tar" ? tarEntries(file) : zipEntries(file)) {
+  for await (const { name, sizeBytes, content } of format === "tar" ? tarEntries(platform, file) : zipEntries(file)) {
     if (++count > entriesMax) throw new BackupError(`the archive has more than ${entriesMax} files`);
     const isAttachment = name.startsWith(attachmentPrefix) && !name.endsWith(".db");
     // macOS adds a `._NAME` file with the extended attributes of each file.
@@ -57,7 +65,7 @@ export async function extractSnapshot(
     } else if (snapshotName === undefined) {
       snapshotName = name;
       requireWithinQuota(sizeBytes, limits);
-      await writeChunks(output, content, limits);
+      await writeChunks(output, content, limits, { platform });
     } else {
       const names = JSON.stringify([snapshotName, name]);
       throw new BackupError(`the ${format} archive has several files, ${names}; extract the snapshot first`);
@@ -67,9 +75,9 @@ export async function extractSnapshot(
   return attachments;
 }
 
-async function* tarEntries(file: string): AsyncGenerator<ArchiveEntry> {
+async function* tarEntries(platform: Platform, file: string): AsyncGenerator<ArchiveEntry> {
   const archive = (await import("tar-stream")).default.extract();
-  connect(createReadStream(file), archive, () => undefined); // The iteration reports errors.
+  connect(platform.files.createReadStream(file), archive, () => undefined); // The iteration reports errors.
   for await (const entry of archive) {
     const { name, type, size = 0 } = entry.header;
     if (type === "file") yield { name, sizeBytes: size, content: entry as Chunks };

@@ -1,6 +1,6 @@
 // The files that make a snapshot a bundle, from which a cluster can be rebuilt without anything else.
-import { readFile } from "node:fs/promises";
 import { utf8 } from "@triarch/base";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import type { Attachments } from "./archives.ts";
 import { explaining } from "./errors.ts";
 
@@ -12,11 +12,14 @@ export interface BundleDescription {
 }
 
 /** @throws BackupError */
-export async function readBundle({ manifest, files }: BundleDescription): Promise<Attachments> {
+export async function readBundle(
+  { manifest, files }: BundleDescription,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<Attachments> {
   const attachments = new Map<string, Uint8Array>();
   for (const [name, path] of Object.entries(files)) {
     const content = await explaining("cannot read a file of the bundle", () =>
-      readFile(path).catch((error: NodeJS.ErrnoException) => {
+      platform.files.readFile(path).catch((error: NodeJS.ErrnoException) => {
         if (error.code !== "ENOENT" || !name.startsWith("pki/")) throw error;
       }),
     );

@@ -1,8 +1,8 @@
 // Streams, and files that are private, bounded and durable.
-import { open, readdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { pipeline, type Transform } from "node:stream";
 import { createGunzip, createGzip } from "node:zlib";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { BackupError } from "./errors.ts";
 
 export type Chunks = AsyncIterable<Uint8Array>;
@@ -16,7 +16,12 @@ export interface WriteLimits {
 const chunkSize = 256 * 1024;
 
 /** Writes a file with mode 0600, without syncing it. @returns its size. @throws BackupError past `sizeBytesMax` */
-export async function writeChunks(file: string, chunks: Chunks, limits: WriteLimits = {}): Promise<number> {
+export async function writeChunks(
+  file: string,
+  chunks: Chunks,
+  limits: WriteLimits = {},
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<number> {
   let sizeBytes = 0;
   async function* counted(): Chunks {
     for await (const chunk of chunks) {
@@ -27,7 +32,7 @@ export async function writeChunks(file: string, chunks: Chunks, limits: WriteLim
       yield chunk;
     }
   }
-  await writeFile(file, counted(), { mode: 0o600 });
+  await platform.files.writeFile(file, counted(), { mode: 0o600 });
   return sizeBytes;
 }
 
@@ -55,17 +60,17 @@ async function* through(chunks: Chunks, transform: Transform): Chunks {
 }
 
 /** Syncs a file, or the entries of a directory. */
-export async function syncPath(path: string): Promise<void> {
-  await using handle = await open(path, "r");
+export async function syncPath(path: string, { platform = systemPlatform }: OnPlatform = {}): Promise<void> {
+  await using handle = await platform.files.open(path, "r");
   await handle.sync();
 }
 
 const syncsAtOnce = 16;
 
 /** Syncs a directory and everything below it. */
-export async function syncTree(directory: string): Promise<void> {
-  const names = await readdir(directory, { recursive: true });
+export async function syncTree(platform: Platform, directory: string): Promise<void> {
+  const names = await platform.files.readdir(directory, { recursive: true });
   for (let i = 0; i < names.length; i += syncsAtOnce)
-    await Promise.all(names.slice(i, i + syncsAtOnce).map((name) => syncPath(join(directory, name))));
-  await syncPath(directory);
+    await Promise.all(names.slice(i, i + syncsAtOnce).map((name) => syncPath(join(directory, name), { platform })));
+  await syncPath(directory, { platform });
 }

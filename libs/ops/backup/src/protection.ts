@@ -1,6 +1,6 @@
 // How a backup is encrypted: with age for public keys, or in the sealed format with a hexadecimal key.
-import { readFile } from "node:fs/promises";
 import { decodeText } from "@triarch/base";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { ageEncrypter, recipientsOf } from "./age.ts";
 import { BackupError, explaining } from "./errors.ts";
 import type { Chunks } from "./files.ts";
@@ -25,10 +25,14 @@ export function cipherOf({ recipients = [], keyFile }: Protection): Cipher | und
  * Interprets `--key-file` and `--recipient`. The file may hold an age key, public keys of age, or a hexadecimal key.
  * @throws BackupError | EncryptionError
  */
-export async function protectionOf(keyFile: string | undefined, given: readonly string[] = []): Promise<Protection> {
-  const fromFile = keyFile === undefined ? [] : await publicKeysIn(keyFile);
+export async function protectionOf(
+  keyFile: string | undefined,
+  given: readonly string[] = [],
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<Protection> {
+  const fromFile = keyFile === undefined ? [] : await publicKeysIn(platform, keyFile);
   if (keyFile !== undefined && fromFile.length === 0) {
-    await readSnapshotKey(keyFile);
+    await readSnapshotKey(keyFile, { platform });
     if (given.length > 0) throw new BackupError("a hexadecimal key cannot be combined with --recipient");
     return { keyFile };
   }
@@ -39,22 +43,28 @@ export async function protectionOf(keyFile: string | undefined, given: readonly 
 }
 
 /** @returns a function that encrypts a stream, or passes it on if there is no key */
-export async function encrypterOf({ recipients = [], keyFile }: Protection): Promise<(chunks: Chunks) => Chunks> {
+export async function encrypterOf(
+  { recipients = [], keyFile }: Protection,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<(chunks: Chunks) => Chunks> {
   if (recipients.length > 0) return ageEncrypter(recipients);
   if (keyFile === undefined) return (chunks) => chunks;
-  const key = await readSnapshotKey(keyFile);
-  return (chunks) => sealed(chunks, key);
+  const key = await readSnapshotKey(keyFile, { platform });
+  return (chunks) => sealed(platform, chunks, key);
 }
 
 /** Identifies the keys without revealing them. */
-export async function protectionId({ recipients = [], keyFile }: Protection): Promise<string> {
+export async function protectionId(
+  { recipients = [], keyFile }: Protection,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<string> {
   if (recipients.length > 0) return recipients.toSorted().join();
-  return keyFile === undefined ? "" : (await readSnapshotKey(keyFile)).id;
+  return keyFile === undefined ? "" : (await readSnapshotKey(keyFile, { platform })).id;
 }
 
-async function publicKeysIn(keyFile: string): Promise<readonly string[]> {
-  const text = decodeText(await explaining("cannot read the key file", () => readFile(keyFile)));
-  if (text.includes("AGE-SECRET-KEY-")) return recipientsOf(keyFile);
+async function publicKeysIn(platform: Platform, keyFile: string): Promise<readonly string[]> {
+  const text = decodeText(await explaining("cannot read the key file", () => platform.files.readFile(keyFile)));
+  if (text.includes("AGE-SECRET-KEY-")) return recipientsOf(keyFile, { platform });
   return text
     .split("\n")
     .map((line) => line.trim())

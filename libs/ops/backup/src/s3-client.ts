@@ -1,8 +1,8 @@
 // Configures the SDK's client: endpoint, region, credentials, CAs and proxy.
-import { readFile } from "node:fs/promises";
 import { S3Client } from "@aws-sdk/client-s3";
 import { decodeText } from "@triarch/base";
 import { outboundAgent } from "@triarch/outbound";
+import type { Platform } from "@triarch/platform";
 import { BackupError, explaining } from "./errors.ts";
 import type { S3Location } from "./s3-location.ts";
 import { readS3Profile } from "./s3-profile.ts";
@@ -12,10 +12,18 @@ const regionDefault = "us-east-1";
 const alwaysDirect = ["localhost", "127.0.0.1", "::1"];
 
 /** Sends no request to the bucket. @throws BackupError */
-export async function createS3Client(location: S3Location, env: NodeJS.ProcessEnv): Promise<S3Client> {
+export async function createS3Client(
+  platform: Platform,
+  location: S3Location,
+  env: NodeJS.ProcessEnv,
+): Promise<S3Client> {
   const endpoint = location.endpoint ?? (env["AWS_ENDPOINT_URL_S3"] || env["AWS_ENDPOINT_URL"] || undefined);
-  const { credentials, region } = await readS3Profile(location, env);
-  const agent = { env, alwaysDirect, extraCa: await extraCertificates(location.caFile ?? env["AWS_CA_BUNDLE"]) };
+  const { credentials, region } = await readS3Profile(platform, location, env);
+  const agent = {
+    env,
+    alwaysDirect,
+    extraCa: await extraCertificates(platform, location.caFile ?? env["AWS_CA_BUNDLE"]),
+  };
   const isInstance = credentials === undefined && endpoint === undefined;
   const client = new S3Client({
     ...(credentials === undefined ? {} : { credentials }),
@@ -31,8 +39,8 @@ export async function createS3Client(location: S3Location, env: NodeJS.ProcessEn
     requestHandler: {
       connectionTimeout: 5_000,
       socketTimeout: 60_000,
-      httpAgent: outboundAgent("http:", agent),
-      httpsAgent: outboundAgent("https:", agent),
+      httpAgent: outboundAgent("http:", agent, { platform }),
+      httpsAgent: outboundAgent("https:", agent, { platform }),
     },
   });
   await client.config.credentials().catch((cause: unknown) => {
@@ -55,9 +63,9 @@ async function instanceRegion(): Promise<string> {
   }
 }
 
-async function extraCertificates(file: string | undefined): Promise<readonly string[]> {
+async function extraCertificates(platform: Platform, file: string | undefined): Promise<readonly string[]> {
   if (file === undefined || file === "") return [];
-  const text = decodeText(await explaining("cannot read the S3 CA file", () => readFile(file)));
+  const text = decodeText(await explaining("cannot read the S3 CA file", () => platform.files.readFile(file)));
   if (text.includes("-----BEGIN CERTIFICATE-----")) return [text];
   throw new BackupError(`${file} contains no PEM certificate; convert it with openssl x509 -inform der`);
 }

@@ -1,7 +1,5 @@
 // The objects below one prefix of a bucket. Loaded on demand, because the SDK is large.
 import { createHash } from "node:crypto";
-import { createReadStream } from "node:fs";
-import { stat } from "node:fs/promises";
 import {
   AbortMultipartUploadCommand,
   CompleteMultipartUploadCommand,
@@ -16,6 +14,7 @@ import {
   type CompletedPart,
   type S3Client,
 } from "@aws-sdk/client-s3";
+import type { Platform } from "@triarch/platform";
 import { BackupError, explaining } from "./errors.ts";
 import { writeChunks, type Chunks, type WriteLimits } from "./files.ts";
 import { createS3Client } from "./s3-client.ts";
@@ -33,12 +32,14 @@ const denialStatusCodes = [403, 409];
 
 /** Every method throws BackupError. Each request is attempted at most three times. */
 export class S3Folder implements Disposable {
+  readonly #platform: Platform;
   readonly #client: S3Client;
   readonly #bucket: string;
   readonly #prefix: string;
   readonly #options: { readonly abortSignal?: AbortSignal };
 
-  private constructor(client: S3Client, location: S3Location, signal: AbortSignal | undefined) {
+  private constructor(platform: Platform, client: S3Client, location: S3Location, signal: AbortSignal | undefined) {
+    this.#platform = platform;
     const { bucket, prefix } = parseS3Location(location);
     this.#client = client;
     this.#bucket = bucket;
@@ -46,10 +47,10 @@ export class S3Folder implements Disposable {
     this.#options = signal === undefined ? {} : { abortSignal: signal };
   }
 
-  static async open(location: S3Location, signal?: AbortSignal): Promise<S3Folder> {
+  static async open(platform: Platform, location: S3Location, signal?: AbortSignal): Promise<S3Folder> {
     parseS3Location(location);
-    const client = await explaining("cannot use S3", () => createS3Client(location, process.env));
-    return new S3Folder(client, location, signal);
+    const client = await explaining("cannot use S3", () => createS3Client(platform, location, platform.process.env));
+    return new S3Folder(platform, client, location, signal);
   }
 
   urlOf(name: string): string {
@@ -79,12 +80,12 @@ export class S3Folder implements Disposable {
   /** The object appears only when it is complete; a failed upload leaves an existing one unchanged. */
   upload(name: string, file: string, onProgress?: (sizeBytes: number) => void): Promise<void> {
     return explaining(`cannot upload ${this.urlOf(name)}`, async () => {
-      const highWaterMark = Math.max(partBytesMin, Math.ceil((await stat(file)).size / partsMax));
+      const highWaterMark = Math.max(partBytesMin, Math.ceil((await this.#platform.files.stat(file)).size / partsMax));
       const { UploadId } = await this.#client.send(new CreateMultipartUploadCommand(this.#object(name)), this.#options);
       const upload = { ...this.#object(name), UploadId };
       try {
         const Parts: CompletedPart[] = [];
-        for await (const Body of createReadStream(file, { highWaterMark }) as Chunks) {
+        for await (const Body of this.#platform.files.createReadStream(file, { highWaterMark }) as Chunks) {
           const PartNumber = Parts.length + 1;
           const ContentMD5 = createHash("md5").update(Body).digest("base64");
           const { ETag } = await this.#client.send(
@@ -100,7 +101,7 @@ export class S3Folder implements Disposable {
         );
       } catch (error) {
         // If the server is unreachable, `abortUploads` removes the parts later.
-        const options = { abortSignal: AbortSignal.timeout(abortTimeoutMs) };
+        const options = { abortSignal: this.#platform.timers.timeout(abortTimeoutMs) };
         await this.#client.send(new AbortMultipartUploadCommand(upload), options).catch(() => undefined);
         throw error;
       }
@@ -150,7 +151,7 @@ export class S3Folder implements Disposable {
   download(name: string, file: string, limits: WriteLimits = {}): Promise<number> {
     return explaining(`cannot download ${this.urlOf(name)}`, async () => {
       const { Body } = await this.#client.send(new GetObjectCommand(this.#object(name)), this.#options);
-      return writeChunks(file, Body as Chunks, limits);
+      return writeChunks(file, Body as Chunks, limits, { platform: this.#platform });
     });
   }
 
@@ -178,7 +179,7 @@ export class S3Folder implements Disposable {
   }
 
   #within(timeoutMs: number): { readonly abortSignal: AbortSignal } {
-    const timeout = AbortSignal.timeout(timeoutMs);
+    const timeout = this.#platform.timers.timeout(timeoutMs);
     return { abortSignal: AbortSignal.any([timeout, this.#options.abortSignal ?? timeout]) };
   }
 

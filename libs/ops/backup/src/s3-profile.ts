@@ -1,9 +1,8 @@
 // Keys and the region from the environment and from AWS files. Unlike the SDK's reader, this one accepts such files
 // as people save them: with a BOM, in UTF-16, with quoted values, or as `export NAME=value` lines.
-import { readFile } from "node:fs/promises";
-import { homedir } from "node:os";
 import { join } from "node:path";
 import { decodeText } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import { BackupError, explaining } from "./errors.ts";
 import type { S3Location } from "./s3-location.ts";
 
@@ -22,10 +21,16 @@ export interface S3Profile {
 type Values = Readonly<Record<string, string | undefined>>;
 
 /** Keys come from the given file, else the environment, else the default file. @throws BackupError */
-export async function readS3Profile({ credentialsFile, region }: S3Location, env: Values): Promise<S3Profile> {
+export async function readS3Profile(
+  platform: Platform,
+  { credentialsFile, region }: S3Location,
+  env: Values,
+): Promise<S3Profile> {
   const profile = env["AWS_PROFILE"] || "default";
   const optional = async (variable: string, name: string): Promise<Values> => {
-    const content = await readFile(env[variable] || join(homedir(), ".aws", name)).catch(() => undefined);
+    const content = await platform.files
+      .readFile(env[variable] || join(platform.os.homedir(), ".aws", name))
+      .catch(() => undefined);
     return content === undefined ? {} : parseProfile(decodeText(content), profile);
   };
   const config = await optional("AWS_CONFIG_FILE", "config");
@@ -43,7 +48,7 @@ export async function readS3Profile({ credentialsFile, region }: S3Location, env
     const credentials = credentialsIn(env) ?? (assumesRole ? undefined : credentialsIn(shared));
     return { credentials, region: regionWith(shared) };
   }
-  const content = await explaining("cannot read the S3 credentials", () => readFile(credentialsFile));
+  const content = await explaining("cannot read the S3 credentials", () => platform.files.readFile(credentialsFile));
   const given = parseProfile(decodeText(content), profile);
   const credentials = credentialsIn(given);
   if (credentials !== undefined) return { credentials, region: regionWith(given) };

@@ -1,15 +1,15 @@
-import { accessSync, constants } from "node:fs";
-import { tmpdir } from "node:os";
+import { constants } from "node:fs";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 
 const onDisk = "/var/tmp";
 
 /** Where files as large as a snapshot go: $TMPDIR, else /var/tmp, because /tmp is often held in memory. */
-export function largeTemporaryDirectory(): string {
-  if (process.env["TMPDIR"]) return tmpdir();
+export function largeTemporaryDirectory({ platform = systemPlatform }: OnPlatform = {}): string {
+  if (platform.process.env["TMPDIR"]) return platform.os.tmpdir();
   try {
-    accessSync(onDisk, constants.W_OK);
+    platform.files.accessSync(onDisk, constants.W_OK);
     return onDisk;
   } catch {
-    return tmpdir();
+    return platform.os.tmpdir();
   }
 }

@@ -11,10 +11,10 @@
  *  - The chunk number is in the nonce, which detects reordered, duplicated and missing chunks.
  *  - The last-chunk bit is in the nonce, which detects truncation at a chunk boundary and appended data.
  */
-import { createCipheriv, createDecipheriv, createHash, hkdfSync, randomBytes } from "node:crypto";
-import { readFile, stat } from "node:fs/promises";
+import { createCipheriv, createDecipheriv, createHash, hkdfSync } from "node:crypto";
 import { concatBytes, decodeText, equalBytes, hex, utf8 } from "@triarch/base";
 import type { ByteSource } from "@triarch/bbolt";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 
 export type EncryptionFailure =
   /** The key file is missing, unreadable, or readable by other users. */
@@ -58,14 +58,17 @@ const cachedChunksMax = 16;
  * The key file holds 64 hexadecimal digits, as `openssl rand -hex 32` writes them, and is readable for its owner only.
  * @throws EncryptionError "keyFile"
  */
-export async function readSnapshotKey(file: string): Promise<SnapshotKey> {
+export async function readSnapshotKey(
+  file: string,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<SnapshotKey> {
   let text: string;
   try {
-    const { mode } = await stat(file);
+    const { mode } = await platform.files.stat(file);
     if ((mode & 0o077) !== 0) {
       throw new EncryptionError("keyFile", `${file} can be read by others than its owner: chmod 600 it`);
     }
-    text = decodeText(await readFile(file)).trim();
+    text = decodeText(await platform.files.readFile(file)).trim();
   } catch (error) {
     if (error instanceof EncryptionError) throw error;
     throw new EncryptionError("keyFile", `the key file cannot be read: ${(error as Error).message}`, { cause: error });
@@ -86,8 +89,12 @@ export function snapshotKey(key: Uint8Array): SnapshotKey {
 }
 
 /** @param plain chunks of any size. Memory use is one 64 KiB chunk plus the current input chunk. */
-export async function* sealed(plain: AsyncIterable<Uint8Array>, key: SnapshotKey): AsyncGenerator<Uint8Array> {
-  const salt = randomBytes(saltBytes);
+export async function* sealed(
+  platform: Platform,
+  plain: AsyncIterable<Uint8Array>,
+  key: SnapshotKey,
+): AsyncGenerator<Uint8Array> {
+  const salt = platform.random.bytes(saltBytes);
   const header = encodeHeader(key, salt);
   const fileKey = deriveKey(key, salt);
   yield header;

@@ -1,7 +1,6 @@
 // Removes the encryption, compression and archive layers around a snapshot. Formats are recognised by content.
-import { createReadStream } from "node:fs";
-import { mkdir, open, rm } from "node:fs/promises";
 import { join } from "node:path";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { ageDecrypted } from "./age.ts";
 import { extractSnapshot, type Attachments } from "./archives.ts";
 import { BackupError, explaining } from "./errors.ts";
@@ -37,40 +36,49 @@ type Format = (typeof signatures)[number][0];
 const layersMax = 5;
 
 /** At most two layers are on disk at a time, each within `sizeBytesMax`. @throws BackupError */
-export async function unpackSnapshot(input: string, options: UnpackOptions): Promise<UnpackedSnapshot> {
+export async function unpackSnapshot(
+  input: string,
+  options: UnpackOptions,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<UnpackedSnapshot> {
   let current: UnpackedSnapshot = { file: input, encrypted: false, attachments: new Map() };
   for (let layer = 0; layer <= layersMax; layer++) {
     const { file } = current;
-    const format = await formatOf(file);
+    const format = await formatOf(platform, file);
     if (format === undefined) return current;
-    await mkdir(options.scratchDir, { recursive: true, mode: 0o700 });
+    await platform.files.mkdir(options.scratchDir, { recursive: true, mode: 0o700 });
     const output = join(options.scratchDir, `layer-${layer}`);
     const attachments = await explaining(`unpacking the ${format} file failed`, async () => {
-      if (format === "tar" || format === "zip") return extractSnapshot({ format, file, output }, options);
-      await writeChunks(output, await decoded(format, file, options), options);
+      if (format === "tar" || format === "zip") return extractSnapshot(platform, { format, file, output }, options);
+      await writeChunks(output, await decoded(platform, format, file, options), options, { platform });
       return current.attachments;
     });
-    if (file !== input) await rm(file);
+    if (file !== input) await platform.files.rm(file);
     current = { file: output, attachments, encrypted: current.encrypted || format === "age" || format === "sealed" };
   }
   throw new BackupError(`it has more than ${layersMax} nested archives`);
 }
 
-async function decoded(format: Format, file: string, { keyFile, unseal }: UnpackOptions): Promise<Chunks> {
+async function decoded(
+  platform: Platform,
+  format: Format,
+  file: string,
+  { keyFile, unseal }: UnpackOptions,
+): Promise<Chunks> {
   if (format === "sealed") return unseal(file, keyFile);
-  if (format === "gzip") return gunzipped(chunksOf(file));
+  if (format === "gzip") return gunzipped(chunksOf(file, { platform }));
   if (format !== "age") throw new BackupError(`${format} files are not supported; decompress or decrypt it first`);
   if (keyFile === undefined) throw new BackupError("it is encrypted with age; pass --key-file");
-  return ageDecrypted(chunksOf(file), keyFile);
+  return ageDecrypted(platform, chunksOf(file, { platform }), keyFile);
 }
 
 /** Opens the file only when it is read. */
-export async function* chunksOf(file: string): Chunks {
-  yield* createReadStream(file, { highWaterMark: 256 * 1024 }) as Chunks;
+export async function* chunksOf(file: string, { platform = systemPlatform }: OnPlatform = {}): Chunks {
+  yield* platform.files.createReadStream(file, { highWaterMark: 256 * 1024 }) as Chunks;
 }
 
-async function formatOf(file: string): Promise<Format | undefined> {
-  await using handle = await open(file, "r");
+async function formatOf(platform: Platform, file: string): Promise<Format | undefined> {
+  await using handle = await platform.files.open(file, "r");
   const head = (await handle.read(Buffer.alloc(512), 0, 512, 0)).buffer.toString("latin1");
   return signatures.find(([, offset, magic]) => head.startsWith(magic, offset))?.[0];
 }

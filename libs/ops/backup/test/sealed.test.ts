@@ -4,6 +4,7 @@ import { join } from "node:path";
 import t from "tap";
 import { seededRng } from "@triarch/base";
 import type { ByteSource } from "@triarch/bbolt";
+import { systemPlatform } from "@triarch/platform";
 import {
   isSealed,
   readSnapshotKey,
@@ -27,7 +28,7 @@ async function* pieces(bytes: Uint8Array, size: number): AsyncGenerator<Uint8Arr
 
 async function sealAll(plain: Uint8Array, pieceBytes = 10_000): Promise<Buffer> {
   const parts: Uint8Array[] = [];
-  for await (const part of sealed(pieces(plain, pieceBytes), key)) parts.push(part);
+  for await (const part of sealed(systemPlatform, pieces(plain, pieceBytes), key)) parts.push(part);
   return Buffer.concat(parts);
 }
 

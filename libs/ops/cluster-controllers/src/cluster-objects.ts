@@ -26,6 +26,7 @@ import {
   type HostStatus,
 } from "@triarch/objects";
 import { hasFailed } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 import type { BackupObject } from "./backups/backup-object.ts";
 import { HostObjects } from "./host-objects.ts";
 import type { ControllerMachine, LeaderPass } from "./leader-task.ts";
@@ -51,6 +52,7 @@ const timeoutMs = 3_000;
 const writesPerPassMax = 4;
 
 export class ClusterObjects {
+  readonly #platform: Platform;
   readonly hosts: HostObjects;
   readonly #options: ClusterObjectsOptions;
   #tasks: LeaderTasks | undefined;
@@ -62,7 +64,8 @@ export class ClusterObjects {
   #readyMaster = "";
   #turn = { key: "", sinceMs: 0 };
 
-  constructor(options: ClusterObjectsOptions) {
+  constructor(platform: Platform, options: ClusterObjectsOptions) {
+    this.#platform = platform;
     this.#options = options;
     this.hosts = new HostObjects(() => this.#kube(), options.ports.clock);
   }
@@ -129,12 +132,12 @@ export class ClusterObjects {
     const localWorkers = machine.localWorkers?.bind(machine);
     const api: ControllerPorts["api"] = (options) => this.#api(options);
     const { LeaderTasks } = await import("./leader-tasks.ts");
-    this.#tasks ??= new LeaderTasks();
+    this.#tasks ??= new LeaderTasks(this.#platform);
     const { isBusy, cluster } = await this.#tasks.sync({ ...ports, ...view, api, topology, localWorkers, signal, say });
     this.#areTasksBusy = isBusy;
     this.#take(cluster, view.quorum);
     const { BackupObject } = await import("./backups/backup-object.ts");
-    this.#backups ??= new BackupObject(ports, signal);
+    this.#backups ??= new BackupObject(this.#platform, ports, signal);
     await this.#backups.sync({
       kube: this.#kube(),
       cluster,

@@ -3,6 +3,7 @@ import { chmod, mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import t, { type Test } from "tap";
+import { systemPlatform } from "@triarch/platform";
 import { execProvider } from "../src/system/exec-provider.ts";
 
 const never = new AbortController().signal;
@@ -20,7 +21,7 @@ async function provider(t: Test, programs: Record<string, string>, parameters = 
   for (const [name, body] of Object.entries(programs))
     await writeFile(join(folder, name), body.startsWith("#!") ? body : `#!/bin/sh\n${body}\n`, { mode: 0o755 });
   const names = { name: "cloud", pool: "web", clusterId: "0123ab", prefix: "web-0123ab-" };
-  return { folder, ...execProvider({ providersDir, ...names, parameters }) };
+  return { folder, ...execProvider(systemPlatform, { providersDir, ...names, parameters }) };
 }
 
 t.test("values arrive as text in the environment, and the token only on standard input", async (t) => {
@@ -47,7 +48,7 @@ t.test("a failure names its cause, without the token", async (t) => {
   await chmod(join(cloud.folder, "delete"), 0o644);
   await t.rejects(cloud.delete(machine, never), /chmod \+x/);
   const options = { providersDir: "/", pool: "", clusterId: "", prefix: "", parameters: {} };
-  t.throws(() => execProvider({ ...options, name: "../bin" }), /not the name of a provider/);
+  t.throws(() => execProvider(systemPlatform, { ...options, name: "../bin" }), /not the name of a provider/);
 });
 
 t.test("an abort ends the program and what it started", async (t) => {

@@ -1,10 +1,10 @@
 // server-keys.json: this server's own X25519 key, and the public key that each other member presented first. No CA
 // certifies them, so the holder of a CA's key cannot pose as a member. They are in no backup and in no join response.
 import { createPublicKey, generateKeyPairSync } from "node:crypto";
-import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { OperationError } from "@triarch/operation";
 import { readOptionalFile, writePrivateFile } from "@triarch/pki";
+import type { Platform } from "@triarch/platform";
 
 export interface EnrolledKeys {
   readonly formatVersion: 1;
@@ -22,8 +22,8 @@ export function newEnrolledKeys(): EnrolledKeys {
 }
 
 /** @throws OperationError "unknownFormat" */
-export async function readEnrolledKeys(root: string): Promise<EnrolledKeys | undefined> {
-  const content = await readOptionalFile(fileIn(root));
+export async function readEnrolledKeys(platform: Platform, root: string): Promise<EnrolledKeys | undefined> {
+  const content = await readOptionalFile(fileIn(root), { platform });
   if (content === undefined) return undefined;
   try {
     const keys = JSON.parse(content) as EnrolledKeys;
@@ -37,13 +37,13 @@ export async function readEnrolledKeys(root: string): Promise<EnrolledKeys | und
   });
 }
 
-export function writeEnrolledKeys(root: string, keys: EnrolledKeys): Promise<void> {
-  return writePrivateFile(fileIn(root), JSON.stringify(keys));
+export function writeEnrolledKeys(platform: Platform, root: string, keys: EnrolledKeys): Promise<void> {
+  return writePrivateFile(fileIn(root), JSON.stringify(keys), undefined, { platform });
 }
 
 /** A removed server returns with a new key, so that an old copy of its disk does not return with it. */
-export function discardEnrolledKeys(root: string): Promise<void> {
-  return rm(fileIn(root), { force: true });
+export function discardEnrolledKeys(platform: Platform, root: string): Promise<void> {
+  return platform.files.rm(fileIn(root), { force: true });
 }
 
 function publicKeyOf(privateKeyPem: string): string {

@@ -12,6 +12,7 @@ import {
 } from "@triarch/auth";
 import { ApiError, resourceRefs, type KubeClient } from "@triarch/client";
 import type { Topology } from "@triarch/host-files";
+import type { Platform } from "@triarch/platform";
 import { HttpFailure } from "@triarch/supervisor";
 import type { HostIdentity } from "./host-identity.ts";
 
@@ -61,8 +62,8 @@ export class HostRegistry {
   }
 
   /** Uses this server's own API server. */
-  static of(topology: Topology): HostRegistry {
-    return new HostRegistry(serverClient(topology, { user: clusterControllers.membership }));
+  static of(platform: Platform, topology: Topology): HostRegistry {
+    return new HostRegistry(serverClient(platform, topology, { user: clusterControllers.membership }));
   }
 
   secret(name: string): Promise<Secret | undefined> {

@@ -4,6 +4,7 @@ import type { Secret } from "@triarch/apimachinery";
 import { isHostRemoved } from "@triarch/auth";
 import { seededRng } from "@triarch/base";
 import { typedClient, type HttpRequest } from "@triarch/client";
+import { systemPlatform } from "@triarch/platform";
 import { HostRegistry } from "../src/host-registry.ts";
 import { Reservations, type Claim } from "../src/reservations.ts";
 
@@ -43,7 +44,9 @@ function memoryApi(seed: number, failAt = -1) {
     return { statusCode, headers: {}, body: Buffer.from(JSON.stringify(result ?? {})), afterUnknownOutcome: false };
   };
   const clock = { nowMs: 1_000_000 };
-  const registry = new HostRegistry(typedClient({ request, close: () => Promise.resolve() }, { userAgent: "test" }));
+  const registry = new HostRegistry(
+    typedClient(systemPlatform, { request, close: () => Promise.resolve() }, { userAgent: "test" }),
+  );
   return { clock, registry, reservations: new Reservations(registry, () => clock.nowMs) };
 }
 

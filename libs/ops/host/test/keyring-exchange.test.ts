@@ -3,6 +3,7 @@ import t from "tap";
 import { newEnrolledKeys } from "@triarch/enrollment";
 import { newSecretsKey } from "@triarch/host-files";
 import { emptyKeyring, type Keyring } from "@triarch/host-plan";
+import { systemPlatform } from "@triarch/platform";
 import { KeyringExchange } from "../src/keys/keyring-exchange.ts";
 import { sealKeyring } from "../src/keys/sealed-keyring.ts";
 
@@ -19,7 +20,11 @@ function network() {
       sent.push(JSON.stringify(body));
       return listeners.get(to)?.(action, body) as T;
     };
-    const exchange = new KeyringExchange(keys, { call, save: async () => undefined, say: (line) => log.push(line) });
+    const exchange = new KeyringExchange(systemPlatform, keys, {
+      call,
+      save: async () => undefined,
+      say: (line) => log.push(line),
+    });
     const endpoint = { id, name: `s${id}`, apiUrl: url, etcdUrl: url, peerUrl: url };
     const report = { name: `s${id}`, endpoint, installed: { serverKey: keys.publicKey } };
     listeners.set(url, (action, body) => (action === "peers" ? { report } : exchange.receive(body, emptyKeyring, "x")));
@@ -29,7 +34,7 @@ function network() {
     };
     const requestTo = (other: KeyringExchange) => ({
       member: id,
-      sealed: sealKeyring(emptyKeyring, keys, other.publicKey),
+      sealed: sealKeyring(systemPlatform, emptyKeyring, keys, other.publicKey),
     });
     return { exchange, report, follow, requestTo };
   };

@@ -3,6 +3,7 @@ import { readdirSync } from "node:fs";
 import t from "tap";
 import type { HostOutline } from "@triarch/host-files";
 import { workerPackages } from "@triarch/machine";
+import { systemPlatform } from "@triarch/platform";
 import { checkDiskLatency, checkSurroundings } from "../src/machine/environment-checks.ts";
 import { checkDockerEngine, checkEngineInfo, checkPackages } from "../src/machine/worker-checks.ts";
 
@@ -79,7 +80,7 @@ t.test("the kubelet's flags replace the packages that they make unnecessary", as
   const lacking = ["containernetworking-plugins", "busybox-static"];
   const packages = workerPackages.map((known) => ({ ...known, present: async () => !lacking.includes(known.name) }));
   const failures = async (host: HostOutline, ...args: string[]) =>
-    (await checkPackages({ ...host, settings: { "kubelet-arg": args } }, packages)).flatMap(
+    (await checkPackages(systemPlatform, { ...host, settings: { "kubelet-arg": args } }, packages)).flatMap(
       ({ detail }) => detail || [],
     );
   const folder = t.testdir({ bridge: "" });

@@ -4,4 +4,4 @@ export { printable, printableJson, printableLines } from "./printable.ts";
 export { type Progress, type Step } from "./progress.ts";
 export { renderTable, type Cell } from "./table.ts";
 export { bytesText, durationText } from "./units.ts";
-export { version } from "./version.ts";
+export { version } from "@triarch/base";

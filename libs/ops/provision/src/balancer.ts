@@ -1,5 +1,6 @@
 // The balanced address that kubectl uses, with its metrics and health endpoints.
 import { startKubeconfigRelay, type KubeconfigRelay } from "@triarch/client";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import { createLogger, createRegistry, Gauge, startHealthServer, type Registry } from "@triarch/telemetry";
 import { messageOf, OperationError } from "@triarch/operation";
 
@@ -11,22 +12,31 @@ export interface BalancerOptions {
 }
 
 /** Runs the balancer in this process. It follows the kubeconfig without closing its port. */
-export async function startBalancer(options: BalancerOptions): Promise<Pick<KubeconfigRelay, "reload" | "close">> {
+export async function startBalancer(
+  options: BalancerOptions,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<Pick<KubeconfigRelay, "reload" | "close">> {
   const [, host, port] = /^\[?(.+?)\]?:(\d+)$/.exec(options.listen) ?? [];
   if (host === undefined) throw new OperationError("usage", `--listen takes HOST:PORT, not "${options.listen}"`);
-  const logger = createLogger({ component: "balancer" });
+  const logger = createLogger({ component: "balancer" }, { platform });
   const resources = new AsyncDisposableStack();
   try {
-    const relay = await startKubeconfigRelay({ host, port: Number(port), kubeconfigFile: options.kubeconfig, logger });
+    const relay = await startKubeconfigRelay(
+      { host, port: Number(port), kubeconfigFile: options.kubeconfig, logger },
+      { platform },
+    );
     resources.defer(() => relay.close());
     const check = (): string | undefined =>
       relay.masters().some(({ healthy }) => healthy) ? undefined : "no API server is healthy";
-    const health = await startHealthServer({
-      host: "127.0.0.1",
-      port: Number(options.healthPort),
-      registry: metricsOf(relay),
-      readyz: [{ name: "masters", check }],
-    });
+    const health = await startHealthServer(
+      {
+        host: "127.0.0.1",
+        port: Number(options.healthPort),
+        registry: metricsOf(relay),
+        readyz: [{ name: "masters", check }],
+      },
+      { platform },
+    );
     resources.defer(() => health.close());
     logger.info({ listen: options.listen, masters: relay.masters().map(({ url }) => url) }, "balancing");
     return { reload: () => relay.reload(), close: () => resources.disposeAsync() };

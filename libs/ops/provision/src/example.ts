@@ -1,10 +1,10 @@
 // The example that `up` applies: a Service with three web servers that respond with their names.
-import { request } from "node:http";
 import type { Deployment, Pod, Service } from "@triarch/apimachinery";
 import { ApiError, resourceRefs, type KubeClient } from "@triarch/client";
 import { isPodReadyInRun, type RunPeriod } from "@triarch/host";
 import type { Runtime } from "@triarch/host-files";
 import { localImage } from "@triarch/machine";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 
 const labels = { app: "hello" };
 const key = { namespace: "default", name: "hello" };
@@ -76,12 +76,13 @@ export function exampleStateOf(
 
 /** Reads the pods first: a status that is read later is no older than they are, unless its controller lags. */
 export async function exampleState(
+  platform: Platform,
   client: KubeClient,
   { workers, startedAtMs }: { readonly workers: readonly string[]; readonly startedAtMs: number },
 ): Promise<ExampleState> {
   const { items } = await client.list<Pod>(resourceRefs.pods, { namespace: key.namespace, labelSelector: "app=hello" });
   const deployment = await client.get<Deployment>(resourceRefs.deployments, key);
-  return exampleStateOf(deployment, items, { workers, run: { startedAtMs, nowMs: Date.now() } });
+  return exampleStateOf(deployment, items, { workers, run: { startedAtMs, nowMs: platform.clock.nowMs() } });
 }
 
 export async function exampleAddress(client: KubeClient): Promise<string> {
@@ -89,13 +90,17 @@ export async function exampleAddress(client: KubeClient): Promise<string> {
 }
 
 /** One request to the Service's address, from this machine. */
-export function requestExample(clusterIp: string): Promise<string> {
+export function requestExample(clusterIp: string, { platform = systemPlatform }: OnPlatform = {}): Promise<string> {
   return new Promise((resolve, reject) => {
-    const sent = request({ host: clusterIp, port: 80, path: "/", timeout: 2_000, agent: false }, (response) => {
-      const chunks: Buffer[] = [];
-      response.on("data", (chunk: Buffer) => chunks.push(chunk));
-      response.on("end", () => resolve(Buffer.concat(chunks).toString("utf8").trim()));
-    });
+    const sent = platform.network.request(
+      `http://${clusterIp.includes(":") ? `[${clusterIp}]` : clusterIp}/`,
+      { timeout: 2_000, agent: false },
+      (response) => {
+        const chunks: Buffer[] = [];
+        response.on("data", (chunk: Buffer) => chunks.push(chunk));
+        response.on("end", () => resolve(Buffer.concat(chunks).toString("utf8").trim()));
+      },
+    );
     sent.on("timeout", () => sent.destroy(new Error(`http://${clusterIp}/ did not respond within 2 s`)));
     sent.on("error", reject);
     sent.end();

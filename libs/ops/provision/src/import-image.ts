@@ -1,5 +1,4 @@
 // Loads an image archive into the runtime of this machine's nodes, for machines without a registry.
-import { stat } from "node:fs/promises";
 import { resolve } from "node:path";
 import { criEndpointOf, type Topology } from "@triarch/host-files";
 import {
@@ -11,13 +10,18 @@ import {
   systemCriEndpoint,
 } from "@triarch/machine";
 import { messageOf, OperationError, usageError } from "@triarch/operation";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 
 const importTimeoutMs = 1_800_000;
 
 /** @returns the runtimes that have the images now. @throws OperationError */
-export async function importImage(topology: Topology, file: string): Promise<readonly string[]> {
+export async function importImage(
+  topology: Topology,
+  file: string,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<readonly string[]> {
   const { runtime, workers } = topology;
-  if ((await stat(file).catch(() => undefined))?.isFile() !== true) {
+  if ((await platform.files.stat(file).catch(() => undefined))?.isFile() !== true) {
     throw usageError(`${file} is not a file`, "pass an archive from `docker save` or `ctr images export`");
   }
   if (runtime === "hollow" || workers.length === 0) {
@@ -33,16 +37,16 @@ export async function importImage(topology: Topology, file: string): Promise<rea
     const endpoint = criEndpointOf(topology, worker) ?? systemCriEndpoint();
     const version = await criVersion(endpoint);
     if (version === undefined) throw notRunning(`the runtime at ${endpoint}`);
-    await importIntoCri(version, endpoint, resolve(file)).catch(rejected(file));
+    await importIntoCri(platform, version, endpoint, resolve(file)).catch(rejected(file));
     done.push(`${version} of ${worker.name}`);
   }
   return done;
 }
 
 /** CRI has no import, so each runtime needs its own tool. CRI-O shares its image store with Podman. */
-function importIntoCri(version: string, endpoint: string, file: string): Promise<unknown> {
+function importIntoCri(platform: Platform, version: string, endpoint: string, file: string): Promise<unknown> {
   if (!version.startsWith("cri-o ")) return importIntoContainerd(endpoint, file);
-  return runCommand("podman", ["load", "--input", file], { timeoutMs: importTimeoutMs });
+  return runCommand("podman", ["load", "--input", file], { timeoutMs: importTimeoutMs }, { platform });
 }
 
 function notRunning(what: string): OperationError {

@@ -16,8 +16,10 @@ import {
   type Topology,
 } from "@triarch/host-files";
 import { firstIncarnation, type DesiredHost, type HostChange, type Membership } from "@triarch/host-plan";
+import type { Platform } from "@triarch/platform";
 
 export class LocalMachine implements Machine {
+  readonly #platform: Platform;
   readonly keptStoreSuffix = "replaced";
   /** From `member add` and `member replace`, for this run only. A level takes effect with the next write. */
   readonly masterLogLevels = new Map<string, string | undefined>();
@@ -29,10 +31,12 @@ export class LocalMachine implements Machine {
 
   /** @param options.logLevel for this run only */
   constructor(
+    platform: Platform,
     spec: ClusterSpec,
     paths: ClusterPaths,
     options: { logLevel: string | undefined; filesChanged: () => Promise<void> },
   ) {
+    this.#platform = platform;
     this.#paths = paths;
     this.#logLevel = options.logLevel;
     this.#filesChanged = options.filesChanged;
@@ -53,7 +57,7 @@ export class LocalMachine implements Machine {
 
   /** While the supervisor runs, only it writes cluster.json. */
   async write(spec: ClusterSpec): Promise<void> {
-    await writeClusterSpec(this.#paths, spec);
+    await writeClusterSpec(this.#paths, spec, { platform: this.#platform });
     this.#state = this.#stateOf(spec);
   }
 
@@ -64,11 +68,16 @@ export class LocalMachine implements Machine {
   }
 
   renewCertificates({ rotate }: { readonly rotate: boolean }): Promise<void> {
-    return ensureCredentials(this.topology, Date.now(), { force: rotate });
+    return ensureCredentials(
+      this.topology,
+      this.#platform.clock.nowMs(),
+      { force: rotate },
+      { platform: this.#platform },
+    );
   }
 
   async writeFiles(): Promise<void> {
-    await ensureCredentials(this.topology, Date.now());
+    await ensureCredentials(this.topology, this.#platform.clock.nowMs(), undefined, { platform: this.#platform });
     await this.#filesChanged();
   }
 

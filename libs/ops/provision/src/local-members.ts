@@ -3,6 +3,7 @@
 import type { ClusterView, MemberAccess, MemberView } from "@triarch/access";
 import { peerUrlOf, type ClusterPaths, type ClusterSpec, type MasterSpec } from "@triarch/host-files";
 import { OperationError, type Progress } from "@triarch/operation";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { SupervisorClient } from "@triarch/supervisor";
 import { storeAllowanceMs } from "./store-allowance.ts";
 import { waitForHosts } from "./wait.ts";
@@ -22,13 +23,14 @@ export async function addLocalMember(
   cluster: LocalCluster,
   name: string,
   { promote, logLevel }: { readonly promote: boolean; readonly logLevel?: string | undefined },
+  { platform = systemPlatform }: OnPlatform = {},
 ): Promise<void> {
-  const supervisor = await requireSupervisor(cluster.paths);
+  const supervisor = await requireSupervisor(platform, cluster.paths);
   if (!cluster.spec.masters.some((master) => master.name === name)) requireRoomForLearner(await cluster.access.view());
   await cluster.progress.step(`Adding ${name} as a learner`, () =>
     supervisor.call("add-master", { name, promote, logLevel }),
   );
-  await waitUntilReady(cluster, name, promote ? "Catching up and promoting it" : "Catching up");
+  await waitUntilReady(platform, cluster, name, promote ? "Catching up and promoting it" : "Catching up");
 }
 
 /** Takes a master out of the store and stops its processes. */
@@ -36,9 +38,10 @@ export async function removeLocalMember(
   cluster: LocalCluster,
   { name }: MasterSpec,
   { deleteData }: { readonly deleteData: boolean },
+  { platform = systemPlatform }: OnPlatform = {},
 ): Promise<void> {
   const { access, progress } = cluster;
-  const supervisor = await requireSupervisor(cluster.paths);
+  const supervisor = await requireSupervisor(platform, cluster.paths);
   const member = memberOf(cluster, await access.view(), name);
   if (member !== undefined) await progress.step(`Removing ${name}`, () => access.remove(member.id));
   await progress.step("Stopping its processes", () => supervisor.call("remove-master", { name, deleteData }));
@@ -51,14 +54,15 @@ export async function replaceLocalMember(
   cluster: LocalCluster,
   { name }: MasterSpec,
   { deleteData, logLevel }: { readonly deleteData: boolean; readonly logLevel?: string | undefined },
+  { platform = systemPlatform }: OnPlatform = {},
 ): Promise<void> {
-  const supervisor = await requireSupervisor(cluster.paths);
+  const supervisor = await requireSupervisor(platform, cluster.paths);
   const view = await cluster.access.view();
   const id = memberOf(cluster, view, name)?.id;
   requireQuorumWithout(view, id, name);
   const request = { name, deleteData, logLevel, memberId: id?.toString(16) };
   await cluster.progress.step(`Replacing the member of ${name}`, () => supervisor.call("replace-master", request));
-  await waitUntilReady(cluster, name, "Catching up and promoting it");
+  await waitUntilReady(platform, cluster, name, "Catching up and promoting it");
 }
 
 function memberOf({ spec }: LocalCluster, { members }: ClusterView, name: string): MemberView | undefined {
@@ -90,14 +94,16 @@ function requireQuorumWithout(view: ClusterView, id: bigint | undefined, name: s
   );
 }
 
-async function waitUntilReady(cluster: LocalCluster, name: string, title: string): Promise<void> {
+async function waitUntilReady(platform: Platform, cluster: LocalCluster, name: string, title: string): Promise<void> {
   const { spec, paths, progress, signal } = cluster;
-  const timeoutMs = catchUpTimeoutMs + (await storeAllowanceMs(spec, paths));
-  await progress.step(title, (step) => waitForHosts({ step, paths, signal, timeoutMs, processes: [name] }, [name]));
+  const timeoutMs = catchUpTimeoutMs + (await storeAllowanceMs(platform, spec, paths));
+  await progress.step(title, (step) =>
+    waitForHosts(platform, { step, paths, signal, timeoutMs, processes: [name] }, [name]),
+  );
 }
 
-async function requireSupervisor(paths: ClusterPaths): Promise<SupervisorClient> {
-  const supervisor = new SupervisorClient(paths);
+async function requireSupervisor(platform: Platform, paths: ClusterPaths): Promise<SupervisorClient> {
+  const supervisor = new SupervisorClient(paths, { platform });
   if ((await supervisor.status()) !== undefined) return supervisor;
   throw new OperationError("notRunning", `the cluster in ${paths.root} is not running`, {
     remedy: "start it with `triarch up`",

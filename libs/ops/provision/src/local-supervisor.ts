@@ -1,8 +1,8 @@
 // The background process of `triarch up`: the supervisor, with the balancer for kubectl inside it.
-import { readFile } from "node:fs/promises";
 import { supervise, type Supervised } from "@triarch/host";
 import { clusterPaths, kubeconfigOf, requireClusterSpec } from "@triarch/host-files";
 import { printable } from "@triarch/operation";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import type { Supervisor } from "@triarch/supervisor";
 import { startBalancer } from "./balancer.ts";
 import { LocalMachine } from "./local-machine.ts";
@@ -19,27 +19,33 @@ export interface LocalPlan {
 }
 
 /** Runs until a shutdown request, a signal, or the exit of a parent that has not detached. */
-export async function runLocalSupervisor(planFile: string): Promise<void> {
-  const { dataDir, logLevel, mastersOnly } = JSON.parse(await readFile(planFile, "utf8")) as LocalPlan;
+export async function runLocalSupervisor(
+  planFile: string,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<void> {
+  const { dataDir, logLevel, mastersOnly } = JSON.parse(await platform.files.readFile(planFile, "utf8")) as LocalPlan;
   const paths = clusterPaths(dataDir);
-  const spec = await requireClusterSpec(paths);
-  const machine = new LocalMachine(spec, paths, { logLevel, filesChanged: () => balancer.reload() });
+  const spec = await requireClusterSpec(paths, { platform });
+  const machine = new LocalMachine(platform, spec, paths, { logLevel, filesChanged: () => balancer.reload() });
   await machine.renewCertificates({ rotate: false });
-  const balancer = await startBalancer({
-    listen: `127.0.0.1:${spec.balancedPort}`,
-    kubeconfig: kubeconfigOf(paths, "balancer"),
-    healthPort: String(spec.balancerHealthPort),
-  });
+  const balancer = await startBalancer(
+    {
+      listen: `127.0.0.1:${spec.balancedPort}`,
+      kubeconfig: kubeconfigOf(paths, "balancer"),
+      healthPort: String(spec.balancerHealthPort),
+    },
+    { platform },
+  );
   const say = (line: string): void => {
-    process.stderr.write(`${new Date().toISOString()} ${printable(line)}\n`);
+    platform.process.stderr.write(`${new Date(platform.clock.nowMs()).toISOString()} ${printable(line)}\n`);
     notifyParent({ line });
   };
-  const requests = memberRequests(machine, () => reconciler);
-  const { supervisor, reconciler }: Supervised = supervise({ machine, say, mastersOnly, requests });
-  machine.localWorkers = (pool) => localWorkers(machine, reconciler, pool);
+  const requests = memberRequests(platform, machine, () => reconciler);
+  const { supervisor, reconciler }: Supervised = supervise({ machine, say, mastersOnly, requests }, { platform });
+  machine.localWorkers = (pool) => localWorkers(platform, machine, reconciler, pool);
   try {
     await supervisor.open();
-    stopWithParent(supervisor);
+    stopWithParent(platform, supervisor);
     notifyParent({ ready: true });
     await reconciler.run();
   } finally {
@@ -53,8 +59,8 @@ function notifyParent(message: object): void {
   if (process.connected) process.send?.(message, () => undefined);
 }
 
-function stopWithParent(supervisor: Supervisor): void {
-  for (const name of ["SIGTERM", "SIGINT"]) process.on(name, () => void supervisor.stop(name));
+function stopWithParent(platform: Platform, supervisor: Supervisor): void {
+  for (const name of ["SIGTERM", "SIGINT"] as const) platform.process.on(name, () => void supervisor.stop(name));
   const onDisconnect = (): void => void supervisor.stop("the parent process exited");
   if (process.connected === false) onDisconnect();
   process.once("disconnect", onDisconnect).on("message", (message: { readonly detach?: boolean }) => {

@@ -1,5 +1,4 @@
 // The `local` provider of NodePools: a machine is one more worker in cluster.json, which the reconciler then starts.
-import { rm } from "node:fs/promises";
 import type { MachineRequest, WorkerProvider } from "@triarch/cluster-controllers";
 import { cleanUpNodes, type Reconciler } from "@triarch/host";
 import {
@@ -12,20 +11,27 @@ import {
   type WorkerSpec,
 } from "@triarch/host-files";
 import { OperationError } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 import { setUpWorkerNetwork, tearDownWorkerNetwork } from "./host-network.ts";
 import type { LocalMachine } from "./local-machine.ts";
 import { startWorkerRuntime } from "./machine.ts";
 
-export function localWorkers(machine: LocalMachine, reconciler: Reconciler, pool: string): WorkerProvider {
+export function localWorkers(
+  platform: Platform,
+  machine: LocalMachine,
+  reconciler: Reconciler,
+  pool: string,
+): WorkerProvider {
   return {
     // Recorded first, so that `triarch down` and a delete call find whatever a failed start has left.
     create: (request) =>
       reconciler.change(async () => {
         const { spec } = machine;
         const worker = nextWorker(spec, pool, request);
-        if (spec.runtime === "hollow") await requireFreePorts([worker.kubeletPort, worker.kubeletHealthPort]);
+        if (spec.runtime === "hollow")
+          await requireFreePorts([worker.kubeletPort, worker.kubeletHealthPort], { platform });
         await machine.write({ ...spec, workers: [...spec.workers, worker] });
-        if (spec.runtime !== "hollow") await setUpWorkerNetwork(spec, worker);
+        if (spec.runtime !== "hollow") await setUpWorkerNetwork(platform, spec, worker);
         const { containerd } = machine.topology.workers.find(({ name }) => name === worker.name) ?? {};
         if (containerd !== undefined) await startWorkerRuntime(containerd);
       }),
@@ -37,11 +43,11 @@ export function localWorkers(machine: LocalMachine, reconciler: Reconciler, pool
         if (worker === undefined) return;
         await reconciler.groups.stop(name, "node");
         const alone = localTopology({ ...spec, masters: [], workers: [worker] }, paths);
-        await cleanUpNodes({ ...alone, hostProxy: undefined });
-        if (spec.runtime !== "hollow") await tearDownWorkerNetwork(spec, worker);
-        await rm(paths.member(name), { recursive: true, force: true });
+        await cleanUpNodes({ ...alone, hostProxy: undefined }, { platform });
+        if (spec.runtime !== "hollow") await tearDownWorkerNetwork(platform, spec, worker);
+        await platform.files.rm(paths.member(name), { recursive: true, force: true });
         await machine.write({ ...spec, workers: spec.workers.filter((other) => other !== worker) });
-        await removeCredentialsOf(paths, worker);
+        await removeCredentialsOf(paths, worker, { platform });
       }),
     list: () => Promise.resolve(machine.spec.workers.filter((worker) => worker.pool === pool).map(({ name }) => name)),
   };

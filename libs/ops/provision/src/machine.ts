@@ -16,6 +16,7 @@ import {
   type SystemPackage,
 } from "@triarch/machine";
 import { OperationError, type Progress } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 
 export interface MachineOptions {
   /** Undefined: containers where that is possible. */
@@ -24,20 +25,27 @@ export interface MachineOptions {
   readonly paths: ClusterPaths;
 }
 
-const containerdPackage: SystemPackage = {
-  name: "containerd",
-  purpose: "container runtime",
-  present: async () => (await hasCommand("containerd")) && (await hasCommand("ctr")),
-};
+function containerdPackage(platform: Platform): SystemPackage {
+  return {
+    name: "containerd",
+    purpose: "container runtime",
+    present: async () => (await hasCommand("containerd", { platform })) && (await hasCommand("ctr", { platform })),
+  };
+}
 
-export async function prepareMachine(options: MachineOptions, progress: Progress): Promise<Runtime> {
+export async function prepareMachine(
+  platform: Platform,
+  options: MachineOptions,
+  progress: Progress,
+): Promise<Runtime> {
   if (options.wanted === "hollow") return "hollow";
-  const hasOnlyContainerd = !(await hasCommand("dockerd")) && (await containerdPackage.present());
+  const hasOnlyContainerd =
+    !(await hasCommand("dockerd", { platform })) && (await containerdPackage(platform).present());
   const runtime = options.wanted ?? (hasOnlyContainerd ? "cri" : "docker");
   const packages = workerPackages.map((needed) =>
-    runtime === "cri" && needed.name === "docker.io" ? containerdPackage : needed,
+    runtime === "cri" && needed.name === "docker.io" ? containerdPackage(platform) : needed,
   );
-  const obstacle = await obstacleToContainers(options, packages);
+  const obstacle = await obstacleToContainers(platform, options, packages);
   if (obstacle !== undefined) {
     if (options.wanted !== undefined)
       throw new OperationError("hostCheckFailed", obstacle.what, { remedy: obstacle.remedy });
@@ -100,12 +108,14 @@ interface Obstacle {
 }
 
 async function obstacleToContainers(
+  platform: Platform,
   options: MachineOptions,
   packages: readonly SystemPackage[],
 ): Promise<Obstacle | undefined> {
   if (process.platform !== "linux")
     return { what: `no containers on ${process.platform}`, remedy: "run on Linux for real ones" };
-  if (process.getuid?.() !== 0) return { what: "not running as root", remedy: "Run as root for real containers" };
+  if (platform.process.getuid?.() !== 0)
+    return { what: "not running as root", remedy: "Run as root for real containers" };
   const missing = (await missingPackages(packages)).map((one) => one.name);
   if (missing.length === 0) return undefined;
   const what = `${missing.join(", ")} not installed`;
@@ -114,7 +124,7 @@ async function obstacleToContainers(
       what: `${what} (and --no-system-packages was given)`,
       remedy: `Install with: apt-get install ${missing.join(" ")}`,
     };
-  if (!(await hasCommand("apt-get")))
+  if (!(await hasCommand("apt-get", { platform })))
     return { what: `${what} and there is no apt-get`, remedy: "Install them for real containers" };
   return undefined;
 }

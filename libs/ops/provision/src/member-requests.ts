@@ -1,7 +1,5 @@
 // The supervisor's side of `member add`, `remove` and `replace`. It changes only the desired state: cluster.json, the
 // bridge's addresses and the stores' folders. The reconciler does the rest, as it does on a server.
-import { existsSync } from "node:fs";
-import { rm } from "node:fs/promises";
 import type { Reconciler } from "@triarch/host";
 import {
   configFileOf,
@@ -16,6 +14,7 @@ import {
 } from "@triarch/host-files";
 import { runCommand } from "@triarch/machine";
 import { OperationError } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 import type { SupervisorOptions } from "@triarch/supervisor";
 import { bridgeName } from "./host-network.ts";
 import { withPinnedIds, type LocalMachine } from "./local-machine.ts";
@@ -30,6 +29,7 @@ export interface MemberRequest {
 }
 
 export function memberRequests(
+  platform: Platform,
   machine: LocalMachine,
   reconciler: () => Reconciler,
 ): NonNullable<SupervisorOptions["requests"]> {
@@ -42,7 +42,7 @@ export function memberRequests(
     for (const group of ["control", "master"] as const) await reconciler().groups.stop(name, group);
   };
   return {
-    "add-master": between((request) => addMaster(machine, request)),
+    "add-master": between((request) => addMaster(platform, machine, request)),
     "remove-master": between(async ({ name, deleteData }) => {
       const spec = withPinnedIds(machine.spec);
       const { paths } = machine.topology;
@@ -50,8 +50,8 @@ export function memberRequests(
       await machine.writeFiles();
       await stop(name);
       machine.masterLogLevels.delete(name);
-      await rm(configFileOf(paths, name), { force: true });
-      if (deleteData === true) await rm(paths.member(name), { recursive: true, force: true });
+      await platform.files.rm(configFileOf(paths, name), { force: true });
+      if (deleteData === true) await platform.files.rm(paths.member(name), { recursive: true, force: true });
     }),
     "replace-master": between(async ({ name, deleteData, memberId, logLevel }) => {
       machine.masterLogLevels.set(name, logLevel);
@@ -62,18 +62,28 @@ export function memberRequests(
       await machine.record(name, {
         membership: { kind: "joining", replaces: { id: membership.id, storeId: membership.storeId } },
       });
-      if (deleteData === true) await rm(machine.topology.paths.member(name), { recursive: true, force: true });
+      if (deleteData === true)
+        await platform.files.rm(machine.topology.paths.member(name), { recursive: true, force: true });
     }),
   };
 }
 
-async function addMaster(machine: LocalMachine, { name, promote, logLevel }: MemberRequest): Promise<void> {
+async function addMaster(
+  platform: Platform,
+  machine: LocalMachine,
+  { name, promote, logLevel }: MemberRequest,
+): Promise<void> {
   const spec = withPinnedIds(machine.spec);
-  requireFreeName(spec, machine.topology.paths, name);
+  requireFreeName(platform, spec, machine.topology.paths, name);
   const master = { ...nextMaster(spec, name), staysLearner: promote === false || undefined };
-  await requireFreePorts(masterPorts(master));
+  await requireFreePorts(masterPorts(master), { platform });
   if (master.advertiseIp !== undefined) {
-    await runCommand("ip", ["addr", "replace", `${master.advertiseIp}/24`, "dev", bridgeName(spec.clusterId)]);
+    await runCommand(
+      "ip",
+      ["addr", "replace", `${master.advertiseIp}/24`, "dev", bridgeName(spec.clusterId)],
+      undefined,
+      { platform },
+    );
   }
   const masters = [...spec.masters, master].sort((left, right) => slotOf(spec, left) - slotOf(spec, right));
   machine.masterLogLevels.set(name, logLevel);
@@ -101,7 +111,7 @@ function peerPortsOf(spec: ClusterSpec): readonly number[] {
   return Array.from({ length: 10 }, (_, i) => spec.balancedPort + 20 + i);
 }
 
-function requireFreeName(spec: ClusterSpec, paths: ClusterPaths, name: string): void {
+function requireFreeName(platform: Platform, spec: ClusterSpec, paths: ClusterPaths, name: string): void {
   const others = [...spec.masters, ...spec.workers].map((host) => host.name);
   if (
     !/^[a-z][a-z0-9-]{0,30}$/.test(name) ||
@@ -116,7 +126,7 @@ function requireFreeName(spec: ClusterSpec, paths: ClusterPaths, name: string): 
       remedy: "choose another name, or `member replace`",
     });
   }
-  if (existsSync(paths.member(name))) {
+  if (platform.files.existsSync(paths.member(name))) {
     throw new OperationError("alreadyExists", `${paths.member(name)} already exists; it belongs to a removed server`, {
       remedy: "delete or move it, or choose another name",
     });

@@ -1,6 +1,5 @@
 // `triarch up` as a provisioner: it prepares the machine, cluster.json and the network, and starts the supervisor. The
 // reconciler there starts the hosts.
-import { systemClock } from "@triarch/base";
 import {
   clusterPaths,
   ensureCredentials,
@@ -19,6 +18,7 @@ import {
 } from "@triarch/host-files";
 import type { Settings } from "@triarch/host-plan";
 import { OperationError, type Progress } from "@triarch/operation";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { startSupervisor, SupervisorClient, type SupervisorHandle } from "@triarch/supervisor";
 import { bridgeName, bridgesPresent, setUpNetwork, tearDownNetwork } from "./host-network.ts";
 import type { LocalPlan } from "./local-supervisor.ts";
@@ -49,19 +49,20 @@ export async function startLocalCluster(
   options: LocalClusterOptions,
   progress: Progress,
   signal: AbortSignal,
+  { platform = systemPlatform }: OnPlatform = {},
 ): Promise<RunningCluster | undefined> {
-  const spec = await provision(options, progress);
+  const spec = await provision(platform, options, progress);
   if (spec === undefined) return undefined;
   const paths = clusterPaths(options.dataDir);
-  const startedAtMs = systemClock.nowMs();
+  const startedAtMs = platform.clock.nowMs();
   const plan: LocalPlan = { dataDir: paths.root, logLevel: options.logLevel };
-  const handle = await startSupervisor(paths, plan, { onLine: (line) => progress.note(line) });
+  const handle = await startSupervisor(paths, plan, { onLine: (line) => progress.note(line) }, { platform });
   const stop = async (): Promise<void> => {
     await handle.stop();
-    await takeDown(spec, paths);
+    await takeDown(spec, paths, { platform });
   };
   try {
-    await waitUntilUp({ spec, paths, progress, signal, startedAtMs }, options.example);
+    await waitUntilUp(platform, { spec, paths, progress, signal, startedAtMs }, options.example);
   } catch (error) {
     progress.note("stopping the cluster; the data stays");
     await stop();
@@ -70,13 +71,17 @@ export async function startLocalCluster(
   return { ...handle, paths, stop };
 }
 
-async function provision(options: LocalClusterOptions, progress: Progress): Promise<ClusterSpec | undefined> {
+async function provision(
+  platform: Platform,
+  options: LocalClusterOptions,
+  progress: Progress,
+): Promise<ClusterSpec | undefined> {
   const paths = clusterPaths(options.dataDir);
-  const directory = await requireDataDirectory(options.dataDir, ["local", "empty"]);
+  const directory = await requireDataDirectory(options.dataDir, ["local", "empty"], { platform });
   const known = directory.kind === "local" ? directory.spec : undefined;
   const settings = mergeSettings(known && (known.settings ?? {}), options.settings);
   if (known !== undefined) requireSameShape(known, options);
-  const supervisor = new SupervisorClient(paths);
+  const supervisor = new SupervisorClient(paths, { platform });
   if ((await supervisor.status()) !== undefined) {
     if (JSON.stringify(settings) !== JSON.stringify(known?.settings ?? {})) {
       throw new OperationError("alreadyRunning", "the cluster is running with other settings", {
@@ -85,11 +90,12 @@ async function provision(options: LocalClusterOptions, progress: Progress): Prom
     }
     return undefined;
   }
-  await requireFiles(settings);
+  await requireFiles(settings, { platform });
   if (await supervisor.hasLeftOvers())
     await progress.step("Stopping unsupervised processes", () => supervisor.shutDown());
 
   const runtime = await prepareMachine(
+    platform,
     { wanted: options.runtime ?? known?.runtime, systemPackages: options.systemPackages, paths },
     progress,
   );
@@ -101,22 +107,24 @@ async function provision(options: LocalClusterOptions, progress: Progress): Prom
   }
   const base =
     known === undefined
-      ? newClusterSpec({ ...defaults, ...definedShape(options), runtime })
-      : withFirstStart(known, paths);
+      ? newClusterSpec({ ...defaults, ...definedShape(options), runtime }, { platform })
+      : withFirstStart(platform, known, paths);
   const spec = { ...base, settings };
-  await requireFreePorts(hostPorts(spec));
-  if (runtime !== "hollow") await requireNoOtherNetwork(spec);
-  await writeClusterSpec(paths, spec);
+  await requireFreePorts(hostPorts(spec), { platform });
+  if (runtime !== "hollow") await requireNoOtherNetwork(platform, spec);
+  await writeClusterSpec(paths, spec, { platform });
 
   const topology = localTopology(spec, paths);
-  await progress.step("Certificates and configuration", () => ensureCredentials(topology, systemClock.nowMs()));
+  await progress.step("Certificates and configuration", () =>
+    ensureCredentials(topology, platform.clock.nowMs(), undefined, { platform }),
+  );
   if (runtime !== "hollow") {
     await progress.step(
       "Node networks",
       async () => {
         // Containers of a run that was killed would lose their network.
-        await (known === undefined ? tearDownNetwork(spec) : takeDown(spec, paths));
-        await setUpNetwork(spec);
+        await (known === undefined ? tearDownNetwork(platform, spec) : takeDown(spec, paths, { platform }));
+        await setUpNetwork(platform, spec);
       },
       () => `bridge ${bridgeName(spec.clusterId)}, ${spec.workers.length} network namespaces`,
     );
@@ -125,11 +133,12 @@ async function provision(options: LocalClusterOptions, progress: Progress): Prom
   return spec;
 }
 
-function withFirstStart(spec: ClusterSpec, paths: ClusterPaths): ClusterSpec {
+function withFirstStart(platform: Platform, spec: ClusterSpec, paths: ClusterPaths): ClusterSpec {
   if (
     !hasNeverStarted(
       paths,
       spec.masters.map(({ name }) => paths.member(name)),
+      { platform },
     )
   )
     return spec;
@@ -166,8 +175,8 @@ function requireSameShape(spec: ClusterSpec, options: LocalClusterOptions): void
 }
 
 /** The addresses of nodes and Services exist once per machine. */
-async function requireNoOtherNetwork(spec: ClusterSpec): Promise<void> {
-  const others = (await bridgesPresent()).filter((id) => id !== spec.clusterId);
+async function requireNoOtherNetwork(platform: Platform, spec: ClusterSpec): Promise<void> {
+  const others = (await bridgesPresent(platform)).filter((id) => id !== spec.clusterId);
   if (others.length === 0) return;
   throw new OperationError(
     "hostCheckFailed",

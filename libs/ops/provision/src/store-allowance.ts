@@ -1,20 +1,26 @@
 // A master reads its whole store when it starts, and a new member receives all of it, so the waits for both grow with it.
-import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import type { ClusterPaths, ClusterSpec } from "@triarch/host-files";
+import type { Platform } from "@triarch/platform";
 
 /** Generous, because the files are compressed and all masters share one machine. */
 const allowanceMsPerMiB = 200;
 
 /** The time to add to a wait for masters, by the size of the largest database on disk. */
-export async function storeAllowanceMs({ masters }: ClusterSpec, paths: ClusterPaths): Promise<number> {
-  const sizes = await Promise.all(masters.map(({ name }) => folderBytes(join(paths.member(name), "member", "db"))));
+export async function storeAllowanceMs(
+  platform: Platform,
+  { masters }: ClusterSpec,
+  paths: ClusterPaths,
+): Promise<number> {
+  const sizes = await Promise.all(
+    masters.map(({ name }) => folderBytes(platform, join(paths.member(name), "member", "db"))),
+  );
   return Math.round(Math.max(0, ...sizes) / 2 ** 20) * allowanceMsPerMiB;
 }
 
 /** The folder may not exist yet, and a running master deletes files. */
-async function folderBytes(folder: string): Promise<number> {
-  const names = await readdir(folder).catch(() => []);
-  const files = await Promise.all(names.map((name) => stat(join(folder, name)).catch(() => undefined)));
+async function folderBytes(platform: Platform, folder: string): Promise<number> {
+  const names = await platform.files.readdir(folder).catch(() => []);
+  const files = await Promise.all(names.map((name) => platform.files.stat(join(folder, name)).catch(() => undefined)));
   return files.reduce((sum, file) => sum + (file?.size ?? 0), 0);
 }

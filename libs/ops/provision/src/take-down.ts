@@ -1,10 +1,15 @@
 import { cleanUpNodes } from "@triarch/host";
 import { localTopology, type ClusterPaths, type ClusterSpec } from "@triarch/host-files";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import { tearDownNetwork } from "./host-network.ts";
 
 /** Removes what a stopped local cluster leaves on the machine: containers, iptables rules, namespaces and the bridge. */
-export async function takeDown(spec: ClusterSpec, paths: ClusterPaths): Promise<void> {
+export async function takeDown(
+  spec: ClusterSpec,
+  paths: ClusterPaths,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<void> {
   if (spec.runtime === "hollow") return;
-  await cleanUpNodes(localTopology(spec, paths));
-  await tearDownNetwork(spec);
+  await cleanUpNodes(localTopology(spec, paths), { platform });
+  await tearDownNetwork(platform, spec);
 }

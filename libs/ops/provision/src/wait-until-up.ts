@@ -5,6 +5,7 @@ import { resourceRefs, type KubeClient } from "@triarch/client";
 import { isInRun } from "@triarch/host";
 import type { ClusterPaths, ClusterSpec } from "@triarch/host-files";
 import type { Progress, Step } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 import { applyExample, exampleAddress, exampleState, requestExample } from "./example.ts";
 import { storeAllowanceMs } from "./store-allowance.ts";
 import { waitFor, waitForHosts, type WaitOptions } from "./wait.ts";
@@ -19,33 +20,35 @@ export interface StartingCluster {
   readonly startedAtMs: number;
 }
 
-export async function waitUntilUp(cluster: StartingCluster, withExample: boolean): Promise<void> {
+export async function waitUntilUp(platform: Platform, cluster: StartingCluster, withExample: boolean): Promise<void> {
   const { spec, paths, progress } = cluster;
   const [masters, workers] = [spec.masters.map(({ name }) => name), spec.workers.map(({ name }) => name)];
-  const timeoutMs = stepTimeoutMs + (await storeAllowanceMs(spec, paths));
+  const timeoutMs = stepTimeoutMs + (await storeAllowanceMs(platform, spec, paths));
   await progress.step(
     counted(masters, "server"),
-    (step) => waitForHosts({ ...waitOptions(cluster, step, masters), timeoutMs }, masters),
+    (step) => waitForHosts(platform, { ...waitOptions(cluster, step, masters), timeoutMs }, masters),
     (reports) =>
       reports
         .filter(({ memberRole }) => memberRole === "leader")
         .map(({ name }) => `${name} leads`)
         .join(),
   );
-  const client = await connectWith(paths.kubeconfig, "triarch-up", 5_000);
+  const client = await connectWith(paths.kubeconfig, "triarch-up", 5_000, { platform });
   try {
     await progress.step(
       "Scheduler and controller manager",
       (step) =>
-        waitFor(waitOptions(cluster, step, ["scheduler", "controller-manager"]), () => leaseHolders(client, cluster)),
+        waitFor(platform, waitOptions(cluster, step, ["scheduler", "controller-manager"]), () =>
+          leaseHolders(platform, client, cluster),
+        ),
       (holders) => holders.map((holder) => `${holder.split("_")[0]} leads`).join(", "),
     );
     await progress.step(
       counted(workers, "agent"),
-      (step) => waitForHosts(waitOptions(cluster, step, workers), workers),
+      (step) => waitForHosts(platform, waitOptions(cluster, step, workers), workers),
       () => `ready, ${spec.runtime} runtime`,
     );
-    if (withExample && workers.length > 0) await startExample(cluster, client);
+    if (withExample && workers.length > 0) await startExample(platform, cluster, client);
   } finally {
     await client.close();
   }
@@ -60,6 +63,7 @@ function waitOptions({ paths, signal }: StartingCluster, step: Step, processes: 
 }
 
 async function leaseHolders(
+  platform: Platform,
   client: KubeClient,
   { startedAtMs }: StartingCluster,
 ): Promise<{ done: string[] } | { missing: string }> {
@@ -67,20 +71,24 @@ async function leaseHolders(
   const holders: string[] = [];
   for (const name of ["kube-scheduler", "kube-controller-manager"]) {
     const { renewTime, holderIdentity = "" } = items.find(({ metadata }) => metadata?.name === name)?.spec ?? {};
-    if (!isInRun(renewTime, { startedAtMs, nowMs: Date.now() })) return { missing: `${name} has no leader` };
+    if (!isInRun(renewTime, { startedAtMs, nowMs: platform.clock.nowMs() }))
+      return { missing: `${name} has no leader` };
     holders.push(holderIdentity);
   }
   return { done: holders };
 }
 
-async function startExample(cluster: StartingCluster, client: KubeClient): Promise<void> {
+async function startExample(platform: Platform, cluster: StartingCluster, client: KubeClient): Promise<void> {
   const { spec, progress, startedAtMs } = cluster;
   await progress.step(
     "Example: deployment/hello",
     async (step) => {
       await applyExample(client, spec.runtime);
-      return waitFor(waitOptions(cluster, step, ["w", "scheduler", "controller-manager"]), async () => {
-        const state = await exampleState(client, { workers: spec.workers.map(({ name }) => name), startedAtMs });
+      return waitFor(platform, waitOptions(cluster, step, ["w", "scheduler", "controller-manager"]), async () => {
+        const state = await exampleState(platform, client, {
+          workers: spec.workers.map(({ name }) => name),
+          startedAtMs,
+        });
         return state.available < state.wanted
           ? { missing: `${state.available} of ${state.wanted} replicas available` }
           : { done: state };
@@ -95,9 +103,9 @@ async function startExample(cluster: StartingCluster, client: KubeClient): Promi
   await progress.step(
     "Example: service/hello",
     (step) =>
-      waitFor(waitOptions(cluster, step, ["host-proxy", "w"]), async () => {
+      waitFor(platform, waitOptions(cluster, step, ["host-proxy", "w"]), async () => {
         const clusterIp = await exampleAddress(client);
-        return { done: `http://${clusterIp}/ says "${await requestExample(clusterIp)}"` };
+        return { done: `http://${clusterIp}/ says "${await requestExample(clusterIp, { platform })}"` };
       }),
     (text) => text,
   );

@@ -1,8 +1,8 @@
 // Waits for a cluster to come up. The unmet condition is shown as progress, and named in the error on a timeout.
-import { setTimeout as delay } from "node:timers/promises";
 import type { ClusterPaths } from "@triarch/host-files";
 import type { HostReport } from "@triarch/host-plan";
 import { messageOf, OperationError, type Step } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 import { HttpFailure, logTail, requireNoCrashLoop, SupervisorClient, type ProcessStatus } from "@triarch/supervisor";
 
 const lookIntervalMs = 100;
@@ -22,12 +22,13 @@ export interface WaitOptions {
  * @throws OperationError with the unmet condition, the logs to read, and the end of the most relevant one
  */
 export async function waitFor<T>(
+  platform: Platform,
   options: WaitOptions,
   look: () => Promise<{ readonly done: T } | { readonly missing: string }>,
 ): Promise<T> {
-  const deadline = performance.now() + options.timeoutMs;
+  const deadline = platform.clock.monotonicMs() + options.timeoutMs;
   let missing = "nothing was seen yet";
-  while (performance.now() < deadline) {
+  while (platform.clock.monotonicMs() < deadline) {
     options.signal.throwIfAborted();
     try {
       const seen = await look();
@@ -38,19 +39,23 @@ export async function waitFor<T>(
       missing = messageOf(error);
     }
     options.step.detail(missing);
-    await requireNoCrashLoop(await concernedProcesses(options));
-    await delay(lookIntervalMs, undefined, { signal: options.signal }).catch(() => undefined);
+    await requireNoCrashLoop(await concernedProcesses(platform, options), { platform });
+    await platform.timers.sleep(lookIntervalMs, { signal: options.signal }).catch(() => undefined);
   }
-  throw await failureOf(options, missing);
+  throw await failureOf(platform, options, missing);
 }
 
 /**
  * Waits until the reconciler reports these hosts as ready.
  * @throws OperationError at once if one cannot become ready, such as a master without a store and without a quorum
  */
-export function waitForHosts(options: WaitOptions, names: readonly string[]): Promise<readonly HostReport[]> {
-  return waitFor(options, async () => {
-    const all = await new SupervisorClient(options.paths).call<readonly HostReport[]>("hosts");
+export function waitForHosts(
+  platform: Platform,
+  options: WaitOptions,
+  names: readonly string[],
+): Promise<readonly HostReport[]> {
+  return waitFor(platform, options, async () => {
+    const all = await new SupervisorClient(options.paths, { platform }).call<readonly HostReport[]>("hosts");
     const masters = all.filter(({ role }) => role === "server");
     const isHopeless =
       all.length >= names.length &&
@@ -68,13 +73,16 @@ export function waitForHosts(options: WaitOptions, names: readonly string[]): Pr
   });
 }
 
-async function concernedProcesses({ paths, processes }: WaitOptions): Promise<readonly ProcessStatus[]> {
-  const statuses = (await new SupervisorClient(paths).status()) ?? [];
+async function concernedProcesses(
+  platform: Platform,
+  { paths, processes }: WaitOptions,
+): Promise<readonly ProcessStatus[]> {
+  const statuses = (await new SupervisorClient(paths, { platform }).status()) ?? [];
   return statuses.filter(({ name }) => processes.some((prefix) => name.startsWith(prefix)));
 }
 
-async function failureOf(options: WaitOptions, missing: string): Promise<OperationError> {
-  const concerned = await concernedProcesses(options);
+async function failureOf(platform: Platform, options: WaitOptions, missing: string): Promise<OperationError> {
+  const concerned = await concernedProcesses(platform, options);
   const worst =
     concerned.find((status) => status.state !== "running") ??
     concerned.find((status) => status.restarts > 0) ??
@@ -86,7 +94,10 @@ async function failureOf(options: WaitOptions, missing: string): Promise<Operati
     );
   }
   if (worst !== undefined) {
-    lines.push(`the end of ${worst.logFile}:`, ...(await logTail(worst.logFile)).map((line) => `  ${line}`));
+    lines.push(
+      `the end of ${worst.logFile}:`,
+      ...(await logTail(worst.logFile, { platform })).map((line) => `  ${line}`),
+    );
   }
   return new OperationError("timeout", lines.join("\n"), {
     remedy: `read the logs in ${options.paths.logs}`,

@@ -1,5 +1,4 @@
 // Reads and writes the files that a bundle carries beside its snapshot.
-import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { readBundle, type Attachments } from "@triarch/backup";
 import { decodeText, utf8Text } from "@triarch/base";
@@ -17,10 +16,14 @@ import {
 import { emptyKeyring, isList, settingList, type Keyring, type Settings } from "@triarch/host-plan";
 import { OperationError } from "@triarch/operation";
 import { decodeLedger, type LedgerEntry } from "@triarch/pki";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 
 /** Reads the credentials and the configuration that do not depend on this machine. */
-export function collectAttachments({ paths, spec }: DirectoryOf<"local" | "server">): Promise<Attachments> {
-  return readBundle(describeBundle(spec, paths.root));
+export function collectAttachments(
+  { paths, spec }: DirectoryOf<"local" | "server">,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<Attachments> {
+  return readBundle(describeBundle(spec, paths.root), { platform });
 }
 
 /** @returns undefined for a snapshot that is not a bundle */
@@ -71,6 +74,7 @@ export function bundledSettings(attachments: Attachments, root: string, isTaken:
  * else the cluster's settings.
  */
 export async function encryptionConfiguration(
+  platform: Platform,
   flag: string | undefined,
   attachments: Attachments,
   settings: Settings = {},
@@ -83,7 +87,7 @@ export async function encryptionConfiguration(
       ? parseEncryptionConfiguration(bundled, "the bundle")
       : file === undefined
         ? undefined
-        : parseEncryptionConfiguration(await readFile(file), file);
+        : parseEncryptionConfiguration(await platform.files.readFile(file), file);
   return withKeyring(own, keyring);
 }
 

@@ -4,6 +4,7 @@ import { listAt, objectAt, parseIpRange } from "@triarch/apimachinery";
 import type { EncryptionConfiguration } from "@triarch/encryption";
 import type { RowReview } from "@triarch/etcd-server";
 import { OperationError } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 import { RowValidator } from "./row-validator.ts";
 import { ResourceFinder, RowDecoder, type KeyResource } from "./stored-objects.ts";
 
@@ -32,9 +33,9 @@ export class ContentReview implements RowReview, AsyncDisposable {
   readonly #ranges = new Map<string, string>();
   #unreadable: ReadonlyMap<string, string> = new Map();
 
-  constructor({ encryption, workers, dropUnreadable, omit }: ReviewOptions) {
+  constructor(platform: Platform, { encryption, workers, dropUnreadable, omit }: ReviewOptions) {
     this.#decoder = new RowDecoder(encryption);
-    this.#validator = new RowValidator(encryption, workers);
+    this.#validator = new RowValidator(platform, encryption, workers);
     this.#dropUnreadable = dropUnreadable;
     this.#omitted = new Set(omit);
   }

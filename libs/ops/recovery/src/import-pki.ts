@@ -1,11 +1,10 @@
 // Reads the CAs and the service account key of kubeadm (/etc/kubernetes/pki), k3s (server/tls) or triarch (pki).
 import { createPrivateKey } from "node:crypto";
-import { existsSync } from "node:fs";
-import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { decodeText } from "@triarch/base";
 import { isMatchingPair } from "@triarch/pki";
 import { messageOf, OperationError } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 
 /** Our name for each CA, and the names to look for. */
 const caSources = {
@@ -16,9 +15,9 @@ const caSources = {
 };
 
 /** @returns the content of each file, by its path in the data directory. @throws OperationError */
-export async function importPki(folder: string): Promise<ReadonlyMap<string, string>> {
+export async function importPki(platform: Platform, folder: string): Promise<ReadonlyMap<string, string>> {
   try {
-    return await readCredentials(folder);
+    return await readCredentials(platform, folder);
   } catch (error) {
     throw new OperationError("damaged", `cannot import the credentials in ${folder}: ${messageOf(error)}`, {
       remedy: "pass kubeadm's /etc/kubernetes/pki or k3s's server/tls, with the private keys; nothing was changed",
@@ -27,9 +26,10 @@ export async function importPki(folder: string): Promise<ReadonlyMap<string, str
   }
 }
 
-async function readCredentials(folder: string): Promise<ReadonlyMap<string, string>> {
-  const has = (name: string): boolean => existsSync(join(folder, name));
-  const read = async (name: string): Promise<string> => `${decodeText(await readFile(join(folder, name))).trim()}\n`;
+async function readCredentials(platform: Platform, folder: string): Promise<ReadonlyMap<string, string>> {
+  const has = (name: string): boolean => platform.files.existsSync(join(folder, name));
+  const read = async (name: string): Promise<string> =>
+    `${decodeText(await platform.files.readFile(join(folder, name))).trim()}\n`;
   const readKey = async (name: string): Promise<string> =>
     createPrivateKey(await read(name))
       .export({ type: "pkcs8", format: "pem" })

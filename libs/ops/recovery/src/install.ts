@@ -11,6 +11,7 @@ import {
 import { writeStoreTag } from "@triarch/host-files";
 import type { Settings } from "@triarch/host-plan";
 import { ensurePrivateDirectory, writePrivateFile } from "@triarch/pki";
+import type { Platform } from "@triarch/platform";
 import { fullDiskFailure } from "./full-disk.ts";
 import type { Target } from "./target.ts";
 import { storeFolders, type Workspace } from "./workspace.ts";
@@ -24,6 +25,7 @@ const revisionsPerMs = 100;
 
 /** Writes the first store from a snapshot whose checksum has been verified, and copies it for the other members. */
 export async function stageStores(
+  platform: Platform,
   { root, staged }: Workspace,
   { members, clusterToken, stores }: Target,
   options: Pick<RestoreOptions, "file" | "review" | "onProgress">,
@@ -36,11 +38,11 @@ export async function stageStores(
       members,
       clusterToken,
       skipHashCheck: true,
-      continueAtRevision: Date.now() * revisionsPerMs,
+      continueAtRevision: platform.clock.nowMs() * revisionsPerMs,
     });
     for (const other of others) {
-      await ensurePrivateDirectory(memberDataDir(other).root);
-      await copyDatabase({ from: memberDataDir(dataDir).database, to: memberDataDir(other).database });
+      await ensurePrivateDirectory(memberDataDir(other).root, { platform });
+      await copyDatabase({ from: memberDataDir(dataDir).database, to: memberDataDir(other).database }, { platform });
     }
     return result;
   } catch (error) {
@@ -58,12 +60,13 @@ export interface Changes {
 
 /** The caller holds the stores' locks. @returns the folders that keep what was replaced */
 export async function installStores(
+  platform: Platform,
   { root, staged }: Workspace,
   { stores, owners = [], description }: Target,
   changes: Changes,
 ): Promise<readonly string[]> {
   for (const [i, owner] of owners.entries()) {
-    await writeStoreTag(confinedPath(staged, stores[i] ?? ""), { owner, phase: "restored" });
+    await writeStoreTag(confinedPath(staged, stores[i] ?? ""), { owner, phase: "restored" }, { platform });
   }
   const files = new Map(changes.files);
   if (description !== undefined) {
@@ -71,10 +74,13 @@ export async function installStores(
     const spec = { ...description.spec, settings: { ...description.spec.settings, ...changes.settings } };
     files.set(description.file, `${JSON.stringify(spec, undefined, 2)}\n`);
   }
-  for (const [path, content] of files) await writePrivateFile(confinedPath(staged, path), content);
+  for (const [path, content] of files)
+    await writePrivateFile(confinedPath(staged, path), content, undefined, { platform });
   const install = [...stores.map((store) => memberDataDir(store).root), ...files.keys()];
-  const remove = [...(await storeFolders(root)), ...(changes.remove ?? [])].filter((path) => !install.includes(path));
-  const keptIn = `before-${changes.operation}-${new Date().toISOString().replaceAll(/[:.]/g, "-")}`;
-  await commitReplacement(root, { keptIn, install, remove });
-  return keptFolders(root, { keptIn, install, remove });
+  const remove = [...(await storeFolders(platform, root)), ...(changes.remove ?? [])].filter(
+    (path) => !install.includes(path),
+  );
+  const keptIn = `before-${changes.operation}-${new Date(platform.clock.nowMs()).toISOString().replaceAll(/[:.]/g, "-")}`;
+  await commitReplacement(root, { keptIn, install, remove }, { platform });
+  return keptFolders(root, { keptIn, install, remove }, { platform });
 }

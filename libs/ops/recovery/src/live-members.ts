@@ -13,11 +13,11 @@ export interface LiveMember extends ServerEndpoint {
 
 /** Connects for the duration of `work`. */
 export function withMember<T>(
-  { etcdTls }: ClusterConnection,
+  { platform, etcdTls }: ClusterConnection,
   { etcdUrl }: ServerEndpoint,
   work: (client: EtcdClient) => Promise<T>,
 ): Promise<T> {
-  const client = connectEtcd({ url: etcdUrl, tls: etcdTls });
+  const client = connectEtcd({ url: etcdUrl, tls: etcdTls }, { platform });
   return work(client).finally(() => client.close());
 }
 
@@ -66,5 +66,7 @@ export function downloadSnapshot(
   file: string,
   limits: WriteLimits,
 ): Promise<number> {
-  return withMember(access, member, (client) => writeChunks(file, client.snapshot(limits.signal), limits));
+  return withMember(access, member, (client) =>
+    writeChunks(file, client.snapshot(limits.signal), limits, { platform: access.platform }),
+  );
 }

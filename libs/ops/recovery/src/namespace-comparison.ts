@@ -1,6 +1,6 @@
 // The last step of a namespace restore: reads the namespace again and compares it with the backup.
-import { setTimeout as delay } from "node:timers/promises";
 import type { JsonObject } from "@triarch/apimachinery";
+import type { Platform } from "@triarch/platform";
 import type { NamespaceApi } from "./namespace-api.ts";
 import { awaitsBinding, differenceOf, type NamespaceDifference } from "./namespace-differences.ts";
 import { isClaim, isControlled, labelOf, type SavedObject } from "./namespace-plan.ts";
@@ -13,11 +13,12 @@ const operatorDelayMs = 2_000;
 
 /** Also reports the objects without a controller that the backup lacks, among the resources that were restored. */
 export async function* compareNamespace(
+  platform: Platform,
   api: NamespaceApi,
   { saved, restored }: Readonly<Record<"saved" | "restored", readonly SavedObject[]>>,
   signal?: AbortSignal,
 ): AsyncGenerator<NamespaceDifference & { readonly label: string }> {
-  await settle(api, restored, signal);
+  await settle(platform, api, restored, signal);
   const savedLabels = new Set(saved.map(labelOf));
   for (const items of Map.groupBy(restored, (item) => api.collectionOf(item)).values()) {
     signal?.throwIfAborted();
@@ -33,13 +34,19 @@ export async function* compareNamespace(
   }
 }
 
-async function settle(api: NamespaceApi, restored: readonly SavedObject[], signal?: AbortSignal): Promise<void> {
+async function settle(
+  platform: Platform,
+  api: NamespaceApi,
+  restored: readonly SavedObject[],
+  signal?: AbortSignal,
+): Promise<void> {
   let polls = 0;
   for (const claim of restored.filter(isClaim)) {
     while (awaitsBinding(claim, (await api.find(claim)) ?? {}) && polls++ < bindingPollsMax)
-      await delay(bindingPollMs, undefined, { signal });
+      await platform.timers.sleep(bindingPollMs, { signal });
   }
-  if (restored.some(({ resource }) => resource.kind === undefined)) await delay(operatorDelayMs, undefined, { signal });
+  if (restored.some(({ resource }) => resource.kind === undefined))
+    await platform.timers.sleep(operatorDelayMs, { signal });
 }
 
 /** The live objects in the collection that the saved ones share, by label. */

@@ -1,7 +1,7 @@
 // Reserves the volumes of all claims before the first claim exists, so that no claim can bind to another's volume.
-import { setTimeout as delay } from "node:timers/promises";
 import { localPath, localPathNode, objectAt, type JsonObject } from "@triarch/apimachinery";
 import { assertDefined, assertNever } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import { Rejection, type NamespaceApi } from "./namespace-api.ts";
 import { annotated, volumeNameOf, type SavedObject } from "./namespace-plan.ts";
 import { planVolumeStep } from "./namespace-volume-plan.ts";
@@ -27,13 +27,14 @@ const roundsMax = 120;
 
 /** @returns no outcome for a claim that needs nothing */
 export async function reserveVolumes(
+  platform: Platform,
   claims: readonly SavedObject[],
   context: VolumeContext,
 ): Promise<ReadonlyMap<SavedObject, VolumeOutcome | undefined>> {
   const outcomes = new Map<SavedObject, VolumeOutcome | undefined>();
   let waiting = claims.filter(({ object }) => volumeNameOf(object) !== "");
   for (let round = 0; round < (context.dryRun ? 1 : roundsMax) && waiting.length > 0; round++) {
-    if (round > 0) await delay(roundIntervalMs);
+    if (round > 0) await platform.timers.sleep(roundIntervalMs);
     for (const claim of waiting) {
       context.signal?.throwIfAborted();
       outcomes.set(claim, await advance(claim, context).catch(rejectedOutcome));

@@ -4,6 +4,7 @@ import { ArchiveError, basesFor, readChanges, type ChangeSource, type Snapshot }
 import { fromByteString, toByteString, utf8, utf8Text } from "@triarch/base";
 import { KeyValue } from "@triarch/etcd-proto";
 import { hasFailed, messageOf } from "@triarch/operation";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { diffObjects } from "./object-diff.ts";
 import { parseTime, systemNow } from "./point-options.ts";
 import { openObjects, resolveResource, type ObjectSourceOptions, type SnapshotObjects } from "./snapshot-objects.ts";
@@ -64,18 +65,19 @@ export async function objectHistory(
   { type, name }: { readonly type: string; readonly name: string },
   options: HistoryOptions,
   signal?: AbortSignal,
+  { platform = systemPlatform }: OnPlatform = {},
 ): Promise<readonly HistoryEntry[]> {
-  const since = options.since === undefined ? undefined : parseTime(options.since, systemNow());
+  const since = options.since === undefined ? undefined : parseTime(options.since, systemNow({ platform }));
   if (since?.assumption !== undefined) options.note?.(since.assumption);
   try {
-    using archive = await openArchive(location, options, signal);
+    using archive = await openArchive(location, options, signal, { platform });
     const tracker = new Tracker({ type, name, namespace: options.namespace });
     const reached = new Map<string | undefined, number>();
     const failures: unknown[] = [];
     for (const base of basesSince(archive, since?.atMs)) {
       if (base.revision <= (reached.get(base.series) ?? 0)) continue;
       try {
-        reached.set(base.series, await follow(archive, base, tracker, options));
+        reached.set(base.series, await follow(platform, archive, base, tracker, options));
       } catch (error) {
         if (!hasFailed(error, "damaged") || signal?.aborted === true) throw error;
         failures.push(error);
@@ -98,23 +100,29 @@ function basesSince({ catalog }: ChangeSource, atMs: number | undefined): Snapsh
 
 /** @returns the last revision that was read */
 async function follow(
+  platform: Platform,
   archive: ChangeSource,
   base: Snapshot,
   tracker: Tracker,
   options: HistoryOptions,
 ): Promise<number> {
-  await using snapshot = await openObjects(archive.folder.locationOf(base.name), options, archive.signal);
+  await using snapshot = await openObjects(archive.folder.locationOf(base.name), options, archive.signal, { platform });
   await tracker.compareWith(snapshot, base);
   try {
-    const point = await readChanges(archive, { base, target: { kind: "latest" } }, (changes) => {
-      for (const { key: bytes, revision, atMs, isDeletion, row } of changes) {
-        if (!bytes.endsWith(tracker.keySuffix)) continue;
-        const key = utf8Text(fromByteString(bytes));
-        if (!tracker.matches(key)) continue;
-        const object = isDeletion ? undefined : snapshot.decode(key, KeyValue.decode(row).value);
-        tracker.record(key, { revision, object, atMs, isExact: true });
-      }
-    });
+    const point = await readChanges(
+      archive,
+      { base, target: { kind: "latest" } },
+      (changes) => {
+        for (const { key: bytes, revision, atMs, isDeletion, row } of changes) {
+          if (!bytes.endsWith(tracker.keySuffix)) continue;
+          const key = utf8Text(fromByteString(bytes));
+          if (!tracker.matches(key)) continue;
+          const object = isDeletion ? undefined : snapshot.decode(key, KeyValue.decode(row).value);
+          tracker.record(key, { revision, object, atMs, isExact: true });
+        }
+      },
+      { platform },
+    );
     return point.revision;
   } catch (error) {
     if (!(error instanceof ArchiveError) || error.restorable === undefined) throw error;

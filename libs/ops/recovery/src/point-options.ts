@@ -3,6 +3,7 @@
 import type { RestoreTarget } from "@triarch/archive";
 import { parseDurationMs } from "@triarch/base";
 import { usageError } from "@triarch/operation";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import { splitTime } from "./time-formats.ts";
 
 export interface PointOptions {
@@ -29,8 +30,8 @@ export interface ParsedTime {
 const futureMsMax = 60_000;
 const unitWords = /\s*(?:(s)ec(?:ond)?|(m)in(?:ute)?|(h)(?:ou)?r|(d)ay|(w)eek)s?\b/g;
 
-export function systemNow(): Now {
-  return { nowMs: Date.now(), zone: Temporal.Now.timeZoneId() };
+export function systemNow({ platform = systemPlatform }: OnPlatform = {}): Now {
+  return { nowMs: platform.clock.nowMs(), zone: Temporal.Now.timeZoneId() };
 }
 
 export function namesPoint({ toTime, toRevision, latest }: PointOptions): boolean {

@@ -3,6 +3,7 @@ import type { AdminAccess } from "@triarch/access";
 import type { DirectoryOf } from "@triarch/host-files";
 import type { ServerEndpoint } from "@triarch/host-plan";
 import { OperationError, type Progress } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 import { installStores, stageStores } from "./install.ts";
 import { memberWithQuorum } from "./live-members.ts";
 import { openSnapshot } from "./source.ts";
@@ -34,23 +35,29 @@ interface RebuildSource extends Pick<RebuildOptions<never>, "progress" | "signal
 }
 
 /** Replaces the stores with the state in a snapshot file. The caller holds the stores' locks. */
-export async function rebuild(workspace: Workspace, target: Target, source: RebuildSource): Promise<Rebuilt> {
+export async function rebuild(
+  platform: Platform,
+  workspace: Workspace,
+  target: Target,
+  source: RebuildSource,
+): Promise<Rebuilt> {
   const { operation, file, progress, signal } = source;
-  await using snapshot = await openSnapshot(file, {}, { scratchDir: workspace.scratch });
+  await using snapshot = await openSnapshot(file, {}, { scratchDir: workspace.scratch }, { platform });
   const { snapshotRevision } = await progress.step("Writing the new store", () =>
-    stageStores(workspace, target, { file: snapshot.file, onProgress: () => signal?.throwIfAborted() }),
+    stageStores(platform, workspace, target, { file: snapshot.file, onProgress: () => signal?.throwIfAborted() }),
   );
   signal?.throwIfAborted();
-  const kept = await installStores(workspace, target, { operation });
+  const kept = await installStores(platform, workspace, target, { operation });
   return { kind: "rebuilt", root: workspace.root, revision: snapshotRevision, target, kept };
 }
 
 /** @param servers those of the old store, which the new incarnation admits */
 export function targetOfDirectory(
+  platform: Platform,
   { kind, spec }: DirectoryOf<"local" | "server">,
   servers: readonly ServerEndpoint[],
 ): Target {
-  return kind === "local" ? localTarget(spec) : serverTarget(spec, { ...spec, servers });
+  return kind === "local" ? localTarget(platform, spec) : serverTarget(platform, spec, { ...spec, servers });
 }
 
 export async function requireNoQuorum(access: AdminAccess): Promise<void> {

@@ -4,6 +4,7 @@ import { openAdminAccess } from "@triarch/access";
 import { salvageMember } from "@triarch/etcd-server";
 import { requireDataDirectory } from "@triarch/host-files";
 import { OperationError } from "@triarch/operation";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import { SupervisorClient } from "@triarch/supervisor";
 import { downloadSnapshot } from "./live-members.ts";
 import {
@@ -31,12 +32,16 @@ export type RecoveryResult = { readonly kind: "resumed" } | (Rebuilt & RecoveryP
  *
  * @throws OperationError "quorumIntact" | "damaged" | "notConfirmed", all before anything is changed
  */
-export async function recoverCluster(dataDir: string, options: RebuildOptions<RecoveryPlan>): Promise<RecoveryResult> {
+export async function recoverCluster(
+  dataDir: string,
+  options: RebuildOptions<RecoveryPlan>,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<RecoveryResult> {
   const { progress, confirm, signal } = options;
-  await using workspace = await openWorkspace(dataDir);
+  await using workspace = await openWorkspace(platform, dataDir);
   if (workspace.resumed) return { kind: "resumed" };
-  const directory = await requireDataDirectory(dataDir, ["local", "server"]);
-  const cached = await openAdminAccess(dataDir);
+  const directory = await requireDataDirectory(dataDir, ["local", "server"], { platform });
+  const cached = await openAdminAccess(dataDir, { platform });
   await progress.step("Confirming the loss of quorum", () => requireNoQuorum(cached));
   const survey = await progress.step("Comparing the survivors", () =>
     surveyMembers(directory, cached, workspace.scratch),
@@ -44,19 +49,23 @@ export async function recoverCluster(dataDir: string, options: RebuildOptions<Re
   const access = { ...cached, servers: survey.servers };
   const best = chooseSurvivor(survey);
   if (survey.servers.length > cached.servers.length) await requireNoQuorum(access);
-  const promptedAtMs = performance.now();
+  const promptedAtMs = platform.clock.monotonicMs();
   await requireConfirmation(confirm({ survey, best }), signal);
-  if (performance.now() - promptedAtMs > surveyAgeMsMax) await requireNoQuorum(access);
-  await progress.step("Stopping processes", () => new SupervisorClient(directory.paths).shutDown());
+  if (platform.clock.monotonicMs() - promptedAtMs > surveyAgeMsMax) await requireNoQuorum(access);
+  await progress.step("Stopping processes", () => new SupervisorClient(directory.paths, { platform }).shutDown());
   await workspace.lockStores();
   const file = join(workspace.scratch, "survivor.db");
   await progress.step<unknown>(`Reading ${best.name}`, () =>
     best.dataDir === undefined
       ? downloadSnapshot(access, best, file, { signal })
-      : salvageMember({ dataDir: best.dataDir, scratchDir: workspace.scratch, output: file }),
+      : salvageMember({ dataDir: best.dataDir, scratchDir: workspace.scratch, output: file }, { platform }),
   );
-  const target = targetOfDirectory(directory, survey.servers);
-  return { ...(await rebuild(workspace, target, { operation: "recover", file, progress, signal })), survey, best };
+  const target = targetOfDirectory(platform, directory, survey.servers);
+  return {
+    ...(await rebuild(platform, workspace, target, { operation: "recover", file, progress, signal })),
+    survey,
+    best,
+  };
 }
 
 /** A quorum may have returned while the operator considered the plan for longer than this. */

@@ -14,6 +14,7 @@ import { keyringName } from "@triarch/host-files";
 import { isEmptyKeyring, mergeKeyrings, withSecretsKeys, type Keyring } from "@triarch/host-plan";
 import { messageOf } from "@triarch/operation";
 import { encodeLedger, mergeLedgers } from "@triarch/pki";
+import type { Platform } from "@triarch/platform";
 import { bundledKeyring, bundledLedger, readManifest } from "./bundle.ts";
 
 export interface RecoveryFiles {
@@ -31,16 +32,17 @@ const encryptionName = `files/${encryptionSetting}-0`;
 
 /** @param series of the snapshot. @returns undefined without a key, and for backups that have no recovery files */
 export async function readRecoveryFiles(
+  platform: Platform,
   archive: ChangeSource,
   series: string | undefined,
 ): Promise<RecoveryFiles | undefined> {
   const all = archive.catalog.recoveryFiles();
   const [newest] = all;
   if (newest === undefined || archive.keyFile === undefined) return undefined;
-  const cipher = await protectionOf(archive.keyFile).then(cipherOf, () => "age");
+  const cipher = await protectionOf(archive.keyFile, undefined, { platform }).then(cipherOf, () => "age");
   const candidates = all.filter((file) => file.cipher === cipher);
   const ofSeries = candidates.filter((file) => file.series === series).slice(0, ofSeriesMax);
-  const reader = new ArchiveReader(archive);
+  const reader = new ArchiveReader(platform, archive);
   const opened: (RecoveryFile & RecoveryContent)[] = [];
   const failures: string[] = [];
   for (const file of new Set([...candidates.slice(0, newestMax), ...ofSeries])) {

@@ -4,6 +4,7 @@ import { openAdminAccess, serversOf } from "@triarch/access";
 import { salvageMember } from "@triarch/etcd-server";
 import { requireDataDirectory, type DirectoryOf } from "@triarch/host-files";
 import { messageOf, OperationError } from "@triarch/operation";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import {
   rebuild,
   requireConfirmation,
@@ -32,16 +33,23 @@ export type RepairResult =
  *
  * @throws OperationError "unsupported" | "damaged" | "notConfirmed", all before anything is changed
  */
-export async function repairStore(dataDir: string, options: RebuildOptions<RepairPlan>): Promise<RepairResult> {
+export async function repairStore(
+  dataDir: string,
+  options: RebuildOptions<RepairPlan>,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<RepairResult> {
   const { progress, confirm, signal } = options;
-  await using workspace = await openWorkspace(dataDir);
+  await using workspace = await openWorkspace(platform, dataDir);
   if (workspace.resumed) return { kind: "resumed" };
-  const directory = await requireDataDirectory(dataDir, ["local", "server", "standalone", "member"]);
+  const directory = await requireDataDirectory(dataDir, ["local", "server", "standalone", "member"], { platform });
   // A local cluster's description lists every master, and several stores are a case for `recover`.
   if (directory.kind === "local") requireSingle(directory.spec.masters);
   await workspace.lockStores();
   const file = join(workspace.scratch, "salvaged.db");
-  const salvaging = salvageMember({ dataDir: storeOf(directory), scratchDir: workspace.scratch, output: file });
+  const salvaging = salvageMember(
+    { dataDir: storeOf(directory), scratchDir: workspace.scratch, output: file },
+    { platform },
+  );
   const { members, damage, revision } = await salvaging.catch((cause: unknown) => {
     if (directory.kind === "server") requireSingle(directory.spec.servers);
     const message = `the store cannot be repaired: ${messageOf(cause)}`;
@@ -52,14 +60,14 @@ export async function repairStore(dataDir: string, options: RebuildOptions<Repai
   if (damage.length === 0) return { kind: "intact", revision };
   // The damage may hide a later join.
   if (directory.kind === "server" && directory.spec.servers.length > 1) {
-    await requireNoQuorum(await openAdminAccess(dataDir));
+    await requireNoQuorum(await openAdminAccess(dataDir, { platform }));
   }
   await requireConfirmation(confirm({ damage, revision }), signal);
   const target =
     directory.kind === "local" || directory.kind === "server"
-      ? targetOfDirectory(directory, withStoreMembers(serversOf(directory), members))
+      ? targetOfDirectory(platform, directory, withStoreMembers(serversOf(directory), members))
       : loneTarget(directory.kind, members);
-  return await rebuild(workspace, target, { operation: "repair", file, progress, signal });
+  return await rebuild(platform, workspace, target, { operation: "repair", file, progress, signal });
 }
 
 function storeOf(directory: DirectoryOf<"local" | "server" | "standalone" | "member">): string {

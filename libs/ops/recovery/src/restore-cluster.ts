@@ -1,7 +1,4 @@
 // `triarch snapshot restore` of a whole cluster, in place or into an empty directory.
-import { randomBytes } from "node:crypto";
-import { readFile } from "node:fs/promises";
-import { hostname } from "node:os";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { openAdminAccess } from "@triarch/access";
@@ -16,6 +13,7 @@ import {
 } from "@triarch/host-files";
 import { firstIncarnation, setting, type ServerEndpoint, type Settings } from "@triarch/host-plan";
 import { bytesText, isCode, OperationError, printable, usageError, type Progress } from "@triarch/operation";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { bundledSettings, encryptionConfiguration, readManifest } from "./bundle.ts";
 import { ContentReview } from "./content-review.ts";
 import { settingsOfCopy } from "./copy/copy-configuration.ts";
@@ -60,14 +58,15 @@ export async function restoreCluster(
   options: ClusterRestoreOptions,
   progress: Progress,
   signal?: AbortSignal,
+  { platform = systemPlatform }: OnPlatform = {},
 ): Promise<string> {
   const given = settingsFromFlags(options, ["name", "advertise-address", "cluster-cidr", "quota-backend-bytes"]);
-  await using workspace = await openWorkspace(options.dataDir);
-  const found = await requireDataDirectory(options.dataDir, ["local", "server", "empty"]);
+  await using workspace = await openWorkspace(platform, options.dataDir);
+  const found = await requireDataDirectory(options.dataDir, ["local", "server", "empty"], { platform });
   await workspace.lockStores();
-  const oldStore = found.kind === "empty" ? undefined : await readOldStore(found, workspace.scratch);
+  const oldStore = found.kind === "empty" ? undefined : await readOldStore(platform, found, workspace.scratch);
   const directory = found.kind === "server" ? withStoreServers(found, oldStore) : found;
-  if (directory.kind === "server") await requireOthersStopped(options.dataDir, directory.spec.servers);
+  if (directory.kind === "server") await requireOthersStopped(platform, options.dataDir, directory.spec.servers);
   const current = directory.kind === "empty" ? {} : directory.spec.settings;
   const quotaBackendBytes = setting({ ...current, ...given }, "quota-backend-bytes");
   await using snapshot = await progress.step(
@@ -77,25 +76,32 @@ export async function restoreCluster(
         location,
         { ...options, quotaBackendBytes },
         { scratchDir: workspace.scratch, signal, onProgress: (size) => step.detail(bytesText(size)) },
+        { platform },
       ),
     ({ source }) => bytesText(source.sizeBytes),
   );
   const { attachments, file } = snapshot;
   await validateBundle(attachments, options);
   const { settings, files, remove, keyring, ownConfiguration, leftOut } = await configuration(
+    platform,
     directory,
     snapshot,
     options,
   );
-  const target = targetOf(directory, readManifest(attachments), { ...settings, ...given }, options);
-  const encryption = await encryptionConfiguration(ownConfiguration, attachments, current, keyring);
+  const target = targetOf(platform, directory, readManifest(attachments), { ...settings, ...given }, options);
+  const encryption = await encryptionConfiguration(platform, ownConfiguration, attachments, current, keyring);
   const facts = { directory, oldStore, snapshot, keyring, ownConfiguration };
   const editors =
     options.copy === true
       ? copyEditors
-      : await presentEditors(facts, { ...options, quotaBackendBytes }, { scratchDir: workspace.scratch, signal });
-  const workers = workersFor(snapshot.source.sizeBytes);
-  await using review = new ContentReview({
+      : await presentEditors(
+          platform,
+          facts,
+          { ...options, quotaBackendBytes },
+          { scratchDir: workspace.scratch, signal },
+        );
+  const workers = workersFor(platform, snapshot.source.sizeBytes);
+  await using review = new ContentReview(platform, {
     encryption,
     workers,
     dropUnreadable: options.dropUnreadable === true,
@@ -109,14 +115,19 @@ export async function restoreCluster(
         signal?.throwIfAborted();
         step.detail(`${rows} rows`);
       };
-      return stageStores(workspace, target, { file, review: editing, onProgress });
+      return stageStores(platform, workspace, target, { file, review: editing, onProgress });
     },
     (result) => `${result.rows} rows, revision ${result.snapshotRevision} continues at ${result.revision}`,
   );
   for (const warning of review.warnings) progress.note(warning);
   signal?.throwIfAborted();
   const fromRows = review.serviceCidr === undefined ? {} : { "service-cidr": review.serviceCidr };
-  const kept = await installStores(workspace, target, { operation: "restore", settings: fromRows, files, remove });
+  const kept = await installStores(platform, workspace, target, {
+    operation: "restore",
+    settings: fromRows,
+    files,
+    remove,
+  });
   const report =
     options.copy === true
       ? ["The copy leaves out:", ...[...leftOut, ...editing.report].map((line) => `  ${line}`)]
@@ -131,8 +142,12 @@ function withStoreServers(directory: DirectoryOf<"server">, old: OldStore | unde
   return { ...directory, spec: { ...spec, servers: withStoreMembers(spec.servers, old?.members ?? []) } };
 }
 
-async function requireOthersStopped(dataDir: string, servers: readonly ServerEndpoint[]): Promise<void> {
-  const access = await openAdminAccess(dataDir).catch((error: unknown) => {
+async function requireOthersStopped(
+  platform: Platform,
+  dataDir: string,
+  servers: readonly ServerEndpoint[],
+): Promise<void> {
+  const access = await openAdminAccess(dataDir, { platform }).catch((error: unknown) => {
     if (!isCode(error, "ENOENT")) throw error; // A server that has never started has no client certificate.
   });
   const member = access ? await memberWithQuorum({ ...access, servers }) : undefined;
@@ -148,6 +163,7 @@ async function requireOthersStopped(dataDir: string, servers: readonly ServerEnd
 
 /** The settings and credentials after the restore. Flags override the backup, which overrides the directory. */
 async function configuration(
+  platform: Platform,
   directory: Directory,
   { attachments, recovery }: OpenSnapshot,
   options: ClusterRestoreOptions,
@@ -160,10 +176,10 @@ async function configuration(
     hasOwnSettings ? name === "encryption-provider-config" : name !== "standby";
   const { settings: bundled, files } = bundledSettings(attachments, root, isTaken);
   const settings = { ...own?.settings, ...bundled };
-  const keys = await restoredKeys(directory, attachments, options);
+  const keys = await restoredKeys(platform, directory, attachments, options);
   if (keys.ownConfiguration !== undefined) {
     const path = "pki/encryption-provider-config-0";
-    files.set(path, await readFile(keys.ownConfiguration));
+    files.set(path, await platform.files.readFile(keys.ownConfiguration));
     settings["encryption-provider-config"] = join(root, path);
   }
   const taken = options.copy === true ? settingsOfCopy(settings) : { settings, leftOut: [] };
@@ -171,6 +187,7 @@ async function configuration(
 }
 
 function targetOf(
+  platform: Platform,
   directory: Directory,
   bundle: BundleManifest | undefined,
   settings: Settings,
@@ -186,8 +203,8 @@ function targetOf(
   }
   const isServerBundle = bundle !== undefined && bundle.local === undefined;
   if (wantsLocal || !(wantsServer || isServerBundle)) {
-    return localTarget({
-      ...localSpec(directory.kind === "local" ? directory.spec : undefined, bundle, options),
+    return localTarget(platform, {
+      ...localSpec(platform, directory.kind === "local" ? directory.spec : undefined, bundle, options),
       settings,
     });
   }
@@ -196,15 +213,16 @@ function targetOf(
   if (address === undefined)
     throw usageError("a server needs its address", "pass --advertise-address IP, or --masters N for a local cluster");
   const originalId = options.copy === true ? undefined : (bundle?.clusterId ?? old?.clusterId);
-  const clusterId = originalId ?? randomBytes(3).toString("hex");
+  const clusterId = originalId ?? platform.random.bytes(3).toString("hex");
   const highestKnown = Math.max(bundle?.incarnation ?? 0, old?.incarnation?.number ?? 0);
   return serverTarget(
+    platform,
     {
       ...old,
       ...(options.copy === true && { sharedSettings: undefined }),
       formatVersion: 1,
       role: "server",
-      name: options.name ?? old?.name ?? hostname().toLowerCase(),
+      name: options.name ?? old?.name ?? platform.os.hostname().toLowerCase(),
       address,
       clusterId,
       incarnation: { ...firstIncarnation(clusterId), number: highestKnown },
@@ -215,17 +233,18 @@ function targetOf(
 }
 
 function localSpec(
+  platform: Platform,
   old: ClusterSpec | undefined,
   bundle: BundleManifest | undefined,
   options: ClusterRestoreOptions,
 ): ClusterSpec {
-  const hasContainers = process.getuid?.() === 0 && process.platform === "linux";
+  const hasContainers = platform.process.getuid?.() === 0 && process.platform === "linux";
   const base = old
     ? { masters: old.masters.length, workers: old.workers.length, runtime: old.runtime, basePort: old.balancedPort }
     : (bundle?.local ??
       ({ masters: 3, workers: 2, runtime: hasContainers ? "docker" : "hollow", basePort: 6443 } as const));
   const { masters = base.masters, workers = base.workers, runtime = base.runtime, basePort = base.basePort } = options;
   const shape = { masters, workers, runtime, basePort };
-  if (old === undefined || options.copy === true) return newClusterSpec(shape);
-  return isDeepStrictEqual(shape, base) ? old : { ...newClusterSpec(shape), clusterId: old.clusterId };
+  if (old === undefined || options.copy === true) return newClusterSpec(shape, { platform });
+  return isDeepStrictEqual(shape, base) ? old : { ...newClusterSpec(shape, { platform }), clusterId: old.clusterId };
 }

@@ -3,6 +3,7 @@
 import { openCluster } from "@triarch/access";
 import type { JsonObject } from "@triarch/apimachinery";
 import { OperationError } from "@triarch/operation";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { NamespaceApi } from "./namespace-api.ts";
 import { compareNamespace } from "./namespace-comparison.ts";
 import { ObjectRestorer, type ObjectOutcome } from "./namespace-objects.ts";
@@ -43,9 +44,10 @@ export async function restoreNamespace(
   options: NamespaceRestoreOptions,
   report: (outcome: ObjectOutcome) => void,
   signal?: AbortSignal,
+  { platform = systemPlatform }: OnPlatform = {},
 ): Promise<{ readonly failed: number }> {
-  const access = await openCluster(options);
-  const backup = await readNamespace(file, options, report, signal);
+  const access = await openCluster(options, { platform });
+  const backup = await readNamespace(platform, file, options, report, signal);
   await using cleanup = new AsyncDisposableStack();
   const client = cleanup.adopt(await access.connect("triarch-restore"), (opened) => opened.close());
   const api = new NamespaceApi(client, options.namespace);
@@ -60,7 +62,12 @@ export async function restoreNamespace(
     await restorer.restore(item);
   }
   await restorer.finishConfiguration();
-  const volumes = await reserveVolumes(planned.filter(isClaim), { api, volumes: backup.volumes, dryRun, signal });
+  const volumes = await reserveVolumes(platform, planned.filter(isClaim), {
+    api,
+    volumes: backup.volumes,
+    dryRun,
+    signal,
+  });
   for (const item of planned.filter((item) => !comesFirst(item))) {
     signal?.throwIfAborted();
     await restorer.restore(item, volumes.get(item));
@@ -70,7 +77,12 @@ export async function restoreNamespace(
   let failed = restorer.failed.size;
   if (dryRun) return { failed };
   const restored = planned.filter((item) => !restorer.failed.has(item));
-  for await (const { label, description, matters } of compareNamespace(api, { ...backup, restored }, signal)) {
+  for await (const { label, description, matters } of compareNamespace(
+    platform,
+    api,
+    { ...backup, restored },
+    signal,
+  )) {
     if (matters) failed += 1;
     report({ label, outcome: `${matters ? "FAILED: differs from the backup" : "differs"}: ${description}` });
   }
@@ -78,12 +90,13 @@ export async function restoreNamespace(
 }
 
 async function readNamespace(
+  platform: Platform,
   file: string,
   options: NamespaceRestoreOptions,
   report: (outcome: ObjectOutcome) => void,
   signal?: AbortSignal,
 ): Promise<SavedNamespace> {
-  await using snapshot = await openObjects(file, options, signal);
+  await using snapshot = await openObjects(file, options, signal, { platform });
   const read = async (select: Parameters<SnapshotObjects["rows"]>[0]): Promise<readonly SavedObject[]> => {
     const items: SavedObject[] = [];
     for await (const row of snapshot.rows(select)) {

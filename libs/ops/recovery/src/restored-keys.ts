@@ -1,8 +1,6 @@
 // The keys that a restore leaves in the data directory. It brings back the objects of the past, but no key that has been
 // replaced since, and it loses no key of Secrets and no revocation.
 import { hash } from "node:crypto";
-import { existsSync } from "node:fs";
-import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { Attachments } from "@triarch/backup";
 import { keyringName, readKeyring, rootCredentials, secretsKeysIn, type DirectoryOf } from "@triarch/host-files";
@@ -15,6 +13,7 @@ import {
   type SecretsKeys,
 } from "@triarch/host-plan";
 import { encodeLedger, readLedger } from "@triarch/pki";
+import type { Platform } from "@triarch/platform";
 import { bundledKeyring, readManifest } from "./bundle.ts";
 import { keyringOfCopy } from "./copy/copy-configuration.ts";
 import { importPki } from "./import-pki.ts";
@@ -38,6 +37,7 @@ export interface RestoredKeys {
 }
 
 export async function restoredKeys(
+  platform: Platform,
   directory: DirectoryOf<"local" | "server" | "empty">,
   attachments: Attachments,
   options: KeyOptions,
@@ -46,15 +46,15 @@ export async function restoredKeys(
   const { pkiDir, encryptionProviderConfig: flag } = options;
   const manifest = readManifest(attachments);
   // A damaged keyring must not block the restore of a bundle, which replaces it.
-  const present = await readKeyring(pki).catch((error: unknown) => {
+  const present = await readKeyring(pki, { platform }).catch((error: unknown) => {
     if (manifest === undefined) throw error;
     return emptyKeyring;
   });
   const bundled = bundledKeyring(attachments);
   const isSameCluster = directory.kind !== "empty" && directory.spec.clusterId === manifest?.clusterId;
   const base = manifest === undefined || (isSameCluster && present.serial > bundled.serial) ? present : bundled;
-  const exported = flag === undefined ? undefined : secretsKeysIn(await readFile(flag, "utf8"));
-  const imported = pkiDir === undefined ? undefined : await readKeyring(pkiDir);
+  const exported = flag === undefined ? undefined : secretsKeysIn(await platform.files.readFile(flag, "utf8"));
+  const imported = pkiDir === undefined ? undefined : await readKeyring(pkiDir, { platform });
 
   const sources = [
     base.secrets,
@@ -80,9 +80,9 @@ export async function restoredKeys(
   const files = new Map<string, Uint8Array | string>();
   const remove: string[] = [];
   if (!isEmptyKeyring(keyring)) files.set(`pki/${keyringName}`, JSON.stringify(keyring));
-  else if (existsSync(join(pki, keyringName))) remove.push(`pki/${keyringName}`);
+  else if (platform.files.existsSync(join(pki, keyringName))) remove.push(`pki/${keyringName}`);
   // The revocations belong to the CAs, wherever those come from.
-  const importedLedger = pkiDir === undefined ? [] : await readLedger(pkiDir, 0);
+  const importedLedger = pkiDir === undefined ? [] : await readLedger(pkiDir, 0, { platform });
   for (const ledger of [
     attachments.get("pki/ledger.json"),
     importedLedger.length > 0 ? encodeLedger(importedLedger) : undefined,
@@ -92,11 +92,11 @@ export async function restoredKeys(
   }
   const ownConfiguration = exported === undefined ? flag : undefined;
   if (options.newCredentials === true) {
-    const issued = (await readdir(pki).catch(() => [])).filter((name) => /\.(crt|key)$/.test(name));
+    const issued = (await platform.files.readdir(pki).catch(() => [])).filter((name) => /\.(crt|key)$/.test(name));
     return { keyring, files, ownConfiguration, remove: [...remove, ...issued.map((name) => `pki/${name}`)] };
   }
   // The first start overwrites those that the keyring has replaced.
-  const roots = pkiDir === undefined ? undefined : await importPki(pkiDir);
+  const roots = pkiDir === undefined ? undefined : await importPki(platform, pkiDir);
   for (const path of rootCredentials) {
     const content = roots?.get(path) ?? attachments.get(path);
     if (content !== undefined) files.set(path, content);

@@ -1,7 +1,7 @@
 // Decodes the rows of a snapshot on several threads, to find those that the API server could not serve. A batch goes to
 // a worker whose queue has space; otherwise the calling thread decodes it, so no queue grows and no core is idle.
-import { availableParallelism } from "node:os";
 import type { EncryptionConfiguration } from "@triarch/encryption";
+import type { Platform } from "@triarch/platform";
 import { failuresOf, type RowBatch, type RowFailure } from "./row-batch.ts";
 import { RowDecoder } from "./stored-objects.ts";
 import { ValidationThread } from "./validation-thread.ts";
@@ -15,7 +15,7 @@ const workersMax = 4;
 const bytesPerWorkerMin = 8 * 1024 * 1024;
 
 /** How many workers are worth starting for a snapshot of this size. One core is left to the calling thread. */
-export function workersFor(sizeBytes: number, cores = availableParallelism()): number {
+export function workersFor(platform: Platform, sizeBytes: number, cores = platform.os.availableParallelism()): number {
   return Math.min(cores - 1, workersMax, Math.floor(sizeBytes / bytesPerWorkerMin));
 }
 
@@ -29,10 +29,10 @@ export class RowValidator implements AsyncDisposable {
   #values: (Uint8Array | undefined)[] = [];
   #valuesBytes = 0;
 
-  constructor(encryption: EncryptionConfiguration | undefined, workers: number) {
+  constructor(platform: Platform, encryption: EncryptionConfiguration | undefined, workers: number) {
     this.#decoder = new RowDecoder(encryption);
     const onFailures = (failures: readonly RowFailure[]): void => this.#record(failures);
-    this.#threads = Array.from({ length: workers }, () => new ValidationThread(encryption, onFailures));
+    this.#threads = Array.from({ length: workers }, () => new ValidationThread(platform, encryption, onFailures));
   }
 
   /** The bytes that workers have received and not yet decoded. */

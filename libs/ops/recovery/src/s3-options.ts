@@ -2,6 +2,7 @@
 import { resolve } from "node:path";
 import type { S3Location } from "@triarch/backup";
 import { OperationError } from "@triarch/operation";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 
 export interface S3Options {
   readonly s3Endpoint?: string | undefined;
@@ -12,10 +13,15 @@ export interface S3Options {
 }
 
 /** Combines a URL with the flags. @param kept supplies the values of omitted flags, before the environment does */
-export function s3Location(url: string, options: S3Options, kept: Partial<S3Location> = {}): S3Location {
+export function s3Location(
+  url: string,
+  options: S3Options,
+  kept: Partial<S3Location> = {},
+  { platform = systemPlatform }: OnPlatform = {},
+): S3Location {
   const { s3Endpoint, s3Region, s3CredentialsFile, s3CaFile, s3Addressing } = options;
   // The environment is resolved here, because the masters that follow a schedule have a different one.
-  const env = kept.url === undefined ? process.env : {};
+  const env = kept.url === undefined ? platform.process.env : {};
   const path = (given: string | undefined, old: string | undefined): string | undefined =>
     given === undefined ? old : given && resolve(given);
   return {
@@ -29,9 +35,14 @@ export function s3Location(url: string, options: S3Options, kept: Partial<S3Loca
 }
 
 /** Splits the URL of an object into its folder and its name. */
-export function s3Object(url: string, options: S3Options): { readonly location: S3Location; readonly name: string } {
+export function s3Object(
+  url: string,
+  options: S3Options,
+  { platform = systemPlatform }: OnPlatform = {},
+): { readonly location: S3Location; readonly name: string } {
   const [, folder, name] = /^(s3:\/\/.+)\/([^/]+)$/.exec(url) ?? [];
-  if (folder !== undefined && name !== undefined) return { location: s3Location(folder, options), name };
+  if (folder !== undefined && name !== undefined)
+    return { location: s3Location(folder, options, undefined, { platform }), name };
   throw new OperationError("notFound", `${url} names no object`, {
     remedy: "use s3://BUCKET/PATH/NAME, or pass --latest; `triarch snapshot list --s3-url` shows the names",
   });

@@ -1,9 +1,8 @@
 // A disposable copy of a cluster on loopback. Only masters run, so no controller or kubelet acts on the copied objects.
-import { randomInt } from "node:crypto";
-import { setTimeout as delay } from "node:timers/promises";
 import { openAdminAccess, type AdminAccess } from "@triarch/access";
 import { hostPorts, isFree, newClusterSpec, requireDataDirectory } from "@triarch/host-files";
 import { OperationError } from "@triarch/operation";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import type { LocalPlan } from "@triarch/provision";
 import { startSupervisor } from "@triarch/supervisor";
 
@@ -11,11 +10,11 @@ const portAttemptsMax = 20;
 const readyTimeoutMs = 120_000;
 
 /** A base port whose derived ports are all free, below the ephemeral and node port ranges. */
-export async function freeBasePort(masters: number): Promise<number> {
+export async function freeBasePort(masters: number, { platform = systemPlatform }: OnPlatform = {}): Promise<number> {
   for (let attempt = 0; attempt < portAttemptsMax; attempt++) {
-    const basePort = randomInt(25_000, 29_900);
-    const ports = hostPorts(newClusterSpec({ masters, workers: 0, runtime: "hollow", basePort }));
-    if ((await Promise.all(ports.map((port) => isFree(port)))).every(Boolean)) return basePort;
+    const basePort = 25_000 + platform.random.int(4_900);
+    const ports = hostPorts(newClusterSpec({ masters, workers: 0, runtime: "hollow", basePort }, { platform }));
+    if ((await Promise.all(ports.map((port) => isFree(port, undefined, { platform })))).every(Boolean)) return basePort;
   }
   throw new OperationError("portInUse", "found no free ports for the scratch cluster between 25000 and 30000");
 }
@@ -25,17 +24,18 @@ export async function startMasters(
   dataDir: string,
   cleanup: AsyncDisposableStack,
   signal: AbortSignal,
+  { platform = systemPlatform }: OnPlatform = {},
 ): Promise<AdminAccess> {
-  const { paths } = await requireDataDirectory(dataDir, ["local"]);
+  const { paths } = await requireDataDirectory(dataDir, ["local"], { platform });
   const plan: LocalPlan = { dataDir: paths.root, mastersOnly: true };
-  const supervisor = await startSupervisor(paths, plan, { onLine: () => undefined });
+  const supervisor = await startSupervisor(paths, plan, { onLine: () => undefined }, { platform });
   cleanup.defer(() => supervisor.stop());
-  const access = await openAdminAccess(dataDir);
+  const access = await openAdminAccess(dataDir, { platform });
   const client = cleanup.adopt(await access.connect("triarch-drill", 1_000), (opened) => opened.close());
   for (
-    const deadline = performance.now() + readyTimeoutMs;
-    performance.now() < deadline;
-    await delay(50, undefined, { signal })
+    const deadline = platform.clock.monotonicMs() + readyTimeoutMs;
+    platform.clock.monotonicMs() < deadline;
+    await platform.timers.sleep(50, { signal })
   ) {
     if ((await client.raw({ method: "GET", path: "/readyz" }).catch(() => undefined))?.statusCode === 200)
       return access;

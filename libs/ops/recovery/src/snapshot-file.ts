@@ -1,6 +1,5 @@
 // Opens one snapshot file, wherever it is and however it is packed.
 import { createHash } from "node:crypto";
-import { mkdir, mkdtempDisposable } from "node:fs/promises";
 import { join } from "node:path";
 import {
   isS3Url,
@@ -13,6 +12,7 @@ import {
 import { BboltError, hasTrailer, openBbolt, verifyTrailer, type BboltReader, type ByteSource } from "@triarch/bbolt";
 import { openSnapshotSource, quotaBytesDefault, unsealFile } from "@triarch/etcd-server";
 import { messageOf, OperationError } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 import { fullDiskFailure } from "./full-disk.ts";
 import { s3Object, type S3Options } from "./s3-options.ts";
 
@@ -31,20 +31,22 @@ export type OpenContext = Partial<Pick<UnpackOptions, "scratchDir" | "signal" | 
 
 /** Downloads and unpacks the snapshot, and verifies its checksum. @throws OperationError */
 export async function openSnapshotFile(
+  platform: Platform,
   location: string,
   options: FileOptions,
   context: OpenContext = {},
 ): Promise<OpenFile> {
   await using cleanup = new AsyncDisposableStack();
-  const parent = context.scratchDir ?? largeTemporaryDirectory();
+  const parent = context.scratchDir ?? largeTemporaryDirectory({ platform });
   try {
-    await mkdir(parent, { recursive: true, mode: 0o700 });
-    const scratchDir = cleanup.use(await mkdtempDisposable(join(parent, "triarch-snapshot-"))).path;
+    await platform.files.mkdir(parent, { recursive: true, mode: 0o700 });
+    const scratchDir = cleanup.use(await platform.files.mkdtempDisposable(join(parent, "triarch-snapshot-"))).path;
     const sizeBytesMax = Number(options.quotaBackendBytes) || quotaBytesDefault;
     const unpacking = { ...context, scratchDir, sizeBytesMax, keyFile: options.keyFile, unseal: unsealFile };
     const unpacked = await unpackSnapshot(
-      isS3Url(location) ? await download(location, options, unpacking) : location,
+      isS3Url(location) ? await download(platform, location, options, unpacking) : location,
       unpacking,
+      { platform },
     );
     const source = cleanup.adopt(await openSnapshotSource(unpacked.file), (opened) => opened.close());
     if (options.skipHashCheck !== true) await verifyChecksum(location, source);
@@ -70,9 +72,14 @@ export function snapshotFailure(location: string, error: unknown): unknown {
   });
 }
 
-async function download(url: string, options: S3Options, unpacking: UnpackOptions): Promise<string> {
-  const { location, name } = s3Object(url, options);
-  using folder = await openS3Folder(location, unpacking.signal);
+async function download(
+  platform: Platform,
+  url: string,
+  options: S3Options,
+  unpacking: UnpackOptions,
+): Promise<string> {
+  const { location, name } = s3Object(url, options, { platform });
+  using folder = await openS3Folder(location, unpacking.signal, { platform });
   const file = join(unpacking.scratchDir, "download");
   await folder.download(name, file, unpacking);
   return file;

@@ -1,5 +1,4 @@
 // The Kubernetes objects of a snapshot, or of the running cluster.
-import { mkdtempDisposable } from "node:fs/promises";
 import { join } from "node:path";
 import { openAdminAccess, openCluster } from "@triarch/access";
 import { customResources, resources, type ResourceInfo } from "@triarch/api";
@@ -11,6 +10,7 @@ import { liveRows, type LiveRow } from "@triarch/etcd-server";
 import { inspectDataDirectory, readKeyring } from "@triarch/host-files";
 import { withSecretsKeys } from "@triarch/host-plan";
 import { OperationError } from "@triarch/operation";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import { bundledKeyring, encryptionConfiguration, withKeyring } from "./bundle.ts";
 import { downloadSnapshot, newestMember } from "./live-members.ts";
 import { openSnapshot, type SourceOptions } from "./source.ts";
@@ -42,32 +42,37 @@ export async function openObjects(
   location: string | undefined,
   options: ObjectSourceOptions,
   signal?: AbortSignal,
+  { platform = systemPlatform }: OnPlatform = {},
 ): Promise<SnapshotObjects> {
   await using cleanup = new AsyncDisposableStack();
   const { dataDir = ".", kubeconfig } = options;
-  const remote = kubeconfig === undefined ? undefined : await openCluster({ dataDir, kubeconfig });
+  const remote = kubeconfig === undefined ? undefined : await openCluster({ dataDir, kubeconfig }, { platform });
   let file = location;
   if (file === undefined) {
-    const access = remote ?? (await openAdminAccess(dataDir));
+    const access = remote ?? (await openAdminAccess(dataDir, { platform }));
     file = join(
       cleanup.use(
-        await mkdtempDisposable(join(access.directory?.paths.root ?? largeTemporaryDirectory(), ".triarch-save-")),
+        await platform.files.mkdtempDisposable(
+          join(access.directory?.paths.root ?? largeTemporaryDirectory({ platform }), ".triarch-save-"),
+        ),
       ).path,
       "live.db",
     );
     await downloadSnapshot(access, await newestMember(access), file, { signal });
   }
   const { reader, attachments, recovery } = cleanup.use(
-    await openSnapshot(file, location === undefined ? {} : options, { signal }),
+    await openSnapshot(file, location === undefined ? {} : options, { signal }, { platform }),
   );
   const directory =
-    options.dataDir === undefined || remote !== undefined ? undefined : await inspectDataDirectory(options.dataDir);
+    options.dataDir === undefined || remote !== undefined
+      ? undefined
+      : await inspectDataDirectory(options.dataDir, { platform });
   const settings = directory !== undefined && "spec" in directory ? directory.spec.settings : undefined;
-  const configured = await encryptionConfiguration(options.encryptionProviderConfig, attachments, settings);
+  const configured = await encryptionConfiguration(platform, options.encryptionProviderConfig, attachments, settings);
   const fetched = configured === undefined ? await remote?.readEncryptionFile() : undefined;
   const known =
     remote === undefined
-      ? directory && (await readKeyring(directory.paths.pki)).secrets
+      ? directory && (await readKeyring(directory.paths.pki, { platform })).secrets
       : await remote.readSecretsKeys();
   const own =
     fetched === undefined

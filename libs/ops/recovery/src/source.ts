@@ -1,5 +1,4 @@
 // Opens what a command names as its source: a snapshot file, or a point in a directory or bucket of backups.
-import { mkdir, mkdtempDisposable, stat, writeFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import {
   ArchiveError,
@@ -19,6 +18,7 @@ import {
 } from "@triarch/archive";
 import { BackupError, isS3Url, largeTemporaryDirectory } from "@triarch/backup";
 import { durationText, hasFailed, messageOf, OperationError, usageError } from "@triarch/operation";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { fullDiskFailure } from "./full-disk.ts";
 import { namesPoint, systemNow, targetOf, type PointOptions } from "./point-options.ts";
 import { readRecoveryFiles, sealingKeyOf, withRecoveryFiles, type RecoveryFiles } from "./recovery-files.ts";
@@ -54,21 +54,22 @@ export async function openSnapshot(
   location: string,
   options: SourceOptions,
   context: OpenContext = {},
+  { platform = systemPlatform }: OnPlatform = {},
 ): Promise<OpenSnapshot> {
-  const found = isS3Url(location) ? undefined : await stat(location).catch(() => undefined);
-  if (!namesPoint(options) && found?.isDirectory() !== true) return openOneFile(location, options, context);
+  const found = isS3Url(location) ? undefined : await platform.files.stat(location).catch(() => undefined);
+  if (!namesPoint(options) && found?.isDirectory() !== true) return openOneFile(platform, location, options, context);
   if (found?.isFile() === true)
     throw usageError(`${location} is one snapshot, which has only one point`, "name its directory instead");
   const { note = () => undefined } = options;
-  const target = targetOf(options, systemNow(), note);
+  const target = targetOf(options, systemNow({ platform }), note);
   try {
-    using archive = await openArchive(location, options, context.signal);
+    using archive = await openArchive(location, options, context.signal, { platform });
     const bases = basesFor(archive.catalog, target);
     const [{ series }] = bases;
-    await using keys = await openKeys(archive, series, options, context);
+    await using keys = await openKeys(platform, archive, series, options, context);
     const { keyFile } = keys;
-    const { base, opened } = await openBase(archive, bases, { ...options, keyFile }, context);
-    const snapshot = await applyChanges({ ...archive, keyFile }, { base, opened, target }, context);
+    const { base, opened } = await openBase(platform, archive, bases, { ...options, keyFile }, context);
+    const snapshot = await applyChanges(platform, { ...archive, keyFile }, { base, opened, target }, context);
     note(describePoint(snapshot.point, base));
     const { atMs, nextAtMs } = snapshot.point;
     if (target.kind === "time" && nextAtMs === undefined && target.atMs > atMs)
@@ -85,34 +86,40 @@ export async function openSnapshot(
 }
 
 /** A scheduled snapshot that is named by itself still gets the recovery files beside it. */
-async function openOneFile(file: string, options: SourceOptions, context: OpenContext): Promise<OpenSnapshot> {
+async function openOneFile(
+  platform: Platform,
+  file: string,
+  options: SourceOptions,
+  context: OpenContext,
+): Promise<OpenSnapshot> {
   const series = parseSnapshotName(basename(file))?.series;
-  if (series === undefined) return openSnapshotFile(file, options, context);
+  if (series === undefined) return openSnapshotFile(platform, file, options, context);
   const location = dirname(file);
-  using archive = await openArchive(location, { ...options, cluster: clusterOfSeries(series) }, context.signal).catch(
-    (error: unknown) => void options.note?.(`the backups beside it are not used: ${messageOf(error)}`),
-  );
-  if (archive === undefined) return openSnapshotFile(file, options, context);
-  await using keys = await openKeys(archive, series, options, context);
-  const opened = await openSnapshotFile(file, { ...options, keyFile: keys.keyFile }, context);
+  using archive = await openArchive(location, { ...options, cluster: clusterOfSeries(series) }, context.signal, {
+    platform,
+  }).catch((error: unknown) => void options.note?.(`the backups beside it are not used: ${messageOf(error)}`));
+  if (archive === undefined) return openSnapshotFile(platform, file, options, context);
+  await using keys = await openKeys(platform, archive, series, options, context);
+  const opened = await openSnapshotFile(platform, file, { ...options, keyFile: keys.keyFile }, context);
   return await withArchive(opened, { ...archive, location, series, recovery: keys.recovery });
 }
 
 /** Reads the recovery files. @returns with them the key file that opens the series */
 async function openKeys(
+  platform: Platform,
   archive: ChangeSource,
   series: string | undefined,
   options: SourceOptions,
   context: OpenContext,
 ) {
-  const recovery = await readRecoveryFiles(archive, series);
+  const recovery = await readRecoveryFiles(platform, archive, series);
   if (recovery?.problem !== undefined) options.note?.(`warning: ${recovery.problem}`);
   await using cleanup = new AsyncDisposableStack();
   let { keyFile } = options;
   const sealingKey = sealingKeyOf(recovery, series);
   if (sealingKey !== undefined) {
-    keyFile = join(cleanup.use(await scratchFolder(context)).path, "key");
-    await writeFile(keyFile, sealingKey, { mode: 0o600 });
+    keyFile = join(cleanup.use(await scratchFolder(platform, context)).path, "key");
+    await platform.files.writeFile(keyFile, sealingKey, { mode: 0o600 });
   }
   const held = cleanup.move();
   return { recovery, keyFile, [Symbol.asyncDispose]: () => held.disposeAsync() };
@@ -135,9 +142,9 @@ async function withArchive(
   }
 }
 
-async function scratchFolder({ scratchDir = largeTemporaryDirectory() }: OpenContext) {
-  await mkdir(scratchDir, { recursive: true, mode: 0o700 });
-  return mkdtempDisposable(join(scratchDir, "triarch-point-"));
+async function scratchFolder(platform: Platform, { scratchDir = largeTemporaryDirectory({ platform }) }: OpenContext) {
+  await platform.files.mkdir(scratchDir, { recursive: true, mode: 0o700 });
+  return platform.files.mkdtempDisposable(join(scratchDir, "triarch-point-"));
 }
 
 /** Lists the backups of one cluster. @throws ArchiveError | BackupError */
@@ -145,10 +152,13 @@ export async function openArchive(
   location: string,
   options: SourceOptions,
   signal?: AbortSignal,
+  { platform = systemPlatform }: OnPlatform = {},
 ): Promise<ChangeSource & Disposable> {
   using cleanup = new DisposableStack();
   const folder = cleanup.use(
-    isS3Url(location) ? await bucketArchive(s3Location(location, options), signal) : directoryArchive(location),
+    isS3Url(location)
+      ? await bucketArchive(s3Location(location, options, undefined, { platform }), signal, { platform })
+      : directoryArchive(location, { platform }),
   );
   const catalog = catalogOfCluster(new Catalog(await folder.list()), options.cluster, location);
   const held = cleanup.move();
@@ -173,6 +183,7 @@ export function archiveFailure(location: string, error: unknown): unknown {
 }
 
 async function openBase(
+  platform: Platform,
   archive: ChangeSource,
   bases: readonly Snapshot[],
   options: SourceOptions,
@@ -183,7 +194,7 @@ async function openBase(
     if (base.encrypted && options.keyFile === undefined)
       throw new ArchiveError("needsKey", "the backups are encrypted");
     try {
-      const opened = await openSnapshotFile(archive.folder.locationOf(base.name), options, context);
+      const opened = await openSnapshotFile(platform, archive.folder.locationOf(base.name), options, context);
       for (const failure of failures) options.note?.(`${messageOf(failure)}; using an older snapshot and more changes`);
       return { base, opened };
     } catch (error) {
@@ -196,20 +207,21 @@ async function openBase(
 
 /** Takes over `opened`. */
 async function applyChanges(
+  platform: Platform,
   archive: ChangeSource,
   { base, opened, target }: { readonly base: Snapshot; readonly opened: OpenFile; readonly target: RestoreTarget },
   context: OpenContext,
 ): Promise<OpenFile & { readonly point: ReachedPoint }> {
   await using source = opened;
   await using cleanup = new AsyncDisposableStack();
-  const parent = context.scratchDir ?? largeTemporaryDirectory();
+  const parent = context.scratchDir ?? largeTemporaryDirectory({ platform });
   try {
-    const scratch = cleanup.use(await scratchFolder(context)).path;
-    await using writer = await PointWriter.open(join(scratch, "changes"));
-    const point = await readChanges(archive, { base, target }, (changes) => writer.add(changes));
+    const scratch = cleanup.use(await scratchFolder(platform, context)).path;
+    await using writer = await PointWriter.open(join(scratch, "changes"), { platform });
+    const point = await readChanges(archive, { base, target }, (changes) => writer.add(changes), { platform });
     const file = join(scratch, "snapshot.db");
     await writer.write(source.reader, point.revision, file, context);
-    const written = cleanup.use(await openSnapshotFile(file, { skipHashCheck: true }, context));
+    const written = cleanup.use(await openSnapshotFile(platform, file, { skipHashCheck: true }, context));
     const held = cleanup.move();
     const { attachments, encrypted } = source;
     return { ...written, attachments, encrypted, point, [Symbol.asyncDispose]: () => held.disposeAsync() };

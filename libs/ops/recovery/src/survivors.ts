@@ -4,6 +4,7 @@ import { salvageMember, type StoreMember } from "@triarch/etcd-server";
 import type { DirectoryOf } from "@triarch/host-files";
 import type { ServerEndpoint } from "@triarch/host-plan";
 import { messageOf, renderTable } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 import { liveMembers, withMember, type LiveMember } from "./live-members.ts";
 import { isServerOf, withStoreMembers } from "./store-servers.ts";
 
@@ -53,7 +54,7 @@ export async function surveyMembers(
       const member = live.find(({ name }) => name === server.name);
       const state = await (dataDir === undefined
         ? queryMember(access, server, member?.status)
-        : readMember(server, { dataDir, scratchDir }));
+        : readMember(access.platform, server, { dataDir, scratchDir }));
       found.push(state);
       if ("members" in state) servers = withStoreMembers(servers, state.members);
     }
@@ -85,10 +86,11 @@ function storeOf({ kind, spec, paths }: DirectoryOf<"local" | "server">, name: s
 }
 
 function readMember(
+  platform: Platform,
   server: ServerEndpoint,
   folders: { readonly dataDir: string; readonly scratchDir: string },
 ): Promise<Survivor | LostMember> {
-  return salvageMember(folders).then(
+  return salvageMember(folders, { platform }).then(
     (state) => ({ ...server, ...state, dataDir: folders.dataDir }),
     (error: unknown) => ({ name: server.name, reason: messageOf(error) }),
   );

@@ -1,6 +1,5 @@
 // The members that a restore creates. They get new member and cluster ids, which fences out every old member; the
 // names, ports and container labels stay.
-import { randomUUID } from "node:crypto";
 import { assertDefined } from "@triarch/base";
 import { clusterIdOf, memberIdOf, memberIdText, type InitialMember } from "@triarch/etcd-server";
 import {
@@ -15,6 +14,7 @@ import {
   type MasterSpec,
 } from "@triarch/host-files";
 import { storeOwner } from "@triarch/host-plan";
+import type { Platform } from "@triarch/platform";
 
 export interface Target {
   readonly members: readonly InitialMember[];
@@ -28,8 +28,8 @@ export interface Target {
 }
 
 /** All masters of a local cluster. */
-export function localTarget(old: ClusterSpec): Target {
-  const clusterToken = randomUUID();
+export function localTarget(platform: Platform, old: ClusterSpec): Target {
+  const clusterToken = platform.random.uuid();
   const idOf = (master: MasterSpec): bigint => memberIdOf([peerUrlOf(master)], clusterToken);
   const masters = old.masters.map((master) => {
     const memberId = memberIdText(idOf(master));
@@ -55,9 +55,9 @@ export function localTarget(old: ClusterSpec): Target {
 }
 
 /** One server, which the others rejoin. @param old what the directory held before */
-export function serverTarget(server: Omit<HostSpec, "servers">, old: HostSpec | undefined): Target {
-  const clusterToken = randomUUID();
-  const spec = withNewIncarnation(asFirstServer(server, clusterToken, "restored"), old, Date.now());
+export function serverTarget(platform: Platform, server: Omit<HostSpec, "servers">, old: HostSpec | undefined): Target {
+  const clusterToken = platform.random.uuid();
+  const spec = withNewIncarnation(asFirstServer(server, clusterToken, "restored"), old, platform.clock.nowMs());
   return {
     members: [{ name: server.name, peerUrls: [ownEndpoint(server).peerUrl] }],
     clusterToken,

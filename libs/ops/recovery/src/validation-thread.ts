@@ -1,6 +1,7 @@
 // One worker of `RowValidator`, seen from the calling thread, which bounds its queue.
-import { Worker } from "node:worker_threads";
+import type { Worker } from "node:worker_threads";
 import type { EncryptionConfiguration } from "@triarch/encryption";
+import type { Platform } from "@triarch/platform";
 import { pack, type RowBatch, type RowFailure } from "./row-batch.ts";
 
 /** The response to one batch. */
@@ -18,9 +19,13 @@ export class ValidationThread {
   #failure: Error | undefined;
   #onChange = (): void => undefined;
 
-  constructor(encryption: EncryptionConfiguration | undefined, onFailures: (failures: readonly RowFailure[]) => void) {
+  constructor(
+    platform: Platform,
+    encryption: EncryptionConfiguration | undefined,
+    onFailures: (failures: readonly RowFailure[]) => void,
+  ) {
     const module = import.meta.url.endsWith(".ts") ? "./validation-worker.ts" : "./validation-worker.js";
-    this.#worker = new Worker(new URL(module, import.meta.url), {
+    this.#worker = platform.threads.start(new URL(module, import.meta.url), {
       name: "validate-rows",
       workerData: encryption,
       resourceLimits: { stackSizeMb },

@@ -12,6 +12,7 @@ import {
   writeKeyring,
 } from "@triarch/host-files";
 import { emptyKeyring, type Keyring, type SecretsKey } from "@triarch/host-plan";
+import { systemPlatform } from "@triarch/platform";
 import { withKeyring } from "../src/bundle.ts";
 import { restoredKeys } from "../src/restored-keys.ts";
 
@@ -33,22 +34,22 @@ t.test("a restore keeps the newer keyring, and every key of Secrets", async (t) 
   const directory = { kind: "local", paths, spec } as const;
   const present = keyringOf(4, first, second);
   await writeKeyring(paths.pki, present);
-  t.same((await restoredKeys(directory, new Map(), {})).keyring, present, "a plain snapshot");
+  t.same((await restoredKeys(systemPlatform, directory, new Map(), {})).keyring, present, "a plain snapshot");
   t.same(
-    (await restoredKeys(directory, bundleOf(spec.clusterId, keyringOf(1, first)), {})).keyring,
+    (await restoredKeys(systemPlatform, directory, bundleOf(spec.clusterId, keyringOf(1, first)), {})).keyring,
     present,
     "an older bundle",
   );
   const foreign = newSecretsKey();
-  const { keyring } = await restoredKeys(directory, bundleOf("abcdef", keyringOf(1, foreign)), {});
+  const { keyring } = await restoredKeys(systemPlatform, directory, bundleOf("abcdef", keyringOf(1, foreign)), {});
   t.same(keyring.secrets, { keys: [foreign, first, second], current: foreign.name }, "another cluster's bundle");
 
   await writeFile(join(paths.pki, "keyring.json"), `{"secret": ${second.secret}`);
-  await t.rejects(restoredKeys(directory, new Map(), {}), {
+  await t.rejects(restoredKeys(systemPlatform, directory, new Map(), {}), {
     message: /^cannot use \S+: it is damaged or has an unknown format version$/,
   });
   t.same(
-    (await restoredKeys(directory, bundleOf(spec.clusterId, present), {})).keyring,
+    (await restoredKeys(systemPlatform, directory, bundleOf(spec.clusterId, present), {})).keyring,
     present,
     "a bundle replaces a damaged one",
   );
@@ -58,16 +59,16 @@ t.test("exported keys become managed keys, and any other file stays the user's",
   const folder = t.testdir();
   const directory = { kind: "empty", paths: clusterPaths(join(folder, "data")) } as const;
   await mkdir(directory.paths.root);
-  t.same((await restoredKeys(directory, new Map(), {})).files, new Map());
+  t.same((await restoredKeys(systemPlatform, directory, new Map(), {})).files, new Map());
   const file = join(folder, "keys.json");
   const exported = secretsKeysText({ keys: [first, second], current: second.name });
   await writeFile(file, exported);
-  t.match(await restoredKeys(directory, new Map(), { encryptionProviderConfig: file }), {
+  t.match(await restoredKeys(systemPlatform, directory, new Map(), { encryptionProviderConfig: file }), {
     ownConfiguration: undefined,
     keyring: { secrets: { current: second.name } },
   });
   await writeFile(file, exported.replace('"secrets"', '"configmaps"'));
-  t.match(await restoredKeys(directory, new Map(), { encryptionProviderConfig: file }), {
+  t.match(await restoredKeys(systemPlatform, directory, new Map(), { encryptionProviderConfig: file }), {
     ownConfiguration: file,
     keyring: { serial: 0 },
   });

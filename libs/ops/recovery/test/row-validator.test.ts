@@ -3,6 +3,7 @@ import t from "tap";
 import { encodeProtobuf } from "@triarch/api";
 import { utf8 } from "@triarch/base";
 import { transformerFor, type EncryptionConfiguration } from "@triarch/encryption";
+import { systemPlatform } from "@triarch/platform";
 import { queuedBytesMax, RowValidator, workersFor } from "../src/row-validator.ts";
 
 type Row = readonly [key: string, value: Uint8Array | undefined];
@@ -16,7 +17,7 @@ const notAnObject = "the value is neither a JSON object nor Kubernetes protobuf"
 const filler = (count: number): Row[] => Array.from({ length: count }, (_, i) => [keyOf(`filler-${i}`), good]);
 
 async function validate(rows: readonly Row[], workers: number, encryption?: EncryptionConfiguration) {
-  await using validator = new RowValidator(encryption, workers);
+  await using validator = new RowValidator(systemPlatform, encryption, workers);
   let queuedBytes = 0;
   for (const [key, value] of rows) {
     validator.add(key, value);
@@ -26,11 +27,11 @@ async function validate(rows: readonly Row[], workers: number, encryption?: Encr
 }
 
 t.test("workers are bounded by the cores and by the size of the snapshot", async (t) => {
-  t.equal(workersFor(1_000 * mebibyte, 1), 0);
-  t.equal(workersFor(1_000 * mebibyte, 2), 1);
-  t.equal(workersFor(1_000 * mebibyte, 64), 4);
-  t.equal(workersFor(20 * mebibyte, 64), 2);
-  t.equal(workersFor(mebibyte, 64), 0);
+  t.equal(workersFor(systemPlatform, 1_000 * mebibyte, 1), 0);
+  t.equal(workersFor(systemPlatform, 1_000 * mebibyte, 2), 1);
+  t.equal(workersFor(systemPlatform, 1_000 * mebibyte, 64), 4);
+  t.equal(workersFor(systemPlatform, 20 * mebibyte, 64), 2);
+  t.equal(workersFor(systemPlatform, mebibyte, 64), 0);
 });
 
 t.test("only the newest version of a key counts, whichever thread decodes it", async (t) => {
@@ -80,7 +81,7 @@ t.test("workers decrypt with the given keys", async (t) => {
 });
 
 t.test("rows that a worker has not decoded do not pass", async (t) => {
-  const validator = new RowValidator(undefined, 1);
+  const validator = new RowValidator(systemPlatform, undefined, 1);
   await validator[Symbol.asyncDispose]();
   await nextTurn();
   for (const [key, value] of filler(100)) validator.add(key, value);

@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import t from "tap";
+import { systemPlatform } from "@triarch/platform";
 import { HangDetector } from "../src/processes/hang-detector.ts";
 import { probeLiveness } from "../src/processes/liveness-probe.ts";
 
@@ -24,7 +25,13 @@ t.test("probes share a connection, replace a closed one, and report silence on a
     tick = run;
     return { cancel: () => undefined };
   };
-  const stop = probeLiveness({ socketPath, pid: process.pid, detector, onHang: () => undefined, timers: { every } });
+  const stop = probeLiveness(systemPlatform, {
+    socketPath,
+    pid: process.pid,
+    detector,
+    onHang: () => undefined,
+    timers: { every },
+  });
   t.teardown(() => {
     stop();
     server.close();

@@ -1,6 +1,6 @@
 // Authenticates each call and binds the services to its caller, so that no service sees the unrestricted server.
 import type { Http2Session, IncomingHttpHeaders, ServerHttp2Stream } from "node:http2";
-import { TLSSocket } from "node:tls";
+import type { TLSSocket } from "node:tls";
 import type { Credentials, EtcdServer } from "@triarch/etcd-server";
 import type { Method } from "./grpc-server.ts";
 
@@ -76,8 +76,10 @@ function commonNameOf(session: Http2Session | undefined): string | undefined {
   return commonName;
 }
 
-function readCommonName({ socket }: Http2Session): string | undefined {
-  if (!(socket instanceof TLSSocket) || !socket.authorized) return undefined;
+function readCommonName(session: Http2Session): string | undefined {
+  const socket = session.socket as TLSSocket;
+  // A plain socket lacks the property.
+  if (!socket.authorized) return undefined;
   const name: unknown = socket.getPeerCertificate().subject.CN;
   return typeof name === "string" ? name : undefined;
 }

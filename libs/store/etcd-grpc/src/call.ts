@@ -2,6 +2,7 @@
 import { once } from "node:events";
 import { constants, type ServerHttp2Stream } from "node:http2";
 import { encodeFrame, frameHeader, messageBytes, statusTrailers } from "@triarch/grpc-framing";
+import type { Platform, PlatformTimer } from "@triarch/platform";
 import { responseSent } from "./ping-guard.ts";
 import { mayWrite, writeDeadlineGraceMs, writeFailure } from "./resend-safety.ts";
 import { GrpcError, grpcCodes, grpcErrorOf } from "./status.ts";
@@ -29,25 +30,27 @@ export function piecesOf(encoded: Uint8Array | readonly Uint8Array[]): readonly 
 
 /** One call's response: headers once, frames, then trailers once. */
 export class Call {
+  readonly #platform: Platform;
   readonly stream: ServerHttp2Stream;
   readonly #mayWrite: boolean;
   readonly #onFinished: (code: number) => void;
   /** Created lazily, because few methods use it and an abort costs as much as the rest of ending a call. */
   #abort: AbortController | undefined;
-  #deadline: NodeJS.Timeout | undefined;
-  #linger: NodeJS.Timeout | undefined;
+  #deadline: PlatformTimer | undefined;
+  #linger: PlatformTimer | undefined;
   #trailers: Record<string, string> | undefined;
   ended = false;
 
-  constructor(stream: ServerHttp2Stream, path: string, onFinished: (code: number) => void) {
+  constructor(platform: Platform, stream: ServerHttp2Stream, path: string, onFinished: (code: number) => void) {
+    this.#platform = platform;
     this.stream = stream;
     this.#mayWrite = mayWrite(path);
     this.#onFinished = onFinished;
     // These events are emitted once. `once` would cost a wrapper and a removal for each, in every call.
     stream.on("aborted", () => stream.destroy()); // a paused stream would otherwise never close
     stream.on("close", () => {
-      clearTimeout(this.#deadline);
-      clearTimeout(this.#linger);
+      this.#deadline?.cancel();
+      this.#linger?.cancel();
       this.#abort?.abort();
       this.#end(grpcCodes.cancelled);
     });
@@ -67,9 +70,8 @@ export class Call {
     if (ms === undefined) throw new GrpcError(grpcCodes.internal, `grpc: malformed grpc-timeout "${text}"`);
     const delayMs = Math.ceil(ms) + (this.#mayWrite ? writeDeadlineGraceMs : 0);
     if (delayMs > 2 ** 31 - 1) return;
-    this.#deadline = setTimeout(
-      () => this.fail(new GrpcError(grpcCodes.deadlineExceeded, "context deadline exceeded")),
-      delayMs,
+    this.#deadline = this.#platform.timers.after(delayMs, () =>
+      this.fail(new GrpcError(grpcCodes.deadlineExceeded, "context deadline exceeded")),
     );
   }
 
@@ -142,13 +144,13 @@ export class Call {
   #discardRequest(): void {
     this.stream.removeAllListeners("data").resume();
     if (this.stream.readableEnded) return;
-    this.#linger = setTimeout(() => this.stream.close(constants.NGHTTP2_NO_ERROR), lingerMs);
+    this.#linger = this.#platform.timers.after(lingerMs, () => this.stream.close(constants.NGHTTP2_NO_ERROR));
   }
 
   #end(code: number): void {
     if (this.ended) return;
     this.ended = true;
-    clearTimeout(this.#deadline);
+    this.#deadline?.cancel();
     this.#onFinished(code);
   }
 }

@@ -1,8 +1,9 @@
 // A small etcd client for one endpoint, with the calls that the triarch CLI needs.
-import { connect, type ClientHttp2Session, type ClientHttp2Stream } from "node:http2";
+import type { ClientHttp2Session, ClientHttp2Stream } from "node:http2";
 import * as proto from "@triarch/etcd-proto";
 import type { MessageType } from "@triarch/etcd-proto";
 import { statusOf } from "@triarch/grpc-framing";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import { encodeFrame, FrameDecoder, receiveBytesMax } from "./frames.ts";
 import { GrpcError, grpcCodes } from "./status.ts";
 
@@ -43,7 +44,7 @@ export interface EtcdClient {
   close(): Promise<void>;
 }
 
-export function connectEtcd(options: EtcdClientOptions): EtcdClient {
+export function connectEtcd(options: EtcdClientOptions, { platform = systemPlatform }: OnPlatform = {}): EtcdClient {
   const timeoutMs = options.timeoutMs ?? 5_000;
   let session: ClientHttp2Session | undefined;
   /** Destroys the session's socket. */
@@ -53,7 +54,7 @@ export function connectEtcd(options: EtcdClientOptions): EtcdClient {
     if (session === undefined || session.closed || session.destroyed) {
       disconnect = new AbortController();
       const abortable: object = { signal: disconnect.signal };
-      session = connect(options.url, {
+      session = platform.network.connectHttp2(options.url, {
         ...abortable,
         ...(options.tls === undefined
           ? {}
@@ -123,7 +124,7 @@ export function connectEtcd(options: EtcdClientOptions): EtcdClient {
     request: InInit,
     output: MessageType<Out, OutInit>,
   ): Promise<Out> {
-    const signal = AbortSignal.timeout(timeoutMs);
+    const signal = platform.timers.timeout(timeoutMs);
     let response: Out | undefined;
     for await (const message of call(path, input.encode(request), output, signal)) response = message;
     if (response === undefined) throw new GrpcError(grpcCodes.internal, `${path} responded without a message`);

@@ -3,17 +3,20 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { ServerHttp2Session } from "node:http2";
 import type { Socket } from "node:net";
 import { StalledReaders } from "@triarch/listener";
+import type { Platform, PlatformTimer } from "@triarch/platform";
 import type { PortLimits } from "./port-limits.ts";
 
 /** Expires after `timeoutMs` without a request in flight. */
 class IdleTimer {
-  readonly #timer: NodeJS.Timeout;
+  readonly #timer: PlatformTimer;
   #requests = 0;
 
-  constructor(timeoutMs: number, onIdle: () => void) {
-    this.#timer = setTimeout(() => {
-      if (this.#requests === 0) onIdle();
-    }, timeoutMs).unref();
+  constructor(platform: Platform, timeoutMs: number, onIdle: () => void) {
+    this.#timer = platform.timers
+      .after(timeoutMs, () => {
+        if (this.#requests === 0) onIdle();
+      })
+      .unref();
   }
 
   begin(): void {
@@ -25,22 +28,24 @@ class IdleTimer {
     if (this.#requests === 0) this.#timer.refresh();
   };
 
-  readonly cancel = (): void => clearTimeout(this.#timer);
+  readonly cancel = (): void => this.#timer.cancel();
 }
 
 export class ConnectionTimeouts {
+  readonly #platform: Platform;
   readonly #limits: PortLimits;
   readonly #stalledReaders: StalledReaders;
   readonly #http1 = new WeakMap<Socket, IdleTimer>();
 
-  constructor(limits: PortLimits) {
+  constructor(platform: Platform, limits: PortLimits) {
+    this.#platform = platform;
     this.#limits = limits;
-    this.#stalledReaders = new StalledReaders(limits.responseStallTimeoutMs);
+    this.#stalledReaders = new StalledReaders(limits.responseStallTimeoutMs, { platform });
   }
 
   /** Each request head must be complete in time. @returns cancels this, for a socket that turns out to be HTTP/2 */
   watchSocket(socket: Socket): () => void {
-    const idle = new IdleTimer(this.#limits.handshakeTimeoutMs, () => socket.destroy());
+    const idle = new IdleTimer(this.#platform, this.#limits.handshakeTimeoutMs, () => socket.destroy());
     this.#http1.set(socket, idle);
     socket.once("close", idle.cancel);
     return idle.cancel;
@@ -55,16 +60,16 @@ export class ConnectionTimeouts {
   }
 
   watchSession(session: ServerHttp2Session): void {
-    const preface = setTimeout(() => session.destroy(), this.#limits.handshakeTimeoutMs).unref();
-    const idle = new IdleTimer(this.#limits.idleTimeoutMs, () => session.destroy());
-    session.once("remoteSettings", () => clearTimeout(preface));
+    const preface = this.#platform.timers.after(this.#limits.handshakeTimeoutMs, () => session.destroy()).unref();
+    const idle = new IdleTimer(this.#platform, this.#limits.idleTimeoutMs, () => session.destroy());
+    session.once("remoteSettings", () => preface.cancel());
     session.on("stream", (stream) => {
       this.#stalledReaders.watch(stream);
       idle.begin();
       stream.on("close", idle.end);
     });
     session.once("close", () => {
-      clearTimeout(preface);
+      preface.cancel();
       idle.cancel();
     });
   }

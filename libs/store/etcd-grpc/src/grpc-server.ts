@@ -2,6 +2,7 @@
 // unary call against 46 us for @grpc/grpc-js (ADR 4).
 import type { IncomingHttpHeaders, ServerHttp2Stream } from "node:http2";
 import type { JsonValue, MessageType } from "@triarch/etcd-proto";
+import type { Platform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
 import { Call, piecesOf, type Encode, type Outgoing } from "./call.ts";
 import type { PartialMessages } from "./partial-messages.ts";
@@ -106,16 +107,21 @@ export interface Dispatcher {
 }
 
 /** Serves one HTTP/2 stream. */
-export function serveStream(dispatcher: Dispatcher, stream: ServerHttp2Stream, headers: IncomingHttpHeaders): void {
+export function serveStream(
+  platform: Platform,
+  dispatcher: Dispatcher,
+  stream: ServerHttp2Stream,
+  headers: IncomingHttpHeaders,
+): void {
   const path = headers[":path"] ?? "";
   stream.on("error", () => undefined); // a reset by the client; "close" follows
   if (headers[":method"] !== "POST" || !(headers["content-type"] ?? "").startsWith("application/grpc")) {
     return dispatcher.serveOther(stream, headers);
   }
-  const startedAt = performance.now();
+  const startedAt = platform.clock.monotonicMs();
   dispatcher.onStarted?.(path);
-  const call = new Call(stream, path, (code) =>
-    dispatcher.onFinished(path, code, (performance.now() - startedAt) / 1_000),
+  const call = new Call(platform, stream, path, (code) =>
+    dispatcher.onFinished(path, code, (platform.clock.monotonicMs() - startedAt) / 1_000),
   );
   try {
     if (!dispatcher.paths.has(path)) {

@@ -1,6 +1,7 @@
 // grpc.health.v1.Health. The only service name is the empty one, which covers the whole server.
 import * as proto from "@triarch/etcd-proto";
 import type { EtcdServer } from "@triarch/etcd-server";
+import type { Platform } from "@triarch/platform";
 import { serverStream, unary } from "./grpc-server.ts";
 import type { Service } from "./services.ts";
 import { GrpcError, grpcCodes } from "./status.ts";
@@ -9,7 +10,10 @@ const { serving, notServing, serviceUnknown } = proto.ServingStatus;
 /** No event reports a joining member's first snapshot. */
 const joinPollMs = 1_000;
 
-export function healthService(server: Pick<EtcdServer, "hasState" | "leaderId" | "onLeaderChange">): Service {
+export function healthService(
+  platform: Platform,
+  server: Pick<EtcdServer, "hasState" | "leaderId" | "onLeaderChange">,
+): Service {
   const now = (): number => (isServing(server) ? serving : notServing);
   return {
     "grpc.health.v1.Health/Check": unary(proto.HealthCheckRequest, proto.HealthCheckResponse, async ({ service }) => {
@@ -29,9 +33,9 @@ export function healthService(server: Pick<EtcdServer, "hasState" | "leaderId" |
           };
           sendStatus();
           const stop = server.onLeaderChange(sendStatus);
-          const poll = server.hasState() ? undefined : setInterval(sendStatus, joinPollMs);
+          const poll = server.hasState() ? undefined : platform.timers.every(joinPollMs, sendStatus);
           const end = (): void => {
-            clearInterval(poll);
+            poll?.cancel();
             stop();
             resolve();
           };

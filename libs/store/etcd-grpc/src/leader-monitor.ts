@@ -2,6 +2,7 @@
 // partition, so new calls are held and open streams stay open until the member has had no leader for a grace period.
 import type { IncomingHttpHeaders } from "node:http2";
 import type { EtcdServer } from "@triarch/etcd-server";
+import type { Platform, PlatformTimer } from "@triarch/platform";
 import { GrpcError, grpcCodes } from "./status.ts";
 
 /** About three election timeouts. */
@@ -10,9 +11,10 @@ const leaderlessMsDefault = 1_500;
 type Leadership =
   | { readonly kind: "known" | "lost" }
   /** `elected` resolves with false if the grace period ends first. */
-  | { readonly kind: "electing"; readonly elected: PromiseWithResolvers<boolean>; readonly timer: NodeJS.Timeout };
+  | { readonly kind: "electing"; readonly elected: PromiseWithResolvers<boolean>; readonly timer: PlatformTimer };
 
 export class LeaderMonitor {
+  readonly #platform: Platform;
   readonly #server: Pick<EtcdServer, "leaderId" | "onLeaderChange">;
   readonly #leaderlessMs: number;
   readonly #stop: () => void;
@@ -20,10 +22,14 @@ export class LeaderMonitor {
   #state: Leadership = { kind: "known" };
 
   /** @param options.leaderlessMs the grace period */
-  constructor(options: {
-    readonly server: Pick<EtcdServer, "leaderId" | "onLeaderChange">;
-    readonly leaderlessMs?: number | undefined;
-  }) {
+  constructor(
+    platform: Platform,
+    options: {
+      readonly server: Pick<EtcdServer, "leaderId" | "onLeaderChange">;
+      readonly leaderlessMs?: number | undefined;
+    },
+  ) {
+    this.#platform = platform;
     this.#server = options.server;
     this.#leaderlessMs = options.leaderlessMs ?? leaderlessMsDefault;
     this.#stop = this.#server.onLeaderChange(() => this.#leaderChanged());
@@ -59,13 +65,13 @@ export class LeaderMonitor {
   #leaderChanged(): void {
     if (this.#server.leaderId() !== 0n) return this.#settle("known");
     if (this.#state.kind !== "known") return;
-    const timer = setTimeout(() => this.#settle("lost"), this.#leaderlessMs).unref();
+    const timer = this.#platform.timers.after(this.#leaderlessMs, () => this.#settle("lost")).unref();
     this.#state = { kind: "electing", elected: Promise.withResolvers(), timer };
   }
 
   #settle(kind: "known" | "lost"): void {
     if (this.#state.kind === "electing") {
-      clearTimeout(this.#state.timer);
+      this.#state.timer.cancel();
       this.#state.elected.resolve(kind === "known");
     }
     this.#state = { kind };

@@ -1,17 +1,11 @@
 // The port's sockets: HTTP/2 and HTTP/1.1 on one address, with TLS unless plaintext was requested.
-import { createServer as createHttp1Server, type RequestListener } from "node:http";
-import {
-  createSecureServer,
-  createServer as createHttp2Server,
-  type Http2Server,
-  type IncomingHttpHeaders,
-  type ServerHttp2Session,
-  type ServerHttp2Stream,
-} from "node:http2";
-import { createServer, type AddressInfo, type Server, type Socket } from "node:net";
+import type { RequestListener } from "node:http";
+import type { Http2Server, IncomingHttpHeaders, ServerHttp2Session, ServerHttp2Stream } from "node:http2";
+import type { AddressInfo, Server, Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { limitConnections } from "@triarch/listener";
 import { ClientGuard, followSecureContext } from "@triarch/pki";
+import type { Platform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
 import { ConnectionTimeouts } from "./connection-timeouts.ts";
 import { defaultPortLimits, type PortLimits } from "./port-limits.ts";
@@ -45,13 +39,19 @@ export class PortListener {
   readonly #sockets = new Set<Socket>();
   readonly #sessions = new Set<ServerHttp2Session>();
 
-  constructor(tls: PortTls | undefined, handlers: PortHandlers, logger: Logger, limits = defaultPortLimits) {
-    const timeouts = new ConnectionTimeouts(limits);
+  constructor(
+    platform: Platform,
+    tls: PortTls | undefined,
+    handlers: PortHandlers,
+    logger: Logger,
+    limits = defaultPortLimits,
+  ) {
+    const timeouts = new ConnectionTimeouts(platform, limits);
     const onHttp1: RequestListener = (request, response) => {
       timeouts.watchRequest(request, response);
       handlers.onHttp1(request, response);
     };
-    const http2 = tls === undefined ? plainHttp2() : secureHttp2(tls, limits, logger);
+    const http2 = tls === undefined ? plainHttp2(platform) : secureHttp2(platform, tls, limits, logger);
     http2.on("session", (session) => {
       this.#sessions.add(session);
       session.once("close", () => this.#sessions.delete(session));
@@ -60,7 +60,7 @@ export class PortListener {
       handlers.onSession(session);
     });
     if (tls === undefined) {
-      this.#server = splitByPreface(http2, onHttp1, timeouts);
+      this.#server = splitByPreface(platform, http2, onHttp1, timeouts);
     } else {
       http2.on("request", (request, response) => {
         if (request.httpVersionMajor === 1) onHttp1(request as never, response as never);
@@ -107,13 +107,13 @@ const http2Options = {
   maxSessionMemory: sessionMemoryMaxMib,
 };
 
-function plainHttp2(): Http2Server {
-  return createHttp2Server(http2Options);
+function plainHttp2(platform: Platform): Http2Server {
+  return platform.network.createHttp2Server(http2Options);
 }
 
-function secureHttp2(tls: PortTls, limits: PortLimits, logger: Logger): Http2Server {
+function secureHttp2(platform: Platform, tls: PortTls, limits: PortLimits, logger: Logger): Http2Server {
   const context = () => ({ cert: tls.cert, key: tls.key, ca: tls.clientCa, minVersion: "TLSv1.2" as const });
-  const server = createSecureServer({
+  const server = platform.network.createSecureHttp2Server({
     ...http2Options,
     ...context(),
     requestCert: true,
@@ -122,7 +122,7 @@ function secureHttp2(tls: PortTls, limits: PortLimits, logger: Logger): Http2Ser
     handshakeTimeout: limits.handshakeTimeoutMs,
   });
   followSecureContext(server, context);
-  const guard = new ClientGuard({ revokedFile: tls.revokedFile, caPem: () => tls.clientCa });
+  const guard = new ClientGuard({ revokedFile: tls.revokedFile, caPem: () => tls.clientCa }, { platform });
   guard.watch(server, "close");
   server.once("close", () => guard.close());
   server.on("tlsClientError", (error: Error) =>
@@ -132,9 +132,14 @@ function secureHttp2(tls: PortTls, limits: PortLimits, logger: Logger): Http2Ser
 }
 
 /** Without TLS there is no ALPN, so the first bytes determine the protocol. */
-function splitByPreface(http2: Http2Server, onHttp1: RequestListener, timeouts: ConnectionTimeouts): Server {
-  const http1 = createHttp1Server(onHttp1);
-  return createServer((socket) => {
+function splitByPreface(
+  platform: Platform,
+  http2: Http2Server,
+  onHttp1: RequestListener,
+  timeouts: ConnectionTimeouts,
+): Server {
+  const http1 = platform.network.createHttpServer({}, onHttp1);
+  return platform.network.createServer({}, (socket) => {
     socket.on("error", () => socket.destroy());
     const cancelTimeout = timeouts.watchSocket(socket);
     socket.once("data", (first: Buffer) => {

@@ -1,5 +1,6 @@
 // Combines all services into one method table.
 import type { EtcdServer } from "@triarch/etcd-server";
+import type { Platform } from "@triarch/platform";
 import { authService } from "./auth-service.ts";
 import { clusterService } from "./cluster-service.ts";
 import { electionService } from "./election-service.ts";
@@ -17,19 +18,20 @@ export type Service = Readonly<Record<string, Method>>;
 
 /** All methods by the path of their calls. */
 export function etcdServices(
+  platform: Platform,
   options: WatchServiceOptions & { readonly server: EtcdServer },
 ): ReadonlyMap<string, Method> {
   const { server } = options;
   const methods: Service = {
     ...kvService(server),
-    ...watchService(options),
+    ...watchService(platform, options),
     ...leaseService(server),
     ...clusterService(server),
     ...maintenanceService(server),
     ...authService(server),
     ...lockService(server),
     ...electionService(server),
-    ...healthService(server),
+    ...healthService(platform, server),
   };
   const byPath = new Map(Object.entries(methods).map(([name, method]) => [`/${name}`, method]));
   return withLearnerRules(server, byPath);

@@ -2,6 +2,7 @@
 import { isUtf8 } from "node:buffer";
 import type { IncomingHttpHeaders } from "node:http2";
 import type { EtcdServer } from "@triarch/etcd-server";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import type { Logger, Registry } from "@triarch/telemetry";
 import { Callers, credentialsOf, type Methods } from "./auth-callers.ts";
 import { etcdMetrics } from "./etcd-metrics.ts";
@@ -41,12 +42,16 @@ export interface EtcdGrpc {
 }
 
 /** @throws Error with `code` EADDRINUSE if the port is in use */
-export async function startEtcdGrpc(options: EtcdGrpcOptions): Promise<EtcdGrpc> {
+export async function startEtcdGrpc(
+  options: EtcdGrpcOptions,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<EtcdGrpc> {
   const { server, registry, logger, tls } = options;
-  const leader = new LeaderMonitor(options);
-  const nowMs = (): number => performance.now();
+  const leader = new LeaderMonitor(platform, options);
+  const nowMs = (): number => platform.clock.monotonicMs();
   const progressNotifyIntervalMs = options.progressNotifyIntervalMs ?? progressNotifyDefaultMs;
-  const servicesOf = (as: EtcdServer): Methods => etcdServices({ server: as, progressNotifyIntervalMs, nowMs });
+  const servicesOf = (as: EtcdServer): Methods =>
+    etcdServices(platform, { server: as, progressNotifyIntervalMs, nowMs });
   const methods = servicesOf(server);
   const metrics = etcdMetrics(server, registry, etcdVersion, methods);
   const callers = new Callers(server, servicesOf);
@@ -77,9 +82,10 @@ export async function startEtcdGrpc(options: EtcdGrpcOptions): Promise<EtcdGrpc>
   };
   const minTimeMs = options.keepaliveMinTimeMs ?? keepaliveMinTimeMsDefault;
   const listener = new PortListener(
+    platform,
     tls,
     {
-      onStream: (stream, headers) => serveStream(dispatcher, stream, headers),
+      onStream: (stream, headers) => serveStream(platform, dispatcher, stream, headers),
       onHttp1: (request, response) => plain.serveHttp1(request, response),
       onSession: (session) => guardPings(session, minTimeMs, nowMs),
       onSocket: (socket) => metrics.socketOpened(socket),
@@ -88,11 +94,11 @@ export async function startEtcdGrpc(options: EtcdGrpcOptions): Promise<EtcdGrpc>
     limits,
   );
   const port = await listener.listen(options.host, options.port);
-  const expiry = setInterval(() => partial.expire(), expireIntervalMs).unref();
+  const expiry = platform.timers.every(expireIntervalMs, () => partial.expire()).unref();
   return {
     url: `${tls === undefined ? "http" : "https"}://${options.host}:${port}`,
     close: async () => {
-      clearInterval(expiry);
+      expiry.cancel();
       leader.close();
       metrics.close();
       await listener.close();

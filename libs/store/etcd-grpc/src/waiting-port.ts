@@ -1,6 +1,7 @@
 // The etcd port of a member that has no data yet. Clients get the reason instead of a connection error.
 import type { ServerHttp2Stream } from "node:http2";
 import { statusTrailers } from "@triarch/grpc-framing";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
 import { respond, http1Exchange, http2Exchange, type HttpExchange } from "./http-exchange.ts";
 import { PortListener, type PortTls } from "./port-listener.ts";
@@ -23,8 +24,12 @@ export interface WaitingPortOptions {
  * would not help. Close this port before opening the real one.
  * @throws Error with `code` EADDRINUSE if the port is in use
  */
-export async function startWaitingPort({ host, port, tls, reason, logger }: WaitingPortOptions): Promise<EtcdGrpc> {
+export async function startWaitingPort(
+  { host, port, tls, reason, logger }: WaitingPortOptions,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<EtcdGrpc> {
   const listener = new PortListener(
+    platform,
     tls,
     {
       onStream: (stream, headers) => {

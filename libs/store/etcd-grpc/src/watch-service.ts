@@ -16,6 +16,7 @@ import {
   type WatchResponseInit,
 } from "@triarch/etcd-proto";
 import type { EtcdServer, ServerWatch } from "@triarch/etcd-server";
+import type { Platform, PlatformTimer } from "@triarch/platform";
 import { watchDenialReason } from "./auth-watch.ts";
 import { bidi, type BidiControl, type BidiHandler, type Outgoing } from "./grpc-server.ts";
 import type { Service } from "./services.ts";
@@ -38,12 +39,12 @@ export interface WatchServiceOptions {
   readonly nowMs: () => number;
 }
 
-export function watchService(options: WatchServiceOptions): Service {
+export function watchService(platform: Platform, options: WatchServiceOptions): Service {
   return {
     "etcdserverpb.Watch/Watch": bidi(
       WatchRequest,
       WatchResponse,
-      (out, _context, control) => new WatchStream(options, out, control),
+      (out, _context, control) => new WatchStream(platform, options, out, control),
     ),
   };
 }
@@ -52,13 +53,18 @@ export class WatchStream implements BidiHandler<WatchRequest> {
   readonly #options: WatchServiceOptions;
   readonly #out: Outgoing<WatchResponseInit>;
   readonly #watchers = new Map<number, Watcher>();
-  readonly #timer: NodeJS.Timeout;
+  readonly #timer: PlatformTimer;
   #nextId = 0;
   #blocked = false;
   /** Progress requests wait until every watcher is synced. One response serves all of them. */
   #progressWanted = false;
 
-  constructor(options: WatchServiceOptions, out: Outgoing<WatchResponseInit>, control: BidiControl) {
+  constructor(
+    platform: Platform,
+    options: WatchServiceOptions,
+    out: Outgoing<WatchResponseInit>,
+    control: BidiControl,
+  ) {
     this.#options = options;
     this.#out = out;
     out.onDrain(() => {
@@ -67,7 +73,9 @@ export class WatchStream implements BidiHandler<WatchRequest> {
       this.#sendRequestedProgress();
       control.resume();
     });
-    this.#timer = setInterval(() => this.#notifyProgress(), Math.max(50, options.progressNotifyIntervalMs / 2));
+    this.#timer = platform.timers.every(Math.max(50, options.progressNotifyIntervalMs / 2), () =>
+      this.#notifyProgress(),
+    );
     this.#timer.unref();
   }
 
@@ -86,7 +94,7 @@ export class WatchStream implements BidiHandler<WatchRequest> {
   onHalfClose(): void {}
 
   onClose(): void {
-    clearInterval(this.#timer);
+    this.#timer.cancel();
     for (const watcher of this.#watchers.values()) watcher.watch?.close();
     this.#watchers.clear();
   }

@@ -1,6 +1,7 @@
 import t from "tap";
 import { utf8 } from "@triarch/base";
 import * as proto from "@triarch/etcd-proto";
+import { systemPlatform } from "@triarch/platform";
 import { LeaderMonitor } from "../src/leader-monitor.ts";
 import { startEtcdCluster } from "./etcd-cluster.ts";
 import { callOnce, openSession, RawCall } from "./raw-call.ts";
@@ -62,7 +63,10 @@ t.test("hasleader: a call that arrives during an election is held until it ends"
     notify = handler;
     return () => undefined;
   };
-  const monitor = new LeaderMonitor({ server: { leaderId: () => leader, onLeaderChange }, leaderlessMs: 60_000 });
+  const monitor = new LeaderMonitor(systemPlatform, {
+    server: { leaderId: () => leader, onLeaderChange },
+    leaderlessMs: 60_000,
+  });
   const admit = () => monitor.admit({ hasleader: "true" })?.then(() => "served", String);
   t.equal(monitor.admit({}), undefined, "other calls are not held");
   const held = admit();

@@ -3,6 +3,7 @@ import { connect, type ClientHttp2Session } from "node:http2";
 import t from "tap";
 import { concatBytes, seededRng, utf8, type Rng } from "@triarch/base";
 import * as proto from "@triarch/etcd-proto";
+import { systemPlatform } from "@triarch/platform";
 import { encodeFrame } from "../src/frames.ts";
 import { etcdServices } from "../src/services.ts";
 import { startPlainPort } from "./plain-port.ts";
@@ -19,9 +20,9 @@ t.teardown(() => session.destroy());
 const { server } = port;
 
 /** Membership changes are excluded, because a randomly valid one could leave the cluster without a quorum. */
-const paths = [...etcdServices({ server, progressNotifyIntervalMs: 600_000, nowMs: () => 0 }).keys()].filter(
-  (path) => !path.includes(".Cluster/Member"),
-);
+const paths = [
+  ...etcdServices(systemPlatform, { server, progressNotifyIntervalMs: 600_000, nowMs: () => 0 }).keys(),
+].filter((path) => !path.includes(".Cluster/Member"));
 const key = utf8("k");
 const valid: readonly Uint8Array[] = [
   new Uint8Array(0),

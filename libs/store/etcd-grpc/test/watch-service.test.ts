@@ -3,6 +3,7 @@ import t from "tap";
 import { utf8, utf8Text } from "@triarch/base";
 import { ResponseHeader, WatchRequest, WatchResponse, type Event, type WatchResponseInit } from "@triarch/etcd-proto";
 import { MemoryBackend, openMvccStore, type MvccStore } from "@triarch/mvcc";
+import { systemPlatform } from "@triarch/platform";
 import { WatchStream } from "../src/watch-service.ts";
 
 // One watch stream over a real MVCC store, with the client and the network controlled by the test.
@@ -23,6 +24,7 @@ class Fixture {
   constructor(store: MvccStore) {
     this.store = store;
     this.stream = new WatchStream(
+      systemPlatform,
       {
         server: {
           header: () => ResponseHeader.create({ clusterId: 1n, memberId: 2n, revision: store.revision }),

@@ -1,4 +1,4 @@
-import { systemClock } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import { clientAuth } from "./auth/client-auth.ts";
 import { clusterCaller } from "./auth/caller.ts";
 import { Membership } from "./members/membership.ts";
@@ -24,18 +24,19 @@ export type Local = Awaited<ReturnType<typeof openLocal>>;
 
 /** Rebuilds the in-memory state from the database and creates the components that maintain it. */
 export async function openLocal(
+  platform: Platform,
   options: MemberOptions,
   { memberId }: Identity,
   database: MemberDatabase,
   fatal: (error: unknown) => void,
 ) {
-  const clock = options.clock ?? systemClock;
+  const clock = options.clock ?? platform.clock;
   const timeoutMs = options.requestTimeoutMs ?? requestTimeoutMs;
   const joins = options.join === true;
   const initial = joins ? new Membership() : Membership.initial(options.initialMembers, options.clusterToken);
   const state = await database.load(clock, initial, memberId, joins);
   const position = database.position(state.mvcc.revision);
-  const flusher = new Flusher({
+  const flusher = new Flusher(platform, {
     target: measureCommits({ write: (rows, to) => database.level.write(rows, to) }, options.registry),
     durable: position,
     onFlushed: ({ revision }) => state.mvcc.persisted(revision),
@@ -61,14 +62,14 @@ export async function openLocal(
     onFailed: fatal,
     onWatchersBehind: () => watches.work(),
   });
-  const removal = new Removal({ memberId, end: fatal });
+  const removal = new Removal(platform, { memberId, end: fatal });
   const leader = new LeaderWaiter(clock);
   const gate = new Gate();
   const peerCalls = new PeerCalls();
   const tokens = options.authTokens ?? { kind: "simple" };
   return {
     cluster: clusterCaller(state.auth),
-    clientAuth: clientAuth({ auth: state.auth, applied, clock, tokens }),
+    clientAuth: clientAuth(platform, { auth: state.auth, applied, clock, tokens }),
     clock,
     timeoutMs,
     database,

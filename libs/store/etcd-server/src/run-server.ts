@@ -1,5 +1,4 @@
-import { randomInt } from "node:crypto";
-import type { Rng } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import type { RaftNode, RaftTiming } from "@triarch/raft-node";
 import { memberAccessOf } from "./extension/member-access.ts";
 import type { Identity } from "./members/identity.ts";
@@ -24,19 +23,29 @@ import { registerStoreMetrics } from "./server/store-metrics.ts";
 import type { RunningStore, MemberOptions } from "./start-store.ts";
 
 /** Wires up the components that serve clients and run the member's background work. */
-export function runServer(options: MemberOptions, identity: Identity, local: Local, node: RaftNode): RunningStore {
+export function runServer(
+  platform: Platform,
+  options: MemberOptions,
+  identity: Identity,
+  local: Local,
+  node: RaftNode,
+): RunningStore {
   const { logger, name } = options;
   const { memberId, clusterId } = identity;
   const { state, flusher, pending, applied, leader, watches, compactions } = local;
   const quotaBytes = options.quotaBytes ?? quotaBytesDefault;
   const shared = { ...local, memberId, name, consensus: node, quotaBytes, logger };
   const reads = new Reads({ ...shared, mvcc: state.mvcc });
-  const proposer = new Proposer(shared);
-  const maintenance = new Maintenance(shared);
+  const proposer = new Proposer(platform, shared);
+  const maintenance = new Maintenance(platform, shared);
   const guard = new SpaceGuard({ quotaBytes, clock: local.clock });
   const space = new SpaceController({ ...shared, guard, maintenance, diskMonitor: new DiskMonitor(shared) });
-  const compactionProgress = new CompactionProgressFile(memberDataDir(options.dataDir).compactionProgress, logger);
-  const housekeeping = new Housekeeping({
+  const compactionProgress = new CompactionProgressFile(
+    platform,
+    memberDataDir(options.dataDir).compactionProgress,
+    logger,
+  );
+  const housekeeping = new Housekeeping(platform, {
     ...shared,
     proposer,
     space,
@@ -45,7 +54,7 @@ export function runServer(options: MemberOptions, identity: Identity, local: Loc
     autoCompaction: options.autoCompaction ?? autoCompactionDefault,
     compactionProgress,
   });
-  const corruption = new CorruptionMonitor({
+  const corruption = new CorruptionMonitor(platform, {
     ...shared,
     proposer,
     reads,
@@ -74,7 +83,7 @@ export function runServer(options: MemberOptions, identity: Identity, local: Loc
     }
     await local.database.close();
   };
-  const members = new MembershipRequests({
+  const members = new MembershipRequests(platform, {
     ...shared,
     reads,
     membership: state.membership,
@@ -82,8 +91,8 @@ export function runServer(options: MemberOptions, identity: Identity, local: Loc
     nextRequestId: () => proposer.nextRequestId(),
     handOverLeadership: () => maintenance.handOverLeadership(),
   });
-  const leases = new LeaseRequests({ ...shared, lessor: state.lessor, proposer, rng: cryptoRng });
-  const server = new ReplicatedServer({
+  const leases = new LeaseRequests(platform, { ...shared, lessor: state.lessor, proposer, rng: platform.random });
+  const server = new ReplicatedServer(platform, {
     ...shared,
     clusterId,
     proposer,
@@ -97,16 +106,15 @@ export function runServer(options: MemberOptions, identity: Identity, local: Loc
     close,
   });
   const scratchDir = memberDataDir(options.dataDir).backupScratch;
-  const extension = options.startExtension?.(memberAccessOf({ ...shared, clusterId, scratchDir, maintenance, server }));
+  const extension = options.startExtension?.(
+    memberAccessOf(platform, { ...shared, clusterId, scratchDir, maintenance, server }),
+  );
   local.peerCalls.serve("status", () => server.status());
   const { index, term, revision } = local.machine.position;
   const ids = { member: memberIdText(memberId), cluster: memberIdText(clusterId) };
   logger.info({ ...ids, index, term, revision }, "store started");
   return { server, clusterId, memberId, peerAddress: node.peerAddress, close: () => server.close() };
 }
-
-/** Lease ids must be unique across members and restarts, so they use the operating system's randomness. */
-const cryptoRng: Rng = { next: () => randomInt(2 ** 47) / 2 ** 47, int: (bound) => randomInt(bound) };
 
 /** Raft's defaults: 10 ticks of 50 ms. */
 function electionTimeoutMs(timing: Partial<RaftTiming> | undefined): number {

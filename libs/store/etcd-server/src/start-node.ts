@@ -1,5 +1,5 @@
-import { randomInt } from "node:crypto";
 import { seededRng } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import { startRaftNode, type RaftNode } from "@triarch/raft-node";
 import type { Identity } from "./members/identity.ts";
 import type { Local } from "./open-local.ts";
@@ -10,6 +10,7 @@ import type { MemberOptions } from "./start-store.ts";
 
 /** Starts Raft over this member's log and state machine: replays the log and connects to the peers. */
 export function startNode(
+  platform: Platform,
   options: MemberOptions,
   { memberId, clusterId, idOf }: Identity,
   dir: MemberDataDir,
@@ -25,7 +26,7 @@ export function startNode(
     const name = known?.name === "" ? initial.get(id)?.name : known?.name;
     return options.movedPeerUrl?.(id) ?? peerUrlOf?.(name ?? "") ?? known?.peerUrls[0];
   };
-  const startRaft = options.startRaft ?? startRaftNode;
+  const startRaft = options.startRaft ?? ((options) => startRaftNode(options, { platform }));
   const metrics = options.registry && raftMetrics(options.registry);
   return startRaft({
     id: memberId,
@@ -41,14 +42,14 @@ export function startNode(
     listen: options.listenPeer,
     ...(options.peerTls === undefined ? {} : { tls: options.peerTls }),
     ...(options.timing === undefined ? {} : { timing: options.timing }),
-    stateMachine: new StoreStateMachine({
+    stateMachine: new StoreStateMachine(platform, {
       ...local,
       logger,
       memberId,
       onRemoved: () => local.removal.noticed("recorded in its log"),
     }),
     clock: local.clock,
-    rng: seededRng(randomInt(2 ** 32)),
+    rng: seededRng(platform.random.int(2 ** 32)),
     logger,
     measures: {
       heartbeatDelay: (ms) => metrics?.heartbeatDelay(ms),

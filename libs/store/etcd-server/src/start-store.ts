@@ -1,5 +1,5 @@
-import { rm } from "node:fs/promises";
-import { systemClock, type Clock } from "@triarch/base";
+import type { Clock } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import type { PeerTls, RaftNode, RaftTiming, startRaftNode } from "@triarch/raft-node";
 import type { Logger, Registry } from "@triarch/telemetry";
 import type { TokenOptions } from "./auth/tokens.ts";
@@ -91,34 +91,35 @@ export interface RunningStore {
  * @throws LevelStoreError | WalError | RaftNodeError | Error naming what is wrong with the data directory or the
  * options
  */
-export async function startStoreMember(options: MemberOptions): Promise<RunningStore> {
+export async function startStoreMember(platform: Platform, options: MemberOptions): Promise<RunningStore> {
   const identity = identityOf(options);
   const dir = memberDataDir(options.dataDir);
-  await waitForDiskSpace(options);
-  const needed = await reseedNeeded(dir);
+  await waitForDiskSpace(platform, options);
+  const needed = await reseedNeeded(platform, dir);
   if (needed !== undefined) {
-    await reseedFromPeer(options, identity, dir, needed);
-    return openAndRun(options, identity, dir);
+    await reseedFromPeer(platform, options, identity, dir, needed);
+    return openAndRun(platform, options, identity, dir);
   }
   try {
-    const running = await openAndRun(options, identity, dir);
-    await rm(dir.damaged, { recursive: true, force: true });
+    const running = await openAndRun(platform, options, identity, dir);
+    await platform.files.rm(dir.damaged, { recursive: true, force: true });
     return running;
   } catch (error) {
     const found = damageFound(error);
     if (found === undefined) throw error;
-    await reseedFromPeer(options, identity, dir, found);
-    return openAndRun(options, identity, dir);
+    await reseedFromPeer(platform, options, identity, dir, found);
+    return openAndRun(platform, options, identity, dir);
   }
 }
 
 async function reseedFromPeer(
+  platform: Platform,
   options: MemberOptions,
   { memberId, clusterId, idOf }: Identity,
   dir: MemberDataDir,
   mark: ReseedMark,
 ): Promise<void> {
-  const { initialMembers, peerUrlOf, peerTls, logger, onWaiting, signal, clock = systemClock } = options;
+  const { initialMembers, peerUrlOf, peerTls, logger, onWaiting, signal, clock = platform.clock } = options;
   const peers = initialMembers
     .filter(({ name }) => name !== options.name)
     .map((member) => ({
@@ -126,17 +127,22 @@ async function reseedFromPeer(
       url: options.movedPeerUrl?.(idOf(member)) ?? peerUrlOf?.(member.name) ?? member.peerUrls[0] ?? "",
     }));
   onWaiting?.(mark.reason);
-  await reseed({ dir, mark, memberId, clusterId, peers, peerTls, logger, clock, signal });
+  await reseed(platform, { dir, mark, memberId, clusterId, peers, peerTls, logger, clock, signal });
 }
 
-async function openAndRun(options: MemberOptions, identity: Identity, dir: MemberDataDir): Promise<RunningStore> {
+async function openAndRun(
+  platform: Platform,
+  options: MemberOptions,
+  identity: Identity,
+  dir: MemberDataDir,
+): Promise<RunningStore> {
   const fatal = onceFatal(options);
-  const database = await MemberDatabase.open(dir, options.logger);
+  const database = await MemberDatabase.open(platform, dir, options.logger);
   try {
-    const local = await openLocal(options, identity, database, fatal);
-    const node = await startNode(options, identity, dir, local, fatal);
-    exitOnCorruption(options, identity, dir, local, node, fatal);
-    return runServer(options, identity, local, node);
+    const local = await openLocal(platform, options, identity, database, fatal);
+    const node = await startNode(platform, options, identity, dir, local, fatal);
+    exitOnCorruption(platform, options, identity, dir, local, node, fatal);
+    return runServer(platform, options, identity, local, node);
   } catch (error) {
     await database.close();
     throw error;
@@ -145,6 +151,7 @@ async function openAndRun(options: MemberOptions, identity: Identity, dir: Membe
 
 /** From now on, corruption is fatal, and leaves a marker that makes the next start fetch a peer's snapshot. */
 function exitOnCorruption(
+  platform: Platform,
   { initialMembers }: MemberOptions,
   { memberId }: Identity,
   dir: MemberDataDir,
@@ -156,7 +163,7 @@ function exitOnCorruption(
     // A single member has no peer to reseed from, and the next read from its disk may succeed.
     if (initialMembers.length === 1) return fatal(error);
     const mark = { reason: error.message, minIndex, preferred: node.leader === memberId ? "" : node.leader.toString() };
-    writeReseedMark(dir, mark).then(() => fatal(error), fatal);
+    writeReseedMark(platform, dir, mark).then(() => fatal(error), fatal);
   };
   database.watchForDamage((error) => markAndExit(error, 0));
   untrusted.then(

@@ -1,6 +1,7 @@
 import { generateKeyPairSync, createHmac } from "node:crypto";
 import t from "tap";
 import { ManualClock } from "@triarch/base";
+import { systemPlatform } from "@triarch/platform";
 import { Jwt } from "../src/auth/jwt.ts";
 import { Passwords, passwordsPendingMax } from "../src/auth/passwords.ts";
 import { indexOfToken, SimpleTokens, simpleTokensMax, simpleTokenTtlMs } from "../src/auth/simple-tokens.ts";
@@ -121,7 +122,7 @@ t.test("signed tokens: unsuitable keys are rejected at startup", async (t) => {
 });
 
 t.test("passwords use Go's bcrypt format, and are hashed off this thread within a bound", async (t) => {
-  const passwords = new Passwords();
+  const passwords = new Passwords(systemPlatform);
   const hash = await passwords.hash("pw");
   t.match(hash, /^\$2a\$10\$/);
   t.equal(await passwords.matches("pw", hash), true);

@@ -17,6 +17,7 @@ import {
 } from "@triarch/archive";
 import { generateAgeKey } from "@triarch/backup";
 import { prefixEnd, utf8, utf8Text } from "@triarch/base";
+import { systemPlatform } from "@triarch/platform";
 import { LocalCluster } from "./local-cluster.ts";
 import { startBucket } from "./memory-bucket.ts";
 import { resultFrom, setSchedule, SteppedClock } from "./scheduled-snapshots.ts";
@@ -162,7 +163,11 @@ t.test("recovery files follow the ledger, in the directory and in the bucket", {
   await server.propose({ s3: bucket.location, continuous: undefined });
   await server.restorable(directory);
   const newest = async () => (await server.catalog()).recoveryFiles()[0];
-  const reader = new ArchiveReader({ folder: directoryArchive(directory), catalog: new Catalog(), keyFile });
+  const reader = new ArchiveReader(systemPlatform, {
+    folder: directoryArchive(directory),
+    catalog: new Catalog(),
+    keyFile,
+  });
   for (const id of ["a1", "a2", "a3", "a4"]) {
     const entry = { id, user: "carol", groups: [], issuedAtMs: 0, expiresAtMs: 2e12, issuerPin: "", revokedAtMs: 1 };
     writeFileSync(join(server.pki, `ledger.d/${id}.json`), JSON.stringify({ formatVersion: 1, entries: [entry] }));

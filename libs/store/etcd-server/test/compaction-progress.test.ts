@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import t from "tap";
 import { utf8 } from "@triarch/base";
+import { systemPlatform } from "@triarch/platform";
 import { silentLogger } from "@triarch/telemetry";
 import { startStore } from "../src/index.ts";
 import { CompactionProgressFile } from "../src/server/compaction-progress.ts";
@@ -37,7 +38,7 @@ t.test("a member that never runs for a whole period still compacts", async (t) =
 
 t.test("a file that is damaged, newer or ahead of the store is ignored", async (t) => {
   const path = join(t.testdir({}), "compaction.json");
-  const file = new CompactionProgressFile(path, silentLogger);
+  const file = new CompactionProgressFile(systemPlatform, path, silentLogger);
   const progress = { retentionMs: 60_000, dueInMs: 6_000, revisions: [3, 7] };
   t.equal(file.read(7), undefined, "missing");
   file.save(progress);

@@ -1,12 +1,13 @@
 import t from "tap";
 import { assertDefined, utf8, utf8Text } from "@triarch/base";
+import { systemPlatform } from "@triarch/platform";
 import { silentLogger } from "@triarch/telemetry";
 import { startStoreMember, type MemberAccess } from "../src/index.ts";
 
 t.test("an extension writes through its member, and can still read while it closes", async (t) => {
   const started: MemberAccess[] = [];
   const readAtClose: string[] = [];
-  const store = await startStoreMember({
+  const store = await startStoreMember(systemPlatform, {
     name: "m1",
     dataDir: t.testdir({}),
     clusterToken: "test",

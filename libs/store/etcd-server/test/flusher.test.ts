@@ -1,5 +1,6 @@
 import t from "tap";
 import { systemTimers, utf8, utf8Text } from "@triarch/base";
+import { systemPlatform } from "@triarch/platform";
 import type { BucketRow } from "@triarch/store-level";
 import { Flusher, flushPauseMs, type AppliedPosition } from "../src/server/flusher.ts";
 
@@ -29,7 +30,7 @@ const at = (index: number): AppliedPosition => ({ index, term: 1, revision: inde
 t.test("changes that accumulate during a write form the next batch, in order, with its position", async (t) => {
   const disk = new SlowDisk();
   const flushed: number[] = [];
-  const flusher = new Flusher({
+  const flusher = new Flusher(systemPlatform, {
     target: disk,
     durable: at(0),
     onFlushed: ({ index }) => flushed.push(index),
@@ -62,7 +63,7 @@ t.test("a batch is written after a pause, unless many bytes are queued or a flus
   const waits: { readonly ms: number; readonly end: () => void }[] = [];
   const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
   const written: number[] = [];
-  const flusher = new Flusher({
+  const flusher = new Flusher(systemPlatform, {
     target: { write: async (_rows, { index }) => void written.push(index) },
     durable: at(0),
     onFlushed: () => undefined,
@@ -106,7 +107,7 @@ t.test("a batch is written after a pause, unless many bytes are queued or a flus
 t.test("a failed write is final", async (t) => {
   const disk = new SlowDisk();
   const failures: string[] = [];
-  const flusher = new Flusher({
+  const flusher = new Flusher(systemPlatform, {
     target: disk,
     durable: at(7),
     onFlushed: () => t.fail("nothing was flushed"),

@@ -2,6 +2,7 @@ import { renameSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import { ManualClock, utf8, type Timers } from "@triarch/base";
+import { systemPlatform } from "@triarch/platform";
 import { silentLogger } from "@triarch/telemetry";
 import { memberDataDir } from "../src/index.ts";
 import { reseed } from "../src/server/reseed.ts";
@@ -67,7 +68,7 @@ t.test("a waiting member logs advice for the operator every ten seconds", async 
     },
   };
   const callOff = new AbortController();
-  const waiting = reseed({
+  const waiting = reseed(systemPlatform, {
     dir: memberDataDir(cluster.dir("m1")),
     mark: { reason: "there is a log and no database", minIndex: 0, preferred: "" },
     peers: [{ id: 7n, url: "http://127.0.0.1:1" }],

@@ -2,6 +2,7 @@ import t from "tap";
 import { ManualClock, utf8 } from "@triarch/base";
 import { anonymous } from "@triarch/etcd-auth";
 import { InternalRaftRequest } from "@triarch/etcd-proto";
+import { systemPlatform } from "@triarch/platform";
 import { clusterIdOf, memberIdOf, memberIdText } from "../src/members/member-ids.ts";
 import type { Consensus } from "../src/server/consensus.ts";
 import type { Flusher } from "../src/server/flusher.ts";
@@ -67,7 +68,7 @@ t.test("a write waits for a leader, and again when Raft drops it unproposed", as
   const leader = new LeaderWaiter(clock);
   const proposed: Uint8Array[] = [];
   const consensus = { leader: 0n, term: 1, propose: (data: Uint8Array) => (proposed.push(data), "accepted") };
-  const proposer = new Proposer({
+  const proposer = new Proposer(systemPlatform, {
     memberId: 1n,
     clock,
     timeoutMs: 7_000,

@@ -1,6 +1,6 @@
-import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { assert } from "@triarch/base";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import { silentLogger } from "@triarch/telemetry";
 import { nodeWalDisk } from "@triarch/wal";
 import { defaultLimits } from "./limits.ts";
@@ -14,11 +14,14 @@ import type { RaftNode, RaftNodeOptions } from "./types.ts";
  *
  * @throws WalError | RaftNodeError "lostLog" | "staleState" | the system error if the address cannot be bound
  */
-export async function startRaftNode(options: RaftNodeOptions): Promise<RaftNode> {
+export async function startRaftNode(
+  options: RaftNodeOptions,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<RaftNode> {
   const { id, clusterId, dir, initialMembers, segmentSizeBytes, stateMachine } = options;
   assert(new Set(initialMembers.map((member) => member.id)).size === initialMembers.length, "member ids are unique");
-  if (options.transport === undefined) await mkdir(dir, { recursive: true });
-  const disk = options.walDisk ?? nodeWalDisk(join(dir, "wal"));
+  if (options.transport === undefined) await platform.files.mkdir(dir, { recursive: true });
+  const disk = options.walDisk ?? nodeWalDisk(join(dir, "wal"), { platform });
   const { catchUpEntries, catchUpBytesMax } = { ...defaultLimits, ...options.limits };
   const log = await recoverLog({
     id,
@@ -32,7 +35,7 @@ export async function startRaftNode(options: RaftNodeOptions): Promise<RaftNode>
     durableIndex: stateMachine.durableIndex(),
     logger: options.logger ?? silentLogger,
   });
-  const driver = new Driver(options, log);
+  const driver = new Driver(platform, options, log);
   try {
     await driver.start();
   } catch (error) {

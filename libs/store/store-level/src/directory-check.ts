@@ -1,4 +1,4 @@
-import { readdir } from "node:fs/promises";
+import type { Platform } from "@triarch/platform";
 import { LevelStoreError } from "./errors.ts";
 import { findLogHole } from "./log-check.ts";
 
@@ -6,11 +6,11 @@ import { findLogHole } from "./log-check.ts";
 const creationFiles = /^(LOCK|LOG|LOG\.old|MANIFEST-000001|000001\.dbtmp)$/;
 
 /** @returns whether there is a database. @throws LevelStoreError "foreign" | "damaged" */
-export async function checkDirectory(directory: string): Promise<boolean> {
-  const names = (await readdir(directory)).filter((name) => !creationFiles.test(name));
+export async function checkDirectory(platform: Platform, directory: string): Promise<boolean> {
+  const names = (await platform.files.readdir(directory)).filter((name) => !creationFiles.test(name));
   if (names.length === 0) return false;
   if (names.includes("CURRENT")) {
-    const hole = await findLogHole(directory);
+    const hole = await findLogHole(platform, directory);
     if (hole === undefined) return true;
     throw new LevelStoreError({ code: "damaged" }, directory, `${hole.name} is damaged at byte ${hole.offset}`);
   }

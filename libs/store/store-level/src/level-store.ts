@@ -10,8 +10,7 @@
  */
 import { assert, equalBytes, utf8 } from "@triarch/base";
 import type { Row, RowBackend } from "@triarch/mvcc";
-import { Level } from "level";
-import { mkdir } from "node:fs/promises";
+import { systemPlatform, type Database, type OnPlatform } from "@triarch/platform";
 import { checkDirectory } from "./directory-check.ts";
 import { DirectorySize } from "./directory-size.ts";
 import { LevelStoreError, levelStoreError } from "./errors.ts";
@@ -47,8 +46,6 @@ export interface LevelSnapshot {
   close(): Promise<void>;
 }
 
-/** The types of `level` omit what its browser version lacks. */
-type Database = Level<Uint8Array, Uint8Array> & { compactRange(start: Uint8Array, end: Uint8Array): Promise<void> };
 type Snapshot = ReturnType<Database["snapshot"]>;
 
 /** The cache is small because the layers above cache hot data and the page cache holds the files. */
@@ -87,15 +84,18 @@ export const metaKeys = {
 } as const;
 
 /** Opens or creates the database. @throws LevelStoreError "locked" | "damaged" | "foreign" | "missing" | "io" */
-export async function openLevelStore(options: LevelStoreOptions): Promise<LevelStore> {
+export async function openLevelStore(
+  options: LevelStoreOptions,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<LevelStore> {
   const { directory } = options;
   let database: Database | undefined;
   try {
     const create = options.createIfMissing !== false;
-    if (create) await mkdir(directory, { recursive: true });
-    const existing = await checkDirectory(directory);
+    if (create) await platform.files.mkdir(directory, { recursive: true });
+    const existing = await checkDirectory(platform, directory);
     if (!existing && !create) throw new LevelStoreError({ code: "missing" }, directory, "there is no database here");
-    database = new Level<Uint8Array, Uint8Array>(directory, {
+    database = await platform.databases.open(directory, {
       ...views,
       createIfMissing: !existing,
       cacheSize: options.cacheBytes ?? defaultCacheBytes,
@@ -103,10 +103,9 @@ export async function openLevelStore(options: LevelStoreOptions): Promise<LevelS
       writeBufferSize: options.bulkLoad === true ? tableBytes : writeBufferBytes,
       maxOpenFiles: openFilesMax,
       maxFileSize: tableBytes,
-    }) as Database;
-    await database.open();
+    });
     await checkFormat(database, directory);
-    return new LevelStore(database, directory, options.bulkLoad);
+    return new LevelStore(database, directory, options.bulkLoad, { platform });
   } catch (error) {
     await database?.close();
     throw levelStoreError(error, directory);
@@ -126,12 +125,12 @@ export class LevelStore {
   onDamaged: ((error: LevelStoreError) => void) | undefined;
 
   /** Use `openLevelStore`. */
-  constructor(database: Database, directory: string, bulkLoad = false) {
+  constructor(database: Database, directory: string, bulkLoad = false, { platform = systemPlatform }: OnPlatform = {}) {
     // A bulk load has one batch to add while the next is produced; pausing would hold it back behind that work.
     this.#writeRowsPerStep = bulkLoad ? bulkRowsPerStep : rowsPerStep;
     this.#database = database;
     this.directory = directory;
-    this.#size = new DirectorySize(directory);
+    this.#size = new DirectorySize(platform, directory);
     this.keyRows = { getSync: (key) => this.getSync("key", key), rows: () => this.rows("key") };
   }
 

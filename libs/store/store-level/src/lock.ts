@@ -1,7 +1,5 @@
-import { mkdtemp, rm, symlink } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { Level } from "level";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import { levelStoreError } from "./errors.ts";
 
 /**
@@ -11,16 +9,18 @@ import { levelStoreError } from "./errors.ts";
  *
  * @throws LevelStoreError "locked" if another process holds it
  */
-export async function lockLevelDirectory(directory: string): Promise<AsyncDisposable> {
-  const holder = await mkdtemp(join(tmpdir(), "triarch-lock-"));
+export async function lockLevelDirectory(
+  directory: string,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<AsyncDisposable> {
+  const holder = await platform.files.mkdtemp(join(platform.os.tmpdir(), "triarch-lock-"));
   try {
-    await symlink(resolve(directory, "LOCK"), join(holder, "LOCK"));
-    const database = new Level(holder);
-    await database.open();
+    await platform.files.symlink(resolve(directory, "LOCK"), join(holder, "LOCK"));
+    const database = await platform.databases.open(holder);
     return { [Symbol.asyncDispose]: () => database.close() };
   } catch (error) {
     throw levelStoreError(error, directory);
   } finally {
-    await rm(holder, { recursive: true, force: true });
+    await platform.files.rm(holder, { recursive: true, force: true });
   }
 }

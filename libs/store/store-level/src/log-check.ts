@@ -1,9 +1,9 @@
 // LevelDB's recovery skips a damaged block of its log and applies the later batches, so rows vanish while the applied
 // index stays. `level` has no switch for paranoid checks, so the logs are checked here before LevelDB reads them.
 // Source: LevelDB doc/log_format.md.
-import { readdir, readFile, rm, truncate } from "node:fs/promises";
 import { join } from "node:path";
 import { crc32c } from "@triarch/base";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 
 const blockBytes = 32 * 1024;
 const headerBytes = 7;
@@ -19,10 +19,10 @@ export interface LogHole {
  * Finds damage that is followed by a batch which LevelDB would apply. A damaged tail is not a hole: its rows are lost
  * together with their applied index, and Raft applies those entries again.
  */
-export async function findLogHole(directory: string): Promise<LogHole | undefined> {
+export async function findLogHole(platform: Platform, directory: string): Promise<LogHole | undefined> {
   let damage: LogHole | undefined;
-  for (const name of await logNames(directory)) {
-    const log = await readFile(join(directory, name)).catch((error: NodeJS.ErrnoException) => {
+  for (const name of await logNames(platform, directory)) {
+    const log = await platform.files.readFile(join(directory, name)).catch((error: NodeJS.ErrnoException) => {
       if (error.code === "ENOENT") return Buffer.alloc(0); // The database is in use; opening it reports that.
       throw error;
     });
@@ -35,17 +35,20 @@ export async function findLogHole(directory: string): Promise<LogHole | undefine
 }
 
 /** Rolls a copy of a database back to the last batch before a hole. @returns the hole, if there was one */
-export async function truncateAtLogHole(directory: string): Promise<LogHole | undefined> {
-  const hole = await findLogHole(directory);
+export async function truncateAtLogHole(
+  directory: string,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<LogHole | undefined> {
+  const hole = await findLogHole(platform, directory);
   if (hole === undefined) return undefined;
-  const names = await logNames(directory);
-  for (const name of names.slice(names.indexOf(hole.name) + 1)) await rm(join(directory, name));
-  await truncate(join(directory, hole.name), hole.offset);
+  const names = await logNames(platform, directory);
+  for (const name of names.slice(names.indexOf(hole.name) + 1)) await platform.files.rm(join(directory, name));
+  await platform.files.truncate(join(directory, hole.name), hole.offset);
   return hole;
 }
 
-async function logNames(directory: string): Promise<string[]> {
-  const names = (await readdir(directory)).filter((name) => /^\d+\.log$/.test(name));
+async function logNames(platform: Platform, directory: string): Promise<string[]> {
+  const names = (await platform.files.readdir(directory)).filter((name) => /^\d+\.log$/.test(name));
   return names.sort((left, right) => parseInt(left) - parseInt(right));
 }
 

@@ -1,7 +1,6 @@
-import { close, constants, fdatasync, fstat, ftruncate, open, read, write, writeSync } from "node:fs";
-import { mkdir, open as openHandle, readdir, rename, unlink } from "node:fs/promises";
+import { constants } from "node:fs";
 import { dirname, join } from "node:path";
-import { promisify } from "node:util";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import type { WalDisk, WalFile } from "./disk.ts";
 
 /** Writes up to this size go to the page cache synchronously, because a hop to the thread pool would cost more. */
@@ -13,46 +12,39 @@ const openFlags = {
   read: constants.O_RDONLY,
 } as const;
 
-const closeAsync = promisify(close);
-const openAsync = promisify(open);
-const fstatAsync = promisify(fstat);
-const ftruncateAsync = promisify(ftruncate);
-const readAsync = promisify(read);
-const writeAsync = promisify(write);
-
 /** The real file system. `fdatasync` runs on libuv's thread pool, so it does not block the event loop. */
-export function nodeWalDisk(directory: string): WalDisk {
+export function nodeWalDisk(directory: string, { platform = systemPlatform }: OnPlatform = {}): WalDisk {
   return {
     directory,
     makeDirectory: async () => {
-      await mkdir(directory, { recursive: true });
-      await syncDirectoryAt(dirname(directory));
+      await platform.files.mkdir(directory, { recursive: true });
+      await syncDirectoryAt(platform, dirname(directory));
     },
     list: async () => {
       try {
-        return await readdir(directory);
+        return await platform.files.readdir(directory);
       } catch (error) {
         if ((error as NodeJS.ErrnoException).code === "ENOENT") return [];
         throw error;
       }
     },
     open: async (name, mode) => {
-      return nodeWalFile(await openAsync(join(directory, name), openFlags[mode], 0o600));
+      return nodeWalFile(platform, await platform.descriptors.open(join(directory, name), openFlags[mode], 0o600));
     },
-    rename: (from, to) => rename(join(directory, from), join(directory, to)),
-    remove: (name) => unlink(join(directory, name)),
-    syncDirectory: () => syncDirectoryAt(directory),
+    rename: (from, to) => platform.files.rename(join(directory, from), join(directory, to)),
+    remove: (name) => platform.files.unlink(join(directory, name)),
+    syncDirectory: () => syncDirectoryAt(platform, directory),
   };
 }
 
-function nodeWalFile(fd: number): WalFile {
+function nodeWalFile(platform: Platform, fd: number): WalFile {
   return {
-    sizeBytes: async () => (await fstatAsync(fd)).size,
+    sizeBytes: () => platform.descriptors.sizeBytes(fd),
     read: async () => {
-      const content = new Uint8Array((await fstatAsync(fd)).size);
+      const content = new Uint8Array(await platform.descriptors.sizeBytes(fd));
       let filled = 0;
       while (filled < content.length) {
-        const { bytesRead } = await readAsync(fd, content, filled, content.length - filled, filled);
+        const bytesRead = await platform.descriptors.read(fd, content.subarray(filled), filled);
         if (bytesRead === 0) break;
         filled += bytesRead;
       }
@@ -64,24 +56,18 @@ function nodeWalFile(fd: number): WalFile {
         const rest = bytes.length - written;
         written +=
           bytes.length <= inlineWriteBytesMax
-            ? writeSync(fd, bytes, written, rest, position + written)
-            : (await writeAsync(fd, bytes, written, rest, position + written)).bytesWritten;
+            ? platform.files.writeSync(fd, bytes, written, rest, position + written)
+            : await platform.descriptors.write(fd, bytes.subarray(written), position + written);
       }
     },
-    truncate: (sizeBytes) => ftruncateAsync(fd, sizeBytes),
-    fdatasync: () =>
-      new Promise((resolve, reject) => {
-        fdatasync(fd, (error) => {
-          if (error === null || error === undefined) resolve();
-          else reject(error);
-        });
-      }),
-    close: () => closeAsync(fd),
+    truncate: (sizeBytes) => platform.descriptors.truncate(fd, sizeBytes),
+    fdatasync: () => platform.descriptors.datasync(fd),
+    close: () => platform.descriptors.close(fd),
   };
 }
 
-async function syncDirectoryAt(path: string): Promise<void> {
-  const handle = await openHandle(path, "r");
+async function syncDirectoryAt(platform: Platform, path: string): Promise<void> {
+  const handle = await platform.files.open(path, "r");
   try {
     await handle.sync();
   } finally {

@@ -1,8 +1,8 @@
 // One YAML or JSON document, as editors and templates write it. The parser's own messages quote the source, so they are
 // never passed on.
-import { readFile } from "node:fs/promises";
 import { isScalar, parseAllDocuments, visit, type Document, type ErrorCode, type YAMLError } from "yaml";
 import { decodeText } from "@triarch/base";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import { ConfigFileError } from "./errors.ts";
 
 export interface YamlOptions {
@@ -25,8 +25,12 @@ const generalRemedy =
   "write `key: value` on each line, check the indentation, and quote values with special characters";
 
 /** Like `parseYaml`. @throws ConfigFileError "unreadable" | "syntax" */
-export async function readYamlFile(file: string, options: YamlOptions = {}): Promise<unknown> {
-  const content = await readFile(file).catch((error: NodeJS.ErrnoException) => {
+export async function readYamlFile(
+  file: string,
+  options: YamlOptions = {},
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<unknown> {
+  const content = await platform.files.readFile(file).catch((error: NodeJS.ErrnoException) => {
     const problems = [`cannot be read (${error.code}); check the path and its permissions`];
     throw new ConfigFileError(file, { code: "unreadable", problems });
   });

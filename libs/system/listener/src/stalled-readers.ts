@@ -1,5 +1,6 @@
 // Cuts responses whose client has stopped reading. A response with nothing to send is never cut, however long it is quiet.
 import type { Writable } from "node:stream";
+import { systemPlatform, type OnPlatform, type Platform, type PlatformTimer } from "@triarch/platform";
 
 const checksPerTimeout = 8;
 /** Progress inside one large write is not visible, so buffered data extends the timeout at this rate. */
@@ -17,12 +18,14 @@ interface Blocked {
 }
 
 export class StalledReaders {
+  readonly #platform: Platform;
   readonly #timeoutMs: number;
   /** Undefined until an output is first seen blocked. Bounded by the port's connections and streams. */
   readonly #outputs = new Map<Writable, Blocked | undefined>();
-  #timer: NodeJS.Timeout | undefined;
+  #timer: PlatformTimer | undefined;
 
-  constructor(timeoutMs: number) {
+  constructor(timeoutMs: number, { platform = systemPlatform }: OnPlatform = {}) {
+    this.#platform = platform;
     this.#timeoutMs = timeoutMs;
   }
 
@@ -34,13 +37,13 @@ export class StalledReaders {
     if (output.destroyed || this.#outputs.has(output)) return;
     this.#outputs.set(output, undefined);
     output.on("close", () => this.#outputs.delete(output));
-    this.#timer ??= setInterval(() => this.#checkAll(), this.#timeoutMs / checksPerTimeout).unref();
+    this.#timer ??= this.#platform.timers.every(this.#timeoutMs / checksPerTimeout, () => this.#checkAll()).unref();
   }
 
   #checkAll(): void {
     for (const [output, blocked] of this.#outputs) this.#check(output, blocked);
     if (this.#outputs.size > 0) return;
-    clearInterval(this.#timer);
+    this.#timer?.cancel();
     this.#timer = undefined;
   }
 

@@ -1,7 +1,7 @@
 // The counters of a cgroup (v1 or v2) and of a network namespace. A value that the kernel does not report is undefined.
 // Reads are synchronous, because these files are in memory.
-import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 
 /** A cgroup's path in each hierarchy, by controller. The unified hierarchy has the key "". */
 export type CgroupPaths = ReadonlyMap<string, string>;
@@ -44,9 +44,11 @@ const unlimitedBytes = 2 ** 62;
 
 /** Reads from the files below `root`, which tests replace. */
 export class KernelStats {
+  readonly #platform: Platform;
   readonly #root: string;
 
-  constructor(root = "/") {
+  constructor(root = "/", { platform = systemPlatform }: OnPlatform = {}) {
+    this.#platform = platform;
     this.#root = root;
   }
 
@@ -98,7 +100,7 @@ export class KernelStats {
 
   #text(path: string): string {
     try {
-      return readFileSync(join(this.#root, path), "utf8");
+      return this.#platform.files.readFileSync(join(this.#root, path), "utf8");
     } catch {
       return ""; // The controller is off, or the container has exited.
     }

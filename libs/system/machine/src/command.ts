@@ -1,4 +1,4 @@
-import { spawn } from "node:child_process";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 
 export interface CommandResult {
   readonly exitCode: number;
@@ -34,10 +34,11 @@ export async function tryCommand(
   file: string,
   args: readonly string[],
   options: CommandOptions = {},
+  { platform = systemPlatform }: OnPlatform = {},
 ): Promise<CommandResult> {
-  const child = spawn(file, args, {
+  const child = platform.programs.spawn(file, args, {
     stdio: ["pipe", "pipe", "pipe"],
-    env: { ...process.env, PATH: commandPath(), ...options.env },
+    env: { ...platform.process.env, PATH: commandPath({ platform }), ...options.env },
     ...(options.cwd === undefined ? {} : { cwd: options.cwd }),
     timeout: options.timeoutMs ?? 60_000,
     killSignal: "SIGKILL",
@@ -68,18 +69,23 @@ export async function tryCommand(
  * @returns standard output
  * @throws CommandError unless the command exited with code 0
  */
-export async function runCommand(file: string, args: readonly string[], options: CommandOptions = {}): Promise<string> {
-  const result = await tryCommand(file, args, options);
+export async function runCommand(
+  file: string,
+  args: readonly string[],
+  options: CommandOptions = {},
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<string> {
+  const result = await tryCommand(file, args, options, { platform });
   if (result.exitCode !== 0) throw new CommandError([file, ...args].join(" "), result);
   return result.stdout;
 }
 
 /** PATH with the sbin folders, which some shells leave out. */
-export function commandPath(): string {
-  return `${process.env["PATH"] ?? ""}:/usr/sbin:/sbin`;
+export function commandPath({ platform = systemPlatform }: OnPlatform = {}): string {
+  return `${platform.process.env["PATH"] ?? ""}:/usr/sbin:/sbin`;
 }
 
-export async function hasCommand(name: string): Promise<boolean> {
-  const { exitCode } = await tryCommand("sh", ["-c", 'command -v "$1"', "sh", name]);
+export async function hasCommand(name: string, { platform = systemPlatform }: OnPlatform = {}): Promise<boolean> {
+  const { exitCode } = await tryCommand("sh", ["-c", 'command -v "$1"', "sh", name], undefined, { platform });
   return exitCode === 0;
 }

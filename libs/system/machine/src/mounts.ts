@@ -1,6 +1,6 @@
 // Mounts in the current mount namespace.
-import { readFile, realpath, rm } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { runCommand } from "./command.ts";
 
 export interface MountEntry {
@@ -9,40 +9,56 @@ export interface MountEntry {
 }
 
 /** The mount points at or below `directory`, in the order in which they can be unmounted. */
-export async function mountsBelow(directory: string): Promise<string[]> {
-  const root = await realpath(directory).catch(ignoreMissing);
+export async function mountsBelow(
+  directory: string,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<string[]> {
+  const root = await platform.files.realpath(directory).catch(ignoreMissing);
   if (root === undefined) return [];
-  return (await mountTable())
+  return (await mountTable(platform))
     .map(({ path }) => path)
     .filter((path) => isWithin(path, root))
     .reverse();
 }
 
 /** It does not touch the path itself, so it also returns for a file system that hangs. */
-export async function isMountPoint(path: string): Promise<boolean> {
-  const parent = await realpath(dirname(path)).catch(ignoreMissing);
-  return parent !== undefined && (await mountTable()).some((mount) => mount.path === join(parent, basename(path)));
+export async function isMountPoint(path: string, { platform = systemPlatform }: OnPlatform = {}): Promise<boolean> {
+  const parent = await platform.files.realpath(dirname(path)).catch(ignoreMissing);
+  return (
+    parent !== undefined && (await mountTable(platform)).some((mount) => mount.path === join(parent, basename(path)))
+  );
 }
 
 /** The mount that holds an existing path. Undefined in a chroot whose root is not a mount point. */
-export async function mountOf(path: string): Promise<MountEntry | undefined> {
-  const resolved = await realpath(path);
-  const holders = (await mountTable()).filter((mount) => isWithin(resolved, mount.path));
+export async function mountOf(
+  path: string,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<MountEntry | undefined> {
+  const resolved = await platform.files.realpath(path);
+  const holders = (await mountTable(platform)).filter((mount) => isWithin(resolved, mount.path));
   // The sort is stable, so of two mounts on one path the upper one is last.
   return holders.toSorted((left, right) => left.path.length - right.path.length).at(-1);
 }
 
 /** Lets mounts below a directory propagate to and from containers. Idempotent. */
-export async function makeSharedMount(directory: string): Promise<void> {
-  if ((await mountOf(directory))?.propagation === "shared") return;
-  if (!(await isMountPoint(directory))) await runCommand("mount", ["--rbind", directory, directory]);
-  await runCommand("mount", ["--make-rshared", directory]);
+export async function makeSharedMount(
+  directory: string,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<void> {
+  if ((await mountOf(directory, { platform }))?.propagation === "shared") return;
+  if (!(await isMountPoint(directory, { platform })))
+    await runCommand("mount", ["--rbind", directory, directory], undefined, { platform });
+  await runCommand("mount", ["--make-rshared", directory], undefined, { platform });
 }
 
 /** Mounts a tmpfs on an existing directory. @returns false if something is mounted there already */
-export async function mountTmpfs(directory: string, options: readonly string[]): Promise<boolean> {
-  if ((await mountsBelow(directory)).includes(await realpath(directory))) return false;
-  await runCommand("mount", ["-t", "tmpfs", "-o", options.join(","), "tmpfs", directory]);
+export async function mountTmpfs(
+  directory: string,
+  options: readonly string[],
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<boolean> {
+  if ((await mountsBelow(directory, { platform })).includes(await platform.files.realpath(directory))) return false;
+  await runCommand("mount", ["-t", "tmpfs", "-o", options.join(","), "tmpfs", directory], undefined, { platform });
   return true;
 }
 
@@ -50,36 +66,44 @@ export async function mountTmpfs(directory: string, options: readonly string[]):
  * `source` is not resolved in advance, so `/proc/PID/fd/N` binds exactly the open file. The bind leaves the source's
  * peer group, so that unmounting it never detaches a file system that the host has mounted below the source.
  */
-export async function bindMount(source: string, target: string): Promise<void> {
-  await runCommand("mount", ["--no-canonicalize", "--bind", source, target]);
-  await runCommand("mount", ["--no-canonicalize", "--make-slave", target]);
+export async function bindMount(
+  source: string,
+  target: string,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<void> {
+  await runCommand("mount", ["--no-canonicalize", "--bind", source, target], undefined, { platform });
+  await runCommand("mount", ["--no-canonicalize", "--make-slave", target], undefined, { platform });
   // Shared again, in a group of its own, so that the host's mounts still reach containers.
-  await runCommand("mount", ["--no-canonicalize", "--make-shared", target]);
+  await runCommand("mount", ["--no-canonicalize", "--make-shared", target], undefined, { platform });
 }
 
 /** Detaches every mount at or below `directory`, also busy ones. */
-export async function unmountBelow(directory: string): Promise<void> {
-  const paths = await mountsBelow(directory);
+export async function unmountBelow(directory: string, { platform = systemPlatform }: OnPlatform = {}): Promise<void> {
+  const paths = await mountsBelow(directory, { platform });
   // A bind that an earlier release made is still a peer of its source, to which an unmount below it would propagate.
   const hasMountsBelow = (path: string): boolean => paths.some((other) => other.startsWith(`${path}/`));
   for (const path of paths.filter(hasMountsBelow))
-    await runCommand("mount", ["--no-canonicalize", "--make-rslave", path]);
+    await runCommand("mount", ["--no-canonicalize", "--make-rslave", path], undefined, { platform });
   // A file system's own helper, such as umount.nfs, would wait for the server.
-  for (const path of paths) await runCommand("umount", ["--lazy", "--internal-only", "--no-canonicalize", path]);
+  for (const path of paths)
+    await runCommand("umount", ["--lazy", "--internal-only", "--no-canonicalize", path], undefined, { platform });
 }
 
 /** Removes a tree. It unmounts first and fails if that fails, so it never deletes files through a bind mount. */
-export async function removeMountedTree(directory: string): Promise<void> {
-  if ((await mountsBelow(directory)).length > 0) {
-    await unmountBelow(directory);
-    const [left] = await mountsBelow(directory);
+export async function removeMountedTree(
+  directory: string,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<void> {
+  if ((await mountsBelow(directory, { platform })).length > 0) {
+    await unmountBelow(directory, { platform });
+    const [left] = await mountsBelow(directory, { platform });
     if (left !== undefined) throw new Error(`cannot remove ${directory}, because ${left} is still mounted`);
   }
-  await rm(directory, { recursive: true, force: true });
+  await platform.files.rm(directory, { recursive: true, force: true });
 }
 
-async function mountTable(): Promise<MountEntry[]> {
-  const table = (await readFile("/proc/self/mountinfo", "utf8").catch(ignoreMissing)) ?? "";
+async function mountTable(platform: Platform): Promise<MountEntry[]> {
+  const table = (await platform.files.readFile("/proc/self/mountinfo", "utf8").catch(ignoreMissing)) ?? "";
   return table
     .split("\n")
     .filter((line) => line !== "")

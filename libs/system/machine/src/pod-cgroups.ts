@@ -1,7 +1,6 @@
 // The cgroup around each pod: /kubepods/podUID, or with the systemd driver the slice kubepods-podUID.slice.
-import { existsSync } from "node:fs";
-import { mkdir, readdir, readFile, rm, rmdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { runCommand } from "./command.ts";
 
 export interface CgroupLimits {
@@ -24,16 +23,21 @@ const cpuPeriodMicros = 100_000;
 const systemdSettingsDir = "/run/systemd/system.control";
 
 export class PodCgroups {
+  readonly #platform: Platform;
   readonly #isSystemd: boolean;
   readonly #root: string;
   readonly #isUnified: boolean;
   readonly #systemctl: (args: readonly string[]) => Promise<unknown>;
 
-  constructor({ driver, root = "/sys/fs/cgroup", systemctl }: PodCgroupOptions) {
+  constructor(
+    { driver, root = "/sys/fs/cgroup", systemctl }: PodCgroupOptions,
+    { platform = systemPlatform }: OnPlatform = {},
+  ) {
+    this.#platform = platform;
     this.#isSystemd = driver === "systemd";
     this.#root = root;
-    this.#isUnified = existsSync(join(root, "cgroup.controllers"));
-    this.#systemctl = systemctl ?? ((args) => runCommand("systemctl", args));
+    this.#isUnified = platform.files.existsSync(join(root, "cgroup.controllers"));
+    this.#systemctl = systemctl ?? ((args) => runCommand("systemctl", args, undefined, { platform }));
   }
 
   /** The name that a runtime takes as the cgroup parent. The runtime creates the cgroup if it is missing. */
@@ -56,37 +60,45 @@ export class PodCgroups {
     for (const [file, value] of Object.entries(this.#isUnified ? unifiedFiles(limits) : legacyFiles(limits))) {
       if (value === undefined) continue;
       const directory = this.#directory(podUid, file.slice(0, file.indexOf(".")));
-      await mkdir(directory, { recursive: true });
-      await writeFile(join(directory, file), String(value));
+      await this.#platform.files.mkdir(directory, { recursive: true });
+      await this.#platform.files.writeFile(join(directory, file), String(value));
     }
   }
 
   /** Memory in use, less the file cache that the kernel can drop; 0 if the cgroup does not exist. */
   async workingSetBytes(podUid: string): Promise<number> {
     const directory = this.#directory(podUid, "memory");
-    if (!existsSync(directory)) return 0;
+    if (!this.#platform.files.existsSync(directory)) return 0;
     const [file, key] = this.#isUnified
       ? ["memory.current", "inactive_file"]
       : ["memory.usage_in_bytes", "total_inactive_file"];
-    const inactive = new RegExp(`^${key} (\\d+)$`, "m").exec(await readFile(join(directory, "memory.stat"), "utf8"));
-    return Number(await readFile(join(directory, file), "utf8")) - Number(inactive?.[1] ?? 0);
+    const inactive = new RegExp(`^${key} (\\d+)$`, "m").exec(
+      await this.#platform.files.readFile(join(directory, "memory.stat"), "utf8"),
+    );
+    return Number(await this.#platform.files.readFile(join(directory, file), "utf8")) - Number(inactive?.[1] ?? 0);
   }
 
   /** The processes that the kernel has killed for memory in the pod's containers. 0 on cgroup v1, and without a cgroup. */
   async oomKills(podUid: string): Promise<number> {
-    const events = await readFile(join(this.#directory(podUid, "memory"), "memory.events"), "utf8").catch(() => "");
+    const events = await this.#platform.files
+      .readFile(join(this.#directory(podUid, "memory"), "memory.events"), "utf8")
+      .catch(() => "");
     return Number(/^oom_kill (\d+)$/m.exec(events)?.[1] ?? 0);
   }
 
   /** The pod's containers must have exited. Idempotent. */
   async remove(podUid: string): Promise<void> {
     if (this.#isSystemd) {
-      if (existsSync(this.#directory(podUid, "memory"))) await this.#systemctl(["stop", this.parentOf(podUid)]);
-      await rm(join(systemdSettingsDir, `${this.parentOf(podUid)}.d`), { recursive: true, force: true });
+      if (this.#platform.files.existsSync(this.#directory(podUid, "memory")))
+        await this.#systemctl(["stop", this.parentOf(podUid)]);
+      await this.#platform.files.rm(join(systemdSettingsDir, `${this.parentOf(podUid)}.d`), {
+        recursive: true,
+        force: true,
+      });
     }
     // With cgroup v1 the runtime creates it in every hierarchy, also in those that systemd does not manage.
-    for (const controller of this.#isUnified ? [""] : await readdir(this.#root)) {
-      await removeCgroupTree(this.#directory(podUid, controller));
+    for (const controller of this.#isUnified ? [""] : await this.#platform.files.readdir(this.#root)) {
+      await removeCgroupTree(this.#platform, this.#directory(podUid, controller));
     }
   }
 
@@ -96,22 +108,24 @@ export class PodCgroups {
   }
 
   async #delegateControllers(): Promise<void> {
-    const available = (await readFile(join(this.#root, "cgroup.controllers"), "utf8")).split(/\s+/);
+    const available = (await this.#platform.files.readFile(join(this.#root, "cgroup.controllers"), "utf8")).split(
+      /\s+/,
+    );
     const wanted = ["cpu", "memory"].filter((name) => available.includes(name)).map((name) => `+${name}`);
     for (const directory of [this.#root, join(this.#root, top)]) {
-      await mkdir(directory, { recursive: true });
-      await writeFile(join(directory, "cgroup.subtree_control"), wanted.join(" "));
+      await this.#platform.files.mkdir(directory, { recursive: true });
+      await this.#platform.files.writeFile(join(directory, "cgroup.subtree_control"), wanted.join(" "));
     }
   }
 }
 
 /** A cgroup's files cannot be deleted; they go with its directory. */
-async function removeCgroupTree(directory: string): Promise<void> {
-  if (!existsSync(directory)) return;
-  for (const entry of await readdir(directory, { withFileTypes: true })) {
-    if (entry.isDirectory()) await removeCgroupTree(join(directory, entry.name));
+async function removeCgroupTree(platform: Platform, directory: string): Promise<void> {
+  if (!platform.files.existsSync(directory)) return;
+  for (const entry of await platform.files.readdir(directory, { withFileTypes: true })) {
+    if (entry.isDirectory()) await removeCgroupTree(platform, join(directory, entry.name));
   }
-  await rmdir(directory);
+  await platform.files.rmdir(directory);
 }
 
 /** Maps shares of 2 to 262,144 to weights of 1 to 10,000, as Kubernetes does. */

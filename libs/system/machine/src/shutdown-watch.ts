@@ -1,9 +1,8 @@
 // Delays the machine's shutdown with an inhibitor lock of systemd-logind, and reports when a shutdown begins. That covers
 // `systemctl reboot` and the power button, which is also how clouds stop a preempted machine.
-import { spawn, type ChildProcessWithoutNullStreams } from "node:child_process";
-import { mkdir, writeFile } from "node:fs/promises";
+import type { ChildProcessWithoutNullStreams } from "node:child_process";
 import { join } from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { runCommand, tryCommand } from "./command.ts";
 
 export interface ShutdownWatch {
@@ -26,33 +25,37 @@ const reloadPollMs = 200;
 const reloadPollsMax = 10;
 
 /** Runs until the signal aborts. On a machine without logind it warns once and returns. */
-export async function watchShutdown(watch: ShutdownWatch, signal: AbortSignal): Promise<void> {
+export async function watchShutdown(
+  watch: ShutdownWatch,
+  signal: AbortSignal,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<void> {
   try {
-    await raiseDelayLimit(watch);
+    await raiseDelayLimit(platform, watch);
   } catch (error) {
     return watch.warn(`graceful shutdown is off, because systemd-logind is not available: ${String(error)}`);
   }
   while (!signal.aborted) {
-    await followLogind(watch, signal).catch((error: unknown) => {
+    await followLogind(platform, watch, signal).catch((error: unknown) => {
       if (!signal.aborted) watch.warn(`cannot watch for a shutdown, retrying: ${String(error)}`);
     });
-    await delay(retryMs, undefined, { signal }).catch(() => undefined);
+    await platform.timers.sleep(retryMs, { signal }).catch(() => undefined);
   }
 }
 
-async function followLogind(watch: ShutdownWatch, signal: AbortSignal): Promise<void> {
+async function followLogind(platform: Platform, watch: ShutdownWatch, signal: AbortSignal): Promise<void> {
   const match = `type='signal',sender='${manager[0]}',interface='${manager[2]}',member='PrepareForShutdown'`;
-  const monitor = start("busctl", ["monitor", "--json=short", `--match=${match}`], signal);
+  const monitor = start(platform, "busctl", ["monitor", "--json=short", `--match=${match}`], signal);
   let lock: ChildProcessWithoutNullStreams | undefined;
   // The property is authoritative. Output from the monitor only triggers a read of it.
   const check = async (): Promise<void> => {
-    if ((await property("PreparingForShutdown")) !== true) {
+    if ((await property(platform, "PreparingForShutdown")) !== true) {
       if (lock === undefined) watch.resume?.();
-      lock ??= await takeLock(watch, signal);
+      lock ??= await takeLock(platform, watch, signal);
     } else if (lock !== undefined) {
       const held = lock;
       lock = undefined;
-      await watch.prepare(await delayLimitMs()).finally(() => held.stdin.end());
+      await watch.prepare(await delayLimitMs(platform)).finally(() => held.stdin.end());
     }
   };
   try {
@@ -66,8 +69,13 @@ async function followLogind(watch: ShutdownWatch, signal: AbortSignal): Promise<
 }
 
 /** The lock lasts as long as `cat`, which exits when its input closes: also when this process is killed. */
-async function takeLock({ reason }: ShutdownWatch, signal: AbortSignal): Promise<ChildProcessWithoutNullStreams> {
+async function takeLock(
+  platform: Platform,
+  { reason }: ShutdownWatch,
+  signal: AbortSignal,
+): Promise<ChildProcessWithoutNullStreams> {
   const lock = start(
+    platform,
     "systemd-inhibit",
     ["--what=shutdown", "--mode=delay", "--who=triarch", `--why=${reason}`, "cat"],
     signal,
@@ -78,37 +86,44 @@ async function takeLock({ reason }: ShutdownWatch, signal: AbortSignal): Promise
   return lock;
 }
 
-function start(file: string, args: readonly string[], signal: AbortSignal): ChildProcessWithoutNullStreams {
-  const child = spawn(file, args, { signal });
+function start(
+  platform: Platform,
+  file: string,
+  args: readonly string[],
+  signal: AbortSignal,
+): ChildProcessWithoutNullStreams {
+  const child = platform.programs.spawn(file, args, { signal });
   // Callers see a failure as the end of the output.
   child.on("error", () => undefined).stdin.on("error", () => undefined);
   child.stderr.resume();
   return child;
 }
 
-async function raiseDelayLimit(watch: ShutdownWatch): Promise<void> {
+async function raiseDelayLimit(platform: Platform, watch: ShutdownWatch): Promise<void> {
   const { wantedDelayMs = 0, configDir = "/run/systemd/logind.conf.d" } = watch;
-  if ((await delayLimitMs()) >= wantedDelayMs) return;
-  await mkdir(configDir, { recursive: true });
-  await writeFile(
+  if ((await delayLimitMs(platform)) >= wantedDelayMs) return;
+  await platform.files.mkdir(configDir, { recursive: true });
+  await platform.files.writeFile(
     join(configDir, "zz-triarch.conf"),
     `[Login]\nInhibitDelayMaxSec=${Math.ceil(wantedDelayMs / 1000)}\n`,
   );
-  await tryCommand("systemctl", ["kill", "--signal=HUP", "systemd-logind.service"]);
+  await tryCommand("systemctl", ["kill", "--signal=HUP", "systemd-logind.service"], undefined, { platform });
   for (let poll = 0; poll < reloadPollsMax; poll += 1) {
-    if ((await delayLimitMs()) >= wantedDelayMs) return;
-    await delay(reloadPollMs);
+    if ((await delayLimitMs(platform)) >= wantedDelayMs) return;
+    await platform.timers.sleep(reloadPollMs);
   }
   watch.warn(
-    `logind delays a shutdown by only ${(await delayLimitMs()) / 1000} s; raise InhibitDelayMaxSec in logind.conf`,
+    `logind delays a shutdown by only ${(await delayLimitMs(platform)) / 1000} s; raise InhibitDelayMaxSec in logind.conf`,
   );
 }
 
-async function delayLimitMs(): Promise<number> {
-  return Number(await property("InhibitDelayMaxUSec")) / 1000;
+async function delayLimitMs(platform: Platform): Promise<number> {
+  return Number(await property(platform, "InhibitDelayMaxUSec")) / 1000;
 }
 
-async function property(name: string): Promise<unknown> {
-  const output = await runCommand("busctl", ["get-property", "--json=short", ...manager, name]);
+async function property(platform: Platform, name: string): Promise<unknown> {
+  const output = await runCommand("busctl", ["get-property", "--json=short", ...manager, name], undefined, {
+    platform,
+  });
   return (JSON.parse(output) as { readonly data: unknown }).data;
 }

@@ -1,6 +1,6 @@
-import { Agent as HttpAgent } from "node:http";
-import { Agent as HttpsAgent } from "node:https";
-import { createSecureContext, getCACertificates, type SecureContext } from "node:tls";
+import type { Agent as HttpAgent } from "node:http";
+import { getCACertificates, type SecureContext } from "node:tls";
+import { perPlatform, systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { proxyEnvOf } from "./proxy-settings.ts";
 
 export interface OutboundOptions {
@@ -22,20 +22,28 @@ export interface OutboundOptions {
 const idleTimeoutMs = 30_000;
 
 /** Parsing some hundred certificates takes tens of milliseconds, so agents without CAs of their own share this. */
-let sharedContext: SecureContext | undefined;
+const sharedContextOf = perPlatform((platform) => trusting(platform, trustedCertificates()));
 
 /**
  * Creates a keep-alive agent that honours the proxy variables. The caller destroys it.
  * @throws ProxySettingError
  */
-export function outboundAgent(protocol: "http:" | "https:", options: OutboundOptions = {}): HttpAgent {
+export function outboundAgent(
+  protocol: "http:" | "https:",
+  options: OutboundOptions = {},
+  { platform = systemPlatform }: OnPlatform = {},
+): HttpAgent {
   const common = {
     keepAlive: true,
     timeout: idleTimeoutMs,
-    proxyEnv: proxyEnvOf(protocol, options.env ?? process.env, options.alwaysDirect),
+    proxyEnv: proxyEnvOf(protocol, options.env ?? platform.process.env, options.alwaysDirect),
   };
-  if (protocol === "http:") return new HttpAgent(common);
-  return new HttpsAgent({ ...common, ...options.tls, secureContext: secureContextOf(options) });
+  if (protocol === "http:") return platform.network.createHttpAgent(common);
+  return platform.network.createHttpsAgent({
+    ...common,
+    ...options.tls,
+    secureContext: secureContextOf(platform, options),
+  });
 }
 
 /** Node's CAs, those of NODE_EXTRA_CA_CERTS, and the system's. */
@@ -43,12 +51,17 @@ export function trustedCertificates(): string[] {
   return [...new Set([...getCACertificates("default"), ...getCACertificates("system")])];
 }
 
-function secureContextOf({ ca, extraCa = [], clientCertificate }: OutboundOptions): SecureContext {
-  // As in Go, every certificate in `ca` is a trust anchor, whether or not it is a self-signed root.
-  const trusting = (anchors: readonly string[]): SecureContext =>
-    createSecureContext({ ...clientCertificate, ca: [...anchors], allowPartialTrustChain: true });
-  if (ca !== undefined) return trusting(ca);
-  if (extraCa.length > 0 || clientCertificate !== undefined) return trusting([...trustedCertificates(), ...extraCa]);
-  sharedContext ??= trusting(trustedCertificates());
-  return sharedContext;
+function secureContextOf(platform: Platform, { ca, extraCa = [], clientCertificate }: OutboundOptions): SecureContext {
+  if (ca !== undefined) return trusting(platform, ca, clientCertificate);
+  if (extraCa.length === 0 && clientCertificate === undefined) return sharedContextOf(platform);
+  return trusting(platform, [...trustedCertificates(), ...extraCa], clientCertificate);
+}
+
+/** As in Go, every certificate in `anchors` is a trust anchor, whether or not it is a self-signed root. */
+function trusting(
+  platform: Platform,
+  anchors: readonly string[],
+  clientCertificate?: OutboundOptions["clientCertificate"],
+): SecureContext {
+  return platform.network.createSecureContext({ ...clientCertificate, ca: [...anchors], allowPartialTrustChain: true });
 }

@@ -1,5 +1,5 @@
-import { type Agent, type IncomingMessage, request as httpRequest } from "node:http";
-import { request as httpsRequest } from "node:https";
+import type { Agent, IncomingMessage } from "node:http";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 
 export interface OutboundRequest {
   readonly agent: Agent;
@@ -11,12 +11,15 @@ export interface OutboundRequest {
 }
 
 /** Sends a request and returns the response once its headers arrive. @throws the signal's reason if it aborts */
-export function outboundRequest(url: string, { body, signal, ...options }: OutboundRequest): Promise<IncomingMessage> {
+export function outboundRequest(
+  url: string,
+  { body, signal, ...options }: OutboundRequest,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     signal.throwIfAborted();
-    const send = new URL(url).protocol === "https:" ? httpsRequest : httpRequest;
     let response: IncomingMessage | undefined;
-    const request = send(url, options, (received) => resolve((response = received)));
+    const request = platform.network.request(url, options, (received) => resolve((response = received)));
     // Node reports the abort of a request only once it has a socket, which a silent proxy never provides.
     const abort = (): void => {
       const reason = signal.reason as Error;

@@ -2,8 +2,8 @@
 //
 // Two files cannot be replaced atomically, so the new certificate is first written to NAME.crt.next. Replacing the key
 // is the commit point: a reader that finds a pending certificate matching the key completes the rename.
-import { rename } from "node:fs/promises";
 import { join } from "node:path";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import {
   certificateInfo,
   coversNames,
@@ -41,13 +41,16 @@ export function keyPairPaths(folder: string, name: string): KeyPairPaths {
  * @returns undefined if neither file exists
  * @throws Error naming the missing file if only one exists
  */
-export async function readKeyPair(paths: KeyPairPaths): Promise<KeyPair | undefined> {
-  const keyPem = await readOptionalFile(paths.keyFile);
-  const pending = await readOptionalFile(pendingFile(paths));
+export async function readKeyPair(
+  paths: KeyPairPaths,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<KeyPair | undefined> {
+  const keyPem = await readOptionalFile(paths.keyFile, { platform });
+  const pending = await readOptionalFile(pendingFile(paths), { platform });
   if (keyPem !== undefined && pending !== undefined && isMatchingPair({ certificatePem: pending, keyPem })) {
-    await promotePending(paths);
+    await promotePending(platform, paths);
   }
-  const certificatePem = await readOptionalFile(paths.certificateFile);
+  const certificatePem = await readOptionalFile(paths.certificateFile, { platform });
   if (certificatePem === undefined && keyPem === undefined) return undefined;
   if (certificatePem === undefined || keyPem === undefined) {
     const missing = certificatePem === undefined ? paths.certificateFile : paths.keyFile;
@@ -57,16 +60,25 @@ export async function readKeyPair(paths: KeyPairPaths): Promise<KeyPair | undefi
 }
 
 /** Replaces a key pair durably. After a crash, `readKeyPair` returns the old pair or the new one. */
-export async function writeKeyPair(paths: KeyPairPaths, pair: KeyPair): Promise<void> {
-  await writePrivateFile(pendingFile(paths), pair.certificatePem, 0o644);
-  await writePrivateFile(paths.keyFile, pair.keyPem);
-  await promotePending(paths);
+export async function writeKeyPair(
+  paths: KeyPairPaths,
+  pair: KeyPair,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<void> {
+  await writePrivateFile(pendingFile(paths), pair.certificatePem, 0o644, { platform });
+  await writePrivateFile(paths.keyFile, pair.keyPem, undefined, { platform });
+  await promotePending(platform, paths);
 }
 
 /** Reads or creates a CA. A self-signed CA that is due, or was dated by a clock that was ahead, is signed again. Its key is never replaced. */
-export async function ensureCa(folder: string, name: string, request: CaRequest): Promise<KeyPair> {
+export async function ensureCa(
+  folder: string,
+  name: string,
+  request: CaRequest,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<KeyPair> {
   const paths = keyPairPaths(folder, name);
-  const existing = await readKeyPair(paths);
+  const existing = await readKeyPair(paths, { platform });
   if (existing !== undefined) {
     if (!isMatchingPair(existing)) {
       throw new Error(
@@ -81,7 +93,7 @@ export async function ensureCa(folder: string, name: string, request: CaRequest)
   const signed = existing === undefined ? await createCa(request) : await renewCa(existing, request);
   const alsoTrusted = splitCertificates(existing?.certificatePem ?? "").slice(1);
   const ca = { ...signed, certificatePem: withChain(signed.certificatePem, alsoTrusted.join("")) };
-  await writeKeyPair(paths, ca);
+  await writeKeyPair(paths, ca, { platform });
   return ca;
 }
 
@@ -95,23 +107,28 @@ export async function ensureCertificate(
   ca: KeyPair,
   request: CertificateRequest,
   { force = false, chainPem = "" }: { readonly force?: boolean; readonly chainPem?: string } = {},
+  { platform = systemPlatform }: OnPlatform = {},
 ): Promise<KeyPair> {
   const paths = keyPairPaths(folder, name);
-  const existing = force ? undefined : await readKeyPair(paths);
+  const existing = force ? undefined : await readKeyPair(paths, { platform });
   if (existing !== undefined && isCurrent(existing, ca, request)) return existing;
   const issued = await issueCertificate(ca, request);
   const pair = { ...issued, certificatePem: withChain(issued.certificatePem, chainPem) };
-  await writeKeyPair(paths, pair);
+  await writeKeyPair(paths, pair, { platform });
   return pair;
 }
 
 /** Reads or creates a key without a certificate, in NAME.key. @returns the PEM */
-export async function ensureSigningKey(folder: string, name: string): Promise<string> {
+export async function ensureSigningKey(
+  folder: string,
+  name: string,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<string> {
   const { keyFile } = keyPairPaths(folder, name);
-  const existing = await readOptionalFile(keyFile);
+  const existing = await readOptionalFile(keyFile, { platform });
   if (existing !== undefined) return existing;
   const keyPem = await createSigningKey();
-  await writePrivateFile(keyFile, keyPem);
+  await writePrivateFile(keyFile, keyPem, undefined, { platform });
   return keyPem;
 }
 
@@ -126,8 +143,8 @@ function pendingFile(paths: KeyPairPaths): string {
   return `${paths.certificateFile}.next`;
 }
 
-async function promotePending(paths: KeyPairPaths): Promise<void> {
-  await rename(pendingFile(paths), paths.certificateFile).catch((error: NodeJS.ErrnoException) => {
+async function promotePending(platform: Platform, paths: KeyPairPaths): Promise<void> {
+  await platform.files.rename(pendingFile(paths), paths.certificateFile).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== "ENOENT") throw error; // A concurrent reader or the writer has already renamed it.
   });
 }

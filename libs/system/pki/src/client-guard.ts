@@ -1,9 +1,9 @@
 // TLS verifies a client once, when it connects. The guard closes the connections of clients whose certificate has been
 // revoked since, or whose CA is no longer trusted.
 import type { X509Certificate } from "node:crypto";
-import { readFileSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { Server, TLSSocket } from "node:tls";
+import { systemPlatform, type OnPlatform, type Platform, type PlatformTimer } from "@triarch/platform";
 import { anchorsOf, peerChainOf, reachesAnchor } from "./peer-chain.ts";
 
 /** The parts of a verified client certificate that decide about its revocation. */
@@ -53,20 +53,22 @@ export function clientCertificateOf(socket: TLSSocket): ClientCertificate | unde
 }
 
 export class ClientGuard {
+  readonly #platform: Platform;
   readonly #options: ClientGuardOptions;
   /** A certificate is parsed only when something has been revoked. */
   readonly #sockets = new Map<TLSSocket, ClientCertificate | undefined>();
-  readonly #timer: NodeJS.Timeout;
+  readonly #timer: PlatformTimer;
   #revoked: ReadonlySet<string> = new Set();
   #fileVersion = "";
   #caPem: string | undefined;
   #anchors: readonly X509Certificate[] = [];
   #caDroppedAtMs = -Infinity;
 
-  constructor(options: ClientGuardOptions) {
+  constructor(options: ClientGuardOptions, { platform = systemPlatform }: OnPlatform = {}) {
+    this.#platform = platform;
     this.#options = options;
     this.#poll();
-    this.#timer = setInterval(() => this.#poll(), options.intervalMs ?? 500).unref();
+    this.#timer = platform.timers.every(options.intervalMs ?? 500, () => this.#poll()).unref();
   }
 
   /** @param onRevoked with `keep`, the server itself rejects the requests on a new connection of a revoked client */
@@ -76,7 +78,8 @@ export class ClientGuard {
       this.#reloadAnchors();
       this.#sockets.set(socket, undefined);
       socket.once("close", () => this.#sockets.delete(socket));
-      const isUntrusted = performance.now() - this.#caDroppedAtMs < handshakeMsMax && !this.#isTrusted(socket);
+      const isUntrusted =
+        this.#platform.clock.monotonicMs() - this.#caDroppedAtMs < handshakeMsMax && !this.#isTrusted(socket);
       const isRevoked = onRevoked === "close" && this.#revoked.size > 0 && this.isRevoked(this.#certificateOf(socket));
       if (isUntrusted || isRevoked) socket.destroy();
     });
@@ -95,7 +98,7 @@ export class ClientGuard {
   }
 
   close(): void {
-    clearInterval(this.#timer);
+    this.#timer.cancel();
   }
 
   #certificateOf(socket: TLSSocket): ClientCertificate | undefined {
@@ -119,7 +122,7 @@ export class ClientGuard {
     const previous = this.#anchors;
     this.#anchors = anchorsOf(caPem ?? "");
     if (previous.every((old) => this.#anchors.some((anchor) => anchor.raw.equals(old.raw)))) return;
-    this.#caDroppedAtMs = performance.now();
+    this.#caDroppedAtMs = this.#platform.clock.monotonicMs();
     for (const socket of this.#sockets.keys()) if (!this.#isTrusted(socket)) socket.destroy();
   }
 
@@ -131,10 +134,11 @@ export class ClientGuard {
   #reloadRevoked(): boolean {
     const { revokedFile } = this.#options;
     try {
-      const stats = revokedFile === undefined ? undefined : statSync(revokedFile, { throwIfNoEntry: false });
+      const stats =
+        revokedFile === undefined ? undefined : this.#platform.files.statSync(revokedFile, { throwIfNoEntry: false });
       const version = stats === undefined ? this.#fileVersion : `${stats.ino}/${stats.size}/${stats.ctimeMs}`;
       if (revokedFile === undefined || version === this.#fileVersion) return false;
-      this.#revoked = new Set(readFileSync(revokedFile, "utf8").toLowerCase().match(/\S+/g));
+      this.#revoked = new Set(this.#platform.files.readFileSync(revokedFile, "utf8").toLowerCase().match(/\S+/g));
       this.#fileVersion = version;
       return true;
     } catch {

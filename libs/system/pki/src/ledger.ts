@@ -4,9 +4,8 @@
 // Invariants:
 //  I1. Entries and their marks are only added, so copies merge in any order and no revocation is undone.
 //  I2. Only the supervisor writes ledger.json. Other processes leave files in ledger.d, which it folds in.
-import { randomUUID } from "node:crypto";
-import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { backdateMs, certificateInfo, publicKeyPin, serialNumberOf } from "./certificate-info.ts";
 import { readOptionalFile, writePrivateFile } from "./private-files.ts";
 
@@ -130,14 +129,23 @@ function isEntry(value: unknown): value is LedgerEntry {
 }
 
 /** May be called by any process (I2). */
-export function addToLedger(folder: string, entries: readonly LedgerEntry[]): Promise<void> {
-  return writePrivateFile(join(ledgerPaths(folder).inbox, `${randomUUID()}.json`), encodeLedger(entries));
+export function addToLedger(
+  folder: string,
+  entries: readonly LedgerEntry[],
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<void> {
+  return writePrivateFile(
+    join(ledgerPaths(folder).inbox, `${platform.random.uuid()}.json`),
+    encodeLedger(entries),
+    undefined,
+    { platform },
+  );
 }
 
 /** The files that have not been folded in yet. */
-async function pendingLedgerFiles(folder: string): Promise<readonly string[]> {
+async function pendingLedgerFiles(platform: Platform, folder: string): Promise<readonly string[]> {
   const { inbox } = ledgerPaths(folder);
-  const names = await readdir(inbox).catch((error: NodeJS.ErrnoException) => {
+  const names = await platform.files.readdir(inbox).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== "ENOENT") throw error;
     return [];
   });
@@ -145,10 +153,14 @@ async function pendingLedgerFiles(folder: string): Promise<readonly string[]> {
 }
 
 /** All entries on this machine. The pending files are read first, because folding moves entries out of them. */
-export async function readLedger(folder: string, nowMs: number): Promise<readonly LedgerEntry[]> {
+export async function readLedger(
+  folder: string,
+  nowMs: number,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<readonly LedgerEntry[]> {
   const ledgers: (readonly LedgerEntry[])[] = [];
-  for (const file of [...(await pendingLedgerFiles(folder)), ledgerPaths(folder).file])
-    ledgers.push(await readEntries(file));
+  for (const file of [...(await pendingLedgerFiles(platform, folder)), ledgerPaths(folder).file])
+    ledgers.push(await readEntries(platform, file));
   return mergeLedgers(ledgers, nowMs);
 }
 
@@ -157,18 +169,20 @@ export async function foldLedger(
   folder: string,
   added: readonly LedgerEntry[],
   nowMs: number,
+  { platform = systemPlatform }: OnPlatform = {},
 ): Promise<readonly LedgerEntry[]> {
-  const pending = await pendingLedgerFiles(folder);
-  const ledger = mergeLedgers([await readLedger(folder, nowMs), added], nowMs);
+  const pending = await pendingLedgerFiles(platform, folder);
+  const ledger = mergeLedgers([await readLedger(folder, nowMs, { platform }), added], nowMs);
   const { file } = ledgerPaths(folder);
   const content = encodeLedger(ledger);
-  if (content !== ((await readOptionalFile(file)) ?? encodeLedger([]))) await writePrivateFile(file, content);
-  for (const folded of pending) await rm(folded, { force: true });
+  if (content !== ((await readOptionalFile(file, { platform })) ?? encodeLedger([])))
+    await writePrivateFile(file, content, undefined, { platform });
+  for (const folded of pending) await platform.files.rm(folded, { force: true });
   return ledger;
 }
 
-async function readEntries(file: string): Promise<readonly LedgerEntry[]> {
-  const content = await readOptionalFile(file);
+async function readEntries(platform: Platform, file: string): Promise<readonly LedgerEntry[]> {
+  const content = await readOptionalFile(file, { platform });
   if (content === undefined) return [];
   try {
     return decodeLedger(content);

@@ -1,6 +1,5 @@
 // Follows credential files by polling, which also works across renames, symlinks and network file systems.
-import { statSync } from "node:fs";
-import { readFile } from "node:fs/promises";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import type { KeyPairPaths } from "./certificate-files.ts";
 import { isMatchingPair } from "./certificate-info.ts";
 import type { KeyPair } from "./certificates.ts";
@@ -21,7 +20,11 @@ export interface WatchOptions<T> {
 }
 
 /** Reports the contents of the files, in the given order. */
-export function watchFiles(files: readonly string[], options: WatchOptions<readonly Buffer[]>): FileWatcher {
+export function watchFiles(
+  files: readonly string[],
+  options: WatchOptions<readonly Buffer[]>,
+  { platform = systemPlatform }: OnPlatform = {},
+): FileWatcher {
   let applied: readonly Buffer[] = [];
   let failures = 0;
   let closed = false;
@@ -29,9 +32,9 @@ export function watchFiles(files: readonly string[], options: WatchOptions<reado
   let settledVersion = "";
   const poll = async (): Promise<void> => {
     try {
-      const version = files.map(versionOf).join();
+      const version = files.map((file) => versionOf(platform, file)).join();
       if (version === settledVersion) return void timer.refresh();
-      const contents = await Promise.all(files.map((file) => readFile(file)));
+      const contents = await Promise.all(files.map((file) => platform.files.readFile(file)));
       if (closed) return;
       if (contents.some((content, index) => applied[index]?.equals(content) !== true)) await options.onChange(contents);
       applied = contents;
@@ -46,28 +49,36 @@ export function watchFiles(files: readonly string[], options: WatchOptions<reado
     }
     if (!closed) timer.refresh();
   };
-  const timer = setTimeout(() => void poll(), options.intervalMs ?? 1_000).unref();
+  const timer = platform.timers.after(options.intervalMs ?? 1_000, () => void poll()).unref();
   return {
     close: () => {
       closed = true;
-      clearTimeout(timer);
+      timer.cancel();
     },
   };
 }
 
-function versionOf(file: string): string {
-  const { ino, size, ctimeMs } = statSync(file);
+function versionOf(platform: Platform, file: string): string {
+  const { ino, size, ctimeMs } = platform.files.statSync(file);
   return `${ino}/${size}/${ctimeMs}`;
 }
 
 /** Reports a key pair, but never a certificate with the wrong key. */
-export function watchKeyPair(paths: KeyPairPaths, options: WatchOptions<KeyPair>): FileWatcher {
-  return watchFiles([paths.certificateFile, paths.keyFile], {
-    ...options,
-    onChange: ([certificate, key]) => {
-      const pair = { certificatePem: String(certificate), keyPem: String(key) };
-      if (!isMatchingPair(pair)) throw new Error(`${paths.certificateFile} does not match ${paths.keyFile}`);
-      return options.onChange(pair);
+export function watchKeyPair(
+  paths: KeyPairPaths,
+  options: WatchOptions<KeyPair>,
+  { platform = systemPlatform }: OnPlatform = {},
+): FileWatcher {
+  return watchFiles(
+    [paths.certificateFile, paths.keyFile],
+    {
+      ...options,
+      onChange: ([certificate, key]) => {
+        const pair = { certificatePem: String(certificate), keyPem: String(key) };
+        if (!isMatchingPair(pair)) throw new Error(`${paths.certificateFile} does not match ${paths.keyFile}`);
+        return options.onChange(pair);
+      },
     },
-  });
+    { platform },
+  );
 }

@@ -1,8 +1,9 @@
-import { systemClock, type Clock } from "@triarch/base";
+import { systemClock, version, type Clock } from "@triarch/base";
 import { systemDatabases, type Databases } from "./databases.ts";
 import { systemDescriptors, type Descriptors } from "./descriptors.ts";
 import { systemFiles, type Files } from "./files.ts";
 import { systemNetwork, type Network } from "./network.ts";
+import { systemPackets, type Packets } from "./packets.ts";
 import { systemOs, systemPrograms, systemThreads } from "./processes.ts";
 import type { CurrentProcess, OperatingSystem, Programs, Threads } from "./processes.ts";
 import { systemRandom, type Random } from "./random.ts";
@@ -10,6 +11,8 @@ import { systemPlatformTimers, type PlatformTimers } from "./timers.ts";
 
 /** Everything outside the heap, as one thread of one process sees it. */
 export interface Platform {
+  /** Of the running code. An upgrade puts another one on the disk. */
+  readonly version: string;
   readonly clock: Clock;
   readonly timers: PlatformTimers;
   readonly random: Random;
@@ -17,6 +20,7 @@ export interface Platform {
   readonly descriptors: Descriptors;
   readonly databases: Databases;
   readonly network: Network;
+  readonly packets: Packets;
   readonly programs: Programs;
   readonly threads: Threads;
   readonly process: CurrentProcess;
@@ -28,9 +32,12 @@ export interface Platform {
 export interface OnPlatform {
   /** Default: `systemPlatform`. */
   readonly platform?: Platform;
+  /** Every value has it, so `items.map(released)`, which passes an index here, still compiles. */
+  valueOf(): unknown;
 }
 
 export const systemPlatform: Platform = {
+  version,
   clock: systemClock,
   timers: systemPlatformTimers,
   random: systemRandom,
@@ -38,12 +45,18 @@ export const systemPlatform: Platform = {
   descriptors: systemDescriptors,
   databases: systemDatabases,
   network: systemNetwork,
+  packets: systemPackets,
   programs: systemPrograms,
   threads: systemThreads,
   process,
   console,
   os: systemOs,
 };
+
+/** The last statement of a thread's module. A simulation imports that module on its main thread, and calls `main` itself. */
+export async function runIfThread(main: (platform: Platform) => void | Promise<void>): Promise<void> {
+  if (systemThreads.parentPort !== null) await main(systemPlatform);
+}
 
 /** For state that a thread has once. A module's variable would be shared by all the processes of a simulation. */
 export function perPlatform<T extends object>(create: (platform: Platform) => T): (platform: Platform) => T {

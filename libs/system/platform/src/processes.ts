@@ -10,14 +10,14 @@ import {
   type WorkerOptions,
 } from "node:worker_threads";
 
-type Stream = Pick<NodeJS.WriteStream, "write" | "isTTY" | "columns"> & { readonly fd: number };
+type Stream = NodeJS.WritableStream & Pick<NodeJS.WriteStream, "isTTY" | "columns"> & { readonly fd: number };
+type Identity = Pick<NodeJS.Process, "pid" | "env" | "argv" | "getuid">;
+type Control = Pick<NodeJS.Process, "exitCode" | "exit" | "kill" | "execve">;
 
 /** A part of Node's `process`. */
-export interface CurrentProcess extends Pick<
-  NodeJS.Process,
-  "pid" | "env" | "argv" | "exitCode" | "exit" | "kill" | "execve" | "getuid" | "stdin"
-> {
-  readonly stdout: Stream & NodeJS.WritableStream;
+export interface CurrentProcess extends Identity, Control {
+  readonly stdin: NodeJS.ReadableStream & Pick<NodeJS.ReadStream, "isTTY">;
+  readonly stdout: Stream;
   readonly stderr: Stream;
   on(signal: NodeJS.Signals, listener: () => void): this;
   once(signal: NodeJS.Signals, listener: () => void): this;
@@ -48,12 +48,14 @@ export type ThreadPort = MessagePort;
 export type Thread = Worker;
 
 export interface Threads {
-  /** @param module exports `main(platform)`, which it calls itself if it is a thread's entry point */
+  /** @param module exports `main(platform)`, and passes it to `runIfThread` */
   start(module: URL | string, options: WorkerOptions): Thread;
   channel(): { readonly port1: ThreadPort; readonly port2: ThreadPort };
   /** Null on the main thread. */
   readonly parentPort: ThreadPort | null;
   readonly workerData: unknown;
+  /** The total time that this thread has waited for events. */
+  idleMs(): number;
 }
 
 export const systemOs: OperatingSystem = os;
@@ -69,4 +71,5 @@ export const systemThreads: Threads = {
   channel: () => new MessageChannel(),
   parentPort,
   workerData,
+  idleMs: () => performance.eventLoopUtilization().idle,
 };

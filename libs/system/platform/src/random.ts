@@ -5,7 +5,7 @@ import type { Rng } from "@triarch/base";
 export interface Random extends Rng {
   bytes(count: number): Buffer<ArrayBuffer>;
   /** Version 4. */
-  uuid(): string;
+  readonly uuid: () => string;
 }
 
 const fractionSteps = 2 ** 47;

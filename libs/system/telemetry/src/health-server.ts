@@ -1,7 +1,8 @@
-import { createServer, type Server } from "node:http";
+import type { Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { limitConnections } from "@triarch/listener";
 import type { Registry } from "prom-client";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 
 const connectionsMax = 256;
 const requestTimeoutMsDefault = 10_000;
@@ -47,14 +48,17 @@ export function healthReport(name: string, checks: readonly HealthCheck[]): { st
 }
 
 /** @throws Error with `code` EADDRINUSE, naming host and port, when the port is taken */
-export async function startHealthServer(options: HealthServerOptions): Promise<HealthServer> {
+export async function startHealthServer(
+  options: HealthServerOptions,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<HealthServer> {
   const timeoutMs = options.requestTimeoutMs ?? requestTimeoutMsDefault;
   const timeouts = {
     headersTimeout: timeoutMs,
     requestTimeout: timeoutMs,
     connectionsCheckingInterval: Math.ceil(timeoutMs * timeoutCheckShare),
   };
-  const server: Server = createServer(timeouts, (request, response) => {
+  const server: Server = platform.network.createHttpServer(timeouts, (request, response) => {
     const path = (request.url ?? "/").split("?")[0];
     const page = options.pages?.get(path ?? "");
     if (request.method !== "GET") {

@@ -1,6 +1,5 @@
 // Serves /livez and /readyz to the supervisor on a unix socket. The supervisor restarts a component that stays silent there.
-import { rmSync } from "node:fs";
-import { createServer } from "node:http";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import type { HealthCheck } from "./health-server.ts";
 
 /** The supervisor sets this environment variable to the socket's path. */
@@ -13,10 +12,13 @@ export interface LivenessOptions {
 }
 
 /** Does nothing without a supervisor. The socket does not keep the program running. */
-export function serveLiveness({ otherThreads = () => Promise.resolve(), readyz = () => [] }: LivenessOptions = {}): void {
-  const path = process.env[livenessSocketVariable];
+export function serveLiveness(
+  { otherThreads = () => Promise.resolve(), readyz = () => [] }: LivenessOptions = {},
+  { platform = systemPlatform }: OnPlatform = {},
+): void {
+  const path = platform.process.env[livenessSocketVariable];
   if (path === undefined) return;
-  const server = createServer((request, response) => {
+  const server = platform.network.createHttpServer({}, (request, response) => {
     if (request.url !== "/readyz") return void otherThreads().finally(() => response.end("ok"));
     const failures = readyz().flatMap((condition) => {
       const problem = condition.check();
@@ -26,7 +28,7 @@ export function serveLiveness({ otherThreads = () => Promise.resolve(), readyz =
   });
   server.on("connection", (socket) => socket.unref());
   // A full disk must not stop the component. It only runs unwatched.
-  server.on("error", (error) => process.stderr.write(`cannot serve /livez at ${path}: ${error.message}\n`));
-  rmSync(path, { force: true });
+  server.on("error", (error) => platform.process.stderr.write(`cannot serve /livez at ${path}: ${error.message}\n`));
+  platform.files.rmSync(path, { force: true });
   server.listen(path).unref();
 }

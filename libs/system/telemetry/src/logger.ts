@@ -1,6 +1,7 @@
-import { isMainThread } from "node:worker_threads";
 import { pino, type DestinationStream } from "pino";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import { withErrorsDescribed } from "./error-fields.ts";
+import { logDestination } from "./log-destination.ts";
 
 /**
  * Writes one JSON line per event. The first argument holds the fields. The second is a short constant message, so that
@@ -49,18 +50,18 @@ export interface LoggerOptions {
   readonly destination?: DestinationStream;
 }
 
-export function createLogger(options: LoggerOptions): Logger {
+export function createLogger(options: LoggerOptions, { platform = systemPlatform }: OnPlatform = {}): Logger {
   const levels = parseLogLevels(options.levels ?? "info");
   const logger = pino(
     {
       base: { component: options.component },
       level: levels.components.get(options.component) ?? levels.level,
-      timestamp: pino.stdTimeFunctions.isoTime,
+      timestamp: () => `,"time":"${new Date(platform.clock.nowMs()).toISOString()}"`,
       formatters: { level: (label) => ({ level: label }), log: withErrorsDescribed },
       // pino would describe the key `err` a second time.
       serializers: { err: (value: unknown) => value },
     },
-    options.destination ?? pino.destination({ fd: logFd(), sync: true }),
+    options.destination ?? logDestination(platform, logFd({ platform })),
   );
   // pino does not format the fields of a child. Children inherit this method.
   const { child } = logger as { child: (this: Logger, fields: object) => Logger };
@@ -72,8 +73,8 @@ export function createLogger(options: LoggerOptions): Logger {
 }
 
 /** A component that runs as a thread of the supervisor is given its own log file. */
-export function logFd(): number {
-  return isMainThread ? 2 : Number(process.env["TRIARCH_LOG_FD"] ?? 2);
+export function logFd({ platform = systemPlatform }: OnPlatform = {}): number {
+  return platform.threads.parentPort === null ? 2 : Number(platform.process.env["TRIARCH_LOG_FD"] ?? 2);
 }
 
 /** For tests and for libraries whose caller passed none. */

@@ -3,7 +3,6 @@
 // The controller detaches a volume only after it has removed it from `volumesAttached` of a Node that does not list it in
 // `volumesInUse`. So the volume is safe once the response to a status update shows it in both.
 import { hash } from "node:crypto";
-import { setTimeout as delay } from "node:timers/promises";
 import {
   attachmentName,
   uniqueVolumeName,
@@ -13,6 +12,7 @@ import {
 } from "@triarch/apimachinery";
 import type { Clock } from "@triarch/base";
 import { resourceRefs, type KubeClient } from "@triarch/client";
+import type { Platform } from "@triarch/platform";
 import { ConfigError } from "../../containers/config-source.ts";
 
 export interface NodeReporter {
@@ -37,6 +37,7 @@ const cachePollMs = 100;
 
 /** The caller must already report the volume as in use. @throws ConfigError if it is not attached in time */
 export async function awaitAttachment(
+  platform: Platform,
   { client, clock, nodeName, nodeReporter }: AttachmentContext,
   volume: CsiVolumeId,
   signal: AbortSignal,
@@ -49,7 +50,7 @@ export async function awaitAttachment(
   const deadlineMs = clock.monotonicMs() + attachWaitMs;
   while (!isAttached(nodeReporter.cached())) {
     if (clock.monotonicMs() > deadlineMs) throw notAttached;
-    await delay(cachePollMs, undefined, { signal });
+    await platform.timers.sleep(cachePollMs, { signal });
   }
   const node = await nodeReporter.report();
   if (!isAttached(node) || node.status?.volumesInUse?.includes(uniqueName) !== true) throw notAttached;

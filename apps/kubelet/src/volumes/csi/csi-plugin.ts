@@ -1,4 +1,5 @@
 // The volume plugin for all CSI drivers, with inline and persistent volumes.
+import type { Platform } from "@triarch/platform";
 import { applyFsGroup } from "../fs-group.ts";
 import type { NodeDirectories } from "../node-directories.ts";
 import type { RemoteFiles } from "../remote-files.ts";
@@ -31,6 +32,7 @@ export interface CsiPluginOptions extends Omit<
 }
 
 export class CsiPlugin implements VolumePlugin {
+  readonly #platform: Platform;
   readonly name = "kubernetes.io/csi";
   readonly #options: CsiPluginOptions;
   readonly #publications: Publications;
@@ -39,11 +41,12 @@ export class CsiPlugin implements VolumePlugin {
   readonly #mounter: Mounter;
   readonly #expander: Expander;
 
-  constructor(options: CsiPluginOptions) {
+  constructor(platform: Platform, options: CsiPluginOptions) {
+    this.#platform = platform;
     this.#options = options;
-    this.#publications = new Publications(options.directories);
+    this.#publications = new Publications(platform, options.directories);
     this.#csiNode = new CsiNodeWriter({ ...options, drivers: () => this.#drivers.drivers() });
-    this.#drivers = new DriverRegistry({
+    this.#drivers = new DriverRegistry(platform, {
       ...options,
       install: (driver) => this.#csiNode.install(driver),
       changed: () => {
@@ -52,7 +55,7 @@ export class CsiPlugin implements VolumePlugin {
       },
     });
     const shared = { ...options, drivers: this.#drivers, publications: this.#publications, locks: new VolumeLocks() };
-    this.#mounter = new Mounter(shared);
+    this.#mounter = new Mounter(platform, shared);
     this.#expander = new Expander(shared);
   }
 
@@ -89,7 +92,7 @@ export class CsiPlugin implements VolumePlugin {
     const remote = persistentVolume === undefined ? "tenant" : "administrator";
     const run = await remoteFiles.open(path, remote);
     if (!capabilities.mountGroup && takesFsGroup(request, settings?.fsGroupPolicy)) {
-      await applyFsGroup(path, pod.spec?.securityContext, run);
+      await applyFsGroup(this.#platform, path, pod.spec?.securityContext, run);
     }
     const recorded = this.#publications.at(publication.targetPath);
     if (persistentVolume !== undefined && recorded !== undefined)

@@ -1,11 +1,11 @@
 // Finds CSI drivers. A driver's registrar listens on a socket in plugins_registry/, and the driver is registered for as
 // long as that socket exists.
-import { watch, type FSWatcher } from "node:fs";
-import { lstat, readdir } from "node:fs/promises";
+import type { FSWatcher } from "node:fs";
 import { join } from "node:path";
 import { dns1123Subdomain } from "@triarch/apimachinery";
 import { backoffDelayMs, type Clock, messageOf, type Timers } from "@triarch/base";
 import { GrpcClient } from "@triarch/local-grpc";
+import type { Platform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
 import { ConfigError } from "../../containers/config-source.ts";
 import { SerialTask } from "../../model/serial-task.ts";
@@ -44,13 +44,15 @@ const retryMaxMs = 60_000;
 const driverNameLengthMax = 63;
 
 export class DriverRegistry {
+  readonly #platform: Platform;
   readonly #options: DriverRegistryOptions;
   readonly #scans: SerialTask;
   /** By socket path, oldest first. */
   readonly #registrars = new Map<string, Registrar>();
   #watcher: FSWatcher | undefined;
 
-  constructor(options: DriverRegistryOptions) {
+  constructor(platform: Platform, options: DriverRegistryOptions) {
+    this.#platform = platform;
     this.#options = options;
     this.#scans = new SerialTask(options.timers, () =>
       this.#scan().catch((error: unknown) => {
@@ -64,7 +66,9 @@ export class DriverRegistry {
     const { pluginDirectory } = this.#options;
     await pluginDirectory.create();
     this.#scans.request();
-    this.#watcher = watch(pluginDirectory.registry, { persistent: false }, () => this.#scans.request());
+    this.#watcher = this.#platform.files.watch(pluginDirectory.registry, { persistent: false }, () =>
+      this.#scans.request(),
+    );
     this.#watcher.on("error", () => this.#scans.request());
   }
 
@@ -89,7 +93,7 @@ export class DriverRegistry {
 
   async #scan(): Promise<number> {
     const { pluginDirectory, clock, logger, changed } = this.#options;
-    const sockets = await socketsIn(pluginDirectory.registry);
+    const sockets = await socketsIn(this.#platform, pluginDirectory.registry);
     for (const [path, { identity, driver }] of this.#registrars) {
       if (sockets.get(path) === identity) continue;
       this.#registrars.delete(path);
@@ -164,12 +168,12 @@ function validatePlugin(info: { type: string; name: string; supportedVersions: r
 }
 
 /** The identity of each socket, by path. Sockets beyond `registrarsMax` are ignored. */
-async function socketsIn(directory: string): Promise<ReadonlyMap<string, string>> {
-  const entries = await readdir(directory, { recursive: true, withFileTypes: true });
+async function socketsIn(platform: Platform, directory: string): Promise<ReadonlyMap<string, string>> {
+  const entries = await platform.files.readdir(directory, { recursive: true, withFileTypes: true });
   const sockets = new Map<string, string>();
   for (const entry of entries.filter((found) => found.isSocket() && !found.name.startsWith("."))) {
     const path = join(entry.parentPath, entry.name);
-    const stats = await lstat(path).catch(() => undefined);
+    const stats = await platform.files.lstat(path).catch(() => undefined);
     if (stats !== undefined && sockets.size < registrarsMax) sockets.set(path, `${stats.ino}/${stats.mtimeMs}`);
   }
   return sockets;

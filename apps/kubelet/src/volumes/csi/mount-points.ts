@@ -1,7 +1,7 @@
 // Creates and removes the directories around a driver's mount points. No call here can delete a file of a volume.
-import { lstat, mkdir, rmdir, unlink } from "node:fs/promises";
 import { basename, dirname } from "node:path";
 import { isMountPoint } from "@triarch/machine";
+import type { Platform } from "@triarch/platform";
 
 /** Directories that all volumes share. */
 const keptNames = ["pods", "csi", "publish", "staging"];
@@ -9,8 +9,8 @@ const keptNames = ["pods", "csi", "publish", "staging"];
 const levelsMax = 5;
 
 /** An existing mount is not touched, because it may hang. */
-export async function createMountPoint(path: string): Promise<void> {
-  if (!(await isMountPoint(path))) await mkdir(path, { recursive: true, mode: 0o750 });
+export async function createMountPoint(platform: Platform, path: string): Promise<void> {
+  if (!(await isMountPoint(path, { platform }))) await platform.files.mkdir(path, { recursive: true, mode: 0o750 });
 }
 
 /**
@@ -18,23 +18,24 @@ export async function createMountPoint(path: string): Promise<void> {
  * @returns false if the driver has left files there, which stay
  * @throws Error if something is still mounted
  */
-export async function removeMountPoint(path: string): Promise<boolean> {
-  if (await isMountPoint(path)) throw new Error(`the driver reported success, but ${path} is still mounted`);
-  const stats = await lstat(path).catch(() => undefined);
+export async function removeMountPoint(platform: Platform, path: string): Promise<boolean> {
+  if (await isMountPoint(path, { platform }))
+    throw new Error(`the driver reported success, but ${path} is still mounted`);
+  const stats = await platform.files.lstat(path).catch(() => undefined);
   // The mount point of a block volume.
-  if (stats !== undefined && !stats.isDirectory()) await unlink(path);
-  else if (!(await removeIfEmpty(path))) return false;
+  if (stats !== undefined && !stats.isDirectory()) await platform.files.unlink(path);
+  else if (!(await removeIfEmpty(platform, path))) return false;
   let parent = dirname(path);
   for (let level = 1; level < levelsMax && !keptNames.includes(basename(parent)); level++) {
-    if (!(await removeIfEmpty(parent))) break;
+    if (!(await removeIfEmpty(platform, parent))) break;
     parent = dirname(parent);
   }
   return true;
 }
 
-async function removeIfEmpty(path: string): Promise<boolean> {
+async function removeIfEmpty(platform: Platform, path: string): Promise<boolean> {
   try {
-    await rmdir(path);
+    await platform.files.rmdir(path);
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (code === "ENOTEMPTY") return false;

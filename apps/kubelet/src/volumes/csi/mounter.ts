@@ -3,11 +3,11 @@
 // 1. A volume is reported in use from before the wait for its attachment until after it is unstaged.
 // 2. A volume is staged once for all pods of the node, and unstaged with the last of them.
 // 3. A publication is recorded before any call that could mount it, and until the driver has released it.
-import { mkdir } from "node:fs/promises";
 import { dirname } from "node:path";
 import { uniqueVolumeName, type CSIDriver, type CSIDriverSpec, type VolumeAttachment } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
 import { grpcCodes, hasGrpcCode } from "@triarch/local-grpc";
+import type { Platform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
 import { ConfigError, orUndefined, type ConfigSource } from "../../containers/config-source.ts";
 import { uidOf } from "../../model/pod-containers.ts";
@@ -52,13 +52,15 @@ export interface Mount {
 }
 
 export class Mounter {
+  readonly #platform: Platform;
   readonly #options: MounterOptions;
   /** Publications that are not recorded yet. */
   readonly #pending = new Set<Publication>();
   /** By staging path, the uid of the attachment for which this process has staged the volume. A restart stages it again. */
   readonly #staged = new Map<string, string>();
 
-  constructor(options: MounterOptions) {
+  constructor(platform: Platform, options: MounterOptions) {
+    this.#platform = platform;
     this.#options = options;
   }
 
@@ -99,7 +101,7 @@ export class Mounter {
     this.#pending.add(publication); // I1
     try {
       const attachment = publication.needsAttachment
-        ? await awaitAttachment(this.#options, publication, request.signal)
+        ? await awaitAttachment(this.#platform, this.#options, publication, request.signal)
         : undefined;
       await locks.run(uniqueVolumeName(publication), async () => {
         // The pod's tear-down begins only after the signal has aborted.
@@ -147,7 +149,7 @@ export class Mounter {
   async #forget(publication: Publication): Promise<void> {
     const { pluginDirectory, publications } = this.#options;
     if (publication.stagingPath !== undefined && this.#isLastUser(publication)) {
-      await removeMountPoint(pluginDirectory.onNode(publication.stagingPath));
+      await removeMountPoint(this.#platform, pluginDirectory.onNode(publication.stagingPath));
     }
     await publications.remove(publication);
   }
@@ -160,7 +162,7 @@ export class Mounter {
     const { nodeStageSecretRef, volumeAttributes: volumeContext } = sourceOf(request);
     const secrets = await secretsOf(source, nodeStageSecretRef);
     const publishContext = attachment?.status?.attachmentMetadata;
-    await createMountPoint(pluginDirectory.onNode(stagingPath));
+    await createMountPoint(this.#platform, pluginDirectory.onNode(stagingPath));
     await driver.call(nodeApi.stage, { volumeId, publishContext, stagingPath, capability, secrets, volumeContext });
     this.#staged.set(stagingPath, attachmentUid);
   }
@@ -174,7 +176,10 @@ export class Mounter {
     const tokens = await tokensOf(source, request.pod, settings);
     const areTokensSecret = settings?.serviceAccountTokenInSecrets === true;
     // The driver creates the target itself.
-    await mkdir(dirname(pluginDirectory.onNode(publication.targetPath)), { recursive: true, mode: 0o750 });
+    await this.#platform.files.mkdir(dirname(pluginDirectory.onNode(publication.targetPath)), {
+      recursive: true,
+      mode: 0o750,
+    });
     await driver.call(nodeApi.publish, {
       volumeId: publication.volumeHandle,
       publishContext: attachment?.status?.attachmentMetadata,
@@ -194,6 +199,7 @@ export class Mounter {
       if (!hasGrpcCode(error, grpcCodes.notFound)) throw error;
     });
     const path = pluginDirectory.onNode(driverPath);
-    if (!(await removeMountPoint(path))) logger.warn({ path }, "a CSI driver left files in its mount point; they stay");
+    if (!(await removeMountPoint(this.#platform, path)))
+      logger.warn({ path }, "a CSI driver left files in its mount point; they stay");
   }
 }

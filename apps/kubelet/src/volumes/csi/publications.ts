@@ -1,10 +1,10 @@
 // The record of each volume that may be staged or published for a pod, in `pods/UID/csi/` of the data directory. It is
 // on disk before the driver's first call and until after its last, so a later kubelet can release the volume without the pod.
 import { hash } from "node:crypto";
-import { mkdir, open, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { dirname } from "node:path";
 import type { CsiVolumeId } from "@triarch/apimachinery";
 import { isFileName, messageOf } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import type { NodeDirectories } from "../node-directories.ts";
 
 /** Paths are as the driver sees them. */
@@ -23,13 +23,15 @@ const formatVersion = 1;
 const folder = "csi";
 
 export class Publications {
+  readonly #platform: Platform;
   readonly #directories: NodeDirectories;
   /** By target path. */
   readonly #all = new Map<string, Publication>();
   /** Why a pod's records cannot be read, by pod uid. */
   readonly #damaged = new Map<string, string>();
 
-  constructor(directories: NodeDirectories) {
+  constructor(platform: Platform, directories: NodeDirectories) {
+    this.#platform = platform;
     this.#directories = directories;
   }
 
@@ -56,16 +58,18 @@ export class Publications {
 
   async save(publication: Publication): Promise<void> {
     const file = this.#fileOf(publication);
-    await mkdir(dirname(file), { recursive: true });
-    await writeFile(`${file}.new`, JSON.stringify({ formatVersion, ...publication }), { flush: true });
-    await rename(`${file}.new`, file);
-    await using directory = await open(dirname(file));
+    await this.#platform.files.mkdir(dirname(file), { recursive: true });
+    await this.#platform.files.writeFile(`${file}.new`, JSON.stringify({ formatVersion, ...publication }), {
+      flush: true,
+    });
+    await this.#platform.files.rename(`${file}.new`, file);
+    await using directory = await this.#platform.files.open(dirname(file));
     await directory.sync();
     this.#all.set(publication.targetPath, publication);
   }
 
   async remove(publication: Publication): Promise<void> {
-    await rm(this.#fileOf(publication), { force: true });
+    await this.#platform.files.rm(this.#fileOf(publication), { force: true });
     this.#all.delete(publication.targetPath);
   }
 
@@ -75,20 +79,24 @@ export class Publications {
 
   async #loadPod(podUid: string): Promise<void> {
     if (!isFileName(podUid)) return;
-    const names = await readdir(this.#directories.disk(podUid, folder)).catch((error: NodeJS.ErrnoException) => {
-      if (error.code !== "ENOENT") throw error;
-      return [];
-    });
+    const names = await this.#platform.files
+      .readdir(this.#directories.disk(podUid, folder))
+      .catch((error: NodeJS.ErrnoException) => {
+        if (error.code !== "ENOENT") throw error;
+        return [];
+      });
     for (const name of names.filter((found) => found.endsWith(".json"))) {
-      const publication = await readRecord(this.#directories.disk(podUid, folder, name));
+      const publication = await readRecord(this.#platform, this.#directories.disk(podUid, folder, name));
       this.#all.set(publication.targetPath, publication);
     }
   }
 }
 
-async function readRecord(file: string): Promise<Publication> {
+async function readRecord(platform: Platform, file: string): Promise<Publication> {
   try {
-    const { formatVersion: version, ...publication } = JSON.parse(await readFile(file, "utf8")) as Publication & {
+    const { formatVersion: version, ...publication } = JSON.parse(
+      await platform.files.readFile(file, "utf8"),
+    ) as Publication & {
       readonly formatVersion: number;
     };
     if (version !== formatVersion) throw new Error(`format version ${version} is not known`);

@@ -1,7 +1,6 @@
-import { existsSync } from "node:fs";
-import { chmod, mkdir, rename } from "node:fs/promises";
 import { amounts, claimNameOf } from "@triarch/apimachinery";
 import { mountTmpfs } from "@triarch/machine";
+import type { Platform } from "@triarch/platform";
 import { podLimit } from "../../containers/container-resources.ts";
 import type { NodeFacts } from "../../containers/downward-api.ts";
 import { uidOf } from "../../model/pod-containers.ts";
@@ -13,36 +12,41 @@ import type { VolumePlugin, VolumeSpec } from "../volume-plugin.ts";
  * fsGroup applies once, to the new and empty volume. An existing one keeps the modes that its pod has set.
  * The plugin comes last, because a static pod's volume without a source is an emptyDir.
  */
-export function emptyDirPlugin(directories: NodeDirectories, node: NodeFacts): VolumePlugin {
+export function emptyDirPlugin(platform: Platform, directories: NodeDirectories, node: NodeFacts): VolumePlugin {
   return {
     name: "kubernetes.io/empty-dir",
     supports: ({ pod, volume }) => claimNameOf(pod, volume) === undefined,
     async setUp(request) {
       const { pod, volume, inUse } = request;
       const path = directories.disk(uidOf(pod), "volumes", volume.name);
-      if (inUse && existsSync(path)) return { path, readOnly: false, legacy: true };
-      if (volume.emptyDir?.medium === "Memory") await mountInMemory(request, path, node);
-      else if (!existsSync(path)) await createOnDisk(request, path);
+      if (inUse && platform.files.existsSync(path)) return { path, readOnly: false, legacy: true };
+      if (volume.emptyDir?.medium === "Memory") await mountInMemory(platform, request, path, node);
+      else if (!platform.files.existsSync(path)) await createOnDisk(platform, request, path);
       return { path, readOnly: false };
     },
   };
 }
 
-async function mountInMemory({ pod, volume }: VolumeSpec, path: string, node: NodeFacts): Promise<void> {
+async function mountInMemory(
+  platform: Platform,
+  { pod, volume }: VolumeSpec,
+  path: string,
+  node: NodeFacts,
+): Promise<void> {
   const { sizeLimit = "0" } = volume.emptyDir ?? {};
   const limits = [amounts({ sizeLimit }).get("sizeLimit"), podLimit(pod, "memory")].map((bytes) => bytes || Infinity);
   const sizeBytes = Math.min(...limits, node.allocatable.memoryBytes);
   const fsGroup = pod.spec?.securityContext?.fsGroup;
   const ownership = fsGroup === undefined ? ["mode=1777"] : ["mode=3777", `gid=${fsGroup}`];
-  await mkdir(path, { recursive: true });
-  await mountTmpfs(path, [`size=${sizeBytes}`, ...ownership]);
+  await platform.files.mkdir(path, { recursive: true });
+  await mountTmpfs(path, [`size=${sizeBytes}`, ...ownership], { platform });
 }
 
 /** The directory gets its name only when it has its owner and mode. */
-async function createOnDisk({ pod }: VolumeSpec, path: string): Promise<void> {
+async function createOnDisk(platform: Platform, { pod }: VolumeSpec, path: string): Promise<void> {
   const partial = `${path}.partial`;
-  await mkdir(partial, { recursive: true });
-  await chmod(partial, 0o777);
-  await applyFsGroup(partial, pod.spec?.securityContext);
-  await rename(partial, path);
+  await platform.files.mkdir(partial, { recursive: true });
+  await platform.files.chmod(partial, 0o777);
+  await applyFsGroup(platform, partial, pod.spec?.securityContext);
+  await platform.files.rename(partial, path);
 }

@@ -1,11 +1,11 @@
 // NFS shares, mounted by the machine's mount.nfs in `nfs/UID/NAME` of the data directory. Nothing there is ever removed
 // recursively.
-import { mkdir, readdir, rmdir } from "node:fs/promises";
 import { isIPv6 } from "node:net";
 import { join } from "node:path";
 import type { NFSVolumeSource } from "@triarch/apimachinery";
 import { isFileName } from "@triarch/base";
 import { hasCommand, isMountPoint, runCommand, unmountBelow } from "@triarch/machine";
+import type { Platform } from "@triarch/platform";
 import { ConfigError } from "../../containers/config-source.ts";
 import { uidOf } from "../../model/pod-containers.ts";
 import { fileSystemUsage } from "../disk-usage.ts";
@@ -16,7 +16,7 @@ import { isBlock, isReadOnlyClaim, type VolumePlugin, type VolumeSpec } from "..
 const forbiddenOptions = ["bg", "bind", "move", "rbind", "remount"];
 
 /** @param helper the program that mounts, with the arguments of mount.nfs */
-export function nfsPlugin(directories: NodeDirectories, helper = "mount.nfs"): VolumePlugin {
+export function nfsPlugin(platform: Platform, directories: NodeDirectories, helper = "mount.nfs"): VolumePlugin {
   return {
     name: "kubernetes.io/nfs",
     supports: (spec) => sourceOf(spec) !== undefined,
@@ -25,28 +25,28 @@ export function nfsPlugin(directories: NodeDirectories, helper = "mount.nfs"): V
       const path = directories.nfs(uidOf(request.pod), request.volume.name);
       const readOnly = source.readOnly === true || isReadOnlyClaim(request);
       const args = [shareOf(source), path, "-o", optionsOf(request, readOnly).join(",")];
-      if (!(await isMountPoint(path))) {
-        if (!(await hasCommand(helper))) {
+      if (!(await isMountPoint(path, { platform }))) {
+        if (!(await hasCommand(helper, { platform }))) {
           throw new ConfigError(`${helper} is not installed on this node; install nfs-common (Debian) or nfs-utils`);
         }
-        await mkdir(path, { recursive: true });
-        await runCommand(helper, args);
+        await platform.files.mkdir(path, { recursive: true });
+        await runCommand(helper, args, undefined, { platform });
       }
       return { path, readOnly, remote: request.persistentVolume === undefined ? "tenant" : "administrator" };
     },
     async tearDown(podUid) {
       if (!isFileName(podUid)) return false;
       const folder = directories.nfs(podUid);
-      const names = await readdir(folder).catch((error: NodeJS.ErrnoException) => {
+      const names = await platform.files.readdir(folder).catch((error: NodeJS.ErrnoException) => {
         if (error.code !== "ENOENT") throw error;
       });
       if (names === undefined) return false;
-      await unmountBelow(folder);
-      for (const name of names) await rmdir(join(folder, name));
-      await rmdir(folder);
+      await unmountBelow(folder, { platform });
+      for (const name of names) await platform.files.rmdir(join(folder, name));
+      await platform.files.rmdir(folder);
       return true;
     },
-    measure: (_spec, { path }) => fileSystemUsage(path),
+    measure: (_spec, { path }) => fileSystemUsage(platform, path),
   };
 }
 

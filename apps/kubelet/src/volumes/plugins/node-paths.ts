@@ -1,8 +1,8 @@
 // Volumes that are a path of the node: hostPath, local and local-path.
-import { chmod, mkdir, stat, writeFile } from "node:fs/promises";
 import { join, normalize } from "node:path";
 import { isLocalPathVolume, type HostPathVolumeSource, type Pod } from "@triarch/apimachinery";
 import { confinedNames } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import { ConfigError } from "../../containers/config-source.ts";
 import { directoryUsage, fileSystemUsage } from "../disk-usage.ts";
 import { applyFsGroup } from "../fs-group.ts";
@@ -11,7 +11,7 @@ import type { PluginDirectory } from "../plugin-directory.ts";
 import { isBlock, isReadOnlyClaim, type VolumePlugin, type VolumeSpec } from "../volume-plugin.ts";
 
 /** It must come before `hostPathPlugin`, because its PersistentVolumes have a hostPath. */
-export function localPathPlugin(directories: NodeDirectories): VolumePlugin {
+export function localPathPlugin(platform: Platform, directories: NodeDirectories): VolumePlugin {
   return {
     name: "triarch.dev/local-path",
     supports: ({ persistentVolume }) => persistentVolume !== undefined && isLocalPathVolume(persistentVolume),
@@ -22,42 +22,49 @@ export function localPathPlugin(directories: NodeDirectories): VolumePlugin {
       const path = confinedNames(directories.localPath, persistentVolume?.metadata?.name ?? "");
       // After a restore of the whole cluster, a pod can start before the reclaimer has seen its volume.
       await directories.deletedVolumes.restore(persistentVolume ?? {});
-      const isNew = (await mkdir(path, { recursive: true })) !== undefined;
-      if (isNew) await chmod(path, 0o777);
+      const isNew = (await platform.files.mkdir(path, { recursive: true })) !== undefined;
+      if (isNew) await platform.files.chmod(path, 0o777);
       const readOnly = isReadOnlyClaim(request);
       // Neither a restart of the node nor a second pod with the same group changes the modes that a database has set.
       const policy = isShared ? { fsGroupChangePolicy: "OnRootMismatch" } : {};
-      if (!readOnly && (isNew || !hasRun(pod))) await applyFsGroup(path, { ...pod.spec?.securityContext, ...policy });
+      if (!readOnly && (isNew || !hasRun(pod)))
+        await applyFsGroup(platform, path, { ...pod.spec?.securityContext, ...policy });
       return { path, readOnly };
     },
-    measure: (_spec, { path }) => directoryUsage(path),
+    measure: (_spec, { path }) => directoryUsage(platform, path),
   };
 }
 
 /** As in Kubernetes, fsGroup applies whenever the volume is set up while no other pod has it. */
-export const localPlugin: VolumePlugin = {
-  name: "kubernetes.io/local-volume",
-  supports: ({ persistentVolume }) => persistentVolume?.spec?.local !== undefined,
-  async setUp(request) {
-    const { path = "" } = request.persistentVolume?.spec?.local ?? {};
-    const readOnly = isReadOnlyClaim(request);
-    if (isBlock(request)) {
-      await prepareHostPath({ path, type: "BlockDevice" });
-      return { path, readOnly, isDevice: true };
-    }
-    requirePlainDirectory(request);
-    await prepareHostPath({ path, type: "Directory" });
-    if (!readOnly && !request.isShared) await applyFsGroup(path, request.pod.spec?.securityContext);
-    return { path, readOnly };
-  },
-  measure: async (_spec, { path, isDevice }) => (isDevice === true ? undefined : fileSystemUsage(path)),
-};
+export function localPlugin(platform: Platform): VolumePlugin {
+  return {
+    name: "kubernetes.io/local-volume",
+    supports: ({ persistentVolume }) => persistentVolume?.spec?.local !== undefined,
+    async setUp(request) {
+      const { path = "" } = request.persistentVolume?.spec?.local ?? {};
+      const readOnly = isReadOnlyClaim(request);
+      if (isBlock(request)) {
+        await prepareHostPath(platform, { path, type: "BlockDevice" });
+        return { path, readOnly, isDevice: true };
+      }
+      requirePlainDirectory(request);
+      await prepareHostPath(platform, { path, type: "Directory" });
+      if (!readOnly && !request.isShared) await applyFsGroup(platform, path, request.pod.spec?.securityContext);
+      return { path, readOnly };
+    },
+    measure: async (_spec, { path, isDevice }) => (isDevice === true ? undefined : fileSystemUsage(platform, path)),
+  };
+}
 
 /**
  * As in Kubernetes, fsGroup does not apply, and there are no statistics.
  * @param privateLogDir what a worker that shares its machine has instead of /var/log
  */
-export function hostPathPlugin(pluginDirectory: PluginDirectory, privateLogDir?: string): VolumePlugin {
+export function hostPathPlugin(
+  platform: Platform,
+  pluginDirectory: PluginDirectory,
+  privateLogDir?: string,
+): VolumePlugin {
   const sourceOf = ({ volume, persistentVolume }: VolumeSpec) => volume.hostPath ?? persistentVolume?.spec?.hostPath;
   return {
     name: "kubernetes.io/host-path",
@@ -66,7 +73,7 @@ export function hostPathPlugin(pluginDirectory: PluginDirectory, privateLogDir?:
       requirePlainDirectory(request);
       const { path: given = "", type = "" } = sourceOf(request) ?? {};
       const path = logPathOnNode(given, privateLogDir) ?? (await pluginDirectory.hostPath(given));
-      await prepareHostPath({ path, type });
+      await prepareHostPath(platform, { path, type });
       return { path, readOnly: isReadOnlyClaim(request) };
     },
   };
@@ -91,13 +98,14 @@ function hasRun({ status }: Pod): boolean {
 }
 
 /** @throws ConfigError if the path is not of the required type */
-async function prepareHostPath({ path, type = "" }: HostPathVolumeSource): Promise<void> {
-  const existing = await stat(path).catch(() => undefined);
+async function prepareHostPath(platform: Platform, { path, type = "" }: HostPathVolumeSource): Promise<void> {
+  const existing = await platform.files.stat(path).catch(() => undefined);
   if (existing === undefined && (type === "" || type === "DirectoryOrCreate")) {
-    await mkdir(path, { recursive: true, mode: 0o755 });
+    await platform.files.mkdir(path, { recursive: true, mode: 0o755 });
     return;
   }
-  if (existing === undefined && type === "FileOrCreate") return writeFile(path, "", { flag: "a", mode: 0o644 });
+  if (existing === undefined && type === "FileOrCreate")
+    return platform.files.writeFile(path, "", { flag: "a", mode: 0o644 });
   const fits =
     type === "" ||
     (type.startsWith("Directory") && existing?.isDirectory()) ||

@@ -1,7 +1,7 @@
 // Volumes that are made of API objects: configMap, secret, downwardAPI and projected.
-import { existsSync } from "node:fs";
 import type { Volume } from "@triarch/apimachinery";
 import { removeMountedTree } from "@triarch/machine";
+import type { Platform } from "@triarch/platform";
 import type { ConfigSource } from "../../containers/config-source.ts";
 import type { NodeFacts } from "../../containers/downward-api.ts";
 import { uidOf } from "../../model/pod-containers.ts";
@@ -17,11 +17,16 @@ const kinds: readonly (readonly [name: string, field: keyof Volume])[] = [
   ["kubernetes.io/projected", "projected"],
 ];
 
-export function projectedPlugins(directories: NodeDirectories, source: ConfigSource, node: NodeFacts): VolumePlugin[] {
+export function projectedPlugins(
+  platform: Platform,
+  directories: NodeDirectories,
+  source: ConfigSource,
+  node: NodeFacts,
+): VolumePlugin[] {
   const project = async ({ pod, volume, signal, write }: VolumeRequest, path: string): Promise<void> => {
     const files = await projectedFiles({ pod, volume, source, node });
     signal.throwIfAborted();
-    await write(() => writeVolumeFiles(path, files, pod.spec?.securityContext?.fsGroup));
+    await write(() => writeVolumeFiles(platform, path, files, pod.spec?.securityContext?.fsGroup));
   };
   return kinds.map(([name, field]) => ({
     name,
@@ -29,8 +34,8 @@ export function projectedPlugins(directories: NodeDirectories, source: ConfigSou
     async setUp(request) {
       const { pod, volume, inUse } = request;
       const onDisk = directories.disk(uidOf(pod), "volumes", volume.name);
-      if (inUse && existsSync(onDisk)) return { path: onDisk, readOnly: true, legacy: true };
-      await removeMountedTree(onDisk);
+      if (inUse && platform.files.existsSync(onDisk)) return { path: onDisk, readOnly: true, legacy: true };
+      await removeMountedTree(onDisk, { platform });
       const path = directories.memory(uidOf(pod), "volumes", volume.name);
       await project(request, path);
       return { path, readOnly: true };

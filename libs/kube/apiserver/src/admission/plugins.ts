@@ -1,6 +1,7 @@
 // Every admission plugin, in Kubernetes' order. Which of them run is a setting.
 import { admissionChoiceProblem } from "@triarch/apimachinery";
 import { assert, type Clock, type Rng } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import type { AuthorizerChain } from "../identity/authorizer-chain.ts";
 import type { StoredRoles } from "../identity/stored-roles.ts";
 import type { Conversions } from "../resources/conversions.ts";
@@ -67,7 +68,7 @@ export interface PluginOptions {
   readonly conversions: Conversions;
 }
 
-export function admissionPlugins(options: PluginOptions): readonly AdmissionPlugin[] {
+export function admissionPlugins(platform: Platform, options: PluginOptions): readonly AdmissionPlugin[] {
   const { store, rng, clock, authorizer, roles, makeDefault, webhooks: client, newUid } = options;
   const { customResources, conversions, settings } = options;
   const namespaces = namespaceLookup(store);
@@ -77,7 +78,7 @@ export function admissionPlugins(options: PluginOptions): readonly AdmissionPlug
     namespaceLifecycle(namespaces),
     limitHardAntiAffinity,
     limitRanger(store),
-    serviceAccounts({ store, rng, makeDefault }),
+    serviceAccounts(platform, { store, rng, makeDefault }),
     nodeRestriction(store),
     hostMembership(store),
     taintNewNodes,
@@ -100,9 +101,9 @@ export function admissionPlugins(options: PluginOptions): readonly AdmissionPlug
     defaultIngressClass(store),
     denyServiceExternalIps,
     podTopologyLabels(store),
-    mutatingPolicies(policies),
+    mutatingPolicies(platform, policies),
     mutatingWebhooks(webhooks),
-    validatingPolicies(policies),
+    validatingPolicies(platform, policies),
     validatingWebhooks(webhooks),
     roleEscalation(store, authorizer, roles),
     // Quota runs last, so that a request that another plugin rejects is not charged.

@@ -14,6 +14,7 @@ import {
   textAt,
 } from "@triarch/apimachinery";
 import { assertDefined, flatText, type Rng } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import { readFresh } from "../identity/bound-objects.ts";
 import type { ResourceStore } from "@triarch/api-storage";
 import { type AdmissionPlugin, type CreateAdmission, isCore, forbiddenError } from "./admission.ts";
@@ -32,7 +33,7 @@ const mirrorAnnotation = "kubernetes.io/config.mirror";
 const defaultLookupsMax = 10;
 const defaultLookupWaitMs = 150;
 
-export function serviceAccounts(options: ServiceAccountsOptions): AdmissionPlugin {
+export function serviceAccounts(platform: Platform, options: ServiceAccountsOptions): AdmissionPlugin {
   return {
     name: "ServiceAccount",
     admitCreate: async (request) => {
@@ -41,7 +42,7 @@ export function serviceAccounts(options: ServiceAccountsOptions): AdmissionPlugi
       const spec = childOf(request.object, "spec");
       if (textAt(spec, "serviceAccountName") === "") spec["serviceAccountName"] = defaultAccount;
       spec["serviceAccount"] = spec["serviceAccountName"];
-      const account = await accountOf(options, request, textAt(spec, "serviceAccountName"));
+      const account = await accountOf(platform, options, request, textAt(spec, "serviceAccountName"));
       if (mountsToken(spec, account)) mountToken(spec, options.rng);
       if (listAt(spec, "imagePullSecrets").length === 0) takePullSecrets(spec, account);
     },
@@ -50,6 +51,7 @@ export function serviceAccounts(options: ServiceAccountsOptions): AdmissionPlugi
 
 /** @throws StatusError 403 */
 async function accountOf(
+  platform: Platform,
   { store, makeDefault }: ServiceAccountsOptions,
   request: CreateAdmission,
   name: string,
@@ -61,7 +63,7 @@ async function accountOf(
     if (found !== undefined) return found;
     if (name !== defaultAccount || lookup >= defaultLookupsMax) break;
     if (makeDefault !== undefined) await makeDefault(namespace);
-    else await new Promise((resolve) => setTimeout(resolve, defaultLookupWaitMs));
+    else await platform.timers.sleep(defaultLookupWaitMs);
   }
   const why = `error looking up service account ${namespace}/${name}: serviceaccount ${JSON.stringify(name)} not found`;
   throw forbiddenError(request, request.object, why);

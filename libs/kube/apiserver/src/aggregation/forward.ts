@@ -2,6 +2,7 @@
 import { serviceUnavailable, StatusError } from "@triarch/apimachinery";
 import { connectionFailureText } from "@triarch/base";
 import { request as send } from "undici";
+import type { Platform } from "@triarch/platform";
 import { type ApiResponse, type ApiRequest, textResponse } from "../request/response.ts";
 import { requestHeaders, responseHeaders, upgradeHeaders } from "../tunnel/forwarded-headers.ts";
 import { passBody } from "../tunnel/pass-body.ts";
@@ -16,14 +17,19 @@ function isReachable({ discovery }: RemoteApis, api: RemoteApi): boolean {
 }
 
 /** @throws StatusError 503 */
-export async function forward(apis: RemoteApis, api: RemoteApi, request: ApiRequest): Promise<ApiResponse> {
+export async function forward(
+  platform: Platform,
+  apis: RemoteApis,
+  api: RemoteApi,
+  request: ApiRequest,
+): Promise<ApiResponse> {
   if (!isReachable(apis, api)) return textResponse("service unavailable\n", 503);
   const { origin, host, dispatcher, tls } = await apis.upstream(api);
   const { method, url, body, user, upgrade } = request;
   const identity = { host, ...identityHeaders(user) };
   if (upgrade !== undefined) {
     const headers = { ...withoutIdentity(upgradeHeaders(request.headers)), ...identity };
-    return upgradeResponse(request, { url: new URL(origin + url), method, headers, tls });
+    return upgradeResponse(platform, request, { url: new URL(origin + url), method, headers, tls });
   }
   const response = await send(origin + url, {
     dispatcher,

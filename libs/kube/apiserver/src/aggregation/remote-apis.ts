@@ -4,6 +4,7 @@ import { isObject, type JsonObject, listAt, numberAt, objectAt, textAt } from "@
 import { assertDefined, type Rng, type Timers } from "@triarch/base";
 import { Agent } from "undici";
 import { isReadable, type ResourceStore } from "@triarch/api-storage";
+import type { Platform } from "@triarch/platform";
 import { Agents } from "../tunnel/agents.ts";
 import { hostOf } from "../tunnel/proxy-target.ts";
 import type { Upstream } from "../tunnel/service-resolver.ts";
@@ -58,7 +59,7 @@ export interface RemoteApisOptions {
   readonly timers: Timers;
 }
 
-export function remoteApis({ store, rng, frontProxy, timers }: RemoteApisOptions): RemoteApis {
+export function remoteApis(platform: Platform, { store, rng, frontProxy, timers }: RemoteApisOptions): RemoteApis {
   const apiServices = assertDefined(findResource("apiregistration.k8s.io", "v1", "apiservices"), "not served");
   const services = assertDefined(findResource("", "v1", "services"), "not served");
   const tlsOf = ({ caPem, isVerified }: RemoteApi): Upstream["tls"] => ({
@@ -99,7 +100,7 @@ export function remoteApis({ store, rng, frontProxy, timers }: RemoteApisOptions
       tls,
     };
   };
-  const discovery = new RemoteDiscovery({ upstream, timers });
+  const discovery = new RemoteDiscovery(platform, { upstream, timers });
   return {
     discovery,
     upstream,

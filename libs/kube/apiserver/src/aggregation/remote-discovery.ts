@@ -4,6 +4,7 @@ import { type JsonObject, type JsonValue, parseUntrustedJson } from "@triarch/ap
 import { connectionFailureText, messageOf, type Timer, type Timers } from "@triarch/base";
 import type { UserInfo } from "@triarch/auth";
 import { request } from "undici";
+import type { Platform } from "@triarch/platform";
 import { identityHeaders } from "./front-proxy.ts";
 import type { RemoteApi, RemoteApis } from "./remote-apis.ts";
 
@@ -35,6 +36,7 @@ const aggregator: UserInfo = { name: "system:kube-aggregator", uid: "", groups: 
 
 /** Holds at most one entry and one request in flight per APIService that has a service. */
 export class RemoteDiscovery {
+  readonly #platform: Platform;
   /** Called when a check finishes or the next one is due. The APIService controller sets it. */
   onDue: (name: string) => void = () => undefined;
   readonly #options: RemoteDiscoveryOptions;
@@ -42,7 +44,8 @@ export class RemoteDiscovery {
   readonly #inFlight = new Set<string>();
   #closed = false;
 
-  constructor(options: RemoteDiscoveryOptions) {
+  constructor(platform: Platform, options: RemoteDiscoveryOptions) {
+    this.#platform = platform;
     this.#options = options;
   }
 
@@ -117,7 +120,7 @@ export class RemoteDiscovery {
     const response = await request(url, {
       dispatcher,
       headers: { ...identityHeaders(aggregator), host, accept: "application/json" },
-      signal: AbortSignal.timeout(responseTimeoutMs),
+      signal: this.#platform.timers.timeout(responseTimeoutMs),
     }).catch((error: unknown) => {
       throw new Error(`${failing}: ${connectionFailureText(error)}`, { cause: error });
     });

@@ -5,6 +5,7 @@ import { isIP } from "node:net";
 import { exactJson, microTimeText } from "@triarch/apimachinery";
 import type { RequestAttributes, UserInfo } from "@triarch/auth";
 import type { Clock } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import { Counter, type Logger, type Registry as MetricsRegistry } from "@triarch/telemetry";
 import type { ApiResponse } from "../request/response.ts";
 import type { RawRequest } from "../request/raw-request.ts";
@@ -44,7 +45,11 @@ export class Audit {
   readonly #clock: Clock;
   readonly #events: Counter;
 
-  constructor({ policy, logFile, ...limits }: AuditOptions, { clock, logger, metrics }: AuditSurroundings) {
+  constructor(
+    platform: Platform,
+    { policy, logFile, ...limits }: AuditOptions,
+    { clock, logger, metrics }: AuditSurroundings,
+  ) {
     this.#policy = policy;
     this.#clock = clock;
     this.#events = new Counter({
@@ -62,7 +67,7 @@ export class Audit {
       errors.inc({ plugin: "log" }, lines);
       logger.error({ logFile, lines, why }, "audit events were lost");
     };
-    this.#file = new LogFile({ path: logFile, ...limits, clock, onLost });
+    this.#file = new LogFile(platform, { path: logFile, ...limits, clock, onLost });
   }
 
   /** @returns undefined if the policy excludes the request */

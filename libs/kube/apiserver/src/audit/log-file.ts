@@ -1,8 +1,9 @@
 // A rotating log file. Lines that arrive during a write are batched into the next one. A full file is renamed with a
 // timestamp (`audit-2026-01-02T03-04-05.006Z.log`), and the oldest such files are deleted.
-import { mkdir, open, readdir, rename, rm, type FileHandle } from "node:fs/promises";
+import type { FileHandle } from "node:fs/promises";
 import { basename, dirname, extname, join } from "node:path";
 import type { Clock } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 
 export interface LogFileOptions {
   readonly path: string;
@@ -19,6 +20,7 @@ export interface LogFileOptions {
 export const waitingBytesMax = 16 * 1024 * 1024;
 
 export class LogFile {
+  readonly #platform: Platform;
   readonly #options: LogFileOptions;
   #waiting: string[] = [];
   #waitingBytes = 0;
@@ -27,7 +29,8 @@ export class LogFile {
   #handle: FileHandle | undefined;
   #sizeBytes = 0;
 
-  constructor(options: LogFileOptions) {
+  constructor(platform: Platform, options: LogFileOptions) {
+    this.#platform = platform;
     this.#options = options;
   }
 
@@ -80,8 +83,8 @@ export class LogFile {
 
   async #open(): Promise<FileHandle> {
     const { path } = this.#options;
-    await mkdir(dirname(path), { recursive: true });
-    const handle = await open(path, "a", 0o600);
+    await this.#platform.files.mkdir(dirname(path), { recursive: true });
+    const handle = await this.#platform.files.open(path, "a", 0o600);
     this.#handle = handle;
     this.#sizeBytes = (await handle.stat()).size;
     return handle;
@@ -94,11 +97,12 @@ export class LogFile {
     const extension = extname(path);
     const [folder, stem] = [dirname(path), `${basename(path, extension)}-`];
     const time = new Date(clock.nowMs()).toISOString().replaceAll(":", "-");
-    await rename(path, join(folder, `${stem}${time}${extension}`));
+    await this.#platform.files.rename(path, join(folder, `${stem}${time}${extension}`));
     const isBackup = (name: string): boolean =>
       name.startsWith(stem) && name.endsWith(extension) && /^\d{4}-\d\d-\d\dT/.test(name.slice(stem.length));
-    const backups = (await readdir(folder)).filter(isBackup).sort();
-    for (const name of backups.slice(0, Math.max(0, backups.length - backupsMax))) await rm(join(folder, name));
+    const backups = (await this.#platform.files.readdir(folder)).filter(isBackup).sort();
+    for (const name of backups.slice(0, Math.max(0, backups.length - backupsMax)))
+      await this.#platform.files.rm(join(folder, name));
     return this.#open();
   }
 }

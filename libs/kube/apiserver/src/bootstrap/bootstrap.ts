@@ -118,15 +118,16 @@ const ensureRetryMs = 50;
  * allocated the Service's address before storing the Service.
  */
 async function ensure(...wanted: Parameters<typeof tryEnsure>): Promise<void> {
-  const endMs = performance.now() + ensureTimeoutMs;
+  const [{ platform }] = wanted;
+  const endMs = platform.clock.monotonicMs() + ensureTimeoutMs;
   for (;;) {
     try {
       return await tryEnsure(...wanted);
     } catch (error) {
       // Store failures are left to the caller, which retries with backoff.
-      if (!(error instanceof StatusError) || isTransient(error) || performance.now() > endMs) throw error;
+      if (!(error instanceof StatusError) || isTransient(error) || platform.clock.monotonicMs() > endMs) throw error;
     }
-    await new Promise((resolve) => setTimeout(resolve, ensureRetryMs));
+    await platform.timers.sleep(ensureRetryMs);
   }
 }
 

@@ -3,6 +3,7 @@
 import { isIPv6 } from "node:net";
 import { type JsonObject, objectAt, textAt, timeText } from "@triarch/apimachinery";
 import type { Clock } from "@triarch/base";
+import type { Platform, PlatformTimer } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
 import { isReadable, type ResourceStore } from "@triarch/api-storage";
 import { putOwn, readOrUndefined, resourceOf } from "./bootstrap.ts";
@@ -33,9 +34,9 @@ const slices = resourceOf("discovery.k8s.io", "v1", "endpointslices");
 /** The lease is renewed three times per TTL, so two renewals may fail. */
 const periodMs = (masterLeaseTtlSeconds * 1000) / 3;
 
-export function endpointsReconciler(options: EndpointsOptions): EndpointsReconciler {
+export function endpointsReconciler(platform: Platform, options: EndpointsOptions): EndpointsReconciler {
   const { leases, logger } = options;
-  let timer: NodeJS.Timeout | undefined;
+  let timer: PlatformTimer | undefined;
   let running: Promise<void> = Promise.resolve();
   let stopped = false;
 
@@ -53,18 +54,18 @@ export function endpointsReconciler(options: EndpointsOptions): EndpointsReconci
         logger.warn({ error: String(error) }, "cannot update the endpoints of the kubernetes Service"),
       )
       .finally(() => {
-        if (!stopped) timer = setTimeout(tick, periodMs);
+        if (!stopped) timer = platform.timers.after(periodMs, tick);
       });
   };
   return {
     start: async () => {
       await reconcile();
       await separateUids(options);
-      timer = setTimeout(tick, periodMs);
+      timer = platform.timers.after(periodMs, tick);
     },
     stop: async () => {
       stopped = true;
-      clearTimeout(timer);
+      timer?.cancel();
       await running;
       try {
         await leases.remove();

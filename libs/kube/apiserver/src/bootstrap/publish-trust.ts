@@ -48,8 +48,8 @@ export function followTrust(
     }
     if (!signal.aborted) timer.refresh();
   };
-  const timer = setTimeout(() => void publish(), followIntervalMs).unref();
-  signal.addEventListener("abort", () => clearTimeout(timer));
+  const timer = registry.platform.timers.after(followIntervalMs, () => void publish()).unref();
+  signal.addEventListener("abort", () => timer.cancel());
 }
 
 function trustData({ clientCaPem, frontProxy }: Trust): Record<string, string> {

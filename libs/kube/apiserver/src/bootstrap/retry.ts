@@ -1,8 +1,8 @@
 // A stalled disk or an election during start-up delays a master; it must not make it exit.
-import { setTimeout as delay } from "node:timers/promises";
 import { StatusError } from "@triarch/apimachinery";
 import { nextBackoffMs } from "@triarch/base";
 import { StoreError } from "@triarch/etcd-server";
+import type { Platform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
 import { isCorruptRow, StorageError } from "@triarch/api-storage";
 
@@ -11,10 +11,11 @@ const backoff = { firstMs: 50, maxMs: 2_000 };
 
 /** Repeats an idempotent start-up step while the store fails. @throws the last error after ten minutes or on abort */
 export async function retryBootstrap(
+  platform: Platform,
   step: () => Promise<unknown>,
   { logger, signal }: { readonly logger: Logger; readonly signal?: AbortSignal | undefined },
 ): Promise<void> {
-  const deadlineMs = performance.now() + retryForMs;
+  const deadlineMs = platform.clock.monotonicMs() + retryForMs;
   for (let delayMs = backoff.firstMs; ; delayMs = nextBackoffMs(delayMs, backoff)) {
     try {
       await step();
@@ -25,10 +26,10 @@ export async function retryBootstrap(
           { error: String(error) },
           "skipped a bootstrap step because of an undecodable row; see `triarch snapshot check`",
         );
-      if (!isTransient(error) || performance.now() > deadlineMs || signal?.aborted === true) throw error;
+      if (!isTransient(error) || platform.clock.monotonicMs() > deadlineMs || signal?.aborted === true) throw error;
       logger.warn({ error: String(error), delayMs }, "a bootstrap write failed; retrying");
     }
-    await delay(delayMs);
+    await platform.timers.sleep(delayMs);
   }
 }
 

@@ -1,6 +1,5 @@
 // Older Kubernetes versions record Service addresses in a bitmap. After a restore from such a cluster the IPAddress
 // objects are missing, and an address could be allocated twice.
-import { randomUUID } from "node:crypto";
 import { isReadable, StorageError } from "@triarch/api-storage";
 import { listAt, objectAt, textAt, timeText, type JsonObject } from "@triarch/apimachinery";
 import type { Registry } from "../registry/registry.ts";
@@ -40,8 +39,14 @@ export async function recordServiceAddresses(registry: Registry): Promise<void> 
 }
 
 /** Bypasses admission, as the allocator does: a restored webhook may be unreachable. */
-async function record({ store }: Registry, { metadata, spec }: Record<"metadata" | "spec", JsonObject>): Promise<void> {
-  const object = { metadata: { ...metadata, uid: randomUUID(), creationTimestamp: timeText(Date.now()) }, spec };
+async function record(
+  { platform, store }: Registry,
+  { metadata, spec }: Record<"metadata" | "spec", JsonObject>,
+): Promise<void> {
+  const object = {
+    metadata: { ...metadata, uid: platform.random.uuid(), creationTimestamp: timeText(platform.clock.nowMs()) },
+    spec,
+  };
   try {
     await store.create(
       resourceOf(group, "v1", "ipaddresses"),

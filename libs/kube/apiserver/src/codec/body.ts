@@ -30,6 +30,7 @@ import {
   workLimit,
 } from "@triarch/apimachinery";
 import { lookupTable, utf8, utf8Text } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import { pauseAfterParsing } from "../request/pause.ts";
 import type { ApiRequest } from "../request/response.ts";
 import { bodyText } from "./body-text.ts";
@@ -81,6 +82,7 @@ function bodyEncoding(request: ApiRequest): BodyEncoding {
  * @throws StatusError 400 | 413 | 415 | 429
  */
 export async function decodeBody(
+  platform: Platform,
   request: ApiRequest,
   expected: ExpectedKind,
   validation: FieldValidation,
@@ -89,10 +91,10 @@ export async function decodeBody(
   if (encoding === "protobuf" && expected.custom !== undefined) {
     throw new StatusError(unsupportedMediaType(acceptedTypes.slice(0, 2)));
   }
-  const parsed = await parseBody(request, encoding, expected, validation);
-  await pauseAfterParsing(request.body);
+  const parsed = await parseBody(platform, request, encoding, expected, validation);
+  await pauseAfterParsing(platform, request.body);
   const object = asKind({ ...parsed, expected, validation, warnings: request.warnings });
-  await pauseAfterParsing(request.body);
+  await pauseAfterParsing(platform, request.body);
   return object;
 }
 
@@ -150,6 +152,7 @@ export function markedAs(expected: ExpectedKind, object: MutableObject, document
 }
 
 async function parseBody(
+  platform: Platform,
   request: ApiRequest,
   encoding: BodyEncoding,
   expected: ExpectedKind,
@@ -159,7 +162,7 @@ async function parseBody(
   if (encoding === "protobuf") return { document: readProtobuf(body), duplicates: [] };
   try {
     if (encoding === "yaml") {
-      const { value, duplicates } = await readYamlBody(request);
+      const { value, duplicates } = await readYamlBody(platform, request);
       return { document: objectOf(value), duplicates: [], strict: duplicates === undefined ? [] : [duplicates] };
     }
     const text = bodyText(body);
@@ -167,7 +170,7 @@ async function parseBody(
     const options = { findDuplicates: isTyped || validation !== "Ignore", valuesMax: workLimit(documentValuesMax) };
     const { value, duplicates } = parseJson(text, options);
     const isFolded = isTyped && duplicates.length > 0;
-    if (isFolded) await pauseAfterParsing(body);
+    if (isFolded) await pauseAfterParsing(platform, body);
     return { document: objectOf(isFolded ? foldRepeated(text) : value), duplicates, text };
   } catch (error) {
     if (error instanceof YamlError) {

@@ -8,6 +8,7 @@ import {
   StatusError,
   workLimit,
 } from "@triarch/apimachinery";
+import type { Platform } from "@triarch/platform";
 import type { ApiRequest } from "../request/response.ts";
 import { yamlBodyText } from "./body-text.ts";
 import type { FieldValidation } from "./write-options.ts";
@@ -21,8 +22,12 @@ export interface Configuration {
 }
 
 /** @throws StatusError 400 | 413 | 429 */
-export async function readConfiguration(request: ApiRequest, validation: FieldValidation): Promise<Configuration> {
-  const { value, duplicates } = asJson(yamlBodyText(request.body)) ?? (await asYaml(request));
+export async function readConfiguration(
+  platform: Platform,
+  request: ApiRequest,
+  validation: FieldValidation,
+): Promise<Configuration> {
+  const { value, duplicates } = asJson(yamlBodyText(request.body)) ?? (await asYaml(platform, request));
   if (!isObject(value)) throw undecodable("the body must be an object");
   const problem = validation === "Ignore" ? undefined : duplicates;
   return { config: value, problem: problem === undefined ? undefined : `error strict decoding YAML: ${problem}` };
@@ -40,9 +45,9 @@ function asJson(text: string): YamlText | undefined {
   }
 }
 
-async function asYaml(request: ApiRequest): Promise<YamlText> {
+async function asYaml(platform: Platform, request: ApiRequest): Promise<YamlText> {
   try {
-    return await readYamlBody(request);
+    return await readYamlBody(platform, request);
   } catch (error) {
     throw error instanceof YamlError ? undecodable(error.message) : error;
   }

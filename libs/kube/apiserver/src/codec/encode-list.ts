@@ -2,6 +2,7 @@
 import { apiVersionOf, inRowOrder, type ResourceInfo, tableFor } from "@triarch/api";
 import type { EncodedObject, ListResult } from "@triarch/api-storage";
 import type { JsonObject } from "@triarch/apimachinery";
+import type { Platform } from "@triarch/platform";
 import { type DocumentResponse, wholeBody } from "../request/response.ts";
 import { isConverted } from "../resources/stored-version.ts";
 import { type Form, rejectView } from "./accept.ts";
@@ -20,6 +21,7 @@ export interface ListViewOptions extends ViewOptions {
 }
 
 export function listResponse(
+  platform: Platform,
   resource: ResourceInfo,
   list: ListResult,
   form: Form,
@@ -35,11 +37,12 @@ export function listResponse(
     items:
       compare === undefined ? list.items : list.items.toSorted((left, right) => compare(left.object(), right.object())),
   };
-  return partedResponse(shape, form, isWhole);
+  return partedResponse(platform, shape, form, isWhole);
 }
 
 /** Encodes a list of small objects that are not stored. */
 export function documentListResponse(
+  platform: Platform,
   resource: ResourceInfo,
   objects: readonly JsonObject[],
   form: Form,
@@ -48,14 +51,20 @@ export function documentListResponse(
   const items = form.view.kind === "table" ? [...inRowOrder(tableFor(resource), objects)] : objects;
   const encode = (object: JsonObject): Uint8Array => encodeItem(resource, object, { ...options, form });
   return partedResponse(
+    platform,
     { ...listHead(resource, form, options, {}), items, encode },
     form,
     items.length <= wholeItemsMax,
   );
 }
 
-function partedResponse<Item>(shape: ListShape<Item>, { encoding }: Form, isWhole: boolean): DocumentResponse {
-  const body = { parts: () => listParts(shape, encoding) };
+function partedResponse<Item>(
+  platform: Platform,
+  shape: ListShape<Item>,
+  { encoding }: Form,
+  isWhole: boolean,
+): DocumentResponse {
+  const body = { parts: () => listParts(platform, shape, encoding) };
   return {
     kind: "document",
     statusCode: 200,

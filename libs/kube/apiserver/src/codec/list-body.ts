@@ -3,6 +3,7 @@
 import { listItemStart, protobufList } from "@triarch/api";
 import { exactJson, type JsonObject } from "@triarch/apimachinery";
 import { assertDefined, utf8 } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import { pauseWhenDue } from "../request/pause.ts";
 import type { BodyPart } from "../request/response.ts";
 import type { Encoding } from "./accept.ts";
@@ -28,12 +29,16 @@ export interface ListShape<Item> {
 }
 
 /** @throws any error from encoding an item, when that item's part is reached */
-export function listParts<Item>(shape: ListShape<Item>, encoding: Encoding): Generator<BodyPart> {
-  return { json: jsonParts, yaml: yamlParts, protobuf: protobufParts }[encoding](shape);
+export function listParts<Item>(platform: Platform, shape: ListShape<Item>, encoding: Encoding): Generator<BodyPart> {
+  if (encoding === "json") return jsonParts(platform, shape);
+  return encoding === "yaml" ? yamlParts(platform, shape) : protobufParts(platform, shape);
 }
 
-function* jsonParts<Item>({ head, field, items, encode, isCopied = false }: ListShape<Item>): Generator<BodyPart> {
-  const parts = new Parts();
+function* jsonParts<Item>(
+  platform: Platform,
+  { head, field, items, encode, isCopied = false }: ListShape<Item>,
+): Generator<BodyPart> {
+  const parts = new Parts(platform);
   parts.add(utf8(`${exactJson(head).slice(0, -1)},"${field}":[`));
   let isFirst = true;
   for (const item of items) {
@@ -48,8 +53,8 @@ function* jsonParts<Item>({ head, field, items, encode, isCopied = false }: List
   yield parts.take();
 }
 
-function* yamlParts<Item>({ head, field, items, encode }: ListShape<Item>): Generator<BodyPart> {
-  const parts = new Parts();
+function* yamlParts<Item>(platform: Platform, { head, field, items, encode }: ListShape<Item>): Generator<BodyPart> {
+  const parts = new Parts(platform);
   const headed = Object.entries(head);
   const before = headed.filter(([name]) => name < field);
   if (before.length > 0) parts.add(utf8(yamlText(Object.fromEntries(before))));
@@ -63,8 +68,11 @@ function* yamlParts<Item>({ head, field, items, encode }: ListShape<Item>): Gene
   yield parts.take();
 }
 
-function* protobufParts<Item>({ head, items, encode, sizeOf }: ListShape<Item>): Generator<BodyPart> {
-  const parts = new Parts();
+function* protobufParts<Item>(
+  platform: Platform,
+  { head, items, encode, sizeOf }: ListShape<Item>,
+): Generator<BodyPart> {
+  const parts = new Parts(platform);
   const kept: Uint8Array[] = [];
   let [itemsBytes, checkedBytes] = [0, 0];
   for (const [index, item] of items.entries()) {
@@ -110,9 +118,13 @@ const nothing = new Uint8Array(0);
 
 /** Accumulates the pieces of the next parts. */
 class Parts {
-  readonly #pause = pauseWhenDue();
+  readonly #pause: () => Promise<void> | undefined;
   #pieces: Uint8Array[] = [];
   #sizeBytes = 0;
+
+  constructor(platform: Platform) {
+    this.#pause = pauseWhenDue(platform);
+  }
 
   get isFull(): boolean {
     return this.#sizeBytes >= listPartBytes;

@@ -1,7 +1,7 @@
 // YAML takes about twenty times as long to parse as JSON, so large bodies go to a worker thread, one at a time.
 // The thread starts with the first such body and exits when it is idle, so it costs nothing in a cluster that sends none.
 import { once } from "node:events";
-import { Worker } from "node:worker_threads";
+import type { Worker } from "node:worker_threads";
 import {
   areWorkLimitsRaised,
   type JsonValue,
@@ -10,6 +10,7 @@ import {
   tooManyRequests,
 } from "@triarch/apimachinery";
 import { serialQueue } from "@triarch/base";
+import { perPlatform, type Platform, type PlatformTimer } from "@triarch/platform";
 import type { ApiRequest } from "../request/response.ts";
 import { yamlBodyText } from "./body-text.ts";
 import { readYaml, YamlError, type YamlText } from "./yaml.ts";
@@ -26,25 +27,30 @@ const resourceLimits = { maxYoungGenerationSizeMb: 12, maxOldGenerationSizeMb: 2
 type YamlRequest = Pick<ApiRequest, "body" | "user" | "signal">;
 
 class YamlThread {
+  readonly #platform: Platform;
   readonly #waitingByUser = new Map<string, number>();
   #waiting = 0;
   readonly #serially = serialQueue();
   #worker: Worker | undefined;
-  #idle: NodeJS.Timeout | undefined;
+  #idle: PlatformTimer | undefined;
+
+  constructor(platform: Platform) {
+    this.#platform = platform;
+  }
 
   async parse(request: YamlRequest): Promise<YamlOutcome> {
     const user = request.user.name;
     if (this.#waiting >= waitingMax || (this.#waitingByUser.get(user) ?? 0) >= waitingPerUserMax) {
       throw new StatusError(tooManyRequests("too many large YAML bodies are waiting; send JSON, or retry later"));
     }
-    clearTimeout(this.#idle);
+    this.#idle?.cancel();
     this.#count(user, 1);
     const outcome = this.#serially(() => this.#run(request));
     try {
       return await outcome;
     } finally {
       this.#count(user, -1);
-      if (this.#waiting === 0) this.#idle = setTimeout(() => this.#stop(), idleTimeoutMs).unref();
+      if (this.#waiting === 0) this.#idle = this.#platform.timers.after(idleTimeoutMs, () => this.#stop()).unref();
     }
   }
 
@@ -59,7 +65,10 @@ class YamlThread {
     signal().throwIfAborted();
     const text = yamlBodyText(body);
     const module = import.meta.url.endsWith(".ts") ? "./yaml-worker.ts" : "./yaml-worker.js";
-    const worker = (this.#worker ??= new Worker(new URL(module, import.meta.url), { name: "yaml", resourceLimits }));
+    const worker = (this.#worker ??= this.#platform.threads.start(new URL(module, import.meta.url), {
+      name: "yaml",
+      resourceLimits,
+    }));
     try {
       worker.ref();
       worker.postMessage(text);
@@ -80,17 +89,17 @@ class YamlThread {
   }
 }
 
-const thread = new YamlThread();
+const threadOf = perPlatform((platform) => new YamlThread(platform));
 /** Kept as long as the request is, so that the audit log need not parse its body again. */
 const parsedBodies = new WeakMap<Uint8Array, () => JsonValue>();
 
 /** @throws YamlError; StatusError 400 | 413 | 429 */
-export async function readYamlBody(request: YamlRequest): Promise<YamlText> {
+export async function readYamlBody(platform: Platform, request: YamlRequest): Promise<YamlText> {
   if (request.body.length <= inlineYamlBytesMax) return readYaml(yamlBodyText(request.body));
   // A thread for large objects parses its own bodies.
   const outcome: YamlOutcome = areWorkLimitsRaised()
     ? { kind: "parsed", yaml: readYaml(yamlBodyText(request.body)) }
-    : await thread.parse(request);
+    : await threadOf(platform).parse(request);
   if (outcome.kind === "malformed") throw new YamlError(outcome.message);
   if (outcome.kind === "rejected") throw new StatusError(outcome.status);
   noteParsedYaml(request.body, () => outcome.yaml.value);

@@ -1,7 +1,7 @@
 // The thread that parses large YAML bodies. See yaml-thread.ts.
-import { parentPort } from "node:worker_threads";
 import { type FailureStatus, StatusError } from "@triarch/apimachinery";
 import { assertDefined } from "@triarch/base";
+import { runIfThread, type Platform } from "@triarch/platform";
 import { readYaml, YamlError, type YamlText } from "./yaml.ts";
 
 export type YamlOutcome =
@@ -9,8 +9,10 @@ export type YamlOutcome =
   | { readonly kind: "malformed"; readonly message: string }
   | { readonly kind: "rejected"; readonly status: FailureStatus };
 
-const parent = assertDefined(parentPort, "yaml-worker.ts runs only as a worker thread");
-parent.on("message", (text: string) => parent.postMessage(parse(text)));
+export function main(platform: Platform): void {
+  const parent = assertDefined(platform.threads.parentPort, "yaml-worker.ts runs only as a worker thread");
+  parent.on("message", (text: string) => parent.postMessage(parse(text)));
+}
 
 function parse(text: string): YamlOutcome {
   try {
@@ -21,3 +23,5 @@ function parse(text: string): YamlOutcome {
     throw error;
   }
 }
+
+await runIfThread(main);

@@ -1,5 +1,6 @@
 // Loads the files that configure authentication, authorization and admission. Schemas and CEL load only when needed.
 import { admissionChoiceProblem, type AdmissionPluginChoice, enabledAdmissionPlugins } from "@triarch/apimachinery";
+import type { Platform } from "@triarch/platform";
 import type { AdmissionSettings } from "../admission/plugins.ts";
 import type { AuthorizerStep } from "../identity/authorizer-chain.ts";
 import type { AuthenticationConfiguration } from "../identity/configured-tokens.ts";
@@ -41,6 +42,7 @@ const accessReviewTimeoutMs = 30_000;
 
 /** @throws Error that names the file and the field */
 export async function loadAuthentication(
+  platform: Platform,
   { configFile, webhook }: AuthenticationOptions,
   serviceAccountIssuer: string,
   beforeRead: BeforeRead,
@@ -49,23 +51,24 @@ export async function loadAuthentication(
   if (configFile !== undefined) {
     const { readAuthenticationFile } = await import("./authentication-file.ts");
     beforeRead(configFile);
-    configuration = await readAuthenticationFile(configFile, serviceAccountIssuer);
+    configuration = await readAuthenticationFile(platform, configFile, serviceAccountIssuer);
   }
   if (webhook === undefined) return configuration;
   const { version = "v1beta1", cacheTtlMs = 120_000 } = webhook;
-  const access = await readWebhookKubeconfig(webhook.configFile, beforeRead);
+  const access = await readWebhookKubeconfig(platform, webhook.configFile, beforeRead);
   return { ...configuration, webhook: { name: "token", access, version, cacheTtlMs, timeoutMs: tokenReviewTimeoutMs } };
 }
 
 /** @throws Error that names the file and the field */
 export async function loadAuthorization(
+  platform: Platform,
   { configFile, webhook }: AuthorizationOptions,
   beforeRead: BeforeRead,
 ): Promise<readonly AuthorizerStep[]> {
   if (configFile !== undefined) {
     const { readAuthorizationFile } = await import("./authorization-file.ts");
     beforeRead(configFile);
-    return readAuthorizationFile(configFile, beforeRead);
+    return readAuthorizationFile(platform, configFile, beforeRead);
   }
   if (webhook === undefined) return ["RBAC"];
   const { version = "v1beta1", authorizedTtlMs = 300_000, unauthorizedTtlMs = 30_000 } = webhook;
@@ -73,7 +76,7 @@ export async function loadAuthorization(
     "RBAC",
     {
       name: "default",
-      access: await readWebhookKubeconfig(webhook.configFile, beforeRead),
+      access: await readWebhookKubeconfig(platform, webhook.configFile, beforeRead),
       version,
       timeoutMs: accessReviewTimeoutMs,
       authorizedTtlMs,
@@ -85,13 +88,15 @@ export async function loadAuthorization(
 }
 
 /** @throws Error that names the file and the field */
-export async function loadAdmission(options: AdmissionOptions): Promise<AdmissionSettings> {
+export async function loadAdmission(platform: Platform, options: AdmissionOptions): Promise<AdmissionSettings> {
   const problem = admissionChoiceProblem(options);
   if (problem !== undefined) throw new UsageError(`admission.${problem.list} ${problem.message}`);
   const enabled = enabledAdmissionPlugins(options);
   const { configFile } = options;
   const configuration =
-    configFile === undefined ? {} : await (await import("./admission-file.ts")).readAdmissionFile(configFile, enabled);
+    configFile === undefined
+      ? {}
+      : await (await import("./admission-file.ts")).readAdmissionFile(platform, configFile, enabled);
   if (enabled.has("EventRateLimit") && configuration.eventLimits === undefined) {
     throw new UsageError("EventRateLimit is enabled, but has no limits; add them to the admission configuration file");
   }

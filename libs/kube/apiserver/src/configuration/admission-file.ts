@@ -2,6 +2,7 @@
 import { dirname, resolve } from "node:path";
 import * as z from "zod/mini";
 import { ConfigFileError, readYamlFile, validate } from "@triarch/config-file";
+import type { Platform } from "@triarch/platform";
 import { parseLabels } from "../admission/optional/pod-node-selector.ts";
 import type { PluginConfiguration } from "../admission/plugins.ts";
 import { listOf, nonEmptyString, optionalString, parsed, unique } from "./schema-parts.ts";
@@ -107,8 +108,12 @@ export const admissionFile = z.strictObject({
 });
 
 /** @param enabled the plugins that run; the configuration of another one would have no effect. @throws ConfigFileError */
-export async function readAdmissionFile(file: string, enabled: ReadonlySet<string>): Promise<PluginConfiguration> {
-  const { plugins } = validate(admissionFile, await readYamlFile(file), file);
+export async function readAdmissionFile(
+  platform: Platform,
+  file: string,
+  enabled: ReadonlySet<string>,
+): Promise<PluginConfiguration> {
+  const { plugins } = validate(admissionFile, await readYamlFile(file, undefined, { platform }), file);
   let result: PluginConfiguration = {};
   for (const [index, { name, path, configuration }] of plugins.entries()) {
     const invalid = (problem: string) =>
@@ -116,7 +121,10 @@ export async function readAdmissionFile(file: string, enabled: ReadonlySet<strin
     if (!enabled.has(name)) throw invalid(`.name: ${name} is not enabled; enable it, or remove this entry`);
     if ((path === "") === (configuration === undefined)) throw invalid(": set either path or configuration");
     const source = path === "" ? `${file}: plugins[${index}].configuration` : resolve(dirname(file), path);
-    result = { ...result, ...validate(pluginSchemas[name], configuration ?? (await readYamlFile(source)), source) };
+    result = {
+      ...result,
+      ...validate(pluginSchemas[name], configuration ?? (await readYamlFile(source, undefined, { platform })), source),
+    };
   }
   return result;
 }

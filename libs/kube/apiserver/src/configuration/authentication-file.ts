@@ -2,6 +2,7 @@
 import { X509Certificate } from "node:crypto";
 import * as z from "zod/mini";
 import { readYamlFile, validate } from "@triarch/config-file";
+import type { Platform } from "@triarch/platform";
 import type { AuthenticationConfiguration } from "../identity/configured-tokens.ts";
 import { claimMappings, claimRule, mapsUnverifiedEmail, userMapper, userRule } from "./claim-mapping.ts";
 import { configApiVersion, listOf, nonEmptyString, optionalString, parsed, unique } from "./schema-parts.ts";
@@ -97,10 +98,15 @@ export function fileSchema(serviceAccountIssuer: string) {
 
 /** @throws ConfigFileError */
 export async function readAuthenticationFile(
+  platform: Platform,
   file: string,
   serviceAccountIssuer: string,
 ): Promise<AuthenticationConfiguration> {
-  const { jwt, anonymous: given } = validate(fileSchema(serviceAccountIssuer), await readYamlFile(file), file);
+  const { jwt, anonymous: given } = validate(
+    fileSchema(serviceAccountIssuer),
+    await readYamlFile(file, undefined, { platform }),
+    file,
+  );
   const isUnrestricted = given === undefined || (given.enabled && given.conditions.length === 0);
   return { issuers: jwt, anonymousPaths: isUnrestricted ? undefined : given.conditions.map(({ path }) => path) };
 }

@@ -3,6 +3,7 @@ import * as z from "zod/mini";
 import { dns1123Subdomain } from "@triarch/apimachinery";
 import { type CelType, listOf as celList, mapOf, simple, structType } from "@triarch/cel";
 import { ConfigFileError, readYamlFile, validate } from "@triarch/config-file";
+import type { Platform } from "@triarch/platform";
 import type { AuthorizationWebhook, AuthorizerStep } from "../identity/authorizer-chain.ts";
 import { readWebhookKubeconfig } from "../identity/webhook-kubeconfig.ts";
 import { compileExpression } from "./expressions.ts";
@@ -91,16 +92,17 @@ export const authorizationFile = z.strictObject({
 
 /** @param beforeRead called before each referenced file is read. @throws ConfigFileError */
 export async function readAuthorizationFile(
+  platform: Platform,
   file: string,
   beforeRead: (path: string) => void,
 ): Promise<readonly AuthorizerStep[]> {
-  const { authorizers } = validate(authorizationFile, await readYamlFile(file), file);
+  const { authorizers } = validate(authorizationFile, await readYamlFile(file, undefined, { platform }), file);
   const steps: AuthorizerStep[] = [];
   for (const [index, { type, name, webhook: given }] of authorizers.entries()) {
     if (type === "RBAC") steps.push("RBAC");
     // Nodes never reach a webhook, so the position of their authorizer has no effect.
     if (given === undefined) continue;
-    const access = await readWebhookKubeconfig(given.connectionInfo.kubeConfigFile, beforeRead).catch(
+    const access = await readWebhookKubeconfig(platform, given.connectionInfo.kubeConfigFile, beforeRead).catch(
       (error: Error) => {
         const field = `authorizers[${index}].webhook.connectionInfo.kubeConfigFile`;
         throw new ConfigFileError(file, { code: "invalid", problems: [`${field}: ${error.message}`] });

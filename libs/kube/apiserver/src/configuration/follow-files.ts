@@ -1,5 +1,6 @@
 // Keeps a configuration current while its files change. An invalid edit leaves the last valid one in effect.
 import { type FileWatcher, watchFiles } from "@triarch/pki";
+import type { Platform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
 
 export interface FollowedFiles<T> {
@@ -13,7 +14,10 @@ export interface FollowedFiles<T> {
 }
 
 /** Applies the configuration once, and again after each change until `signal` aborts. @throws as the first `load` */
-export async function followFiles<T>({ name, load, apply, logger, signal }: FollowedFiles<T>): Promise<void> {
+export async function followFiles<T>(
+  platform: Platform,
+  { name, load, apply, logger, signal }: FollowedFiles<T>,
+): Promise<void> {
   let watched: { readonly key: string; readonly watcher: FileWatcher } | undefined;
   const reload = async (): Promise<void> => {
     const files: string[] = [];
@@ -27,7 +31,7 @@ export async function followFiles<T>({ name, load, apply, logger, signal }: Foll
     watched?.watcher.close();
     const onError = (error: unknown): void =>
       logger.error({ error: String(error) }, `cannot reload the ${name} configuration; keeping the previous one`);
-    watched = { key, watcher: watchFiles(files, { onChange: reload, onError }) };
+    watched = { key, watcher: watchFiles(files, { onChange: reload, onError }, { platform }) };
   };
   signal.addEventListener("abort", () => watched?.watcher.close(), { once: true });
   await reload();

@@ -53,7 +53,7 @@ export function apiServiceController(registry: Registry, logger: Logger, discove
     const { problem } = discovered;
     return { condition: problem === undefined ? remoteAvailable : failedDiscoveryCondition(problem), discovered };
   };
-  const controller = startObjectController({
+  const controller = startObjectController(registry.platform, {
     store,
     resource,
     logger,

@@ -2,6 +2,7 @@
 // the objects that configure it. Every master runs it, so reconciliation must be idempotent.
 import type { ResourceInfo } from "@triarch/api";
 import type { JsonObject } from "@triarch/apimachinery";
+import type { Platform, PlatformTimer } from "@triarch/platform";
 import { type Logger, type Registry, workQueueMetrics, type WorkQueueMetrics } from "@triarch/telemetry";
 import {
   type EncodedObject,
@@ -40,36 +41,38 @@ export interface ObjectController {
 const retryMs = 1_000;
 
 /** The queue and the map each hold at most one entry per object. */
-export function startObjectController(options: ObjectControllerOptions): ObjectController {
-  const controller = new QueueController(options);
+export function startObjectController(platform: Platform, options: ObjectControllerOptions): ObjectController {
+  const controller = new QueueController(platform, options);
   controller.start();
   return controller;
 }
 
 class QueueController implements ObjectController {
+  readonly #platform: Platform;
   readonly #options: ObjectControllerOptions;
   readonly #objects = new Map<string, EncodedObject>();
   /** Each name with the time at which it was added. */
   readonly #queue = new Map<string, number>();
   readonly #metrics: WorkQueueMetrics | undefined;
-  readonly #timers = new Set<NodeJS.Timeout>();
+  readonly #timers = new Set<PlatformTimer>();
   readonly #followers: ResourceFollower[] = [];
   #running: Promise<void> | undefined;
   #closed = false;
 
-  constructor(options: ObjectControllerOptions) {
+  constructor(platform: Platform, options: ObjectControllerOptions) {
+    this.#platform = platform;
     this.#options = options;
     this.#metrics = options.metrics && workQueueMetrics(options.metrics, options.resource.resource);
   }
 
   start(): void {
     const { store, resource, causes = [] } = this.#options;
-    this.#followers.push(followResource(store, resource, (event) => this.#onOwn(event)));
+    this.#followers.push(followResource(store, resource, (event) => this.#onOwn(event), { platform: this.#platform }));
     for (const { resource: cause, concerns } of causes) {
       const onCause = (event: WatchEvent & { readonly kind: "object" }): void => {
         for (const [name, object] of this.#objects) if (concerns(object.object(), event.object)) this.#add(name);
       };
-      this.#followers.push(followResource(store, cause, onCause));
+      this.#followers.push(followResource(store, cause, onCause, { platform: this.#platform }));
     }
   }
 
@@ -89,7 +92,7 @@ class QueueController implements ObjectController {
   #add(name: string): void {
     if (this.#closed) return;
     if (!this.#queue.has(name)) {
-      this.#queue.set(name, performance.now());
+      this.#queue.set(name, this.#platform.clock.monotonicMs());
       this.#metrics?.added();
     }
     this.#running ??= this.#run().finally(() => {
@@ -103,12 +106,12 @@ class QueueController implements ObjectController {
   async #run(): Promise<void> {
     for (const [name, addedMs] of this.#queue) {
       this.#queue.delete(name);
-      const startedMs = performance.now();
+      const startedMs = this.#platform.clock.monotonicMs();
       this.#metrics?.started((startedMs - addedMs) / 1000);
       const object = this.#objects.get(name);
       if (object === undefined || this.#closed) continue;
       const again = await this.#reconcile(name, object);
-      this.#metrics?.finished((performance.now() - startedMs) / 1000);
+      this.#metrics?.finished((this.#platform.clock.monotonicMs() - startedMs) / 1000);
       if (again !== undefined) this.#after(again, () => this.#add(name));
     }
   }
@@ -127,16 +130,16 @@ class QueueController implements ObjectController {
 
   #after(ms: number, action: () => void): void {
     if (this.#closed) return;
-    const timer = setTimeout(() => {
+    const timer = this.#platform.timers.after(ms, () => {
       this.#timers.delete(timer);
       action();
-    }, ms);
+    });
     this.#timers.add(timer);
   }
 
   async close(): Promise<void> {
     this.#closed = true;
-    for (const timer of this.#timers) clearTimeout(timer);
+    for (const timer of this.#timers) timer.cancel();
     for (const follower of this.#followers) follower.close();
     await this.#running;
   }

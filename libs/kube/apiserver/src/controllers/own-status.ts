@@ -74,7 +74,7 @@ function groupOf(object: JsonObject): string {
 function definitionController(registry: Registry, logger: Logger): ObjectController {
   const { store } = registry;
   const resource = resourceOf("apiextensions.k8s.io", "v1", "customresourcedefinitions");
-  return startObjectController({
+  return startObjectController(registry.platform, {
     store,
     resource,
     logger,
@@ -140,7 +140,7 @@ function flowSchemaController(registry: Registry, logger: Logger): ObjectControl
   const levels = resourceOf(group, "v1", "prioritylevelconfigurations");
   const levelOf = (schema: JsonObject): string =>
     textAt(objectAt(objectAt(schema, "spec") ?? {}, "priorityLevelConfiguration"), "name");
-  return startObjectController({
+  return startObjectController(registry.platform, {
     store,
     resource,
     logger,
@@ -165,7 +165,7 @@ function serviceRangeController(registry: Registry, logger: Logger, serviceCidr:
     reason: "",
     message: "Kubernetes default Service CIDR is ready",
   };
-  return startObjectController({
+  return startObjectController(registry.platform, {
     store: registry.store,
     resource,
     logger,

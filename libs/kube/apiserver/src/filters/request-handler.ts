@@ -1,5 +1,4 @@
 // The filter chain: authentication, audit, impersonation, flow control, authorization. Measures and logs each request once.
-import { randomUUID } from "node:crypto";
 import { failure, type FailureStatus, internalError, StatusError, unauthorized } from "@triarch/apimachinery";
 import type { RequestAttributes, UserInfo } from "@triarch/auth";
 import type { Clock } from "@triarch/base";
@@ -207,14 +206,14 @@ function detailsOf(info: RequestInfo, query: URLSearchParams): RequestDetails {
 }
 
 /** An unexpected error is a bug: the client gets 500 and an id that identifies the log line. */
-function statusOf(error: unknown, { logger }: RequestHandlerOptions, raw: RawRequest): FailureStatus {
+function statusOf(error: unknown, { api, logger }: RequestHandlerOptions, raw: RawRequest): FailureStatus {
   const expected = expectedStatus(error);
   if (expected !== undefined) return expected;
   if (error instanceof StorageError) {
     return statusOfStorageError(error, { resource: { group: "", resource: "objects", kind: "Object" }, name: "" });
   }
   if (raw.signal().aborted) return failure(499, "ClientClosedRequest", "the client is gone");
-  const mark = randomUUID();
+  const mark = api.platform.random.uuid();
   logger.error({ id: raw.id, mark, method: raw.method, url: raw.url, error }, "request failed unexpectedly");
   return internalError(`unexpected failure, see the server's log for ${mark}`);
 }

@@ -46,7 +46,9 @@ class Follower implements ConfigurationFollower {
     this.#options = options;
     const { store } = options.registry;
     const onChange = (): void => this.#changed();
-    this.#followers = [this.#schemas, this.#levels].map(({ resource }) => followResource(store, resource, onChange));
+    this.#followers = [this.#schemas, this.#levels].map(({ resource }) =>
+      followResource(store, resource, onChange, { platform: options.registry.platform }),
+    );
   }
 
   async close(): Promise<void> {

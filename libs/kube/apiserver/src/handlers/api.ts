@@ -1,6 +1,7 @@
 // The types that handlers share: the server's components, and a request for a served resource.
 import { apiVersionOf, type ResourceInfo } from "@triarch/api";
 import { StatusError } from "@triarch/apimachinery";
+import type { Platform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
 import type { Dispatcher } from "undici";
 import type { RemoteApis } from "../aggregation/remote-apis.ts";
@@ -18,6 +19,7 @@ import { fieldManagerOf } from "../codec/write-options.ts";
 import type { Registry, WriteRequest } from "../registry/registry.ts";
 
 export interface Api {
+  readonly platform: Platform;
   readonly registry: Registry;
   readonly identity: Identity;
   /** Undefined if this server has no client certificate for kubelets, and so cannot read logs. */

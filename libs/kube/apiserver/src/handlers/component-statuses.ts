@@ -21,7 +21,7 @@ const storeName = "etcd-0";
 export async function handleComponentStatuses(call: ResourceCall): Promise<ApiResponse> {
   const form = negotiate(call.request.headers.accept);
   const items = await Promise.all([...Object.keys(leases), storeName].map((name) => statusOf(call, name)));
-  return documentListResponse(call.resource, items, form, viewOptions(call));
+  return documentListResponse(call.api.platform, call.resource, items, form, viewOptions(call));
 }
 
 export async function handleComponentStatus(call: ResourceCall): Promise<ApiResponse> {

@@ -2,6 +2,7 @@
 import { hash } from "node:crypto";
 import { aggregatedDiscovery, coreVersions, groupDocument, groupList, resourceList } from "@triarch/api";
 import { exactJson, type JsonObject } from "@triarch/apimachinery";
+import type { Platform } from "@triarch/platform";
 import { forward } from "../aggregation/forward.ts";
 import type { RemoteApis } from "../aggregation/remote-apis.ts";
 import type { MetricsApi } from "../resource-metrics/metrics-api.ts";
@@ -24,6 +25,7 @@ export interface DiscoveryParts {
 
 /** @param path the path below `/api` or `/apis`. @returns undefined if it does not exist */
 export async function discoveryResponse(
+  platform: Platform,
   path: string,
   request: ApiRequest,
   { serverAddress, customResources, remoteApis, metricsApi }: DiscoveryParts,
@@ -31,7 +33,7 @@ export async function discoveryResponse(
   const [root, group = "", version, ...rest] = path.split("/").slice(1);
   if (rest.length > 0) return undefined;
   const elsewhere = root === "api" || version === undefined ? undefined : await remoteApis.find(group, version);
-  if (elsewhere !== undefined) return forward(remoteApis, elsewhere, request);
+  if (elsewhere !== undefined) return forward(platform, remoteApis, elsewhere, request);
   if (root === "apis" && metricsApi?.serves({ group, version }) === true) return metricsApi.resourceList();
   const added = root === "api" ? [] : await customResources.all();
   const remote = root === "api" ? [] : await remoteApis.versions().then((all) => metricsApi?.addTo(all) ?? all);

@@ -2,7 +2,8 @@
 // Heartbeats are sent at multiples of the period on the wall clock, so a client receives those of all servers together
 // and wakes up less often. A wrong clock only loses that saving.
 import { heartbeatPeriodMs, heartbeatsContentType } from "@triarch/apimachinery";
-import { type Clock, systemClock, type Timer, type Timers } from "@triarch/base";
+import type { Clock, Timer, Timers } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import type { HealthCheck } from "@triarch/telemetry";
 import type { StreamResponse, StreamSink } from "../request/response.ts";
 
@@ -19,7 +20,12 @@ export class HeartbeatStreams {
   readonly #sinks = new Set<StreamSink>();
   #timer: Timer | undefined;
 
-  constructor(checks: readonly HealthCheck[], timers: Timers, clock: Pick<Clock, "nowMs"> = systemClock) {
+  constructor(
+    platform: Platform,
+    checks: readonly HealthCheck[],
+    timers: Timers,
+    clock: Pick<Clock, "nowMs"> = platform.clock,
+  ) {
     this.#checks = checks;
     this.#timers = timers;
     this.#clock = clock;

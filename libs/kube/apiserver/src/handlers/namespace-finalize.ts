@@ -13,7 +13,7 @@ export async function handleFinalize(call: ResourceCall): Promise<ApiResponse> {
   const { api, request, info, resource } = call;
   const form = negotiate(request.headers.accept);
   const { dryRun, fieldValidation } = readWriteOptions(request.query, "UpdateOptions");
-  const namespace = await decodeBody(request, kindOf(resource), fieldValidation);
+  const namespace = await decodeBody(call.api.platform, request, kindOf(resource), fieldValidation);
   const { object } = await updateObject(api.registry, {
     ...writeRequest(call, dryRun),
     namespace: "",

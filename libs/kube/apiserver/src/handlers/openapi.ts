@@ -7,6 +7,7 @@ import {
   type Stages,
 } from "@triarch/api";
 import { serialQueue } from "@triarch/base";
+import { perPlatform, type Platform } from "@triarch/platform";
 import { forward } from "../aggregation/forward.ts";
 import { parseAccept } from "../codec/accept.ts";
 import { joined, listPartBytes } from "../codec/part-buffers.ts";
@@ -28,22 +29,23 @@ const buildSliceMs = 2;
 
 /** @returns undefined if the document does not exist */
 export async function openApiResponse(
+  platform: Platform,
   path: string,
   request: ApiRequest,
   { customResources, remoteApis }: Pick<DiscoveryParts, "customResources" | "remoteApis">,
 ): Promise<ApiResponse | undefined> {
   const [, , , , group = "", version = ""] = path.split("/");
   const elsewhere = path.startsWith(`${openApiPrefix}apis/`) ? await remoteApis.find(group, version) : undefined;
-  if (elsewhere !== undefined) return forward(remoteApis, elsewhere, request);
+  if (elsewhere !== undefined) return forward(platform, remoteApis, elsewhere, request);
   const added = await customResources.all();
-  if (path === "/openapi/v2") return openApiV2Response(request, added);
+  if (path === "/openapi/v2") return openApiV2Response(platform, request, added);
   if (path === "/openapi/v3") {
     const remote = await remoteApis.versions();
-    return jsonResponse(await oneV3BuildAtATime(() => build(openApiIndexInStages(added, remote))));
+    return jsonResponse(await buildQueuesOf(platform).v3(() => build(platform, openApiIndexInStages(added, remote))));
   }
   if (!path.startsWith(openApiPrefix)) return undefined;
-  const document = await oneV3BuildAtATime(() =>
-    build(openApiDocumentInStages(path.slice(openApiPrefix.length), added)),
+  const document = await buildQueuesOf(platform).v3(() =>
+    build(platform, openApiDocumentInStages(path.slice(openApiPrefix.length), added)),
   );
   if (document === undefined) return undefined;
   const { hash, jsonParts } = document;
@@ -58,12 +60,17 @@ export async function openApiResponse(
 }
 
 /** Concurrent requests wait for one build and then find its result cached. Their seats bound the queue. */
-const oneV2BuildAtATime = serialQueue();
-const oneV3BuildAtATime = serialQueue();
+const buildQueuesOf = perPlatform(() => ({ v2: serialQueue(), v3: serialQueue() }));
 
 /** Sends protobuf only if the client names it, as client-go does. */
-async function openApiV2Response(request: ApiRequest, added: readonly ResourceInfo[]): Promise<ApiResponse> {
-  const { jsonParts, messageParts, hash } = await oneV2BuildAtATime(() => build(openApiV2InStages(added)));
+async function openApiV2Response(
+  platform: Platform,
+  request: ApiRequest,
+  added: readonly ResourceInfo[],
+): Promise<ApiResponse> {
+  const { jsonParts, messageParts, hash } = await buildQueuesOf(platform).v2(() =>
+    build(platform, openApiV2InStages(added)),
+  );
   const accepted = parseAccept(request.headers.accept ?? "").find(
     ({ mediaType }) => mediaType in openApiV2Types,
   )?.mediaType;
@@ -72,8 +79,8 @@ async function openApiV2Response(request: ApiRequest, added: readonly ResourceIn
   return unlessKnown(request, { kind: "document", statusCode: 200, contentType, body }, hash);
 }
 
-function build<T>(stages: Stages<T>): Promise<T> {
-  return runStages(stages, pauseWhenDue(buildSliceMs));
+function build<T>(platform: Platform, stages: Stages<T>): Promise<T> {
+  return runStages(stages, pauseWhenDue(platform, buildSliceMs));
 }
 
 /** Regroups the pieces of a document into parts of one size, with a pause after each. */

@@ -24,8 +24,8 @@ export async function handlePatch(call: ResourceCall, target: WriteTarget): Prom
   if (isApply(request)) return handleApply(call, target);
   const form = negotiate(request.headers.accept, resource);
   const { dryRun, fieldValidation } = readWriteOptions(request.query, "PatchOptions");
-  const patch = readStagedPatch(request, kindOf(resource), fieldValidation);
-  await pauseAfterParsing(request.body);
+  const patch = readStagedPatch(call.api.platform, request, kindOf(resource), fieldValidation);
+  await pauseAfterParsing(call.api.platform, request.body);
   const { object } = await updateObject(api.registry, {
     ...writeRequest(call, dryRun),
     name: info.name,
@@ -35,7 +35,7 @@ export async function handlePatch(call: ResourceCall, target: WriteTarget): Prom
     produce: (current) => {
       if (current === undefined) throw new StatusError(notFound(resource, info.name));
       rejectForeignPod(call, current);
-      return runStages(patch(current), pauseWhenDue());
+      return runStages(patch(current), pauseWhenDue(call.api.platform));
     },
   });
   return objectResponse(resource, object, form, viewOptions(call));
@@ -76,14 +76,14 @@ export async function readApply(
   resource: ManagedResource,
   { force, fieldValidation }: WriteOptions,
 ): Promise<(current: JsonObject | undefined) => Promise<MutableObject>> {
-  const { config, problem } = await readConfiguration(request, fieldValidation);
-  await pauseAfterParsing(request.body);
+  const { config, problem } = await readConfiguration(api.platform, request, fieldValidation);
+  await pauseAfterParsing(api.platform, request.body);
   const { subresource } = info;
   const manager = fieldManagerOf(request);
   return async (current) => {
     const nowMs = api.registry.clock.nowMs();
     const stages = applyInStages({ resource, subresource, manager, nowMs, force }, current, config);
-    const applied = await runStages(stages, pauseFor(current, config));
+    const applied = await runStages(stages, pauseFor(api.platform, current, config));
     if (problem !== undefined && fieldValidation === "Strict") throw new StatusError(badRequest(problem));
     if (problem !== undefined && !request.warnings.includes(problem)) request.warnings.push(problem);
     return applied;

@@ -33,6 +33,7 @@ import {
   unsupportedPatchType,
   workLimit,
 } from "@triarch/apimachinery";
+import type { Platform } from "@triarch/platform";
 import type { ApiRequest } from "../request/response.ts";
 import { bodyText } from "../codec/body-text.ts";
 import { contentTypeOf, type ExpectedKind, markedAs, otherKind } from "../codec/body.ts";
@@ -46,13 +47,19 @@ export type ApplyPatch = (current: JsonObject) => MutableObject;
 const operationFields: ReadonlySet<string> = new Set(["op", "path", "from", "value"]);
 
 /** Returns a function that applies the body's patch. The content type selects the patch format. */
-export function readPatch(request: ApiRequest, expected: ExpectedKind, validation: FieldValidation): ApplyPatch {
-  const stagesOf = readStagedPatch(request, expected, validation);
+export function readPatch(
+  platform: Platform,
+  request: ApiRequest,
+  expected: ExpectedKind,
+  validation: FieldValidation,
+): ApplyPatch {
+  const stagesOf = readStagedPatch(platform, request, expected, validation);
   return (current) => finishStages(stagesOf(current));
 }
 
 /** `readPatch` for a caller that pauses between patching and reading the result. */
 export function readStagedPatch(
+  platform: Platform,
   request: ApiRequest,
   expected: ExpectedKind,
   validation: FieldValidation,
@@ -64,7 +71,7 @@ export function readStagedPatch(
         const document = applyJsonPatch(current, patch);
         yield;
         // Operations can nest and copy values far beyond what a body may hold.
-        checkObjectSize(document, current);
+        checkObjectSize(platform, document, current);
         const reject = (problem: string): PatchError => unreadablePatch(exactJson(document), problem);
         yield;
         return read({ document, strict, expected, validation, warnings: request.warnings, reject });

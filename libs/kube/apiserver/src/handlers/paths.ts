@@ -1,6 +1,7 @@
 // Serves the non-resource paths, such as health, version and metrics. Discovery and OpenAPI have their own files.
 import { heartbeatsParameter, kubernetesVersion, methodNotAllowed, StatusError } from "@triarch/apimachinery";
 import type { ServiceAccountTokens } from "@triarch/auth";
+import type { Platform } from "@triarch/platform";
 import { healthReport, type HealthCheck, type Registry as MetricsRegistry } from "@triarch/telemetry";
 import { type ApiResponse, type ApiRequest, jsonResponse, textResponse } from "../request/response.ts";
 import { discoveryResponse, type DiscoveryParts } from "./discovery.ts";
@@ -41,11 +42,11 @@ const rootPaths = [
 const anyMethod = /^\/($|healthz|livez|readyz|metrics|openapi|debug|apis(\/[^/]+)?$)/;
 const jwksPath = "/openid/v1/jwks";
 
-export function pathHandler(options: PathsOptions): PathHandler {
+export function pathHandler(platform: Platform, options: PathsOptions): PathHandler {
   const version = versionDocument(options.buildDate);
   return async (request) => {
     const path = request.path.length > 1 ? request.path.replace(/\/+$/, "") : request.path;
-    const response = await responseFor(path, request, options, version);
+    const response = await responseFor(platform, path, request, options, version);
     if (response === undefined) return textResponse("404 page not found\n", 404);
     if (request.method !== "GET" && !anyMethod.test(path)) throw new StatusError(methodNotAllowed());
     return response;
@@ -53,6 +54,7 @@ export function pathHandler(options: PathsOptions): PathHandler {
 }
 
 async function responseFor(
+  platform: Platform,
   path: string,
   request: ApiRequest,
   options: PathsOptions,
@@ -83,10 +85,10 @@ async function responseFor(
     case "openid":
       return issuerResponse(path, options);
     case "openapi":
-      return openApiResponse(path, request, options);
+      return openApiResponse(platform, path, request, options);
     case "api":
     case "apis":
-      return discoveryResponse(path, request, options);
+      return discoveryResponse(platform, path, request, options);
     default:
       return undefined;
   }

@@ -34,7 +34,10 @@ const subject = { group: "", resource: "pods/binding" };
 export async function handleNamelessBinding(call: ResourceCall): Promise<ApiResponse> {
   const pods = assertDefined(findResource("", "v1", "pods"), "pods are not served");
   const { fieldValidation } = readWriteOptions(call.request.query, "CreateOptions");
-  const name = textAt(objectAt(await decodeBody(call.request, bindingKind, fieldValidation), "metadata"), "name");
+  const name = textAt(
+    objectAt(await decodeBody(call.api.platform, call.request, bindingKind, fieldValidation), "metadata"),
+    "name",
+  );
   if (name === "") throw new StatusError(badRequest("name is required"));
   return handleBinding({ ...call, resource: pods, info: { ...call.info, name, subresource: "binding" } });
 }
@@ -42,7 +45,7 @@ export async function handleNamelessBinding(call: ResourceCall): Promise<ApiResp
 export async function handleBinding(call: ResourceCall): Promise<ApiResponse> {
   const { api, request, info } = call;
   const { dryRun, fieldValidation } = readWriteOptions(request.query, "CreateOptions");
-  const binding = await decodeBody(request, bindingKind, fieldValidation);
+  const binding = await decodeBody(call.api.platform, request, bindingKind, fieldValidation);
   if (textAt(objectAt(binding, "metadata"), "name") !== info.name) {
     throw new StatusError(badRequest("name in URL does not match name in Binding object"));
   }

@@ -41,7 +41,7 @@ const evicted = {
 export async function handleEviction(call: ResourceCall): Promise<ApiResponse> {
   const { api, request, info, resource } = call;
   const { dryRun, fieldValidation } = readWriteOptions(request.query, "CreateOptions");
-  const eviction = await decodeBody(request, evictionKind, fieldValidation);
+  const eviction = await decodeBody(call.api.platform, request, evictionKind, fieldValidation);
   const { namespace, name } = info;
   checkName(eviction, name);
   const given = readDeleteOptions(objectAt(eviction, "deleteOptions") ?? {}, request.query);

@@ -60,7 +60,7 @@ async function tunnelTo(
   if (request.upgrade === undefined) throw new StatusError(badRequest("Upgrade request required"));
   const kubelets = kubeletsOf(api);
   const path = `/${parts.map(encodeURIComponent).join("/")}`;
-  return upgradeResponse(request, {
+  return upgradeResponse(api.platform, request, {
     url: new URL(`${kubelets.urlOf(node)}${path}${query.size === 0 ? "" : `?${query.toString()}`}`),
     method: request.method,
     headers: upgradeHeaders(request.headers),

@@ -29,7 +29,12 @@ export async function handleProxy(call: ResourceCall): Promise<ApiResponse> {
   if (request.upgrade !== undefined) {
     const target = `${upstream.origin}${path === "" ? "/" : path}${query}`;
     const headers = { ...upgradeHeaders(request.headers), ...forwarded(request, prefix + path) };
-    return upgradeResponse(request, { url: new URL(target), method: request.method, headers, tls: upstream.tls });
+    return upgradeResponse(call.api.platform, request, {
+      url: new URL(target),
+      method: request.method,
+      headers,
+      tls: upstream.tls,
+    });
   }
   if (path === "" && (request.method === "GET" || request.method === "HEAD")) return toFolder(request.path, query);
   return pass(request, upstream, { place, path: `${path === "" ? "/" : path}${query}`, uri: prefix + path });

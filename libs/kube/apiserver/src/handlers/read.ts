@@ -40,5 +40,11 @@ export async function handleList(call: ResourceCall): Promise<ApiResponse> {
     project: podProjection(call),
     encodeElsewhere: api.largeObjects?.encoderFor(call),
   };
-  return listResponse(shown, await selectItems(options.convertedSelector, shown, list), form, view);
+  return listResponse(
+    call.api.platform,
+    shown,
+    await selectItems(call.api.platform, options.convertedSelector, shown, list),
+    form,
+    view,
+  );
 }

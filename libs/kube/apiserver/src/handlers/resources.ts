@@ -120,7 +120,7 @@ export async function handleResource(api: Api, request: ApiRequest, info: Resour
   if (remote !== undefined) {
     // Another server stores the object, so the fence cannot be part of its transaction.
     if (api.registry.fence !== undefined) await requireFence(api.registry.store, api.registry.fence);
-    return forward(api.remoteApis, remote, request);
+    return forward(api.platform, api.remoteApis, remote, request);
   }
   if (api.metricsApi?.serves(info) === true) return api.metricsApi.handle(request, info);
   const resource = builtIn ?? (await api.registry.customResources.find(info.group, info.version, info.resource));

@@ -67,14 +67,14 @@ export async function handleScale(call: ResourceCall): Promise<ApiResponse> {
       return response(await readScale(call));
     case "update": {
       const options = readWriteOptions(call.request.query, "UpdateOptions");
-      const scale = await decodeBody(call.request, scaleKind, options.fieldValidation);
+      const scale = await decodeBody(call.api.platform, call.request, scaleKind, options.fieldValidation);
       return response(await writeScale(call, options, () => deepCopy(scale)));
     }
     default: {
       const options = readWriteOptions(call.request.query, "PatchOptions", isApply(call.request));
       const patch = isApply(call.request)
         ? await readApply(call, scaleResource, options)
-        : readPatch(call.request, scaleKind, options.fieldValidation);
+        : readPatch(call.api.platform, call.request, scaleKind, options.fieldValidation);
       return response(await writeScale(call, options, patch));
     }
   }

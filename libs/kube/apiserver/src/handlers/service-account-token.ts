@@ -57,7 +57,7 @@ export async function handleServiceAccountToken(call: ResourceCall): Promise<Api
   const { api, request, info, resource } = call;
   const form = negotiate(request.headers.accept);
   const { fieldValidation } = readWriteOptions(request.query, "CreateOptions");
-  const review = await decodeBody(request, tokenRequestKind, fieldValidation);
+  const review = await decodeBody(call.api.platform, request, tokenRequestKind, fieldValidation);
   checkNamespace(childOf(review, "metadata"), info.namespace);
   const spec = setDefaults(review);
   const nowMs = api.registry.clock.nowMs();

@@ -2,6 +2,7 @@
 // watchers. Tables and metadata are encoded per watcher.
 import { type ResourceInfo, watchFrame } from "@triarch/api";
 import { badRequest, internalError, type JsonObject, StatusError } from "@triarch/apimachinery";
+import { perPlatform } from "@triarch/platform";
 import { type Form, negotiateWatch } from "../codec/accept.ts";
 import { type ApiResponse, jsonType, type StreamSink } from "../request/response.ts";
 import { statusOfStorageError } from "../request/failures.ts";
@@ -35,7 +36,7 @@ const watchTimeoutMinMs = 30 * 60_000;
 const watchTimeoutMaxMs = 12 * 60 * 60_000;
 
 /** For the events that are encoded for one watcher, of all watchers together. */
-const encodingBudget = new TurnBudget(60);
+const encodingBudgetOf = perPlatform((platform) => new TurnBudget(platform, 60));
 
 export async function handleWatch(call: ResourceCall): Promise<ApiResponse> {
   const { request, info, resource } = call;
@@ -163,6 +164,7 @@ function eventWriter(
     const selected = selectEvent(selector, shown, event);
     return selected && encodeItem(resource, project?.(selected.object) ?? selected.object, formatOf(selected.type));
   };
+  const encodingBudget = encodingBudgetOf(call.api.platform);
   const sharesFrames = isUnfiltered && view.kind === "plain" && encoding === "protobuf" && !isConverted(resource);
   return (event, shown) => {
     if (event.kind === "bookmark") return encodeHere(event, shown);

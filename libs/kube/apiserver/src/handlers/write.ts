@@ -1,6 +1,7 @@
 // create, update, delete, deletecollection of whole objects.
 import { copyWithEmptied, strategyFor, type SubresourceRules, type ResourceInfo } from "@triarch/api";
 import { type JsonObject, type MutableObject, objectAt, StatusError, textAt } from "@triarch/apimachinery";
+import type { Platform } from "@triarch/platform";
 import { withStatusErrors } from "../request/failures.ts";
 import { negotiate } from "../codec/accept.ts";
 import type { ApiResponse, ApiRequest } from "../request/response.ts";
@@ -58,7 +59,7 @@ export async function handleCreate(call: ResourceCall): Promise<ApiResponse> {
   const { api, request, resource } = call;
   const form = negotiate(request.headers.accept, resource);
   const { dryRun, fieldValidation } = readWriteOptions(request.query, "CreateOptions");
-  const object = await decodeBody(request, kindOf(resource), fieldValidation);
+  const object = await decodeBody(call.api.platform, request, kindOf(resource), fieldValidation);
   const created = await createObject(api.registry, { ...writeRequest(call, dryRun), object });
   const shown = await api.registry.conversions.prepare(resource, [created]);
   return storedResponse(shown, created, form, { ...viewOptions(call), statusCode: 201 });
@@ -68,7 +69,7 @@ export async function handleUpdate(call: ResourceCall, target: WriteTarget): Pro
   const { api, request, info, resource } = call;
   const form = negotiate(request.headers.accept, resource);
   const { dryRun, fieldValidation } = readWriteOptions(request.query, "UpdateOptions");
-  const object: MutableObject = await decodeBody(request, kindOf(resource), fieldValidation);
+  const object: MutableObject = await decodeBody(call.api.platform, request, kindOf(resource), fieldValidation);
   checkNames(object, info);
   const { object: updated, created } = await updateObject(api.registry, {
     ...writeRequest(call, dryRun),
@@ -84,7 +85,7 @@ export async function handleUpdate(call: ResourceCall, target: WriteTarget): Pro
 export async function handleDelete(call: ResourceCall): Promise<ApiResponse> {
   const { api, request, info, resource } = call;
   const form = negotiate(request.headers.accept, resource);
-  const options = await deleteOptionsOf(request);
+  const options = await deleteOptionsOf(call.api.platform, request);
   warnOfOrphans(call, options);
   const { namespace, name } = info;
   const { user, warnings, auditAnnotations } = request;
@@ -103,8 +104,8 @@ function warnOfOrphans({ request, resource }: ResourceCall, { propagation }: Del
 }
 
 /** @throws StatusError 400 | 415 | 422 */
-async function deleteOptionsOf(request: ApiRequest): Promise<DeleteOptions> {
-  const body = request.body.length === 0 ? undefined : await decodeBody(request, deleteOptionsKind, "Ignore");
+async function deleteOptionsOf(platform: Platform, request: ApiRequest): Promise<DeleteOptions> {
+  const body = request.body.length === 0 ? undefined : await decodeBody(platform, request, deleteOptionsKind, "Ignore");
   return readDeleteOptions(body, request.query);
 }
 
@@ -112,13 +113,13 @@ export async function handleDeleteCollection(call: ResourceCall): Promise<ApiRes
   const { api, request, info, resource } = call;
   const form = negotiate(request.headers.accept, resource);
   const selection = readListOptions(resource, request.query, "deletecollection");
-  const options = await deleteOptionsOf(request);
+  const options = await deleteOptionsOf(call.api.platform, request);
   warnOfOrphans(call, options);
   const stored = await withStatusErrors({ resource, name: "" }, () =>
     api.registry.store.list(storedResource(resource), { namespace: info.namespace, ...selection }),
   );
   const shown = await api.registry.conversions.prepare(resource, stored.items);
-  const list = await selectItems(selection.convertedSelector, shown, stored);
+  const list = await selectItems(call.api.platform, selection.convertedSelector, shown, stored);
   const { user, warnings } = request;
   const waiting = list.items.values();
   const worker = async (): Promise<void> => {
@@ -137,7 +138,10 @@ export async function handleDeleteCollection(call: ResourceCall): Promise<ApiRes
     }
   };
   await Promise.all(Array.from({ length: deletesAtOnce }, worker));
-  return listResponse(shown, list, form, { ...viewOptions(call), encodeElsewhere: api.largeObjects?.encoderFor(call) });
+  return listResponse(call.api.platform, shown, list, form, {
+    ...viewOptions(call),
+    encodeElsewhere: api.largeObjects?.encoderFor(call),
+  });
 }
 
 async function ignoreGone(work: () => Promise<unknown>): Promise<void> {

@@ -11,6 +11,7 @@ import {
   type RequestAttributes,
   type UserInfo,
 } from "@triarch/auth";
+import type { Platform } from "@triarch/platform";
 import { accessReviewSpec, type RequestDetails } from "./access-review-spec.ts";
 import { ReviewWebhook, type WebhookEndpoint, type WebhookEnvironment } from "./review-webhook.ts";
 
@@ -62,10 +63,12 @@ class DecisionPending extends Error {
 }
 
 export class AuthorizerChain {
+  readonly #platform: Platform;
   readonly #options: ChainOptions;
   #steps: readonly ("RBAC" | WebhookStep)[] = ["RBAC"];
 
-  constructor(options: ChainOptions) {
+  constructor(platform: Platform, options: ChainOptions) {
+    this.#platform = platform;
     this.#options = options;
   }
 
@@ -76,7 +79,7 @@ export class AuthorizerChain {
       const ttlMsOf = (status: JsonObject): number =>
         status["allowed"] === true ? settings.authorizedTtlMs : settings.unauthorizedTtlMs;
       const type = { group: "authorization.k8s.io", kind: "SubjectAccessReview", ttlMsOf };
-      return { settings, webhook: new ReviewWebhook(settings, type, this.#options) };
+      return { settings, webhook: new ReviewWebhook(this.#platform, settings, type, this.#options) };
     });
   }
 

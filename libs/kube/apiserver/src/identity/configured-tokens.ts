@@ -10,6 +10,7 @@ import {
   type TokenVerifier,
   type UserInfo,
 } from "@triarch/auth";
+import type { Platform } from "@triarch/platform";
 import { type LoginEnvironment, providerEnvironment } from "./oidc-login.ts";
 import { ReviewWebhook, type WebhookEndpoint } from "./review-webhook.ts";
 
@@ -33,13 +34,15 @@ const algorithms = ["RS", "ES", "PS"].flatMap((family) => [256, 384, 512].map((b
 const invalidToken: TokenAuthentication = { kind: "refused", why: invalidTokenText };
 
 export class ConfiguredTokens implements TokenVerifier {
+  readonly #platform: Platform;
   readonly #environment: LoginEnvironment;
   #verifiers: ReadonlyMap<string | undefined, TokenVerifier> = new Map();
   #keys: ReadonlyMap<string, ProviderKeys> = new Map();
   #anonymousPaths: readonly string[] | undefined;
   #webhook: ReviewWebhook | undefined;
 
-  constructor(environment: LoginEnvironment) {
+  constructor(platform: Platform, environment: LoginEnvironment) {
+    this.#platform = platform;
     this.#environment = environment;
   }
 
@@ -47,7 +50,7 @@ export class ConfiguredTokens implements TokenVerifier {
   configure({ issuers, anonymousPaths, webhook }: AuthenticationConfiguration): void {
     const [verifiers, allKeys] = [new Map<string, TokenVerifier>(), new Map<string, ProviderKeys>()];
     for (const issuer of issuers) {
-      const environment = providerEnvironment(issuer, this.#environment);
+      const environment = providerEnvironment(this.#platform, issuer, this.#environment);
       const provider = JSON.stringify([issuer.issuerUrl, issuer.discoveryUrl, issuer.caPem]);
       const keys = this.#keys.get(provider) ?? providerKeys(issuer, environment);
       const userOf = (claims: object): UserInfo => issuer.userOf(claims as JsonObject);
@@ -55,7 +58,7 @@ export class ConfiguredTokens implements TokenVerifier {
       verifiers.set(issuer.issuerUrl, jwtVerifier({ ...issuer, algorithms, keys, userOf }, environment));
     }
     const type = { group: "authentication.k8s.io", kind: "TokenReview", ttlMsOf: () => webhook?.cacheTtlMs ?? 0 };
-    this.#webhook = webhook && new ReviewWebhook(webhook, type, this.#environment);
+    this.#webhook = webhook && new ReviewWebhook(this.#platform, webhook, type, this.#environment);
     this.#verifiers = verifiers;
     this.#keys = allKeys;
     this.#anonymousPaths = anonymousPaths;

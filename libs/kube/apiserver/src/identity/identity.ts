@@ -1,5 +1,4 @@
 // The authenticator and the authorizer of one server, and the tokens it issues.
-import { randomUUID } from "node:crypto";
 import {
   type Authenticator,
   type Authorizer,
@@ -19,6 +18,7 @@ import {
   type UserInfo,
 } from "@triarch/auth";
 import type { Clock } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
 import type { ResourceStore } from "@triarch/api-storage";
 import type { ClientGuard } from "@triarch/pki";
@@ -69,7 +69,7 @@ export interface Identity {
 export const defaultIssuer = "https://kubernetes.default.svc.cluster.local";
 
 /** @throws Error for a key that can't sign */
-export function createIdentity(options: IdentityOptions): Identity {
+export function createIdentity(platform: Platform, options: IdentityOptions): Identity {
   const { store, clock, tokens, keys, issuer = defaultIssuer, oidc, logger } = options;
   const audiences = [issuer];
   const objects = boundObjects(store);
@@ -83,15 +83,15 @@ export function createIdentity(options: IdentityOptions): Identity {
     issuer,
     clock,
     objects,
-    newId: randomUUID,
+    newId: platform.random.uuid,
   });
   const findSecret = (name: string) => readFresh(store, boundResource("Secret"), "kube-system", name);
-  const configuredTokens = new ConfiguredTokens({ audiences, clock, logger });
+  const configuredTokens = new ConfiguredTokens(platform, { audiences, clock, logger });
   const verifier = combineVerifiers([
     signed,
     secretTokenVerifier({ keys: signed.verificationKeys, objects, audiences }),
     bootstrapTokenVerifier({ findSecret, audiences, clock }),
-    ...(oidc === undefined ? [] : [oidcLogin(oidc, { audiences, clock, logger })]),
+    ...(oidc === undefined ? [] : [oidcLogin(platform, oidc, { audiences, clock, logger })]),
     // Last, so that a webhook never sees a token of this cluster.
     configuredTokens,
   ]);
@@ -105,7 +105,7 @@ export function createIdentity(options: IdentityOptions): Identity {
     ),
     configuredTokens,
     authorizer,
-    authorizers: new AuthorizerChain({
+    authorizers: new AuthorizerChain(platform, {
       local: authorizer,
       componentUsers: new Set([...componentUsers, ...options.controllerUsers]),
       clock,

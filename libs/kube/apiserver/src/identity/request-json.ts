@@ -1,11 +1,12 @@
 import { parseUntrustedJson } from "@triarch/base";
 import { type OutboundRequest, outboundRequest } from "@triarch/outbound";
+import type { Platform } from "@triarch/platform";
 
 const responseBytesMax = 1024 * 1024;
 
 /** A request to an identity provider or a review webhook. Redirects are not followed. @throws Error */
-export async function requestJson(url: string, request: OutboundRequest): Promise<unknown> {
-  const response = await outboundRequest(url, request);
+export async function requestJson(platform: Platform, url: string, request: OutboundRequest): Promise<unknown> {
+  const response = await outboundRequest(url, request, { platform });
   const { statusCode = 0 } = response;
   const chunks: Buffer[] = [];
   let sizeBytes = 0;

@@ -5,6 +5,7 @@ import { exactJson, isObject, type JsonObject, type JsonValue, objectAt } from "
 import { type Clock, connectionFailureText } from "@triarch/base";
 import type { ClusterAccess } from "@triarch/client";
 import { outboundAgent } from "@triarch/outbound";
+import type { Platform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
 import { requestJson } from "./request-json.ts";
 
@@ -39,6 +40,7 @@ const failureLogIntervalMs = 10_000;
 
 /** Its idle connections close by themselves, and do not keep the process alive, so it needs no clean-up. */
 export class ReviewWebhook {
+  readonly #platform: Platform;
   readonly #endpoint: WebhookEndpoint;
   readonly #type: ReviewType;
   readonly #environment: WebhookEnvironment;
@@ -47,11 +49,12 @@ export class ReviewWebhook {
   readonly #inFlight = new Map<string, Promise<JsonObject | undefined>>();
   #loggedAtMs = -Infinity;
 
-  constructor(endpoint: WebhookEndpoint, type: ReviewType, environment: WebhookEnvironment) {
+  constructor(platform: Platform, endpoint: WebhookEndpoint, type: ReviewType, environment: WebhookEnvironment) {
+    this.#platform = platform;
     this.#endpoint = endpoint;
     this.#type = type;
     this.#environment = environment;
-    this.#agent = agentFor(endpoint.access);
+    this.#agent = agentFor(platform, endpoint.access);
   }
 
   /** @returns the review's status, or undefined if the webhook failed, which is logged */
@@ -75,9 +78,15 @@ export class ReviewWebhook {
   async #post(body: string): Promise<JsonObject> {
     const { access, timeoutMs } = this.#endpoint;
     const headers = { "content-type": "application/json", accept: "application/json", ...credentialHeaders(access) };
-    const signal = AbortSignal.timeout(Math.ceil(timeoutMs));
+    const signal = this.#platform.timers.timeout(Math.ceil(timeoutMs));
     const send = () =>
-      requestJson(access.servers[0] ?? "", { agent: this.#agent, method: "POST", headers, body, signal });
+      requestJson(this.#platform, access.servers[0] ?? "", {
+        agent: this.#agent,
+        method: "POST",
+        headers,
+        body,
+        signal,
+      });
     const response = (await send().catch((error: NodeJS.ErrnoException) => {
       // The webhook may have closed an idle connection just as it was reused.
       if (error.code === "ECONNRESET" || error.code === "EPIPE") return send();
@@ -106,7 +115,7 @@ export class ReviewWebhook {
   }
 }
 
-function agentFor(access: ClusterAccess): Agent {
+function agentFor(platform: Platform, access: ClusterAccess): Agent {
   const {
     servers,
     caPem,
@@ -115,14 +124,18 @@ function agentFor(access: ClusterAccess): Agent {
     tlsServerName,
     insecureSkipTlsVerify,
   } = access;
-  return outboundAgent(servers[0]?.startsWith("https:") === true ? "https:" : "http:", {
-    ...(caPem !== undefined && { ca: [caPem] }),
-    ...(cert !== undefined && key !== undefined && { clientCertificate: { cert, key } }),
-    tls: {
-      rejectUnauthorized: !insecureSkipTlsVerify,
-      ...(tlsServerName !== undefined && { servername: tlsServerName }),
+  return outboundAgent(
+    servers[0]?.startsWith("https:") === true ? "https:" : "http:",
+    {
+      ...(caPem !== undefined && { ca: [caPem] }),
+      ...(cert !== undefined && key !== undefined && { clientCertificate: { cert, key } }),
+      tls: {
+        rejectUnauthorized: !insecureSkipTlsVerify,
+        ...(tlsServerName !== undefined && { servername: tlsServerName }),
+      },
     },
-  });
+    { platform },
+  );
 }
 
 function credentialHeaders({ token, basicAuth }: ClusterAccess): Readonly<Record<string, string>> {

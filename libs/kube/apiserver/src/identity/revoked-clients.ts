@@ -3,6 +3,7 @@ import { failure, objectAt, StatusError, textAt } from "@triarch/apimachinery";
 import { followResource, type ResourceFollower, type ResourceStore } from "@triarch/api-storage";
 import { type Authenticator, hostOfCertificate, isCertificateRevoked } from "@triarch/auth";
 import type { ClientGuard } from "@triarch/pki";
+import type { Platform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
 import { boundResource, readFresh } from "./bound-objects.ts";
 import { readHostRecord } from "./removed-hosts.ts";
@@ -30,7 +31,7 @@ export interface RemovalOptions {
 }
 
 /** When a host's Node is deleted, closes the host's connections. */
-export function followHostRemovals(options: RemovalOptions): ResourceFollower {
+export function followHostRemovals(platform: Platform, options: RemovalOptions): ResourceFollower {
   const attempt = (name: string): void => {
     endAccess(options, name).catch((error: unknown) => {
       if (options.signal.aborted) return;
@@ -38,9 +39,14 @@ export function followHostRemovals(options: RemovalOptions): ResourceFollower {
       setTimeout(attempt, retryMs, name).unref();
     });
   };
-  return followResource(options.store, boundResource("Node"), ({ type, object }) => {
-    if (type === "DELETED") attempt(object.name);
-  });
+  return followResource(
+    options.store,
+    boundResource("Node"),
+    ({ type, object }) => {
+      if (type === "DELETED") attempt(object.name);
+    },
+    { platform },
+  );
 }
 
 async function endAccess({ store, guard }: RemovalOptions, name: string): Promise<void> {

@@ -3,6 +3,7 @@
 import { assertDefined, type Clock } from "@triarch/base";
 import { type KmsProvider, type KmsSeeds, parseEnvelope, PluginSeeds } from "@triarch/encryption";
 import type { StoreKeyValue } from "@triarch/etcd-server";
+import type { Platform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
 
 /** A plugin may pass each status request on to a service that charges for it. */
@@ -10,6 +11,7 @@ const refreshIntervalMs = 10_000;
 const retryIntervalMs = 2_000;
 
 export class KmsPlugins {
+  readonly #platform: Platform;
   readonly #plugins: ReadonlyMap<string, PluginSeeds>;
   readonly #logger: Logger;
   /** The key prefixes, such as `/registry/secrets/`, under which a row could not be decrypted. */
@@ -23,7 +25,8 @@ export class KmsPlugins {
     keyId: (provider) => this.#of(provider).keyId,
   };
 
-  constructor(providers: readonly KmsProvider[], clock: Clock, logger: Logger) {
+  constructor(platform: Platform, providers: readonly KmsProvider[], clock: Clock, logger: Logger) {
+    this.#platform = platform;
     this.#plugins = new Map(providers.map((provider) => [provider.name, new PluginSeeds(provider, clock)]));
     this.#logger = logger;
   }
@@ -47,7 +50,9 @@ export class KmsPlugins {
     const isHealthy = plugins.every(({ problem }) => problem === undefined);
     if (JSON.stringify(plugins) !== before)
       this.#logger[isHealthy ? "info" : "error"]({ plugins }, "the state of the KMS plugins has changed");
-    setTimeout(() => void this.follow(reload, signal), isHealthy ? refreshIntervalMs : retryIntervalMs).unref();
+    this.#platform.timers
+      .after(isHealthy ? refreshIntervalMs : retryIntervalMs, () => void this.follow(reload, signal))
+      .unref();
   }
 
   /** Requests the seeds of these rows. @returns undefined if there is nothing to wait for */

@@ -1,6 +1,7 @@
 // A worker thread that starts with its first job and exits when it is idle, and the queue in front of it.
-import { MessageChannel, Worker } from "node:worker_threads";
+import type { Worker } from "node:worker_threads";
 import { serviceUnavailable, StatusError, tooManyRequests } from "@triarch/apimachinery";
+import type { Platform, PlatformTimer } from "@triarch/platform";
 import { Channel, ChannelClosed } from "./channel.ts";
 import type { WorkerCalls } from "./protocol.ts";
 
@@ -22,16 +23,18 @@ interface Started {
 }
 
 export class JobThread {
+  readonly #platform: Platform;
   readonly #name: string;
   readonly #waitingPerUserMax: number;
   /** In the order in which the users get their next place. */
   readonly #waiting = new Map<string, (() => void)[]>();
   readonly #running: string[] = [];
   #started: Started | undefined;
-  #idle: NodeJS.Timeout | undefined;
+  #idle: PlatformTimer | undefined;
   #isClosed = false;
 
-  constructor(name: string, waitingPerUserMax: number) {
+  constructor(platform: Platform, name: string, waitingPerUserMax: number) {
+    this.#platform = platform;
     this.#name = name;
     this.#waitingPerUserMax = waitingPerUserMax;
   }
@@ -41,7 +44,7 @@ export class JobThread {
     const queue = this.#waiting.get(user) ?? [];
     if (queue.length >= this.#waitingPerUserMax)
       throw new StatusError(tooManyRequests("too many requests for large objects are waiting; retry later"));
-    clearTimeout(this.#idle);
+    this.#idle?.cancel();
     const admitted = new Promise<void>((resolve) => queue.push(resolve));
     this.#waiting.set(user, queue);
     this.#admitNext();
@@ -51,7 +54,8 @@ export class JobThread {
     } finally {
       this.#running.splice(this.#running.indexOf(user), 1);
       this.#admitNext();
-      if (this.#running.length === 0) this.#idle = setTimeout(() => void this.#stop(), idleTimeoutMs).unref();
+      if (this.#running.length === 0)
+        this.#idle = this.#platform.timers.after(idleTimeoutMs, () => void this.#stop()).unref();
     }
   }
 
@@ -75,7 +79,7 @@ export class JobThread {
   async #onThread<T>(job: (worker: Channel<WorkerCalls>) => Promise<T>): Promise<T> {
     if (this.#isClosed) throw new StatusError(serviceUnavailable("the server is stopping"));
     const { worker, exited } = (this.#started ??= this.#start());
-    const { port1, port2 } = new MessageChannel();
+    const { port1, port2 } = this.#platform.threads.channel();
     const channel = new Channel<WorkerCalls>(port1);
     const close = (): void => channel.close();
     worker.once("exit", close).postMessage(port2, [port2]);
@@ -91,7 +95,7 @@ export class JobThread {
 
   #start(): Started {
     const module = import.meta.url.endsWith(".ts") ? "./large-object-worker.ts" : "./large-object-worker.js";
-    const worker = new Worker(new URL(module, import.meta.url), { name: this.#name, resourceLimits });
+    const worker = this.#platform.threads.start(new URL(module, import.meta.url), { name: this.#name, resourceLimits });
     worker.unref();
     const exited = new Promise((resolve) => {
       const end = (reason: Error): void => {

@@ -3,6 +3,7 @@
 import { decodeProtobuf, isProtobuf, type ResourceInfo } from "@triarch/api";
 import { isCorruptRow } from "@triarch/api-storage";
 import { type JsonObject, requestEntityTooLarge, StatusError } from "@triarch/apimachinery";
+import type { Platform } from "@triarch/platform";
 import { negotiate } from "../codec/accept.ts";
 import type { EncodeElsewhere } from "../codec/encode-item.ts";
 import { isLargeJson, largeValuesMin } from "../codec/large-documents.ts";
@@ -32,13 +33,15 @@ const largeYamlBytesMin = 64 * 1024;
 
 export class LargeObjectThreads implements LargeObjects {
   readonly #webhooks: Pick<WebhookClient, "post">;
-  readonly #writes = new JobThread("large writes", writesWaitingPerUserMax);
+  readonly #writes: JobThread;
   /** A get, a list or a watch waits for one job at a time, so the limits on those bound this queue. */
-  readonly #reads = new JobThread("large reads", Infinity);
+  readonly #reads: JobThread;
   readonly #definitionIds = new WeakMap<JsonObject, number>();
   #lastDefinitionId = 0;
 
-  constructor(webhooks: Pick<WebhookClient, "post">) {
+  constructor(platform: Platform, webhooks: Pick<WebhookClient, "post">) {
+    this.#writes = new JobThread(platform, "large writes", writesWaitingPerUserMax);
+    this.#reads = new JobThread(platform, "large reads", Infinity);
     this.#webhooks = webhooks;
   }
 

@@ -1,8 +1,9 @@
 // A thread that runs the ordinary handlers and encoders on large objects. Each job arrives as a port of its own.
-import { type MessagePort, parentPort } from "node:worker_threads";
+import type { MessagePort } from "node:worker_threads";
 import { customResources, findResource, type ResourceInfo } from "@triarch/api";
 import { exactJson, type JsonObject, parseExactJson, raiseWorkLimits } from "@triarch/apimachinery";
-import { assert, assertDefined, seededRng, systemClock } from "@triarch/base";
+import { assert, assertDefined, seededRng } from "@triarch/base";
+import { runIfThread, type Platform } from "@triarch/platform";
 import { encodeStoredItem } from "../codec/encode-item.ts";
 import { parsedYamlBody } from "../codec/yaml-thread.ts";
 import type { Api } from "../handlers/api.ts";
@@ -16,26 +17,33 @@ import { partOf, RemoteRegistry } from "./remote-registry.ts";
 const definitionsMax = 16;
 const definitions = new Map<number, readonly ResourceInfo[]>();
 
-raiseWorkLimits();
-assertDefined(parentPort, "large-object-worker.ts runs only as a worker thread").on("message", (port: MessagePort) => {
-  const main = new Channel<MainCalls>(port);
-  const remote = new RemoteRegistry(main);
-  main.serve<WorkerCalls>({
-    handle: (job) => handle(job, main, remote),
-    encode: async ({ resource, json, format }) => encodeStoredItem(await resourceOf(resource, main), json, format),
-    decide: (current) => remote.decide(current),
-  });
-});
+export function main(platform: Platform): void {
+  raiseWorkLimits();
+  assertDefined(platform.threads.parentPort, "large-object-worker.ts runs only as a worker thread").on(
+    "message",
+    (port: MessagePort) => {
+      const channel = new Channel<MainCalls>(port);
+      const remote = new RemoteRegistry(platform, channel);
+      channel.serve<WorkerCalls>({
+        handle: (job) => handle(platform, job, channel, remote),
+        encode: async ({ resource, json, format }) =>
+          encodeStoredItem(await resourceOf(resource, channel), json, format),
+        decide: (current) => remote.decide(current),
+      });
+    },
+  );
+}
 
 async function handle(
+  platform: Platform,
   job: Parameters<WorkerCalls["handle"]>[0],
   main: Channel<MainCalls>,
   remote: RemoteRegistry,
 ): ReturnType<WorkerCalls["handle"]> {
   const { info, nowMs, seed } = job;
-  const startedMs = performance.now();
-  const clock = { ...systemClock, nowMs: () => nowMs + Math.round(performance.now() - startedMs) };
-  const api = partOf<Api>({ registry: remote.registry(clock, seededRng(seed)) });
+  const startedMs = platform.clock.monotonicMs();
+  const clock = { ...platform.clock, nowMs: () => nowMs + Math.round(platform.clock.monotonicMs() - startedMs) };
+  const api = partOf<Api>({ platform: platform, registry: remote.registry(clock, seededRng(seed)) });
   const query = new URLSearchParams(job.request.query);
   const request = partOf<ApiRequest>({
     ...job.request,
@@ -73,3 +81,5 @@ async function resourceOf(
     "the definition serves the version",
   );
 }
+
+await runIfThread(main);

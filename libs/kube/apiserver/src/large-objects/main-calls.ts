@@ -81,12 +81,12 @@ async function admit(call: ResourceCall, input: Parameters<MainCalls["admit"]>[0
   const request = { ...input.request, resource: resolve(call, input.resource), user, warnings, auditAnnotations };
   const { step } = input;
   const object = lazyObject(input.next);
-  await yieldToOthers();
+  await yieldToOthers(call.api.platform);
   if (step === "admitCreate" || step === "validateCreate") await admission[step]({ ...request, object });
   else if (step === "admitDelete") await admission[step](request, lazyObject(input.old));
   else await admission[step](request, object, lazyObject(input.old));
   if (step !== "admitCreate" && step !== "admitUpdate") return new Map();
-  await yieldToOthers();
+  await yieldToOthers(call.api.platform);
   return changedFields(input.next, object);
 }
 

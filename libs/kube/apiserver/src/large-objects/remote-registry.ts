@@ -1,5 +1,4 @@
 // The registry of a worker's job. It encodes and compares objects here, and calls the main thread for the rest.
-import { randomUUID } from "node:crypto";
 import { apiVersionOf, protobufMessage } from "@triarch/api";
 import {
   type Decide,
@@ -24,6 +23,7 @@ import {
   StatusError,
 } from "@triarch/apimachinery";
 import { assert, assertDefined, type Clock, messageOf, type Rng, utf8Text } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import type { Admission, AdmissionRequest } from "../admission/admission.ts";
 import { encodeForeign } from "../codec/messages.ts";
 import type { Registry } from "../registry/registry.ts";
@@ -49,12 +49,14 @@ export function partOf<T extends object>(members: Partial<T>): T {
 }
 
 export class RemoteRegistry {
+  readonly #platform: Platform;
   readonly warnings: string[] = [];
   readonly #main: Channel<MainCalls>;
   #warningsSent = 0;
   #decide: WorkerCalls["decide"] | undefined;
 
-  constructor(main: Channel<MainCalls>) {
+  constructor(platform: Platform, main: Channel<MainCalls>) {
+    this.#platform = platform;
     this.#main = main;
   }
 
@@ -62,15 +64,16 @@ export class RemoteRegistry {
     const post: WebhookClient["post"] = async (config, review, timeoutMs) =>
       parseExactJson(await this.#main.call("convert", { config, review: exactJson(review), timeoutMs })) as JsonValue;
     return partOf<Registry>({
+      platform: this.#platform,
       clock,
       rng,
-      newUid: randomUUID,
+      newUid: this.#platform.random.uuid,
       // The main thread puts the request's fence in its place, if that has one.
       fence: partOf<Fence>({}),
       store: this.#store(),
       admission: this.#admission(),
       services: this.#services(),
-      conversions: conversions({ post }, randomUUID),
+      conversions: conversions(this.#platform, { post }, this.#platform.random.uuid),
     });
   }
 

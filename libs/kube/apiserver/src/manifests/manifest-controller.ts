@@ -1,7 +1,7 @@
 // Keeps the files of a directory applied. Every server that has one runs this loop; plan-manifests.ts has the rules.
-import { setTimeout as delay } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { resources } from "@triarch/api";
+import type { Platform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
 import { pauseWhenDue } from "../request/pause.ts";
 import type { Handle } from "../request/raw-request.ts";
@@ -45,6 +45,7 @@ const reportedProblemsMax = 100;
 const problemLengthMax = 1_000;
 
 export class ManifestController {
+  readonly #platform: Platform;
   readonly #options: { readonly directory: string; readonly periodMs: number; readonly pruneDelayMs: number };
   readonly #parts: ManifestParts;
   readonly #directory: ManifestDirectory;
@@ -55,12 +56,17 @@ export class ManifestController {
   #problems = new Map<string, string[]>();
   #logged: readonly string[] = [];
 
-  constructor({ directory, periodMs = 2_000, pruneDelayMs = 30_000 }: ManifestOptions, parts: ManifestParts) {
+  constructor(
+    platform: Platform,
+    { directory, periodMs = 2_000, pruneDelayMs = 30_000 }: ManifestOptions,
+    parts: ManifestParts,
+  ) {
+    this.#platform = platform;
     this.#options = { directory, periodMs, pruneDelayMs };
     this.#parts = parts;
-    this.#directory = new ManifestDirectory(directory);
+    this.#directory = new ManifestDirectory(platform, directory);
     this.#records = new ManifestRecords(parts);
-    this.#applier = new ObjectApplier({ ...parts, retryDelayMs: periodMs });
+    this.#applier = new ObjectApplier(platform, { ...parts, retryDelayMs: periodMs });
   }
 
   /** Resolves once the signal has aborted. */
@@ -77,7 +83,7 @@ export class ManifestController {
           logger.warn({ error: failure }, "cannot apply the manifests; retrying");
         lastFailure = failure;
       }
-      await delay(this.#options.periodMs, undefined, { signal }).catch(() => undefined);
+      await this.#platform.timers.sleep(this.#options.periodMs, { signal }).catch(() => undefined);
     }
   }
 
@@ -139,7 +145,7 @@ export class ManifestController {
     const all = active.flatMap(({ file, inventory }) =>
       file.objects.map((object) => ({ path: inventory.file, object })),
     );
-    const pause = pauseWhenDue();
+    const pause = pauseWhenDue(this.#platform);
     for (const { path, object } of all.sort((left, right) => phaseOf(left.object) - phaseOf(right.object))) {
       await pause();
       this.#parts.signal.throwIfAborted();

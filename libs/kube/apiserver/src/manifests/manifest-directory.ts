@@ -1,9 +1,9 @@
 // Scans the manifests directory. A file is read once it has looked the same in two scans, so a copy in progress is not.
 import { hash } from "node:crypto";
 import type { Stats } from "node:fs";
-import { readdir, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { decodeText } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import { type ManifestObject, parseManifest } from "./parse-manifest.ts";
 
 export type ManifestFile =
@@ -30,10 +30,12 @@ const depthMax = 4;
 const worldWritable = 0o002;
 
 export class ManifestDirectory {
+  readonly #platform: Platform;
   readonly #root: string;
   #known = new Map<string, { readonly signature: string; readonly file: ManifestFile }>();
 
-  constructor(root: string) {
+  constructor(platform: Platform, root: string) {
+    this.#platform = platform;
     this.#root = root;
   }
 
@@ -68,14 +70,16 @@ export class ManifestDirectory {
   async *#walk(path: string, depth: number): AsyncGenerator<readonly [string, Stats | string]> {
     const location = join(this.#root, path);
     try {
-      const stats = await stat(location);
+      const stats = await this.#platform.files.stat(location);
       if (!stats.isDirectory() && path !== "" && !/\.(ya?ml|json)$/i.test(path)) return;
       const problem = problemOf(stats, depth);
       if (problem !== undefined || stats.isFile()) {
         yield [path, problem ?? stats];
         return;
       }
-      const names = (await readdir(location)).filter((name) => !name.startsWith(".") && name !== "lost+found");
+      const names = (await this.#platform.files.readdir(location)).filter(
+        (name) => !name.startsWith(".") && name !== "lost+found",
+      );
       for (const name of names.sort()) yield* this.#walk(join(path, name), depth + 1);
     } catch (error) {
       yield [path, unreadable(error)];
@@ -84,11 +88,11 @@ export class ManifestDirectory {
 
   async #read(path: string, signature: string, signal: AbortSignal): Promise<ManifestFile> {
     const location = join(this.#root, path);
-    const bytes = await readFile(location);
-    if (signatureOf(await stat(location)) !== signature) return { kind: "changing" };
+    const bytes = await this.#platform.files.readFile(location);
+    if (signatureOf(await this.#platform.files.stat(location)) !== signature) return { kind: "changing" };
     try {
       const text = decodeText(bytes).replaceAll(/\r\n?/g, "\n");
-      const objects = await parseManifest(text, signal);
+      const objects = await parseManifest(this.#platform, text, signal);
       if (objects === undefined) return { kind: "empty" };
       const mayBeTruncated = !text.endsWith("\n") && !/^\s*\{/.test(text);
       return { kind: "valid", digest: hash("sha256", text).slice(0, 16), objects, mayBeTruncated };

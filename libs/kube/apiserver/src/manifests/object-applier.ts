@@ -1,9 +1,9 @@
 // Applies and deletes single objects through the server's own filter chain, so that admission and audit see them.
-import { randomUUID } from "node:crypto";
 import { apiVersionOf, type ResourceInfo } from "@triarch/api";
 import { exactJson, isObject, type JsonObject, listAt, objectAt, parseExactJson, textAt } from "@triarch/apimachinery";
 import { type EncodedObject, type ResourceStore, StorageError } from "@triarch/api-storage";
 import { type Clock, nextBackoffMs } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import { wholeBody } from "../request/response.ts";
 import type { Handle } from "../request/raw-request.ts";
 import { storedResource } from "../resources/stored-version.ts";
@@ -51,11 +51,13 @@ export class ServedKinds {
 }
 
 export class ObjectApplier {
+  readonly #platform: Platform;
   readonly #parts: ApplierParts;
   /** An entry ends with the version of the file that holds the object. */
   readonly #attempts = new WeakMap<ManifestObject, Attempt>();
 
-  constructor(parts: ApplierParts) {
+  constructor(platform: Platform, parts: ApplierParts) {
+    this.#platform = platform;
     this.#parts = parts;
   }
 
@@ -117,7 +119,7 @@ export class ObjectApplier {
   async #send(method: string, url: string, contentType: string, body: Uint8Array) {
     const { handle, signal } = this.#parts;
     const { response } = await handle({
-      id: randomUUID(),
+      id: this.#platform.random.uuid(),
       method,
       url,
       headers: { "content-type": contentType, accept: "application/json", "user-agent": fieldManager },

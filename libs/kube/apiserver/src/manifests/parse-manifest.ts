@@ -2,6 +2,7 @@
 import { hash } from "node:crypto";
 import { parseJson } from "@triarch/api";
 import { exactJson, isList, isObject, type JsonObject, type JsonValue, objectAt, textAt } from "@triarch/apimachinery";
+import type { Platform } from "@triarch/platform";
 import { readYamlBody } from "../codec/yaml-thread.ts";
 import { yieldToOthers } from "../request/pause.ts";
 
@@ -37,13 +38,17 @@ const serverFields: ReadonlySet<string> = new Set([
  * @returns undefined if it has only comments; an empty List yields an empty array
  * @throws Error that names the document and the remedy
  */
-export async function parseManifest(text: string, signal: AbortSignal): Promise<readonly ManifestObject[] | undefined> {
+export async function parseManifest(
+  platform: Platform,
+  text: string,
+  signal: AbortSignal,
+): Promise<readonly ManifestObject[] | undefined> {
   const objects: ManifestObject[] = [];
   let hasContent = false;
   for (const { source, line } of splitDocuments(text)) {
-    await yieldToOthers();
+    await yieldToOthers(platform);
     try {
-      const document = await parseDocument(source, signal);
+      const document = await parseDocument(platform, source, signal);
       if (document === null) continue;
       hasContent = true;
       for (const object of itemsOf(document)) {
@@ -68,10 +73,10 @@ function* splitDocuments(text: string): Generator<{ readonly source: string; rea
   }
 }
 
-async function parseDocument(source: string, signal: AbortSignal): Promise<JsonValue> {
+async function parseDocument(platform: Platform, source: string, signal: AbortSignal): Promise<JsonValue> {
   const json = parseIfJson(source);
   if (json !== undefined) return json;
-  const { value, duplicates } = await readYamlBody({
+  const { value, duplicates } = await readYamlBody(platform, {
     body: Buffer.from(source),
     user: manifestsUser,
     signal: () => signal,

@@ -1,7 +1,7 @@
 // The last result of each drill, read from the Drill objects at each scrape.
-import { setTimeout as delay } from "node:timers/promises";
 import { isObject, type JsonObject, listAt, objectAt, textAt } from "@triarch/apimachinery";
 import type { ResourceStore } from "@triarch/api-storage";
+import type { Platform } from "@triarch/platform";
 import { Gauge, type Registry } from "@triarch/telemetry";
 import type { CustomResources } from "../resources/custom-resources.ts";
 
@@ -11,6 +11,7 @@ const readMsMax = 500;
 
 /** A skipped run has no result, so it leaves the series unchanged. */
 export function registerDrillResults(
+  platform: Platform,
   registry: Registry,
   store: Pick<ResourceStore, "list">,
   customResources: Pick<CustomResources, "all">,
@@ -33,7 +34,10 @@ export function registerDrillResults(
       labelNames: ["drill"],
       registers: [registry],
       async collect() {
-        const runs = await Promise.race([lastRuns(), delay(readMsMax, [], { ref: false })]).catch(() => []);
+        const runs = await Promise.race([
+          lastRuns(),
+          platform.timers.sleep(readMsMax, { ref: false }).then(() => []),
+        ]).catch(() => []);
         this.reset();
         for (const [drill, run] of runs) this.set({ drill }, valueOf(run));
       },

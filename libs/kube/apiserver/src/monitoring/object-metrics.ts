@@ -1,6 +1,7 @@
 // Metrics that come from the watch caches: object counts, and the availability of aggregated APIs.
 import { isObject, type JsonObject, listAt, objectAt, textAt } from "@triarch/apimachinery";
 import { followResource, type ResourceFollower, type ResourceStore } from "@triarch/api-storage";
+import type { Platform } from "@triarch/platform";
 import { Counter, Gauge, type Registry } from "@triarch/telemetry";
 import { resourceOf } from "../bootstrap/bootstrap.ts";
 
@@ -31,7 +32,7 @@ export function registerObjectCounts(registry: Registry, store: Pick<ResourceSto
 }
 
 /** An APIService has one series of each metric, which ends when it is deleted. */
-export function followApiServices(registry: Registry, store: ResourceStore): ResourceFollower {
+export function followApiServices(platform: Platform, registry: Registry, store: ResourceStore): ResourceFollower {
   const unavailable = new Gauge({
     name: "aggregator_unavailable_apiservice",
     help: "1 while the APIService is unavailable, otherwise 0",
@@ -45,24 +46,29 @@ export function followApiServices(registry: Registry, store: ResourceStore): Res
     registers: [registry],
   });
   const states = new Map<string, { isUnavailable: boolean; readonly reasons: Set<string> }>();
-  return followResource(store, resourceOf("apiregistration.k8s.io", "v1", "apiservices"), ({ type, object }) => {
-    const { name } = object;
-    const state = states.get(name) ?? { isUnavailable: false, reasons: new Set<string>() };
-    if (type === "DELETED") {
-      for (const reason of state.reasons) outages.remove({ name, reason });
-      unavailable.remove({ name });
-      states.delete(name);
-      return;
-    }
-    const reason = outageReason(object.object());
-    if (reason !== undefined && !state.isUnavailable) {
-      state.reasons.add(reason);
-      outages.inc({ name, reason });
-    }
-    state.isUnavailable = reason !== undefined;
-    states.set(name, state);
-    unavailable.set({ name }, Number(state.isUnavailable));
-  });
+  return followResource(
+    store,
+    resourceOf("apiregistration.k8s.io", "v1", "apiservices"),
+    ({ type, object }) => {
+      const { name } = object;
+      const state = states.get(name) ?? { isUnavailable: false, reasons: new Set<string>() };
+      if (type === "DELETED") {
+        for (const reason of state.reasons) outages.remove({ name, reason });
+        unavailable.remove({ name });
+        states.delete(name);
+        return;
+      }
+      const reason = outageReason(object.object());
+      if (reason !== undefined && !state.isUnavailable) {
+        state.reasons.add(reason);
+        outages.inc({ name, reason });
+      }
+      state.isUnavailable = reason !== undefined;
+      states.set(name, state);
+      unavailable.set({ name }, Number(state.isUnavailable));
+    },
+    { platform },
+  );
 }
 
 /** The reasons that the API server writes. A client that may write the status could make up any number of others. */

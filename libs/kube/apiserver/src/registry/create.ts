@@ -109,7 +109,7 @@ async function admitCreate(registry: Registry, request: CreateRequest): Promise<
   // No field manager owns these.
   for (const key of ["deletionTimestamp", "deletionGracePeriodSeconds"]) delete meta[key];
   defaultObject(resource, object);
-  const pause = request.isSmall === true ? noPause : checkObjectSize(object);
+  const pause = request.isSmall === true ? noPause : checkObjectSize(registry.platform, object);
   await pause();
   dropRepeatedOwners(meta, warnings);
   if (manager !== undefined) trackCreate({ resource, subresource, manager, nowMs: registry.clock.nowMs() }, object);
@@ -136,7 +136,7 @@ async function prepareNamed(registry: Registry, request: CreateRequest, pause: P
   prepareMetaForCreate(object, registry.newUid(), nowMs);
   const context = { nowMs, user: request.user };
   strategy.prepareForCreate(object, context);
-  if (pause !== noPause) await checkObjectSize(object)();
+  if (pause !== noPause) await checkObjectSize(registry.platform, object)();
   const hooks = hooksFor(resource);
   const allocation = (await hooks.allocate?.(registry, request, object)) ?? noAllocation;
   try {
@@ -144,7 +144,7 @@ async function prepareNamed(registry: Registry, request: CreateRequest, pause: P
       ...((await hooks.validateCreate?.(registry, request, object)) ?? []),
       ...(strategy.validateInStages === undefined
         ? validateBounded(() => strategy.validateCreate(object, context))
-        : await finishValidation(strategy.validateInStages("main", object), pause)),
+        : await finishValidation(registry.platform, strategy.validateInStages("main", object), pause)),
     ];
     if (errors.length > 0) {
       throw new StatusError(invalidObject(resource, textAt(childOf(object, "metadata"), "name"), errors));

@@ -13,6 +13,7 @@ import {
   workLimit,
 } from "@triarch/apimachinery";
 import type { EncodedObject } from "@triarch/api-storage";
+import type { Platform } from "@triarch/platform";
 import type { ApiRequest } from "../request/response.ts";
 import { runStages, yieldToOthers } from "../request/pause.ts";
 
@@ -41,22 +42,23 @@ export function isSmallStored(object: EncodedObject | undefined): boolean {
   return object === undefined || object.itemTail().length <= unmeasuredBytesMax;
 }
 
-export function pauseFor(...objects: readonly (JsonObject | undefined)[]): Pause {
-  return pauseAt(documentSize(objects.filter((object) => object !== undefined)));
+export function pauseFor(platform: Platform, ...objects: readonly (JsonObject | undefined)[]): Pause {
+  return pauseAt(platform, documentSize(objects.filter((object) => object !== undefined)));
 }
 
 /** CEL rules can be costly on a small object too, so their stages always pause. */
 export async function finishValidation(
+  platform: Platform,
   { errors, rules }: StagedValidation,
   pause: Pause,
 ): Promise<readonly FieldError[]> {
   if (rules === undefined) return errors;
   await pause();
-  return [...errors, ...(await runStages(rules, yieldToOthers))];
+  return [...errors, ...(await runStages(rules, () => yieldToOthers(platform)))];
 }
 
-function pauseAt({ values }: DocumentSize): Pause {
-  return values > unpausedValuesMax ? yieldToOthers : noPause;
+function pauseAt(platform: Platform, { values }: DocumentSize): Pause {
+  return values > unpausedValuesMax ? () => yieldToOthers(platform) : noPause;
 }
 
 /**
@@ -65,15 +67,15 @@ function pauseAt({ values }: DocumentSize): Pause {
  * @param old the stored object; one that is over the limits already can still be changed
  * @throws StatusError 413
  */
-export function checkObjectSize(object: JsonObject, old?: JsonObject): Pause {
+export function checkObjectSize(platform: Platform, object: JsonObject, old?: JsonObject): Pause {
   const size = documentSize(object);
   const limit = workLimit(documentValuesMax);
-  if (size.values <= limit && size.depth <= objectDepthMax) return pauseAt(size);
+  if (size.values <= limit && size.depth <= objectDepthMax) return pauseAt(platform, size);
   const before = documentSize(old ?? {});
   const valuesMax = Math.max(limit, before.values + oversizeGrowthValuesMax);
   if (size.values > valuesMax) throw tooManyValues("the object, with its defaults and managed fields,");
   if (size.depth > Math.max(objectDepthMax, before.depth)) {
     throw new StatusError(requestEntityTooLarge(`the object is nested deeper than ${jsonDepthMax} levels; flatten it`));
   }
-  return yieldToOthers;
+  return () => yieldToOthers(platform);
 }

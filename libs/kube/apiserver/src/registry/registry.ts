@@ -1,4 +1,5 @@
 // What every write needs: storage, admission, a clock and a random source.
+import type { Platform } from "@triarch/platform";
 import type { Registry as MetricsRegistry } from "@triarch/telemetry";
 import type { ResourceInfo } from "@triarch/api";
 import type { JsonObject, MutableObject } from "@triarch/apimachinery";
@@ -11,6 +12,7 @@ import type { Conversions } from "../resources/conversions.ts";
 import type { CustomResources } from "../resources/custom-resources.ts";
 
 export interface Registry {
+  readonly platform: Platform;
   /** Where the server's own controllers report their workqueues. */
   readonly metrics?: MetricsRegistry;
   readonly store: ResourceStore;

@@ -112,7 +112,7 @@ class Update {
     const shown = await conversions.prepare(resource, [current]);
     const old = current === undefined ? undefined : servedObject(shown, current.object());
     const isSmall = this.#request.isSmall === true && isSmallStored(current);
-    const pause = isSmall ? noPause : pauseFor(old);
+    const pause = isSmall ? noPause : pauseFor(this.#registry.platform, old);
     await pause();
     const next = await this.#request.produce(old);
     await pause();
@@ -154,7 +154,7 @@ class Update {
     dropServerFields(meta);
     if (uidIsPrecondition !== false) dropRepeatedOwners(meta, warnings);
     defaultObject(resource, next);
-    const pause = isSmall ? noPause : checkObjectSize(next, old);
+    const pause = isSmall ? noPause : checkObjectSize(this.#registry.platform, next, old);
     await pause();
     const nowMs = this.#registry.clock.nowMs();
     if (manager !== undefined) {
@@ -172,7 +172,7 @@ class Update {
     else if (typeof target === "object") target.prepare(next, old, { nowMs });
     if (target === "raw") return;
     await pause();
-    if (pause !== noPause) checkObjectSize(next, old);
+    if (pause !== noPause) checkObjectSize(this.#registry.platform, next, old);
     await pause();
     const hooks = hooksFor(resource);
     if (target === "main") this.#allocation = await hooks.allocate?.(this.#registry, this.#request, next, old);
@@ -182,7 +182,7 @@ class Update {
     const ownErrors =
       staged === undefined
         ? validateBounded(() => this.#errors(target, next, old))
-        : await finishValidation(staged, pause);
+        : await finishValidation(this.#registry.platform, staged, pause);
     const errors = [...(hookErrors ?? []), ...ownErrors];
     if (errors.length > 0) throw new StatusError(invalidObject(resource, name, errors));
     await pause();

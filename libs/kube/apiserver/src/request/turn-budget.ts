@@ -1,14 +1,16 @@
-import { systemTimers } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 
 /** Bounds the time that many small tasks take together in one turn of the event loop. */
 export class TurnBudget {
+  readonly #platform: Platform;
   readonly #msPerTurn: number;
   /** Each caller waits for its task, so there is at most one for each. */
   readonly #waiting: (() => void)[] = [];
   #spentMs = 0;
   #isRenewing = false;
 
-  constructor(msPerTurn: number) {
+  constructor(platform: Platform, msPerTurn: number) {
+    this.#platform = platform;
     this.#msPerTurn = msPerTurn;
   }
 
@@ -19,18 +21,18 @@ export class TurnBudget {
   }
 
   #timed<T>(task: () => T): T {
-    const startMs = performance.now();
+    const startMs = this.#platform.clock.monotonicMs();
     if (!this.#isRenewing) void this.#renew();
     try {
       return task();
     } finally {
-      this.#spentMs += performance.now() - startMs;
+      this.#spentMs += this.#platform.clock.monotonicMs() - startMs;
     }
   }
 
   async #renew(): Promise<void> {
     this.#isRenewing = true;
-    await systemTimers.nextTurn();
+    await this.#platform.timers.nextTurn();
     this.#isRenewing = false;
     this.#spentMs = 0;
     while (this.#spentMs < this.#msPerTurn && this.#waiting.length > 0) {

@@ -15,6 +15,7 @@ import {
   type Pod,
 } from "@triarch/apimachinery";
 import { assertDefined } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import { negotiate } from "../codec/accept.ts";
 import { jsonResponse, type ApiResponse, type ApiRequest } from "../request/response.ts";
 import type { ResourceRequest } from "../request/request-info.ts";
@@ -33,9 +34,9 @@ export class MetricsApi {
   readonly #store: ResourceStore;
   readonly #scraper: Scraper;
 
-  constructor(store: ResourceStore, options: ScraperOptions) {
+  constructor(platform: Platform, store: ResourceStore, options: ScraperOptions) {
     this.#store = store;
-    this.#scraper = new Scraper(options);
+    this.#scraper = new Scraper(platform, options);
   }
 
   serves({ group, version }: { readonly group: string; readonly version: string | undefined }): boolean {

@@ -1,6 +1,7 @@
 // Scrapes kubelets when metrics are requested, so that a cluster that requests none pays nothing.
 import { isObject, objectAt, textAt, type JsonObject, type JsonValue, parseUntrustedJson } from "@triarch/apimachinery";
 import type { Clock } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
 import type { KubeletAccess } from "../kubelet/kubelet-access.ts";
 import { readSummary, type NodeSample } from "./summary.ts";
@@ -18,11 +19,13 @@ export interface ScraperOptions {
 }
 
 export class Scraper {
+  readonly #platform: Platform;
   readonly #options: ScraperOptions;
   /** By node name, oldest first. */
   readonly #cache = new Map<string, { readonly atMs: number; readonly sample: Promise<NodeSample | undefined> }>();
 
-  constructor(options: ScraperOptions) {
+  constructor(platform: Platform, options: ScraperOptions) {
+    this.#platform = platform;
     this.#options = options;
   }
 
@@ -61,7 +64,7 @@ export class Scraper {
     const { statusCode, body } = await this.#options.kubelets.get(
       node,
       "/stats/summary?only_cpu_and_memory=true",
-      AbortSignal.timeout(timeoutMs),
+      this.#platform.timers.timeout(timeoutMs),
     );
     const chunks: Buffer[] = [];
     let size = 0;

@@ -19,6 +19,7 @@ import {
   textAt,
 } from "@triarch/apimachinery";
 import { assertDefined, utf8Text } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import { pauseWhenDue } from "../request/pause.ts";
 import { type WebhookClient, WebhookCallError } from "../tunnel/webhook-client.ts";
 import type { EncodedObject } from "@triarch/api-storage";
@@ -40,7 +41,11 @@ export interface Conversions {
 
 const timeoutMs = 30_000;
 
-export function conversions(client: Pick<WebhookClient, "post">, newUid: () => string): Conversions {
+export function conversions(
+  platform: Platform,
+  client: Pick<WebhookClient, "post">,
+  newUid: () => string,
+): Conversions {
   const convert = async (
     { clientConfig, reviewVersions }: CustomConversion,
     kind: string,
@@ -78,7 +83,7 @@ export function conversions(client: Pick<WebhookClient, "post">, newUid: () => s
       const known = knownOf(conversion);
       const readStored = (object: JsonObject): JsonObject => resource.custom?.readStored(object) ?? object;
       const wanted: Wanted[] = [];
-      const pause = pauseWhenDue();
+      const pause = pauseWhenDue(platform);
       for (const item of others) {
         wanted.push(wantedOf(item));
         await pause();

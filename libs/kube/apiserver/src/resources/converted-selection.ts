@@ -3,6 +3,7 @@
 import { type ResourceInfo, strategyFor } from "@triarch/api";
 import { type JsonObject, objectAt } from "@triarch/apimachinery";
 import type { EncodedObject, FieldMatcher, ListResult, WatchEvent } from "@triarch/api-storage";
+import type { Platform } from "@triarch/platform";
 import { pauseWhenDue } from "../request/pause.ts";
 import { servedObject } from "./stored-version.ts";
 
@@ -13,13 +14,14 @@ function matches(selector: FieldMatcher, shown: ResourceInfo, item: EncodedObjec
 
 /** Filters one page. It may end up shorter than its limit, or empty, and still have a continue token. */
 export async function selectItems(
+  platform: Platform,
   selector: FieldMatcher | undefined,
   shown: ResourceInfo,
   list: ListResult,
 ): Promise<ListResult> {
   if (selector === undefined) return list;
   const items: EncodedObject[] = [];
-  const pause = pauseWhenDue();
+  const pause = pauseWhenDue(platform);
   for (const item of list.items) {
     if (matches(selector, shown, item)) items.push(item);
     await pause();

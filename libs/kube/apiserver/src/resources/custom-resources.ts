@@ -11,6 +11,7 @@ import {
   type ResourceFollower,
   type ResourceStore,
 } from "@triarch/api-storage";
+import type { Platform } from "@triarch/platform";
 
 export interface CustomResources {
   /** Returns all custom resources in the cache. */
@@ -31,7 +32,7 @@ export interface CustomResources {
 
 const ownGroups: ReadonlySet<string> = new Set(resources.map(({ group }) => group));
 
-export function customResourceLookup(store: ResourceStore): CustomResources {
+export function customResourceLookup(platform: Platform, store: ResourceStore): CustomResources {
   const definitions = assertDefined(
     findResource("apiextensions.k8s.io", "v1", "customresourcedefinitions"),
     "definitions are not served",
@@ -68,12 +69,17 @@ export function customResourceLookup(store: ResourceStore): CustomResources {
       return () => undefined;
     },
     follow: () =>
-      followResource(store, definitions, ({ type, object }) => {
-        listeners.notify(object.name, type === "DELETED" ? undefined : object.object());
-        // Its objects are gone too, so drop their cache. A late request would load it again.
-        const gone = type === "DELETED" ? storedCustomResource(object.object()) : undefined;
-        if (gone !== undefined) store.forget(gone);
-      }),
+      followResource(
+        store,
+        definitions,
+        ({ type, object }) => {
+          listeners.notify(object.name, type === "DELETED" ? undefined : object.object());
+          // Its objects are gone too, so drop their cache. A late request would load it again.
+          const gone = type === "DELETED" ? storedCustomResource(object.object()) : undefined;
+          if (gone !== undefined) store.forget(gone);
+        },
+        { platform },
+      ),
     all,
     find: async (group, version, resource) =>
       ownGroups.has(group)

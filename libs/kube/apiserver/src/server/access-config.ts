@@ -1,5 +1,6 @@
 // The `authentication`, `authorization` and `admission` sections of a master's configuration.
 import { parseDurationMs } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import {
   type AdmissionOptions,
   type AuthenticationOptions,
@@ -22,7 +23,12 @@ export interface AccessOptions {
 const webhookKeys = ["configFile", "webhookConfigFile", "webhookVersion"];
 
 /** Also validates the referenced files, so that an error is reported before the store starts. @throws UsageError */
-export async function readAccess(reader: ConfigReader, root: Section, issuer = defaultIssuer): Promise<AccessOptions> {
+export async function readAccess(
+  platform: Platform,
+  reader: ConfigReader,
+  root: Section,
+  issuer = defaultIssuer,
+): Promise<AccessOptions> {
   const authentication = new Keys(reader, root, "authentication", [...webhookKeys, "webhookCacheTtl"]);
   const authorization = new Keys(reader, root, "authorization", [
     ...webhookKeys,
@@ -57,9 +63,9 @@ export async function readAccess(reader: ConfigReader, root: Section, issuer = d
     reader.fail("authorization.configFile", "cannot be combined with webhookConfigFile; list the webhook in the file");
   }
   try {
-    await loadAuthentication(options.authentication, issuer, () => undefined);
-    await loadAuthorization(options.authorization, () => undefined);
-    await loadAdmission(options.admission);
+    await loadAuthentication(platform, options.authentication, issuer, () => undefined);
+    await loadAuthorization(platform, options.authorization, () => undefined);
+    await loadAdmission(platform, options.admission);
   } catch (error) {
     throw new UsageError((error as Error).message, { cause: error });
   }

@@ -3,10 +3,10 @@
 // Start order: storage, caches, sockets, bootstrap objects, endpoints.
 // Stop order: fail readiness, drain connections while requests in flight finish and leadership is transferred, end
 // watches, close sockets. The whole stop has a deadline.
-import { randomBytes } from "node:crypto";
 import { formatIp, kubernetesVersion } from "@triarch/apimachinery";
-import { type Clock, systemClock, systemTimers } from "@triarch/base";
+import type { Clock } from "@triarch/base";
 import { kmsProviders } from "@triarch/encryption";
+import type { Platform } from "@triarch/platform";
 import { type HealthCheck, HealthSlis, registerBuildInfo } from "@triarch/telemetry";
 import type { WebhookClient } from "../tunnel/webhook-client.ts";
 import { Audit } from "../audit/audit.ts";
@@ -71,13 +71,14 @@ const drainLingerMs = 1_500;
 /** Building the OpenAPI index blocks the thread, so clients that were waiting for readiness are served first. */
 const openApiDelayMs = 500;
 /** @throws Error if an address is in use, the service CIDR is invalid, or the store does not respond */
-export async function serveApi(options: ServeApiOptions): Promise<ApiServer> {
-  const server = new RunningApiServer(options);
+export async function serveApi(platform: Platform, options: ServeApiOptions): Promise<ApiServer> {
+  const server = new RunningApiServer(platform, options);
   await server.start();
   return server;
 }
 
 class RunningApiServer implements ApiServer {
+  readonly #platform: Platform;
   readonly #options: ServeApiOptions;
   readonly #clock: Clock;
   readonly #store: ResourceStore;
@@ -103,15 +104,21 @@ class RunningApiServer implements ApiServer {
   readonly #released = new AbortController();
   #notReady: string | undefined = "starting";
 
-  constructor(options: ServeApiOptions) {
+  constructor(platform: Platform, options: ServeApiOptions) {
+    this.#platform = platform;
     this.#options = options;
-    this.#clock = options.clock ?? systemClock;
-    this.#quorum = quorumCheck(options.store, { contactAgeMs: options.quorumContactAgeMs });
-    this.#heartbeats = new HeartbeatStreams(this.#readyChecks(), systemTimers);
+    this.#clock = options.clock ?? platform.clock;
+    this.#quorum = quorumCheck(platform, options.store, { contactAgeMs: options.quorumContactAgeMs });
+    this.#heartbeats = new HeartbeatStreams(platform, this.#readyChecks(), platform.timers);
     const providers = kmsProviders(options.encryption);
-    this.#kms = new KmsPlugins(providers, this.#clock, options.logger);
+    this.#kms = new KmsPlugins(platform, providers, this.#clock, options.logger);
     this.#kmsStore = providers.length === 0 ? undefined : preparedStore(options.store, this.#kms);
-    this.#store = openCaches({ ...options, store: this.#kmsStore ?? options.store }, this.#clock, this.#kms.seeds);
+    this.#store = openCaches(
+      platform,
+      { ...options, store: this.#kmsStore ?? options.store },
+      this.#clock,
+      this.#kms.seeds,
+    );
   }
 
   get addresses(): readonly ListenAddress[] {
@@ -134,44 +141,45 @@ class RunningApiServer implements ApiServer {
     const loadDeferred = await startCaches(this.#store);
     if (kubeletClient !== undefined) this.#kubelets = kubeletAccess(kubeletClient);
     const parts = { store: this.#store, clock: this.#clock, signal: this.#released.signal };
-    const guard = startGuard(this.#options, parts);
-    const identity = await startIdentity(this.#options, { ...parts, guard });
-    const { registry, webhooks } = await buildRegistry(this.#options, {
+    const guard = startGuard(this.#platform, this.#options, parts);
+    const identity = await startIdentity(this.#platform, this.#options, { ...parts, guard });
+    const { registry, webhooks } = await buildRegistry(this.#platform, this.#options, {
       store: this.#store,
       clock: this.#clock,
       cidrs,
       identity,
     });
     this.#webhooks = webhooks;
-    const remote = remoteApis({
+    const remote = remoteApis(this.#platform, {
       store: this.#store,
       rng: registry.rng,
-      timers: systemTimers,
+      timers: this.#platform.timers,
       frontProxy: this.#options.frontProxy,
     });
     this.#remoteApis = remote;
     const tunnels = { kubelets: this.#kubelets, proxyDispatcher: this.#proxyDispatcher, remoteApis: remote };
     const metricsApi =
-      this.#kubelets && new MetricsApi(this.#store, { kubelets: this.#kubelets, clock: this.#clock, logger });
-    const largeObjects = (this.#largeObjects = new LargeObjectThreads(webhooks));
-    const api = { registry, identity, logger, metricsApi, largeObjects, ...tunnels };
+      this.#kubelets &&
+      new MetricsApi(this.#platform, this.#store, { kubelets: this.#kubelets, clock: this.#clock, logger });
+    const largeObjects = (this.#largeObjects = new LargeObjectThreads(this.#platform, webhooks));
+    const api = { platform: this.#platform, registry, identity, logger, metricsApi, largeObjects, ...tunnels };
     const fairness = new Fairness({
       store: this.#store,
       clock: this.#clock,
-      timers: systemTimers,
+      timers: this.#platform.timers,
       metrics: this.#options.metrics,
       seatsTotal: this.#options.seatsTotal,
-      hashSeed: randomBytes(4).readUInt32LE(),
+      hashSeed: this.#platform.random.bytes(4).readUInt32LE(),
     });
     this.#fairness = fairness;
     const { audit, metrics } = this.#options;
-    if (audit !== undefined) this.#audit = new Audit(audit, { clock: this.#clock, logger, metrics });
+    if (audit !== undefined) this.#audit = new Audit(this.#platform, audit, { clock: this.#clock, logger, metrics });
     registerBuildInfo(metrics, kubernetesVersion);
     registerObjectCounts(metrics, this.#store);
-    registerDrillResults(metrics, this.#store, registry.customResources);
+    registerDrillResults(this.#platform, metrics, this.#store, registry.customResources);
     const handle = requestHandler({
       api,
-      paths: pathHandler({
+      paths: pathHandler(this.#platform, {
         serviceAccountTokens: identity.serviceAccountTokens,
         metrics,
         debug: (path, query) =>
@@ -192,7 +200,7 @@ class RunningApiServer implements ApiServer {
       clock: this.#clock,
       logger,
     });
-    this.#http = await startHttpServer({
+    this.#http = await startHttpServer(this.#platform, {
       addresses: listen,
       tls,
       logger,
@@ -204,26 +212,30 @@ class RunningApiServer implements ApiServer {
     const targetPort = this.#options.advertise?.port ?? this.addresses[0]?.port ?? 6443;
     const trust = () => ({ clientCaPem: tls?.clientCaPem, frontProxy: this.#options.frontProxy });
     followTrust(registry, trust, { logger, signal: this.#released.signal });
-    await retryBootstrap(async () => {
-      await Promise.all([
-        this.#startup.track(
-          "objects",
-          bootstrap(registry, { serviceCidr, serviceAddress: formatIp(cidrs[0].family, cidrs[0].first), targetPort }),
-        ),
-        this.#startup.track("roles", reconcileRoles(registry)),
-      ]);
-      await this.#startup.track("trust", publishTrust(registry, trust()));
-    }, this.#options);
-    await retryBootstrap(() => recordServiceAddresses(registry), this.#options);
+    await retryBootstrap(
+      this.#platform,
+      async () => {
+        await Promise.all([
+          this.#startup.track(
+            "objects",
+            bootstrap(registry, { serviceCidr, serviceAddress: formatIp(cidrs[0].family, cidrs[0].first), targetPort }),
+          ),
+          this.#startup.track("roles", reconcileRoles(registry)),
+        ]);
+        await this.#startup.track("trust", publishTrust(registry, trust()));
+      },
+      this.#options,
+    );
+    await retryBootstrap(this.#platform, () => recordServiceAddresses(registry), this.#options);
     this.#ownStatus = startStatusControllers({ registry, logger, serviceCidr, discovery: remote.discovery });
-    this.#apiServices = followApiServices(metrics, this.#store);
+    this.#apiServices = followApiServices(this.#platform, metrics, this.#store);
     this.#definitions = registry.customResources.follow();
-    this.#flowControl = followConfiguration({ registry, fairness, timers: systemTimers, logger });
-    await retryBootstrap(() => this.#publish(registry), this.#options);
+    this.#flowControl = followConfiguration({ registry, fairness, timers: this.#platform.timers, logger });
+    await retryBootstrap(this.#platform, () => this.#publish(registry), this.#options);
     this.#notReady = undefined;
     loadDeferred();
-    void runManifests(this.#options, { ...registry, handle, signal: this.#released.signal });
-    setTimeout(() => void prepareOpenApi(this.#released.signal), openApiDelayMs).unref();
+    void runManifests(this.#platform, this.#options, { ...registry, handle, signal: this.#released.signal });
+    this.#platform.timers.after(openApiDelayMs, () => void prepareOpenApi(this.#released.signal)).unref();
     logger.info({ addresses: this.addresses.map(addressText) }, "serving the Kubernetes API");
   }
 
@@ -231,7 +243,7 @@ class RunningApiServer implements ApiServer {
   async #publish(registry: Registry): Promise<void> {
     const { advertise, store, logger } = this.#options;
     if (advertise === undefined || advertise.host.startsWith("127.")) return this.#publishAlone(registry);
-    this.#endpoints = endpointsReconciler({
+    this.#endpoints = endpointsReconciler(registry.platform, {
       store: this.#store,
       leases: masterLeases(store, advertise.host),
       port: advertise.port,
@@ -250,10 +262,10 @@ class RunningApiServer implements ApiServer {
   }
 
   /** A standalone server is the only endpoint, so it writes the endpoints once, without a lease. */
-  async #publishAlone({ clock, newUid }: Registry): Promise<void> {
+  async #publishAlone({ platform, clock, newUid }: Registry): Promise<void> {
     const own = this.addresses[0];
     if (this.#options.furnishesNamespaces !== true || own === undefined) return;
-    const address = publishedAddress(own.host);
+    const address = publishedAddress(platform, own.host);
     await writeEndpoints({ store: this.#store, port: own.port, clock, newUid }, address === undefined ? [] : [address]);
   }
 

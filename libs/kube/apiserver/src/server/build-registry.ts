@@ -1,6 +1,6 @@
 // Assembles what a write passes through: admission, conversion and the allocation of Service addresses.
-import { randomBytes, randomUUID } from "node:crypto";
 import { type Clock, flatText, seededRng } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import { admissionChain } from "../admission/admission.ts";
 import { admissionPlugins } from "../admission/plugins.ts";
 import { type WebhookClient, webhookClient } from "../tunnel/webhook-client.ts";
@@ -26,26 +26,27 @@ export interface RegistryParts {
 
 /** The caller closes `webhooks`. @throws Error for an invalid admission configuration */
 export async function buildRegistry(
+  platform: Platform,
   options: ServeApiOptions,
   { store, clock, cidrs, identity }: RegistryParts,
 ): Promise<{ readonly registry: Registry; readonly webhooks: WebhookClient }> {
   const { furnishesNamespaces, tls, defaultTolerationSeconds, metrics } = options;
-  const settings = await loadAdmission(options.admission ?? {});
+  const settings = await loadAdmission(platform, options.admission ?? {});
   // For names, not for secrets: the seed only has to differ from master to master.
-  const rng = seededRng(randomBytes(4).readUInt32LE());
-  const newUid = (): string => flatText(randomUUID());
+  const rng = seededRng(platform.random.bytes(4).readUInt32LE());
+  const newUid = (): string => flatText(platform.random.uuid());
   const createDefaults = async (namespace: string): Promise<void> =>
     createNamespaceDefaults(registry, namespace, tls?.clientCaPem);
-  const webhooks = webhookClient({ store, rng });
+  const webhooks = webhookClient(platform, { store, rng });
   const shared = {
     store,
     clock,
     rng,
     newUid,
-    customResources: customResourceLookup(store),
-    conversions: conversions(webhooks, newUid),
+    customResources: customResourceLookup(platform, store),
+    conversions: conversions(platform, webhooks, newUid),
   };
-  const plugins = admissionPlugins({
+  const plugins = admissionPlugins(platform, {
     ...shared,
     authorizer: identity.authorizers,
     roles: identity.roles,
@@ -55,6 +56,6 @@ export async function buildRegistry(
     defaultTolerationSeconds,
   });
   const services = serviceAllocator(clusterIps({ store, cidrs, clock, rng, newUid }), nodePorts({ store, rng }));
-  const registry: Registry = { ...shared, admission: admissionChain(plugins), services, metrics };
+  const registry: Registry = { ...shared, platform: platform, admission: admissionChain(plugins), services, metrics };
   return { registry, webhooks };
 }

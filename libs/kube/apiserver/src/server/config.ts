@@ -1,10 +1,10 @@
 // Reads a master's YAML configuration file: its name, addresses, certificates and options. Every error names the
 // offending key.
-import { readFile } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import { parseTokenFile } from "@triarch/auth";
 import { decodeText } from "@triarch/base";
 import { parseYaml } from "@triarch/config-file";
+import type { Platform } from "@triarch/platform";
 import { parseListenAddress, UsageError } from "../usage-error.ts";
 import type { MasterOptions } from "./master.ts";
 import { readSecurity } from "./security-config.ts";
@@ -14,10 +14,10 @@ import { readStoreTuning } from "./store-config.ts";
 export type Section = Readonly<Record<string, unknown>>;
 
 /** Reads the file and the files that it refers to. @throws UsageError, or Error if a file cannot be read */
-export async function readConfig(file: string): Promise<Omit<MasterOptions, "logLevels">> {
-  const root = section(parseText(await readNamed(file, "--config"), file), file);
+export async function readConfig(platform: Platform, file: string): Promise<Omit<MasterOptions, "logLevels">> {
+  const root = section(parseText(await readNamed(platform, file, "--config"), file), file);
   const at = (path: string): string => resolve(dirname(file), path);
-  const reader = new ConfigReader(file, at);
+  const reader = new ConfigReader(platform, file, at);
   reader.only(root, "", [
     "name",
     "dataDir",
@@ -71,7 +71,10 @@ export async function readConfig(file: string): Promise<Omit<MasterOptions, "log
       clientCaPem: await reader.file(api, "api.clientCaFile"),
     },
     advertise: advertise === undefined ? undefined : parseListenAddress(advertise, "api.advertise"),
-    tokens: tokenFile === undefined ? [] : parseTokenFile(await readNamed(at(tokenFile), "api.tokenFile"), tokenFile),
+    tokens:
+      tokenFile === undefined
+        ? []
+        : parseTokenFile(await readNamed(platform, at(tokenFile), "api.tokenFile"), tokenFile),
     kubeletClient:
       kubelet === undefined
         ? undefined
@@ -106,17 +109,19 @@ export async function readConfig(file: string): Promise<Omit<MasterOptions, "log
     seatsTotal: reader.optionalCount(flowControl, "flowControl.seatsTotal"),
     audit: await reader.audit(root),
     manifests: manifestsDir === undefined ? undefined : { directory: at(manifestsDir) },
-    ...(await readSecurity(reader, root)),
-    tuning: readStoreTuning(root["store"], file, at),
+    ...(await readSecurity(platform, reader, root)),
+    tuning: readStoreTuning(platform, root["store"], file, at),
   };
 }
 
 /** Reads typed values and names the key in every error. */
 export class ConfigReader {
+  readonly #platform: Platform;
   readonly #file: string;
   readonly #at: (path: string) => string;
 
-  constructor(file: string, at: (path: string) => string) {
+  constructor(platform: Platform, file: string, at: (path: string) => string) {
+    this.#platform = platform;
     this.#file = file;
     this.#at = at;
   }
@@ -163,7 +168,7 @@ export class ConfigReader {
   }
 
   async file(given: Section, path: string): Promise<string> {
-    return readNamed(this.#at(this.text(given, path)), `${this.#file}: ${path}`);
+    return readNamed(this.#platform, this.#at(this.text(given, path)), `${this.#file}: ${path}`);
   }
 
   members(root: Section): MasterOptions["initialCluster"] {
@@ -259,9 +264,9 @@ function parseText(text: string, file: string): unknown {
   }
 }
 
-async function readNamed(file: string, what: string): Promise<string> {
+async function readNamed(platform: Platform, file: string, what: string): Promise<string> {
   try {
-    return decodeText(await readFile(file));
+    return decodeText(await platform.files.readFile(file));
   } catch (error) {
     throw new Error(`${what}: can't read ${file}: ${(error as NodeJS.ErrnoException).code ?? String(error)}`, {
       cause: error,

@@ -2,9 +2,9 @@
 //
 // A credential is a plain object of PEM strings. Its users read the fields for each new connection or token, so a reload
 // validates the new contents and then assigns all fields at once. Invalid files leave the previous contents in use.
-import { createSecureContext } from "node:tls";
 import { decodeText } from "@triarch/base";
 import { certificateExpiryMs, type FileWatcher, isMatchingPair, watchFiles } from "@triarch/pki";
+import type { Platform, PlatformTimer } from "@triarch/platform";
 import { Gauge, type Logger, type Registry } from "@triarch/telemetry";
 
 /** The files behind one TLS credential. */
@@ -32,14 +32,17 @@ const warnBeforeExpiryMs = 30 * 86_400_000;
 
 /** Follows the credentials of one thread. With a registry, it also exports their expiry and warns of it. */
 export class CredentialReloader {
+  readonly #platform: Platform;
   readonly #files: CredentialFiles;
   readonly #logger: Logger;
   readonly #watchers: FileWatcher[] = [];
   readonly #expiries = new Map<string, number>();
   readonly #gauge: Gauge | undefined;
-  readonly #timer = setInterval(() => this.#warnOfExpiry(), warningIntervalMs).unref();
+  readonly #timer: PlatformTimer;
 
-  constructor(files: CredentialFiles | undefined, logger: Logger, registry?: Registry) {
+  constructor(platform: Platform, files: CredentialFiles | undefined, logger: Logger, registry?: Registry) {
+    this.#platform = platform;
+    this.#timer = platform.timers.every(warningIntervalMs, () => this.#warnOfExpiry()).unref();
     this.#files = files ?? {};
     this.#logger = logger;
     this.#gauge =
@@ -66,7 +69,7 @@ export class CredentialReloader {
     const paths = [files?.certFile, files?.keyFile, files?.caFile].filter((path) => path !== undefined);
     this.watch(paths, ([cert = "", key = "", ca]) => {
       if (cert === live[certField] && key === live[keyField] && ca === live[caField]) return;
-      validateTls({ cert, key, ca });
+      validateTls(this.#platform, { cert, key, ca });
       Object.assign(live, { [certField]: cert, [keyField]: key, [caField]: ca });
       this.#recordExpiry(section, cert, ca);
       this.#logger.info({ certificate: section }, "reloaded certificate");
@@ -78,16 +81,20 @@ export class CredentialReloader {
   watch(files: readonly string[], apply: (contents: readonly string[]) => void): void {
     if (files.length === 0) return;
     this.#watchers.push(
-      watchFiles(files, {
-        onChange: (contents) => apply(contents.map((content) => decodeText(content))),
-        onError: (error) =>
-          this.#logger.error({ files, error }, "cannot reload credentials; keeping the previous ones"),
-      }),
+      watchFiles(
+        files,
+        {
+          onChange: (contents) => apply(contents.map((content) => decodeText(content))),
+          onError: (error) =>
+            this.#logger.error({ files, error }, "cannot reload credentials; keeping the previous ones"),
+        },
+        { platform: this.#platform },
+      ),
     );
   }
 
   close(): void {
-    clearInterval(this.#timer);
+    this.#timer.cancel();
     for (const watcher of this.#watchers) watcher.close();
   }
 
@@ -105,7 +112,7 @@ export class CredentialReloader {
 
   #warnOfExpiry(): void {
     for (const [certificate, expiryMs] of this.#expiries) {
-      if (expiryMs - Date.now() > warnBeforeExpiryMs) continue;
+      if (expiryMs - this.#platform.clock.nowMs() > warnBeforeExpiryMs) continue;
       this.#logger.warn(
         { certificate, expires: new Date(expiryMs).toISOString() },
         "certificate has less than 30 days left",
@@ -114,10 +121,13 @@ export class CredentialReloader {
   }
 }
 
-function validateTls(tls: { readonly cert: string; readonly key: string; readonly ca: string | undefined }): void {
+function validateTls(
+  platform: Platform,
+  tls: { readonly cert: string; readonly key: string; readonly ca: string | undefined },
+): void {
   if (!isMatchingPair({ certificatePem: tls.cert, keyPem: tls.key }))
     throw new Error("the certificate and the key are malformed or do not match");
   // TLS would accept an empty CA file and then trust the system's CAs.
   if (tls.ca !== undefined) certificateExpiryMs(tls.ca);
-  createSecureContext(tls);
+  platform.network.createSecureContext(tls);
 }

@@ -1,5 +1,6 @@
 // The credentials of the API thread, kept current by a `CredentialReloader`.
 import { signingKey, verificationKeys } from "@triarch/auth";
+import type { Platform } from "@triarch/platform";
 import type { ServiceAccountKeys } from "../identity/identity.ts";
 import type { ServeApiOptions } from "./api-server.ts";
 import type { CredentialReloader } from "./credential-reload.ts";
@@ -8,6 +9,7 @@ import type { MasterOptions } from "./master.ts";
 
 /** Returns the options of the API server that follow their files. */
 export function liveCredentials(
+  platform: Platform,
   options: MasterOptions,
   reloader: CredentialReloader,
 ): Pick<ServeApiOptions, "tls" | "kubeletClient" | "frontProxy" | "serviceAccountKeys" | "transformerOf"> {
@@ -18,7 +20,7 @@ export function liveCredentials(
     tls: reloader.tls("api", options.tls, ["certificatePem", "keyPem", "clientCaPem"]),
     kubeletClient: reloader.tls("kubeletClient", options.kubeletClient, ["certificatePem", "keyPem", "caPem"]),
     frontProxy: reloader.tls("frontProxy", options.frontProxy, ["certificatePem", "keyPem", "caPem"]),
-    transformerOf: liveEncryption(options, reloader),
+    transformerOf: liveEncryption(platform, options, reloader),
     serviceAccountKeys: liveKeys(options, reloader),
   };
 }

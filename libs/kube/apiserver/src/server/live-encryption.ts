@@ -1,5 +1,4 @@
 // Follows `encryption.keysFile`, so that the keys of Secrets change without a restart.
-import { readFileSync } from "node:fs";
 import type { StoredResource } from "@triarch/api-storage";
 import {
   combineConfigurations,
@@ -8,6 +7,7 @@ import {
   type KmsSeeds,
   type Transformer,
 } from "@triarch/encryption";
+import type { Platform } from "@triarch/platform";
 import type { CredentialReloader } from "./credential-reload.ts";
 import type { SecurityOptions } from "./security-config.ts";
 
@@ -16,11 +16,13 @@ const rereadIntervalMs = 100;
 
 /** @returns undefined if there is no file to follow */
 export function liveEncryption(
+  platform: Platform,
   { encryption, encryptionKeysFile: file }: SecurityOptions,
   reloader: Pick<CredentialReloader, "watch">,
 ): ((resource: StoredResource, seeds?: KmsSeeds) => Transformer) | undefined {
   if (file === undefined) return undefined;
-  const load = () => combineConfigurations(encryption, parseEncryptionConfiguration(readFileSync(file), file));
+  const load = () =>
+    combineConfigurations(encryption, parseEncryptionConfiguration(platform.files.readFileSync(file), file));
   let configuration = load();
   let rereadAtMs = -Infinity;
   reloader.watch([file], () => void (configuration = load()));
@@ -38,8 +40,8 @@ export function liveEncryption(
           return current().fromStorage(storeKey, stored);
         } catch (error) {
           // The key may have arrived since the last poll, and the watch cache would keep this failure.
-          if (performance.now() - rereadAtMs < rereadIntervalMs) throw error;
-          rereadAtMs = performance.now();
+          if (platform.clock.monotonicMs() - rereadAtMs < rereadIntervalMs) throw error;
+          rereadAtMs = platform.clock.monotonicMs();
           configuration = load();
           return current().fromStorage(storeKey, stored);
         }

@@ -1,6 +1,7 @@
 // Starts and stops one master: the store thread and the API server that uses it.
 import type { StaticToken } from "@triarch/auth";
 import type { StoreClient } from "@triarch/etcd-server";
+import type { Platform } from "@triarch/platform";
 import { createLogger, createRegistry, type Logger } from "@triarch/telemetry";
 import type { FrontProxyCredentials } from "../aggregation/front-proxy.ts";
 import type { AuditOptions } from "../audit/audit.ts";
@@ -51,13 +52,16 @@ const catchUpLogPeriodMs = 5_000;
  * @throws Error | UsageError with a one-line message about the port, data directory, certificates or quorum
  */
 export async function startMaster(
+  platform: Platform,
   options: MasterOptions,
   storeThread: URL,
   signal?: AbortSignal,
 ): Promise<RunningMaster> {
   checkPlainHttp(options);
-  const logger = createLogger({ component: "apiserver", levels: options.logLevels }).child({ master: options.name });
-  const starting = startStoreWorker(options, storeThread);
+  const logger = createLogger({ component: "apiserver", levels: options.logLevels }, { platform }).child({
+    master: options.name,
+  });
+  const starting = startStoreWorker(platform, options, storeThread);
   // Loading the API modules takes a second, during which the store thread reads its data.
   const loading = import("./api-server.ts");
   const storeStarted = new AbortController();
@@ -67,7 +71,7 @@ export async function startMaster(
     .catch(() => undefined); // `await loading` below rethrows the error and closes the store
   const worker = await starting.finally(() => storeStarted.abort());
   const metrics = createRegistry("apiserver");
-  const reloader = new CredentialReloader(options.credentialFiles, logger, metrics);
+  const reloader = new CredentialReloader(platform, options.credentialFiles, logger, metrics);
   try {
     const { serveApi } = await loading;
     const waited = new AbortController();
@@ -76,14 +80,14 @@ export async function startMaster(
       throw error;
     });
     const stopWaiting = AbortSignal.any(signal === undefined ? [waited.signal] : [signal, waited.signal]);
-    await Promise.race([waitForLeader(worker.store, logger, stopWaiting), failed]);
+    await Promise.race([waitForLeader(platform, worker.store, logger, stopWaiting), failed]);
     if (options.serviceAccountKeyPem === undefined) {
       const missing = { setting: "serviceAccounts.keyFile" };
       logger.warn(missing, "no shared signing key is configured; service account tokens are valid only on this master");
     }
-    const serving = serveApi({
+    const serving = serveApi(platform, {
       ...options,
-      ...liveCredentials(options, reloader),
+      ...liveCredentials(platform, options, reloader),
       clientCaFile: options.credentialFiles?.api?.caFile,
       logger,
       signal: stopWaiting,
@@ -116,8 +120,13 @@ export async function startMaster(
  * snapshot can take minutes.
  * @throws Error if no leader was elected in time, or start-up was cancelled
  */
-async function waitForLeader(store: StoreClient, logger: Logger, signal: AbortSignal): Promise<void> {
-  let loggedMs = performance.now();
+async function waitForLeader(
+  platform: Platform,
+  store: StoreClient,
+  logger: Logger,
+  signal: AbortSignal,
+): Promise<void> {
+  let loggedMs = platform.clock.monotonicMs();
   let endMs = loggedMs + leaderWaitMs;
   for (;;) {
     if (signal.aborted) throw new Error("start-up was cancelled");
@@ -126,7 +135,7 @@ async function waitForLeader(store: StoreClient, logger: Logger, signal: AbortSi
       return;
     } catch (error) {
       const status = await store.status().catch(() => undefined);
-      const nowMs = performance.now();
+      const nowMs = platform.clock.monotonicMs();
       if (status !== undefined && status.leaderId !== 0n) {
         endMs = nowMs + leaderWaitMs;
         if (nowMs - loggedMs >= catchUpLogPeriodMs) {
@@ -139,7 +148,7 @@ async function waitForLeader(store: StoreClient, logger: Logger, signal: AbortSi
         throw new Error(why, { cause: error });
       }
     }
-    await new Promise((resolve) => setTimeout(resolve, leaderRetryMs));
+    await platform.timers.sleep(leaderRetryMs);
   }
 }
 

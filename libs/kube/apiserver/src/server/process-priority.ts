@@ -1,6 +1,5 @@
 // This process's CPU priority on Linux. Raising it needs CAP_SYS_NICE; without that, nothing changes.
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { getPriority, setPriority } from "node:os";
+import type { Platform } from "@triarch/platform";
 import type { Priority } from "./election-priority.ts";
 
 /** A thread at this nice value gets about nine times the CPU share of one at 0. */
@@ -9,20 +8,20 @@ export const raisedNice = -10;
 const autogroupFile = "/proc/self/autogroup";
 
 /** Raises the calling thread and the main thread. An operator's own choice of a nice value is left alone. */
-export function processPriority(): Priority | undefined {
-  if (process.platform !== "linux" || getPriority() !== 0) return undefined;
-  const ownsAutogroup = leadsDefaultAutogroup();
+export function processPriority(platform: Platform): Priority | undefined {
+  if (process.platform !== "linux" || platform.os.getPriority() !== 0) return undefined;
+  const ownsAutogroup = leadsDefaultAutogroup(platform);
   return {
     raise() {
-      for (const thread of [0, process.pid]) ifPermitted(() => setPriority(thread, raisedNice));
-      if (ownsAutogroup) ifPermitted(() => writeFileSync(autogroupFile, String(raisedNice)));
+      for (const thread of [0, platform.process.pid]) ifPermitted(() => platform.os.setPriority(thread, raisedNice));
+      if (ownsAutogroup) ifPermitted(() => platform.files.writeFileSync(autogroupFile, String(raisedNice)));
     },
     restore() {
-      if (ownsAutogroup) ifPermitted(() => writeFileSync(autogroupFile, "0"));
+      if (ownsAutogroup) ifPermitted(() => platform.files.writeFileSync(autogroupFile, "0"));
       // A thread that was started in the meantime has inherited the value.
-      for (const thread of threadIds()) {
+      for (const thread of threadIds(platform)) {
         ifPermitted(() => {
-          if (getPriority(thread) === raisedNice) setPriority(thread, 0);
+          if (platform.os.getPriority(thread) === raisedNice) platform.os.setPriority(thread, 0);
         });
       }
     },
@@ -30,21 +29,24 @@ export function processPriority(): Priority | undefined {
 }
 
 /** A process that was started from a shell shares the shell's session, which is not its to change. */
-function leadsDefaultAutogroup(): boolean {
+function leadsDefaultAutogroup(platform: Platform): boolean {
   try {
-    const stat = readFileSync("/proc/self/stat", "utf8");
+    const stat = platform.files.readFileSync("/proc/self/stat", "utf8");
     const [, , , session] = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-    return Number(session) === process.pid && readFileSync(autogroupFile, "utf8").endsWith(" nice 0\n");
+    return (
+      Number(session) === platform.process.pid &&
+      platform.files.readFileSync(autogroupFile, "utf8").endsWith(" nice 0\n")
+    );
   } catch {
     return false; // the kernel has no autogroups
   }
 }
 
-function threadIds(): number[] {
+function threadIds(platform: Platform): number[] {
   try {
-    return readdirSync("/proc/self/task").map(Number);
+    return platform.files.readdirSync("/proc/self/task").map(Number);
   } catch {
-    return [0, process.pid];
+    return [0, platform.process.pid];
   }
 }
 

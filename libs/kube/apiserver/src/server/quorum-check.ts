@@ -1,7 +1,8 @@
 // The `etcd` check of /readyz. It fails while this master cannot complete a linearizable read, which covers a partition,
 // a lost quorum and a store that lags. Clients move their requests and watches off a master that fails it.
-import { systemTimers, type Timers } from "@triarch/base";
+import type { Timers } from "@triarch/base";
 import type { StoreClient } from "@triarch/etcd-server";
+import type { Platform } from "@triarch/platform";
 import type { HealthCheck } from "@triarch/telemetry";
 
 /** Time is counted in ticks, so that a pause of this thread is not mistaken for a lost quorum. */
@@ -22,8 +23,9 @@ export interface QuorumCheckOptions {
 
 /** Reads in the background, so that /readyz itself never waits for the store. */
 export function quorumCheck(
+  platform: Platform,
   store: Pick<StoreClient, "readBarrier">,
-  { contactAgeMs = () => Infinity, timers = systemTimers }: QuorumCheckOptions = {},
+  { contactAgeMs = () => Infinity, timers = platform.timers }: QuorumCheckOptions = {},
 ): HealthCheck & { close(): void } {
   /** The age of the first read since the last successful one; undefined if there is none. */
   let pendingTicks: number | undefined;

@@ -3,6 +3,7 @@ import { decodeStored, findKind, protobufMessage, resources, strategyFor } from 
 import type { Clock } from "@triarch/base";
 import { type KmsSeeds, transformerFor } from "@triarch/encryption";
 import { openResourceStore, type ResourceStore } from "@triarch/api-storage";
+import type { Platform } from "@triarch/platform";
 import { encodeForeign } from "../codec/messages.ts";
 import { storedResource } from "../resources/stored-version.ts";
 import type { ServeApiOptions } from "./serve-options.ts";
@@ -39,27 +40,30 @@ const deferredResources = [
   "cronjobs",
 ];
 
-export function openCaches(options: ServeApiOptions, clock: Clock, seeds: KmsSeeds): ResourceStore {
-  return openResourceStore({
-    store: options.store,
-    clock,
-    transformerOf: (resource) =>
-      options.transformerOf?.(resource, seeds) ?? transformerFor(options.encryption, resource, seeds),
-    decodeForeign: decodeStored,
-    encodeForeign,
-    messageOf: (resource, json) => protobufMessage(apiVersionText(resource), resource.kind, json),
-    fieldsOf: (resource, object) => {
-      const info = resource.custom === undefined ? findKind(apiVersionText(resource), resource.kind) : resource;
-      return info === undefined ? {} : strategyFor(info).fieldsForSelector(object);
+export function openCaches(platform: Platform, options: ServeApiOptions, clock: Clock, seeds: KmsSeeds): ResourceStore {
+  return openResourceStore(
+    {
+      store: options.store,
+      clock,
+      transformerOf: (resource) =>
+        options.transformerOf?.(resource, seeds) ?? transformerFor(options.encryption, resource, seeds),
+      decodeForeign: decodeStored,
+      encodeForeign,
+      messageOf: (resource, json) => protobufMessage(apiVersionText(resource), resource.kind, json),
+      fieldsOf: (resource, object) => {
+        const info = resource.custom === undefined ? findKind(apiVersionText(resource), resource.kind) : resource;
+        return info === undefined ? {} : strategyFor(info).fieldsForSelector(object);
+      },
+      onTrouble: (resource, failure) =>
+        options.logger.warn({ resource: resource.resource, failure }, "cannot watch a resource in the store"),
+      onLoading: ({ resource }, { count, elapsedMs, isDone }) =>
+        options.logger.info(
+          { resource, objects: count, elapsedMs: Math.round(elapsedMs) },
+          isDone ? "loaded watch cache" : "loading watch cache",
+        ),
     },
-    onTrouble: (resource, failure) =>
-      options.logger.warn({ resource: resource.resource, failure }, "cannot watch a resource in the store"),
-    onLoading: ({ resource }, { count, elapsedMs, isDone }) =>
-      options.logger.info(
-        { resource, objects: count, elapsedMs: Math.round(elapsedMs) },
-        isDone ? "loaded watch cache" : "loading watch cache",
-      ),
-  });
+    { platform },
+  );
 }
 
 /**

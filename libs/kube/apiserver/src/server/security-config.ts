@@ -1,6 +1,7 @@
 // The `serviceAccounts`, `oidc` and `encryption` sections of a master's configuration, and the files to reload.
 import type { OidcSettings } from "@triarch/auth";
 import type { EncryptionConfiguration } from "@triarch/encryption";
+import type { Platform } from "@triarch/platform";
 import type { AccessOptions } from "./access-config.ts";
 import type { ConfigReader, Section } from "./config.ts";
 import type { CredentialFiles, TlsFiles } from "./credential-reload.ts";
@@ -19,6 +20,7 @@ export interface SecurityOptions extends AccessOptions {
 
 /** Reads the sections. The TLS sections must already be validated. @throws UsageError naming the key */
 export async function readSecurity(
+  platform: Platform,
   reader: ConfigReader,
   root: Section,
 ): Promise<SecurityOptions & { readonly credentialFiles: CredentialFiles }> {
@@ -31,7 +33,7 @@ export async function readSecurity(
   };
   return {
     ...serviceAccounts,
-    ...(await readAccessIfSet(reader, root, serviceAccounts.serviceAccountIssuer)),
+    ...(await readAccessIfSet(platform, reader, root, serviceAccounts.serviceAccountIssuer)),
     oidc: await readOidc(reader, root),
     ...(await readEncryption(reader, root)),
     credentialFiles: {
@@ -47,12 +49,13 @@ export async function readSecurity(
 
 /** Validation needs the API's code, which otherwise loads while the store thread starts. */
 async function readAccessIfSet(
+  platform: Platform,
   reader: ConfigReader,
   root: Section,
   issuer: string | undefined,
 ): Promise<AccessOptions> {
   if (["authentication", "authorization", "admission"].every((key) => root[key] === undefined)) return {};
-  return (await import("./access-config.ts")).readAccess(reader, root, issuer);
+  return (await import("./access-config.ts")).readAccess(platform, reader, root, issuer);
 }
 
 async function readServiceAccounts(

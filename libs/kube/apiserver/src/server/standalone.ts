@@ -2,6 +2,7 @@
 import { join } from "node:path";
 import type { StaticToken } from "@triarch/auth";
 import { ensureCa, ensureCertificate, ensureSigningKey } from "@triarch/pki";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { frontProxyName } from "../aggregation/front-proxy.ts";
 import type { MasterOptions } from "./master.ts";
 
@@ -33,7 +34,10 @@ export function standaloneFiles(dataDir: string): {
   return { ca: file("ca.crt"), adminCert: file("admin.crt"), adminKey: file("admin.key") };
 }
 
-export async function standaloneMaster(options: StandaloneOptions): Promise<MasterOptions> {
+export async function standaloneMaster(
+  options: StandaloneOptions,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<MasterOptions> {
   const { dataDir, port, token, secure, serviceCidr, historyMs, logLevels } = options;
   return {
     name: "standalone",
@@ -44,10 +48,10 @@ export async function standaloneMaster(options: StandaloneOptions): Promise<Mast
     peer: { listen: { host, port: 0 }, tls: undefined },
     etcd: undefined,
     listen: [{ host, port }],
-    ...(secure ? await ownCertificates(dataDir) : { tls: undefined }),
+    ...(secure ? await ownCertificates(platform, dataDir) : { tls: undefined }),
     advertise: undefined,
     tokens: token === undefined ? [] : [adminToken(token)],
-    serviceAccountKeyPem: await ensureSigningKey(join(dataDir, "pki"), "sa"),
+    serviceAccountKeyPem: await ensureSigningKey(join(dataDir, "pki"), "sa", { platform }),
     furnishesNamespaces: true,
     kubeletClient: undefined,
     serviceCidr,
@@ -60,36 +64,70 @@ export function adminToken(token: string): StaticToken {
   return { token, user: { name: "admin", uid: "admin", groups: ["system:masters"] } };
 }
 
-async function ownCertificates(dataDir: string): Promise<Pick<MasterOptions, "tls" | "frontProxy">> {
+async function ownCertificates(
+  platform: Platform,
+  dataDir: string,
+): Promise<Pick<MasterOptions, "tls" | "frontProxy">> {
   const folder = join(dataDir, "pki");
-  const nowMs = Date.now();
-  const ca = await ensureCa(folder, "ca", { commonName: "triarch standalone", nowMs, validityDays: caValidityDays });
-  const serving = await ensureCertificate(folder, "apiserver", ca, {
-    commonName: "kube-apiserver",
-    dnsNames: ["localhost", "kubernetes", "kubernetes.default", "kubernetes.default.svc"],
-    ipAddresses: [host],
-    usages: ["server"],
-    nowMs,
-    validityDays,
-  });
-  await ensureCertificate(folder, "admin", ca, {
-    commonName: "kubernetes-admin",
-    organizations: ["system:masters"],
-    usages: ["client"],
-    nowMs,
-    validityDays,
-  });
-  const frontCa = await ensureCa(folder, "front-proxy-ca", {
-    commonName: "front-proxy-ca",
-    nowMs,
-    validityDays: caValidityDays,
-  });
-  const front = await ensureCertificate(folder, "front-proxy-client", frontCa, {
-    commonName: frontProxyName,
-    usages: ["client"],
-    nowMs,
-    validityDays,
-  });
+  const nowMs = platform.clock.nowMs();
+  const ca = await ensureCa(
+    folder,
+    "ca",
+    { commonName: "triarch standalone", nowMs, validityDays: caValidityDays },
+    { platform },
+  );
+  const serving = await ensureCertificate(
+    folder,
+    "apiserver",
+    ca,
+    {
+      commonName: "kube-apiserver",
+      dnsNames: ["localhost", "kubernetes", "kubernetes.default", "kubernetes.default.svc"],
+      ipAddresses: [host],
+      usages: ["server"],
+      nowMs,
+      validityDays,
+    },
+    undefined,
+    { platform },
+  );
+  await ensureCertificate(
+    folder,
+    "admin",
+    ca,
+    {
+      commonName: "kubernetes-admin",
+      organizations: ["system:masters"],
+      usages: ["client"],
+      nowMs,
+      validityDays,
+    },
+    undefined,
+    { platform },
+  );
+  const frontCa = await ensureCa(
+    folder,
+    "front-proxy-ca",
+    {
+      commonName: "front-proxy-ca",
+      nowMs,
+      validityDays: caValidityDays,
+    },
+    { platform },
+  );
+  const front = await ensureCertificate(
+    folder,
+    "front-proxy-client",
+    frontCa,
+    {
+      commonName: frontProxyName,
+      usages: ["client"],
+      nowMs,
+      validityDays,
+    },
+    undefined,
+    { platform },
+  );
   return {
     tls: { certificatePem: serving.certificatePem, keyPem: serving.keyPem, clientCaPem: ca.certificatePem },
     frontProxy: { certificatePem: front.certificatePem, keyPem: front.keyPem, caPem: frontCa.certificatePem },

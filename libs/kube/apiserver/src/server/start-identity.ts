@@ -2,6 +2,7 @@
 import type { ResourceStore } from "@triarch/api-storage";
 import type { Clock } from "@triarch/base";
 import { createSigningKey, type ClientGuard } from "@triarch/pki";
+import type { Platform } from "@triarch/platform";
 import { controllerUsers } from "../bootstrap/roles.ts";
 import { loadAuthentication, loadAuthorization } from "../configuration/access-control.ts";
 import { followFiles } from "../configuration/follow-files.ts";
@@ -17,6 +18,7 @@ interface IdentityParts {
 
 /** Everything that it starts ends with `signal`. @throws Error for an invalid file or key */
 export async function startIdentity(
+  platform: Platform,
   options: ServeApiOptions,
   { store, clock, signal, guard }: IdentityParts,
 ): Promise<Identity> {
@@ -33,7 +35,7 @@ export async function startIdentity(
     verificationKeysPem: options.serviceAccountVerificationKeysPem,
   };
   const keys = options.serviceAccountKeys ?? (() => fixed);
-  const identity = createIdentity({
+  const identity = createIdentity(platform, {
     store,
     clock,
     tokens,
@@ -45,16 +47,16 @@ export async function startIdentity(
     guard,
   });
   const { configuredTokens, authorizers } = identity;
-  await followFiles({
+  await followFiles(platform, {
     name: "authentication",
-    load: (beforeRead) => loadAuthentication(authentication, issuer, beforeRead),
+    load: (beforeRead) => loadAuthentication(platform, authentication, issuer, beforeRead),
     apply: (configuration) => configuredTokens.configure(configuration),
     logger,
     signal,
   });
-  await followFiles({
+  await followFiles(platform, {
     name: "authorization",
-    load: (beforeRead) => loadAuthorization(authorization, beforeRead),
+    load: (beforeRead) => loadAuthorization(platform, authorization, beforeRead),
     apply: (steps) => authorizers.configure(steps),
     logger,
     signal,

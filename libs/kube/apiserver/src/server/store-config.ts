@@ -1,6 +1,5 @@
 // Reads the `store` section of a master's configuration: the space quota, compaction, hash checks, etcd auth tokens and
 // scheduled snapshots. Every setting has a default.
-import { readFileSync } from "node:fs";
 import { checkSchedule, type Installation, type SnapshotSchedule } from "@triarch/archive";
 import {
   parseAuthToken,
@@ -9,6 +8,7 @@ import {
   type AutoCompactionPolicy,
   type TokenOptions,
 } from "@triarch/etcd-server";
+import type { Platform } from "@triarch/platform";
 import { UsageError } from "../usage-error.ts";
 
 export interface StoreTuning {
@@ -50,7 +50,12 @@ const keepDefault = 24;
  * @param at resolves a path against the file's directory
  * @throws UsageError
  */
-export function readStoreTuning(value: unknown, file: string, at: (path: string) => string): StoreTuning {
+export function readStoreTuning(
+  platform: Platform,
+  value: unknown,
+  file: string,
+  at: (path: string) => string,
+): StoreTuning {
   if (value === undefined) return {};
   const fail = (path: string, why: string): never => {
     throw new UsageError(`${file}: store${path === "" ? "" : `.${path}`} ${why}`);
@@ -116,7 +121,7 @@ export function readStoreTuning(value: unknown, file: string, at: (path: string)
   function tokensOf(given: string | undefined, ttlMs: number | undefined): TokenOptions | undefined {
     if (given === undefined && ttlMs === undefined) return undefined;
     const tokens = attempt(
-      () => parseAuthToken(given ?? "simple", (path) => readFileSync(at(path), "utf8")),
+      () => parseAuthToken(given ?? "simple", (path) => platform.files.readFileSync(at(path), "utf8"), { platform }),
       (why) => fail("authToken", why),
     );
     if (ttlMs === undefined) return tokens;

@@ -1,9 +1,10 @@
 // The store thread, which `startStoreWorker` runs as a worker. It starts the member, serves the bridge and the etcd
 // port, and stops on request.
-import { parentPort, workerData, type MessagePort } from "node:worker_threads";
-import { assertDefined, messageOf, systemTimers } from "@triarch/base";
+import type { MessagePort } from "node:worker_threads";
+import { assertDefined, messageOf } from "@triarch/base";
 import { startEtcdGrpc, startWaitingPort, type EtcdGrpc } from "@triarch/etcd-grpc";
 import { serveStore, startStoreMember, type StartExtension } from "@triarch/etcd-server";
+import type { Platform } from "@triarch/platform";
 import { createLogger, createRegistry, silentLogger, type Logger, type Registry } from "@triarch/telemetry";
 import { revokedFileBeside } from "@triarch/pki";
 import { CredentialReloader } from "./credential-reload.ts";
@@ -27,42 +28,43 @@ interface StoreThreadData {
 }
 
 /** Runs the calling worker as a store thread. Resolves once it has reported the outcome of its start. */
-export async function runStoreThread(extension: StoreThreadExtension): Promise<void> {
-  const data = workerData as StoreThreadData;
+export async function runStoreThread(platform: Platform, extension: StoreThreadExtension): Promise<void> {
+  const data = platform.threads.workerData as StoreThreadData;
   const { name, logLevels } = data.options;
-  const logger = createLogger({ component: "store", levels: logLevels }).child({ master: name });
+  const logger = createLogger({ component: "store", levels: logLevels }, { platform }).child({ master: name });
   const registry = createRegistry();
   try {
-    const stop = await startServing(data, extension, logger, registry);
-    parent().on("message", (order: StoreThreadOrder) => {
-      if (order === "ping") return report({ kind: "pong" });
-      if (order === "metrics") return void reportMetrics(registry, logger);
+    const stop = await startServing(platform, data, extension, logger, registry);
+    parent(platform).on("message", (order: StoreThreadOrder) => {
+      if (order === "ping") return report(platform, { kind: "pong" });
+      if (order === "metrics") return void reportMetrics(platform, registry, logger);
       stop().then(
-        () => process.exit(0),
+        () => platform.process.exit(0),
         (error: unknown) => {
-          report({ kind: "fatal", message: `the store did not stop cleanly: ${String(error)}` });
-          process.exit(1);
+          report(platform, { kind: "fatal", message: `the store did not stop cleanly: ${String(error)}` });
+          platform.process.exit(1);
         },
       );
     });
   } catch (error) {
-    report({ kind: "startFailed", message: messageOf(error) });
+    report(platform, { kind: "startFailed", message: messageOf(error) });
   }
 }
 
 /** @returns a function that stops the store */
 async function startServing(
+  platform: Platform,
   data: StoreThreadData,
   extension: StoreThreadExtension,
   logger: Logger,
   registry: Registry,
 ): Promise<() => Promise<void>> {
   const { options, port } = data;
-  const quorumContact = new SharedTimestamp(data.quorumContactBuffer);
+  const quorumContact = new SharedTimestamp(platform, data.quorumContactBuffer);
   const { name, dataDir, clusterToken, initialCluster, clusterId, join, peer } = options;
   const ownClientUrl = initialCluster.find((member) => member.name === name)?.clientUrl;
   // The API thread follows the same files and does the logging.
-  const reloader = new CredentialReloader(options.credentialFiles, silentLogger);
+  const reloader = new CredentialReloader(platform, options.credentialFiles, silentLogger);
   const peerCaFile = options.credentialFiles?.peer?.caFile;
   const guardedPeerTls = peer.tls && { ...peer.tls, revokedFile: peerCaFile && revokedFileBeside(peerCaFile) };
   const peerTls = reloader.tls("peer", guardedPeerTls, ["cert", "key", "ca"]);
@@ -73,7 +75,7 @@ async function startServing(
   };
   const tls = reloader.tls("etcd", etcdTls, ["cert", "key", "clientCa"]);
   let waiting: Promise<EtcdGrpc> | undefined;
-  const store = await startStoreMember({
+  const store = await startStoreMember(platform, {
     name,
     dataDir,
     clusterToken,
@@ -83,7 +85,7 @@ async function startServing(
     ...(clusterId === undefined ? {} : { clusterId }),
     ...(join === undefined ? {} : { join }),
     listenPeer: peer.listen,
-    movedPeerUrl: (id) => (peer.urlsFile === undefined ? undefined : movedPeerUrl(peer.urlsFile, id)),
+    movedPeerUrl: (id) => (peer.urlsFile === undefined ? undefined : movedPeerUrl(platform, peer.urlsFile, id)),
     ...(ownClientUrl === undefined ? {} : { clientUrls: [ownClientUrl] }),
     ...(peerTls === undefined ? {} : { peerTls }),
     ...options.tuning,
@@ -93,29 +95,29 @@ async function startServing(
     onWaiting: (reason) => {
       if (options.etcd === undefined || waiting !== undefined) return;
       const { listen } = options.etcd;
-      waiting = startWaitingPort({ ...listen, tls, logger, reason: `${reason}; waiting to start` });
+      waiting = startWaitingPort({ ...listen, tls, logger, reason: `${reason}; waiting to start` }, { platform });
       waiting.catch((error: unknown) => logger.warn({ error }, "failed to open the etcd port while waiting to start"));
     },
-    idleMs: () => performance.eventLoopUtilization().idle,
+    idleMs: () => platform.threads.idleMs(),
     onQuorumContact: () => quorumContact.setToNow(),
-    onFatal: (error) => report({ kind: "fatal", message: `fatal store error: ${error.message}` }),
+    onFatal: (error) => report(platform, { kind: "fatal", message: `fatal store error: ${error.message}` }),
   });
   await waiting?.then((waitingPort) => waitingPort.close()).catch(() => undefined); // a failure was logged above
-  const priority = processPriority();
-  if (priority !== undefined) store.server.onLeaderChange(raiseDuringElections(priority, systemTimers));
+  const priority = processPriority(platform);
+  if (priority !== undefined) store.server.onLeaderChange(raiseDuringElections(priority, platform.timers));
   const served = serveStore(port, store.server);
   let etcd: EtcdGrpc | undefined;
   try {
     if (options.etcd !== undefined) {
       const { listen } = options.etcd;
-      etcd = await startEtcdGrpc({ server: store.server, ...listen, tls, logger, registry });
+      etcd = await startEtcdGrpc({ server: store.server, ...listen, tls, logger, registry }, { platform });
     }
   } catch (error) {
     served.close();
     await store.close();
     throw error;
   }
-  report({ kind: "started", etcdUrl: etcd?.url });
+  report(platform, { kind: "started", etcdUrl: etcd?.url });
   return async () => {
     reloader.close();
     await etcd?.close();
@@ -125,18 +127,18 @@ async function startServing(
   };
 }
 
-async function reportMetrics(registry: Registry, logger: Logger): Promise<void> {
+async function reportMetrics(platform: Platform, registry: Registry, logger: Logger): Promise<void> {
   const text = await registry.metrics().catch((error: unknown) => {
     logger.warn({ error }, "failed to collect metrics");
     return undefined;
   });
-  report({ kind: "metrics", text });
+  report(platform, { kind: "metrics", text });
 }
 
-function report(message: StoreThreadReport): void {
-  parent().postMessage(message);
+function report(platform: Platform, message: StoreThreadReport): void {
+  parent(platform).postMessage(message);
 }
 
-function parent(): MessagePort {
-  return assertDefined(parentPort, "the store thread runs only as a worker");
+function parent(platform: Platform): MessagePort {
+  return assertDefined(platform.threads.parentPort, "the store thread runs only as a worker");
 }

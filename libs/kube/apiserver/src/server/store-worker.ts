@@ -1,6 +1,7 @@
 // The API thread's handle on the store thread: it starts the thread, connects the bridge and detects its exit.
-import { MessageChannel, Worker } from "node:worker_threads";
+import type { Worker } from "node:worker_threads";
 import { connectStore, type StoreClient } from "@triarch/etcd-server";
+import type { Platform } from "@triarch/platform";
 import type { ListenAddress } from "../transport/listeners.ts";
 import type { CredentialFiles } from "./credential-reload.ts";
 import type { StoreTuning } from "./store-config.ts";
@@ -82,7 +83,11 @@ const youngGenerationMiB = 6;
 const stopTimeoutMs = 10_000;
 
 /** @throws Error if the store cannot start because of its data directory, ports or options */
-export async function startStoreWorker(given: StoreThreadOptions, module: URL): Promise<StoreWorker> {
+export async function startStoreWorker(
+  platform: Platform,
+  given: StoreThreadOptions,
+  module: URL,
+): Promise<StoreWorker> {
   // A master's other options cannot all be cloned: the audit policy is a function.
   const {
     name,
@@ -110,9 +115,9 @@ export async function startStoreWorker(given: StoreThreadOptions, module: URL): 
     credentialFiles,
     logLevels,
   } satisfies Record<keyof StoreThreadOptions, unknown>;
-  const quorumContact = new SharedTimestamp();
-  const { port1, port2 } = new MessageChannel();
-  const worker = new Worker(module, {
+  const quorumContact = new SharedTimestamp(platform);
+  const { port1, port2 } = platform.threads.channel();
+  const worker = platform.threads.start(module, {
     workerData: { options, port: port2, quorumContactBuffer: quorumContact.buffer },
     transferList: [port2],
     name: "store",
@@ -170,9 +175,9 @@ export async function startStoreWorker(given: StoreThreadOptions, module: URL): 
       stopping = true;
       const order: StoreThreadOrder = "stop";
       worker.postMessage(order);
-      const timer = setTimeout(() => void worker.terminate(), stopTimeoutMs);
+      const timer = platform.timers.after(stopTimeoutMs, () => void worker.terminate());
       await exited;
-      clearTimeout(timer);
+      timer.cancel();
       port1.close();
     },
   };

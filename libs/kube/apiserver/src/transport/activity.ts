@@ -1,11 +1,17 @@
 // Counts requests, streams and uploads in flight, so that a graceful stop can wait for them.
+import type { Platform } from "@triarch/platform";
 
 export class Activity {
+  readonly #platform: Platform;
   /** Requests whose body is still being received. */
   #uploads = 0;
   readonly #waiters = new Set<() => void>();
   #requests = 0;
   #streams = 0;
+
+  constructor(platform: Platform) {
+    this.#platform = platform;
+  }
 
   get uploads(): number {
     return this.#uploads;
@@ -57,14 +63,14 @@ export class Activity {
     if (condition(this)) return;
     await new Promise<void>((resolve) => {
       const done = (): void => {
-        clearTimeout(timer);
+        timer.cancel();
         this.#waiters.delete(check);
         resolve();
       };
       const check = (): void => {
         if (condition(this)) done();
       };
-      const timer = setTimeout(done, withinMs);
+      const timer = this.#platform.timers.after(withinMs, done);
       this.#waiters.add(check);
     });
   }

@@ -3,6 +3,7 @@ import websocket from "@fastify/websocket";
 import { failure, type FailureStatus, StatusError } from "@triarch/apimachinery";
 import { followSecureContext } from "@triarch/pki";
 import { fastify, type FastifyInstance } from "fastify";
+import type { Platform } from "@triarch/platform";
 import { bodyBytesMax, headerBytesMax, type TransportLimits } from "./limits.ts";
 
 export interface ServerTls {
@@ -21,35 +22,44 @@ const concurrentStreamsMax = 250;
 const sessionMemoryMegabytesMax = 128;
 const webSocketProtocols: ReadonlySet<string> = new Set(["base64.binary.k8s.io", "binary.k8s.io"]);
 
-export async function createApp(tls: ServerTls | undefined, limits: TransportLimits): Promise<FastifyInstance> {
-  const app = newApp(tls, limits);
+export async function createApp(
+  platform: Platform,
+  tls: ServerTls | undefined,
+  limits: TransportLimits,
+): Promise<FastifyInstance> {
+  const app = newApp(platform, tls, limits);
   await app.register(websocket, { options: { maxPayload: bodyBytesMax, handleProtocols: chooseProtocol } });
   return app;
 }
 
-function newApp(tls: ServerTls | undefined, limits: TransportLimits): FastifyInstance {
+function newApp(platform: Platform, tls: ServerTls | undefined, limits: TransportLimits): FastifyInstance {
   const common = {
     logger: false,
     exposeHeadRoutes: false,
     routerOptions: { maxParamLength: 65_536 },
   };
-  if (tls === undefined) return fastify({ ...common, http: { maxHeaderSize: headerBytesMax } });
+  if (tls === undefined) {
+    return fastify({
+      ...common,
+      serverFactory: (handle) => platform.network.createHttpServer({ maxHeaderSize: headerBytesMax }, handle),
+    });
+  }
+  const options = {
+    allowHTTP1: true,
+    handshakeTimeout: limits.handshakeTimeoutMs,
+    key: tls.keyPem,
+    cert: tls.certificatePem,
+    minVersion: "TLSv1.2",
+    ...(tls.clientCaPem === undefined ? {} : { ca: tls.clientCaPem, requestCert: true, rejectUnauthorized: false }),
+    maxSessionMemory: sessionMemoryMegabytesMax,
+    // Lists across namespaces can be large, and many watches can share one session.
+    settings: { maxConcurrentStreams: concurrentStreamsMax, initialWindowSize: 1024 * 1024 },
+  } as const;
   const secure = fastify({
     ...common,
     http2: true,
-    // This timeout would also close a session whose watches are quiet. See `closeWhenIdle`.
-    http2SessionTimeout: 0,
-    https: {
-      allowHTTP1: true,
-      handshakeTimeout: limits.handshakeTimeoutMs,
-      key: tls.keyPem,
-      cert: tls.certificatePem,
-      minVersion: "TLSv1.2",
-      ...(tls.clientCaPem === undefined ? {} : { ca: tls.clientCaPem, requestCert: true, rejectUnauthorized: false }),
-      maxSessionMemory: sessionMemoryMegabytesMax,
-      // Lists across namespaces can be large, and many watches can share one session.
-      settings: { maxConcurrentStreams: concurrentStreamsMax, initialWindowSize: 1024 * 1024 },
-    },
+    https: options,
+    serverFactory: (handle) => platform.network.createSecureHttp2Server(options).on("request", handle),
   });
   // The HTTP/1 parser reads its limit from the server, which does not take it as an option.
   Object.assign(secure.server, { maxHeaderSize: headerBytesMax });

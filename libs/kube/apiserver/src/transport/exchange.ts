@@ -1,6 +1,6 @@
 // One request and its response as Node delivers them, and their translation into a `RawRequest`.
-import { randomUUID } from "node:crypto";
 import type { IncomingMessage, ServerResponse } from "node:http";
+import type { Platform } from "@triarch/platform";
 import type { RawRequest } from "../request/raw-request.ts";
 import type { ClientSignal } from "./client-signal.ts";
 import { http2StreamOf } from "./deadlines.ts";
@@ -19,7 +19,7 @@ export interface Exchange {
 /** HTTP/2 allows any word as a method, and one such as `LIST` must not reach the handlers as a verb. */
 export const servedMethods: ReadonlySet<string> = new Set(["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"]);
 
-export function openExchange(incoming: IncomingMessage, outgoing: ServerResponse): Exchange {
+export function openExchange(platform: Platform, incoming: IncomingMessage, outgoing: ServerResponse): Exchange {
   const { headers } = incoming;
   const isProxied = isProxyPath(incoming.url ?? "/");
   const stream = http2StreamOf(incoming);
@@ -29,7 +29,7 @@ export function openExchange(incoming: IncomingMessage, outgoing: ServerResponse
     // Node ends the body of a reset stream normally, so the backend would treat a truncated body as complete.
     if (isProxied) stream.once("aborted", () => incoming.destroy());
   }
-  return { id: givenAuditId(headers["audit-id"]) ?? randomUUID(), incoming, outgoing, isProxied };
+  return { id: givenAuditId(headers["audit-id"]) ?? platform.random.uuid(), incoming, outgoing, isProxied };
 }
 
 /** Whether a body must be read before the handler runs. The body of a GET or HEAD is ignored. */

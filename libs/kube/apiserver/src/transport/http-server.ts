@@ -8,8 +8,9 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Http2SecureServer, ServerHttp2Session } from "node:http2";
 import type { Socket } from "node:net";
 import { badRequest, type FailureStatus, methodNotAllowed, tooManyRequests } from "@triarch/apimachinery";
-import { assertDefined, emptyBytes, systemTimers } from "@triarch/base";
+import { assertDefined, emptyBytes } from "@triarch/base";
 import { StalledReaders } from "@triarch/listener";
+import type { Platform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import type { WebSocket } from "ws";
@@ -64,15 +65,16 @@ const requestsInFlightMax = 8_000;
 /** How long HTTP/2 sessions get to receive GOAWAY before their connections are destroyed. */
 const goAwayMs = 250;
 
-export async function startHttpServer(options: HttpServerOptions): Promise<HttpServer> {
-  const limits = { ...defaultTransportLimits(), ...options.limits };
-  const app = await createApp(options.tls, limits);
-  const front = new HttpFront(options, app, limits);
+export async function startHttpServer(platform: Platform, options: HttpServerOptions): Promise<HttpServer> {
+  const limits = { ...defaultTransportLimits(platform), ...options.limits };
+  const app = await createApp(platform, options.tls, limits);
+  const front = new HttpFront(platform, options, app, limits);
   await front.start();
   return front;
 }
 
 class HttpFront implements HttpServer {
+  readonly #platform: Platform;
   readonly #options: HttpServerOptions;
   readonly #app: FastifyInstance;
   readonly #limits: TransportLimits;
@@ -82,17 +84,20 @@ class HttpFront implements HttpServer {
     FastifyRequest,
     { readonly response: StreamResponse; readonly signal: ClientSignal }
   >();
-  readonly #activity = new Activity();
-  readonly #cohorts = new Cohorts(systemTimers);
+  readonly #activity: Activity;
+  readonly #cohorts: Cohorts;
   readonly #stalledReaders: StalledReaders;
   readonly #reading: ReadBodyOptions;
   readonly #writer: ResponseWriter;
   #listeners: Listeners | undefined;
   #draining = false;
 
-  constructor(options: HttpServerOptions, app: FastifyInstance, limits: TransportLimits) {
+  constructor(platform: Platform, options: HttpServerOptions, app: FastifyInstance, limits: TransportLimits) {
+    this.#platform = platform;
+    this.#activity = new Activity(platform);
+    this.#cohorts = new Cohorts(platform.timers);
     this.#limits = limits;
-    this.#stalledReaders = new StalledReaders(limits.responseStallTimeoutMs);
+    this.#stalledReaders = new StalledReaders(limits.responseStallTimeoutMs, { platform });
     this.#options = options;
     this.#app = app;
     this.#reading = {
@@ -119,7 +124,7 @@ class HttpFront implements HttpServer {
     this.#options.guard?.watch(server, "keep");
     server.on("session", (session: ServerHttp2Session) => {
       this.#sessions.add(session);
-      closeWhenIdle(session, this.#limits);
+      closeWhenIdle(this.#platform, session, this.#limits);
       session.once("close", () => {
         this.#sessions.delete(session);
         this.#activity.changed();
@@ -127,19 +132,25 @@ class HttpFront implements HttpServer {
       session.on("error", () => session.destroy());
     });
     app.setErrorHandler((error: Error & { readonly statusCode?: number }, request, reply) => {
-      this.#writer.send(openExchange(request.raw, reply.raw), statusResponse(transportStatus(error)), []);
+      this.#writer.send(
+        openExchange(this.#platform, request.raw, reply.raw),
+        statusResponse(transportStatus(error)),
+        [],
+      );
     });
     app.addHook("onRequest", (request, reply) => this.#beforeUpgrade(request, reply));
     app.get("/*", { websocket: true }, (socket, request) => this.#serveWebSocket(socket, request));
     await app.ready();
     app.server.removeAllListeners("request");
     app.server.on("request", (incoming, outgoing) => this.#receive(incoming, outgoing));
-    const tunnels = new Tunnels({ ...this.#options, cut: this.#cut.signal });
+    const tunnels = new Tunnels(this.#platform, { ...this.#options, cut: this.#cut.signal });
     takeUpgrades(app.server, (request, socket, head) => tunnels.take(request, { socket, head }));
-    app.server.on("upgrade", (_request, socket: Socket) => closeAfterEnd(socket, this.#limits.lingerMs));
+    app.server.on("upgrade", (_request, socket: Socket) =>
+      closeAfterEnd(this.#platform, socket, this.#limits.lingerMs),
+    );
     enforceHttp1Deadlines(server, this.#limits);
     const accept = (socket: Socket): void => void server.emit("connection", socket);
-    this.#listeners = await listen(this.#options.addresses, accept, this.#limits.connectionsMax);
+    this.#listeners = await listen(this.#platform, this.#options.addresses, accept, this.#limits.connectionsMax);
   }
 
   async connectionsEnded(withinMs: number): Promise<void> {
@@ -168,14 +179,14 @@ class HttpFront implements HttpServer {
   }
 
   #receive(incoming: IncomingMessage, outgoing: ServerResponse): void {
-    const exchange = openExchange(incoming, outgoing);
+    const exchange = openExchange(this.#platform, incoming, outgoing);
     this.#stalledReaders.watch(http2StreamOf(incoming) ?? incoming.socket);
-    closeIfUnfinished(incoming, outgoing, this.#limits.lingerMs);
+    closeIfUnfinished(this.#platform, incoming, outgoing, this.#limits.lingerMs);
     if (!servedMethods.has(incoming.method ?? "")) return this.#reject(exchange, methodNotAllowed());
     if (incoming.url?.startsWith("/") !== true) return this.#reject(exchange, badRequest("the path must begin with /"));
     if (!hasBufferedBody(exchange)) return void this.#serve(exchange, emptyBytes);
     this.#activity.uploadStarted();
-    readBody(incoming, this.#reading, (error, body) => {
+    readBody(this.#platform, incoming, this.#reading, (error, body) => {
       // `#serve` counts the request before it returns, so a graceful stop sees no gap.
       if (error === null) void this.#serve(exchange, body ?? emptyBytes);
       else this.#reject(exchange, error.status);
@@ -216,7 +227,7 @@ class HttpFront implements HttpServer {
    * Runs the handler before the WebSocket opens. A non-stream response is sent as plain HTTP, so clients can fall back.
    */
   async #beforeUpgrade(request: FastifyRequest, reply: FastifyReply): Promise<void> {
-    const exchange = openExchange(request.raw, reply.raw);
+    const exchange = openExchange(this.#platform, request.raw, reply.raw);
     this.#stalledReaders.watch(request.raw.socket);
     const signal = new ClientSignal(request.raw.socket, this.#cut.signal);
     const { response, warnings } = await this.#options.handle(rawRequestOf(exchange, emptyBytes, signal));
@@ -237,6 +248,6 @@ class HttpFront implements HttpServer {
     );
     this.#activity.countStream(socket);
     socket.on("error", () => socket.terminate());
-    this.#writer.run(response, webSocketSink(socket, signal.get()));
+    this.#writer.run(response, webSocketSink(this.#platform, socket, signal.get()));
   }
 }

@@ -1,6 +1,6 @@
 // Limits on the time and memory that a slow client can consume on the API port. docs/guides/operating.md lists the
 // values.
-import { readFileSync } from "node:fs";
+import type { Platform } from "@triarch/platform";
 
 export interface TransportLimits {
   readonly handshakeTimeoutMs: number;
@@ -34,23 +34,25 @@ const connectionsMax = 32_768;
 /** The share of the process's file descriptors that clients may take. The store and the peers need the rest. */
 const descriptorShare = 0.75;
 
-export function defaultTransportLimits(): TransportLimits {
+export function defaultTransportLimits(platform: Platform): TransportLimits {
   return {
     handshakeTimeoutMs: 30_000,
     requestReadTimeoutMs: 60_000,
     idleTimeoutMs: 90_000,
     responseStallTimeoutMs: 120_000,
     lingerMs: 5_000,
-    connectionsMax: Math.min(connectionsMax, Math.floor(openFilesMax() * descriptorShare)),
+    connectionsMax: Math.min(connectionsMax, Math.floor(openFilesMax(platform) * descriptorShare)),
     uploadBytesMax: 128 * 1024 * 1024,
     anonymousUploadBytesMax: 8 * 1024 * 1024,
   };
 }
 
 /** Infinity where the system does not report a limit. */
-function openFilesMax(): number {
+function openFilesMax(platform: Platform): number {
   try {
-    return Number(/^Max open files\s+(\d+)/m.exec(readFileSync("/proc/self/limits", "utf8"))?.[1] ?? Infinity);
+    return Number(
+      /^Max open files\s+(\d+)/m.exec(platform.files.readFileSync("/proc/self/limits", "utf8"))?.[1] ?? Infinity,
+    );
   } catch {
     return Infinity;
   }

@@ -1,7 +1,8 @@
 // Serves several addresses with one server. Each address has its own listening sockets, which pass their connections to
 // the server.
-import { createServer, type AddressInfo, type Server, type Socket } from "node:net";
+import type { AddressInfo, Server, Socket } from "node:net";
 import { ConnectionBudget } from "@triarch/listener";
+import type { Platform } from "@triarch/platform";
 
 export interface ListenAddress {
   readonly host: string;
@@ -29,6 +30,7 @@ const socketsPerAddress = 16;
 
 /** @throws Error naming the address if the port is in use or the address is not local */
 export async function listen(
+  platform: Platform,
   addresses: readonly ListenAddress[],
   onConnection: (socket: Socket) => void,
   connectionsMax = Infinity,
@@ -52,7 +54,7 @@ export async function listen(
     for (const server of servers) server.close();
   };
   const open = async (address: ListenAddress, reusePort: boolean): Promise<Server> => {
-    const server = createServer({ pauseOnConnect: false }, accept);
+    const server = platform.network.createServer({ pauseOnConnect: false }, accept);
     servers.push(server);
     await bind(server, address, reusePort);
     return server;
@@ -79,11 +81,11 @@ export async function listen(
       if (sockets.size === 0) return;
       await new Promise<void>((resolve) => {
         const done = (): void => {
-          clearTimeout(timer);
+          timer.cancel();
           waiting.delete(done);
           resolve();
         };
-        const timer = setTimeout(done, withinMs);
+        const timer = platform.timers.after(withinMs, done);
         waiting.add(done);
       });
     },

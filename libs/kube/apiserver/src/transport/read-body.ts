@@ -9,6 +9,7 @@ import {
   StatusError,
   tooManyRequests,
 } from "@triarch/apimachinery";
+import type { Platform, PlatformTimer } from "@triarch/platform";
 import { http2StreamOf } from "./deadlines.ts";
 import { bodyBytesMax } from "./limits.ts";
 import { anonymousOwner, type Upload, type UploadBudget } from "./upload-budget.ts";
@@ -30,24 +31,26 @@ type Done = (error: StatusError | null, body?: Buffer) => void;
 
 const noBytes = Buffer.alloc(0);
 
-export function readBody(request: IncomingMessage, options: ReadBodyOptions, done: Done): void {
+export function readBody(platform: Platform, request: IncomingMessage, options: ReadBodyOptions, done: Done): void {
   if (Number(request.headers["content-length"]) > bodyBytesMax) done(new StatusError(tooLarge()));
-  else new BodyReader(request, options, done).start();
+  else new BodyReader(platform, request, options, done).start();
 }
 
 class BodyReader implements Upload {
+  readonly #platform: Platform;
   readonly #request: IncomingMessage;
   readonly #options: ReadBodyOptions;
   readonly #declaredBytes: number | undefined;
   /** Undefined once the outcome is reported. */
   #done: Done | undefined;
-  #timer: NodeJS.Timeout | undefined;
+  #timer: PlatformTimer | undefined;
   #owner: string;
   /** Chunks are copied here, because a chunk of one byte can keep a whole socket buffer alive. */
   #buffer = noBytes;
   #length = 0;
 
-  constructor(request: IncomingMessage, options: ReadBodyOptions, done: Done) {
+  constructor(platform: Platform, request: IncomingMessage, options: ReadBodyOptions, done: Done) {
+    this.#platform = platform;
     const declared = request.headers["content-length"];
     this.#request = request;
     this.#options = options;
@@ -59,7 +62,7 @@ class BodyReader implements Upload {
   start(): void {
     const { timeoutMs } = this.#options;
     // Without `unref`, Node deletes and rebuilds its list of the timers of this duration for nearly every request.
-    this.#timer = setTimeout(() => this.#finish(timedOut(timeoutMs)), timeoutMs).unref();
+    this.#timer = this.#platform.timers.after(timeoutMs, () => this.#finish(timedOut(timeoutMs))).unref();
     const onBroken = (): void => {
       if (this.#done !== undefined) this.#finish(incomplete());
     };
@@ -118,7 +121,7 @@ class BodyReader implements Upload {
     const body = this.#buffer.subarray(0, this.#length);
     this.#done = undefined;
     this.#buffer = noBytes;
-    clearTimeout(this.#timer);
+    this.#timer?.cancel();
     this.#options.budget.release(this);
     if (rejection === undefined) done(null, body);
     else done(new StatusError(rejection));

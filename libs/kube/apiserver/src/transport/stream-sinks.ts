@@ -1,6 +1,7 @@
 // The two transports of a stream: the chunks of an HTTP response, or the messages of a WebSocket.
 import type { ServerResponse } from "node:http";
 import type { WebSocket } from "ws";
+import type { Platform, PlatformTimer } from "@triarch/platform";
 import type { StreamSink } from "../request/response.ts";
 import { isOver } from "./client-signal.ts";
 
@@ -54,19 +55,19 @@ export function responseSink(response: ServerResponse, signal: AbortSignal): Str
 }
 
 /** Sends one text message per chunk, as Kubernetes does for watches over WebSocket. */
-export function webSocketSink(socket: WebSocket, signal: AbortSignal): StreamSink {
+export function webSocketSink(platform: Platform, socket: WebSocket, signal: AbortSignal): StreamSink {
   let drained: (() => void) | undefined;
-  let check: NodeJS.Timeout | undefined;
+  let check: PlatformTimer | undefined;
   const stopChecking = (): void => {
-    clearInterval(check);
+    check?.cancel();
     check = undefined;
   };
   const waitForDrain = (): void => {
-    check ??= setInterval(() => {
+    check ??= platform.timers.every(webSocketDrainCheckMs, () => {
       if (socket.bufferedAmount >= webSocketBufferBytesMax) return;
       stopChecking();
       drained?.();
-    }, webSocketDrainCheckMs);
+    });
   };
   socket.on("close", stopChecking);
   return {

@@ -1,8 +1,8 @@
 // Manages a server's tunnels. Each starts as an ordinary request, whose response is an upgrade or a document. Tunnels
 // are not drained: they cannot move to another master, so a stop closes them.
-import { randomUUID } from "node:crypto";
 import type { IncomingMessage } from "node:http";
 import { internalError, tooManyRequests } from "@triarch/apimachinery";
+import type { Platform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
 import { type TunnelEnd, tunnelsMax } from "../request/tunnel.ts";
 import { statusResponse } from "../request/response.ts";
@@ -22,10 +22,12 @@ export interface TunnelsOptions {
 }
 
 export class Tunnels {
+  readonly #platform: Platform;
   readonly #options: TunnelsOptions;
   #open = 0;
 
-  constructor(options: TunnelsOptions) {
+  constructor(platform: Platform, options: TunnelsOptions) {
+    this.#platform = platform;
     this.#options = options;
   }
 
@@ -46,7 +48,7 @@ export class Tunnels {
     const { socket } = client;
     const { handle, cut, logger } = this.#options;
     const signal = new ClientSignal(socket, cut);
-    const id = randomUUID();
+    const id = this.#platform.random.uuid();
     const { response, warnings } = await handle({
       id,
       method: request.method ?? "GET",

@@ -2,6 +2,7 @@
 import type { IncomingMessage } from "node:http";
 import { failure, StatusError } from "@triarch/apimachinery";
 import { connectionFailureText } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import type { ApiResponse, ApiRequest } from "../request/response.ts";
 import { type Headers, responseHeaders } from "./forwarded-headers.ts";
 import { joinSockets } from "../request/tunnel.ts";
@@ -12,10 +13,11 @@ const rejectionBytesMax = 64 * 1024;
 
 /** @throws StatusError 500, as in Kubernetes, if the upstream cannot be reached */
 export async function upgradeResponse(
+  platform: Platform,
   request: ApiRequest,
   upgrade: Omit<UpgradeRequest, "signal">,
 ): Promise<ApiResponse> {
-  const result = await requestUpgrade({ ...upgrade, signal: request.signal() }).catch((error: unknown) => {
+  const result = await requestUpgrade(platform, { ...upgrade, signal: request.signal() }).catch((error: unknown) => {
     const status = failure(500, undefined, `error dialing backend: ${connectionFailureText(error)}`);
     throw new StatusError(status, { cause: error });
   });

@@ -2,6 +2,7 @@
 import http, { type IncomingMessage } from "node:http";
 import https from "node:https";
 import type { Socket } from "node:net";
+import type { Platform } from "@triarch/platform";
 
 export interface UpgradeRequest {
   readonly url: URL;
@@ -36,13 +37,16 @@ export type UpgradeResult =
 const upgradeTimeoutMs = 30_000;
 
 /** @throws Error if the connection or TLS handshake fails, the request times out, or the caller disconnects */
-export async function requestUpgrade({ url, method, headers, tls, signal }: UpgradeRequest): Promise<UpgradeResult> {
+export async function requestUpgrade(
+  platform: Platform,
+  { url, method, headers, tls, signal }: UpgradeRequest,
+): Promise<UpgradeResult> {
   const { request } = url.protocol === "https:" ? https : http;
   const outgoing = request(url, { method, headers, agent: false, ...tls });
   const abort = (): void => void outgoing.destroy(new Error("the client is gone"));
-  const timer = setTimeout(() => {
+  const timer = platform.timers.after(upgradeTimeoutMs, () => {
     outgoing.destroy(new Error(`no response within ${upgradeTimeoutMs / 1000} s`));
-  }, upgradeTimeoutMs);
+  });
   signal.addEventListener("abort", abort, { once: true });
   try {
     if (signal.aborted) abort();
@@ -55,7 +59,7 @@ export async function requestUpgrade({ url, method, headers, tls, signal }: Upgr
       outgoing.end();
     });
   } finally {
-    clearTimeout(timer);
+    timer.cancel();
     signal.removeEventListener("abort", abort);
   }
 }

@@ -13,6 +13,7 @@ import { assertDefined, connectionFailureText, type Rng } from "@triarch/base";
 import { Agent, request } from "undici";
 import { type ResourceStore, StorageError } from "@triarch/api-storage";
 import { outboundAgent, outboundRequest, trustedCertificates, type OutboundRequest } from "@triarch/outbound";
+import type { Platform } from "@triarch/platform";
 import { Agents } from "./agents.ts";
 import { hostOf } from "./proxy-target.ts";
 import { resolveBackend } from "./service-resolver.ts";
@@ -40,9 +41,12 @@ interface Target {
   readonly host: string;
 }
 
-export function webhookClient(parts: { readonly store: ResourceStore; readonly rng: Rng }): WebhookClient {
+export function webhookClient(
+  platform: Platform,
+  parts: { readonly store: ResourceStore; readonly rng: Rng },
+): WebhookClient {
   const agents = new Agents(makeAgent);
-  const urlAgents = new Agents(makeUrlAgent);
+  const urlAgents = new Agents((caBundle) => makeUrlAgent(platform, caBundle));
   return {
     post: async (config, document, timeoutMs) => {
       const { origin, path, host } = await findTarget(parts, config);
@@ -54,7 +58,7 @@ export function webhookClient(parts: { readonly store: ResourceStore; readonly r
           method: "POST",
           headers: { host, "content-type": "application/json", accept: "application/json" },
           body: exactJson(document),
-          signal: AbortSignal.timeout(timeoutMs),
+          signal: platform.timers.timeout(timeoutMs),
         };
         const { statusCode = 0, body } =
           config.service === undefined
@@ -85,12 +89,12 @@ function makeAgent(caBundle: string): Agent {
   return new Agent({ connections: connectionsPerAddressMax, connect: { ca, allowPartialTrustChain: true } });
 }
 
-function makeUrlAgent(caBundle: string) {
-  const agent = outboundAgent("https:", caBundle === "" ? {} : { ca: decodeBundle(caBundle) });
+function makeUrlAgent(platform: Platform, caBundle: string) {
+  const agent = outboundAgent("https:", caBundle === "" ? {} : { ca: decodeBundle(caBundle) }, { platform });
   agent.maxSockets = connectionsPerAddressMax;
   return {
     request: async (url: string, options: Omit<OutboundRequest, "agent">) => {
-      const body = await outboundRequest(url, { ...options, agent });
+      const body = await outboundRequest(url, { ...options, agent }, { platform });
       return { statusCode: body.statusCode, body };
     },
     // The agent closes its connections when they are idle.

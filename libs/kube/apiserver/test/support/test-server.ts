@@ -4,6 +4,7 @@ import { exactJson, type JsonObject, parseExactJson } from "@triarch/apimachiner
 import { systemClock } from "@triarch/base";
 import { memoryStore, type MemoryStore } from "@triarch/etcd-server";
 import { createCa, issueCertificate, type KeyPair } from "@triarch/pki";
+import { systemPlatform } from "@triarch/platform";
 import { createRegistry, silentLogger } from "@triarch/telemetry";
 import { adminToken } from "../../src/server/standalone.ts";
 import { serveApi, type ApiServer, type ServeApiOptions } from "../../src/server/api-server.ts";
@@ -49,7 +50,7 @@ export async function startTestServer(
 ): Promise<TestServer> {
   const { memory, ...rest } = options;
   const store = memory ?? memoryStore({ clock: systemClock });
-  const server = await serveApi({
+  const server = await serveApi(systemPlatform, {
     store,
     listen: [{ host: "127.0.0.1", port: 0 }],
     tls: { certificatePem: serving.certificatePem, keyPem: serving.keyPem, clientCaPem: testCa.certificatePem },

@@ -1,7 +1,6 @@
 // Administrator access to the API and the etcd ports, from a data directory or from a kubeconfig.
-import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { seededRng, systemClock } from "@triarch/base";
+import { seededRng } from "@triarch/base";
 import { kubeClientFromFile, type BalancedKubeClient } from "@triarch/client";
 import {
   etcdTls,
@@ -15,6 +14,7 @@ import {
   type SupervisedDirectory,
 } from "@triarch/host-files";
 import { setting, settingList, type SecretsKeys, type ServerEndpoint, type Settings } from "@triarch/host-plan";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 
 /** Names a cluster. A kubeconfig takes precedence over the data directory. */
 export interface ClusterTarget {
@@ -24,6 +24,7 @@ export interface ClusterTarget {
 
 /** What an administrator's commands need of a cluster, on one of its machines or on another. */
 export interface ClusterConnection {
+  readonly platform: Platform;
   readonly target: ClusterTarget;
   /** Undefined on another machine. */
   readonly directory: DirectoryOf<"local" | "server"> | undefined;
@@ -51,19 +52,26 @@ export interface AdminAccess extends ClusterConnection {
 }
 
 /** @throws OperationError if the target has no administrator's credentials, or no remote server responds */
-export async function openCluster({ dataDir, kubeconfig }: ClusterTarget): Promise<ClusterConnection> {
-  if (kubeconfig === undefined) return openAdminAccess(dataDir);
-  return (await import("./remote-access.ts")).openRemoteCluster(kubeconfig);
+export async function openCluster(
+  { dataDir, kubeconfig }: ClusterTarget,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<ClusterConnection> {
+  if (kubeconfig === undefined) return openAdminAccess(dataDir, { platform });
+  return (await import("./remote-access.ts")).openRemoteCluster(platform, kubeconfig);
 }
 
 /** @throws OperationError for a kind of directory that has no admin credentials */
-export async function openAdminAccess(dataDir: string): Promise<AdminAccess> {
-  const directory = await requireDataDirectory(dataDir, ["local", "server"]);
+export async function openAdminAccess(
+  dataDir: string,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<AdminAccess> {
+  const directory = await requireDataDirectory(dataDir, ["local", "server"], { platform });
   const { spec, paths } = directory;
   const { settings = {} } = spec;
   const [encryptionFile] = settingList(settings, "encryption-provider-config");
-  let storeTls = await etcdTls(paths);
+  let storeTls = await etcdTls(paths, { platform });
   return {
+    platform: platform,
     target: { dataDir },
     directory,
     clusterId: spec.clusterId,
@@ -74,11 +82,12 @@ export async function openAdminAccess(dataDir: string): Promise<AdminAccess> {
     get etcdTls() {
       return storeTls;
     },
-    renewEtcdTls: async () => void (storeTls = await etcdTls(paths)),
-    adminTls: () => readTls(paths, "admin"),
-    readEncryptionFile: async () => (encryptionFile === undefined ? undefined : readFile(encryptionFile)),
-    readSecretsKeys: async () => (await readKeyring(paths.pki)).secrets,
-    connect: (userAgent, requestTimeoutMs) => connectWith(paths.kubeconfig, userAgent, requestTimeoutMs),
+    renewEtcdTls: async () => void (storeTls = await etcdTls(paths, { platform })),
+    adminTls: () => readTls(paths, "admin", undefined, { platform }),
+    readEncryptionFile: async () =>
+      encryptionFile === undefined ? undefined : platform.files.readFile(encryptionFile),
+    readSecretsKeys: async () => (await readKeyring(paths.pki, { platform })).secrets,
+    connect: (userAgent, requestTimeoutMs) => connectWith(paths.kubeconfig, userAgent, requestTimeoutMs, { platform }),
   };
 }
 
@@ -87,13 +96,18 @@ export function connectWith(
   kubeconfig: string,
   userAgent: string,
   requestTimeoutMs = 10_000,
+  { platform = systemPlatform }: OnPlatform = {},
 ): Promise<BalancedKubeClient> {
-  return kubeClientFromFile(kubeconfig, {
-    clock: systemClock,
-    rng: seededRng(process.pid),
-    userAgent,
-    requestTimeoutMs,
-  });
+  return kubeClientFromFile(
+    kubeconfig,
+    {
+      clock: platform.clock,
+      rng: seededRng(platform.process.pid),
+      userAgent,
+      requestTimeoutMs,
+    },
+    { platform },
+  );
 }
 
 /** Every master, as reached from this machine. */

@@ -1,11 +1,12 @@
 // Access from another machine. A server's supervisor trades an administrator's client certificate for a short-lived one
 // of the etcd CA. Its key exists only in this process.
-import { seededRng, systemClock } from "@triarch/base";
+import { seededRng } from "@triarch/base";
 import { createKubeClient, loadKubeconfig, type ClusterAccess } from "@triarch/client";
 import { serverCommonName, type ClientTls } from "@triarch/host-files";
 import type { SecretsKeys } from "@triarch/host-plan";
 import { messageOf, OperationError } from "@triarch/operation";
 import { createCsr } from "@triarch/pki";
+import type { Platform } from "@triarch/platform";
 import { HttpFailure, requestJson } from "@triarch/supervisor";
 import type { ClusterConnection } from "./admin-access.ts";
 
@@ -24,8 +25,8 @@ const requestTimeoutMs = 4_000;
 const kubeconfigRemedy = "`triarch kubeconfig` on a server prints an administrator's kubeconfig";
 
 /** Needs one server's supervisor, and no quorum. */
-export async function openRemoteCluster(kubeconfig: string): Promise<ClusterConnection> {
-  const access = await loadKubeconfig(kubeconfig).catch((cause: unknown) => {
+export async function openRemoteCluster(platform: Platform, kubeconfig: string): Promise<ClusterConnection> {
+  const access = await loadKubeconfig(kubeconfig, { platform }).catch((cause: unknown) => {
     throw new OperationError("unreadable", `cannot use ${kubeconfig}: ${messageOf(cause)}`, {
       remedy: kubeconfigRemedy,
       cause,
@@ -33,40 +34,47 @@ export async function openRemoteCluster(kubeconfig: string): Promise<ClusterConn
   });
   const tls = certificateOf(access, kubeconfig);
   const { csrPem, keyPem } = await createCsr({ commonName: "triarch-admin" });
-  const { url, grant } = await requestGrant(access.servers, tls, csrPem);
+  const { url, grant } = await requestGrant(platform, access.servers, tls, csrPem);
   const { etcdCaPem, certificatePem, encryptionDigest: digest, ...described } = grant;
   // The kubeconfig may be older than the current servers, or name only a load balancer.
   const servers = [...new Set([...access.servers, ...grant.servers.map(({ apiUrl }) => apiUrl)])];
   let etcdTls = { caPem: etcdCaPem, certificatePem, keyPem };
   return {
     ...described,
+    platform: platform,
     target: { dataDir: ".", kubeconfig },
     directory: undefined,
     get etcdTls() {
       return etcdTls;
     },
     renewEtcdTls: async () => {
-      const { grant: renewed } = await requestGrant(servers, tls, csrPem);
+      const { grant: renewed } = await requestGrant(platform, servers, tls, csrPem);
       etcdTls = { caPem: renewed.etcdCaPem, certificatePem: renewed.certificatePem, keyPem };
     },
     adminTls: async () => tls,
     readEncryptionFile: async () => {
       if (digest === undefined) return undefined;
-      return Buffer.from((await post<{ content: string }>(`${url}/v1/files`, tls, { digest })).content, "base64");
+      return Buffer.from(
+        (await post<{ content: string }>(platform, `${url}/v1/files`, tls, { digest })).content,
+        "base64",
+      );
     },
     readSecretsKeys: () =>
-      post<SecretsKeys>(`${url}/v1/secrets-keys`, tls, {}).catch((error: unknown) => {
+      post<SecretsKeys>(platform, `${url}/v1/secrets-keys`, tls, {}).catch((error: unknown) => {
         if (!(error instanceof HttpFailure && error.statusCode === 404)) throw error;
         return { keys: [] }; // That server's version has none.
       }),
     connect: async (userAgent, timeoutMs = 10_000) =>
-      createKubeClient({
-        access: { ...access, servers },
-        clock: systemClock,
-        rng: seededRng(process.pid),
-        userAgent,
-        requestTimeoutMs: timeoutMs,
-      }),
+      createKubeClient(
+        {
+          access: { ...access, servers },
+          clock: platform.clock,
+          rng: seededRng(platform.process.pid),
+          userAgent,
+          requestTimeoutMs: timeoutMs,
+        },
+        { platform },
+      ),
   };
 }
 
@@ -80,14 +88,14 @@ function certificateOf({ caPem, clientCertificatePem, clientKeyPem }: ClusterAcc
   );
 }
 
-async function requestGrant(apiUrls: readonly string[], tls: ClientTls, csrPem: string) {
+async function requestGrant(platform: Platform, apiUrls: readonly string[], tls: ClientTls, csrPem: string) {
   const failures: string[] = [];
   let lacksRoute = false;
   for (const apiUrl of apiUrls) {
     const { hostname, port } = new URL(apiUrl);
     const url = `https://${hostname}:${Number(port || 443) + 1}`;
     try {
-      return { url, grant: await post<AccessGrant>(`${url}/v1/access`, tls, { csrPem }) };
+      return { url, grant: await post<AccessGrant>(platform, `${url}/v1/access`, tls, { csrPem }) };
     } catch (cause) {
       const statusCode = cause instanceof HttpFailure ? cause.statusCode : undefined;
       if (statusCode === 401 || statusCode === 403)
@@ -111,14 +119,23 @@ async function requestGrant(apiUrls: readonly string[], tls: ClientTls, csrPem: 
 }
 
 /** A server is identified by its common name, because kubelets have serving certificates from the same CA. */
-function post<T>(url: string, { caPem: ca, certificatePem: cert, keyPem: key }: ClientTls, body: object): Promise<T> {
-  return requestJson<T>(url, {
-    ca,
-    cert,
-    key,
-    body,
-    timeoutMs: requestTimeoutMs,
-    checkServerIdentity: (_host, { subject }) =>
-      subject.CN === serverCommonName ? undefined : new Error("it is not a server"),
-  });
+function post<T>(
+  platform: Platform,
+  url: string,
+  { caPem: ca, certificatePem: cert, keyPem: key }: ClientTls,
+  body: object,
+): Promise<T> {
+  return requestJson<T>(
+    url,
+    {
+      ca,
+      cert,
+      key,
+      body,
+      timeoutMs: requestTimeoutMs,
+      checkServerIdentity: (_host, { subject }) =>
+        subject.CN === serverCommonName ? undefined : new Error("it is not a server"),
+    },
+    { platform },
+  );
 }

@@ -1,7 +1,7 @@
-import { setTimeout as delay } from "node:timers/promises";
 import type { Lease } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
 import type { Topology } from "@triarch/host-files";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import type { LeaseCandidate } from "@triarch/supervisor";
 import { ifExists } from "./objects.ts";
 import { serverClient } from "./server-client.ts";
@@ -18,10 +18,11 @@ export async function releaseLease(
   topology: Topology,
   { name, identity }: LeaseCandidate,
   signal: AbortSignal,
+  { platform = systemPlatform }: OnPlatform = {},
 ): Promise<boolean> {
   for (let attempt = 0; ; attempt += 1) {
     try {
-      const kube = serverClient(topology, { server: attempt, timeoutMs: 500 * (attempt + 1) });
+      const kube = serverClient(platform, topology, { server: attempt, timeoutMs: 500 * (attempt + 1) });
       const lease = await ifExists(kube.get<Lease>(resourceRefs.leases, { namespace: "kube-system", name }));
       if (lease?.spec?.holderIdentity?.startsWith(`${identity}_`) !== true) return false;
       await kube.update(resourceRefs.leases, {
@@ -31,7 +32,7 @@ export async function releaseLease(
       return true;
     } catch (error) {
       if (attempt + 1 >= attemptsMax) throw error;
-      await delay(50 * attempt, undefined, { signal });
+      await platform.timers.sleep(50 * attempt, { signal });
     }
   }
 }

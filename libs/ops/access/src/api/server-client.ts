@@ -1,7 +1,7 @@
 // A supervisor's client of one API server. Unlike the balanced client it neither probes nor retries: an idle host stays
 // idle, and the reconciler's next pass is the retry. Each request reads the certificate files, so it follows a rotation.
 import type { IncomingMessage } from "node:http";
-import { Agent, request as httpsRequest, type RequestOptions } from "node:https";
+import type { Agent, RequestOptions } from "node:https";
 import {
   ApiError,
   TransportError,
@@ -12,6 +12,7 @@ import {
 } from "@triarch/client";
 import { readTls, type Topology } from "@triarch/host-files";
 import { isCode, messageOf, OperationError } from "@triarch/operation";
+import { perPlatform, systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 
 export interface ServerClientOptions {
   /** An index into `urls.api`, which wraps around. Default: 0, this machine's own server. */
@@ -31,24 +32,31 @@ const userAgent = "triarch-supervisor";
  * Reads share connections, which the agent separates by server and credentials. A write gets a new one, so that it never
  * meets a connection that the server is just closing.
  */
-const readAgent = new Agent({ keepAlive: true, maxFreeSockets: 2, timeout: 10_000 });
+const readAgentOf = perPlatform(({ network }) =>
+  network.createHttpsAgent({ keepAlive: true, maxFreeSockets: 2, timeout: 10_000 }),
+);
 
 /** It cannot watch, and needs no `close`. */
 export function serverClient(
+  platform: Platform,
   topology: Pick<Topology, "paths" | "urls">,
   options: ServerClientOptions = {},
 ): KubeClient {
   const requests = {
-    request: (request: HttpRequest) => send(topology, options, request),
+    request: (request: HttpRequest) => send(platform, topology, options, request),
     close: () => Promise.resolve(),
   };
-  return typedClient(requests, { userAgent });
+  return typedClient(platform, requests, { userAgent });
 }
 
 /** Whether a master passes its readiness check. */
-export function isApiReady(topology: Topology, master: string): Promise<boolean> {
+export function isApiReady(
+  topology: Topology,
+  master: string,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<boolean> {
   const server = topology.masters.findIndex(({ name }) => name === master);
-  const client = serverClient(topology, { server, timeoutMs: 2_000 });
+  const client = serverClient(platform, topology, { server, timeoutMs: 2_000 });
   return client.raw({ method: "GET", path: "/readyz" }).then(
     ({ statusCode }) => statusCode === 200,
     () => false,
@@ -56,6 +64,7 @@ export function isApiReady(topology: Topology, master: string): Promise<boolean>
 }
 
 async function send(
+  platform: Platform,
   { paths, urls }: Pick<Topology, "paths" | "urls">,
   options: ServerClientOptions,
   request: HttpRequest,
@@ -65,8 +74,8 @@ async function send(
   if (request.streaming === true) throw new OperationError("unsupported", "a supervisor's client cannot watch");
   const url = urls.api[server % urls.api.length];
   if (url === undefined) throw new TransportError("this host knows no such API server", true);
-  const { caPem: ca, certificatePem: cert, keyPem: key } = await readTls(paths, identity);
-  const timeout = AbortSignal.timeout(timeoutMs);
+  const { caPem: ca, certificatePem: cert, keyPem: key } = await readTls(paths, identity, undefined, { platform });
+  const timeout = platform.timers.timeout(timeoutMs);
   const signal = AbortSignal.any(request.signal === undefined ? [timeout] : [timeout, request.signal]);
   const headers = {
     ...request.headers,
@@ -76,10 +85,15 @@ async function send(
     "content-length": Buffer.byteLength(body),
   };
   const exchangeOn = (agent: Agent | false): Promise<FinalResponse> =>
-    exchange(url, { method, path, headers, ca, cert, key, allowPartialTrustChain: true, signal, agent }, body);
+    exchange(
+      platform,
+      url,
+      { method, path, headers, ca, cert, key, allowPartialTrustChain: true, signal, agent },
+      body,
+    );
   try {
     if (method !== "GET") return await exchangeOn(false);
-    return await exchangeOn(readAgent).catch((error: unknown) => {
+    return await exchangeOn(readAgentOf(platform)).catch((error: unknown) => {
       if (isCode(error, "ECONNRESET") || isCode(error, "EPIPE")) return exchangeOn(false);
       throw error;
     });
@@ -90,9 +104,14 @@ async function send(
   }
 }
 
-async function exchange(url: string, options: RequestOptions, body: string | Uint8Array): Promise<FinalResponse> {
+async function exchange(
+  platform: Platform,
+  url: string,
+  options: RequestOptions,
+  body: string | Uint8Array,
+): Promise<FinalResponse> {
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    httpsRequest(url, options, resolve).on("error", reject).end(body);
+    platform.network.request(url, options, resolve).on("error", reject).end(body);
   });
   const chunks: Buffer[] = [];
   let sizeBytes = 0;

@@ -1,8 +1,8 @@
 // Reads and changes the store's membership through the etcd ports.
-import { readFile } from "node:fs/promises";
 import { retry, type RetryPolicy } from "@triarch/base";
 import { connectEtcd, GrpcError, grpcCodes, type EtcdClient, type EtcdClientOptions } from "@triarch/etcd-grpc";
 import { hasFailed, messageOf, OperationError, type FailureCode } from "@triarch/operation";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { openCluster, type ClusterConnection, type ClusterTarget } from "../admin/admin-access.ts";
 
 export interface AccessOptions extends ClusterTarget {
@@ -40,24 +40,31 @@ const throughElection: RetryPolicy = {
 };
 
 export class MemberAccess {
+  readonly #platform: Platform;
   readonly #endpoints: readonly string[];
   readonly #tls: EtcdClientOptions["tls"];
 
-  constructor(endpoints: readonly string[], tls: EtcdClientOptions["tls"]) {
+  constructor(
+    endpoints: readonly string[],
+    tls: EtcdClientOptions["tls"],
+    { platform = systemPlatform }: OnPlatform = {},
+  ) {
+    this.#platform = platform;
     this.#endpoints = endpoints;
     this.#tls = tls;
   }
 
-  static of({ servers, etcdTls }: ClusterConnection): MemberAccess {
+  static of({ platform, servers, etcdTls }: ClusterConnection): MemberAccess {
     return new MemberAccess(
       servers.map((server) => server.etcdUrl),
       etcdTls,
+      { platform },
     );
   }
 
   /** @throws OperationError when no cluster or certificate is there */
-  static async open(options: AccessOptions): Promise<MemberAccess> {
-    if (options.endpoints === undefined) return MemberAccess.of(await openCluster(options));
+  static async open(options: AccessOptions, { platform = systemPlatform }: OnPlatform = {}): Promise<MemberAccess> {
+    if (options.endpoints === undefined) return MemberAccess.of(await openCluster(options, { platform }));
     const { cacert, cert, key } = options;
     const urls = options.endpoints.split(",").map((text) => text.trim());
     if (cacert === undefined || cert === undefined || key === undefined) {
@@ -66,8 +73,10 @@ export class MemberAccess {
         "--endpoints needs --cacert, --cert and --key: the etcd port requires a client certificate",
       );
     }
-    const [caPem = "", certificatePem = "", keyPem = ""] = await Promise.all([cacert, cert, key].map(readPem));
-    return new MemberAccess(urls, { caPem, certificatePem, keyPem });
+    const [caPem = "", certificatePem = "", keyPem = ""] = await Promise.all(
+      [cacert, cert, key].map((file) => readPem(platform, file)),
+    );
+    return new MemberAccess(urls, { caPem, certificatePem, keyPem }, { platform });
   }
 
   /** @throws OperationError when no endpoint responds and has a leader */
@@ -116,7 +125,10 @@ export class MemberAccess {
   async request<T>(run: (client: EtcdClient) => Promise<T>, timeoutMs = changeTimeoutMs): Promise<T> {
     const skipped: string[] = [];
     for (const url of this.#endpoints) {
-      const client = connectEtcd({ url, ...(this.#tls === undefined ? {} : { tls: this.#tls }), timeoutMs });
+      const client = connectEtcd(
+        { url, ...(this.#tls === undefined ? {} : { tls: this.#tls }), timeoutMs },
+        { platform: this.#platform },
+      );
       try {
         // The request is sent once, to the first member that responds to this probe.
         const status = await this.#statusAt(url);
@@ -138,13 +150,13 @@ export class MemberAccess {
 
   /** Sends a request to this voter only. */
   async requestAt<T>(url: string, run: (client: EtcdClient) => Promise<T>): Promise<T> {
-    return new MemberAccess([url], this.#tls).request(run);
+    return new MemberAccess([url], this.#tls, { platform: this.#platform }).request(run);
   }
 
   async #statusAt(url: string | undefined): Promise<Awaited<ReturnType<EtcdClient["status"]>> | undefined> {
     if (url === undefined) return undefined;
     const tls = this.#tls === undefined ? {} : { tls: this.#tls };
-    const client = connectEtcd({ url, ...tls, timeoutMs: statusTimeoutMs });
+    const client = connectEtcd({ url, ...tls, timeoutMs: statusTimeoutMs }, { platform: this.#platform });
     try {
       return await client.status();
     } catch {
@@ -192,8 +204,8 @@ function operationErrorOf(error: unknown): unknown {
   return new OperationError(code, error.message, { ...(remedy === undefined ? {} : { remedy }), cause: error });
 }
 
-async function readPem(file: string): Promise<string> {
-  return readFile(file, "utf8").catch((error: unknown) => {
+async function readPem(platform: Platform, file: string): Promise<string> {
+  return platform.files.readFile(file, "utf8").catch((error: unknown) => {
     throw new OperationError("unreadable", `cannot read ${file}: ${messageOf(error)}`, { cause: error });
   });
 }

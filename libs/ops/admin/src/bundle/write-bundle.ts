@@ -1,9 +1,8 @@
 // `triarch support-bundle`: one archive about this machine. It also works when the host is down or damaged.
-import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { runCommand } from "@triarch/machine";
 import { isCode, messageOf, OperationError } from "@triarch/operation";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import { redact } from "./redact.ts";
 import { knownSecrets, sourcesOf } from "./sources.ts";
 
@@ -25,26 +24,29 @@ export interface Bundle {
 const topFolder = "triarch-support";
 
 /** @throws OperationError if the file exists or cannot be created */
-export async function writeSupportBundle({ dataDir, file, environmentFile, signal }: BundleOptions): Promise<Bundle> {
-  await writeFile(file, "", { flag: "wx", mode: 0o600 }).catch((cause: unknown) => {
+export async function writeSupportBundle(
+  { dataDir, file, environmentFile, signal }: BundleOptions,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<Bundle> {
+  await platform.files.writeFile(file, "", { flag: "wx", mode: 0o600 }).catch((cause: unknown) => {
     const code = isCode(cause, "EEXIST") ? "alreadyExists" : "unwritable";
     throw new OperationError(code, `cannot create ${file}: ${messageOf(cause)}`, {
       remedy: "name another file",
       cause,
     });
   });
-  const folder = await mkdtemp(join(tmpdir(), "triarch-support-"));
+  const folder = await platform.files.mkdtemp(join(platform.os.tmpdir(), "triarch-support-"));
   try {
-    const secrets = await knownSecrets(dataDir, environmentFile);
+    const secrets = await knownSecrets(platform, dataDir, environmentFile);
     const files: string[] = [];
     const errors: string[] = [];
     const add = async (name: string, content: string): Promise<void> => {
       const path = join(folder, topFolder, name);
-      await mkdir(dirname(path), { recursive: true });
-      await writeFile(path, redact(content, secrets));
+      await platform.files.mkdir(dirname(path), { recursive: true });
+      await platform.files.writeFile(path, redact(content, secrets));
       files.push(name);
     };
-    for (const { name, read } of await sourcesOf(dataDir, environmentFile)) {
+    for (const { name, read } of await sourcesOf(platform, dataDir, environmentFile)) {
       signal?.throwIfAborted();
       await read().then(
         (content) => add(name, content),
@@ -52,12 +54,12 @@ export async function writeSupportBundle({ dataDir, file, environmentFile, signa
       );
     }
     if (errors.length > 0) await add("errors.txt", `${errors.join("\n")}\n`);
-    await runCommand("tar", ["-czf", resolve(file), "-C", folder, topFolder]);
+    await runCommand("tar", ["-czf", resolve(file), "-C", folder, topFolder], undefined, { platform });
     return { files, errors };
   } catch (error) {
-    await rm(file, { force: true });
+    await platform.files.rm(file, { force: true });
     throw error;
   } finally {
-    await rm(folder, { recursive: true, force: true });
+    await platform.files.rm(folder, { recursive: true, force: true });
   }
 }

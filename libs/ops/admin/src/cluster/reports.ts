@@ -3,6 +3,7 @@ import type { ClusterConnection } from "@triarch/access";
 import { callPeer, type PeersResponse } from "@triarch/host";
 import type { ClusterPaths } from "@triarch/host-files";
 import type { HostReport } from "@triarch/host-plan";
+import type { Platform } from "@triarch/platform";
 import { HttpFailure, SupervisorClient } from "@triarch/supervisor";
 
 export interface DirectReports {
@@ -12,18 +13,26 @@ export interface DirectReports {
 }
 
 /** The reports of all servers that respond, and on a local cluster those of the workers too. */
-export async function readReports({ directory, servers, adminTls }: ClusterConnection): Promise<DirectReports> {
+export async function readReports({
+  platform,
+  directory,
+  servers,
+  adminTls,
+}: ClusterConnection): Promise<DirectReports> {
   if (directory?.kind === "local")
     return readMachineReports(
+      platform,
       directory.paths,
       servers.map(({ name }) => name),
     );
   const results = await Promise.all(
     servers.map(async ({ name, apiUrl }): Promise<DirectReports> => {
       // A server whose certificates or address are at fault can still report through its socket.
-      if (name === directory?.spec.name) return readMachineReports(directory.paths, [name]);
+      if (name === directory?.spec.name) return readMachineReports(platform, directory.paths, [name]);
       try {
-        const { report } = await callPeer<PeersResponse>(apiUrl, await adminTls(), "peers", {});
+        const { report } = await callPeer<PeersResponse>(apiUrl, await adminTls(), "peers", {}, undefined, {
+          platform,
+        });
         return { reports: report === undefined ? [] : [report], outdated: [] };
       } catch (error) {
         return withoutReport(error, [name]);
@@ -34,8 +43,12 @@ export async function readReports({ directory, servers, adminTls }: ClusterConne
 }
 
 /** @param servers the names of the servers on this machine */
-export function readMachineReports(paths: ClusterPaths, servers: readonly string[]): Promise<DirectReports> {
-  return new SupervisorClient(paths).call<readonly HostReport[] | undefined>("hosts").then(
+export function readMachineReports(
+  platform: Platform,
+  paths: ClusterPaths,
+  servers: readonly string[],
+): Promise<DirectReports> {
+  return new SupervisorClient(paths, { platform }).call<readonly HostReport[] | undefined>("hosts").then(
     (reports = []) => ({ reports, outdated: [] }),
     (error: unknown) => withoutReport(error, servers),
   );

@@ -44,7 +44,7 @@ export async function changeSettings(
   await using cleanup = new AsyncDisposableStack();
   const { object, silent } = await openSettings(cluster, cleanup, signal);
   const before = await object.read();
-  const proposal = await propose(settingsOfState(before), changes);
+  const proposal = await propose(cluster.platform, settingsOfState(before), changes);
   await validateProposal(cluster, proposal, before.rollout);
   for (const content of proposal.files.values()) await uploadSharedFile(cluster, content);
   const { settings } = proposal;
@@ -90,7 +90,7 @@ async function openSettings(
   if (reports.length === 0)
     throw new OperationError("notRunning", "no server's supervisor responds", { remedy: "see `triarch status`" });
   const client = cleanup.adopt(await cluster.connect("triarch-config", 5_000), (opened) => opened.close());
-  return { object: new SettingsObject(client, signal), silent };
+  return { object: new SettingsObject(cluster.platform, client, signal), silent };
 }
 
 function settingsOfState({ generation, spec, rollout }: SettingsState): SharedSettings {

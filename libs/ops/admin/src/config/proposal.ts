@@ -1,5 +1,4 @@
 // Turns an operator's input into valid shared settings, and gives their files to the servers.
-import { readFile } from "node:fs/promises";
 import type { ClusterConnection } from "@triarch/access";
 import { callPeer, requireSafeKeyChange, type FilesMessage } from "@triarch/host";
 import {
@@ -23,6 +22,7 @@ import {
   type SharedSettings,
 } from "@triarch/host-plan";
 import { bytesText, messageOf, OperationError, usageError } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 
 /** New values by name. An empty one resets the setting. A file is a path on this machine, or a digest. */
 export type SettingChanges = Readonly<Record<string, unknown>>;
@@ -43,33 +43,38 @@ export function sharedSettingName(key: string): SettingName {
 }
 
 /** Changes nothing. @throws OperationError "usage", "unreadable" */
-export async function propose(base: SharedSettings, changes: SettingChanges): Promise<Proposal> {
+export async function propose(platform: Platform, base: SharedSettings, changes: SettingChanges): Promise<Proposal> {
   const settings: Record<string, string | readonly string[]> = { ...base };
   const files = new Map<string, Uint8Array>();
   for (const [key, given] of Object.entries(changes)) {
     const name = sharedSettingName(key);
     const values = isFileSetting(name)
-      ? await digestsOf(name, given, files)
+      ? await digestsOf(platform, name, given, files)
       : settingList(parseSettings({ [name]: given }, { names: [name], prefix: "", folder: "." }), name);
     settings[name] = isList(name) ? values : values.join();
   }
   return { settings: Object.fromEntries(Object.entries(settings).filter(([, value]) => value.length > 0)), files };
 }
 
-async function digestsOf(name: SettingName, given: unknown, files: Map<string, Uint8Array>): Promise<string[]> {
+async function digestsOf(
+  platform: Platform,
+  name: SettingName,
+  given: unknown,
+  files: Map<string, Uint8Array>,
+): Promise<string[]> {
   if (Array.isArray(given) && !isList(name)) throw usageError(`${name} must be a single value`);
   const digests: string[] = [];
   for (const path of [given].flat().filter((value) => value !== "")) {
     if (typeof path !== "string") throw usageError(`${name} must be the path of a file`);
-    const content = isDigest(path) ? undefined : await readSettingFile(name, path);
+    const content = isDigest(path) ? undefined : await readSettingFile(platform, name, path);
     if (content !== undefined) files.set(digestOf(content), content);
     digests.push(content === undefined ? path : digestOf(content));
   }
   return digests;
 }
 
-async function readSettingFile(name: SettingName, path: string): Promise<Uint8Array> {
-  const content = await readFile(path).catch((cause: unknown) => {
+async function readSettingFile(platform: Platform, name: SettingName, path: string): Promise<Uint8Array> {
+  const content = await platform.files.readFile(path).catch((cause: unknown) => {
     throw new OperationError("unreadable", `${name}: cannot read ${path}: ${messageOf(cause)}`, {
       remedy: "nothing was changed",
       cause,
@@ -103,10 +108,12 @@ async function fetchSharedFile(cluster: ClusterConnection, digest: string): Prom
     const inUse = await cluster.readEncryptionFile().catch(() => undefined);
     return inUse !== undefined && digestOf(inUse) === digest
       ? inUse
-      : new SharedFiles(cluster.directory.paths.pki).read(digest);
+      : new SharedFiles(cluster.directory.paths.pki, { platform: cluster.platform }).read(digest);
   }
   const tls = await cluster.adminTls();
-  const requests = cluster.servers.map(({ apiUrl }) => callPeer<FilesMessage>(apiUrl, tls, "files", { digest }));
+  const requests = cluster.servers.map(({ apiUrl }) =>
+    callPeer<FilesMessage>(apiUrl, tls, "files", { digest }, undefined, { platform: cluster.platform }),
+  );
   return Promise.any(requests).then(
     ({ content = "" }) => Buffer.from(content, "base64"),
     () => undefined,
@@ -115,15 +122,17 @@ async function fetchSharedFile(cluster: ClusterConnection, digest: string): Prom
 
 /** A server that is down fetches the file from another one later. @throws OperationError if none has taken it */
 export async function uploadSharedFile(
-  { directory, servers, adminTls }: ClusterConnection,
+  { platform, directory, servers, adminTls }: ClusterConnection,
   content: Uint8Array,
 ): Promise<void> {
   if (directory?.kind === "local") {
-    await new SharedFiles(directory.paths.pki).write(content);
+    await new SharedFiles(directory.paths.pki, { platform }).write(content);
     return;
   }
   const [tls, body] = [await adminTls(), { content: Buffer.from(content).toString("base64") }];
-  const results = await Promise.allSettled(servers.map(({ apiUrl }) => callPeer(apiUrl, tls, "files", body, 10_000)));
+  const results = await Promise.allSettled(
+    servers.map(({ apiUrl }) => callPeer(apiUrl, tls, "files", body, 10_000, { platform })),
+  );
   const failures = results.flatMap((result) => (result.status === "rejected" ? [messageOf(result.reason)] : []));
   if (failures.length < servers.length) return;
   throw new OperationError("unavailable", `no server took the file: ${failures.join("; ")}`, {

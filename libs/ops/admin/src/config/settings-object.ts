@@ -1,10 +1,10 @@
 // Reads and writes the Cluster object while servers restart.
-import { setTimeout as delay } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import type { KubeClient } from "@triarch/client";
 import type { RolloutStatus, SharedSettings } from "@triarch/host-plan";
 import { objectRefs, type ClusterObject } from "@triarch/objects";
 import { durationText, messageOf, OperationError } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 import { isTransient, readClusterObject } from "../cluster/objects.ts";
 
 export interface SettingsState {
@@ -19,10 +19,12 @@ const pollMs = 200;
 const requestPatienceMs = 20_000;
 
 export class SettingsObject {
+  readonly #platform: Platform;
   readonly #client: KubeClient;
   readonly #signal: AbortSignal | undefined;
 
-  constructor(client: KubeClient, signal: AbortSignal | undefined) {
+  constructor(platform: Platform, client: KubeClient, signal: AbortSignal | undefined) {
+    this.#platform = platform;
     this.#client = client;
     this.#signal = signal;
   }
@@ -45,7 +47,7 @@ export class SettingsObject {
 
   /** Polls until `probe` returns a value, through conflicts and unavailable servers. */
   async until<T>(probe: (state: SettingsState) => Promise<T | undefined>, timeoutMs: number): Promise<T> {
-    const deadlineMs = performance.now() + timeoutMs;
+    const deadlineMs = this.#platform.clock.monotonicMs() + timeoutMs;
     for (;;) {
       this.#signal?.throwIfAborted();
       let failure: OperationError;
@@ -61,8 +63,8 @@ export class SettingsObject {
           cause,
         });
       }
-      if (performance.now() > deadlineMs) throw failure;
-      await delay(pollMs);
+      if (this.#platform.clock.monotonicMs() > deadlineMs) throw failure;
+      await this.#platform.timers.sleep(pollMs);
     }
   }
 

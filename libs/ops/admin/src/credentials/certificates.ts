@@ -9,15 +9,23 @@ import {
 } from "@triarch/host-files";
 import { usageError } from "@triarch/operation";
 import { addToLedger, dayMs, issueCertificate, ledgerEntryOf } from "@triarch/pki";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import { SupervisorClient } from "@triarch/supervisor";
 
 /** Replaces every leaf certificate and key of this machine. A running supervisor does it, so that there is one writer. */
-export async function rotateCertificates(dataDir: string): Promise<void> {
-  const directory = await requireDataDirectory(dataDir, ["local", "server", "agent"]);
-  const supervisor = new SupervisorClient(directory.paths);
+export async function rotateCertificates(
+  dataDir: string,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<void> {
+  const directory = await requireDataDirectory(dataDir, ["local", "server", "agent"], { platform });
+  const supervisor = new SupervisorClient(directory.paths, { platform });
   if ((await supervisor.status()) !== undefined) await supervisor.refresh({ rotate: true });
-  else if (directory.kind === "local") await ensureCredentials(topologyOf(directory), Date.now(), { force: true });
-  else await new InstalledHost(directory.paths, directory.spec).renewCertificates({ rotate: true });
+  else if (directory.kind === "local")
+    await ensureCredentials(topologyOf(directory), platform.clock.nowMs(), { force: true }, { platform });
+  else
+    await new InstalledHost(directory.paths, directory.spec, undefined, { platform }).renewCertificates({
+      rotate: true,
+    });
 }
 
 export interface KubeconfigOptions {
@@ -29,23 +37,26 @@ export interface KubeconfigOptions {
 }
 
 /** A kubeconfig with a new client certificate; without --user, an administrator's. */
-export async function issueKubeconfig(options: KubeconfigOptions): Promise<string> {
+export async function issueKubeconfig(
+  options: KubeconfigOptions,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<string> {
   if (options.user === undefined && options.group !== undefined) throw usageError("--group needs --user");
   const { user = "kubernetes-admin", group: organizations = options.user === undefined ? ["system:masters"] : [] } =
     options;
   if ([user, ...organizations].includes("")) throw usageError("--user and --group must not be empty");
   if (options.ttl < 1_000) throw usageError("--ttl must be at least 1s");
   const server = parseServerUrl(options.server, "--server");
-  const { paths, urls } = topologyOf(await requireDataDirectory(options.dataDir, ["local", "server"]));
-  const ca = await requireKeyPair(paths, "ca");
+  const { paths, urls } = topologyOf(await requireDataDirectory(options.dataDir, ["local", "server"], { platform }));
+  const ca = await requireKeyPair(paths, "ca", { platform });
   const pair = await issueCertificate(ca, {
     commonName: user,
     organizations,
     usages: ["client"],
-    nowMs: Date.now(),
+    nowMs: platform.clock.nowMs(),
     validityDays: options.ttl / dayMs,
   });
-  await addToLedger(paths.pki, [ledgerEntryOf(pair.certificatePem, ca.certificatePem)]);
+  await addToLedger(paths.pki, [ledgerEntryOf(pair.certificatePem, ca.certificatePem)], { platform });
   const endpoints = server === undefined ? { server: urls.kubectl, servers: urls.api } : { server, servers: [server] };
   return kubeconfigText({ ...endpoints, user, caPem: ca.certificatePem }, pair);
 }

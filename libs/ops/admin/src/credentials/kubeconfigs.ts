@@ -1,6 +1,4 @@
 // Lists, revokes and renews the kubeconfigs that a cluster has handed out. None of it needs a quorum.
-import { existsSync } from "node:fs";
-import { readFile, realpath } from "node:fs/promises";
 import type { ClusterConnection } from "@triarch/access";
 import { loadKubeconfig } from "@triarch/client";
 import { callPeer, type Renewal } from "@triarch/host";
@@ -19,6 +17,7 @@ import {
   writePrivateFile,
   type LedgerEntry,
 } from "@triarch/pki";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { SupervisorClient } from "@triarch/supervisor";
 import { awaitRevocation, type RevocationReach } from "./revocation-reach.ts";
 
@@ -57,7 +56,8 @@ export async function revokeKubeconfigs(cluster: ClusterConnection, which: strin
   const matching = ledger.filter(
     (entry) => isKubeconfig(entry) && (entry.id === serial || (entry.user === which && entry.server === undefined)),
   );
-  const fromFile = matching.length === 0 && existsSync(which) ? [await entryOfFile(cluster, which)] : [];
+  const fromFile =
+    matching.length === 0 && cluster.platform.files.existsSync(which) ? [await entryOfFile(cluster, which)] : [];
   const entries = [...matching, ...fromFile.map((entry) => ledger.find(({ id }) => id === entry.id) ?? entry)];
   if (entries.length === 0)
     throw new OperationError(
@@ -67,7 +67,7 @@ export async function revokeKubeconfigs(cluster: ClusterConnection, which: strin
     );
   await exchange(
     cluster,
-    entries.map((entry) => ({ revokedAtMs: Date.now(), ...entry })),
+    entries.map((entry) => ({ revokedAtMs: cluster.platform.clock.nowMs(), ...entry })),
   );
   const reach = await awaitRevocation(
     cluster,
@@ -77,23 +77,23 @@ export async function revokeKubeconfigs(cluster: ClusterConnection, which: strin
 }
 
 /** Replaces the certificate, the key and the CAs in a kubeconfig. It needs only the kubeconfig, and keeps its expiry. */
-export async function renewKubeconfig(file: string): Promise<void> {
-  const { servers, tls } = await readClientTls(file);
+export async function renewKubeconfig(file: string, { platform = systemPlatform }: OnPlatform = {}): Promise<void> {
+  const { servers, tls } = await readClientTls(platform, file);
   const base64 = (pem: string): string => Buffer.from(pem).toString("base64");
   const fields = ["caPem", "certificatePem", "keyPem"] as const;
-  const original = await readFile(file, "utf8");
+  const original = await platform.files.readFile(file, "utf8");
   if (!fields.every((field) => original.includes(base64(tls[field]))))
     throw usageError(`${file} does not embed its certificates`, "create another with `triarch kubeconfig`");
   const { csrPem, keyPem } = await createCsr({ commonName: "renewal" });
   const failures: string[] = [];
   for (const apiUrl of servers) {
     try {
-      const renewed = { ...(await callPeer<Renewal>(apiUrl, tls, "renew", { csrPem }, 10_000)), keyPem };
+      const renewed = { ...(await callPeer<Renewal>(apiUrl, tls, "renew", { csrPem }, 10_000, { platform })), keyPem };
       const content = fields.reduce(
         (text, field) => text.replaceAll(base64(tls[field]), base64(renewed[field])),
         original,
       );
-      return await writePrivateFile(await realpath(file), content);
+      return await writePrivateFile(await platform.files.realpath(file), content, undefined, { platform });
     } catch (error) {
       if (!hasFailed(error, "unavailable")) throw error;
       failures.push(error.message);
@@ -106,7 +106,7 @@ export async function renewKubeconfig(file: string): Promise<void> {
 
 /** Adds entries on every server that responds. @returns the union of their ledgers */
 async function exchange(
-  { directory, servers, adminTls }: ClusterConnection,
+  { platform, directory, servers, adminTls }: ClusterConnection,
   entries: readonly LedgerEntry[],
 ): Promise<readonly LedgerEntry[]> {
   // This machine's own certificate may be the one that is revoked, so it is read first.
@@ -114,26 +114,26 @@ async function exchange(
   const others = directory?.kind === "local" ? [] : servers.filter(({ name }) => name !== directory?.spec.name);
   const results = await Promise.allSettled(
     others.map(({ apiUrl }) =>
-      callPeer<{ ledger: readonly LedgerEntry[] }>(apiUrl, tls, "certificates", { entries }, 5_000),
+      callPeer<{ ledger: readonly LedgerEntry[] }>(apiUrl, tls, "certificates", { entries }, 5_000, { platform }),
     ),
   );
   const ledgers = results.flatMap((result) => (result.status === "fulfilled" ? [result.value.ledger] : []));
   if (directory !== undefined) {
-    const supervisor = new SupervisorClient(directory.paths);
-    if (entries.length > 0) await addToLedger(directory.paths.pki, entries);
+    const supervisor = new SupervisorClient(directory.paths, { platform });
+    if (entries.length > 0) await addToLedger(directory.paths.pki, entries, { platform });
     if (entries.length > 0 && (await supervisor.status()) !== undefined) await supervisor.refresh({ rotate: false });
-    ledgers.push(await readLedger(directory.paths.pki, Date.now()));
+    ledgers.push(await readLedger(directory.paths.pki, platform.clock.nowMs(), { platform }));
   }
   if (ledgers.length === 0) {
     const failures = results.flatMap((result) => (result.status === "rejected" ? [messageOf(result.reason)] : []));
     throw new OperationError("unavailable", failures.join("; "), { remedy: "see `triarch status`" });
   }
-  return mergeLedgers(ledgers, Date.now());
+  return mergeLedgers(ledgers, platform.clock.nowMs());
 }
 
 /** For a kubeconfig that is older than the ledger. */
 async function entryOfFile(cluster: ClusterConnection, file: string): Promise<LedgerEntry> {
-  const { certificatePem } = (await readClientTls(file)).tls;
+  const { certificatePem } = (await readClientTls(cluster.platform, file)).tls;
   const issuer = splitCertificates((await cluster.adminTls()).caPem).find((pem) =>
     isIssuedBy(certificatePem, { certificatePem: pem }),
   );
@@ -143,13 +143,13 @@ async function entryOfFile(cluster: ClusterConnection, file: string): Promise<Le
   });
 }
 
-async function readClientTls(file: string) {
+async function readClientTls(platform: Platform, file: string) {
   const {
     servers,
     caPem,
     clientCertificatePem: certificatePem,
     clientKeyPem: keyPem,
-  } = await loadKubeconfig(file).catch((cause: unknown) => {
+  } = await loadKubeconfig(file, { platform }).catch((cause: unknown) => {
     throw new OperationError("unreadable", `cannot use ${file}: ${messageOf(cause)}`, { cause });
   });
   if (caPem === undefined || certificatePem === undefined || keyPem === undefined)

@@ -1,15 +1,13 @@
 // Exports the recovery key. The file is on disk before any server forgets the private half, and repeating an
 // interrupted export with the same file finishes it.
-import { existsSync } from "node:fs";
-import { readFile, realpath, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
 import type { ClusterConnection } from "@triarch/access";
 import { generateAgeKey, recipientsOf, syncPath } from "@triarch/backup";
 import { decodeText } from "@triarch/base";
 import { callPeer } from "@triarch/host";
 import { emptyKeyring, withRecoveryKey, type RecoveryKey } from "@triarch/host-plan";
 import { messageOf, OperationError, usageError } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 import { HttpFailure } from "@triarch/supervisor";
 import { readRecords } from "../snapshots/schedule.ts";
 
@@ -48,9 +46,9 @@ export async function exportRecoveryKey(
   }
   await requireOutsideDataDirectory(cluster, file);
   const { key: current } = await exchange(cluster, undefined);
-  const { recipient, content } = existsSync(file)
-    ? await exportedBefore(file, current, options)
-    : await writeKeyFile(file, await keyToExport(current, options));
+  const { recipient, content } = cluster.platform.files.existsSync(file)
+    ? await exportedBefore(cluster.platform, file, current, options)
+    : await writeKeyFile(cluster.platform, file, await keyToExport(current, options));
   const identity = options.keep === true ? content : undefined;
   const exported: RecoveryKey = { version: (current?.version ?? 1) + 1, recipient, identity, isExported: true };
   const { key, unreached } = await exchange(cluster, exported);
@@ -68,11 +66,14 @@ export async function readRecoveryKey(cluster: ClusterConnection): Promise<Recov
   return (await exchange(cluster, undefined)).key;
 }
 
-async function requireOutsideDataDirectory({ directory }: ClusterConnection, file: string): Promise<void> {
-  const folder = await realpath(dirname(file)).catch((cause: unknown) => {
+async function requireOutsideDataDirectory({ platform, directory }: ClusterConnection, file: string): Promise<void> {
+  const folder = await platform.files.realpath(dirname(file)).catch((cause: unknown) => {
     throw cannotWrite(file, cause);
   });
-  if (directory !== undefined && join(folder, "/").startsWith(join(await realpath(directory.paths.root), "/")))
+  if (
+    directory !== undefined &&
+    join(folder, "/").startsWith(join(await platform.files.realpath(directory.paths.root), "/"))
+  )
     throw usageError(`${file} would be lost with the data directory`, "name a file outside it");
 }
 
@@ -92,19 +93,24 @@ async function keyToExport(current: RecoveryKey | undefined, options: RecoveryEx
   );
 }
 
-async function exportedBefore(file: string, current: RecoveryKey | undefined, options: RecoveryExportOptions) {
-  const recipients = await recipientsOf(file).catch((): string[] => []);
+async function exportedBefore(
+  platform: Platform,
+  file: string,
+  current: RecoveryKey | undefined,
+  options: RecoveryExportOptions,
+) {
+  const recipients = await recipientsOf(file, { platform }).catch((): string[] => []);
   if (options.new !== true && current !== undefined && recipients.includes(current.recipient))
-    return { recipient: current.recipient, content: decodeText(await readFile(file)) };
+    return { recipient: current.recipient, content: decodeText(await platform.files.readFile(file)) };
   throw new OperationError("alreadyExists", `${file} exists`, {
     remedy: "choose another name; backups may depend on that key",
   });
 }
 
-async function writeKeyFile(file: string, key: KeyPair): Promise<KeyPair> {
+async function writeKeyFile(platform: Platform, file: string, key: KeyPair): Promise<KeyPair> {
   try {
-    await writeFile(file, key.content, { flag: "wx", mode: 0o600, flush: true });
-    await syncPath(dirname(file));
+    await platform.files.writeFile(file, key.content, { flag: "wx", mode: 0o600, flush: true });
+    await syncPath(dirname(file), { platform });
     return key;
   } catch (cause) {
     throw cannotWrite(file, cause);
@@ -116,7 +122,7 @@ function cannotWrite(file: string, cause: unknown): OperationError {
   return new OperationError("unwritable", `cannot write ${file}: ${messageOf(cause)}`, { remedy, cause });
 }
 
-async function exchange({ servers, adminTls }: ClusterConnection, offered: RecoveryKey | undefined) {
+async function exchange({ platform, servers, adminTls }: ClusterConnection, offered: RecoveryKey | undefined) {
   const tls = await adminTls();
   let merged = emptyKeyring;
   const unreached: string[] = [];
@@ -128,6 +134,7 @@ async function exchange({ servers, adminTls }: ClusterConnection, offered: Recov
         "recovery-key",
         { key: offered },
         requestTimeoutMs,
+        { platform },
       );
       merged = withRecoveryKey(merged, key);
     } catch (error) {
@@ -144,7 +151,11 @@ async function exchange({ servers, adminTls }: ClusterConnection, offered: Recov
 
 /** So that a `status` that follows shows it. Without a quorum it does not, and the export is valid all the same. */
 async function untilInStatus(cluster: ClusterConnection, { recipient, identity }: RecoveryKey): Promise<void> {
-  for (const endMs = performance.now() + statusWaitMsMax; performance.now() < endMs; await delay(pollMs)) {
+  for (
+    const endMs = cluster.platform.clock.monotonicMs() + statusWaitMsMax;
+    cluster.platform.clock.monotonicMs() < endMs;
+    await cluster.platform.timers.sleep(pollMs)
+  ) {
     const shown = (await readRecords(cluster).catch(() => undefined))?.leader?.recoveryKey;
     if (shown?.isExported === true && shown.recipient === recipient && shown.isOnServers === (identity !== undefined))
       return;

@@ -1,7 +1,5 @@
 // Waits until every host has confirmed a revocation, and finds out which of the others are off.
 import { once } from "node:events";
-import { connect } from "node:net";
-import { setTimeout as delay } from "node:timers/promises";
 import type { ClusterConnection } from "@triarch/access";
 import type { Node } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
@@ -9,6 +7,7 @@ import { callPeer, type LedgerResponse } from "@triarch/host";
 import { addressOf, hostPort, setting } from "@triarch/host-plan";
 import { isCode } from "@triarch/operation";
 import { revokedSerials } from "@triarch/pki";
+import type { Platform } from "@triarch/platform";
 import { readHosts } from "../cluster/objects.ts";
 
 export interface RevocationReach {
@@ -41,25 +40,37 @@ export async function awaitRevocation(
   const listed = await listHosts(cluster).catch(() => undefined);
   const hosts = new Map([...(listed ?? []), ...cluster.servers.map(serverAt)].map((host) => [host.name, host]));
   const confirmed = new Set<string>();
-  for (const deadlineMs = performance.now() + patienceMs; ; await delay(pollMs)) {
+  for (
+    const deadlineMs = cluster.platform.clock.monotonicMs() + patienceMs;
+    ;
+    await cluster.platform.timers.sleep(pollMs)
+  ) {
     const receipts = await Promise.all([...hosts.values()].map((host) => receiptsAt(cluster, host, serials)));
     for (const { name, hasRevocations } of receipts.flat()) {
       if (listed === undefined && !hosts.has(name)) hosts.set(name, { name });
       if (hasRevocations) confirmed.add(name);
     }
     const unreached = [...hosts.keys()].filter((name) => !confirmed.has(name));
-    const areOff = await Promise.all(unreached.map((name) => refusesConnections(hosts.get(name)?.listener)));
+    const areOff = await Promise.all(
+      unreached.map((name) => refusesConnections(cluster.platform, hosts.get(name)?.listener)),
+    );
     const mayAccept = unreached.filter((_, i) => areOff[i] !== true);
-    if (mayAccept.length === 0 || performance.now() > deadlineMs)
+    if (mayAccept.length === 0 || cluster.platform.clock.monotonicMs() > deadlineMs)
       return { unreached, mayAccept, knowsAllHosts: listed !== undefined };
   }
 }
 
 /** Of a server and of the agents that call it. */
-async function receiptsAt({ adminTls }: ClusterConnection, { name, apiUrl }: Host, serials: readonly string[]) {
+async function receiptsAt(
+  { platform, adminTls }: ClusterConnection,
+  { name, apiUrl }: Host,
+  serials: readonly string[],
+) {
   if (apiUrl === undefined) return [];
   try {
-    const response = await callPeer<LedgerResponse>(apiUrl, await adminTls(), "certificates", {}, timeoutMs);
+    const response = await callPeer<LedgerResponse>(apiUrl, await adminTls(), "certificates", {}, timeoutMs, {
+      platform,
+    });
     const { ledger, isInstalled = true, agents = [] } = response;
     const revoked = new Set(revokedSerials(ledger));
     return serials.every((serial) => revoked.has(serial)) ? [{ name, hasRevocations: isInstalled }, ...agents] : [];
@@ -90,12 +101,12 @@ function serverAt({ name, apiUrl }: { readonly name: string; readonly apiUrl: st
 }
 
 /** Silence proves nothing: the host may be on the other side of a partition. */
-async function refusesConnections(listener: Host["listener"]): Promise<boolean> {
+async function refusesConnections(platform: Platform, listener: Host["listener"]): Promise<boolean> {
   using cleanup = new DisposableStack();
   try {
     if (listener === undefined) return false;
-    const socket = cleanup.adopt(connect(listener), (opened) => opened.destroy());
-    await once(socket, "connect", { signal: AbortSignal.timeout(timeoutMs) });
+    const socket = cleanup.adopt(platform.network.connect(listener), (opened) => opened.destroy());
+    await once(socket, "connect", { signal: platform.timers.timeout(timeoutMs) });
     return false;
   } catch (error) {
     return isCode(error, "ECONNREFUSED");

@@ -1,6 +1,4 @@
 // Requests a rotation of shared keys, and follows it. The servers carry it out, with or without this caller.
-import { randomUUID } from "node:crypto";
-import { setTimeout as delay } from "node:timers/promises";
 import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/access";
 import { ApiError, TransportError, type KubeClient } from "@triarch/client";
 import {
@@ -13,6 +11,7 @@ import {
 import { objectRefs, type ClusterObject } from "@triarch/objects";
 import { durationText, hasFailed, messageOf, OperationError, usageError, type Progress } from "@triarch/operation";
 import { mayCrossSign } from "@triarch/pki";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { readClusterObject } from "../cluster/objects.ts";
 import { readReports } from "../cluster/reports.ts";
 import { renewKubeconfig } from "./kubeconfigs.ts";
@@ -59,6 +58,7 @@ export async function rotateKeys(
   target: ClusterTarget,
   wanted: Omit<RotationRequest, "id">,
   options: RotationOptions,
+  { platform = systemPlatform }: OnPlatform = {},
 ): Promise<RotationProgress | undefined> {
   const keys = rotatedKeys.filter((key) => wanted.keys.includes(key));
   const renewed = keys.includes("ca") ? target.kubeconfig : undefined;
@@ -68,68 +68,70 @@ export async function rotateKeys(
   );
   const mustPause = options.wait && (renewed !== undefined || options.afterPhase !== undefined);
   const stops = mustPause ? stages : [wanted.stopAfter];
-  const id = await requestInTurn(target, { ...wanted, keys }, stops[0], options);
+  const id = await requestInTurn(platform, target, { ...wanted, keys }, stops[0], options);
   if (!options.wait) return undefined;
   let outcome: RotationProgress | undefined;
   for (const stopAfter of stops) {
     await using cleanup = new AsyncDisposableStack();
-    const { client } = await connect(target, cleanup);
+    const { client } = await connect(platform, target, cleanup);
     const request = { ...wanted, id, keys, stopAfter };
     if (stopAfter !== stops[0]) {
-      await poll(client, { timeoutMs: requestPatienceMs, signal: options.signal }, async (object) =>
+      await poll(platform, client, { timeoutMs: requestPatienceMs, signal: options.signal }, async (object) =>
         (requestOf(object)?.id ?? id) === id ? writeRequest(client, object, request) : object,
       );
     }
-    outcome = await follow(client, request, options).catch((cause: unknown) => {
+    outcome = await follow(platform, client, request, options).catch((cause: unknown) => {
       throw hasFailed(cause, "interrupted")
         ? new OperationError("interrupted", "interrupted", { remedy: continues, cause })
         : cause;
     });
     if (outcome.phase === "complete") break;
-    if (renewed !== undefined) await options.progress.step(`Renewing ${renewed}`, () => renewKubeconfig(renewed));
+    if (renewed !== undefined)
+      await options.progress.step(`Renewing ${renewed}`, () => renewKubeconfig(renewed, { platform }));
     await options.afterPhase?.();
   }
   return outcome;
 }
 
-async function connect(target: ClusterTarget, cleanup: AsyncDisposableStack) {
-  const cluster = await openCluster(target);
+async function connect(platform: Platform, target: ClusterTarget, cleanup: AsyncDisposableStack) {
+  const cluster = await openCluster(target, { platform });
   const client = cleanup.adopt(await cluster.connect("triarch-rotation", 5_000), (opened) => opened.close());
   return { cluster, client };
 }
 
 /** The write is conditional on the object in which the turn was free, so it replaces no request. @returns the id */
 async function requestInTurn(
+  platform: Platform,
   target: ClusterTarget,
   wanted: Omit<RotationRequest, "id">,
   stopAfter: RotationRequest["stopAfter"],
   { wait, progress, signal, timeoutMs = defaultTimeoutMs }: RotationOptions,
 ): Promise<string> {
-  await requireServers(await openCluster(target));
-  const deadlineMs = performance.now() + (wait ? timeoutMs : 0);
+  await requireServers(await openCluster(target, { platform }));
+  const deadlineMs = platform.clock.monotonicMs() + (wait ? timeoutMs : 0);
   let last: { readonly state: string; readonly sinceMs: number } | undefined;
   for (;;) {
     await using cleanup = new AsyncDisposableStack();
     // The rotation ahead may replace the credentials, so each attempt reads them again.
-    const { cluster, client } = await connect(target, cleanup);
-    const turn = await poll(client, { timeoutMs: requestPatienceMs, signal }, async (object) => {
+    const { cluster, client } = await connect(platform, target, cleanup);
+    const turn = await poll(platform, client, { timeoutMs: requestPatienceMs, signal }, async (object) => {
       const current = unfinishedRotation(object);
       if (current === undefined) await requireRotatable(cluster, wanted);
       else if (current.keys.join() !== wanted.keys.join()) return { ahead: current };
-      const id = current?.id ?? randomUUID();
+      const id = current?.id ?? platform.random.uuid();
       await writeRequest(client, object, { ...wanted, id, stopAfter });
       return { id };
     });
     if (turn.ahead === undefined) return turn.id;
     const [title, state] = [`the rotation of ${turn.ahead.keys.join(", ")}`, JSON.stringify(turn.ahead)];
     if (last === undefined && wait) progress.note(`waiting for ${title} to finish`);
-    if (last?.state !== state) last = { state, sinceMs: performance.now() };
-    if (performance.now() > Math.min(deadlineMs, last.sinceMs + turnPatienceMs)) {
+    if (last?.state !== state) last = { state, sinceMs: platform.clock.monotonicMs() };
+    if (platform.clock.monotonicMs() > Math.min(deadlineMs, last.sinceMs + turnPatienceMs)) {
       throw new OperationError("unfinished", `${title} has not finished`, {
         remedy: "repeat the command that began it; nothing was changed",
       });
     }
-    await delay(turnPollMs);
+    await platform.timers.sleep(turnPollMs);
   }
 }
 
@@ -170,6 +172,7 @@ async function requireRotatable(
 
 /** Shows each phase as a step. */
 async function follow(
+  platform: Platform,
   client: KubeClient,
   { id, stopAfter }: RotationRequest,
   { progress, signal, timeoutMs = defaultTimeoutMs }: RotationOptions,
@@ -178,7 +181,7 @@ async function follow(
     isPaused === true && stopAfter !== undefined && (phase === stopAfter || phase === "issue");
   let seen: RotationProgress | undefined;
   const next = (isReached: (state: RotationProgress) => boolean) =>
-    poll(client, { timeoutMs, signal }, async (object) => {
+    poll(platform, client, { timeoutMs, signal }, async (object) => {
       const state = followedRotation(object, id, seen);
       if (state === "replaced")
         throw new OperationError("rejected", "the request has been replaced or dropped", {
@@ -214,11 +217,12 @@ export function describeWait({ waitingFor = [], secrets, phase }: RotationProgre
 
 /** Reads the Cluster object until `probe` returns a value, through conflicts and unavailable servers. */
 async function poll<T>(
+  platform: Platform,
   client: KubeClient,
   { timeoutMs, signal }: { readonly timeoutMs: number; readonly signal: AbortSignal | undefined },
   probe: (object: ClusterObject) => Promise<T | undefined>,
 ): Promise<T> {
-  const deadlineMs = performance.now() + timeoutMs;
+  const deadlineMs = platform.clock.monotonicMs() + timeoutMs;
   for (;;) {
     signal?.throwIfAborted();
     let failure: OperationError;
@@ -239,8 +243,8 @@ async function poll<T>(
         cause,
       });
     }
-    if (performance.now() > deadlineMs) throw failure;
-    await delay(pollMs);
+    if (platform.clock.monotonicMs() > deadlineMs) throw failure;
+    await platform.timers.sleep(pollMs);
   }
 }
 

@@ -21,6 +21,7 @@ export async function readEncryptionStatus(cluster: ClusterConnection): Promise<
   const store = new MemberAccess(
     cluster.servers.map(({ etcdUrl }) => etcdUrl),
     cluster.etcdTls,
+    { platform: cluster.platform },
   );
   const [{ keys, current }, counts, { reports }, rotation] = await Promise.all([
     cluster.readSecretsKeys(),

@@ -7,6 +7,7 @@ import { formatJoinToken, joinGroup, parseJoinToken } from "@triarch/enrollment"
 import { ownEndpoint, readTls, requireDataDirectory, usableVirtualIpUrl, type DirectoryOf } from "@triarch/host-files";
 import type { HostRole } from "@triarch/host-plan";
 import { publicKeyPin } from "@triarch/pki";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 
 const namespace = "kube-system";
 
@@ -23,15 +24,22 @@ export interface CreatedToken {
   readonly expiresAtMs: number | undefined;
 }
 
-export function createJoinToken(dataDir: string, { role, ttl, description }: TokenRequest): Promise<CreatedToken> {
-  return onServer(dataDir, async (client, { paths, spec }) => {
-    const bootstrap = generateBootstrapToken();
-    const expiresAtMs = ttl === 0 ? undefined : Date.now() + ttl;
+export function createJoinToken(
+  dataDir: string,
+  { role, ttl, description }: TokenRequest,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<CreatedToken> {
+  return onServer(platform, dataDir, async (client, { paths, spec }) => {
+    const bootstrap = generateBootstrapToken({ platform });
+    const expiresAtMs = ttl === 0 ? undefined : platform.clock.nowMs() + ttl;
     await client.create(
       resourceRefs.secrets,
       bootstrapTokenSecret(bootstrap, { groups: [joinGroup(role)], expiresAtMs, description }),
     );
-    const token = formatJoinToken({ bootstrap, caPin: publicKeyPin((await readTls(paths, "admin")).caPem) });
+    const token = formatJoinToken({
+      bootstrap,
+      caPin: publicKeyPin((await readTls(paths, "admin", undefined, { platform })).caPem),
+    });
     return { token, joinUrl: usableVirtualIpUrl(spec) ?? ownEndpoint(spec).apiUrl, expiresAtMs };
   });
 }
@@ -39,8 +47,9 @@ export function createJoinToken(dataDir: string, { role, ttl, description }: Tok
 /** Without their secrets. */
 export function listJoinTokens(
   dataDir: string,
+  { platform = systemPlatform }: OnPlatform = {},
 ): Promise<readonly Record<"id" | "role" | "expires" | "description", string>[]> {
-  return onServer(dataDir, async (client) => {
+  return onServer(platform, dataDir, async (client) => {
     const { items } = await client.list<Secret>(resourceRefs.secrets, {
       namespace,
       fieldSelector: `type=${bootstrapSecretType}`,
@@ -62,8 +71,12 @@ export function listJoinTokens(
 }
 
 /** Hosts that joined with it are not affected. @returns its id */
-export function deleteJoinToken(dataDir: string, idOrToken: string): Promise<string> {
-  return onServer(dataDir, async (client) => {
+export function deleteJoinToken(
+  dataDir: string,
+  idOrToken: string,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<string> {
+  return onServer(platform, dataDir, async (client) => {
     const id = parseJoinToken(idOrToken)?.bootstrap.id ?? idOrToken;
     await client.delete(resourceRefs.secrets, { namespace, name: bootstrapSecretName(id) });
     return id;
@@ -71,10 +84,11 @@ export function deleteJoinToken(dataDir: string, idOrToken: string): Promise<str
 }
 
 async function onServer<T>(
+  platform: Platform,
   dataDir: string,
   run: (client: KubeClient, server: DirectoryOf<"server">) => Promise<T>,
 ): Promise<T> {
-  const server = await requireDataDirectory(dataDir, ["server"]);
-  const client = await connectWith(server.paths.kubeconfig, "triarch-token", 20_000);
+  const server = await requireDataDirectory(dataDir, ["server"], { platform });
+  const client = await connectWith(server.paths.kubeconfig, "triarch-token", 20_000, { platform });
   return run(client, server).finally(() => client.close());
 }

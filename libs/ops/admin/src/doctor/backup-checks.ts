@@ -2,10 +2,14 @@
 import type { ClusterConnection } from "@triarch/access";
 import type { Check } from "@triarch/host";
 import { messageOf } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 import { readBackupState } from "../snapshots/schedule.ts";
 import { backupProblems } from "../status/snapshots.ts";
 
-export async function checkBackups(connect: () => Promise<ClusterConnection>): Promise<readonly Check[]> {
+export async function checkBackups(
+  platform: Platform,
+  connect: () => Promise<ClusterConnection>,
+): Promise<readonly Check[]> {
   const name = "backups";
   const warning = (detail: string, remedy = "see `triarch status`"): Check => ({
     name,
@@ -15,7 +19,7 @@ export async function checkBackups(connect: () => Promise<ClusterConnection>): P
   });
   try {
     const backups = await readBackupState(await connect());
-    const findings = [...backupProblems({ backups, nowMs: Date.now() }), ...(backups.risks ?? [])];
+    const findings = [...backupProblems({ backups, nowMs: platform.clock.nowMs() }), ...(backups.risks ?? [])];
     if (findings.length === 0) return [{ name, result: "ok", detail: "" }];
     return findings.map(({ message, remedy }) => warning(message, remedy));
   } catch (error) {

@@ -1,5 +1,4 @@
 // Tests each pair of hosts: servers through their supervisors, and workers through two short-lived pods each.
-import { randomBytes } from "node:crypto";
 import { isIP } from "node:net";
 import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/access";
 import type { Node, Pod } from "@triarch/apimachinery";
@@ -7,6 +6,7 @@ import { resourceRefs, type KubeClient } from "@triarch/client";
 import { advisory, callPeer, check, runProbes, type Check, type ProbesResponse } from "@triarch/host";
 import { setting, type ServerEndpoint } from "@triarch/host-plan";
 import { messageOf } from "@triarch/operation";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { HttpFailure } from "@triarch/supervisor";
 import {
   clockCheck,
@@ -22,10 +22,15 @@ import { clientScript, parseReport, runPods, serverScript, type PodOptions } fro
 export interface ClusterDiagnosisOptions extends ClusterTarget, Pick<PodOptions, "image" | "timeoutMs" | "signal"> {}
 
 /** Without a quorum, only the servers are tested. */
-export async function diagnoseCluster(options: ClusterDiagnosisOptions): Promise<readonly Check[]> {
-  const cluster = await openCluster(options);
+export async function diagnoseCluster(
+  options: ClusterDiagnosisOptions,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<readonly Check[]> {
+  const cluster = await openCluster(options, { platform });
   const network = await checkNetwork(cluster, options);
-  return cluster.directory?.kind === "local" ? network : [...network, ...(await checkBackups(async () => cluster))];
+  return cluster.directory?.kind === "local"
+    ? network
+    : [...network, ...(await checkBackups(platform, async () => cluster))];
 }
 
 async function checkNetwork(cluster: ClusterConnection, options: ClusterDiagnosisOptions): Promise<readonly Check[]> {
@@ -42,9 +47,14 @@ async function checkNetwork(cluster: ClusterConnection, options: ClusterDiagnosi
     const usable = nodes.filter((node) => obstacleOf(node) === undefined);
     if (usable.length === 0)
       return [...untested, ...(await checkServers(cluster, probedCluster(cluster, nodes, new Map())))];
-    await using namespace = await temporaryNamespace(client);
+    await using namespace = await temporaryNamespace(cluster.platform, client);
     const podOptions = { ...options, client, namespace: namespace.name };
-    const pods = await runPods(podOptions, "server", new Map(usable.map((node) => [nameOf(node), serverScript])));
+    const pods = await runPods(
+      cluster.platform,
+      podOptions,
+      "server",
+      new Map(usable.map((node) => [nameOf(node), serverScript])),
+    );
     const probed = probedCluster(cluster, nodes, pods);
     const notRunning = [...pods]
       .filter(([, pod]) => podIpOf(pod) === undefined)
@@ -93,8 +103,11 @@ function probedCluster(
   return { servers, nodes: probed, vxlanPort: setting(cluster.settings, "vxlan-port") };
 }
 
-async function temporaryNamespace(client: KubeClient): Promise<AsyncDisposable & { readonly name: string }> {
-  const name = `triarch-doctor-${randomBytes(3).toString("hex")}`;
+async function temporaryNamespace(
+  platform: Platform,
+  client: KubeClient,
+): Promise<AsyncDisposable & { readonly name: string }> {
+  const name = `triarch-doctor-${platform.random.bytes(3).toString("hex")}`;
   // The cluster may enforce a stricter level by default.
   const labels = { "pod-security.kubernetes.io/enforce": "privileged" };
   await client.create(resourceRefs.namespaces, { metadata: { name, labels } });
@@ -125,7 +138,7 @@ async function checkServers(cluster: ClusterConnection, probed: ProbedCluster): 
   if (cluster.directory?.kind !== "local")
     return (await Promise.all(probed.servers.map((server) => checkServer(server, cluster, probed)))).flat();
   const probes = serverProbes("", probed);
-  return pairChecks("masters", probes, (await runProbes(probes)).passed, probed);
+  return pairChecks("masters", probes, (await runProbes(probes, { platform: cluster.platform })).passed, probed);
 }
 
 async function checkServer(
@@ -135,10 +148,13 @@ async function checkServer(
 ): Promise<Check[]> {
   const probes = serverProbes(name, probed);
   const call = async (body: object): Promise<ProbesResponse> =>
-    callPeer<ProbesResponse>(apiUrl, await cluster.adminTls(), "probes", body, 30_000);
+    callPeer<ProbesResponse>(apiUrl, await cluster.adminTls(), "probes", body, 30_000, { platform: cluster.platform });
   try {
-    const fromMs = Date.now();
-    const clock = clockCheck(name, (await call({ probes: [] })).nowMs, { fromMs, toMs: Date.now() });
+    const fromMs = cluster.platform.clock.nowMs();
+    const clock = clockCheck(name, (await call({ probes: [] })).nowMs, {
+      fromMs,
+      toMs: cluster.platform.clock.nowMs(),
+    });
     return [clock, ...pairChecks(name, probes, (await call({ probes })).passed, probed)];
   } catch (error) {
     if (error instanceof HttpFailure && error.statusCode === 404)
@@ -151,13 +167,14 @@ async function checkWorkers(options: PodOptions, cluster: ClusterConnection, pro
   const workers = probed.nodes.filter(({ podIp }) => podIp !== undefined);
   const plans = workers.map(({ name }) => ({ name, probes: workerProbes(name, probed) }));
   const domain = setting(cluster.settings, "cluster-domain");
-  const fromMs = Date.now();
+  const fromMs = cluster.platform.clock.nowMs();
   const pods = await runPods(
+    cluster.platform,
     options,
     "client",
     new Map(plans.map(({ name, probes }) => [name, clientScript(probes, domain)])),
   );
-  const observed = { fromMs, toMs: Date.now() };
+  const observed = { fromMs, toMs: cluster.platform.clock.nowMs() };
   return plans.flatMap(({ name, probes }) => {
     const report = parseReport(pods.get(name), probes.length);
     if (report === undefined) return [podFailure(name, pods.get(name))];

@@ -1,5 +1,4 @@
 // Checks a host before it joins, or diagnoses one that has.
-import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { openAdminAccess } from "@triarch/access";
 import {
@@ -26,6 +25,7 @@ import {
 import type { HostRole, Settings } from "@triarch/host-plan";
 import { messageOf, OperationError } from "@triarch/operation";
 import { publicKeyPin } from "@triarch/pki";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { SupervisorClient } from "@triarch/supervisor";
 import { checkBackups } from "./backup-checks.ts";
 
@@ -35,28 +35,41 @@ export interface IntendedHost {
   readonly settings: Settings;
 }
 
-export async function diagnoseHost(dataDir: string, intended: IntendedHost): Promise<readonly Check[]> {
-  const directory = await requireDataDirectory(dataDir, ["local", "server", "agent", "empty"]);
-  return directory.kind === "empty" ? checkNewHost(intended, directory.paths.root) : checkInstalled(directory);
+export async function diagnoseHost(
+  dataDir: string,
+  intended: IntendedHost,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<readonly Check[]> {
+  const directory = await requireDataDirectory(dataDir, ["local", "server", "agent", "empty"], { platform });
+  return directory.kind === "empty"
+    ? checkNewHost(platform, intended, directory.paths.root)
+    : checkInstalled(platform, directory);
 }
 
-async function checkNewHost(intended: IntendedHost, root: string): Promise<readonly Check[]> {
-  const settings = await withDetectedRuntime({ worker: String(intended.role === undefined), ...intended.settings });
-  const outline = await outlineOf({ role: intended.role ?? "server", settings });
+async function checkNewHost(platform: Platform, intended: IntendedHost, root: string): Promise<readonly Check[]> {
+  const settings = await withDetectedRuntime(
+    { worker: String(intended.role === undefined), ...intended.settings },
+    { platform },
+  );
+  const outline = await outlineOf({ role: intended.role ?? "server", settings }, { platform });
   const identity: Check = { name: "name and address", result: "ok", detail: `${outline.name}, ${outline.address}` };
-  return [identity, ...(await checkPorts(outline)), ...(await checkMachine(outline, root))];
+  return [identity, ...(await checkPorts(outline, { platform })), ...(await checkMachine(platform, outline, root))];
 }
 
-async function checkMachine(host: HostOutline, root: string): Promise<readonly Check[]> {
-  const disk = host.role === "server" ? [await checkDiskLatency(root)] : [];
-  return [...(await checkSystem(host, root)), ...disk, ...(await checkSurroundings(host))];
+async function checkMachine(platform: Platform, host: HostOutline, root: string): Promise<readonly Check[]> {
+  const disk = host.role === "server" ? [await checkDiskLatency(root, undefined, { platform })] : [];
+  return [
+    ...(await checkSystem(host, root, { platform })),
+    ...disk,
+    ...(await checkSurroundings(host, undefined, { platform })),
+  ];
 }
 
-async function checkInstalled(directory: SupervisedDirectory): Promise<readonly Check[]> {
+async function checkInstalled(platform: Platform, directory: SupervisedDirectory): Promise<readonly Check[]> {
   const topology = topologyOf(directory);
   const { root } = directory.paths;
-  const processes = await new SupervisorClient(directory.paths).status();
-  const unusable = (await certificateStates(topology, Date.now())).filter(
+  const processes = await new SupervisorClient(directory.paths, { platform }).status();
+  const unusable = (await certificateStates(topology, platform.clock.nowMs(), { platform })).filter(
     ({ state }) => state !== "valid" && state !== "due",
   );
   const checks = [
@@ -80,21 +93,37 @@ async function checkInstalled(directory: SupervisedDirectory): Promise<readonly 
   ];
   if (directory.kind === "local") {
     const settings = { ...topology.settings, runtime: topology.runtime };
-    return [...checks, ...(await checkSystem({ role: "agent", name: "local", address: "127.0.0.1", settings }, root))];
+    return [
+      ...checks,
+      ...(await checkSystem({ role: "agent", name: "local", address: "127.0.0.1", settings }, root, { platform })),
+    ];
   }
-  const ports = processes === undefined ? await checkPorts(directory.spec) : [];
+  const ports = processes === undefined ? await checkPorts(directory.spec, { platform }) : [];
   if (directory.kind === "server" && processes !== undefined)
-    checks.push(...(await checkBackups(() => openAdminAccess(root))));
-  return [...checks, ...ports, ...(await checkMachine(directory.spec, root)), ...(await checkServers(directory))];
+    checks.push(...(await checkBackups(platform, () => openAdminAccess(root, { platform }))));
+  return [
+    ...checks,
+    ...ports,
+    ...(await checkMachine(platform, directory.spec, root)),
+    ...(await checkServers(platform, directory)),
+  ];
 }
 
 /** Each other server has the same CA, a clock that agrees, and open ports. */
-async function checkServers({ spec, paths }: DirectoryOf<"server" | "agent">): Promise<readonly Check[]> {
+async function checkServers(
+  platform: Platform,
+  { spec, paths }: DirectoryOf<"server" | "agent">,
+): Promise<readonly Check[]> {
   const others = spec.servers.filter(({ name }) => name !== spec.name);
   return Promise.all(
     others.map(async ({ name, apiUrl, etcdUrl, peerUrl }) => {
       try {
-        await discoverCa(apiUrl, publicKeyPin(await readFile(join(paths.pki, "ca.crt"), "utf8")));
+        await discoverCa(
+          apiUrl,
+          publicKeyPin(await platform.files.readFile(join(paths.pki, "ca.crt"), "utf8")),
+          undefined,
+          { platform },
+        );
       } catch (error) {
         return check(
           `server ${name}`,
@@ -105,7 +134,7 @@ async function checkServers({ spec, paths }: DirectoryOf<"server" | "agent">): P
       }
       const closed: string[] = [];
       for (const url of spec.role === "server" ? [apiUrl, etcdUrl, peerUrl] : [apiUrl])
-        if (!(await isListening(new URL(url)))) closed.push(url);
+        if (!(await isListening(new URL(url), { platform }))) closed.push(url);
       return check(
         `server ${name}`,
         closed.length === 0,

@@ -1,9 +1,9 @@
 // The pods of `triarch doctor --cluster`. They report in their termination message, so no kubelet port is needed.
-import { setTimeout as delay } from "node:timers/promises";
 import type { Pod } from "@triarch/apimachinery";
 import { resourceRefs, type KubeClient } from "@triarch/client";
 import { downloadBytes, downloadPath } from "@triarch/host";
 import { hostPort } from "@triarch/host-plan";
+import type { Platform } from "@triarch/platform";
 import { podPort, type PlannedProbe } from "./cluster-plan.ts";
 
 export interface PodOptions {
@@ -60,6 +60,7 @@ export function parseReport(pod: Pod | undefined, probeCount: number): PodReport
 
 /** Runs one script on each node. @returns the pods by node, when all are done or the time is up */
 export async function runPods(
+  platform: Platform,
   options: PodOptions,
   role: "server" | "client",
   scripts: ReadonlyMap<string, string>,
@@ -69,12 +70,12 @@ export async function runPods(
     await client.create<Pod>(resourceRefs.pods, podOf(options, { name: `${role}-${i}`, role, nodeName, script }));
   const isDone = ({ status }: Pod): boolean =>
     ["Succeeded", "Failed"].includes(status?.phase ?? "") || (role === "server" && status?.phase === "Running");
-  const deadlineMs = performance.now() + timeoutMs;
+  const deadlineMs = platform.clock.monotonicMs() + timeoutMs;
   for (;;) {
     const { items } = await client.list<Pod>(resourceRefs.pods, { namespace, labelSelector: `role=${role}` });
-    if (items.every(isDone) || performance.now() > deadlineMs)
+    if (items.every(isDone) || platform.clock.monotonicMs() > deadlineMs)
       return new Map(items.map((pod) => [pod.spec?.nodeName ?? "", pod]));
-    await delay(pollIntervalMs);
+    await platform.timers.sleep(pollIntervalMs);
     signal.throwIfAborted();
   }
 }

@@ -1,11 +1,11 @@
 // Writes the requests of upgrades and maintenance to the Cluster object, and reads their progress while servers restart.
-import { setTimeout as delay } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import type { ClusterConnection } from "@triarch/access";
 import type { BalancedKubeClient, KubeClient } from "@triarch/client";
 import { lifecycleProgress, type LifecycleProgress } from "@triarch/host-plan";
 import { objectRefs, type ClusterObject } from "@triarch/objects";
 import { messageOf, OperationError } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 import { isTransient, readClusterObject } from "../cluster/objects.ts";
 
 export interface LifecycleState extends LifecycleProgress {
@@ -17,16 +17,18 @@ const pollMs = 250;
 const outageMsMax = 20_000;
 
 export class LifecycleObject implements AsyncDisposable {
+  readonly #platform: Platform;
   readonly #client: BalancedKubeClient;
   readonly #signal: AbortSignal | undefined;
 
-  private constructor(client: BalancedKubeClient, signal: AbortSignal | undefined) {
+  private constructor(platform: Platform, client: BalancedKubeClient, signal: AbortSignal | undefined) {
+    this.#platform = platform;
     this.#client = client;
     this.#signal = signal;
   }
 
   static async open(cluster: ClusterConnection, signal: AbortSignal | undefined): Promise<LifecycleObject> {
-    return new LifecycleObject(await cluster.connect("triarch-lifecycle", 5_000), signal);
+    return new LifecycleObject(cluster.platform, await cluster.connect("triarch-lifecycle", 5_000), signal);
   }
 
   read(): Promise<LifecycleState> {
@@ -55,7 +57,7 @@ export class LifecycleObject implements AsyncDisposable {
     probe: (state: LifecycleState, client: KubeClient) => Promise<T | undefined> | T | undefined,
     patienceMs = outageMsMax,
   ): Promise<T> {
-    for (let workedAtMs = performance.now(); ; await delay(pollMs)) {
+    for (let workedAtMs = this.#platform.clock.monotonicMs(); ; await this.#platform.timers.sleep(pollMs)) {
       this.#signal?.throwIfAborted();
       let problem = "no server runs operations; the leader probably runs an older version";
       try {
@@ -63,13 +65,13 @@ export class LifecycleObject implements AsyncDisposable {
         if (object?.status?.operations !== undefined) {
           const result = await probe({ object, ...lifecycleProgress(object.status.operations) }, this.#client);
           if (result !== undefined) return result;
-          workedAtMs = performance.now();
+          workedAtMs = this.#platform.clock.monotonicMs();
         }
       } catch (error) {
         if (!isTransient(error)) throw error;
         problem = `cannot use the API: ${messageOf(error)}`;
       }
-      if (performance.now() - workedAtMs > patienceMs)
+      if (this.#platform.clock.monotonicMs() - workedAtMs > patienceMs)
         throw new OperationError("unavailable", problem, { remedy: "see `triarch status`" });
     }
   }

@@ -1,5 +1,4 @@
 // `triarch host maintenance`: requests or ends a host's maintenance, and follows it. The leader decides and drains.
-import { randomUUID } from "node:crypto";
 import type { ClusterConnection } from "@triarch/access";
 import { parseMaintenanceRequest, type HostMaintenance } from "@triarch/host-plan";
 import { durationText, OperationError, type Progress } from "@triarch/operation";
@@ -24,10 +23,10 @@ export async function beginMaintenance(
 ): Promise<void> {
   await using object = await LifecycleObject.open(cluster, signal);
   await requireHost(object, name);
-  const id = randomUUID();
+  const id = cluster.platform.random.uuid();
   await object.request("maintenance", (stored) => ({ hosts: [...requestedExcept(stored, name), { name, id }] }));
   const remedy = `the request stays; repeat the command to wait, or run \`triarch host maintenance ${name} off\``;
-  const deadlineMs = performance.now() + timeoutMs;
+  const deadlineMs = cluster.platform.clock.monotonicMs() + timeoutMs;
   const drained = progress.step(`Draining ${name}`, async (step) => {
     const outcome = await object.until((state) => {
       if (!isRequested(state, name)) throw new OperationError("rejected", "another client has ended the maintenance");
@@ -35,7 +34,7 @@ export async function beginMaintenance(
       // An earlier request's rejection says nothing about this one.
       if (host?.phase === "Drained" || (host?.phase === "Rejected" && host.id === id)) return host;
       step.detail(host?.message ?? "");
-      if (performance.now() < deadlineMs) return undefined;
+      if (cluster.platform.clock.monotonicMs() < deadlineMs) return undefined;
       const cause = host?.message ? `: ${host.message}` : "";
       throw new OperationError("timeout", `${name} is not drained after ${durationText(timeoutMs)}${cause}`, {
         remedy,
@@ -60,11 +59,11 @@ export async function endMaintenance(
   // A host that was removed during its maintenance has no Host object.
   if (!isRequested(await object.read(), name)) await requireHost(object, name);
   await withdraw(object, name);
-  const deadlineMs = performance.now() + timeoutMs;
+  const deadlineMs = cluster.platform.clock.monotonicMs() + timeoutMs;
   await progress.step(`Releasing ${name}`, () =>
     object.until((state) => {
       if (entryOf(state, name) === undefined) return true;
-      if (performance.now() < deadlineMs) return undefined;
+      if (cluster.platform.clock.monotonicMs() < deadlineMs) return undefined;
       throw new OperationError("timeout", `the leader has not released ${name}`, { remedy: "see `triarch status`" });
     }),
   );

@@ -1,6 +1,4 @@
 // `triarch upgrade`: reviews the hosts, saves a snapshot, requests the upgrade and follows it. The leader carries it out.
-import { randomUUID } from "node:crypto";
-import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/access";
 import {
@@ -12,6 +10,7 @@ import {
   type UpgradeReview,
 } from "@triarch/host-plan";
 import { OperationError, usageError, type Progress } from "@triarch/operation";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { readHosts } from "../cluster/objects.ts";
 import { readReports } from "../cluster/reports.ts";
 import { saveSnapshot } from "../snapshots/save.ts";
@@ -54,9 +53,10 @@ export async function upgradeCluster(
   options: UpgradeOptions,
   progress: Progress,
   signal?: AbortSignal,
+  { platform = systemPlatform }: OnPlatform = {},
 ): Promise<UpgradeOutcome> {
   if (options.timeoutMs < timeoutMsMin) throw usageError(`--timeout must be at least ${timeoutMsMin / 1_000}s`);
-  const cluster = await openInstalledCluster(options);
+  const cluster = await openInstalledCluster(platform, options);
   await using object = await LifecycleObject.open(cluster, signal);
   const follow = async (request: UpgradeRequest, rest: Pick<UpgradeOutcome, "skipped" | "snapshot">) => {
     const outcome = { version: request.version, hosts: request.hosts, ...rest };
@@ -94,8 +94,8 @@ export async function upgradeCluster(
     return { state: "UpToDate", version, hosts, skipped };
   }
   const snapshot = await snapshotPath(cluster, options, version);
-  if (snapshot !== undefined) await saveSnapshot(snapshot, options, progress, signal);
-  const request = { id: randomUUID(), version, hosts, timeoutMs: options.timeoutMs, force: options.force };
+  if (snapshot !== undefined) await saveSnapshot(snapshot, options, progress, signal, { platform });
+  const request = { id: platform.random.uuid(), version, hosts, timeoutMs: options.timeoutMs, force: options.force };
   // Another administrator may have started one during the snapshot.
   const concurrent = runningRequest(await object.read());
   if (concurrent === undefined) await object.request("upgrade", () => request);
@@ -103,15 +103,19 @@ export async function upgradeCluster(
 }
 
 /** No further host restarts. Those that have restarted keep their version. @returns whether one was in progress */
-export async function cancelUpgrade(target: ClusterTarget, signal?: AbortSignal): Promise<boolean> {
-  await using object = await LifecycleObject.open(await openInstalledCluster(target), signal);
+export async function cancelUpgrade(
+  target: ClusterTarget,
+  signal?: AbortSignal,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<boolean> {
+  await using object = await LifecycleObject.open(await openInstalledCluster(platform, target), signal);
   const wasRunning = runningRequest(await object.read()) !== undefined;
   await object.request("upgrade", () => undefined);
   return wasRunning;
 }
 
-async function openInstalledCluster(target: ClusterTarget): Promise<ClusterConnection> {
-  const cluster = await openCluster(target);
+async function openInstalledCluster(platform: Platform, target: ClusterTarget): Promise<ClusterConnection> {
+  const cluster = await openCluster(target, { platform });
   if (cluster.directory?.kind !== "local") return cluster;
   throw new OperationError("unsupported", "a local cluster has one supervisor, so it cannot restart host by host", {
     remedy: "run `triarch down`, then `triarch up`",
@@ -126,13 +130,13 @@ function runningRequest({ object, upgrade }: LifecycleState): UpgradeRequest | u
 /** Any finding may come from a report that is older than the installation, so it counts only when it lasts. */
 async function requireReview(cluster: ClusterConnection, object: LifecycleObject): Promise<UpgradeReview> {
   const { outdated } = await readReports(cluster);
-  const deadlineMs = performance.now() + reportDelayMsMax;
+  const deadlineMs = cluster.platform.clock.monotonicMs() + reportDelayMsMax;
   const review = await object.until(async (state, client) => {
     const { leader = "", operations } = state.object.status ?? {};
     const hosts = await readUpgradeHosts(client, state, outdated);
     const found = reviewUpgrade({ hosts, leader, inMaintenance: hostsInMaintenance(operations) });
     const isClear = found.hosts.length > 0 && found.obstacles.length === 0 && found.skipped.length === 0;
-    return isClear || performance.now() > deadlineMs ? found : undefined;
+    return isClear || cluster.platform.clock.monotonicMs() > deadlineMs ? found : undefined;
   });
   const [first] = review.obstacles;
   if (first === undefined) return review;
@@ -142,15 +146,18 @@ async function requireReview(cluster: ClusterConnection, object: LifecycleObject
 
 /** The time is in the name, so that a second attempt keeps the snapshot from before the first. */
 async function snapshotPath(
-  { directory, snapshotsDir }: ClusterConnection,
+  { platform, directory, snapshotsDir }: ClusterConnection,
   { snapshot }: UpgradeOptions,
   version: string,
 ): Promise<string | undefined> {
   if (snapshot !== undefined) return snapshot === false ? undefined : snapshot;
   if (directory === undefined)
     throw usageError("this machine has no folder for the snapshot", "pass --snapshot FILE or --no-snapshot");
-  await mkdir(snapshotsDir, { recursive: true, mode: 0o700 });
-  return join(snapshotsDir, `before-${version}-${new Date().toISOString().replace(/[-:]|\.\d+/g, "")}.db`);
+  await platform.files.mkdir(snapshotsDir, { recursive: true, mode: 0o700 });
+  return join(
+    snapshotsDir,
+    `before-${version}-${new Date(platform.clock.nowMs()).toISOString().replace(/[-:]|\.\d+/g, "")}.db`,
+  );
 }
 
 /** Reports each host's turn, and each wait, as a step. */

@@ -2,15 +2,17 @@
 import { MemberAccess, openCluster, type AccessOptions } from "@triarch/access";
 import { assertDefined } from "@triarch/base";
 import { usageError } from "@triarch/operation";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 
 /** Adds the learner. @returns its id and the master's configuration */
 export async function addBareMaster(
   { name, peerUrl, clientUrl }: Readonly<Record<"name" | "peerUrl" | "clientUrl", string>>,
   options: AccessOptions,
+  { platform = systemPlatform }: OnPlatform = {},
 ): Promise<{ readonly id: bigint; readonly config: object }> {
   if (!URL.canParse(peerUrl) || !URL.canParse(clientUrl)) throw usageError("--peer-url and --client-url must be URLs");
-  const cluster = options.endpoints === undefined ? await openCluster(options) : undefined;
-  const access = cluster === undefined ? await MemberAccess.open(options) : MemberAccess.of(cluster);
+  const cluster = options.endpoints === undefined ? await openCluster(options, { platform }) : undefined;
+  const access = cluster === undefined ? await MemberAccess.open(options, { platform }) : MemberAccess.of(cluster);
   const { member } = await access.request((client) => client.memberAdd({ peerUrls: [peerUrl], isLearner: true }));
   const { clusterId, members } = await access.view();
   const id = assertDefined(member, "the store returns the member that it has added").id;

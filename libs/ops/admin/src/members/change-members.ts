@@ -9,6 +9,7 @@ import {
 } from "@triarch/access";
 import type { MasterSpec } from "@triarch/host-files";
 import { OperationError, usageError, type Progress } from "@triarch/operation";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { addLocalMember, removeLocalMember, replaceLocalMember, type LocalCluster } from "@triarch/provision";
 import { removeServer } from "./server-members.ts";
 
@@ -24,21 +25,30 @@ export interface MemberChangeOptions extends AccessOptions {
 export async function addMember(
   name: string,
   options: MemberChangeOptions & { readonly promote: boolean },
+  { platform = systemPlatform }: OnPlatform = {},
 ): Promise<ClusterView> {
-  const cluster = await localCluster(options);
-  await addLocalMember(cluster, name, options);
+  const cluster = await localCluster(platform, options);
+  await addLocalMember(cluster, name, options, { platform });
   return cluster.access.view();
 }
 
-export async function promoteMember(nameOrId: string, options: AccessOptions): Promise<ClusterView> {
-  const access = await MemberAccess.open(options);
+export async function promoteMember(
+  nameOrId: string,
+  options: AccessOptions,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<ClusterView> {
+  const access = await MemberAccess.open(options, { platform });
   const { id } = findMember(await access.view(), nameOrId);
   await access.request((client) => client.memberPromote(id));
   return access.view();
 }
 
-export async function removeMember(nameOrId: string, options: MemberChangeOptions): Promise<ClusterView> {
-  const cluster = options.endpoints === undefined ? await openCluster(options) : undefined;
+export async function removeMember(
+  nameOrId: string,
+  options: MemberChangeOptions,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<ClusterView> {
+  const cluster = options.endpoints === undefined ? await openCluster(options, { platform }) : undefined;
   const isLocal = cluster?.directory?.kind === "local";
   if (!isLocal && options.deleteData === true)
     throw usageError(
@@ -47,45 +57,46 @@ export async function removeMember(nameOrId: string, options: MemberChangeOption
     );
   if (cluster !== undefined && !isLocal)
     return removeServer(cluster, findMember(await MemberAccess.of(cluster).view(), nameOrId));
-  const local = isLocal ? await localCluster(options) : undefined;
+  const local = isLocal ? await localCluster(platform, options) : undefined;
   const master = local && findMaster(local, nameOrId);
   if (local !== undefined && master !== undefined) {
-    await removeLocalMember(local, master, { deleteData: options.deleteData === true });
+    await removeLocalMember(local, master, { deleteData: options.deleteData === true }, { platform });
   } else {
-    const access = await MemberAccess.open(options);
+    const access = await MemberAccess.open(options, { platform });
     const { id } = findMember(await access.view(), nameOrId);
     await access.remove(id);
   }
   // The endpoints are read again, without the removed master.
-  return (await MemberAccess.open(options)).viewAfterChange();
+  return (await MemberAccess.open(options, { platform })).viewAfterChange();
 }
 
 /** Replaces a master of a local cluster with an empty one. */
-export async function replaceMaster(name: string, options: MemberChangeOptions): Promise<ClusterView> {
-  const cluster = await localCluster(options);
+export async function replaceMaster(
+  name: string,
+  options: MemberChangeOptions,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<ClusterView> {
+  const cluster = await localCluster(platform, options);
   const master = findMaster(cluster, name);
   if (master === undefined) {
     throw new OperationError("notFound", `there is no server ${name} in this cluster`, {
       remedy: `the servers are ${cluster.spec.masters.map((known) => known.name).join(", ")}`,
     });
   }
-  await replaceLocalMember(cluster, master, { ...options, deleteData: options.deleteData === true });
+  await replaceLocalMember(cluster, master, { ...options, deleteData: options.deleteData === true }, { platform });
   return cluster.access.view();
 }
 
-async function localCluster({
-  endpoints,
-  kubeconfig,
-  dataDir,
-  progress,
-  signal,
-}: MemberChangeOptions): Promise<LocalCluster> {
+async function localCluster(
+  platform: Platform,
+  { endpoints, kubeconfig, dataDir, progress, signal }: MemberChangeOptions,
+): Promise<LocalCluster> {
   if (endpoints !== undefined)
     throw usageError(
       "only the local cluster's processes can be started from here",
       "leave --endpoints out, or use --config-only on other machines",
     );
-  const cluster = kubeconfig === undefined ? await openAdminAccess(dataDir) : undefined;
+  const cluster = kubeconfig === undefined ? await openAdminAccess(dataDir, { platform }) : undefined;
   if (cluster?.directory.kind !== "local") {
     throw usageError(
       "a server joins from its own machine",

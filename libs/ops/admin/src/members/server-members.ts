@@ -26,7 +26,8 @@ export async function removeServer(cluster: ClusterConnection, { id, name }: Mem
   await access.remove(id);
   if (name !== "") await revokeHost(cluster, name);
   // It also refreshes periodically and at its start.
-  if (directory !== undefined) await new SupervisorClient(directory.paths).refresh().catch(() => undefined);
+  if (directory !== undefined)
+    await new SupervisorClient(directory.paths, { platform: cluster.platform }).refresh().catch(() => undefined);
   return access.viewAfterChange();
 }
 

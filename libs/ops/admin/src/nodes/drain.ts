@@ -1,9 +1,8 @@
 // Cordons and drains a node as kubectl does, with the caller's own permissions.
-import { setTimeout as delay } from "node:timers/promises";
 import { evictPods, hasStatus } from "@triarch/access";
-import { systemClock } from "@triarch/base";
 import { resourceRefs, type KubeClient } from "@triarch/client";
 import { durationText, OperationError } from "@triarch/operation";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import type { MaintenanceOptions } from "../lifecycle/maintenance.ts";
 
 const retryIntervalMs = 1_000;
@@ -17,24 +16,25 @@ export async function drainNode(
   client: KubeClient,
   name: string,
   { timeoutMs, progress, signal }: MaintenanceOptions,
+  { platform = systemPlatform }: OnPlatform = {},
 ): Promise<void> {
   await cordonNode(client, name, true);
-  const deadlineMs = performance.now() + timeoutMs;
+  const deadlineMs = platform.clock.monotonicMs() + timeoutMs;
   await progress.step(`Draining ${name}`, async (step) => {
     for (;;) {
       signal?.throwIfAborted();
-      const pods = await evictPods(client, name, systemClock);
+      const pods = await evictPods(client, name, platform.clock);
       // A 409 says that the pod was replaced, or that its budget has just changed.
       const failed = pods.find(({ reason, error }) => reason === "failed" && !hasStatus(error, 409));
       if (failed !== undefined) throw failed.error;
       if (pods.length === 0) return;
       const remaining = `${pods.length} pods remain, such as ${pods[0]?.namespace}/${pods[0]?.name}`;
-      if (performance.now() > deadlineMs)
+      if (platform.clock.monotonicMs() > deadlineMs)
         throw new OperationError("timeout", `${name} is not drained after ${durationText(timeoutMs)}: ${remaining}`, {
           remedy: "check their disruption budgets, and drain it again",
         });
       step.detail(remaining);
-      await delay(retryIntervalMs, undefined, { signal });
+      await platform.timers.sleep(retryIntervalMs, { signal });
     }
   });
 }

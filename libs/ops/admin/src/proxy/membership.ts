@@ -1,10 +1,11 @@
 // Learns the current servers with no more than a user's kubeconfig.
 import type { EndpointSlice } from "@triarch/apimachinery";
-import { seededRng, systemClock } from "@triarch/base";
+import { seededRng } from "@triarch/base";
 import { createKubeClient, resourceRefs, type ClusterAccess } from "@triarch/client";
 import type { ClusterInfo } from "@triarch/enrollment";
 import { callServer } from "@triarch/host";
 import { hostPort } from "@triarch/host-plan";
+import type { Platform } from "@triarch/platform";
 
 const timeoutMs = 3_000;
 
@@ -13,8 +14,12 @@ const timeoutMs = 3_000;
  * @returns API URLs, at least one
  * @throws Error if neither source responds
  */
-export async function fetchMembers(access: ClusterAccess, signal: AbortSignal): Promise<readonly string[]> {
-  const members = await fromSupervisors(access, signal).catch(() => fromEndpoints(access, signal));
+export async function fetchMembers(
+  platform: Platform,
+  access: ClusterAccess,
+  signal: AbortSignal,
+): Promise<readonly string[]> {
+  const members = await fromSupervisors(platform, access, signal).catch(() => fromEndpoints(platform, access, signal));
   if (members.length === 0) throw new Error("the kubernetes Service has no endpoints");
   return members;
 }
@@ -30,19 +35,30 @@ export function backendsOf(
   return [...new Set([...members.current, ...configured.filter((url) => !members.everSeen.has(url))])];
 }
 
-async function fromSupervisors({ servers, caPem }: ClusterAccess, signal: AbortSignal): Promise<readonly string[]> {
+async function fromSupervisors(
+  platform: Platform,
+  { servers, caPem }: ClusterAccess,
+  signal: AbortSignal,
+): Promise<readonly string[]> {
   if (caPem === undefined) throw new Error("the kubeconfig has no CA");
   for (const apiUrl of servers) {
-    const request = callServer<ClusterInfo>({ apiUrl, caPem }, "info", undefined, { signal, timeoutMs });
+    const request = callServer<ClusterInfo>({ apiUrl, caPem }, "info", undefined, { signal, timeoutMs }, { platform });
     const members = (await request.catch(() => undefined))?.servers ?? [];
     if (members.length > 0) return members.map((member) => member.apiUrl);
   }
   throw new Error("no supervisor with a quorum responds");
 }
 
-async function fromEndpoints(access: ClusterAccess, signal: AbortSignal): Promise<readonly string[]> {
-  const parts = { clock: systemClock, rng: seededRng(process.pid) };
-  const client = createKubeClient({ ...parts, access, userAgent: "triarch-proxy", requestTimeoutMs: timeoutMs });
+async function fromEndpoints(
+  platform: Platform,
+  access: ClusterAccess,
+  signal: AbortSignal,
+): Promise<readonly string[]> {
+  const parts = { clock: platform.clock, rng: seededRng(platform.process.pid) };
+  const client = createKubeClient(
+    { ...parts, access, userAgent: "triarch-proxy", requestTimeoutMs: timeoutMs },
+    { platform },
+  );
   try {
     const key = { namespace: "default", name: "kubernetes" };
     const { endpoints, ports } = await client.get<EndpointSlice>(resourceRefs.endpointSlices, key, { signal });

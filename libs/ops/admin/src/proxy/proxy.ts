@@ -1,7 +1,7 @@
 // The balancer on a user's own machine. It passes TLS through, so it adds no credentials to a connection.
-import { setTimeout as delay } from "node:timers/promises";
 import { loadKubeconfig, startKubeconfigRelay, type KubeconfigRelay } from "@triarch/client";
 import { isCode, messageOf, OperationError, usageError } from "@triarch/operation";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { backendsOf, fetchMembers } from "./membership.ts";
 
 /** Every server's certificate is valid for it. */
@@ -25,23 +25,29 @@ export interface RunningProxy {
 }
 
 /** @throws OperationError "unreadable", "usage", "portInUse" */
-export async function startProxy({ kubeconfig, port, onEvent }: ProxyOptions): Promise<RunningProxy> {
+export async function startProxy(
+  { kubeconfig, port, onEvent }: ProxyOptions,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<RunningProxy> {
   const url = `https://${host}:${port}`;
-  await requireUsable(kubeconfig, url);
+  await requireUsable(platform, kubeconfig, url);
   const members = { current: [] as readonly string[], everSeen: new Set<string>() };
-  const relay = await startKubeconfigRelay({
-    host,
-    port,
-    kubeconfigFile: kubeconfig,
-    backendsOf: ({ servers }) => backendsOf(servers, members),
-    onChange: (server, healthy) => onEvent({ kind: "health", url: server, healthy }),
-  }).catch((cause: unknown) => {
+  const relay = await startKubeconfigRelay(
+    {
+      host,
+      port,
+      kubeconfigFile: kubeconfig,
+      backendsOf: ({ servers }) => backendsOf(servers, members),
+      onChange: (server, healthy) => onEvent({ kind: "health", url: server, healthy }),
+    },
+    { platform },
+  ).catch((cause: unknown) => {
     if (!isCode(cause, "EADDRINUSE") && !isCode(cause, "EACCES")) throw cause;
     const message = `cannot listen on ${host}:${port}: ${messageOf(cause)}`;
     throw new OperationError("portInUse", message, { remedy: "choose another --port", cause });
   });
   const closing = new AbortController();
-  const following = followMembers(relay, members, onEvent, closing.signal);
+  const following = followMembers(platform, relay, members, onEvent, closing.signal);
   return {
     url,
     close: async () => {
@@ -51,8 +57,8 @@ export async function startProxy({ kubeconfig, port, onEvent }: ProxyOptions): P
   };
 }
 
-async function requireUsable(kubeconfig: string, ownUrl: string): Promise<void> {
-  const { servers, proxyUrl } = await loadKubeconfig(kubeconfig).catch((cause: unknown) => {
+async function requireUsable(platform: Platform, kubeconfig: string, ownUrl: string): Promise<void> {
+  const { servers, proxyUrl } = await loadKubeconfig(kubeconfig, { platform }).catch((cause: unknown) => {
     const remedy = "pass --kubeconfig; `triarch kubeconfig` on a server prints one";
     throw new OperationError("unreadable", `cannot use ${kubeconfig}: ${messageOf(cause)}`, { remedy, cause });
   });
@@ -63,6 +69,7 @@ async function requireUsable(kubeconfig: string, ownUrl: string): Promise<void> 
 }
 
 async function followMembers(
+  platform: Platform,
   relay: KubeconfigRelay,
   members: { current: readonly string[]; readonly everSeen: Set<string> },
   onEvent: ProxyOptions["onEvent"],
@@ -73,7 +80,11 @@ async function followMembers(
   do {
     try {
       const healthyFirst = relay.masters().toSorted((left, right) => Number(right.healthy) - Number(left.healthy));
-      members.current = await fetchMembers({ ...relay.access(), servers: healthyFirst.map(({ url }) => url) }, signal);
+      members.current = await fetchMembers(
+        platform,
+        { ...relay.access(), servers: healthyFirst.map(({ url }) => url) },
+        signal,
+      );
       for (const url of members.current) members.everSeen.add(url);
       isFailing = false;
     } catch (error) {
@@ -84,5 +95,10 @@ async function followMembers(
     relay.setBackends(urls);
     if (urls.join() !== reported) onEvent({ kind: "servers", urls });
     reported = urls.join();
-  } while (await delay(refreshIntervalMs, true, { signal }).catch(() => false));
+  } while (
+    await platform.timers
+      .sleep(refreshIntervalMs, { signal })
+      .then(() => true)
+      .catch(() => false)
+  );
 }

@@ -12,6 +12,7 @@ import {
 import { isS3Url } from "@triarch/backup";
 import { callPeer, type SnapshotsResponse } from "@triarch/host";
 import { messageOf, usageError, type Progress } from "@triarch/operation";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import { s3Location, type S3Options } from "@triarch/recovery";
 import { HttpFailure } from "@triarch/supervisor";
 import { readRecords } from "./schedule.ts";
@@ -41,24 +42,28 @@ type Entries = Omit<SnapshotListing, "location">;
 export async function listSnapshots(
   options: SnapshotListOptions,
   progress: Pick<Progress, "note">,
+  { platform = systemPlatform }: OnPlatform = {},
 ): Promise<SnapshotListing> {
   const { dataDir, s3Url = isS3Url(options.directory ?? "") ? options.directory : undefined } = options;
   if (s3Url !== undefined) {
-    using folder = await bucketArchive(s3Location(s3Url, options));
+    using folder = await bucketArchive(s3Location(s3Url, options, undefined, { platform }), undefined, { platform });
     return { location: s3Url, ...entriesOf(new Catalog(await folder.list()), (name) => folder.locationOf(name)) };
   }
   if (options.kubeconfig !== undefined) {
-    const cluster = await openCluster(options);
+    const cluster = await openCluster(options, { platform });
     const directory = options.directory ?? (await scheduledDirectory(cluster).catch(() => undefined));
     const location = `${directory ?? cluster.snapshotsDir} on the servers`;
     return { location, ...(await serverEntries(cluster, directory, progress)) };
   }
   // Files can be listed without a cluster.
-  const scheduled = (): Promise<string | undefined> => openCluster(options).then(scheduledDirectory);
+  const scheduled = (): Promise<string | undefined> => openCluster(options, { platform }).then(scheduledDirectory);
   const location = resolve(
     options.directory ?? (await scheduled().catch(() => undefined)) ?? join(dataDir, "snapshots"),
   );
-  return { location, ...entriesOf(new Catalog(await listDirectory(location)), (name) => join(location, name)) };
+  return {
+    location,
+    ...entriesOf(new Catalog(await listDirectory(location, { platform })), (name) => join(location, name)),
+  };
 }
 
 /** @returns undefined for the default, which each server has in its own data directory */
@@ -79,14 +84,14 @@ function entriesOf(catalog: Catalog, locationOf: (name: string) => string, origi
 }
 
 async function serverEntries(
-  { servers, adminTls }: ClusterConnection,
+  { platform, servers, adminTls }: ClusterConnection,
   directory: string | undefined,
   progress: Pick<Progress, "note">,
 ): Promise<Entries> {
   const tls = await adminTls();
   const requests = servers.map(async ({ name: server, apiUrl }): Promise<Entries> => {
     try {
-      const listed = await callPeer<SnapshotsResponse>(apiUrl, tls, "snapshots", { directory }, 10_000);
+      const listed = await callPeer<SnapshotsResponse>(apiUrl, tls, "snapshots", { directory }, 10_000, { platform });
       return entriesOf(new Catalog(listed.files), (name) => join(listed.directory, name), { server });
     } catch (error) {
       if (error instanceof HttpFailure && error.statusCode === 400) throw usageError(error.message);

@@ -1,6 +1,5 @@
 // Saves a verified snapshot of the running cluster to a file or a bucket.
-import { existsSync } from "node:fs";
-import { mkdtempDisposable, rename } from "node:fs/promises";
+import type { mkdtempDisposable } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/access";
 import {
@@ -20,6 +19,7 @@ import {
 import { snapshotStatus } from "@triarch/bbolt";
 import { checkRestorable } from "@triarch/etcd-server";
 import { bytesText, messageOf, OperationError, usageError, type Progress, type Step } from "@triarch/operation";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import {
   collectAttachments,
   downloadSnapshot,
@@ -44,19 +44,24 @@ export async function saveSnapshot(
   options: SnapshotSaveOptions,
   progress: Progress,
   signal?: AbortSignal,
+  { platform = systemPlatform }: OnPlatform = {},
 ): Promise<{
   readonly revision: number;
   readonly totalKeys: number;
   readonly sizeBytes: number;
   readonly hash: string;
 }> {
-  const access = await openCluster(options);
+  const access = await openCluster(options, { platform });
   const pack = await packer(access, options);
   const member = await newestMember(access);
   if (member.status.leader === 0n) progress.note(`${member.name} has no leader; its data may be out of date`);
-  await using nearby = await scratchIn(isS3Url(destination) ? largeTemporaryDirectory() : dirname(destination));
+  await using nearby = await scratchIn(
+    platform,
+    isS3Url(destination) ? largeTemporaryDirectory({ platform }) : dirname(destination),
+  );
   // The plaintext of an encrypted backup stays off the backup medium.
-  await using local = pack && (await scratchIn(access.directory?.paths.root ?? largeTemporaryDirectory()));
+  await using local =
+    pack && (await scratchIn(platform, access.directory?.paths.root ?? largeTemporaryDirectory({ platform })));
   const part = join(nearby.path, "part");
   const plain = local ? join(local.path, "snapshot.db") : part;
   const limits = (step: Step) => ({ signal, onProgress: (size: number) => step.detail(bytesText(size)) });
@@ -65,11 +70,20 @@ export async function saveSnapshot(
     (step) => downloadSnapshot(access, member, plain, limits(step)),
     bytesText,
   );
-  const { revision, totalKeys, hash } = await progress.step("Verifying", () => verifySnapshotFile(plain, {}));
-  if (pack) size = await progress.step("Packing", (step) => writeChunks(part, pack(plain), limits(step)), bytesText);
+  const { revision, totalKeys, hash } = await progress.step("Verifying", () =>
+    verifySnapshotFile(plain, {}, undefined, { platform }),
+  );
+  if (pack)
+    size = await progress.step(
+      "Packing",
+      (step) => writeChunks(part, pack(plain), limits(step), { platform }),
+      bytesText,
+    );
   const replaced = isS3Url(destination)
-    ? await progress.step("Uploading", (step) => upload(part, s3Object(destination, options), step, signal))
-    : await publish(part, destination);
+    ? await progress.step("Uploading", (step) =>
+        upload(platform, part, s3Object(destination, options, { platform }), step, signal),
+      )
+    : await publish(platform, part, destination);
   if (options.bundle !== true && (await access.readSecretsKeys()).keys.length > 0)
     progress.note(
       "Secrets are encrypted, and this file has no keys: also keep `triarch secrets-encryption export`, or save a --bundle",
@@ -84,27 +98,28 @@ export async function exportSnapshot(
   options: SourceOptions,
   progress: Progress,
   signal?: AbortSignal,
+  { platform = systemPlatform }: OnPlatform = {},
 ): ReturnType<typeof saveSnapshot> {
   if (isS3Url(destination))
     throw usageError("an export is not encrypted, and is written to a file", "name a local path");
-  await using nearby = await scratchIn(dirname(destination));
+  await using nearby = await scratchIn(platform, dirname(destination));
   const part = join(nearby.path, "part");
   const read = async (): Promise<number> => {
-    await using snapshot = await openSnapshot(source, options, { signal });
-    return await writeChunks(part, chunksOf(snapshot.file), { signal });
+    await using snapshot = await openSnapshot(source, options, { signal }, { platform });
+    return await writeChunks(part, chunksOf(snapshot.file, { platform }), { signal }, { platform });
   };
   const sizeBytes = await progress.step("Reading the backup", read, bytesText);
   const { skipHashCheck = false } = options;
   const { revision, totalKeys, hash } = await progress.step("Verifying", () =>
-    verifySnapshotFile(part, { skipHashCheck }),
+    verifySnapshotFile(part, { skipHashCheck }, undefined, { platform }),
   );
-  if (await publish(part, destination)) progress.note(`replaced the existing ${destination}`);
+  if (await publish(platform, part, destination)) progress.note(`replaced the existing ${destination}`);
   return { revision, totalKeys, sizeBytes, hash };
 }
 
 /** @returns undefined if the snapshot is saved as it is */
 async function packer(
-  { directory }: ClusterConnection,
+  { platform, directory }: ClusterConnection,
   { bundle, compress, keyFile, recipient = [] }: SnapshotSaveOptions,
 ): Promise<((file: string) => Chunks) | undefined> {
   if (bundle && directory === undefined) {
@@ -112,8 +127,9 @@ async function packer(
       remedy: "run the command on a server, or omit --bundle",
     });
   }
-  const protection = await protectionOf(keyFile, recipient);
-  const content = (file: string): Chunks => (compress ? gzipped(chunksOf(file)) : chunksOf(file));
+  const protection = await protectionOf(keyFile, recipient, { platform });
+  const content = (file: string): Chunks =>
+    compress ? gzipped(chunksOf(file, { platform })) : chunksOf(file, { platform });
   if (cipherOf(protection) === undefined) {
     if (!bundle) return compress ? content : undefined;
     throw usageError(
@@ -121,42 +137,48 @@ async function packer(
       "pass --key-file or --recipient; `triarch snapshot keygen FILE` creates a key",
     );
   }
-  const encrypt = await encrypterOf(protection);
-  const attachments = bundle && directory && (await collectAttachments(directory));
-  return (file) => encrypt(attachments ? gzipped(bundleArchive(file, attachments)) : content(file));
+  const encrypt = await encrypterOf(protection, { platform });
+  const attachments = bundle && directory && (await collectAttachments(directory, { platform }));
+  return (file) => encrypt(attachments ? gzipped(bundleArchive(file, attachments, { platform })) : content(file));
 }
 
-function scratchIn(folder: string): ReturnType<typeof mkdtempDisposable> {
-  return mkdtempDisposable(join(folder, ".triarch-save-")).catch((error: unknown) => {
+function scratchIn(platform: Platform, folder: string): ReturnType<typeof mkdtempDisposable> {
+  return platform.files.mkdtempDisposable(join(folder, ".triarch-save-")).catch((error: unknown) => {
     throw new OperationError("unwritable", `cannot write to ${folder}: ${messageOf(error)}`, { cause: error });
   });
 }
 
 /** @returns whether a file was replaced */
-async function publish(part: string, destination: string): Promise<boolean> {
-  const replaced = existsSync(destination);
-  await syncPath(part);
-  await rename(part, destination);
-  await syncPath(dirname(destination));
+async function publish(platform: Platform, part: string, destination: string): Promise<boolean> {
+  const replaced = platform.files.existsSync(destination);
+  await syncPath(part, { platform });
+  await platform.files.rename(part, destination);
+  await syncPath(dirname(destination), { platform });
   return replaced;
 }
 
 /** @returns whether an object was replaced */
 async function upload(
+  platform: Platform,
   file: string,
   { location, name }: ReturnType<typeof s3Object>,
   step: Step,
   signal?: AbortSignal,
 ): Promise<boolean> {
-  using folder = await openS3Folder(location, signal);
+  using folder = await openS3Folder(location, signal, { platform });
   const replaced = (await folder.list({ startingWith: name })).some((object) => object.name === name);
   await folder.upload(name, file, (size) => step.detail(bytesText(size)));
   return replaced;
 }
 
 /** Verifies a snapshot. */
-export async function verifySnapshotFile(file: string, options: SourceOptions, signal?: AbortSignal) {
-  await using snapshot = await openSnapshot(file, options, { signal });
+export async function verifySnapshotFile(
+  file: string,
+  options: SourceOptions,
+  signal?: AbortSignal,
+  { platform = systemPlatform }: OnPlatform = {},
+) {
+  await using snapshot = await openSnapshot(file, options, { signal }, { platform });
   try {
     const status = await snapshotStatus(snapshot.source, undefined);
     await checkRestorable(snapshot.reader);

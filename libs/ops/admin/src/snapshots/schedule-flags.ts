@@ -1,11 +1,11 @@
 // Applies the flags of `triarch snapshot schedule` to a policy. A flag that is omitted keeps its value.
-import { existsSync } from "node:fs";
 import { isAbsolute, resolve } from "node:path";
 import type { ClusterTarget } from "@triarch/access";
 import { policyOfSpec, type BackupSpec } from "@triarch/archive";
 import { protectionOf, type Protection } from "@triarch/backup";
 import { parseDurationMs } from "@triarch/base";
 import { usageError } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 import { s3Location, type S3Options } from "@triarch/recovery";
 
 export interface ScheduleOptions extends S3Options, ClusterTarget {
@@ -49,7 +49,7 @@ export function givenFlags(options: ScheduleOptions): readonly string[] {
 }
 
 /** Validates what needs no cluster. @returns the key that the flags name, if they do. @throws OperationError | BackupError */
-export async function readScheduleFlags(options: ScheduleOptions): Promise<Protection | undefined> {
+export async function readScheduleFlags(platform: Platform, options: ScheduleOptions): Promise<Protection | undefined> {
   const { keyFile, recipient = [], kubeconfig } = options;
   const [flag] = options.resume === true ? ["--resume"] : givenFlags(options);
   if (options.stop === true && flag !== undefined) throw usageError(`--stop and ${flag} exclude each other`);
@@ -60,8 +60,8 @@ export async function readScheduleFlags(options: ScheduleOptions): Promise<Prote
   }
   policyOfSpec({ every: options.every, keep: options.keep === undefined ? undefined : Number(options.keep) }, "/");
   // A key file that is not on this machine is a hexadecimal key on the servers.
-  const isOnServers = kubeconfig !== undefined && keyFile !== undefined && !existsSync(keyFile);
-  const protection = isOnServers ? { keyFile } : await protectionOf(keyFile, recipient);
+  const isOnServers = kubeconfig !== undefined && keyFile !== undefined && !platform.files.existsSync(keyFile);
+  const protection = isOnServers ? { keyFile } : await protectionOf(keyFile, recipient, { platform });
   const paths = [
     options.directory,
     protection.keyFile,
@@ -79,6 +79,7 @@ export async function readScheduleFlags(options: ScheduleOptions): Promise<Prote
 
 /** Setting `--every` or `--continuous` also resumes a stopped policy. Pure, apart from resolving paths. */
 export function applyFlags(
+  platform: Platform,
   current: BackupSpec,
   options: ScheduleOptions,
   protection: Protection | undefined,
@@ -104,15 +105,15 @@ export function applyFlags(
     keepHourly: count(options.keepHourly, current.keepHourly),
     keepDaily: count(options.keepDaily, current.keepDaily),
     keepWeekly: count(options.keepWeekly, current.keepWeekly),
-    s3: bucketOf(current, options),
+    s3: bucketOf(platform, current, options),
     drillEvery,
     drillKeyFile: drillKeyFile === undefined ? keptDrillKey : resolve(drillKeyFile),
   };
 }
 
-function bucketOf(current: BackupSpec, options: ScheduleOptions): BackupSpec["s3"] {
+function bucketOf(platform: Platform, current: BackupSpec, options: ScheduleOptions): BackupSpec["s3"] {
   const url = options.s3 === false ? undefined : (options.s3Url ?? current.s3?.url);
-  if (url !== undefined) return s3Location(url, options, current.s3);
+  if (url !== undefined) return s3Location(url, options, current.s3, { platform });
   if (options.s3Url === undefined && s3Flags.every((name) => options[name] === undefined)) return undefined;
   throw usageError(options.s3 === false ? "--no-s3 excludes the S3 options" : "the S3 options need --s3-url");
 }

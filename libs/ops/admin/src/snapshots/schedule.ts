@@ -1,6 +1,4 @@
 // Changes the backup policy. The change is a proposal in the store, which takes effect once every server has checked it.
-import { randomUUID } from "node:crypto";
-import { setTimeout as delay } from "node:timers/promises";
 import { openCluster, readBackupRecords, type ClusterConnection } from "@triarch/access";
 import {
   backupKeys,
@@ -17,6 +15,7 @@ import { cipherOf, type Protection } from "@triarch/backup";
 import { utf8 } from "@triarch/base";
 import { objectRefs, withMirroredBackup } from "@triarch/objects";
 import { messageOf, OperationError, usageError, type Progress } from "@triarch/operation";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import { newestMember, withMember } from "@triarch/recovery";
 import { isRollingOut, readClusterObject } from "../cluster/objects.ts";
 import { policyInEffect, scheduleReportOf, type ScheduleReport } from "../status/snapshots.ts";
@@ -31,14 +30,15 @@ export async function scheduleSnapshots(
   options: ScheduleOptions,
   progress: Progress,
   signal?: AbortSignal,
+  { platform = systemPlatform }: OnPlatform = {},
 ): Promise<ScheduleReport> {
-  const protection = await asUsage(() => readScheduleFlags(options));
-  const cluster = await openCluster(options);
+  const protection = await asUsage(() => readScheduleFlags(platform, options));
+  const cluster = await openCluster(options, { platform });
   let records = await readRecords(cluster);
   const policy = await asUsage(async () => wantedPolicy(cluster, records, options, protection));
   if (policy !== undefined) {
     const namesDirectory = options.directory !== undefined;
-    const proposal = { id: randomUUID(), policy, basedOn: records.policyRevision, namesDirectory };
+    const proposal = { id: platform.random.uuid(), policy, basedOn: records.policyRevision, namesDirectory };
     records = await progress.step("Checking on every server", () => propose(cluster, proposal, signal));
     // The leading server does the same within seconds, so a failure here is of no consequence.
     await mirrorToObject(cluster, records).catch(() => undefined);
@@ -73,7 +73,7 @@ function wantedPolicy(
     throw usageError(`${flag} needs --every or --continuous, because no backups are scheduled`);
   const spec: BackupSpec =
     current === undefined ? { compress: cluster.directory?.kind !== "local" } : specOfPolicy(current);
-  return policyOfSpec(applyFlags(spec, options, protection), cluster.snapshotsDir);
+  return policyOfSpec(applyFlags(cluster.platform, spec, options, protection), cluster.snapshotsDir);
 }
 
 async function propose(cluster: ClusterConnection, proposal: Proposal, signal?: AbortSignal): Promise<BackupRecords> {
@@ -81,7 +81,11 @@ async function propose(cluster: ClusterConnection, proposal: Proposal, signal?: 
     client.put({ key: utf8(backupKeys.proposal), value: encodeRecord(proposal) }),
   );
   const remedy = "it may still take effect; see `triarch snapshot schedule`";
-  for (const endMs = performance.now() + patienceMs; performance.now() < endMs; await delay(pollMs)) {
+  for (
+    const endMs = cluster.platform.clock.monotonicMs() + patienceMs;
+    cluster.platform.clock.monotonicMs() < endMs;
+    await cluster.platform.timers.sleep(pollMs)
+  ) {
     if (signal?.aborted === true) throw new OperationError("interrupted", "interrupted", { remedy });
     const records = await readRecords(cluster).catch(() => undefined);
     if (records === undefined) continue;

@@ -4,6 +4,7 @@ import { parseUntrustedJson } from "@triarch/base";
 import { resourceRefs, type KubeClient } from "@triarch/client";
 import { lifecycleProgress, type LifecycleProgress, type RolloutStatus } from "@triarch/host-plan";
 import { messageOf } from "@triarch/operation";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { readClusterObject, readHosts, type NamedHostStatus } from "../cluster/objects.ts";
 
 /** A join requires the clocks to agree this well. */
@@ -31,9 +32,9 @@ export interface ApiStatus {
   readonly manifests?: readonly { readonly server: string; readonly problems: readonly string[] }[];
 }
 
-export async function readApiStatus(client: KubeClient): Promise<ApiStatus> {
+export async function readApiStatus(platform: Platform, client: KubeClient): Promise<ApiStatus> {
   const [status, hosts, cluster, manifests] = await Promise.all([
-    componentsAndNodes(client),
+    componentsAndNodes(client, { platform }),
     readHosts(client),
     readClusterObject(client),
     // Secrets may be undecryptable, which must not hide the nodes.
@@ -63,16 +64,19 @@ async function readManifestReports(client: KubeClient): Promise<NonNullable<ApiS
 }
 
 /** All that an agent's kubelet may read. */
-export async function readOwnNode(client: KubeClient, name: string): Promise<ApiStatus> {
+export async function readOwnNode(platform: Platform, client: KubeClient, name: string): Promise<ApiStatus> {
   const [node, lease] = await Promise.all([
     client.get<Node>(resourceRefs.nodes, { name }),
     client.get<Lease>(resourceRefs.leases, { namespace: "kube-node-lease", name }),
   ]);
-  return { components: [], nodes: [nodeStatus(node, lease)], agents: [], rollout: undefined };
+  return { components: [], nodes: [nodeStatus(platform, node, lease)], agents: [], rollout: undefined };
 }
 
 /** The holders of the components' Leases, and every node. */
-export async function componentsAndNodes(client: KubeClient): Promise<Pick<ApiStatus, "components" | "nodes">> {
+export async function componentsAndNodes(
+  client: KubeClient,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<Pick<ApiStatus, "components" | "nodes">> {
   const leasesIn = async (namespace: string) =>
     new Map(
       (await client.list<Lease>(resourceRefs.leases, { namespace })).items.map((lease) => [
@@ -90,14 +94,14 @@ export async function componentsAndNodes(client: KubeClient): Promise<Pick<ApiSt
       const spec = leases.get(name)?.spec;
       return { name, holder: spec?.holderIdentity ?? "", renewedAt: spec?.renewTime ?? "" };
     }),
-    nodes: nodes.items.map((node) => nodeStatus(node, nodeLeases.get(node.metadata?.name))),
+    nodes: nodes.items.map((node) => nodeStatus(platform, node, nodeLeases.get(node.metadata?.name))),
   };
 }
 
-function nodeStatus({ metadata, spec, status }: Node, lease: Lease | undefined): NodeStatus {
+function nodeStatus(platform: Platform, { metadata, spec, status }: Node, lease: Lease | undefined): NodeStatus {
   const { renewTime = "", leaseDurationSeconds = 0 } = lease?.spec ?? {};
   // The node controller corrects the condition only after its own grace period, which begins again at each start.
-  const isSilent = Date.now() - Date.parse(renewTime) > leaseDurationSeconds * 1_000 + clockSkewMaxMs;
+  const isSilent = platform.clock.nowMs() - Date.parse(renewTime) > leaseDurationSeconds * 1_000 + clockSkewMaxMs;
   return {
     name: metadata?.name ?? "",
     ready: status?.conditions?.find(({ type }) => type === "Ready")?.status === "True" && !isSilent,

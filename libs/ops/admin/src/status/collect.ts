@@ -18,6 +18,7 @@ import {
   type SupervisedDirectory,
 } from "@triarch/host-files";
 import { messageOf } from "@triarch/operation";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { SupervisorClient, type ProcessStatus } from "@triarch/supervisor";
 import type { NamedHostStatus } from "../cluster/objects.ts";
 import { readMachineReports, readReports } from "../cluster/reports.ts";
@@ -54,30 +55,35 @@ export interface ClusterStatus extends Pick<ApiStatus, "components" | "nodes"> {
 const reconnectAfterMs = 60_000;
 
 /** @returns a function that reads the current status. An agent's has only its processes and its own node. */
-export function statusReader(target: ClusterTarget): () => Promise<ClusterStatus> {
+export function statusReader(
+  target: ClusterTarget,
+  { platform = systemPlatform }: OnPlatform = {},
+): () => Promise<ClusterStatus> {
   let remote: { readonly cluster: ClusterConnection; readonly atMs: number } | undefined;
   return async () => {
     if (target.kubeconfig !== undefined) {
-      if (remote === undefined || performance.now() - remote.atMs > reconnectAfterMs)
-        remote = { cluster: await openCluster(target), atMs: performance.now() };
+      if (remote === undefined || platform.clock.monotonicMs() - remote.atMs > reconnectAfterMs)
+        remote = { cluster: await openCluster(target, { platform }), atMs: platform.clock.monotonicMs() };
       return clusterStatus(remote.cluster);
     }
-    const directory = await requireDataDirectory(target.dataDir, ["local", "server", "agent"]);
-    return directory.kind === "agent" ? agentStatus(directory) : clusterStatus(await openCluster(target));
+    const directory = await requireDataDirectory(target.dataDir, ["local", "server", "agent"], { platform });
+    return directory.kind === "agent"
+      ? agentStatus(platform, directory)
+      : clusterStatus(await openCluster(target, { platform }));
   };
 }
 
 /** The status through a connection that the caller keeps. */
 export async function clusterStatus(cluster: ClusterConnection): Promise<ClusterStatus> {
   const { directory } = cluster;
-  const machine = directory && (await machineFacts(directory));
+  const machine = directory && (await machineFacts(cluster.platform, directory));
   const masters = directory === undefined ? [] : topologyOf(directory).masters;
   const pidOf = (member: string): number | undefined => {
     const master = masters.find(({ name }) => name === member);
     return machine?.processes.find(({ name }) => name === master?.process)?.pid;
   };
   const [members, direct, virtualIp] = await Promise.all([
-    queryMembers(cluster.servers, cluster.etcdTls, pidOf),
+    queryMembers(cluster.platform, cluster.servers, cluster.etcdTls, pidOf),
     readReports(cluster),
     readVirtualIp(cluster),
   ]);
@@ -86,26 +92,51 @@ export async function clusterStatus(cluster: ClusterConnection): Promise<Cluster
     leader !== undefined || (machine === undefined && direct.reports.some((report) => report.hasQuorum));
   const failedReads: string[] = [];
   const [api, schedules] = await Promise.all([
-    hasQuorum ? fromApi(cluster.connect("triarch-status", responseTimeoutMs), readApiStatus, failedReads) : undefined,
+    hasQuorum
+      ? fromApi(
+          cluster.connect("triarch-status", responseTimeoutMs),
+          (client) => readApiStatus(cluster.platform, client),
+          failedReads,
+        )
+      : undefined,
     leader && readSchedules(cluster, leader, failedReads),
   ]);
-  const facts = { ...direct, nowMs: Date.now(), machine, members, api, backups: schedules, virtualIp, failedReads };
+  const facts = {
+    ...direct,
+    nowMs: cluster.platform.clock.nowMs(),
+    machine,
+    members,
+    api,
+    backups: schedules,
+    virtualIp,
+    failedReads,
+  };
   return summarize(cluster, facts, {
     isServing: leader !== undefined || api !== undefined,
     snapshots: schedules,
   });
 }
 
-async function agentStatus(directory: DirectoryOf<"agent">): Promise<ClusterStatus> {
+async function agentStatus(platform: Platform, directory: DirectoryOf<"agent">): Promise<ClusterStatus> {
   const { spec, paths } = directory;
   const failedReads: string[] = [];
-  const client = connectWith(kubeconfigOf(paths, `${spec.name}-kubelet`), "triarch-status", responseTimeoutMs);
+  const client = connectWith(kubeconfigOf(paths, `${spec.name}-kubelet`), "triarch-status", responseTimeoutMs, {
+    platform,
+  });
   const [api, machine, direct] = await Promise.all([
-    fromApi(client, (connected) => readOwnNode(connected, spec.name), failedReads),
-    machineFacts(directory),
-    readMachineReports(paths, []),
+    fromApi(client, (connected) => readOwnNode(platform, connected, spec.name), failedReads),
+    machineFacts(platform, directory),
+    readMachineReports(platform, paths, []),
   ]);
-  const facts = { ...direct, nowMs: Date.now(), machine, members: [], api, backups: undefined, failedReads };
+  const facts = {
+    ...direct,
+    nowMs: platform.clock.nowMs(),
+    machine,
+    members: [],
+    api,
+    backups: undefined,
+    failedReads,
+  };
   const isServing = machine.processes.length > 0 && api?.nodes[0]?.ready === true;
   return summarize(topologyOf(directory), facts, { isServing, snapshots: undefined });
 }
@@ -141,12 +172,12 @@ function summarize(
   };
 }
 
-async function machineFacts(directory: SupervisedDirectory): Promise<MachineFacts> {
-  const supervisor = new SupervisorClient(directory.paths);
+async function machineFacts(platform: Platform, directory: SupervisedDirectory): Promise<MachineFacts> {
+  const supervisor = new SupervisorClient(directory.paths, { platform });
   const supervised = await supervisor.status();
   const orphans = supervised === undefined ? await supervisor.liveProcesses() : [];
-  const [nowMs, graceMs] = [Date.now(), 60_000];
-  const overdue = (await certificateStates(topologyOf(directory), nowMs)).filter(
+  const [nowMs, graceMs] = [platform.clock.nowMs(), 60_000];
+  const overdue = (await certificateStates(topologyOf(directory), nowMs, { platform })).filter(
     ({ state, renewsAtMs }) => state === "expired" || (state === "due" && nowMs > renewsAtMs + graceMs),
   );
   return {
@@ -173,7 +204,10 @@ async function fromApi(
 }
 
 async function readSchedules(cluster: ClusterConnection, leader: MemberStatus, failedReads: string[]) {
-  const client = connectEtcd({ url: leader.etcdUrl, tls: cluster.etcdTls, timeoutMs: responseTimeoutMs });
+  const client = connectEtcd(
+    { url: leader.etcdUrl, tls: cluster.etcdTls, timeoutMs: responseTimeoutMs },
+    { platform: cluster.platform },
+  );
   try {
     return scheduleReportOf(await readBackupRecords(client), cluster);
   } catch (error) {

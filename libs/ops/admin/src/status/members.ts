@@ -3,6 +3,7 @@ import { connectEtcd } from "@triarch/etcd-grpc";
 import type { ClientTls } from "@triarch/host-files";
 import type { ServerEndpoint } from "@triarch/host-plan";
 import { messageOf } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 
 export const responseTimeoutMs = 2_000;
 
@@ -28,13 +29,14 @@ export interface MemberStatus {
 
 /** Queries every server in parallel. */
 export async function queryMembers(
+  platform: Platform,
   servers: readonly ServerEndpoint[],
   tls: ClientTls,
   pidOf: (name: string) => number | undefined = () => undefined,
 ): Promise<readonly MemberStatus[]> {
   const responses = await Promise.all(
     servers.map(async (server) => {
-      const client = connectEtcd({ url: server.etcdUrl, tls, timeoutMs: responseTimeoutMs });
+      const client = connectEtcd({ url: server.etcdUrl, tls, timeoutMs: responseTimeoutMs }, { platform });
       return {
         server,
         status: await client

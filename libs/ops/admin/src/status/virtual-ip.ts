@@ -21,7 +21,11 @@ export async function readVirtualIp(cluster: ClusterConnection): Promise<Virtual
   const responses = await Promise.all(
     cluster.servers.map(async ({ name, apiUrl }) => {
       // A server that does not respond is reported as an unreachable member.
-      const response = await probeVirtualIp({ apiUrl, caPem }, { timeoutMs: responseTimeoutMs }).catch(() => undefined);
+      const response = await probeVirtualIp(
+        { apiUrl, caPem },
+        { timeoutMs: responseTimeoutMs },
+        { platform: cluster.platform },
+      ).catch(() => undefined);
       return { ...response, name };
     }),
   );

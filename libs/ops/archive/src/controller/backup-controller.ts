@@ -2,8 +2,8 @@
 //
 // The leader always has a session. A follower has one if changes are archived and its directory is not the leader's, so
 // that every server's disk can restore the cluster, and a new leader has the changes that the bucket lacks.
-import { randomBytes } from "node:crypto";
 import { messageOf, type Timer } from "@triarch/base";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { clusterOfSeries } from "../catalog/names.ts";
 import { nextDueMs } from "../policy/due.ts";
 import {
@@ -45,6 +45,7 @@ interface Wanted {
 }
 
 export class BackupController {
+  readonly #platform: Platform;
   readonly records: RecordWriter;
   readonly #options: BackupOptions;
   readonly #review: PolicyReview;
@@ -60,11 +61,12 @@ export class BackupController {
   #keys: { readonly schedule: SnapshotSchedule; readonly atMs: number; readonly version: string } | undefined;
   #isClosed = false;
 
-  constructor(options: BackupOptions) {
+  constructor(options: BackupOptions, { platform = systemPlatform }: OnPlatform = {}) {
+    this.#platform = platform;
     this.#options = options;
     this.records = new RecordWriter(options);
-    this.#review = new PolicyReview(options, this.records);
-    this.#clusterKeys = options.installation && new ClusterKeys(options.installation);
+    this.#review = new PolicyReview(platform, options, this.records);
+    this.#clusterKeys = options.installation && new ClusterKeys(platform, options.installation);
     this.#timer = options.timers.every(tickMs, () => this.#tick());
     this.#unsubscribe = options.store.onLeaderChange(() => queueMicrotask(() => this.#tick()));
   }
@@ -152,8 +154,11 @@ export class BackupController {
 
   #directory(schedule: SnapshotSchedule): { directory: BackupDirectory; guard: DirectoryGuard } {
     const path = directoryOf(schedule, this.#options.installation);
-    const guard = new DirectoryGuard(path, this.#options, this.records);
-    return { directory: new BackupDirectory(path, this.#options.store.member, () => guard.require()), guard };
+    const guard = new DirectoryGuard(this.#platform, path, this.#options, this.records);
+    return {
+      directory: new BackupDirectory(this.#platform, path, this.#options.store.member, () => guard.require()),
+      guard,
+    };
   }
 
   async #wanted(schedule: SnapshotSchedule, policyRevision: number): Promise<Wanted | undefined> {
@@ -177,7 +182,11 @@ export class BackupController {
   async #keysVersion(schedule: SnapshotSchedule): Promise<string> {
     const { installation, clock } = this.#options;
     if (this.#keys?.schedule !== schedule || clock.monotonicMs() - this.#keys.atMs >= keysIntervalMs)
-      this.#keys = { schedule, atMs: clock.monotonicMs(), version: await keysVersion(schedule, installation) };
+      this.#keys = {
+        schedule,
+        atMs: clock.monotonicMs(),
+        version: await keysVersion(this.#platform, schedule, installation),
+      };
     return this.#keys.version;
   }
 
@@ -189,7 +198,7 @@ export class BackupController {
     if (history?.storeId === store.storeId) return history.id;
     if (!leads(store) || !this.#isBootstrapped()) return undefined;
     await directory?.mark(store.storeId).catch(() => undefined); // The session reports the error.
-    const created: HistoryRecord = { storeId: store.storeId, id: randomBytes(4).toString("hex") };
+    const created: HistoryRecord = { storeId: store.storeId, id: this.#platform.random.bytes(4).toString("hex") };
     const unchanged = new Map([[backupKeys.history, row?.modRevision ?? 0]]);
     return (await store.write(new Map([[backupKeys.history, encodeRecord(created)]]), unchanged))
       ? created.id
@@ -209,22 +218,22 @@ export class BackupController {
     const { directory, guard } = this.#directory(schedule);
     const continuous = continuousTargets(schedule, installation?.isServer === true);
     try {
-      const series = await seriesOf(schedule, historyId, installation);
+      const series = await seriesOf(this.#platform, schedule, historyId, installation);
       if (continuous.directory) await directory.mark(store.storeId);
       await directory.adoptCheckpoints((other) => clusterOfSeries(other) === clusterOfSeries(series));
       await directory.reload();
       const context = {
         ...this.#options,
-        schedule: await withRecoveryRecipient(schedule, installation),
+        schedule: await withRecoveryRecipient(this.#platform, schedule, installation),
         policyRevision,
         series,
         continuous,
         directory,
         keys: this.#clusterKeys,
-        transfers: new TransferThread(),
+        transfers: new TransferThread(this.#platform),
         records: this.records,
       };
-      this.#open = { key, guard, session: new Session(context, () => this.#tick()) };
+      this.#open = { key, guard, session: new Session(this.#platform, context, () => this.#tick()) };
       this.#failed = undefined;
     } catch (error) {
       const isNew = this.#failed?.error !== messageOf(error);

@@ -1,5 +1,6 @@
 // The backup controller in the form of a store member's extension.
-import { systemClock, systemTimers, type Clock } from "@triarch/base";
+import type { Clock } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import type { Logger, Registry } from "@triarch/telemetry";
 import { checkSchedule, type SnapshotSchedule } from "../policy/schedule.ts";
 import { BackupController } from "./backup-controller.ts";
@@ -19,25 +20,29 @@ export interface BackupSettings {
  * @throws RangeError if the schedule is invalid
  */
 export function backupExtension(
+  platform: Platform,
   { snapshotSchedule, installation, backupLimits }: BackupSettings,
   {
     logger,
     registry,
-    clock = systemClock,
+    clock = platform.clock,
   }: { readonly logger: Logger; readonly registry?: Registry; readonly clock?: Clock },
 ): (store: BackupStore) => BackupController {
   const configured = snapshotSchedule && checkSchedule(snapshotSchedule);
   const limits = { ...backupLimitsDefault, ...backupLimits };
   return (store) => {
-    const backups = new BackupController({
-      store,
-      configured,
-      installation,
-      limits,
-      clock,
-      timers: systemTimers,
-      logger,
-    });
+    const backups = new BackupController(
+      {
+        store,
+        configured,
+        installation,
+        limits,
+        clock,
+        timers: platform.timers,
+        logger,
+      },
+      { platform },
+    );
     if (registry !== undefined) registerBackupMetrics(registry, backups);
     return backups;
   };

@@ -1,9 +1,9 @@
 // The files that the supervisor keeps beside the store: the keys, the ledger of certificates and the settings.
-import { readFile, stat } from "node:fs/promises";
 import { dirname } from "node:path";
 import { readBundle, type BundleDescription } from "@triarch/backup";
 import { utf8 } from "@triarch/base";
 import { encodeLedger, ledgerPaths, readLedger } from "@triarch/pki";
+import type { Platform } from "@triarch/platform";
 import { decodeRecord, type RecoveryKeyState } from "../policy/records.ts";
 import type { Installation } from "./backup-store.ts";
 
@@ -17,35 +17,37 @@ const ledgerName = "pki/ledger.json";
 /** Every other file changes rarely, and usually together with one of those that are polled. */
 const rereadMs = 60_000;
 
-export async function readDescription({ bundleFile }: Installation): Promise<BundleDescription> {
-  return JSON.parse(await readFile(bundleFile, "utf8")) as BundleDescription;
+export async function readDescription(platform: Platform, { bundleFile }: Installation): Promise<BundleDescription> {
+  return JSON.parse(await platform.files.readFile(bundleFile, "utf8")) as BundleDescription;
 }
 
 export class ClusterKeys {
+  readonly #platform: Platform;
   readonly #installation: Installation;
   #polled: readonly string[] = [];
   #cached: { readonly version: string; readonly keys: KeyFiles } | undefined;
 
-  constructor(installation: Installation) {
+  constructor(platform: Platform, installation: Installation) {
+    this.#platform = platform;
     this.#installation = installation;
   }
 
   /** Cost: four `stat` calls while nothing changes, and then the result is the same object. */
   async read(nowMs: number): Promise<KeyFiles> {
-    const versions = await Promise.all(this.#polled.map(versionOf));
+    const versions = await Promise.all(this.#polled.map((path) => versionOf(this.#platform, path)));
     const version = [Math.floor(nowMs / rereadMs), ...versions].join();
     if (this.#cached?.version !== version) this.#cached = { version, keys: await this.#load(nowMs) };
     return this.#cached.keys;
   }
 
   async #load(nowMs: number): Promise<KeyFiles> {
-    const description = await readDescription(this.#installation);
-    const files = new Map(await readBundle(description));
+    const description = await readDescription(this.#platform, this.#installation);
+    const files = new Map(await readBundle(description, { platform: this.#platform }));
     const keyringFile = description.files[keyringName];
     if (keyringFile === undefined) return { files, recoveryKey: undefined };
     const pki = dirname(keyringFile);
     // With the revocations that the supervisor has not folded in yet.
-    files.set(ledgerName, utf8(encodeLedger(await readLedger(pki, nowMs))));
+    files.set(ledgerName, utf8(encodeLedger(await readLedger(pki, nowMs, { platform: this.#platform }))));
     this.#polled = [this.#installation.bundleFile, keyringFile, ...Object.values(ledgerPaths(pki))];
     return { files, recoveryKey: recoveryKeyIn(files) };
   }
@@ -57,7 +59,7 @@ export function recoveryKeyIn(files: KeyFiles["files"]): RecoveryKeyState | unde
   return key && { recipient: key.recipient, isExported: key.isExported, isOnServers: key.identity !== undefined };
 }
 
-async function versionOf(path: string): Promise<string> {
-  const found = await stat(path).catch(() => undefined);
+async function versionOf(platform: Platform, path: string): Promise<string> {
+  const found = await platform.files.stat(path).catch(() => undefined);
   return `${found?.ino}:${found?.mtimeMs}:${found?.size}`;
 }

@@ -1,9 +1,8 @@
 // A proposed policy takes effect only after every voter has tried it, with its own files, environment and network.
 // Each member stores the result of its check, and the leader decides.
-import { randomUUID } from "node:crypto";
-import { rm, writeFile } from "node:fs/promises";
 import { BackupError, encrypterOf, protectionId, recipientsOf } from "@triarch/backup";
 import { messageOf } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import {
   backupKeys,
   decodeRecord,
@@ -50,13 +49,15 @@ export function decideProposal(view: ReviewView): Pick<Proposal, "outcome" | "re
 }
 
 export class PolicyReview {
+  readonly #platform: Platform;
   readonly #options: BackupOptions;
   readonly #records: RecordWriter;
   #seen = { id: "", sinceMs: 0 };
   #checking: { readonly transfers: TransferThread; readonly ended: Promise<void> } | undefined;
   #isDeciding = false;
 
-  constructor(options: BackupOptions, records: RecordWriter) {
+  constructor(platform: Platform, options: BackupOptions, records: RecordWriter) {
+    this.#platform = platform;
     this.#options = options;
     this.#records = records;
   }
@@ -108,7 +109,7 @@ export class PolicyReview {
     const { id: proposalId, policy } = proposal;
     const { store, timers } = this.#options;
     if (policy.stopped === true) return;
-    const transfers = new TransferThread();
+    const transfers = new TransferThread(this.#platform);
     let isLate = false;
     const deadline = timers.after(checkMsMax, () => {
       isLate = true;
@@ -133,29 +134,34 @@ export class PolicyReview {
     const { policy } = proposal;
     const { store, installation } = this.#options;
     const { s3, drill, recipients = [] } = checkSchedule(policy);
-    await encrypterOf(policy);
-    await seriesOf(policy, "", installation);
+    await encrypterOf(policy, { platform: this.#platform });
+    await seriesOf(this.#platform, policy, "", installation);
     const path = directoryOf(policy, installation);
-    const guard = new DirectoryGuard(path, this.#options, this.#records);
+    const guard = new DirectoryGuard(this.#platform, path, this.#options, this.#records);
     const current = decodeRecord<BackupPolicy>(store.read(snapshotScheduleKey)?.value);
     const isNamed =
       proposal.namesDirectory === true || current === undefined || directoryOf(current, installation) !== path;
     const notes = isNamed ? await guard.accept() : [];
     if (!isNamed) await guard.require();
-    const directory = new BackupDirectory(path, store.member, () => Promise.resolve());
+    const directory = new BackupDirectory(this.#platform, path, store.member, () => Promise.resolve());
     const sample = directory.temporaryPath("check");
     await using cleanup = new AsyncDisposableStack();
-    await writeFile(sample, "check", { mode: 0o600, flush: true });
-    cleanup.defer(() => rm(sample));
+    await this.#platform.files.writeFile(sample, "check", { mode: 0o600, flush: true });
+    cleanup.defer(() => this.#platform.files.rm(sample));
     if (policy.continuous ?? installation?.isServer) await directory.mark(store.storeId);
     if (drill?.keyFile !== undefined && recipients.length > 0) {
-      const own = await recipientsOf(drill.keyFile);
+      const own = await recipientsOf(drill.keyFile, { platform: this.#platform });
       if (!own.some((recipient) => recipients.includes(recipient)))
         throw new BackupError(`the key in ${drill.keyFile} cannot decrypt these backups`);
     }
     if (s3 !== undefined)
-      notes.push(...bucketNotes(s3.url, await transfers.call("probe", s3, `triarch-check-${randomUUID()}`, sample)));
-    return { keyId: await protectionId(policy), notes };
+      notes.push(
+        ...bucketNotes(
+          s3.url,
+          await transfers.call("probe", s3, `triarch-check-${this.#platform.random.uuid()}`, sample),
+        ),
+      );
+    return { keyId: await protectionId(policy, { platform: this.#platform }), notes };
   }
 }
 

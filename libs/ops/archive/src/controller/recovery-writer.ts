@@ -1,9 +1,9 @@
 // Keeps a current recovery file beside the series. It is encrypted for the recovery key and for the policy's own keys,
 // so that whichever opens the snapshots also yields the newest keys and revocations.
-import { readFile } from "node:fs/promises";
 import { isDeepStrictEqual } from "node:util";
 import type { Cipher, Protection } from "@triarch/backup";
 import { messageOf } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import type { StoredFile } from "../catalog/catalog.ts";
 import { recoveryFileName } from "../catalog/names.ts";
 import { supersededRecoveryFiles } from "../catalog/retention.ts";
@@ -12,6 +12,7 @@ import { policyStateOf, snapshotScheduleKey, type RecoveryKeyState } from "../po
 import type { SeriesContext } from "./series.ts";
 
 export class RecoveryWriter {
+  readonly #platform: Platform;
   /** Why the last write failed, until one succeeds. */
   error: string | undefined;
   readonly #context: SeriesContext;
@@ -19,7 +20,8 @@ export class RecoveryWriter {
   #written: { readonly content: RecoveryContent; readonly files: readonly StoredFile[] } | undefined;
   #writing: Promise<void> | undefined;
 
-  constructor(context: SeriesContext, onWritten: () => void) {
+  constructor(platform: Platform, context: SeriesContext, onWritten: () => void) {
+    this.#platform = platform;
     this.#context = context;
     this.#onWritten = onWritten;
   }
@@ -74,7 +76,7 @@ export class RecoveryWriter {
     if (recipients.size > 0) protections.set("age", { recipients: [...recipients] });
     if (keyFile !== undefined) {
       protections.set("sealed", { keyFile });
-      files.set(sealingKeyName, await readFile(keyFile));
+      files.set(sealingKeyName, await this.#platform.files.readFile(keyFile));
     }
     // It sorts after every earlier one, whatever the clock says and however far this member is behind.
     const [newest] = directory.catalog.recoveryFiles(series);

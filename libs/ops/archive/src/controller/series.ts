@@ -1,8 +1,8 @@
 // Names the series that a policy's files belong to. A change of key, destination or credentials starts a new one, so that
 // it begins with a new snapshot and never takes up older files.
 import { createHash } from "node:crypto";
-import { stat } from "node:fs/promises";
 import { cipherOf, protectionId, readBundle, type BundleDescription } from "@triarch/backup";
+import type { Platform } from "@triarch/platform";
 import type { RetentionScope } from "../catalog/retention.ts";
 import { isRetentionHeld } from "../policy/records.ts";
 import type { BackupDirectory } from "../storage/backup-directory.ts";
@@ -32,6 +32,7 @@ const ownEncryptionKeys = /^files\/encryption-provider-config/;
 
 /** @throws BackupError | EncryptionError if a key cannot be read */
 export async function seriesOf(
+  platform: Platform,
   schedule: SnapshotSchedule,
   historyId: string,
   installation: Installation | undefined,
@@ -39,34 +40,38 @@ export async function seriesOf(
   const { usesDataDirectory, directory, s3 } = schedule;
   const variant = createHash("sha256").update(
     JSON.stringify([
-      await protectionId(schedule),
+      await protectionId(schedule, { platform }),
       continuousTargets(schedule, installation?.isServer === true),
       usesDataDirectory === true || directory,
       [s3?.url, s3?.endpoint],
     ]),
   );
   const distinguishing = cipherOf(schedule) === undefined ? ownEncryptionKeys : sharedKeys;
-  for (const [name, content] of installation === undefined ? [] : await readBundle(await readDescription(installation)))
+  for (const [name, content] of installation === undefined
+    ? []
+    : await readBundle(await readDescription(platform, installation), { platform }))
     if (distinguishing.test(name)) variant.update(content);
   return `${installation?.clusterId ?? historyId.slice(0, 6)}-${historyId}-${variant.digest("hex").slice(0, 8)}`;
 }
 
 /** The cluster's keys go only into a backup that is encrypted. */
 export async function bundleOf(
+  platform: Platform,
   schedule: SnapshotSchedule,
   installation: Installation | undefined,
 ): Promise<BundleDescription | undefined> {
   if (installation === undefined || cipherOf(schedule) === undefined) return undefined;
-  return readDescription(installation);
+  return readDescription(platform, installation);
 }
 
 /** Once it has been exported, the recovery key also opens the backups that are encrypted for the operator's keys. */
 export async function withRecoveryRecipient(
+  platform: Platform,
   schedule: SnapshotSchedule,
   installation: Installation | undefined,
 ): Promise<SnapshotSchedule> {
   if (installation === undefined || cipherOf(schedule) !== "age") return schedule;
-  const key = recoveryKeyIn(await readBundle(await readDescription(installation)));
+  const key = recoveryKeyIn(await readBundle(await readDescription(platform, installation), { platform }));
   if (key?.isExported !== true) return schedule;
   return { ...schedule, recipients: [...new Set(schedule.recipients).add(key.recipient)] };
 }
@@ -76,9 +81,13 @@ export function retentionScope({ series, clock, store }: SeriesContext): Retenti
 }
 
 /** Changes with each phase of a key rotation, which restarts no master. Empty if the backups carry no keys. */
-export async function keysVersion(schedule: SnapshotSchedule, installation: Installation | undefined): Promise<string> {
-  const keyring = (await bundleOf(schedule, installation).catch(() => undefined))?.files["pki/keyring.json"];
-  const stats = keyring === undefined ? undefined : await stat(keyring).catch(() => undefined);
+export async function keysVersion(
+  platform: Platform,
+  schedule: SnapshotSchedule,
+  installation: Installation | undefined,
+): Promise<string> {
+  const keyring = (await bundleOf(platform, schedule, installation).catch(() => undefined))?.files["pki/keyring.json"];
+  const stats = keyring === undefined ? undefined : await platform.files.stat(keyring).catch(() => undefined);
   return stats === undefined ? "" : `/${stats.mtimeMs}`;
 }
 

@@ -2,6 +2,7 @@
 // uploads. It reports the state of each destination to the store.
 import { basename } from "node:path";
 import { cipherOf } from "@triarch/backup";
+import type { Platform } from "@triarch/platform";
 import { totalBytes } from "../catalog/catalog.ts";
 import { backupKeys, lastSnapshotKey, type DestinationRecord, type LastSnapshot } from "../policy/records.ts";
 import { leads } from "./backup-store.ts";
@@ -31,16 +32,16 @@ export class Session {
   #chain: ChainState | undefined;
 
   /** @param context its directory has been listed */
-  constructor(context: SeriesContext, onPolicyChange: () => void) {
+  constructor(platform: Platform, context: SeriesContext, onPolicyChange: () => void) {
     this.#context = context;
     this.#audit = new DirectoryAudit(context, () => (this.#chain = undefined));
-    this.#recovery = new RecoveryWriter(context, () => this.#uploader?.recoveryFilesChanged());
+    this.#recovery = new RecoveryWriter(platform, context, () => this.#uploader?.recoveryFilesChanged());
     const onWritten = (): void => {
       this.#chain = undefined;
       this.#uploader?.segmentsChanged();
     };
     this.#recorder = context.continuous.directory ? new Recorder(context, { onWritten, onPolicyChange }) : undefined;
-    this.#snapshotter = new Snapshotter(context, {
+    this.#snapshotter = new Snapshotter(platform, context, {
       isNeeded: () => this.#chainState() !== "whole" || this.#uploader?.needsSnapshot === true,
       onTaken: (name) => this.#afterSnapshot(name),
     });

@@ -2,6 +2,7 @@
 // directory of its own takes them too, because its changes need a snapshot to start from.
 import { basename, join } from "node:path";
 import { messageOf } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import { isSnapshotDue, nextDueMs, retryAfterFailureMs } from "../policy/due.ts";
 import { lastSnapshotKey, type LastSnapshot } from "../policy/records.ts";
 import { leads } from "./backup-store.ts";
@@ -19,6 +20,7 @@ export interface SnapshotterEvents {
 }
 
 export class Snapshotter {
+  readonly #platform: Platform;
   /** Why this member's last snapshot failed, until one succeeds. */
   error: string | undefined;
   readonly #context: SeriesContext;
@@ -29,7 +31,8 @@ export class Snapshotter {
   #nextExtraMs = 0;
   #failed: { readonly atMs: number; readonly monotonicMs: number } | undefined;
 
-  constructor(context: SeriesContext, events: SnapshotterEvents) {
+  constructor(platform: Platform, context: SeriesContext, events: SnapshotterEvents) {
+    this.#platform = platform;
     this.#context = context;
     this.#events = events;
   }
@@ -86,8 +89,8 @@ export class Snapshotter {
     const begun = { atMs, member: store.member, series, liveBytes: store.liveBytes() };
     let result: Omit<LastSnapshot, "durationMs"> = { ...begun, goodAtMs: this.#last()?.goodAtMs };
     try {
-      const signal = AbortSignal.any([this.#stop.signal, AbortSignal.timeout(runMsMax)]);
-      const { name, ...taken } = await takeSnapshot(this.#context, signal);
+      const signal = AbortSignal.any([this.#stop.signal, this.#platform.timers.timeout(runMsMax)]);
+      const { name, ...taken } = await takeSnapshot(this.#platform, this.#context, signal);
       result = { ...begun, ...taken, file: join(directory.path, name), goodAtMs: atMs };
       [this.error, this.#failed] = [undefined, undefined];
       logger.info(result, "snapshot saved and verified");

@@ -1,8 +1,8 @@
 // One full snapshot, from the store to a file in the directory. The file gets its name only after its plaintext has been
 // restored into a scratch directory and hashed like the running store, so a server needs no private key.
-import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { cipherOf, writeChunks } from "@triarch/backup";
+import type { Platform } from "@triarch/platform";
 import { snapshotName } from "../catalog/names.ts";
 import { requireFreeSpace } from "../storage/backup-directory.ts";
 import { bundleOf, type SeriesContext } from "./series.ts";
@@ -18,7 +18,11 @@ export interface TakenSnapshot {
 const spaceFactor = 3;
 
 /** @throws Error that names the cause; nothing of the attempt is left, and older snapshots stay */
-export async function takeSnapshot(context: SeriesContext, signal: AbortSignal): Promise<TakenSnapshot> {
+export async function takeSnapshot(
+  platform: Platform,
+  context: SeriesContext,
+  signal: AbortSignal,
+): Promise<TakenSnapshot> {
   const { schedule, series, store, directory, transfers, clock, installation } = context;
   const { recipients, keyFile, compress = false } = schedule;
   const cipher = cipherOf(schedule);
@@ -26,25 +30,25 @@ export async function takeSnapshot(context: SeriesContext, signal: AbortSignal):
   const scratchDir = cipher === undefined ? directory.temporaryPath("scratch") : store.scratchDir;
   const [snapshotFile, output] = [join(scratchDir, "snapshot.db"), directory.temporaryPath("part")];
   await directory.prepare();
-  await rm(scratchDir, { recursive: true, force: true });
-  await mkdir(scratchDir, { recursive: true, mode: 0o700 });
+  await platform.files.rm(scratchDir, { recursive: true, force: true });
+  await platform.files.mkdir(scratchDir, { recursive: true, mode: 0o700 });
   try {
     await using snapshot = await store.snapshot();
     // Rounded up, so that a restore to a time never starts from a snapshot with later changes.
     const atMs = Math.ceil(clock.nowMs() / 1000) * 1000;
-    await requireFreeSpace(scratchDir, spaceFactor * snapshot.sizeBytes);
-    await writeChunks(snapshotFile, snapshot.chunks, { signal });
+    await requireFreeSpace(platform, scratchDir, spaceFactor * snapshot.sizeBytes);
+    await writeChunks(snapshotFile, snapshot.chunks, { signal }, { platform });
     const { revision, hash } = await snapshot.verify(snapshotFile, join(scratchDir, "restored"), signal);
-    await requireFreeSpace(directory.path, snapshot.sizeBytes);
-    const bundle = await bundleOf(schedule, installation);
+    await requireFreeSpace(platform, directory.path, snapshot.sizeBytes);
+    const bundle = await bundleOf(platform, schedule, installation);
     const protection = { recipients, keyFile };
     const sizeBytes = await transfers.call("pack", { snapshotFile, output, compress, protection, bundle });
     const name = snapshotName({ atMs, revision, series }, { compress, cipher });
-    await rm(scratchDir, { recursive: true, force: true });
+    await platform.files.rm(scratchDir, { recursive: true, force: true });
     await directory.publishSnapshot(output, name, sizeBytes);
     return { name, revision, sizeBytes, hash };
   } finally {
-    await rm(scratchDir, { recursive: true, force: true });
-    await rm(output, { force: true });
+    await platform.files.rm(scratchDir, { recursive: true, force: true });
+    await platform.files.rm(output, { force: true });
   }
 }

@@ -1,5 +1,6 @@
 // Downloads and decrypts the small files of an archive.
 import { ageDecrypter, readSnapshotKey, unsealed, type Cipher } from "@triarch/backup";
+import type { Platform } from "@triarch/platform";
 import type { Catalog, RecoveryFile, Segment } from "../catalog/catalog.ts";
 import { decodeRecoveryFile, type RecoveryContent } from "../format/recovery-file.ts";
 import { decodeSegment, type SegmentRecord } from "../format/segment.ts";
@@ -15,10 +16,12 @@ export interface ChangeSource {
 }
 
 export class ArchiveReader {
+  readonly #platform: Platform;
   readonly #source: ChangeSource;
   #ageDecrypter: ReturnType<typeof ageDecrypter> | undefined;
 
-  constructor(source: ChangeSource) {
+  constructor(platform: Platform, source: ChangeSource) {
+    this.#platform = platform;
     this.#source = source;
   }
 
@@ -36,9 +39,13 @@ export class ArchiveReader {
     const content = await folder.readSegment(name);
     if (cipher === undefined) return content;
     if (keyFile === undefined) throw new ArchiveError("needsKey", "the backups are encrypted");
-    if (cipher === "age") return (await (this.#ageDecrypter ??= ageDecrypter(keyFile)))(content);
+    if (cipher === "age")
+      return (await (this.#ageDecrypter ??= ageDecrypter(keyFile, { platform: this.#platform })))(content);
     const read = async (offset: number, length: number) => content.subarray(offset, offset + length);
-    const plain = await unsealed({ sizeBytes: content.length, read }, await readSnapshotKey(keyFile));
+    const plain = await unsealed(
+      { sizeBytes: content.length, read },
+      await readSnapshotKey(keyFile, { platform: this.#platform }),
+    );
     return plain.read(0, plain.sizeBytes);
   }
 }

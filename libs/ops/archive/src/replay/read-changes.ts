@@ -1,6 +1,7 @@
 // Reads the changes that follow a snapshot, in order, each once, and up to a target.
 import { toByteString, type ByteString } from "@triarch/base";
 import { KeyValue } from "@triarch/etcd-proto";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import { chainAfter, tipOf, type Point, type Segment, type Snapshot } from "../catalog/catalog.ts";
 import { recordKinds, SegmentError, type SegmentRecord } from "../format/segment.ts";
 import type { RestoreTarget } from "./choose-base.ts";
@@ -40,8 +41,9 @@ export async function readChanges(
   source: ChangeSource,
   { base, target }: { readonly base: Snapshot; readonly target: RestoreTarget },
   take: (changes: readonly ArchivedChange[]) => Promise<void> | void,
+  { platform = systemPlatform }: OnPlatform = {},
 ): Promise<ReachedPoint> {
-  const reader = new ArchiveReader(source);
+  const reader = new ArchiveReader(platform, source);
   const progress = new Progress(base, target);
   const unusable = new Map<string, unknown>();
   const series = base.series ?? "none";

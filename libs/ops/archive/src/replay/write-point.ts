@@ -1,13 +1,14 @@
 // Applies archived changes to a snapshot, and writes the result as a plain etcd snapshot that is compacted at that point.
 // Memory holds only keys; the changed rows wait in a file.
 import { createHash } from "node:crypto";
-import { open, rm, type FileHandle } from "node:fs/promises";
+import type { FileHandle } from "node:fs/promises";
 import { writeChunks, type WriteLimits } from "@triarch/backup";
 import { compareBytes, hex, toByteString, utf8, type ByteString } from "@triarch/base";
 import { planSnapshot, type BboltReader, type BucketSource, type Row } from "@triarch/bbolt";
 import { KeyValue, PersistedLease } from "@triarch/etcd-proto";
 import { leaseRowKey } from "@triarch/lease";
 import { decodeRevisionKey, encodeRevisionKey } from "@triarch/mvcc";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import type { ArchivedChange } from "./read-changes.ts";
 
 interface SpooledRow {
@@ -22,19 +23,21 @@ const blockBytes = 1024 * 1024;
 const compactionKeys = ["finishedCompactRev", "scheduledCompactRev"];
 
 export class PointWriter implements AsyncDisposable {
+  readonly #platform: Platform;
   readonly #spoolFile: string;
   readonly #spool: FileHandle;
   /** The last change of each key, in revision order. A deletion has no row. */
   readonly #changed = new Map<ByteString, SpooledRow | undefined>();
   #spoolBytes = 0;
 
-  private constructor(spoolFile: string, spool: FileHandle) {
+  private constructor(platform: Platform, spoolFile: string, spool: FileHandle) {
+    this.#platform = platform;
     this.#spoolFile = spoolFile;
     this.#spool = spool;
   }
 
-  static async open(spoolFile: string): Promise<PointWriter> {
-    return new PointWriter(spoolFile, await open(spoolFile, "w+", 0o600));
+  static async open(spoolFile: string, { platform = systemPlatform }: OnPlatform = {}): Promise<PointWriter> {
+    return new PointWriter(platform, spoolFile, await platform.files.open(spoolFile, "w+", 0o600));
   }
 
   async add(changes: readonly ArchivedChange[]): Promise<void> {
@@ -71,12 +74,12 @@ export class PointWriter implements AsyncDisposable {
     const plan = await planSnapshot(
       [...names].map((name) => ({ name, rows: replaced[name] ?? (() => rowsOf(base, name)) })),
     );
-    return writeChunks(output, plan.chunks(createHash("sha256")), limits);
+    return writeChunks(output, plan.chunks(createHash("sha256")), limits, { platform: this.#platform });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#spool.close();
-    await rm(this.#spoolFile, { force: true });
+    await this.#platform.files.rm(this.#spoolFile, { force: true });
   }
 
   /** @returns the ordinals of the base's rows that are still the newest of their keys */

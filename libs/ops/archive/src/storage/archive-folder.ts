@@ -1,7 +1,7 @@
 // A directory or a bucket prefix that holds backups.
-import { readdir, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { openS3Folder, type S3Folder, type S3Location } from "@triarch/backup";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import type { StoredFile } from "../catalog/catalog.ts";
 import { changesFolder, parseSnapshotName, recoveryFolder, type SavedSnapshot } from "../catalog/names.ts";
 import { segmentBytesMax } from "../format/segment.ts";
@@ -17,18 +17,22 @@ export interface ArchiveFolder extends Disposable {
 const statsAtOnce = 64;
 const folders = ["", changesFolder, recoveryFolder];
 
-export function directoryArchive(directory: string): ArchiveFolder {
+export function directoryArchive(directory: string, { platform = systemPlatform }: OnPlatform = {}): ArchiveFolder {
   return {
     locationOf: (name) => join(directory, name),
-    list: () => listDirectory(directory),
-    readSegment: (name) => readFile(join(directory, name)),
+    list: () => listDirectory(directory, { platform }),
+    readSegment: (name) => platform.files.readFile(join(directory, name)),
     [Symbol.dispose]: () => undefined,
   };
 }
 
 /** @throws BackupError */
-export async function bucketArchive(location: S3Location, signal?: AbortSignal): Promise<ArchiveFolder> {
-  const folder = await openS3Folder(location, signal);
+export async function bucketArchive(
+  location: S3Location,
+  signal?: AbortSignal,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<ArchiveFolder> {
+  const folder = await openS3Folder(location, signal, { platform });
   return {
     locationOf: (name) => folder.urlOf(name),
     list: () => listBucket(folder),
@@ -43,15 +47,18 @@ export async function listBucket(folder: S3Folder): Promise<StoredFile[]> {
 }
 
 /** The files that may be backups. A missing directory is empty. */
-export async function listDirectory(directory: string): Promise<StoredFile[]> {
+export async function listDirectory(
+  directory: string,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<StoredFile[]> {
   const names: string[] = [];
   for (const folder of folders) {
-    const entries = await namesIn(join(directory, folder));
+    const entries = await namesIn(platform, join(directory, folder));
     for (const name of entries) if (name.startsWith("triarch-")) names.push(folder + name);
   }
   const files: StoredFile[] = [];
   const measure = async (name: string): Promise<void> => {
-    const found = await stat(join(directory, name)).catch(ignoreMissing); // Retention may have deleted it.
+    const found = await platform.files.stat(join(directory, name)).catch(ignoreMissing); // Retention may have deleted it.
     if (found !== undefined) files.push({ name, sizeBytes: found.size });
   };
   for (let i = 0; i < names.length; i += statsAtOnce) await Promise.all(names.slice(i, i + statsAtOnce).map(measure));
@@ -59,13 +66,18 @@ export async function listDirectory(directory: string): Promise<StoredFile[]> {
 }
 
 /** The snapshots in a directory, newest first. */
-export async function savedSnapshots(directory: string): Promise<SavedSnapshot[]> {
-  const saved = (await namesIn(directory)).map(parseSnapshotName).filter((snapshot) => snapshot !== undefined);
+export async function savedSnapshots(
+  directory: string,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<SavedSnapshot[]> {
+  const saved = (await namesIn(platform, directory))
+    .map(parseSnapshotName)
+    .filter((snapshot) => snapshot !== undefined);
   return saved.sort((left, right) => right.atMs - left.atMs || right.revision - left.revision);
 }
 
-export async function namesIn(directory: string): Promise<string[]> {
-  return (await readdir(directory).catch(ignoreMissing)) ?? [];
+export async function namesIn(platform: Platform, directory: string): Promise<string[]> {
+  return (await platform.files.readdir(directory).catch(ignoreMissing)) ?? [];
 }
 
 export function ignoreMissing(error: NodeJS.ErrnoException): undefined {

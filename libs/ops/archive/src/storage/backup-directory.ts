@@ -1,7 +1,7 @@
 // One member's view of the directory that it writes backups to. Several members may share a directory.
-import { mkdir, readFile, rename, rm, stat, statfs, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { BackupError, syncPath } from "@triarch/backup";
+import type { Platform } from "@triarch/platform";
 import { Catalog, type StoredFile } from "../catalog/catalog.ts";
 import { changesFolder, parseSegmentName, recoveryFolder } from "../catalog/names.ts";
 import { ignoreMissing, listDirectory, namesIn } from "./archive-folder.ts";
@@ -11,6 +11,7 @@ const freeBytesMin = 256 * 1024 * 1024;
 const checkpointPrefix = ".quiet-";
 
 export class BackupDirectory {
+  readonly #platform: Platform;
   readonly path: string;
   /** As last listed, with this member's changes since. */
   readonly catalog = new Catalog();
@@ -19,7 +20,8 @@ export class BackupDirectory {
   #checkpoint: string | undefined;
 
   /** @param guard throws unless the directory exists and may be used */
-  constructor(path: string, member: string, guard: () => Promise<void>) {
+  constructor(platform: Platform, path: string, member: string, guard: () => Promise<void>) {
+    this.#platform = platform;
     this.path = path;
     this.#member = member;
     this.#guard = guard;
@@ -29,7 +31,7 @@ export class BackupDirectory {
   async prepare(folder?: string): Promise<void> {
     await this.#guard();
     if (folder === undefined) return;
-    await mkdir(join(this.path, folder), { mode: 0o700 }).catch((error: NodeJS.ErrnoException) => {
+    await this.#platform.files.mkdir(join(this.path, folder), { mode: 0o700 }).catch((error: NodeJS.ErrnoException) => {
       if (error.code !== "EEXIST") throw error;
     });
   }
@@ -43,7 +45,7 @@ export class BackupDirectory {
   async reload(): Promise<StoredFile[]> {
     await this.#guard();
     const known = this.catalog.files();
-    const listed = await listDirectory(this.path);
+    const listed = await listDirectory(this.path, { platform: this.#platform });
     // A disk that was unmounted during the listing has lost nothing.
     await this.#guard();
     return this.catalog.reconcile(known, listed);
@@ -52,31 +54,32 @@ export class BackupDirectory {
   /** Leaves a marker by which the other members recognise that they share this directory. */
   async mark(storeId: string): Promise<void> {
     await this.prepare(changesFolder);
-    await writeFile(this.#markerOf(this.#member), storeId, { mode: 0o600 });
+    await this.#platform.files.writeFile(this.#markerOf(this.#member), storeId, { mode: 0o600 });
   }
 
   async isSharedWith(member: string, storeId: string): Promise<boolean> {
-    return (await readFile(this.#markerOf(member), "utf8").catch(() => "")) === storeId;
+    return (await this.#platform.files.readFile(this.#markerOf(member), "utf8").catch(() => "")) === storeId;
   }
 
   /** Gives a synced temporary file its name. */
   async publishSnapshot(temporary: string, name: string, sizeBytes: number): Promise<void> {
     await this.#publish(temporary, { name, sizeBytes });
-    await syncPath(this.path);
+    await syncPath(this.path, { platform: this.#platform });
   }
 
   /** It is small and may carry a revocation, so it is written however little space is left. */
   async writeRecoveryFile(name: string, content: Uint8Array): Promise<void> {
     await this.prepare(recoveryFolder);
     const temporary = this.temporaryPath("keys");
-    await writeFile(temporary, content, { mode: 0o600, flush: true });
+    await this.#platform.files.writeFile(temporary, content, { mode: 0o600, flush: true });
     await this.#publish(temporary, { name, sizeBytes: content.length });
-    await syncPath(join(this.path, recoveryFolder));
+    await syncPath(join(this.path, recoveryFolder), { platform: this.#platform });
   }
 
   async forgetIfMissing(name: string): Promise<void> {
     await this.#guard();
-    if ((await stat(join(this.path, name)).catch(ignoreMissing)) === undefined) this.catalog.remove(name);
+    if ((await this.#platform.files.stat(join(this.path, name)).catch(ignoreMissing)) === undefined)
+      this.catalog.remove(name);
   }
 
   /** The name is not synced: if it is lost in a power cut, the changes are still in the store's history. */
@@ -91,43 +94,44 @@ export class BackupDirectory {
    */
   async writeCheckpoint(name: string, content: Uint8Array): Promise<void> {
     const path = join(this.path, changesFolder, checkpointPrefix + name.slice(changesFolder.length));
-    await rename(await this.#writeTemporary(content), path);
+    await this.#platform.files.rename(await this.#writeTemporary(content), path);
     await this.#replaceCheckpoint(path);
   }
 
   /** Turns the checkpoints of this cluster's earlier runs into segments. */
   async adoptCheckpoints(isOwn: (series: string) => boolean): Promise<void> {
     const folder = join(this.path, changesFolder);
-    for (const entry of await namesIn(folder)) {
+    for (const entry of await namesIn(this.#platform, folder)) {
       const segment = parseSegmentName(changesFolder + entry.slice(checkpointPrefix.length));
       if (entry.startsWith(checkpointPrefix) && segment !== undefined && isOwn(segment.series))
-        await rename(join(folder, entry), join(this.path, segment.name));
+        await this.#platform.files.rename(join(folder, entry), join(this.path, segment.name));
     }
   }
 
   /** What replaces them is made durable first. */
   async remove(names: readonly string[]): Promise<void> {
     const paths = names.map((name) => join(this.path, name));
-    for (const folder of new Set(paths.map(dirname))) await syncPath(folder);
+    for (const folder of new Set(paths.map(dirname))) await syncPath(folder, { platform: this.#platform });
     for (const name of names) this.catalog.remove(name);
-    for (const path of paths) await rm(path, { force: true });
+    for (const path of paths) await this.#platform.files.rm(path, { force: true });
   }
 
   async #publish(temporary: string, file: StoredFile): Promise<void> {
-    await rename(temporary, join(this.path, file.name));
+    await this.#platform.files.rename(temporary, join(this.path, file.name));
     this.catalog.add(file);
   }
 
   async #writeTemporary(content: Uint8Array): Promise<string> {
     await this.prepare(changesFolder);
-    await requireFreeSpace(this.path, content.length + freeBytesMin);
+    await requireFreeSpace(this.#platform, this.path, content.length + freeBytesMin);
     const temporary = this.temporaryPath("segment");
-    await writeFile(temporary, content, { mode: 0o600, flush: true });
+    await this.#platform.files.writeFile(temporary, content, { mode: 0o600, flush: true });
     return temporary;
   }
 
   async #replaceCheckpoint(path: string | undefined): Promise<void> {
-    if (this.#checkpoint !== undefined && this.#checkpoint !== path) await rm(this.#checkpoint, { force: true });
+    if (this.#checkpoint !== undefined && this.#checkpoint !== path)
+      await this.#platform.files.rm(this.#checkpoint, { force: true });
     this.#checkpoint = path;
   }
 
@@ -137,8 +141,8 @@ export class BackupDirectory {
 }
 
 /** @throws BackupError */
-export async function requireFreeSpace(directory: string, neededBytes: number): Promise<void> {
-  const { bavail, bsize } = await statfs(directory);
+export async function requireFreeSpace(platform: Platform, directory: string, neededBytes: number): Promise<void> {
+  const { bavail, bsize } = await platform.files.statfs(directory);
   if (bavail * bsize >= neededBytes) return;
   const needed = Math.ceil(neededBytes / 2 ** 20);
   throw new BackupError(`${directory} has less than ${needed} MiB free; free some space or choose another directory`);

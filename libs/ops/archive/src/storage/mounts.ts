@@ -1,6 +1,6 @@
 // Which file system a path is on.
-import { readFile, realpath } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
+import type { Platform } from "@triarch/platform";
 import { ignoreMissing } from "./archive-folder.ts";
 
 export interface Mount {
@@ -12,8 +12,8 @@ const networkTypes =
   /^(?:nfs4?|cifs|smb3|ceph|lustre|fuse\.(?:sshfs|glusterfs|ceph-fuse|s3fs|rclone|gcsfuse|juicefs))$/;
 
 /** In the order of mounting. Empty on a system without /proc. */
-export async function readMounts(): Promise<Mount[]> {
-  const table = (await readFile("/proc/self/mounts", "utf8").catch(ignoreMissing)) ?? "";
+export async function readMounts(platform: Platform): Promise<Mount[]> {
+  const table = (await platform.files.readFile("/proc/self/mounts", "utf8").catch(ignoreMissing)) ?? "";
   return table.split("\n").flatMap((line) => {
     const [, escaped, type] = line.split(" ");
     if (escaped === undefined || type === undefined) return [];
@@ -37,6 +37,9 @@ export function isNetworkMount({ type }: Mount): boolean {
 }
 
 /** Resolves the symbolic links of a path whose end may not exist. */
-export async function resolveExisting(path: string): Promise<string> {
-  return (await realpath(path).catch(ignoreMissing)) ?? join(await resolveExisting(dirname(path)), basename(path));
+export async function resolveExisting(platform: Platform, path: string): Promise<string> {
+  return (
+    (await platform.files.realpath(path).catch(ignoreMissing)) ??
+    join(await resolveExisting(platform, dirname(path)), basename(path))
+  );
 }

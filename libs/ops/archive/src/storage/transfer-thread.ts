@@ -1,6 +1,7 @@
 // Calls `Transfers` on a thread that starts with the first call. Its callers bound the calls in flight.
-import { Worker } from "node:worker_threads";
+import type { Worker } from "node:worker_threads";
 import { BackupError } from "@triarch/backup";
+import type { Platform } from "@triarch/platform";
 import type { Transfers } from "./transfers.ts";
 
 export interface TransferRequest {
@@ -16,10 +17,15 @@ export interface TransferResponse {
 }
 
 export class TransferThread {
+  readonly #platform: Platform;
   readonly #pending = new Map<number, PromiseWithResolvers<unknown>>();
   #worker: Worker | undefined;
   #nextId = 0;
   #isClosed = false;
+
+  constructor(platform: Platform) {
+    this.#platform = platform;
+  }
 
   /** @throws BackupError */
   call<Method extends keyof Transfers>(
@@ -48,7 +54,7 @@ export class TransferThread {
 
   #start(): Worker {
     const module = import.meta.url.endsWith(".ts") ? "./transfer-worker.ts" : "./transfer-worker.js";
-    const worker = new Worker(new URL(module, import.meta.url), {
+    const worker = this.#platform.threads.start(new URL(module, import.meta.url), {
       name: "backup-transfer",
       resourceLimits: { maxYoungGenerationSizeMb: 6 },
     });

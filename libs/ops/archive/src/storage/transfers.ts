@@ -1,5 +1,4 @@
 // Encryption, packing and S3 requests. They run on the transfer thread, so that they never delay the store's thread.
-import { readFile } from "node:fs/promises";
 import { buffer } from "node:stream/consumers";
 import { Readable } from "node:stream";
 import {
@@ -16,6 +15,7 @@ import {
   type S3Folder,
   type S3Location,
 } from "@triarch/backup";
+import type { Platform } from "@triarch/platform";
 import type { StoredFile } from "../catalog/catalog.ts";
 import { clusterOfSeries, parseSnapshotName } from "../catalog/names.ts";
 import { ignoreMissing, listBucket } from "./archive-folder.ts";
@@ -35,18 +35,29 @@ export interface BucketTraits {
 
 /** Arguments and results are cloned between threads. Methods throw BackupError or EncryptionError. */
 export class Transfers {
+  readonly #platform: Platform;
   #bucket: { readonly key: string; readonly folder: Promise<S3Folder> } | undefined;
 
+  constructor(platform: Platform) {
+    this.#platform = platform;
+  }
+
   async encrypt(content: Uint8Array, protection: Protection): Promise<Uint8Array> {
-    return buffer((await encrypterOf(protection))(Readable.from([content])));
+    return buffer((await encrypterOf(protection, { platform: this.#platform }))(Readable.from([content])));
   }
 
   /** @returns the size of the synced output */
   async pack({ snapshotFile, output, compress, protection, bundle }: PackRequest): Promise<number> {
-    const encrypt = await encrypterOf(protection);
-    const content = bundle ? bundleArchive(snapshotFile, await readBundle(bundle)) : chunksOf(snapshotFile);
-    const sizeBytes = await writeChunks(output, encrypt(compress ? gzipped(content) : content));
-    await syncPath(output);
+    const encrypt = await encrypterOf(protection, { platform: this.#platform });
+    const content = bundle
+      ? bundleArchive(snapshotFile, await readBundle(bundle, { platform: this.#platform }), {
+          platform: this.#platform,
+        })
+      : chunksOf(snapshotFile, { platform: this.#platform });
+    const sizeBytes = await writeChunks(output, encrypt(compress ? gzipped(content) : content), undefined, {
+      platform: this.#platform,
+    });
+    await syncPath(output, { platform: this.#platform });
     return sizeBytes;
   }
 
@@ -56,7 +67,7 @@ export class Transfers {
 
   /** @returns false if the file has been merged or deleted meanwhile */
   async uploadSmallFile(location: S3Location, name: string, file: string): Promise<boolean> {
-    const content = await readFile(file).catch(ignoreMissing);
+    const content = await this.#platform.files.readFile(file).catch(ignoreMissing);
     if (content !== undefined) await this.#using(location, (folder) => folder.put(name, content));
     return content !== undefined;
   }
@@ -95,7 +106,8 @@ export class Transfers {
   /** After a failure the credentials and CAs are read again, so that a corrected file takes effect. */
   async #using<T>(location: S3Location, request: (folder: S3Folder) => Promise<T>): Promise<T> {
     const key = JSON.stringify(location);
-    if (this.#bucket?.key !== key) this.#bucket = { key, folder: openS3Folder(location) };
+    if (this.#bucket?.key !== key)
+      this.#bucket = { key, folder: openS3Folder(location, undefined, { platform: this.#platform }) };
     const bucket = this.#bucket;
     try {
       return await request(await bucket.folder);

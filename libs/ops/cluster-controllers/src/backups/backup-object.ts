@@ -1,11 +1,11 @@
 // Carries out `planBackup` and the scheduled drill, on the server whose member leads. Agents never load this module.
-import { randomUUID } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import { readBackupRecords } from "@triarch/access";
 import { backupKeys, encodeRecord, nextDueMs, type BackupRecords } from "@triarch/archive";
 import { utf8 } from "@triarch/base";
 import type { KubeClient } from "@triarch/client";
 import { isUnseenMirror, withMirroredBackup, objectRefs, type ClusterObject } from "@triarch/objects";
+import type { Platform } from "@triarch/platform";
 import type { ControllerPorts } from "../ports.ts";
 import { planBackup } from "./backup-plan.ts";
 
@@ -24,12 +24,14 @@ export interface BackupPass {
 }
 
 export class BackupObject {
+  readonly #platform: Platform;
   readonly #ports: ControllerPorts;
   readonly #signal: AbortSignal;
   #readAtMs = -Infinity;
   #isDrilling = false;
 
-  constructor(ports: ControllerPorts, signal: AbortSignal) {
+  constructor(platform: Platform, ports: ControllerPorts, signal: AbortSignal) {
+    this.#platform = platform;
     this.#ports = ports;
     this.#signal = signal;
   }
@@ -44,7 +46,7 @@ export class BackupObject {
     this.#readAtMs = clock.monotonicMs();
     this.#drillIfDue(pass, records);
     const object = { spec, status, isMirror: isUnseenMirror(cluster), generation: cluster.metadata.generation };
-    const plan = planBackup({ ...object, records, storeId, defaultDirectory, newId: randomUUID() });
+    const plan = planBackup({ ...object, records, storeId, defaultDirectory, newId: this.#platform.random.uuid() });
     if (plan.kind === "mirror") {
       if (mayWriteSpec) await kube.update(objectRefs.clusters, withMirroredBackup(cluster, plan.spec));
       return;

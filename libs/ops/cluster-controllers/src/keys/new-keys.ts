@@ -8,6 +8,7 @@ import {
   type RotationRequest,
 } from "@triarch/host-plan";
 import { createCa, createSigningKey, crossSign, splitCertificates } from "@triarch/pki";
+import type { Platform } from "@triarch/platform";
 import type { ControllerPorts } from "../ports.ts";
 
 type KeyPorts = Pick<ControllerPorts, "keys" | "clock">;
@@ -17,7 +18,12 @@ const caDays = 3_650;
 const successionsMax = 4;
 
 /** The keyring in which the new keys are accepted and not yet used. */
-export async function withNewKeys(ports: KeyPorts, keyring: Keyring, { id, keys }: RotationRequest): Promise<Keyring> {
+export async function withNewKeys(
+  platform: Platform,
+  ports: KeyPorts,
+  keyring: Keyring,
+  { id, keys }: RotationRequest,
+): Promise<Keyring> {
   const authorities = { ...keyring.authorities };
   for (const name of authorityNames.filter((candidate) => keys.includes(candidate)))
     authorities[name] = await withSuccessor(ports, name, keyring);
@@ -28,7 +34,7 @@ export async function withNewKeys(ports: KeyPorts, keyring: Keyring, { id, keys 
     serviceAccount = { keyPem, nextPem: await createSigningKey(), former };
   }
   if (keys.includes("secrets")) {
-    const key = newSecretsKey();
+    const key = newSecretsKey({ platform });
     secrets = { ...secrets, keys: [...secrets.keys, key], next: key.name };
   }
   return {

@@ -7,6 +7,7 @@ import { resourceRefs, type KubeClient } from "@triarch/client";
 import { ConditionTimers, setting, virtualIpUrl } from "@triarch/host-plan";
 import { objectsGroup, objectRefs } from "@triarch/objects";
 import { messageOf, OperationError } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 import {
   isMachineName,
   machinePrefix,
@@ -37,13 +38,15 @@ export interface PoolPass extends LeaderPass {
 const phaseKey = ({ name, phase }: PoolMachine): string => `${name} ${phase}`;
 
 export class PoolController {
+  readonly #platform: Platform;
   readonly #calls: ProviderCalls;
   readonly #timers = new ConditionTimers();
   #drains = new Map<string, string>();
   /** The generation of the pool whose labels this server has applied to every Node. */
   #labelledGeneration: number | undefined;
 
-  constructor({ clock }: Pick<LeaderPass, "clock">) {
+  constructor(platform: Platform, { clock }: Pick<LeaderPass, "clock">) {
+    this.#platform = platform;
     this.#calls = new ProviderCalls(clock);
   }
 
@@ -98,7 +101,8 @@ export class PoolController {
       idle: advice.idle,
       newMachine: () => ({
         name: prefix + randomSuffix(rng),
-        tokenId: pool.spec.provider.type === "exec" ? generateBootstrapToken().id : undefined,
+        tokenId:
+          pool.spec.provider.type === "exec" ? generateBootstrapToken({ platform: this.#platform }).id : undefined,
       }),
     });
     const model = nodes.get(plan.status.machines.find(({ phase }) => phase === "Ready")?.name ?? "");
@@ -144,7 +148,8 @@ export class PoolController {
     const { kubectl } = topology.urls;
     const joinUrl = kubectl === virtualIpUrl(topology.settings) ? kubectl : leader.endpoint.apiUrl;
     const expiresAtMs = clock.nowMs() + providerTimeoutMs + joinTimeoutMs;
-    const agentConfig = (): Promise<string> => issueAgentConfig(pass, { pool, machine, joinUrl, expiresAtMs });
+    const agentConfig = (): Promise<string> =>
+      issueAgentConfig(this.#platform, pass, { pool, machine, joinUrl, expiresAtMs });
     const { name, zone } = machine;
     this.#calls.create(machine, { name, zone, taints: pool.spec.taints ?? [], agentConfig }, context);
   }

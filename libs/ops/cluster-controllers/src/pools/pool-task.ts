@@ -2,6 +2,7 @@
 import { listObjects } from "@triarch/access";
 import { objectRefs } from "@triarch/objects";
 import { messageOf } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 import type { NodePool } from "@triarch/pool-plan";
 import type { LeaderPass, LeaderTask } from "../leader-task.ts";
 import type { NodePools } from "./node-pools.ts";
@@ -13,11 +14,16 @@ const restMsMax = 10_000;
 const restWithoutPoolsMs = 5_000;
 
 export class PoolTask implements LeaderTask {
+  readonly #platform: Platform;
   readonly name = "node-pools";
   #pools: NodePools | undefined;
   #dueAtMs = -Infinity;
   #isChanging = false;
   #failure: string | undefined;
+
+  constructor(platform: Platform) {
+    this.#platform = platform;
+  }
 
   sync(pass: LeaderPass): Promise<boolean> {
     if (pass.clock.monotonicMs() >= this.#dueAtMs) void this.#run(pass);
@@ -30,7 +36,7 @@ export class PoolTask implements LeaderTask {
     try {
       const pools = await listObjects<NodePool>(pass.kube, objectRefs.nodePools);
       if (pools.length === 0) this.#pools = undefined;
-      else this.#pools ??= new (await import("./node-pools.ts")).NodePools();
+      else this.#pools ??= new (await import("./node-pools.ts")).NodePools(this.#platform);
       this.#isChanging = (await this.#pools?.sync(pools, pass)) ?? false;
       this.#failure = undefined;
     } catch (error) {

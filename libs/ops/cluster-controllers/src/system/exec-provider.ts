@@ -1,10 +1,10 @@
 // The `exec` provider: three programs of the operator's, in a folder on each server. A NodePool only names the folder
 // and passes values in the environment, so a user who can write the object cannot choose what runs on a server.
-import { spawn } from "node:child_process";
 import { join } from "node:path";
 import { decodeText, isFileName } from "@triarch/base";
 import { commandPath } from "@triarch/machine";
 import { isCode, messageOf, OperationError, printable } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 import type { ExecProviderOptions, WorkerProvider } from "../pools/worker-provider.ts";
 
 /** A longer list is an error, because a machine that is cut off would count as deleted. */
@@ -15,16 +15,16 @@ const stopGraceMs = 10_000;
 /** A program's background processes may keep its output open after it has exited. */
 const outputGraceMs = 1_000;
 
-export function execProvider(options: ExecProviderOptions): WorkerProvider {
+export function execProvider(platform: Platform, options: ExecProviderOptions): WorkerProvider {
   const { providersDir, name, pool, clusterId, prefix, parameters } = options;
   if (providersDir === "")
     throw new OperationError("usage", "this server has no providers-dir", { remedy: "set it on every server" });
   if (!isFileName(name)) throw new OperationError("usage", `${JSON.stringify(name)} is not the name of a provider`);
   const folder = join(providersDir, name);
   const common = {
-    ...process.env,
+    ...platform.process.env,
     ...Object.fromEntries(Object.entries(parameters).map(([key, value]) => [`PARAMETER_${key.toUpperCase()}`, value])),
-    PATH: commandPath(),
+    PATH: commandPath({ platform }),
     TRIARCH_TOKEN: undefined,
     NOTIFY_SOCKET: undefined,
     CLUSTER_ID: clusterId,
@@ -38,13 +38,13 @@ export function execProvider(options: ExecProviderOptions): WorkerProvider {
   });
   return {
     create: async (request, signal) => {
-      await run({ folder, verb: "create", env: about(request), input: await request.agentConfig(), signal });
+      await run(platform, { folder, verb: "create", env: about(request), input: await request.agentConfig(), signal });
     },
     delete: async (machine, signal) => {
-      await run({ folder, verb: "delete", env: about(machine), input: "", signal });
+      await run(platform, { folder, verb: "delete", env: about(machine), input: "", signal });
     },
     list: async (signal) => {
-      const output = await run({ folder, verb: "list", env: common, input: "", signal });
+      const output = await run(platform, { folder, verb: "list", env: common, input: "", signal });
       return output.split(/\s+/).filter((word) => word !== "");
     },
   };
@@ -59,10 +59,10 @@ interface Call {
 }
 
 /** The program gets a process group of its own, so that a timeout also ends the tools that it started. */
-async function run({ folder, verb, env, input, signal }: Call): Promise<string> {
+async function run(platform: Platform, { folder, verb, env, input, signal }: Call): Promise<string> {
   signal.throwIfAborted();
   const program = join(folder, verb);
-  const child = spawn(program, [], { cwd: folder, env, detached: true });
+  const child = platform.programs.spawn(program, [], { cwd: folder, env, detached: true });
   const stdout: Buffer[] = [];
   let stdoutBytes = 0;
   let stderr = "";
@@ -75,21 +75,21 @@ async function run({ folder, verb, env, input, signal }: Call): Promise<string> 
 
   using timers = new DisposableStack();
   const stop = (): void => {
-    signalGroup(child.pid, "SIGTERM");
-    timers.use(setTimeout(() => signalGroup(child.pid, "SIGKILL"), stopGraceMs));
+    signalGroup(platform, child.pid, "SIGTERM");
+    timers.use(platform.timers.after(stopGraceMs, () => signalGroup(platform, child.pid, "SIGKILL")));
   };
   signal.addEventListener("abort", stop, { once: true });
   timers.defer(() => signal.removeEventListener("abort", stop));
   const failure = await new Promise<string | undefined>((resolve) => {
     const finish = (code: number | null): void => resolve(code === 0 ? undefined : `exited with ${code ?? "a signal"}`);
     child.once("error", (error) => resolve(startFailure(error)));
-    child.once("exit", (code) => timers.use(setTimeout(() => finish(code), outputGraceMs)));
+    child.once("exit", (code) => timers.use(platform.timers.after(outputGraceMs, () => finish(code))));
     child.once("close", finish);
   });
   child.stdout.destroy();
   child.stderr.destroy();
   if (signal.aborted) {
-    signalGroup(child.pid, "SIGKILL");
+    signalGroup(platform, child.pid, "SIGKILL");
     throw new OperationError("timeout", `${program} was stopped: ${messageOf(signal.reason)}`);
   }
   if (failure !== undefined) throw new OperationError("rejected", `${program} ${failure}${lastWords(stderr)}`);
@@ -110,9 +110,9 @@ function lastWords(stderr: string): string {
   return redacted === "" ? "" : `: ${printable(redacted.slice(-messageLengthMax).replace(/\s+/g, " "))}`;
 }
 
-function signalGroup(pid: number | undefined, name: "SIGTERM" | "SIGKILL"): void {
+function signalGroup(platform: Platform, pid: number | undefined, name: "SIGTERM" | "SIGKILL"): void {
   try {
-    if (pid !== undefined) process.kill(-pid, name);
+    if (pid !== undefined) platform.process.kill(-pid, name);
   } catch (error) {
     if (!isCode(error, "ESRCH")) throw error;
   }

@@ -6,6 +6,7 @@ import { keyringDigest, type Topology } from "@triarch/host-files";
 import { emptyKeyring, type HostReport, type Keyring, type Quorum } from "@triarch/host-plan";
 import type { ClusterObject } from "@triarch/objects";
 import { createCa, type LedgerEntry } from "@triarch/pki";
+import { systemPlatform } from "@triarch/platform";
 import { ClusterObjects, type ControllerPorts } from "../../src/index.ts";
 import { MemoryApi } from "./memory-api.ts";
 
@@ -107,7 +108,7 @@ export class Leader {
       urls: { kubectl: endpointOf("s1").apiUrl },
     } as unknown as Topology;
     const { signal } = new AbortController();
-    return new ClusterObjects({
+    return new ClusterObjects(systemPlatform, {
       machine: { topology },
       ports: this.#ports(),
       signal,

@@ -1,5 +1,6 @@
 // As much of an API server as the controllers use: conditional writes, merge patches, selectors and evictions.
 import { typedClient, type HttpRequest, type KubeClient, type KubeObject } from "@triarch/client";
+import { systemPlatform } from "@triarch/platform";
 
 type Fields = Record<string, unknown>;
 const route = /^\/(?:api|apis\/[^/]+)\/[^/]+(?:\/namespaces\/[^/]+(?=\/))?\/([^/]+)(?:\/([^/]+))?(?:\/([^/]+))?$/;
@@ -23,7 +24,7 @@ export class MemoryApi {
         afterUnknownOutcome: false,
       });
     };
-    return typedClient({ request, close: () => Promise.resolve() }, { userAgent: "test" });
+    return typedClient(systemPlatform, { request, close: () => Promise.resolve() }, { userAgent: "test" });
   }
 
   get<T extends KubeObject>(key: string): T | undefined {

@@ -1,5 +1,5 @@
-import { readFile } from "node:fs/promises";
 import { certificateInfo, keyPairPaths } from "@triarch/pki";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import type { Topology } from "../topology/topology.ts";
 import { caNames } from "../specs/bundle.ts";
 import { identitiesOf } from "./identities.ts";
@@ -13,19 +13,28 @@ export interface CertificateState {
 }
 
 /** The state of each CA and leaf certificate that this machine uses. */
-export function certificateStates(topology: Topology, nowMs: number): Promise<CertificateState[]> {
+export function certificateStates(
+  topology: Topology,
+  nowMs: number,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<CertificateState[]> {
   const names = [
     ...(topology.masters.length > 0 ? caNames : ["ca"]),
     ...identitiesOf(topology).map(({ name }) => name),
   ];
-  return Promise.all(names.map((name) => certificateState(topology.paths.pki, name, nowMs)));
+  return Promise.all(names.map((name) => certificateState(platform, topology.paths.pki, name, nowMs)));
 }
 
 /** The state of NAME.crt in a folder. */
-async function certificateState(folder: string, name: string, nowMs: number): Promise<CertificateState> {
+async function certificateState(
+  platform: Platform,
+  folder: string,
+  name: string,
+  nowMs: number,
+): Promise<CertificateState> {
   try {
     const { notBeforeMs, notAfterMs, renewAtMs } = certificateInfo(
-      await readFile(keyPairPaths(folder, name).certificateFile, "utf8"),
+      await platform.files.readFile(keyPairPaths(folder, name).certificateFile, "utf8"),
     );
     const times = { name, expiresAtMs: notAfterMs, renewsAtMs: renewAtMs };
     if (nowMs < notBeforeMs) return { ...times, state: "not yet valid" };

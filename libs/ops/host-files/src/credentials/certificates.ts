@@ -1,5 +1,4 @@
 // Issues and renews the certificates of a machine that has the CA keys, and writes the files that embed them.
-import { readFile, rm } from "node:fs/promises";
 import { parseDurationMs } from "@triarch/base";
 import { renderKubeconfig } from "@triarch/client";
 import {
@@ -16,6 +15,7 @@ import {
 } from "@triarch/pki";
 import { setting, type Keyring, type Settings } from "@triarch/host-plan";
 import { OperationError } from "@triarch/operation";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import type { ClusterPaths } from "../specs/cluster-spec.ts";
 import type { Topology } from "../topology/topology.ts";
 import { caNames } from "../specs/bundle.ts";
@@ -25,14 +25,24 @@ import { installKeyring, readKeyring } from "./keyring-files.ts";
 const caDays = 3_650;
 
 /** Issues the certificates that are missing or due (with `force`, every leaf), then updates the kubeconfigs. */
-export async function ensureCredentials(topology: Topology, nowMs: number, { force = false } = {}): Promise<void> {
+export async function ensureCredentials(
+  topology: Topology,
+  nowMs: number,
+  { force = false } = {},
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<void> {
   const { paths, settings } = topology;
   const validity = { nowMs, validityDays: certificateLifetimeMs(settings) / dayMs };
-  const keyring = await readKeyring(paths.pki);
-  await installKeyring(paths.pki, keyring);
+  const keyring = await readKeyring(paths.pki, { platform });
+  await installKeyring(platform, paths.pki, keyring);
   await Promise.all(
     caNames.map(async (name) => {
-      const ca = await ensureCa(paths.pki, name, { commonName: `triarch-${name}`, nowMs, validityDays: caDays });
+      const ca = await ensureCa(
+        paths.pki,
+        name,
+        { commonName: `triarch-${name}`, nowMs, validityDays: caDays },
+        { platform },
+      );
       const leaves = identitiesOf(topology).filter((identity) => identity.ca === name);
       await Promise.all(
         leaves.map((leaf) =>
@@ -42,13 +52,14 @@ export async function ensureCredentials(topology: Topology, nowMs: number, { for
             ca,
             { ...leaf, ...validity },
             { force, chainPem: chainFor(leaf, keyring, ca) },
+            { platform },
           ),
         ),
       );
     }),
   );
-  await writeKubeconfigs(topology);
-  await writeIfChanged(paths.etcdEnv, etcdEnvironment(topology));
+  await writeKubeconfigs(topology, { platform });
+  await writeIfChanged(paths.etcdEnv, etcdEnvironment(topology), { platform });
 }
 
 /** What follows a certificate in its file. Only the clients of the API and the kubelets may know just an earlier CA. */
@@ -59,28 +70,37 @@ export function chainFor({ ca: name, usages }: Identity, { authorities }: Keyrin
 }
 
 /** Updates each kubeconfig with the current certificate and servers. Running components reload the files. */
-export async function writeKubeconfigs(topology: Topology): Promise<void> {
+export async function writeKubeconfigs(
+  topology: Topology,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<void> {
   const { paths, urls } = topology;
-  const caPem = await readFile(keyPairPaths(paths.pki, "ca").certificateFile, "utf8");
+  const caPem = await platform.files.readFile(keyPairPaths(paths.pki, "ca").certificateFile, "utf8");
   await Promise.all(
     identitiesOf(topology).map(async ({ name, commonName, kubeconfig }) => {
       if (kubeconfig === undefined) return;
       const servers = urls[kubeconfig];
       const server = name === "admin" ? urls.kubectl : (servers[0] ?? "");
-      const pair = await requireKeyPair(paths, name);
+      const pair = await requireKeyPair(paths, name, { platform });
       await writeIfChanged(
         kubeconfigOf(paths, name),
         kubeconfigText({ user: commonName, server, servers, caPem }, pair),
+        { platform },
       );
     }),
   );
 }
 
 /** Deletes the keys, certificates and kubeconfigs of a worker that has left a local cluster. */
-export async function removeCredentialsOf(paths: ClusterPaths, worker: { name: string; ip: string }): Promise<void> {
+export async function removeCredentialsOf(
+  paths: ClusterPaths,
+  worker: { name: string; ip: string },
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<void> {
   for (const { name } of workerIdentities(worker)) {
     const { certificateFile, keyFile } = keyPairPaths(paths.pki, name);
-    for (const file of [kubeconfigOf(paths, name), keyFile, certificateFile]) await rm(file, { force: true });
+    for (const file of [kubeconfigOf(paths, name), keyFile, certificateFile])
+      await platform.files.rm(file, { force: true });
   }
 }
 
@@ -99,11 +119,15 @@ export function kubeconfigText(
 }
 
 /** @throws OperationError when the pki folder lacks the key pair */
-export async function requireKeyPair(paths: ClusterPaths, name: string): Promise<KeyPair> {
+export async function requireKeyPair(
+  paths: ClusterPaths,
+  name: string,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<KeyPair> {
   const files = keyPairPaths(paths.pki, name);
-  const pair = await readKeyPair(files);
+  const pair = await readKeyPair(files, { platform });
   // The two files are read one after the other, and a rotation may replace them in between.
-  if (pair !== undefined) return isMatchingPair(pair) ? pair : ((await readKeyPair(files)) ?? pair);
+  if (pair !== undefined) return isMatchingPair(pair) ? pair : ((await readKeyPair(files, { platform })) ?? pair);
   throw new OperationError("missingCredentials", `${files.certificateFile} is missing`, {
     remedy: "restore it from another server or a backup",
   });
@@ -115,8 +139,13 @@ export function certificateLifetimeMs(settings: Settings): number {
 }
 
 /** Writes a private file durably, unless it already has this content. */
-export async function writeIfChanged(file: string, content: string): Promise<void> {
-  if ((await readOptionalFile(file)) !== content) await writePrivateFile(file, content);
+export async function writeIfChanged(
+  file: string,
+  content: string,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<void> {
+  if ((await readOptionalFile(file, { platform })) !== content)
+    await writePrivateFile(file, content, undefined, { platform });
 }
 
 /** The variables that etcdctl reads, to be sourced by a shell. */

@@ -1,5 +1,5 @@
-import { readFile } from "node:fs/promises";
 import { join } from "node:path";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import type { ClusterPaths } from "../specs/cluster-spec.ts";
 
 export interface ClientTls {
@@ -9,13 +9,18 @@ export interface ClientTls {
 }
 
 /** Credentials for the etcd ports. */
-export function etcdTls(paths: ClusterPaths): Promise<ClientTls> {
-  return readTls(paths, "etcd-client", "etcd-ca");
+export function etcdTls(paths: ClusterPaths, { platform = systemPlatform }: OnPlatform = {}): Promise<ClientTls> {
+  return readTls(paths, "etcd-client", "etcd-ca", { platform });
 }
 
 /** The key pair `name` of the pki folder, with the CA that verifies the other side. */
-export async function readTls(paths: ClusterPaths, name: string, ca = "ca"): Promise<ClientTls> {
-  const read = (file: string): Promise<string> => readFile(join(paths.pki, file), "utf8");
+export async function readTls(
+  paths: ClusterPaths,
+  name: string,
+  ca = "ca",
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<ClientTls> {
+  const read = (file: string): Promise<string> => platform.files.readFile(join(paths.pki, file), "utf8");
   const [caPem, certificatePem, keyPem] = await Promise.all([
     read(`${ca}.crt`),
     read(`${name}.crt`),

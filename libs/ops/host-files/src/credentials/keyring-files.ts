@@ -1,7 +1,6 @@
 // pki/keyring.json, and the files that follow from it. Components read only those: the CAs, sa.key, sa.pub, and
 // secrets-encryption.json, which is an ordinary EncryptionConfiguration.
-import { createPublicKey, hash, randomBytes } from "node:crypto";
-import { readFile } from "node:fs/promises";
+import { createPublicKey, hash } from "node:crypto";
 import { join } from "node:path";
 import {
   authorityNames,
@@ -25,6 +24,7 @@ import {
   writeKeyPair,
   writePrivateFile,
 } from "@triarch/pki";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 
 export const keyringName = "keyring.json";
 export const secretsKeysName = "secrets-encryption.json";
@@ -33,15 +33,15 @@ export const secretsKeysName = "secrets-encryption.json";
 let lastRead: { readonly content: string; readonly keyring: Keyring } | undefined;
 
 /** Without the file, the keys of Secrets are taken from their own. @throws OperationError if it is unusable */
-export async function readKeyring(pki: string): Promise<Keyring> {
-  const content = await readOptionalFile(join(pki, keyringName));
+export async function readKeyring(pki: string, { platform = systemPlatform }: OnPlatform = {}): Promise<Keyring> {
+  const content = await readOptionalFile(join(pki, keyringName), { platform });
   if (content !== undefined) {
     if (lastRead?.content !== content) lastRead = { content, keyring: parseKeyring(content, join(pki, keyringName)) };
     return lastRead.keyring;
   }
   return {
     ...emptyKeyring,
-    secrets: secretsKeysIn(await readOptionalFile(join(pki, secretsKeysName))) ?? emptyKeyring.secrets,
+    secrets: secretsKeysIn(await readOptionalFile(join(pki, secretsKeysName), { platform })) ?? emptyKeyring.secrets,
   };
 }
 
@@ -60,8 +60,12 @@ export function parseKeyring(content: string, source: string): Keyring {
   }
 }
 
-export function writeKeyring(pki: string, keyring: Keyring): Promise<void> {
-  return writePrivateFile(join(pki, keyringName), JSON.stringify(keyring));
+export function writeKeyring(
+  pki: string,
+  keyring: Keyring,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<void> {
+  return writePrivateFile(join(pki, keyringName), JSON.stringify(keyring), undefined, { platform });
 }
 
 export function keyringDigest(keyring: Keyring): string {
@@ -74,12 +78,17 @@ export function trustDigest(caPem: string): string {
 }
 
 /** Makes the files agree with the keyring. It may be interrupted and repeated. */
-export async function installKeyring(pki: string, { authorities, serviceAccount, secrets }: Keyring): Promise<void> {
+export async function installKeyring(
+  platform: Platform,
+  pki: string,
+  { authorities, serviceAccount, secrets }: Keyring,
+): Promise<void> {
   const replace = async (name: string, content: string): Promise<void> => {
-    if ((await readOptionalFile(join(pki, name))) !== content) await writePrivateFile(join(pki, name), content);
+    if ((await readOptionalFile(join(pki, name), { platform })) !== content)
+      await writePrivateFile(join(pki, name), content, undefined, { platform });
   };
   await replace(secretsKeysName, secretsKeysText(secrets));
-  const { keyPem = await ensureSigningKey(pki, "sa"), nextPem = [], former = [] } = serviceAccount ?? {};
+  const { keyPem = await ensureSigningKey(pki, "sa", { platform }), nextPem = [], former = [] } = serviceAccount ?? {};
   const verifying = [...[keyPem, nextPem].flat().map(publicHalfOf), ...former.map(({ publicKeyPem }) => publicKeyPem)];
   await replace("sa.pub", [...new Set(verifying)].join(""));
   await replace("sa.key", keyPem);
@@ -87,14 +96,14 @@ export async function installKeyring(pki: string, { authorities, serviceAccount,
     const authority = authorities[name];
     if (authority === undefined) continue;
     const paths = keyPairPaths(pki, name);
-    const installed = await readKeyPair(paths).catch(() => undefined);
+    const installed = await readKeyPair(paths, { platform }).catch(() => undefined);
     if (
       installed !== undefined &&
       isMatchingPair(installed) &&
       trustDigest(installed.certificatePem) === trustDigest(bundleOf(authority))
     )
       continue;
-    await writeKeyPair(paths, { certificatePem: bundleOf(authority), keyPem: authority.issuer.keyPem });
+    await writeKeyPair(paths, { certificatePem: bundleOf(authority), keyPem: authority.issuer.keyPem }, { platform });
   }
 }
 
@@ -103,8 +112,11 @@ export function publicHalfOf(keyPem: string): string {
 }
 
 /** The name is random, so that the keys of two clusters, or of two histories of one, never share it. */
-export function newSecretsKey(): SecretsKey {
-  return { name: `triarch-${randomBytes(6).toString("hex")}`, secret: randomBytes(32).toString("base64") };
+export function newSecretsKey({ platform = systemPlatform }: OnPlatform = {}): SecretsKey {
+  return {
+    name: `triarch-${platform.random.bytes(6).toString("hex")}`,
+    secret: platform.random.bytes(32).toString("base64"),
+  };
 }
 
 /** Plaintext stays readable, because an older backup may contain it. */
@@ -136,8 +148,8 @@ export function secretsKeysIn(content: string | undefined): SecretsKeys | undefi
 }
 
 /** The digest of this machine's ca.crt. */
-export async function readTrust(pki: string): Promise<string> {
-  return trustDigest(await readFile(keyPairPaths(pki, "ca").certificateFile, "utf8"));
+export async function readTrust(pki: string, { platform = systemPlatform }: OnPlatform = {}): Promise<string> {
+  return trustDigest(await platform.files.readFile(keyPairPaths(pki, "ca").certificateFile, "utf8"));
 }
 
 function bundleOf(authority: Authority): string {

@@ -1,8 +1,8 @@
 // The flags of each component, for `up`, `server` and `agent` alike. Undefined and empty values are left out.
 import { isIP } from "node:net";
-import { totalmem } from "node:os";
 import { join } from "node:path";
 import { setting, settingList } from "@triarch/host-plan";
+import type { Platform } from "@triarch/platform";
 import { kubeconfigOf } from "../credentials/identities.ts";
 import { isLoopback } from "../topology/host-topology.ts";
 import {
@@ -56,7 +56,7 @@ function metricsFlags(address: string | undefined, keyPair: string): Flags {
   return { "metrics-address": address, "tls-cert-file": `${keyPair}.crt`, "tls-private-key-file": `${keyPair}.key` };
 }
 
-export function kubeletFlags(topology: Topology, worker: WorkerPlan): Flags {
+export function kubeletFlags(platform: Platform, topology: Topology, worker: WorkerPlan): Flags {
   const { paths, settings, runtime, clusterId } = topology;
   const zoneName = worker.registration?.zone ?? setting(settings, "zone");
   const zone = zoneName === "" ? [] : [`topology.kubernetes.io/zone=${zoneName}`];
@@ -68,7 +68,7 @@ export function kubeletFlags(topology: Topology, worker: WorkerPlan): Flags {
     "data-dir": worker.dataDir,
     runtime,
     "container-runtime-endpoint": criEndpointOf(topology, worker),
-    ...(runtime === "hollow" ? {} : machineFlags(topology, worker)),
+    ...(runtime === "hollow" ? {} : machineFlags(platform, topology, worker)),
     "cluster-id": clusterId,
     "tls-cert": join(paths.pki, `${worker.name}-kubelet-server.crt`),
     "tls-key": join(paths.pki, `${worker.name}-kubelet-server.key`),
@@ -86,12 +86,12 @@ export function kubeletFlags(topology: Topology, worker: WorkerPlan): Flags {
 }
 
 /** For a kubelet that runs real containers. */
-function machineFlags({ masters }: Topology, worker: WorkerPlan): Flags {
+function machineFlags(platform: Platform, { masters }: Topology, worker: WorkerPlan): Flags {
   const ownsMachine = worker.enter.length === 0;
   // A quarter of the memory on a server and a tenth elsewhere, up to a limit.
   const [share, limitMiB] = masters.length > 0 ? [0.25, 1024] : [0.1, 256];
   return {
-    "system-reserved": `memory=${Math.min(limitMiB, Math.floor((totalmem() * share) / 2 ** 20))}Mi`,
+    "system-reserved": `memory=${Math.min(limitMiB, Math.floor((platform.os.totalmem() * share) / 2 ** 20))}Mi`,
     "container-log-dir": containerLogDir(worker),
     "device-plugin-dir": ownsMachine ? "/var/lib/kubelet/device-plugins" : undefined,
     "csi-root-dir": ownsMachine ? "/var/lib/kubelet" : undefined,

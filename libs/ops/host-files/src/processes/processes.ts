@@ -2,6 +2,7 @@
 import { join } from "node:path";
 import { stringify } from "yaml";
 import { settingList } from "@triarch/host-plan";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { programCommand, type ProcessSpec } from "@triarch/supervisor";
 import type { ClusterPaths } from "../specs/cluster-spec.ts";
 import type { ComponentPlan, MasterPlan, Topology, WorkerPlan } from "../topology/topology.ts";
@@ -39,7 +40,10 @@ const flagsWithoutRestart = ["--server-ip", "--reserved-ports"];
 const masterAllocator = { MALLOC_MMAP_THRESHOLD_: String(128 * 1024), MALLOC_TRIM_THRESHOLD_: String(1024 * 1024) };
 
 /** Every process to run. A master that has no member yet has none. */
-export function processesOf(topology: Topology): readonly HostProcess[] {
+export function processesOf(
+  topology: Topology,
+  { platform = systemPlatform }: OnPlatform = {},
+): readonly HostProcess[] {
   const { masters, workers, hostProxy } = topology;
   const ownedBy =
     (host: string) =>
@@ -59,7 +63,7 @@ export function processesOf(topology: Topology): readonly HostProcess[] {
   return [
     ...members.map((master) => masterProcess(seenBy(master), master)),
     ...members.flatMap((master) => electedProcesses(seenBy(master), master).map(ownedBy(master.name))),
-    ...workers.flatMap((worker) => workerProcesses(topology, worker).map(ownedBy(worker.name))),
+    ...workers.flatMap((worker) => workerProcesses(platform, topology, worker).map(ownedBy(worker.name))),
     ...proxies.map(ownedBy(masters[0]?.name ?? "")),
   ];
 }
@@ -108,8 +112,8 @@ function electedProcesses(topology: Topology, master: MasterPlan): ProcessSpec[]
   ];
 }
 
-function workerProcesses(topology: Topology, worker: WorkerPlan): ProcessSpec[] {
-  const processes = [component(topology, "kubelet", worker.kubelet, kubeletFlags(topology, worker))];
+function workerProcesses(platform: Platform, topology: Topology, worker: WorkerPlan): ProcessSpec[] {
+  const processes = [component(topology, "kubelet", worker.kubelet, kubeletFlags(platform, topology, worker))];
   if (topology.runtime !== "hollow")
     processes.push(component(topology, "kube-proxy", worker.proxy, proxyFlags(topology, worker)));
   const [file, ...args] = worker.enter;

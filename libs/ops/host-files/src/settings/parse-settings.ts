@@ -1,5 +1,5 @@
 // Validates settings from flags and configuration files, and merges them with the stored ones.
-import { access, constants } from "node:fs/promises";
+import { constants } from "node:fs/promises";
 import { resolve } from "node:path";
 import {
   addressBits,
@@ -11,6 +11,7 @@ import {
   parseIpRange,
 } from "@triarch/apimachinery";
 import { parseDurationMs } from "@triarch/base";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import { parseLogLevels } from "@triarch/telemetry";
 import {
   isList,
@@ -193,10 +194,10 @@ function isLogLevel(value: string): boolean {
 }
 
 /** @throws OperationError when a setting names a file that cannot be read */
-export async function requireFiles(settings: Settings): Promise<void> {
+export async function requireFiles(settings: Settings, { platform = systemPlatform }: OnPlatform = {}): Promise<void> {
   for (const name of settingNames.filter((key) => settingTable[key].type.startsWith("file"))) {
     for (const file of settingList(settings, name)) {
-      await access(file, constants.R_OK).catch(() => {
+      await platform.files.access(file, constants.R_OK).catch(() => {
         throw new OperationError("unreadable", `--${name}: cannot read ${file}`, {
           remedy: `correct the path, or clear the setting with --${name} ""`,
         });

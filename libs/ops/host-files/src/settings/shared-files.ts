@@ -1,6 +1,5 @@
 // Settings that name files are shared by digest. Servers keep the content in pki/files/ and pass it to each other.
 import { hash } from "node:crypto";
-import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { writePrivateFile } from "@triarch/pki";
 import {
@@ -12,6 +11,7 @@ import {
   type Settings,
   type SharedSettings,
 } from "@triarch/host-plan";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 
 export const sharedFileBytesMax = 256 * 1024;
 
@@ -24,11 +24,13 @@ export function isDigest(value: string): boolean {
 }
 
 export class SharedFiles {
+  readonly #platform: Platform;
   readonly #folder: string;
   /** Components read most files when they start, so an edit counts from the next start of the supervisor. */
   readonly #contentByPath = new Map<string, Uint8Array>();
 
-  constructor(pkiFolder: string) {
+  constructor(pkiFolder: string, { platform = systemPlatform }: OnPlatform = {}) {
+    this.#platform = platform;
     this.#folder = join(pkiFolder, "files");
   }
 
@@ -52,13 +54,13 @@ export class SharedFiles {
   async read(digest: string): Promise<Uint8Array | undefined> {
     if (!isDigest(digest)) return undefined;
     const inUse = [...this.#contentByPath.values()].find((content) => digestOf(content) === digest);
-    return inUse ?? readFile(this.#pathOf(digest)).catch(() => undefined);
+    return inUse ?? this.#platform.files.readFile(this.#pathOf(digest)).catch(() => undefined);
   }
 
   /** @returns the path of the copy */
   async write(content: Uint8Array): Promise<string> {
     const path = this.#pathOf(digestOf(content));
-    await writePrivateFile(path, content);
+    await writePrivateFile(path, content, undefined, { platform: this.#platform });
     return path;
   }
 
@@ -69,8 +71,8 @@ export class SharedFiles {
 
   /** @param isReloaded an edit takes effect on this server at once, so it must show as a disagreement at once */
   async #digestAt(path: string, isReloaded = false): Promise<string> {
-    const previous = this.#contentByPath.get(path) ?? (await readFile(path));
-    const content = isReloaded ? await readFile(path).catch(() => previous) : previous;
+    const previous = this.#contentByPath.get(path) ?? (await this.#platform.files.readFile(path));
+    const content = isReloaded ? await this.#platform.files.readFile(path).catch(() => previous) : previous;
     // Other servers may still fetch the cluster's version.
     if (Buffer.compare(content, previous) !== 0) await this.write(previous);
     this.#contentByPath.set(path, content);

@@ -1,11 +1,10 @@
 // The description of a local cluster, stored as `cluster.json` in its data directory. The first `up` creates it and
 // later starts read it, so that ports, names and identities are stable.
-import { randomBytes } from "node:crypto";
-import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { ensurePrivateDirectory, writePrivateFile } from "@triarch/pki";
 import type { Settings } from "@triarch/host-plan";
 import { isCode, messageOf, OperationError } from "@triarch/operation";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import { supervisorPaths } from "@triarch/supervisor";
 import type { MemberState, SettingsState } from "./stored-state.ts";
 
@@ -70,16 +69,19 @@ export const networks = {
 /** Port at which masters are reached on their advertise addresses. */
 export const advertisedApiPort = 6443;
 
-export function newClusterSpec(options: {
-  masters: number;
-  workers: number;
-  runtime: Runtime;
-  basePort: number;
-}): ClusterSpec {
+export function newClusterSpec(
+  options: {
+    masters: number;
+    workers: number;
+    runtime: Runtime;
+    basePort: number;
+  },
+  { platform = systemPlatform }: OnPlatform = {},
+): ClusterSpec {
   const { basePort, runtime } = options;
   return {
     formatVersion: 1,
-    clusterId: randomBytes(3).toString("hex"),
+    clusterId: platform.random.bytes(3).toString("hex"),
     runtime,
     balancedPort: basePort,
     balancerHealthPort: basePort + 8,
@@ -181,10 +183,13 @@ export type ClusterPaths = ReturnType<typeof clusterPaths>;
  * @returns undefined if the directory is missing or empty
  * @throws OperationError if it holds something else, or an unreadable cluster.json
  */
-export async function readClusterSpec(paths: ClusterPaths): Promise<ClusterSpec | undefined> {
+export async function readClusterSpec(
+  paths: ClusterPaths,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<ClusterSpec | undefined> {
   let entries: string[];
   try {
-    entries = await readdir(paths.root);
+    entries = await platform.files.readdir(paths.root);
   } catch (error) {
     if (isCode(error, "ENOENT")) return undefined;
     throw new OperationError("unreadable", `cannot read the data directory ${paths.root}: ${messageOf(error)}`, {
@@ -203,7 +208,7 @@ export async function readClusterSpec(paths: ClusterPaths): Promise<ClusterSpec 
     );
   }
   try {
-    const spec = JSON.parse(await readFile(paths.spec, "utf8")) as ClusterSpec;
+    const spec = JSON.parse(await platform.files.readFile(paths.spec, "utf8")) as ClusterSpec;
     if (spec.formatVersion !== 1 || !Array.isArray(spec.masters) || typeof spec.clusterId !== "string") {
       throw new Error(`unknown format version ${String(spec.formatVersion)}`);
     }
@@ -217,8 +222,11 @@ export async function readClusterSpec(paths: ClusterPaths): Promise<ClusterSpec 
 }
 
 /** @throws OperationError when there is no cluster */
-export async function requireClusterSpec(paths: ClusterPaths): Promise<ClusterSpec> {
-  const spec = await readClusterSpec(paths);
+export async function requireClusterSpec(
+  paths: ClusterPaths,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<ClusterSpec> {
+  const spec = await readClusterSpec(paths, { platform });
   if (spec === undefined) {
     throw new OperationError("noCluster", `there is no cluster in ${paths.root}`, {
       remedy: "start one with `triarch up`, or pass its --data-dir",
@@ -227,9 +235,13 @@ export async function requireClusterSpec(paths: ClusterPaths): Promise<ClusterSp
   return spec;
 }
 
-export async function writeClusterSpec(paths: ClusterPaths, spec: ClusterSpec): Promise<void> {
-  await ensurePrivateDirectory(paths.root);
-  await writePrivateFile(paths.spec, `${JSON.stringify(spec, undefined, 2)}\n`);
+export async function writeClusterSpec(
+  paths: ClusterPaths,
+  spec: ClusterSpec,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<void> {
+  await ensurePrivateDirectory(paths.root, { platform });
+  await writePrivateFile(paths.spec, `${JSON.stringify(spec, undefined, 2)}\n`, undefined, { platform });
 }
 
 function range(count: number): number[] {

@@ -1,9 +1,8 @@
 // Recognises what a data directory holds, so that every command either serves it or says why not.
-import { existsSync } from "node:fs";
-import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { replacementPaths } from "@triarch/backup";
 import { isCode, messageOf, OperationError } from "@triarch/operation";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { clusterPaths, requireClusterSpec, type ClusterPaths, type ClusterSpec } from "./cluster-spec.ts";
 import { hostPaths, readHostSpec, type HostPaths, type HostSpec } from "./host-spec.ts";
 
@@ -21,24 +20,28 @@ export type DirectoryOf<Kind extends DataDirectory["kind"]> = Extract<DataDirect
 export type SupervisedDirectory = DirectoryOf<"local" | "server" | "agent">;
 
 /** Changes nothing. A missing directory is `empty`. @throws OperationError when the directory cannot be read */
-export async function inspectDataDirectory(dataDir: string): Promise<DataDirectory> {
+export async function inspectDataDirectory(
+  dataDir: string,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<DataDirectory> {
   const paths = clusterPaths(dataDir);
-  const entries = await entriesOf(paths.root);
-  if (existsSync(replacementPaths(paths.root).journal)) {
+  const entries = await entriesOf(platform, paths.root);
+  if (platform.files.existsSync(replacementPaths(paths.root).journal)) {
     throw new OperationError("unfinished", `a restore, recover or repair of ${paths.root} has not finished`, {
       remedy: "run that command again to complete it",
     });
   }
-  if (entries.includes("cluster.json")) return { kind: "local", paths, spec: await requireClusterSpec(paths) };
+  if (entries.includes("cluster.json"))
+    return { kind: "local", paths, spec: await requireClusterSpec(paths, { platform }) };
   if (entries.includes("host.json")) {
-    const spec = await readHostSpec(hostPaths(dataDir));
+    const spec = await readHostSpec(hostPaths(dataDir), { platform });
     return { kind: spec.role, paths: hostPaths(dataDir), spec };
   }
-  const hasKey = (name: string): boolean => existsSync(join(paths.pki, name));
+  const hasKey = (name: string): boolean => platform.files.existsSync(join(paths.pki, name));
   if (entries.includes("member"))
     return { kind: hasKey("sa.key") && !hasKey("peer-ca.crt") ? "standalone" : "member", paths };
   const used = withoutLeftovers(entries);
-  const hasOnlyDisk = used.join() === "store" && (await isBlankDisk(hostPaths(dataDir).store));
+  const hasOnlyDisk = used.join() === "store" && (await isBlankDisk(platform, hostPaths(dataDir).store));
   return { kind: used.length === 0 || hasOnlyDisk ? "empty" : "foreign", paths };
 }
 
@@ -47,8 +50,8 @@ function withoutLeftovers(entries: readonly string[]): readonly string[] {
 }
 
 /** A disk may be mounted or linked as `store` before the first start or a restore. */
-async function isBlankDisk(store: string): Promise<boolean> {
-  const entries = await readdir(store).catch(() => undefined);
+async function isBlankDisk(platform: Platform, store: string): Promise<boolean> {
+  const entries = await platform.files.readdir(store).catch(() => undefined);
   return entries !== undefined && withoutLeftovers(entries).length === 0;
 }
 
@@ -74,8 +77,9 @@ const explanations = {
 export async function requireDataDirectory<Kind extends DataDirectory["kind"]>(
   dataDir: string,
   kinds: readonly Kind[],
+  { platform = systemPlatform }: OnPlatform = {},
 ): Promise<DirectoryOf<Kind>> {
-  const directory = await inspectDataDirectory(dataDir);
+  const directory = await inspectDataDirectory(dataDir, { platform });
   if (kinds.some((kind) => kind === directory.kind)) return directory as DirectoryOf<Kind>;
   const { root } = directory.paths;
   if (directory.kind === "empty") {
@@ -90,9 +94,9 @@ export async function requireDataDirectory<Kind extends DataDirectory["kind"]>(
   });
 }
 
-async function entriesOf(root: string): Promise<readonly string[]> {
+async function entriesOf(platform: Platform, root: string): Promise<readonly string[]> {
   try {
-    return await readdir(root);
+    return await platform.files.readdir(root);
   } catch (error) {
     if (isCode(error, "ENOENT")) return [];
     throw new OperationError("unreadable", `cannot read the data directory ${root}: ${messageOf(error)}`, {
@@ -105,6 +109,12 @@ async function entriesOf(root: string): Promise<readonly string[]> {
 }
 
 /** 0.2.0 recorded nothing about a store that it had yet to create. Its first start created the CA before the store. */
-export function hasNeverStarted(paths: ClusterPaths, stores: readonly string[]): boolean {
-  return !existsSync(join(paths.pki, "ca.key")) && !stores.some((store) => existsSync(store));
+export function hasNeverStarted(
+  paths: ClusterPaths,
+  stores: readonly string[],
+  { platform = systemPlatform }: OnPlatform = {},
+): boolean {
+  return (
+    !platform.files.existsSync(join(paths.pki, "ca.key")) && !stores.some((store) => platform.files.existsSync(store))
+  );
 }

@@ -1,23 +1,25 @@
-import { existsSync } from "node:fs";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 
 export const localDataDir = ".triarch";
 const systemDataDir = "/var/lib/triarch";
 
 /** Where `server` and `agent` keep their data without --data-dir. */
-export function defaultHostDataDir(): string {
-  return process.env["TRIARCH_DATA_DIR"] || (process.getuid?.() === 0 ? systemDataDir : localDataDir);
+export function defaultHostDataDir({ platform = systemPlatform }: OnPlatform = {}): string {
+  return platform.process.env["TRIARCH_DATA_DIR"] || (platform.process.getuid?.() === 0 ? systemDataDir : localDataDir);
 }
 
 /** The cluster that other commands use without --data-dir: a local one in the working directory, else this host's. */
-export function defaultDataDir(): string {
+export function defaultDataDir({ platform = systemPlatform }: OnPlatform = {}): string {
   return (
-    process.env["TRIARCH_DATA_DIR"] ||
-    (!existsSync(localDataDir) && existsSync(systemDataDir) ? systemDataDir : localDataDir)
+    platform.process.env["TRIARCH_DATA_DIR"] ||
+    (!platform.files.existsSync(localDataDir) && platform.files.existsSync(systemDataDir)
+      ? systemDataDir
+      : localDataDir)
   );
 }
 
 /** What `doctor` checks without --data-dir: an existing cluster, else the disk that a new host would use. */
-export function defaultDoctorDataDir(): string {
-  const existing = defaultDataDir();
-  return existsSync(existing) ? existing : defaultHostDataDir();
+export function defaultDoctorDataDir({ platform = systemPlatform }: OnPlatform = {}): string {
+  const existing = defaultDataDir({ platform });
+  return platform.files.existsSync(existing) ? existing : defaultHostDataDir({ platform });
 }

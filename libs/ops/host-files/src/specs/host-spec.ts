@@ -1,7 +1,6 @@
 // The data directory of a server or an agent. It uses the folders of `clusterPaths` (pki, config, logs, run, snapshots).
 // Only host.json, the CA and signing keys, pki/host.secret, store/ and kubelet/ are state: leaf certificates, kubeconfigs
 // and the master's configuration are derived from them at every start.
-import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { ensurePrivateDirectory, writePrivateFile } from "@triarch/pki";
 import {
@@ -14,6 +13,7 @@ import {
   type Settings,
 } from "@triarch/host-plan";
 import { messageOf, OperationError } from "@triarch/operation";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import { clusterPaths } from "./cluster-spec.ts";
 import { noMemberState, type MemberState, type SettingsState } from "./stored-state.ts";
 
@@ -77,9 +77,12 @@ export function hostPaths(dataDir: string) {
 export type HostPaths = ReturnType<typeof hostPaths>;
 
 /** @throws OperationError when host.json is unreadable or has an unknown version */
-export async function readHostSpec(paths: HostPaths): Promise<HostSpec> {
+export async function readHostSpec(
+  paths: HostPaths,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<HostSpec> {
   try {
-    const spec = JSON.parse(await readFile(paths.spec, "utf8")) as HostSpec;
+    const spec = JSON.parse(await platform.files.readFile(paths.spec, "utf8")) as HostSpec;
     if (spec.formatVersion !== 1) throw new Error(`unknown format version ${String(spec.formatVersion)}`);
     const complete = [spec.name, spec.address, spec.clusterId].every((field) => typeof field === "string");
     if (!complete || !["server", "agent"].includes(spec.role) || !Array.isArray(spec.servers) || !spec.settings) {
@@ -95,9 +98,13 @@ export async function readHostSpec(paths: HostPaths): Promise<HostSpec> {
 }
 
 /** Replaces host.json atomically and durably. */
-export async function writeHostSpec(paths: HostPaths, spec: HostSpec): Promise<void> {
-  await ensurePrivateDirectory(paths.root);
-  await writePrivateFile(paths.spec, `${JSON.stringify(spec, undefined, 2)}\n`);
+export async function writeHostSpec(
+  paths: HostPaths,
+  spec: HostSpec,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<void> {
+  await ensurePrivateDirectory(paths.root, { platform });
+  await writePrivateFile(paths.spec, `${JSON.stringify(spec, undefined, 2)}\n`, undefined, { platform });
 }
 
 /** The URLs of the server that `spec` describes. */

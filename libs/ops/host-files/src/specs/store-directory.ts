@@ -1,36 +1,45 @@
 // Inspects a member's folder and its owner tag, and moves the folder aside. It may be a mount point or a link.
-import { existsSync, lstatSync, readdirSync, readFileSync } from "node:fs";
-import { open, rename } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { memberDataDir } from "@triarch/etcd-server";
 import { writePrivateFile } from "@triarch/pki";
 import type { ObservedStore, StoreTag } from "@triarch/host-plan";
 import { isCode, OperationError } from "@triarch/operation";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 
 const tagFile = (dataDir: string): string => join(memberDataDir(dataDir).root, "owner.json");
 
 /** Synchronous, so that the supervisor can call it between an exit and the restart. @throws if the disk fails */
-export function observeStore(dataDir: string): ObservedStore {
+export function observeStore(dataDir: string, { platform = systemPlatform }: OnPlatform = {}): ObservedStore {
   const { log, database, ready, reseedMark } = memberDataDir(dataDir);
   return {
-    isUnreachable: isLink(dataDir) && !existsSync(dataDir),
-    tag: unlessMissing(() => parseTag(readFileSync(tagFile(dataDir), "utf8"), dataDir)),
-    hasLog: (unlessMissing(() => readdirSync(log)) ?? []).length > 0,
-    hasDatabase: [database, ready, reseedMark].some((path) => existsSync(path)),
+    isUnreachable: isLink(platform, dataDir) && !platform.files.existsSync(dataDir),
+    tag: unlessMissing(() => parseTag(platform.files.readFileSync(tagFile(dataDir), "utf8"), dataDir)),
+    hasLog: (unlessMissing(() => platform.files.readdirSync(log)) ?? []).length > 0,
+    hasDatabase: [database, ready, reseedMark].some((path) => platform.files.existsSync(path)),
   };
 }
 
-export function writeStoreTag(dataDir: string, tag: StoreTag): Promise<void> {
-  return writePrivateFile(tagFile(dataDir), JSON.stringify({ formatVersion: 1, ...tag }));
+export function writeStoreTag(
+  dataDir: string,
+  tag: StoreTag,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<void> {
+  return writePrivateFile(tagFile(dataDir), JSON.stringify({ formatVersion: 1, ...tag }), undefined, { platform });
 }
 
 /** One rename, within the store's own file system. @returns where the data is now */
-export async function setStoreAside(dataDir: string, suffix: string): Promise<string> {
-  const isOwnDisk = isLink(dataDir) || lstatSync(dataDir).dev !== lstatSync(dirname(dataDir)).dev;
-  const stamp = `.${suffix}-${new Date().toISOString().replaceAll(/[:.]/g, "-")}`;
+export async function setStoreAside(
+  dataDir: string,
+  suffix: string,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<string> {
+  const isOwnDisk =
+    isLink(platform, dataDir) ||
+    platform.files.lstatSync(dataDir).dev !== platform.files.lstatSync(dirname(dataDir)).dev;
+  const stamp = `.${suffix}-${new Date(platform.clock.nowMs()).toISOString().replaceAll(/[:.]/g, "-")}`;
   const moveAside = async (path: string): Promise<string> => {
-    await rename(path, `${path}${stamp}`);
-    await using folder = await open(dirname(path));
+    await platform.files.rename(path, `${path}${stamp}`);
+    await using folder = await platform.files.open(dirname(path));
     await folder.sync();
     return `${path}${stamp}`;
   };
@@ -58,8 +67,8 @@ function parseTag(text: string, dataDir: string): StoreTag {
   return { owner: stored.owner ?? "", phase: stored.phase ?? "started" };
 }
 
-function isLink(path: string): boolean {
-  return lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true;
+function isLink(platform: Platform, path: string): boolean {
+  return platform.files.lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true;
 }
 
 function unlessMissing<T>(read: () => T): T | undefined {

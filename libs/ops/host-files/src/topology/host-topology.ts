@@ -1,5 +1,6 @@
 import { isIPv6 } from "node:net";
 import { hostPort, isEnabled, setting, settingNumber, virtualIpUrl } from "@triarch/host-plan";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import { describeBundle } from "../specs/bundle.ts";
 import { ownEndpoint, type HostPaths, type HostSpec, type StoreIdentity } from "../specs/host-spec.ts";
 import { isFree } from "./ports.ts";
@@ -64,9 +65,12 @@ export function usableVirtualIpUrl({ settings, silentVirtualIp }: HostSpec): str
 }
 
 /** Hosts on loopback addresses share one machine, so none of them takes the usual ports. */
-export async function busyHealthPorts({ address }: HostOutline): Promise<readonly number[]> {
+export async function busyHealthPorts(
+  { address }: HostOutline,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<readonly number[]> {
   const busy = Object.values(healthPorts).map(async (port) =>
-    !isLoopback(address) && (await isFree(port)) ? [] : [port],
+    !isLoopback(address) && (await isFree(port, undefined, { platform })) ? [] : [port],
   );
   return (await Promise.all(busy)).flat();
 }

@@ -1,10 +1,15 @@
 import { once } from "node:events";
-import { connect, createServer } from "node:net";
 import { isCode, OperationError } from "@triarch/operation";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 
 /** @throws OperationError naming every loopback port that is in use */
-export async function requireFreePorts(ports: readonly number[]): Promise<void> {
-  const busy = (await Promise.all(ports.map(async (port) => ((await isFree(port)) ? [] : [port])))).flat();
+export async function requireFreePorts(
+  ports: readonly number[],
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<void> {
+  const busy = (
+    await Promise.all(ports.map(async (port) => ((await isFree(port, undefined, { platform })) ? [] : [port])))
+  ).flat();
   if (busy.length === 0) return;
   const many = busy.length > 1;
   throw new OperationError(
@@ -17,8 +22,12 @@ export async function requireFreePorts(ports: readonly number[]): Promise<void> 
 }
 
 /** Whether this process could listen on the port. @throws Error if `host` is not an address of this machine */
-export async function isFree(port: number, host = "127.0.0.1"): Promise<boolean> {
-  const server = createServer((socket) => socket.destroy());
+export async function isFree(
+  port: number,
+  host = "127.0.0.1",
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<boolean> {
+  const server = platform.network.createServer({}, (socket) => socket.destroy());
   try {
     await once(server.listen(port, host), "listening");
     return true;
@@ -31,9 +40,12 @@ export async function isFree(port: number, host = "127.0.0.1"): Promise<boolean>
 }
 
 /** Whether the URL's port accepts a TCP connection within two seconds. */
-export async function isListening({ hostname, port }: URL): Promise<boolean> {
-  const socket = connect({ host: hostname.replace(/^\[|\]$/g, ""), port: Number(port || 443) });
-  const connected = await once(socket, "connect", { signal: AbortSignal.timeout(2_000) }).then(
+export async function isListening(
+  { hostname, port }: URL,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<boolean> {
+  const socket = platform.network.connect({ host: hostname.replace(/^\[|\]$/g, ""), port: Number(port || 443) });
+  const connected = await once(socket, "connect", { signal: platform.timers.timeout(2_000) }).then(
     () => true,
     () => false,
   );

@@ -1,9 +1,9 @@
 // Requests from a host to the servers' supervisors.
-import { setTimeout as delay } from "node:timers/promises";
 import { protocolVersion, supervisorUrl, type ClusterInfo } from "@triarch/enrollment";
 import { serverCommonName } from "@triarch/host-files";
 import { durationText, hasFailed, messageOf, OperationError } from "@triarch/operation";
 import { publicKeyPin, splitCertificates, successorOf } from "@triarch/pki";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { HttpFailure, requestJson, type JsonRequest } from "@triarch/supervisor";
 
 /** Certificates tolerate five minutes; tokens and Leases need clocks that agree better. */
@@ -26,8 +26,16 @@ export class Unavailable extends OperationError {
  * Fetches the CA without trusting the connection, and checks it against the pin. No secret is sent.
  * @returns the pinned certificate or its successor alone, so that another one appended to it is never trusted
  */
-export async function discoverCa(apiUrl: string, caPin: string, now: () => number = Date.now): Promise<string> {
-  const info = await send<Partial<ClusterInfo>>(apiUrl, "info", { rejectUnauthorized: false, timeoutMs: 5_000 });
+export async function discoverCa(
+  apiUrl: string,
+  caPin: string,
+  now: () => number = () => platform.clock.nowMs(),
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<string> {
+  const info = await send<Partial<ClusterInfo>>(platform, apiUrl, "info", {
+    rejectUnauthorized: false,
+    timeoutMs: 5_000,
+  });
   if (info.protocolVersion !== protocolVersion || info.caPem === undefined) {
     throw new OperationError(
       "unsupported",
@@ -70,8 +78,9 @@ export function callServer<T>(
   action: string,
   body?: object,
   options: JsonRequest = {},
+  { platform = systemPlatform }: OnPlatform = {},
 ): Promise<T> {
-  return send<T>(server.apiUrl, action, {
+  return send<T>(platform, server.apiUrl, action, {
     ca: server.caPem,
     body,
     timeoutMs: body === undefined ? 3_000 : 15_000,
@@ -99,6 +108,7 @@ export async function firstAvailable<T>(apiUrls: readonly string[], call: (apiUr
 
 /** Repeats `attempt` while it throws `Unavailable`, and reports the first such failure. */
 export async function whenAvailable<T>(
+  platform: Platform,
   {
     timeoutMs,
     signal,
@@ -106,7 +116,7 @@ export async function whenAvailable<T>(
   }: { readonly timeoutMs: number; readonly signal: AbortSignal; readonly say: (line: string) => void },
   attempt: () => Promise<T>,
 ): Promise<T> {
-  const deadlineMs = performance.now() + timeoutMs;
+  const deadlineMs = platform.clock.monotonicMs() + timeoutMs;
   for (let failures = 0; ; failures += 1) {
     signal.throwIfAborted();
     try {
@@ -114,17 +124,17 @@ export async function whenAvailable<T>(
     } catch (error) {
       const isRotating = hasFailed(error, "unfinished");
       if (!(isRotating || error instanceof Unavailable)) throw error;
-      if (performance.now() > deadlineMs + (isRotating ? rotationWaitMs : 0)) throw error;
+      if (platform.clock.monotonicMs() > deadlineMs + (isRotating ? rotationWaitMs : 0)) throw error;
       if (failures === 0) say(`waiting: ${messageOf(error)}`);
     }
-    await delay(Math.min(2_000, 200 + 50 * failures));
+    await platform.timers.sleep(Math.min(2_000, 200 + 50 * failures));
   }
 }
 
-async function send<T>(apiUrl: string, action: string, options: JsonRequest): Promise<T> {
+async function send<T>(platform: Platform, apiUrl: string, action: string, options: JsonRequest): Promise<T> {
   const url = supervisorUrl(apiUrl);
   try {
-    return await requestJson<T>(`${url}/v1/${action}`, options);
+    return await requestJson<T>(`${url}/v1/${action}`, options, { platform });
   } catch (error) {
     if (error instanceof HttpFailure && (error.statusCode < 500 || error.failure.code === "unfinished")) throw error;
     throw new Unavailable(`cannot reach the server ${apiUrl}: ${messageOf(error)}`, {

@@ -1,6 +1,5 @@
 // The server's side of a join: validates the token, reserves the name and hands out credentials. A joining server gets
 // the CA keys and then adds itself to the store. An agent gets only certificates for its own name and address.
-import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { canonicalAddress } from "@triarch/apimachinery";
 import {
@@ -45,6 +44,7 @@ import {
 } from "@triarch/host-plan";
 import { messageOf } from "@triarch/operation";
 import { dayMs, parseCsr, signCsr, withChain } from "@triarch/pki";
+import type { Platform } from "@triarch/platform";
 import { HttpFailure } from "@triarch/supervisor";
 import { parseAddress, parseCredentials, parseCsrs, parseJoinRequest } from "./requests.ts";
 
@@ -58,16 +58,18 @@ export interface JoinServiceOptions {
 }
 
 export class JoinService {
+  readonly #platform: Platform;
   readonly #options: JoinServiceOptions;
   readonly #topology: Topology;
   readonly #registry: HostRegistry;
   readonly #reservations: Reservations;
 
-  constructor(options: JoinServiceOptions) {
+  constructor(platform: Platform, options: JoinServiceOptions) {
+    this.#platform = platform;
     this.#options = options;
     this.#topology = options.topology;
-    this.#registry = HostRegistry.of(options.topology);
-    this.#reservations = new Reservations(this.#registry, Date.now);
+    this.#registry = HostRegistry.of(platform, options.topology);
+    this.#reservations = new Reservations(this.#registry, () => platform.clock.nowMs());
   }
 
   async join(body: unknown): Promise<JoinResponse> {
@@ -79,7 +81,7 @@ export class JoinService {
     if (
       role === "server" &&
       keyringVersion === undefined &&
-      !isEmptyKeyring(await readKeyring(this.#topology.paths.pki))
+      !isEmptyKeyring(await readKeyring(this.#topology.paths.pki, { platform: this.#platform }))
     )
       throw new HttpFailure(
         409,
@@ -108,13 +110,13 @@ export class JoinService {
     const servers = await this.#reservations.serverIdentities(await this.#options.currentServers());
     requireFreeIdentity(record, settings, servers);
     if (record.certified === undefined) await this.#registry.put({ ...record, certified: true });
-    const ca = await requireKeyPair(paths, "ca");
+    const ca = await requireKeyPair(paths, "ca", { platform: this.#platform });
     const common = {
-      nowMs: Date.now(),
+      nowMs: this.#platform.clock.nowMs(),
       validityDays: certificateLifetimeMs(settings) / dayMs,
       organizationalUnits: [hostUnit(record)],
     };
-    const keyring = await readKeyring(paths.pki);
+    const keyring = await readKeyring(paths.pki, { platform: this.#platform });
     const signing = identities.map(async (identity, i) =>
       withChain(await signCsr(ca, csrs[i] ?? "", { ...identity, ...common }), chainFor(identity, keyring, ca)),
     );
@@ -138,7 +140,7 @@ export class JoinService {
   async #checkToken({ token, role, name }: Pick<JoinRequest, "token" | "role" | "name">): Promise<string> {
     const parsed = parseBootstrapToken(token);
     const secret = parsed && (await this.#registry.secret(bootstrapSecretName(parsed.id)));
-    const user = parsed === undefined ? "invalid" : checkBootstrapToken(parsed, secret, Date.now());
+    const user = parsed === undefined ? "invalid" : checkBootstrapToken(parsed, secret, this.#platform.clock.nowMs());
     const remedy = `create one on a server with \`triarch token create --role ${role}\``;
     if (user === "expired") throw new HttpFailure(401, "the token has expired", remedy);
     if (parsed === undefined || user === "invalid")
@@ -213,9 +215,9 @@ export class JoinService {
     const isFile = (name: SettingName): boolean => settingTable[name].type.startsWith("file");
     const pki: Record<string, string> = {};
     for (const file of role === "server" ? serverPkiFiles : ["ca.crt"])
-      pki[file] = await readFile(join(paths.pki, file), "utf8");
+      pki[file] = await this.#platform.files.readFile(join(paths.pki, file), "utf8");
     // Read last: the joining server corrects the other files from it.
-    const keyring = await readKeyring(paths.pki);
+    const keyring = await readKeyring(paths.pki, { platform: this.#platform });
     // The holder of an old CA's key can create a token.
     if (role === "server" && closedRecipients(keyring, this.#options.storeId) !== undefined) {
       const remedy = "let `triarch certs rotate-ca` finish";
@@ -224,7 +226,9 @@ export class JoinService {
     if (role === "server" && !isEmptyKeyring(keyring)) pki[keyringName] = JSON.stringify(keyring);
     const files: Record<string, string[]> = {};
     for (const name of role === "server" ? names.filter(isFile) : []) {
-      files[name] = await Promise.all(settingList(settings, name).map((file) => readFile(file, "base64")));
+      files[name] = await Promise.all(
+        settingList(settings, name).map((file) => this.#platform.files.readFile(file, "base64")),
+      );
     }
     return {
       settings: Object.fromEntries(names.filter((name) => !isFile(name)).map((name) => [name, settings[name]])),

@@ -2,6 +2,7 @@
 import { readTls, trustDigest } from "@triarch/host-files";
 import type { DesiredHost, HostReport } from "@triarch/host-plan";
 import { isIssuedBy } from "@triarch/pki";
+import type { Platform } from "@triarch/platform";
 import type { Machine, PeerNews } from "../machine/machine.ts";
 import { receiptsPerAgentMax } from "../peers/agent-receipts.ts";
 import { readRevoked, revokedDigest, writeRevoked } from "./revoked-list.ts";
@@ -12,12 +13,14 @@ const rejectedRetryMs = 5_000;
 const serialsMax = 50_000;
 
 export class AgentTrust {
+  readonly #platform: Platform;
   readonly #machine: Machine;
   #known = { files: "", trust: "" };
   #revocations: readonly string[] = [];
   #requestedAtMs = -Infinity;
 
-  constructor(machine: Machine) {
+  constructor(platform: Platform, machine: Machine) {
+    this.#platform = platform;
     this.#machine = machine;
   }
 
@@ -34,10 +37,10 @@ export class AgentTrust {
     const own = await this.#read(name);
     const isDue =
       trust === undefined
-        ? isUntrusted && performance.now() - this.#requestedAtMs > rejectedRetryMs
+        ? isUntrusted && this.#platform.clock.monotonicMs() - this.#requestedAtMs > rejectedRetryMs
         : trust.digest !== own;
     if (!isDue) return false;
-    this.#requestedAtMs = performance.now();
+    this.#requestedAtMs = this.#platform.clock.monotonicMs();
     await this.#machine.renewCertificates({ rotate: true });
     return (await this.#read(name)) !== own;
   }
@@ -47,13 +50,19 @@ export class AgentTrust {
     const digest = revokedDigest(serials);
     if (this.#revocations.includes(digest)) return;
     const { pki } = this.#machine.topology.paths;
-    await writeRevoked(pki, [...new Set([...serials, ...(await readRevoked(pki))])].slice(0, serialsMax));
+    await writeRevoked(
+      this.#platform,
+      pki,
+      [...new Set([...serials, ...(await readRevoked(this.#platform, pki))])].slice(0, serialsMax),
+    );
     this.#revocations = [digest, ...this.#revocations].slice(0, receiptsPerAgentMax);
   }
 
   /** Empty if a renewal was interrupted. It writes ca.crt first, and the certificate of kube-proxy last. */
   async #read(name: string): Promise<string> {
-    const { caPem, certificatePem } = await readTls(this.#machine.topology.paths, `${name}-proxy`);
+    const { caPem, certificatePem } = await readTls(this.#machine.topology.paths, `${name}-proxy`, undefined, {
+      platform: this.#platform,
+    });
     const files = caPem + certificatePem;
     if (files !== this.#known.files)
       this.#known = { files, trust: isIssuedBy(certificatePem, { certificatePem: caPem }) ? trustDigest(caPem) : "" };

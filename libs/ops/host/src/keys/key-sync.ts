@@ -1,7 +1,6 @@
 // Keeps a machine's keyring and ledger equal to those of the other servers, and installs them. It needs no quorum, and
 // runs before each plan, so that a master never starts with keys that its peers have left behind.
 import { hash } from "node:crypto";
-import { readFile } from "node:fs/promises";
 import { newEnrolledKeys, readEnrolledKeys, writeEnrolledKeys } from "@triarch/enrollment";
 import { identitiesOf, keyringDigest, readKeyring, readTls, readTrust, writeKeyring } from "@triarch/host-files";
 import {
@@ -23,6 +22,7 @@ import {
   revokedSerials,
   type LedgerEntry,
 } from "@triarch/pki";
+import type { Platform } from "@triarch/platform";
 import { HttpFailure } from "@triarch/supervisor";
 import type { Machine } from "../machine/machine.ts";
 import { callPeer } from "../peers/peer-client.ts";
@@ -33,6 +33,7 @@ import { writeRevoked } from "./revoked-list.ts";
 const offersMax = 16;
 
 export class KeySync {
+  readonly #platform: Platform;
   readonly #machine: Machine;
   readonly #say: (line: string) => void;
   #exchange: KeyringExchange | undefined;
@@ -41,7 +42,8 @@ export class KeySync {
   /** This server's client certificates, by their content. */
   #entries = new Map<string, LedgerEntry>();
 
-  constructor(machine: Machine, say: (line: string) => void) {
+  constructor(platform: Platform, machine: Machine, say: (line: string) => void) {
+    this.#platform = platform;
     this.#say = say;
     this.#machine = machine;
   }
@@ -57,7 +59,7 @@ export class KeySync {
   /** Serves POST /v1/keys. What is new in the caller's keyring is merged in the next pass. @throws HttpFailure */
   async receive(request: unknown, source: string): Promise<{ readonly sealed: string; readonly isNew: boolean }> {
     if (this.#exchange === undefined) throw new HttpFailure(503, "this server is starting");
-    const own = await readKeyring(this.#machine.topology.paths.pki);
+    const own = await readKeyring(this.#machine.topology.paths.pki, { platform: this.#platform });
     const { offered, sealed } = this.#exchange.receive(request, own, source);
     const isNew = keyringDigest(mergeKeyrings(own, offered)) !== keyringDigest(own);
     if (isNew) this.offer(offered, []);
@@ -83,7 +85,7 @@ export class KeySync {
     if (membership.kind !== "member") return hasChanged;
     const members = { members: quorum?.members ?? servers, isFromQuorum: quorum !== undefined };
     await exchange.follow({ ...members, storeId: membership.storeId, ownId: membership.id }, peers);
-    const own = await readKeyring(this.#machine.topology.paths.pki);
+    const own = await readKeyring(this.#machine.topology.paths.pki, { platform: this.#platform });
     const calls = this.#differing(peers, "keyring").map((peer) => exchange.send(peer, own).catch(() => undefined));
     const keyrings = (await Promise.all(calls)).filter((keyring) => keyring !== undefined);
     if (keyrings.length > 0 && (await this.#install(desired, keyrings, []))) hasChanged = true;
@@ -99,7 +101,9 @@ export class KeySync {
 
   async #exchangeLedgers(peers: readonly HostReport[]): Promise<readonly LedgerEntry[]> {
     if (peers.length === 0) return [];
-    const entries = await foldLedger(this.#machine.topology.paths.pki, [], Date.now());
+    const entries = await foldLedger(this.#machine.topology.paths.pki, [], this.#platform.clock.nowMs(), {
+      platform: this.#platform,
+    });
     const calls = peers.map(({ endpoint }) =>
       this.#call<{ readonly ledger: unknown }>(endpoint.apiUrl, "certificates", { entries })
         .then(({ ledger }) => parseLedgerEntries(ledger))
@@ -110,18 +114,25 @@ export class KeySync {
 
   async #openExchange(): Promise<KeyringExchange> {
     const { root } = this.#machine.topology.paths;
-    const stored = await readEnrolledKeys(root);
+    const stored = await readEnrolledKeys(this.#platform, root);
     const keys = stored ?? newEnrolledKeys();
-    if (stored === undefined) await writeEnrolledKeys(root, keys);
-    return new KeyringExchange(keys, {
+    if (stored === undefined) await writeEnrolledKeys(this.#platform, root, keys);
+    return new KeyringExchange(this.#platform, keys, {
       call: (apiUrl, action, body) => this.#call(apiUrl, action, body),
-      save: (changed) => writeEnrolledKeys(root, changed),
+      save: (changed) => writeEnrolledKeys(this.#platform, root, changed),
       say: this.#say,
     });
   }
 
   async #call<T>(apiUrl: string, action: string, body: object): Promise<T> {
-    return callPeer<T>(apiUrl, await readTls(this.#machine.topology.paths, "admin"), action, body);
+    return callPeer<T>(
+      apiUrl,
+      await readTls(this.#machine.topology.paths, "admin", undefined, { platform: this.#platform }),
+      action,
+      body,
+      undefined,
+      { platform: this.#platform },
+    );
   }
 
   async #install(
@@ -130,22 +141,22 @@ export class KeySync {
     entries: readonly LedgerEntry[],
   ): Promise<boolean> {
     const { pki } = this.#machine.topology.paths;
-    const stored = await readKeyring(pki);
+    const stored = await readKeyring(pki, { platform: this.#platform });
     const keyring = keyrings.reduce(mergeKeyrings, stored);
     const digest = keyringDigest(keyring);
-    if (digest !== keyringDigest(stored)) await writeKeyring(pki, keyring);
+    if (digest !== keyringDigest(stored)) await writeKeyring(pki, keyring, { platform: this.#platform });
     const isNew = digest !== this.#installed?.keyring;
     if (isNew) await this.#machine.writeFiles();
-    const trust = isNew ? await readTrust(pki) : (this.#installed?.trust ?? "");
+    const trust = isNew ? await readTrust(pki, { platform: this.#platform }) : (this.#installed?.trust ?? "");
 
-    const known = await foldLedger(pki, entries, Date.now());
+    const known = await foldLedger(pki, entries, this.#platform.clock.nowMs(), { platform: this.#platform });
     const isReplaced = mustReplace(desired, await this.#ownCertificates(), {
       ledger: known,
       isLocal: this.#machine.topology.isLocal,
     });
     if (isReplaced) await this.#machine.renewCertificates({ rotate: true });
     const ledger = await this.#register(desired, known);
-    await writeRevoked(pki, revokedSerials(ledger));
+    await writeRevoked(this.#platform, pki, revokedSerials(ledger));
     const recipients = closedRecipients(keyring, expectedStoreId(desired));
     this.#installed = { keyring: digest, trust, recipients, ledger: hash("sha256", encodeLedger(ledger)) };
     return isNew || isReplaced;
@@ -162,7 +173,8 @@ export class KeySync {
     return foldLedger(
       this.#machine.topology.paths.pki,
       added.map((entry) => ({ ...entry, server })),
-      Date.now(),
+      this.#platform.clock.nowMs(),
+      { platform: this.#platform },
     );
   }
 
@@ -170,7 +182,7 @@ export class KeySync {
   async #ownCertificates(): Promise<readonly LedgerEntry[]> {
     const { topology } = this.#machine;
     const read = (name: string): Promise<string> =>
-      readFile(keyPairPaths(topology.paths.pki, name).certificateFile, "utf8");
+      this.#platform.files.readFile(keyPairPaths(topology.paths.pki, name).certificateFile, "utf8");
     const clients = identitiesOf(topology).filter(({ name, usages }) =>
       topology.isLocal ? name === "admin" : usages.includes("client"),
     );

@@ -3,6 +3,7 @@ import type { EnrolledKeys } from "@triarch/enrollment";
 import { keyringDigest, parseKeyring } from "@triarch/host-files";
 import { addressOf, closedRecipients, storeOwner, type HostReport, type Keyring } from "@triarch/host-plan";
 import { OperationError } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 import { HttpFailure } from "@triarch/supervisor";
 import type { PeersResponse } from "../peers/peer-client.ts";
 import { openKeyring, sealKeyring } from "./sealed-keyring.ts";
@@ -24,13 +25,15 @@ export interface StoreMembers {
 type Server = Pick<HostReport, "name" | "endpoint" | "installed">;
 
 export class KeyringExchange {
+  readonly #platform: Platform;
   readonly #effects: ExchangeEffects;
   #keys: EnrolledKeys;
   #store: StoreMembers = { storeId: "", ownId: "", members: [], isFromQuorum: false };
   /** The members that have been sent this keyring. A repeated transfer is not logged again. */
   #logged = { digest: "", ids: new Set<string>() };
 
-  constructor(keys: EnrolledKeys, effects: ExchangeEffects) {
+  constructor(platform: Platform, keys: EnrolledKeys, effects: ExchangeEffects) {
+    this.#platform = platform;
     this.#keys = keys;
     this.#effects = effects;
   }
@@ -77,7 +80,7 @@ export class KeyringExchange {
     if (!this.#mayReceive(id, keyring)) return undefined;
     const key = this.#keys.members[this.#ownerOf(id)];
     if (key === undefined) return this.#sendToRelease(server, keyring);
-    const request = { member: this.#store.ownId, sealed: sealKeyring(keyring, this.#keys, key) };
+    const request = { member: this.#store.ownId, sealed: sealKeyring(this.#platform, keyring, this.#keys, key) };
     this.#log(id, keyring, apiUrl);
     const { sealed } = await this.#effects.call<{ readonly sealed?: unknown }>(apiUrl, "keys", request);
     return openKeyring(sealed, this.#keys, key);
@@ -92,7 +95,7 @@ export class KeyringExchange {
     if (key === undefined || offered === undefined)
       throw new HttpFailure(403, "only a member of the store that proves its enrolled key receives the keys");
     this.#log(id, keyring, source);
-    return { offered, sealed: sealKeyring(keyring, this.#keys, key) };
+    return { offered, sealed: sealKeyring(this.#platform, keyring, this.#keys, key) };
   }
 
   /** A server of 0.3.0 has no key. Its own requests are rejected, and it is called at its member's address instead. */

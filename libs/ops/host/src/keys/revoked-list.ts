@@ -3,15 +3,16 @@ import { hash } from "node:crypto";
 import { join } from "node:path";
 import { writeIfChanged } from "@triarch/host-files";
 import { readOptionalFile, revokedFileBeside } from "@triarch/pki";
+import type { Platform } from "@triarch/platform";
 
 const fileIn = (pki: string): string => revokedFileBeside(join(pki, "ca.crt"));
 
-export async function readRevoked(pki: string): Promise<readonly string[]> {
-  return (await readOptionalFile(fileIn(pki)))?.match(/\S+/g) ?? [];
+export async function readRevoked(platform: Platform, pki: string): Promise<readonly string[]> {
+  return (await readOptionalFile(fileIn(pki), { platform }))?.match(/\S+/g) ?? [];
 }
 
-export function writeRevoked(pki: string, serials: readonly string[]): Promise<void> {
-  return writeIfChanged(fileIn(pki), serials.map((serial) => `${serial}\n`).join(""));
+export function writeRevoked(platform: Platform, pki: string, serials: readonly string[]): Promise<void> {
+  return writeIfChanged(fileIn(pki), serials.map((serial) => `${serial}\n`).join(""), { platform });
 }
 
 export function revokedDigest(serials: readonly string[]): string {

@@ -7,17 +7,17 @@ import {
   createPublicKey,
   diffieHellman,
   hkdfSync,
-  randomBytes,
 } from "node:crypto";
 import type { EnrolledKeys } from "@triarch/enrollment";
 import { parseKeyring } from "@triarch/host-files";
 import type { Keyring } from "@triarch/host-plan";
+import type { Platform } from "@triarch/platform";
 
 const nonceBytes = 12;
 const tagBytes = 16;
 
-export function sealKeyring(keyring: Keyring, own: EnrolledKeys, recipient: string): string {
-  const nonce = randomBytes(nonceBytes);
+export function sealKeyring(platform: Platform, keyring: Keyring, own: EnrolledKeys, recipient: string): string {
+  const nonce = platform.random.bytes(nonceBytes);
   const cipher = createCipheriv("aes-256-gcm", keyFor(own, { peer: recipient, sender: own.publicKey }), nonce);
   const encrypted = Buffer.concat([cipher.update(JSON.stringify(keyring)), cipher.final()]);
   return Buffer.concat([nonce, encrypted, cipher.getAuthTag()]).toString("base64");

@@ -1,20 +1,22 @@
 // Checks of a machine before it runs a server or an agent. `triarch doctor` prints them, and a start requires them.
-import { existsSync } from "node:fs";
-import { readFile, statfs } from "node:fs/promises";
-import { networkInterfaces, release } from "node:os";
+import { release } from "node:os";
 import { dirname } from "node:path";
 import { containsAddress } from "@triarch/apimachinery";
 import { bindAddress, hasWorker, isFree, managesNetwork, supervisorPort, type HostOutline } from "@triarch/host-files";
 import { setting } from "@triarch/host-plan";
 import { hasCommand, tryCommand } from "@triarch/machine";
 import { bytesText, isCode, OperationError } from "@triarch/operation";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { addressCandidates } from "./address-candidates.ts";
 import { advisory, check, type Check } from "./check.ts";
 import { checkCriRuntime } from "./cri-checks.ts";
 import { checkDockerEngine, checkPackages } from "./worker-checks.ts";
 
 /** The addresses belong to this machine and the ports are free. */
-export async function checkPorts(host: HostOutline): Promise<readonly Check[]> {
+export async function checkPorts(
+  host: HostOutline,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<readonly Check[]> {
   const bind = bindAddress(host);
   const flags = host.role === "server" ? (["port", "etcd-port", "peer-port"] as const) : [];
   const wanted = [
@@ -26,7 +28,7 @@ export async function checkPorts(host: HostOutline): Promise<readonly Check[]> {
   ];
   const checks: Check[] = [];
   for (const [i, { flag, address, port }] of wanted.entries()) {
-    const free = await isFree(port, address).catch(() => undefined);
+    const free = await isFree(port, address, { platform }).catch(() => undefined);
     if (free === undefined)
       return [
         check(
@@ -50,23 +52,33 @@ export async function checkPorts(host: HostOutline): Promise<readonly Check[]> {
 }
 
 /** Disk space, network ranges, privileges, programs and kernel features. Changes nothing but may load kernel modules. */
-export async function checkSystem(host: HostOutline, dataDir: string): Promise<readonly Check[]> {
-  const checks = [await checkDisk(dataDir), ...checkRanges(host)];
+export async function checkSystem(
+  host: HostOutline,
+  dataDir: string,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<readonly Check[]> {
+  const checks = [await checkDisk(platform, dataDir), ...checkRanges(host)];
   if (!managesNetwork(host)) return checks;
-  const isRoot = process.platform === "linux" && process.getuid?.() === 0;
+  const isRoot = process.platform === "linux" && platform.process.getuid?.() === 0;
   checks.push(check("root on Linux", isRoot, "the pod network needs root on Linux", "use sudo, or --runtime hollow"));
   if (!isRoot) return checks;
-  const packages = await checkPackages(host);
+  const packages = await checkPackages(platform, host);
   checks.push(...packages);
   if (packages.some(({ result }) => result === "failed")) return checks;
-  checks.push(...(await checkModules(host)));
-  if (hasWorker(host) && setting(host.settings, "runtime") === "docker") checks.push(await checkDockerEngine());
+  checks.push(...(await checkModules(host, undefined, { platform })));
+  if (hasWorker(host) && setting(host.settings, "runtime") === "docker")
+    checks.push(await checkDockerEngine(undefined, { platform }));
   if (hasWorker(host) && setting(host.settings, "runtime") === "cri") checks.push(await checkCriRuntime(host.settings));
   return checks;
 }
 
 /** VXLAN is required only if it is forced: nodes on one subnet do not use it. */
-export async function checkModules(host: HostOutline, isAvailable = hasModule): Promise<readonly Check[]> {
+export async function checkModules(
+  host: HostOutline,
+  probe?: (name: string) => Promise<boolean>,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<readonly Check[]> {
+  const isAvailable = probe ?? ((name) => hasModule(platform, name));
   const routing = host.settings["pod-routing"];
   const modules = [
     ...(hasWorker(host) ? ["veth", "bridge", "br_netfilter"] : []),
@@ -87,10 +99,18 @@ export async function checkModules(host: HostOutline, isAvailable = hasModule): 
 }
 
 /** Built-in modules may have no entry in /sys/module, so the feature itself is tried, in a throwaway namespace. */
-async function hasModule(name: string): Promise<boolean> {
+async function hasModule(platform: Platform, name: string): Promise<boolean> {
   const sysctl = { br_netfilter: "bridge", nf_conntrack: "netfilter/nf_conntrack_max" }[name];
-  if (existsSync(`/sys/module/${name}`) || (sysctl !== undefined && existsSync(`/proc/sys/net/${sysctl}`))) return true;
-  if ((await hasCommand("modprobe")) && (await tryCommand("modprobe", [name])).exitCode === 0) return true;
+  if (
+    platform.files.existsSync(`/sys/module/${name}`) ||
+    (sysctl !== undefined && platform.files.existsSync(`/proc/sys/net/${sysctl}`))
+  )
+    return true;
+  if (
+    (await hasCommand("modprobe", { platform })) &&
+    (await tryCommand("modprobe", [name], undefined, { platform })).exitCode === 0
+  )
+    return true;
   const link = [
     "ip",
     "link",
@@ -100,7 +120,9 @@ async function hasModule(name: string): Promise<boolean> {
     name,
     ...(name === "vxlan" ? ["id", "1", "dstport", "8472"] : []),
   ];
-  return sysctl === undefined && (await tryCommand("unshare", ["--net", ...link])).exitCode === 0;
+  return (
+    sysctl === undefined && (await tryCommand("unshare", ["--net", ...link], undefined, { platform })).exitCode === 0
+  );
 }
 
 function checkRanges({ address, settings }: HostOutline): Check[] {
@@ -117,9 +139,9 @@ function checkRanges({ address, settings }: HostOutline): Check[] {
   });
 }
 
-async function checkDisk(folder: string): Promise<Check> {
-  if (!existsSync(folder)) return checkDisk(dirname(folder));
-  const { bavail, bsize } = await statfs(folder);
+async function checkDisk(platform: Platform, folder: string): Promise<Check> {
+  if (!platform.files.existsSync(folder)) return checkDisk(platform, dirname(folder));
+  const { bavail, bsize } = await platform.files.statfs(folder);
   return advisory(
     check(
       "disk space",
@@ -131,11 +153,11 @@ async function checkDisk(folder: string): Promise<Check> {
 }
 
 /** The address of the interface with the default route, else the only address. IPv4 is preferred. */
-export async function detectAddress(virtualIp?: string): Promise<string> {
-  const read = (name: string): Promise<string> => readFile(`/proc/net/${name}`, "utf8").catch(() => "");
+export async function detectAddress(platform: Platform, virtualIp?: string): Promise<string> {
+  const read = (name: string): Promise<string> => platform.files.readFile(`/proc/net/${name}`, "utf8").catch(() => "");
   const [routes, routes6, addresses6] = await Promise.all([read("route"), read("ipv6_route"), read("if_inet6")]);
   const interfaces = Object.fromEntries(
-    Object.entries(networkInterfaces()).map(([name, infos]) => [
+    Object.entries(platform.os.networkInterfaces()).map(([name, infos]) => [
       name,
       infos?.filter(({ address }) => address !== virtualIp),
     ]),
@@ -147,8 +169,8 @@ export async function detectAddress(virtualIp?: string): Promise<string> {
 }
 
 /** Whether a socket can be bound to the address. */
-export function isOwnAddress(address: string): Promise<boolean> {
-  return isFree(0, address).then(
+export function isOwnAddress(platform: Platform, address: string): Promise<boolean> {
+  return isFree(0, address, { platform }).then(
     () => true,
     (error: unknown) => !isCode(error, "EADDRNOTAVAIL") && !isCode(error, "EAFNOSUPPORT"),
   );

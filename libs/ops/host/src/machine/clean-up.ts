@@ -1,5 +1,3 @@
-import { existsSync } from "node:fs";
-import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { containerLogDir, criEndpointOf, type Topology, type WorkerPlan } from "@triarch/host-files";
 import {
@@ -12,6 +10,7 @@ import {
   tryCommand,
   unmountBelow,
 } from "@triarch/machine";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { programCommand } from "@triarch/supervisor";
 import { removePodBridge } from "./pod-bridge.ts";
 
@@ -19,32 +18,34 @@ import { removePodBridge } from "./pod-bridge.ts";
 const scratchNamespace = ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"];
 
 /** Removes the containers, cgroups, mounts, rules, routes and bridge of this machine's stopped nodes. */
-export async function cleanUpNodes(topology: Topology): Promise<void> {
+export async function cleanUpNodes(topology: Topology, { platform = systemPlatform }: OnPlatform = {}): Promise<void> {
   const { runtime, clusterId, workers, hostProxy } = topology;
   if (runtime === "hollow") return;
   await Promise.all(
     workers.map(async (worker) => {
       const { name, enter, dataDir } = worker;
-      if (runtime === "cri") await removeCriPods(topology, worker);
+      if (runtime === "cri") await removeCriPods(platform, topology, worker);
       else await removeContainers([`triarch.dev/cluster=${clusterId}`, `triarch.dev/node=${name}`]);
-      await removePodCgroups(dataDir);
+      await removePodCgroups(platform, dataDir);
       // Secrets go with the tmpfs. Volumes and subPath mounts must go before anything deletes the directory.
-      for (const part of ["pods", "memory", "nfs", "kubelet"]) await unmountBelow(join(dataDir, part));
+      for (const part of ["pods", "memory", "nfs", "kubelet"]) await unmountBelow(join(dataDir, part), { platform });
       if (enter.length > 0) return;
-      await unmountCsiVolumes(dataDir);
-      await run([...programCommand("kube-proxy"), "--cleanup"]);
-      await removePodBridge();
+      await unmountCsiVolumes(platform, dataDir);
+      await run(platform, [...programCommand("kube-proxy"), "--cleanup"]);
+      await removePodBridge(platform);
     }),
   );
-  if (hostProxy !== undefined) await run([...programCommand("kube-proxy"), "--cleanup", "--host"]);
+  if (hostProxy !== undefined) await run(platform, [...programCommand("kube-proxy"), "--cleanup", "--host"]);
 }
 
 /** On a host, CSI volumes are mounted outside the data directory. The next kubelet has their drivers mount them again. */
-async function unmountCsiVolumes(dataDir: string): Promise<void> {
+async function unmountCsiVolumes(platform: Platform, dataDir: string): Promise<void> {
   const pods = join(dataDir, "pods");
-  const uids = (await readdir(pods).catch(() => [])).filter((uid) => existsSync(join(pods, uid, "csi")));
-  for (const uid of uids) await unmountBelow(join("/var/lib/kubelet/pods", uid));
-  if (uids.length > 0) await unmountBelow("/var/lib/kubelet/plugins/kubernetes.io/csi");
+  const uids = (await platform.files.readdir(pods).catch(() => [])).filter((uid) =>
+    platform.files.existsSync(join(pods, uid, "csi")),
+  );
+  for (const uid of uids) await unmountBelow(join("/var/lib/kubelet/pods", uid), { platform });
+  if (uids.length > 0) await unmountBelow("/var/lib/kubelet/plugins/kubernetes.io/csi", { platform });
 }
 
 async function removeContainers(label: string[]): Promise<void> {
@@ -54,11 +55,11 @@ async function removeContainers(label: string[]): Promise<void> {
   await Promise.allSettled(containers.map(({ Id }) => docker.getContainer(Id).remove({ force: true, v: true })));
 }
 
-async function removeCriPods(topology: Topology, worker: WorkerPlan): Promise<void> {
+async function removeCriPods(platform: Platform, topology: Topology, worker: WorkerPlan): Promise<void> {
   const cri = await import("@triarch/runtime-cri");
   const { containerd, name: nodeName, dataDir } = worker;
   if (containerd !== undefined) {
-    if (!existsSync(containerd.stateDir)) return;
+    if (!platform.files.existsSync(containerd.stateDir)) return;
     await startContainerd({ ...containerd, enter: scratchNamespace }, cri.criVersion);
   }
   const endpoint = criEndpointOf(topology, worker) ?? systemCriEndpoint();
@@ -69,13 +70,13 @@ async function removeCriPods(topology: Topology, worker: WorkerPlan): Promise<vo
 }
 
 /** The runtime may be down, so both drivers are tried. A cgroup that still has processes stays. */
-async function removePodCgroups(dataDir: string): Promise<void> {
-  const uids = await readdir(join(dataDir, "memory")).catch(() => []);
+async function removePodCgroups(platform: Platform, dataDir: string): Promise<void> {
+  const uids = await platform.files.readdir(join(dataDir, "memory")).catch(() => []);
   for (const driver of ["cgroupfs", "systemd"] as const) {
-    await Promise.allSettled(uids.map((uid) => new PodCgroups({ driver }).remove(uid)));
+    await Promise.allSettled(uids.map((uid) => new PodCgroups({ driver }, { platform }).remove(uid)));
   }
 }
 
-async function run([file = "", ...args]: readonly string[]): Promise<void> {
-  await tryCommand(file, args, { timeoutMs: 90_000 });
+async function run(platform: Platform, [file = "", ...args]: readonly string[]): Promise<void> {
+  await tryCommand(file, args, { timeoutMs: 90_000 }, { platform });
 }

@@ -1,7 +1,7 @@
 // A host's CRI runtime: whether it responds, and whether a new host should use it.
-import { existsSync } from "node:fs";
 import { setting, type Settings } from "@triarch/host-plan";
 import { hasCommand, systemCriEndpoint } from "@triarch/machine";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import { check, type Check } from "./check.ts";
 
 export async function checkCriRuntime(settings: Settings): Promise<Check> {
@@ -11,10 +11,13 @@ export async function checkCriRuntime(settings: Settings): Promise<Check> {
 }
 
 /** For a new host without --runtime: CRI if an endpoint is given, or if the machine has no Docker but a CRI runtime. */
-export async function withDetectedRuntime(settings: Settings): Promise<Settings> {
+export async function withDetectedRuntime(
+  settings: Settings,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<Settings> {
   if (settings.runtime !== undefined) return settings;
   if (setting(settings, "container-runtime-endpoint") !== "") return { ...settings, runtime: "cri" };
-  const hasDocker = existsSync("/var/run/docker.sock") || (await hasCommand("dockerd"));
+  const hasDocker = platform.files.existsSync("/var/run/docker.sock") || (await hasCommand("dockerd", { platform }));
   return !hasDocker && (await servesCri(systemCriEndpoint())) ? { ...settings, runtime: "cri" } : settings;
 }
 

@@ -1,11 +1,10 @@
 // What makes a host that starts correctly unreliable or exposed. All results are warnings.
-import { existsSync } from "node:fs";
-import { open, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { containsAddress } from "@triarch/apimachinery";
 import { hostPaths, managesNetwork, type HostOutline } from "@triarch/host-files";
 import { tryCommand } from "@triarch/machine";
 import { messageOf } from "@triarch/operation";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { advisory, check, type Check } from "./check.ts";
 import { checkFirewalld, checkUfw, type RunProgram } from "./firewall-checks.ts";
 
@@ -20,12 +19,18 @@ const syncMedianMaxMs = 10;
 const syncSamplesMax = 30;
 const syncMeasurementMaxMs = 2_000;
 
-const runProgram: RunProgram = (program, args) =>
-  tryCommand(program, args, { env: { LC_ALL: "C" }, timeoutMs: 20_000 });
+function programRunner(platform: Platform): RunProgram {
+  return (program, args) => tryCommand(program, args, { env: { LC_ALL: "C" }, timeoutMs: 20_000 }, { platform });
+}
 
 /** A host on a loopback address belongs to a cluster on one machine, to which none of this applies. */
-export async function checkSurroundings(host: HostOutline, run = runProgram): Promise<readonly Check[]> {
+export async function checkSurroundings(
+  host: HostOutline,
+  runProgram?: RunProgram,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<readonly Check[]> {
   if (host.address.startsWith("127.") || host.address === "::1") return [];
+  const run = runProgram ?? programRunner(platform);
   const groups = await Promise.all([
     checkFirewalld(host, run),
     checkUfw(host, run),
@@ -58,12 +63,16 @@ async function checkCloudSetup(run: RunProgram): Promise<readonly Check[]> {
 }
 
 /** Measures appends on the file system of the store, or of the nearest folder above it that exists. */
-export async function checkDiskLatency(dataDir: string, measure = measureSyncs): Promise<Check> {
+export async function checkDiskLatency(
+  dataDir: string,
+  measure?: (folder: string) => Promise<readonly number[]>,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<Check> {
   let folder = hostPaths(dataDir).store;
-  while (!existsSync(folder)) folder = dirname(folder);
+  while (!platform.files.existsSync(folder)) folder = dirname(folder);
   let samples: readonly number[];
   try {
-    samples = (await measure(folder)).toSorted((left, right) => left - right);
+    samples = (await (measure?.(folder) ?? measureSyncs(platform, folder))).toSorted((left, right) => left - right);
   } catch (error) {
     const problem = `cannot write in ${folder}: ${messageOf(error)}`;
     return advisory(check("fdatasync", false, problem, "use sudo, or choose another --data-dir"));
@@ -74,17 +83,17 @@ export async function checkDiskLatency(dataDir: string, measure = measureSyncs):
   return { ...advisory(check("fdatasync", medianMs <= syncMedianMaxMs, detail, remedy)), detail };
 }
 
-async function measureSyncs(folder: string): Promise<readonly number[]> {
-  const path = join(folder, `.triarch-doctor-${process.pid}`);
-  await using file = await open(path, "wx", 0o600);
-  await rm(path);
+async function measureSyncs(platform: Platform, folder: string): Promise<readonly number[]> {
+  const path = join(folder, `.triarch-doctor-${platform.process.pid}`);
+  await using file = await platform.files.open(path, "wx", 0o600);
+  await platform.files.rm(path);
   const samples: number[] = [];
-  const deadlineMs = performance.now() + syncMeasurementMaxMs;
-  while (samples.length < syncSamplesMax && performance.now() < deadlineMs) {
+  const deadlineMs = platform.clock.monotonicMs() + syncMeasurementMaxMs;
+  while (samples.length < syncSamplesMax && platform.clock.monotonicMs() < deadlineMs) {
     await file.write(Buffer.alloc(4096, 1));
-    const startedAtMs = performance.now();
+    const startedAtMs = platform.clock.monotonicMs();
     await file.datasync();
-    samples.push(performance.now() - startedAtMs);
+    samples.push(platform.clock.monotonicMs() - startedAtMs);
   }
   return samples;
 }

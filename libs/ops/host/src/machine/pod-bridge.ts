@@ -1,7 +1,7 @@
 // The CNI plugin creates the pods' bridge and never removes it. A bridge that is left keeps the node's pod range, and the
 // plugin then rejects every pod of a node that joins again with another range.
-import { setTimeout as delay } from "node:timers/promises";
 import { tryCommand } from "@triarch/machine";
+import type { Platform } from "@triarch/platform";
 
 const bridge = "cni0";
 /** The kernel removes a pod's interface shortly after its container has exited. */
@@ -9,11 +9,12 @@ const attemptsMax = 15;
 const retryMs = 200;
 
 /** Removes the bridge, unless it still has ports, which belong to another node or runtime on this machine. */
-export async function removePodBridge(): Promise<void> {
+export async function removePodBridge(platform: Platform): Promise<void> {
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
-    const ports = await tryCommand("ip", ["link", "show", "master", bridge]);
+    const ports = await tryCommand("ip", ["link", "show", "master", bridge], undefined, { platform });
     if (ports.exitCode !== 0) return;
-    if (ports.stdout.trim() === "") return void (await tryCommand("ip", ["link", "delete", bridge]));
-    await delay(retryMs);
+    if (ports.stdout.trim() === "")
+      return void (await tryCommand("ip", ["link", "delete", bridge], undefined, { platform }));
+    await platform.timers.sleep(retryMs);
   }
 }

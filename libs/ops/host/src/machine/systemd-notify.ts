@@ -2,9 +2,11 @@
 import { serialQueue } from "@triarch/base";
 import { tryCommand } from "@triarch/machine";
 import { printable } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 
 /** Does nothing outside a unit. Node has no datagram sockets in the Unix domain, so it runs systemd-notify. */
 export class ServiceNotifier {
+  readonly #platform: Platform;
   readonly #socket: string | undefined;
   readonly #say: (line: string) => void;
   readonly #inTurn = serialQueue();
@@ -12,7 +14,8 @@ export class ServiceNotifier {
   #status = "";
 
   /** Removes NOTIFY_SOCKET from `env`, so that no child process sends notifications for the unit. */
-  constructor(env: NodeJS.ProcessEnv, say: (line: string) => void) {
+  constructor(platform: Platform, env: NodeJS.ProcessEnv, say: (line: string) => void) {
+    this.#platform = platform;
     this.#socket = env["NOTIFY_SOCKET"];
     this.#say = say;
     delete env["NOTIFY_SOCKET"];
@@ -25,7 +28,7 @@ export class ServiceNotifier {
       if (this.#socket === undefined || (status === this.#status && !becomesReady)) return;
       const args = [`--status=${printable(status)}`, ...(becomesReady ? ["--ready"] : [])];
       const options = { env: { NOTIFY_SOCKET: this.#socket }, timeoutMs: 10_000 };
-      const { exitCode, stderr } = await tryCommand("systemd-notify", args, options);
+      const { exitCode, stderr } = await tryCommand("systemd-notify", args, options, { platform: this.#platform });
       if (exitCode !== 0) return this.#say(`cannot notify systemd: ${stderr.trim()}`);
       this.#status = status;
       this.#isReady ||= isReady;

@@ -1,6 +1,6 @@
 // Starts a unit and follows it until it is ready or has failed.
-import { setTimeout as delay } from "node:timers/promises";
 import { runCommand } from "@triarch/machine";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 
 export type StartOutcome =
   { readonly kind: "ready" | "waiting"; readonly status: string } | { readonly kind: "failed" };
@@ -15,27 +15,33 @@ export interface StartOptions {
 
 const pollIntervalMs = 300;
 
-export function systemctl(...args: string[]): Promise<string> {
-  return runCommand("systemctl", args, { timeoutMs: 120_000 });
+export function systemctlOn(platform: Platform): (...args: string[]) => Promise<string> {
+  return (...args) => runCommand("systemctl", args, { timeoutMs: 120_000 }, { platform });
 }
 
+export const systemctl = systemctlOn(systemPlatform);
+
 /** After the timeout or an abort the unit keeps starting, and the outcome is `waiting`. */
-export async function startUnit(unit: string, options: StartOptions): Promise<StartOutcome> {
-  const { timeoutMs, signal, say, systemctl: call = systemctl } = options;
+export async function startUnit(
+  unit: string,
+  options: StartOptions,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<StartOutcome> {
+  const { timeoutMs, signal, say, systemctl: call = systemctlOn(platform) } = options;
   // A restart that does not block would show the previous run as active.
   await call("stop", unit);
   // Clears the count of restarts. It fails for a unit that systemd has unloaded, which has none.
   await call("reset-failed", unit).catch(() => undefined);
   await call("start", "--no-block", unit);
-  const deadlineMs = performance.now() + timeoutMs;
+  const deadlineMs = platform.clock.monotonicMs() + timeoutMs;
   let shown = "";
   for (;;) {
     const output = await call("show", "--property=ActiveState,SubState,StatusText,NRestarts,Job", unit);
     const outcome = outcomeOf(output);
-    if (outcome.kind !== "waiting" || signal.aborted || performance.now() >= deadlineMs) return outcome;
+    if (outcome.kind !== "waiting" || signal.aborted || platform.clock.monotonicMs() >= deadlineMs) return outcome;
     if (outcome.status !== shown && outcome.status !== "") say(outcome.status);
     shown = outcome.status;
-    await delay(pollIntervalMs);
+    await platform.timers.sleep(pollIntervalMs);
   }
 }
 

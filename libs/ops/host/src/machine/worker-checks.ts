@@ -1,5 +1,4 @@
 // The programs that a host needs for pods and Services, and its container engine.
-import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { hasWorker, type HostOutline } from "@triarch/host-files";
 import { setting, settingList } from "@triarch/host-plan";
@@ -11,6 +10,7 @@ import {
   workerPackages,
   type SystemPackage,
 } from "@triarch/machine";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { check, type Check } from "./check.ts";
 
 /** What the checks need of `docker info`. */
@@ -22,6 +22,7 @@ export interface EngineInfo {
 const networkPackages = ["iproute2", "iptables", "conntrack"];
 
 export async function checkPackages(
+  platform: Platform,
   host: HostOutline,
   packages: readonly SystemPackage[] = workerPackages,
 ): Promise<readonly Check[]> {
@@ -42,7 +43,7 @@ export async function checkPackages(
   // A third-party network names its own plugins, but every pod gets a loopback interface.
   const plugin = join(pluginDir, kubeletArgument(host, "cni-conf-dir") === undefined ? "bridge" : "loopback");
   const remedy = "install the CNI plugins there, or correct --kubelet-arg cni-plugin-dir";
-  return [...checks, check("CNI plugins", existsSync(plugin), `${plugin} does not exist`, remedy)];
+  return [...checks, check("CNI plugins", platform.files.existsSync(plugin), `${plugin} does not exist`, remedy)];
 }
 
 /** The value of the last `--kubelet-arg NAME=VALUE`. */
@@ -52,7 +53,11 @@ function kubeletArgument({ settings }: HostOutline, name: string): string | unde
 }
 
 /** An engine elsewhere is not contacted. */
-export async function checkDockerEngine(dockerHost = process.env["DOCKER_HOST"] ?? ""): Promise<Check> {
+export async function checkDockerEngine(
+  engine?: string,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<Check> {
+  const dockerHost = engine ?? platform.process.env["DOCKER_HOST"] ?? "";
   if (dockerHost !== "" && !dockerHost.startsWith("unix://"))
     return check("Docker Engine", false, "DOCKER_HOST names a remote engine", "unset DOCKER_HOST");
   const docker = dockerClient({ timeoutMs: 20_000 });

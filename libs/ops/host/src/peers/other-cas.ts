@@ -2,17 +2,28 @@
 // message, and nothing in it is trusted or stored.
 import type { ClusterInfo } from "@triarch/enrollment";
 import { publicKeyPin, splitCertificates } from "@triarch/pki";
+import type { Platform } from "@triarch/platform";
 import { callServer } from "../join/join-client.ts";
 
 /** @returns a server that has a quorum and other CAs, unless another one with a quorum shares this host's */
-export async function serverWithOtherCas(apiUrls: readonly string[], caPem: string): Promise<string | undefined> {
-  const shares = await Promise.all(apiUrls.map((apiUrl) => sharesCas(apiUrl, caPem).catch(() => undefined)));
+export async function serverWithOtherCas(
+  platform: Platform,
+  apiUrls: readonly string[],
+  caPem: string,
+): Promise<string | undefined> {
+  const shares = await Promise.all(apiUrls.map((apiUrl) => sharesCas(platform, apiUrl, caPem).catch(() => undefined)));
   return shares.includes(true) ? undefined : apiUrls[shares.indexOf(false)];
 }
 
 /** @returns undefined if the server has no quorum */
-async function sharesCas(apiUrl: string, caPem: string): Promise<boolean | undefined> {
-  const info = await callServer<ClusterInfo>({ apiUrl, caPem }, "info", undefined, { rejectUnauthorized: false });
+async function sharesCas(platform: Platform, apiUrl: string, caPem: string): Promise<boolean | undefined> {
+  const info = await callServer<ClusterInfo>(
+    { apiUrl, caPem },
+    "info",
+    undefined,
+    { rejectUnauthorized: false },
+    { platform },
+  );
   return info.servers.length === 0 ? undefined : trustsIssuer(info.caPem, caPem);
 }
 

@@ -2,6 +2,7 @@
 import type { ClientTls } from "@triarch/host-files";
 import type { HostOrders, HostReport, Incarnation, Peer, SettingsTarget } from "@triarch/host-plan";
 import type { HostStatus } from "@triarch/objects";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import { callServer } from "../join/join-client.ts";
 import type { PeerNews } from "../machine/machine.ts";
 
@@ -42,10 +43,17 @@ export function callPeer<T>(
   action: string,
   body: object,
   timeoutMs = 2_000,
+  { platform = systemPlatform }: OnPlatform = {},
 ): Promise<T> {
-  return callServer<T>({ apiUrl, caPem: tls.caPem }, action, body, {
-    cert: tls.certificatePem,
-    key: tls.keyPem,
-    timeoutMs,
-  });
+  return callServer<T>(
+    { apiUrl, caPem: tls.caPem },
+    action,
+    body,
+    {
+      cert: tls.certificatePem,
+      key: tls.keyPem,
+      timeoutMs,
+    },
+    { platform },
+  );
 }

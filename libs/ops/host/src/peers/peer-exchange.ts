@@ -16,6 +16,7 @@ import {
 } from "@triarch/host-plan";
 import { hostStatusOf } from "@triarch/objects";
 import { hasFailed } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 import { HttpFailure } from "@triarch/supervisor";
 import { callServer, isCertificateFailure } from "../join/join-client.ts";
 import type { PeerNews } from "../machine/machine.ts";
@@ -47,6 +48,7 @@ interface Contact {
 }
 
 export class PeerExchange {
+  readonly #platform: Platform;
   readonly #options: PeerExchangeOptions;
   readonly #callers = new Map<string, { readonly peer: Peer; readonly atMs: number }>();
   #learners: readonly ServerEndpoint[] = [];
@@ -58,7 +60,8 @@ export class PeerExchange {
   #failures: unknown[] = [];
   #otherCasAt: string | undefined;
 
-  constructor(options: PeerExchangeOptions) {
+  constructor(platform: Platform, options: PeerExchangeOptions) {
+    this.#platform = platform;
     this.#options = options;
   }
 
@@ -70,7 +73,7 @@ export class PeerExchange {
   async exchange(own: HostReport | undefined): Promise<PeerNews> {
     const desired = this.#options.desired();
     for (const [runId, { atMs }] of this.#callers)
-      if (performance.now() - atMs > callerLifetimeMs) this.#callers.delete(runId);
+      if (this.#platform.clock.monotonicMs() - atMs > callerLifetimeMs) this.#callers.delete(runId);
     const callers = [...this.#callers.values()].map(({ peer }) => peer);
     const endpoints = [
       ...desired.servers,
@@ -82,9 +85,9 @@ export class PeerExchange {
     // Once its own port is open, a server would only reach itself there.
     const called = own?.isServing === true ? urls.filter((url) => url !== desired.endpoint.apiUrl) : urls;
     const key = JSON.stringify([called, desired.incarnation, desired.endpoint]);
-    if (this.#last?.key !== key || performance.now() - this.#last.atMs > reuseMs) {
+    if (this.#last?.key !== key || this.#platform.clock.monotonicMs() - this.#last.atMs > reuseMs) {
       const contacts = await this.#callAll(desired, own, called);
-      this.#last = { key, contacts, atMs: performance.now() };
+      this.#last = { key, contacts, atMs: this.#platform.clock.monotonicMs() };
     }
     const contacts = this.#last.contacts.filter(({ peer }) => peer.runId !== own?.runId);
     const current = contacts.filter(({ peer }) => compareIncarnations(peer.incarnation, desired.incarnation) === 0);
@@ -121,7 +124,7 @@ export class PeerExchange {
       isServing: false,
       isApiReady: false,
     };
-    this.#callers.set(runId, { peer: known, atMs: performance.now() });
+    this.#callers.set(runId, { peer: known, atMs: this.#platform.clock.monotonicMs() });
   }
 
   /** An agent has passed on a verified incarnation. */
@@ -134,7 +137,10 @@ export class PeerExchange {
   async signedIncarnation(): Promise<Incarnation> {
     const { incarnation } = this.#options.desired();
     if (incarnation.number === 0 || incarnation.signature !== undefined) return incarnation;
-    return signIncarnation(incarnation, (await requireKeyPair(this.#options.paths, "ca")).keyPem);
+    return signIncarnation(
+      incarnation,
+      (await requireKeyPair(this.#options.paths, "ca", { platform: this.#platform })).keyPem,
+    );
   }
 
   async #callAll(
@@ -143,7 +149,9 @@ export class PeerExchange {
     urls: readonly string[],
   ): Promise<readonly Contact[]> {
     const isServer = desired.role === "server";
-    const tls = await readTls(this.#options.paths, isServer ? "admin" : `${desired.name}-kubelet`);
+    const tls = await readTls(this.#options.paths, isServer ? "admin" : `${desired.name}-kubelet`, undefined, {
+      platform: this.#platform,
+    });
     const incarnation = await this.signedIncarnation();
     const { endpoint, servers } = desired;
     const request: PeersRequest = isServer
@@ -158,8 +166,8 @@ export class PeerExchange {
         if (isDistrust(error)) distrusted.add(apiUrl);
         return undefined;
       });
-    if (performance.now() - this.#formerCalledAtMs > formerIntervalMs && own !== undefined) {
-      this.#formerCalledAtMs = performance.now();
+    if (this.#platform.clock.monotonicMs() - this.#formerCalledAtMs > formerIntervalMs && own !== undefined) {
+      this.#formerCalledAtMs = this.#platform.clock.monotonicMs();
       // They may be gone, and must not delay the pass.
       for (const { apiUrl } of desired.formerServers)
         this.#call(desired, { apiUrl, tls, request }).catch(() => undefined);
@@ -167,7 +175,9 @@ export class PeerExchange {
     if (isServer) {
       const responding = (await Promise.all(urls.map(call))).filter((contact) => contact !== undefined);
       const hasQuorum = own?.hasQuorum === true || responding.some(({ peer }) => peer.hasQuorum);
-      this.#otherCasAt = hasQuorum ? undefined : await serverWithOtherCas([...distrusted].sort(), tls.caPem);
+      this.#otherCasAt = hasQuorum
+        ? undefined
+        : await serverWithOtherCas(this.#platform, [...distrusted].sort(), tls.caPem);
       return responding;
     }
     const contacts: Contact[] = [];
@@ -191,11 +201,17 @@ export class PeerExchange {
         target,
         trust,
         revoked = trust?.revoked,
-      } = await callPeer<PeersResponse>(apiUrl, tls, "peers", request);
+      } = await callPeer<PeersResponse>(apiUrl, tls, "peers", request, undefined, { platform: this.#platform });
       return report && { peer: { ...report, isNamed }, report, orders, target, trust, revoked };
     } catch (error) {
       if (!(error instanceof HttpFailure) || error.statusCode !== 404) throw error;
-      return releasedPeer(desired, apiUrl, await callServer<ClusterInfo>({ apiUrl, caPem: tls.caPem }, "info"));
+      return releasedPeer(
+        desired,
+        apiUrl,
+        await callServer<ClusterInfo>({ apiUrl, caPem: tls.caPem }, "info", undefined, undefined, {
+          platform: this.#platform,
+        }),
+      );
     }
   }
 }

@@ -1,9 +1,10 @@
 // Connection tests that a server runs for `triarch doctor --cluster`. Only their success is reported.
 import { once } from "node:events";
-import { get, type IncomingMessage } from "node:http";
+import type { IncomingMessage } from "node:http";
 import { isIP } from "node:net";
 import { isListening } from "@triarch/host-files";
 import { hostPort } from "@triarch/host-plan";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { HttpFailure } from "@triarch/supervisor";
 
 export interface Probe {
@@ -40,15 +41,25 @@ function isProbe(value: unknown): value is Probe {
   return (kind === "connect" || kind === "download") && isAddress && isPort;
 }
 
-export async function runProbes(probes: readonly Probe[]): Promise<ProbesResponse> {
+export async function runProbes(
+  probes: readonly Probe[],
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<ProbesResponse> {
   const results = probes.map(({ kind, host, port }) =>
-    kind === "connect" ? isListening(new URL(`https://${hostPort(host, port)}`)) : canDownload(host, port),
+    kind === "connect"
+      ? isListening(new URL(`https://${hostPort(host, port)}`), { platform })
+      : canDownload(platform, host, port),
   );
-  return { passed: await Promise.all(results), nowMs: Date.now() };
+  return { passed: await Promise.all(results), nowMs: platform.clock.nowMs() };
 }
 
-async function canDownload(host: string, port: number): Promise<boolean> {
-  const request = get({ host, port, path: downloadPath, agent: false, signal: AbortSignal.timeout(downloadTimeoutMs) });
+async function canDownload(platform: Platform, host: string, port: number): Promise<boolean> {
+  const request = platform.network
+    .request(`http://${hostPort(host, port)}${downloadPath}`, {
+      agent: false,
+      signal: platform.timers.timeout(downloadTimeoutMs),
+    })
+    .end();
   try {
     const [response] = (await once(request, "response")) as [IncomingMessage];
     request.on("error", () => undefined);

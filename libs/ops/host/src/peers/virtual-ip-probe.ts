@@ -1,5 +1,6 @@
 // GET /v1/virtual-ip on a server's supervisor port. It needs neither a quorum nor a client certificate.
 import type { VirtualIpReport } from "@triarch/host-plan";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import type { JsonRequest } from "@triarch/supervisor";
 import { callServer } from "../join/join-client.ts";
 
@@ -17,6 +18,7 @@ export interface VirtualIpResponse {
 export function probeVirtualIp(
   server: { readonly apiUrl: string; readonly caPem: string },
   options: JsonRequest,
+  { platform = systemPlatform }: OnPlatform = {},
 ): Promise<VirtualIpResponse> {
-  return callServer<VirtualIpResponse>(server, "virtual-ip", undefined, options);
+  return callServer<VirtualIpResponse>(server, "virtual-ip", undefined, options, { platform });
 }

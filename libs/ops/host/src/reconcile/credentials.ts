@@ -5,16 +5,19 @@ import { caNames, identitiesOf, type Identity } from "@triarch/host-files";
 import type { CredentialPeriod } from "@triarch/host-plan";
 import { OperationError } from "@triarch/operation";
 import { certificateInfo, coversNames, keyPairPaths, readOptionalFile } from "@triarch/pki";
+import type { Platform } from "@triarch/platform";
 import type { Machine } from "../machine/machine.ts";
 
 export class Credentials {
+  readonly #platform: Platform;
   readonly #machine: Machine;
   /** By certificate and names. Parsing them again at each pass would be most of an idle supervisor's work. */
   #periods = new Map<string, CredentialPeriod | undefined>();
   #writtenFor: string | undefined;
   #fingerprints: Promise<Readonly<Record<string, string>>> | undefined;
 
-  constructor(machine: Machine) {
+  constructor(platform: Platform, machine: Machine) {
+    this.#platform = platform;
     this.#machine = machine;
   }
 
@@ -30,7 +33,7 @@ export class Credentials {
   async issue({ rotate = false } = {}): Promise<boolean> {
     const key = this.#filesKey();
     const before = await this.#certificatePeriod();
-    const nowMs = Date.now();
+    const nowMs = this.#platform.clock.nowMs();
     const isUsable = before !== undefined && before.notBeforeMs <= nowMs && nowMs < before.notAfterMs;
     if (rotate || !isUsable || this.#writtenFor === key) await this.#machine.renewCertificates({ rotate });
     await this.#machine.writeFiles();
@@ -45,7 +48,7 @@ export class Credentials {
   keyFingerprints(): Promise<Readonly<Record<string, string>>> {
     const { paths, masters } = this.#machine.topology;
     const fingerprint = async (name: string): Promise<[string, string][]> => {
-      const keyPem = await readOptionalFile(join(paths.pki, `${name}.key`));
+      const keyPem = await readOptionalFile(join(paths.pki, `${name}.key`), { platform: this.#platform });
       const der = keyPem && createPublicKey(keyPem).export({ type: "spki", format: "der" });
       return der ? [[name, createHash("sha256").update(der).digest("hex")]] : [];
     };
@@ -72,7 +75,10 @@ export class Credentials {
     const leaves = identitiesOf(topology).map((identity) => ({ name: identity.name, identity }));
     const known = new Map<string, CredentialPeriod | undefined>();
     for (const { name, identity } of [...authorities, ...leaves]) {
-      const pem = (await readOptionalFile(keyPairPaths(topology.paths.pki, name).certificateFile)) ?? "";
+      const pem =
+        (await readOptionalFile(keyPairPaths(topology.paths.pki, name).certificateFile, {
+          platform: this.#platform,
+        })) ?? "";
       const key = `${pem}${JSON.stringify(identity ?? name)}`;
       known.set(key, this.#periods.get(key) ?? periodOf(pem, identity));
     }

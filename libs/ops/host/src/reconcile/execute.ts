@@ -2,6 +2,7 @@
 import { assertDefined, assertNever } from "@triarch/base";
 import { localVirtualIpError, setStoreAside, writeStoreTag, type SharedFiles } from "@triarch/host-files";
 import type { DesiredHost, HostAction } from "@triarch/host-plan";
+import type { Platform } from "@triarch/platform";
 import type { Machine } from "../machine/machine.ts";
 import { adoptedSettings, settingsAfter } from "./apply-settings.ts";
 import type { Credentials } from "./credentials.ts";
@@ -17,6 +18,7 @@ export interface Executor {
 }
 
 export async function execute(
+  platform: Platform,
   executor: Executor,
   desired: DesiredHost,
   action: HostAction,
@@ -44,9 +46,11 @@ export async function execute(
     case "stop":
       return action.group === "port" ? undefined : groups.stop(name, action.group);
     case "set-store-aside":
-      return say(`the previous store is kept in ${await setStoreAside(storeFolder(), machine.keptStoreSuffix)}`);
+      return say(
+        `the previous store is kept in ${await setStoreAside(storeFolder(), machine.keptStoreSuffix, { platform })}`,
+      );
     case "tag-store":
-      return writeStoreTag(storeFolder(), action.tag);
+      return writeStoreTag(storeFolder(), action.tag, { platform });
     case "add-learner":
     case "promote":
     case "remove-member":
@@ -55,7 +59,7 @@ export async function execute(
       const url = assertDefined(quorumUrl, "members change only with a quorum");
       const { membership } = desired;
       const isStandby = !machine.topology.isLocal && membership.kind === "joining" && membership.staysLearner === true;
-      return changeMember(machine.topology, url, action, desired.endpoint.peerUrl, { isStandby });
+      return changeMember(platform, machine.topology, url, action, desired.endpoint.peerUrl, { isStandby });
     }
     case "apply-settings": {
       const settings = await settingsAfter(desired, action.target, {

@@ -3,6 +3,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { connectEtcd, type EtcdClient } from "@triarch/etcd-grpc";
 import type { ClientTls } from "@triarch/host-files";
+import type { Platform, PlatformTimer } from "@triarch/platform";
 
 const timeoutMs = 2_000;
 /** This also bounds their number: a pass uses only the members of one store. */
@@ -11,12 +12,17 @@ const idleMsMax = 10_000;
 interface Connection {
   readonly client: EtcdClient;
   readonly tls: ClientTls;
-  readonly idleTimer: NodeJS.Timeout;
+  readonly idleTimer: PlatformTimer;
 }
 
 /** The connections do not keep the process alive. */
 export class MemberConnections {
+  readonly #platform: Platform;
   readonly #byUrl = new Map<string, Connection>();
+
+  constructor(platform: Platform) {
+    this.#platform = platform;
+  }
 
   /** A failure closes the connection, which may be half-open, so the next call gets a new one. */
   async use<T>(url: string, tls: ClientTls, call: (client: EtcdClient) => Promise<T>): Promise<T> {
@@ -35,9 +41,9 @@ export class MemberConnections {
     if (open !== undefined && isDeepStrictEqual(open.tls, tls)) return open;
     if (open !== undefined) this.#close(url, open);
     const connection: Connection = {
-      client: connectEtcd({ url, tls, timeoutMs, unref: true }),
+      client: connectEtcd({ url, tls, timeoutMs, unref: true }, { platform: this.#platform }),
       tls,
-      idleTimer: setTimeout(() => this.#close(url, connection), idleMsMax).unref(),
+      idleTimer: this.#platform.timers.after(idleMsMax, () => this.#close(url, connection)).unref(),
     };
     this.#byUrl.set(url, connection);
     return connection;
@@ -45,7 +51,7 @@ export class MemberConnections {
 
   #close(url: string, connection: Connection): void {
     if (this.#byUrl.get(url) === connection) this.#byUrl.delete(url);
-    clearTimeout(connection.idleTimer);
+    connection.idleTimer.cancel();
     void connection.client.close();
   }
 }

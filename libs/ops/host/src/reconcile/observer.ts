@@ -1,5 +1,4 @@
 // Finds out what `planHost` needs to know about one host. It changes nothing.
-import { randomUUID } from "node:crypto";
 import { isApiReady, ifExists, serverClient } from "@triarch/access";
 import type { Node } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
@@ -20,6 +19,7 @@ import {
   type RolloutStatus,
 } from "@triarch/host-plan";
 import { messageOf } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 import type { Machine, PeerNews } from "../machine/machine.ts";
 import { currentReadyCondition } from "../machine/this-run.ts";
 import type { ProcessGroups } from "./process-groups.ts";
@@ -45,13 +45,16 @@ export interface Observation {
 const noStore: ObservedStore = { isUnreachable: false, tag: undefined, hasLog: false, hasDatabase: false };
 
 export class Observer {
-  readonly runId = randomUUID();
+  readonly #platform: Platform;
+  readonly runId: string;
   readonly #options: ObserverOptions;
   /** For each host, the start of the kubelet whose Node has been ready. The API is not polled after that. */
   readonly #readyKubelets = new Map<string, number>();
   #trial: { readonly key: string; readonly sinceMs: number } | undefined;
 
-  constructor(options: ObserverOptions) {
+  constructor(platform: Platform, options: ObserverOptions) {
+    this.#platform = platform;
+    this.runId = platform.random.uuid();
     this.#options = options;
   }
 
@@ -60,7 +63,7 @@ export class Observer {
     const { machine, groups } = this.#options;
     const { name } = desired;
     const master = machine.topology.masters.find((candidate) => candidate.name === name);
-    const nowMs = Date.now();
+    const nowMs = this.#platform.clock.nowMs();
     const mayCall = credentials !== undefined && credentials.notBeforeMs <= nowMs && nowMs < credentials.notAfterMs;
     const states = {
       port: (await machine.network?.portState()) ?? "empty",
@@ -71,10 +74,10 @@ export class Observer {
     const [news, address, isReady, nodeProblem] = await Promise.all([
       mayCall ? this.#news(desired) : undefined,
       machine.network?.address() ?? { hasAddress: true, detectedAddress: undefined },
-      mayCall && isStarted(states.master) && isApiReady(machine.topology, name),
+      mayCall && isStarted(states.master) && isApiReady(machine.topology, name, { platform: this.#platform }),
       this.#nodeProblem(name),
     ]);
-    const store = master === undefined ? noStore : observeStore(master.dataDir);
+    const store = master === undefined ? noStore : observeStore(master.dataDir, { platform: this.#platform });
     const isStarting = !isReady && states.master !== "failing" && mayRunMaster(desired, store) && !isLearner(desired);
     const members = news && master && !isStarting ? await this.#members(desired, news.peers, isReady) : undefined;
     const rollout = this.#options.rollout();
@@ -97,7 +100,8 @@ export class Observer {
       target: desired.role === "agent" ? news?.target : rollout && settingsTargetOf(rollout, desired),
       orders: desired.role === "agent" ? news?.orders : operations && ordersOf(operations, name),
       versions: await machine.installation?.versions(),
-      masterAgeMs: performance.now() - (groups.started(master?.process ?? "")?.startedAtMonotonicMs ?? Infinity),
+      masterAgeMs:
+        this.#platform.clock.monotonicMs() - (groups.started(master?.process ?? "")?.startedAtMonotonicMs ?? Infinity),
       trialAgeMs: this.#trialAgeMs(desired),
     };
     return { observed, quorumUrl: members?.etcdUrl, reports: news?.reports ?? [], news };
@@ -124,9 +128,11 @@ export class Observer {
     const serving = peers.filter((peer) => peer.isServing && peer.name !== desired.name);
     const others = serving.toSorted((left, right) => Number(right.hasQuorum) - Number(left.hasQuorum));
     const urls = isReady && !isLearner(desired) ? [own] : others.map(({ endpoint }) => endpoint.etcdUrl);
-    const found = await readQuorum(topology, [...new Set(urls)], expectedStoreId(desired));
+    const found = await readQuorum(this.#platform, topology, [...new Set(urls)], expectedStoreId(desired));
     const lag =
-      found && isLearner(desired) ? await learnerLag(topology, { learner: own, voter: found.etcdUrl }) : undefined;
+      found && isLearner(desired)
+        ? await learnerLag(this.#platform, topology, { learner: own, voter: found.etcdUrl })
+        : undefined;
     return found && { ...found, lag };
   }
 
@@ -138,13 +144,14 @@ export class Observer {
     const startedAtMs = groups.started(worker.kubelet.process)?.startedAtMs;
     if (startedAtMs === undefined) return "the kubelet is starting";
     if (this.#readyKubelets.get(host) === startedAtMs) return undefined;
-    const server = Math.floor(performance.now() / 1_000);
+    const server = Math.floor(this.#platform.clock.monotonicMs() / 1_000);
     try {
-      const kube = serverClient(topology, { identity: `${host}-kubelet`, server, timeoutMs: 2_000 });
+      const kube = serverClient(this.#platform, topology, { identity: `${host}-kubelet`, server, timeoutMs: 2_000 });
       const node = await ifExists(kube.get<Node>(resourceRefs.nodes, { name: host }));
       // After the clock has been set back, the kubelet's times are before its start.
-      const ageMs = performance.now() - (groups.started(worker.kubelet.process)?.startedAtMonotonicMs ?? 0);
-      const nowMs = Date.now();
+      const ageMs =
+        this.#platform.clock.monotonicMs() - (groups.started(worker.kubelet.process)?.startedAtMonotonicMs ?? 0);
+      const nowMs = this.#platform.clock.nowMs();
       const ready = node && currentReadyCondition(node, { startedAtMs: nowMs - ageMs, nowMs });
       if (ready?.status !== "True") return ready?.message ?? "the kubelet is starting";
     } catch (error) {
@@ -156,8 +163,8 @@ export class Observer {
 
   #trialAgeMs({ settings: { trial } }: DesiredHost): number {
     const key = JSON.stringify(trial ?? null);
-    if (this.#trial?.key !== key) this.#trial = { key, sinceMs: performance.now() };
-    return performance.now() - this.#trial.sinceMs;
+    if (this.#trial?.key !== key) this.#trial = { key, sinceMs: this.#platform.clock.monotonicMs() };
+    return this.#platform.clock.monotonicMs() - this.#trial.sinceMs;
   }
 }
 

@@ -1,6 +1,7 @@
 // Compares the supervisor's processes with those that the topology describes, and makes them match.
 import { writeIfChanged, type HostProcess } from "@triarch/host-files";
 import type { GroupState } from "@triarch/host-plan";
+import type { Platform } from "@triarch/platform";
 import {
   isCrashLooping,
   requestJson,
@@ -20,12 +21,14 @@ export interface StartedProcess {
 }
 
 export class ProcessGroups {
+  readonly #platform: Platform;
   readonly #supervisor: Supervisor;
   readonly #wanted: () => readonly HostProcess[];
   readonly #started = new Map<string, StartedProcess>();
   #writtenBundle: string | undefined;
 
-  constructor(supervisor: Supervisor, wanted: () => readonly HostProcess[]) {
+  constructor(platform: Platform, supervisor: Supervisor, wanted: () => readonly HostProcess[]) {
+    this.#platform = platform;
     this.#supervisor = supervisor;
     this.#wanted = wanted;
   }
@@ -50,8 +53,13 @@ export class ProcessGroups {
     await Promise.all(
       replacing.map(async (process) => {
         await this.#remove(process.name);
-        if (process.config !== undefined) await writeIfChanged(process.config.file, process.config.content);
-        this.#started.set(process.name, { process, startedAtMs: Date.now(), startedAtMonotonicMs: performance.now() });
+        if (process.config !== undefined)
+          await writeIfChanged(process.config.file, process.config.content, { platform: this.#platform });
+        this.#started.set(process.name, {
+          process,
+          startedAtMs: this.#platform.clock.nowMs(),
+          startedAtMonotonicMs: this.#platform.clock.monotonicMs(),
+        });
         this.#supervisor.add(process);
       }),
     );
@@ -74,7 +82,7 @@ export class ProcessGroups {
   async updateConfigs(): Promise<void> {
     for (const process of this.#wanted()) {
       if (process.config !== undefined && this.#isCurrent(process))
-        await writeIfChanged(process.config.file, process.config.content);
+        await writeIfChanged(process.config.file, process.config.content, { platform: this.#platform });
     }
   }
 
@@ -82,7 +90,7 @@ export class ProcessGroups {
   async updateBundle(): Promise<void> {
     const bundle = this.#wanted().find((process) => process.bundle !== undefined)?.bundle;
     if (bundle === undefined || bundle.content === this.#writtenBundle) return;
-    await writeIfChanged(bundle.file, bundle.content);
+    await writeIfChanged(bundle.file, bundle.content, { platform: this.#platform });
     this.#writtenBundle = bundle.content;
   }
 
@@ -91,7 +99,7 @@ export class ProcessGroups {
     const children = stopOrder.flatMap((group) => this.#childrenOf(host, group));
     const failing = children.map((child) => child.status).filter(isCrashLooping);
     const proxies = children.filter(({ spec, status }) => spec.name.endsWith("proxy") && status.state === "running");
-    const checks = await Promise.all(proxies.map(failedChecks));
+    const checks = await Promise.all(proxies.map((options) => failedChecks(this.#platform, options)));
     return [
       ...failing.map(({ name, lastExit, logFile }) => `${name} keeps exiting (${lastExit}); see ${logFile}`),
       ...checks.flat(),
@@ -120,11 +128,16 @@ export class ProcessGroups {
 }
 
 /** A component that does not respond is left to the liveness probe. */
-async function failedChecks({ socketPath, spec, logFile }: SupervisedProcess): Promise<readonly string[]> {
+async function failedChecks(
+  platform: Platform,
+  { socketPath, spec, logFile }: SupervisedProcess,
+): Promise<readonly string[]> {
   type Readiness = { readonly failures?: readonly { readonly name: string; readonly problem: string }[] };
-  const readiness = await requestJson<Readiness>("http://component/readyz", { socketPath, timeoutMs: 500 }).catch(
-    () => undefined,
-  );
+  const readiness = await requestJson<Readiness>(
+    "http://component/readyz",
+    { socketPath, timeoutMs: 500 },
+    { platform },
+  ).catch(() => undefined);
   const failures = (readiness?.failures ?? []).filter(({ name }) => name !== "informer-sync");
   return failures.map(({ name, problem }) => `${spec.name} fails its ${name} check: ${problem}; see ${logFile}`);
 }

@@ -1,5 +1,4 @@
 // The one loop of a machine: for each of its hosts it observes, plans and executes. `up`, `server` and `agent` all run it.
-import { setTimeout as delay } from "node:timers/promises";
 import { assert, serialQueue } from "@triarch/base";
 import type { ClusterObjects } from "@triarch/cluster-controllers";
 import { certificateLifetimeMs, type HostProcess, type SharedFiles } from "@triarch/host-files";
@@ -15,6 +14,7 @@ import {
 } from "@triarch/host-plan";
 import { messageOf, OperationError } from "@triarch/operation";
 import type { LedgerEntry } from "@triarch/pki";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import type { Supervisor } from "@triarch/supervisor";
 import { AgentTrust } from "../keys/agent-trust.ts";
 import { KeySync } from "../keys/key-sync.ts";
@@ -58,6 +58,7 @@ export interface HostOutcome {
 }
 
 export class Reconciler {
+  readonly #platform: Platform;
   readonly reports = new Map<string, HostReport>();
   readonly groups: ProcessGroups;
   readonly #options: ReconcilerOptions;
@@ -70,20 +71,28 @@ export class Reconciler {
   #period: Promise<CredentialPeriod | undefined> | undefined;
   #wake = new AbortController();
 
-  constructor(options: ReconcilerOptions) {
+  constructor(options: ReconcilerOptions, { platform = systemPlatform }: OnPlatform = {}) {
+    this.#platform = platform;
     const { machine, supervisor, processes, objects } = options;
     this.#options = options;
-    this.groups = new ProcessGroups(supervisor, processes);
-    this.#credentials = new Credentials(machine);
-    this.#keys = machine.topology.masters.length > 0 ? new KeySync(machine, options.say) : new AgentTrust(machine);
+    this.groups = new ProcessGroups(platform, supervisor, processes);
+    this.#credentials = new Credentials(platform, machine);
+    this.#keys =
+      machine.topology.masters.length > 0
+        ? new KeySync(platform, machine, options.say)
+        : new AgentTrust(platform, machine);
     const parts = { machine, groups: this.groups, reports: this.reports };
-    this.#observer = new Observer({ ...parts, rollout: () => objects?.rollout, operations: () => objects?.operations });
+    this.#observer = new Observer(platform, {
+      ...parts,
+      rollout: () => objects?.rollout,
+      operations: () => objects?.operations,
+    });
   }
 
   /** Runs until the supervisor stops. @param afterPass may throw to end the loop */
   async run(afterPass: (outcomes: readonly HostOutcome[]) => Promise<void> | void = () => undefined): Promise<void> {
     const { supervisor, machine } = this.#options;
-    let busySinceMs = performance.now();
+    let busySinceMs = this.#platform.clock.monotonicMs();
     while (!supervisor.signal.aborted) {
       this.#wake = new AbortController();
       const outcomes = await this.pass().catch((error: unknown) => {
@@ -95,17 +104,18 @@ export class Reconciler {
       if (supervisor.signal.aborted) return;
       await afterPass(outcomes);
       const isSettled = outcomes.every(({ report }) => report.state.kind === "ready" && !report.settings.isOnTrial);
-      if (isSettled) busySinceMs = performance.now();
-      const unsettledMs = performance.now() - busySinceMs < busyForMsMax ? busyIntervalMs : waitingIntervalMs;
+      if (isSettled) busySinceMs = this.#platform.clock.monotonicMs();
+      const unsettledMs =
+        this.#platform.clock.monotonicMs() - busySinceMs < busyForMsMax ? busyIntervalMs : waitingIntervalMs;
       const restMs = Math.min(settledIntervalMs, certificateLifetimeMs(machine.topology.settings) / 20);
       const intervalMs = !isSettled
         ? unsettledMs
         : this.#options.objects?.isBusy === true
           ? waitingIntervalMs / 2
           : restMs;
-      await delay(intervalMs, undefined, { signal: AbortSignal.any([supervisor.signal, this.#wake.signal]) }).catch(
-        () => undefined,
-      );
+      await this.#platform.timers
+        .sleep(intervalMs, { signal: AbortSignal.any([supervisor.signal, this.#wake.signal]) })
+        .catch(() => undefined);
     }
   }
 
@@ -188,7 +198,7 @@ export class Reconciler {
       if (keys.hasChanged && step < stepsMax) continue;
       const { keyring, serverKey } = this.#keys.installed ?? {};
       const own = { inEffect: await files.shared(desired.settings.values), keyring, serverKey };
-      const view = { desired, observed: { ...observation.observed, ...own }, nowMs: Date.now() };
+      const view = { desired, observed: { ...observation.observed, ...own }, nowMs: this.#platform.clock.nowMs() };
       const { actions, state } = planHost(desired, view.observed, view.nowMs);
       const isRepeated = JSON.stringify(actions) === previous;
       previous = JSON.stringify(actions);
@@ -198,7 +208,7 @@ export class Reconciler {
       for (const action of isRepeated || supervisor.signal.aborted ? [] : actions) {
         const error = await this.#attempt(
           action.kind.replaceAll("-", " "),
-          () => execute(executor, desired, action, observation),
+          () => execute(this.#platform, executor, desired, action, observation),
           prefix,
         );
         if (error !== undefined) failures.push({ action: action.kind, error });
@@ -207,7 +217,7 @@ export class Reconciler {
       if (actions.length > 0 && failures.length === 0 && !isRepeated && step < stepsMax) continue;
       const problems = [
         ...(await this.groups.problems(name)),
-        ...(view.observed.isApiReady ? await kmsProblems(machine.topology, name) : []),
+        ...(view.observed.isApiReady ? await kmsProblems(this.#platform, machine.topology, name) : []),
         ...(keys.error === undefined ? [] : [`cannot update the keys: ${explain(keys.error)}`]),
         ...failures.map(({ action, error }) => `cannot ${action.replaceAll("-", " ")}: ${explain(error)}`),
       ];
@@ -239,7 +249,7 @@ export class Reconciler {
 
   async #publish(view: HostView, state: HostState, problems: readonly string[]): Promise<HostReport> {
     const inEffect = await this.#options.files.shared(view.desired.settings.values);
-    const report = hostReport(view, {
+    const report = hostReport(this.#platform, view, {
       state,
       inEffect,
       problems,

@@ -9,7 +9,7 @@ import {
   type Quorum,
   type SharedSettings,
 } from "@triarch/host-plan";
-import { version } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 
 export interface ReportParts {
   readonly state: HostState;
@@ -20,6 +20,7 @@ export interface ReportParts {
 }
 
 export function hostReport(
+  platform: Platform,
   view: HostView,
   { state, inEffect, keyFingerprints, installed, problems }: ReportParts,
 ): HostReport {
@@ -32,8 +33,8 @@ export function hostReport(
     name: desired.name,
     role: desired.role,
     runId: observed.runId,
-    version,
-    installedVersion: observed.versions && (observed.versions.installed ?? version),
+    version: platform.version,
+    installedVersion: observed.versions && (observed.versions.installed ?? platform.version),
     isStandby: staysLearner && membership.isLearner,
     acceptsDemotion: staysLearner && !membership.isLearner,
     address: desired.address.current,

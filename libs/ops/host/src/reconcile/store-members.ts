@@ -4,14 +4,22 @@ import type { EtcdClient } from "@triarch/etcd-grpc";
 import { etcdTls, type Topology } from "@triarch/host-files";
 import { addressOf, hostPort, setting, type HostAction, type Quorum } from "@triarch/host-plan";
 import { messageOf, OperationError } from "@triarch/operation";
+import { perPlatform, type Platform } from "@triarch/platform";
 import { MemberConnections } from "./member-connections.ts";
 
-const connections = new MemberConnections();
+const connectionsOf = perPlatform((platform) => new MemberConnections(platform));
 
 /** The members, from the first of `etcdUrls` that has a quorum of the wanted store. */
-export async function readQuorum(topology: Topology, etcdUrls: readonly string[], storeId: string | undefined) {
+export async function readQuorum(
+  platform: Platform,
+  topology: Topology,
+  etcdUrls: readonly string[],
+  storeId: string | undefined,
+) {
   for (const etcdUrl of etcdUrls) {
-    const quorum = await withClient(topology, etcdUrl, (client) => quorumAt(client, topology)).catch(() => undefined);
+    const quorum = await withClient(platform, topology, etcdUrl, (client) => quorumAt(client, topology)).catch(
+      () => undefined,
+    );
     if (quorum !== undefined && quorum.storeId === (storeId ?? quorum.storeId)) return { quorum, etcdUrl };
   }
   return undefined;
@@ -42,10 +50,12 @@ async function quorumAt(client: EtcdClient, topology: Topology): Promise<Quorum>
 
 /** Entries by which a learner is behind a voter. Undefined if it does not respond, or has no state yet. */
 export async function learnerLag(
+  platform: Platform,
   topology: Topology,
   urls: { learner: string; voter: string },
 ): Promise<number | undefined> {
-  const statusAt = (url: string) => withClient(topology, url, (client) => client.status()).catch(() => undefined);
+  const statusAt = (url: string) =>
+    withClient(platform, topology, url, (client) => client.status()).catch(() => undefined);
   const [learner, voter] = await Promise.all([statusAt(urls.learner), statusAt(urls.voter)]);
   if (learner === undefined || voter === undefined || learner.raftAppliedIndex === 0) return undefined;
   return Math.max(0, voter.raftIndex - learner.raftAppliedIndex);
@@ -55,6 +65,7 @@ export type MemberAction = Extract<HostAction, { kind: "add-learner" | "promote"
 
 /** @param etcdUrl of the member whose quorum the plan saw, so that the change cannot reach another store */
 export async function changeMember(
+  platform: Platform,
   topology: Topology,
   etcdUrl: string,
   action: MemberAction,
@@ -62,7 +73,7 @@ export async function changeMember(
   { isStandby = false } = {},
 ): Promise<void> {
   const learner = { peerUrls: [peerUrl], isLearner: true, besideStandbys: !topology.isLocal, isStandby };
-  const access = new MemberAccess([etcdUrl], await etcdTls(topology.paths));
+  const access = new MemberAccess([etcdUrl], await etcdTls(topology.paths, { platform }), { platform });
   if (action.kind === "add-learner") {
     return void (await access.request((client) => client.memberAdd(learner)).catch(rethrowJoinError));
   }
@@ -80,6 +91,11 @@ export function rethrowJoinError(error: unknown): never {
   throw new OperationError("unavailable", "another server is joining", { remedy, cause: error });
 }
 
-async function withClient<T>({ paths }: Topology, url: string, call: (client: EtcdClient) => Promise<T>): Promise<T> {
-  return connections.use(url, await etcdTls(paths), call);
+async function withClient<T>(
+  platform: Platform,
+  { paths }: Topology,
+  url: string,
+  call: (client: EtcdClient) => Promise<T>,
+): Promise<T> {
+  return connectionsOf(platform).use(url, await etcdTls(paths, { platform }), call);
 }

@@ -11,6 +11,7 @@ import {
 } from "@triarch/host-files";
 import { mayRunMaster, settingNumber } from "@triarch/host-plan";
 import { messageOf } from "@triarch/operation";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { Supervisor, type ProcessSpec, type SupervisorOptions } from "@triarch/supervisor";
 import type { Machine } from "../machine/machine.ts";
 import { Reconciler } from "./reconciler.ts";
@@ -33,72 +34,81 @@ export interface Supervised {
 }
 
 /** Starts nothing. */
-export function supervise(options: SuperviseOptions): Supervised {
+export function supervise(options: SuperviseOptions, { platform = systemPlatform }: OnPlatform = {}): Supervised {
   const { machine, say, mastersOnly = false, requests, aroundMasterStop } = options;
-  const supervisor: Supervisor = new Supervisor({
-    paths: machine.topology.paths,
-    say,
-    logSizeBytesMax: () => settingNumber(machine.topology.settings, "log-max-size") * 1024 * 1024,
-    aroundMasterStop,
-    obstacle: (spec) => storeObstacle(machine, spec),
-    candidateExited: ({ name }, lease) => {
-      releaseLease(machine.topology, lease, supervisor.signal).then(
-        (released) => released && say(`released Lease ${lease.name}, which ${name} held`),
-        (error: unknown) => say(`cannot release Lease ${lease.name}; it will expire: ${messageOf(error)}`),
-      );
-    },
-    requests: {
-      refresh: async () => void (await reconciler.pass()),
-      rotate: () => reconciler.rotate(),
-      hosts: async () => [...reconciler.reports.values()],
-      ...requests,
-    },
-    gauges: [
-      {
-        name: "supervisor_certificate_expiration_timestamp_seconds",
-        help: "When each certificate of this machine expires; 0 if it is unreadable",
-        label: "name",
-        read: async () =>
-          (await certificateStates(machine.topology, Date.now())).map(({ name, expiresAtMs }) => [
-            name,
-            expiresAtMs / 1000,
-          ]),
+  const supervisor: Supervisor = new Supervisor(
+    {
+      paths: machine.topology.paths,
+      say,
+      logSizeBytesMax: () => settingNumber(machine.topology.settings, "log-max-size") * 1024 * 1024,
+      aroundMasterStop,
+      obstacle: (spec) => storeObstacle(platform, machine, spec),
+      candidateExited: ({ name }, lease) => {
+        releaseLease(machine.topology, lease, supervisor.signal, { platform }).then(
+          (released) => released && say(`released Lease ${lease.name}, which ${name} held`),
+          (error: unknown) => say(`cannot release Lease ${lease.name}; it will expire: ${messageOf(error)}`),
+        );
       },
-    ],
-  });
-  const files = new SharedFiles(machine.topology.paths.pki);
+      requests: {
+        refresh: async () => void (await reconciler.pass()),
+        rotate: () => reconciler.rotate(),
+        hosts: async () => [...reconciler.reports.values()],
+        ...requests,
+      },
+      gauges: [
+        {
+          name: "supervisor_certificate_expiration_timestamp_seconds",
+          help: "When each certificate of this machine expires; 0 if it is unreadable",
+          label: "name",
+          read: async () =>
+            (await certificateStates(machine.topology, platform.clock.nowMs(), { platform })).map(
+              ({ name, expiresAtMs }) => [name, expiresAtMs / 1000],
+            ),
+        },
+      ],
+    },
+    { platform },
+  );
+  const files = new SharedFiles(machine.topology.paths.pki, { platform });
   const objects =
     machine.topology.masters.length > 0 && !mastersOnly
-      ? new ClusterObjects({ machine, ports: systemPorts(machine), signal: supervisor.signal, say })
+      ? new ClusterObjects(platform, { machine, ports: systemPorts(platform, machine), signal: supervisor.signal, say })
       : undefined;
   let cached: { readonly topology: Topology; readonly processes: readonly HostProcess[] } | undefined;
   const processes = (): readonly HostProcess[] => {
     const { topology } = machine;
     if (cached?.topology !== topology) {
-      cached = { topology, processes: mastersOnly ? scratchProcesses(topology) : processesOf(topology) };
+      cached = {
+        topology,
+        processes: mastersOnly ? scratchProcesses(platform, topology) : processesOf(topology, { platform }),
+      };
     }
     return cached.processes;
   };
-  const reconciler = new Reconciler({ machine, supervisor, processes, files, objects, say });
+  const reconciler = new Reconciler({ machine, supervisor, processes, files, objects, say }, { platform });
   return { supervisor, reconciler, files, objects };
 }
 
 /** A master that exits is restarted before the next pass, and would create an empty store if its own has just gone. */
-function storeObstacle({ topology, hosts }: Machine, spec: ProcessSpec): string | undefined {
+function storeObstacle(platform: Platform, { topology, hosts }: Machine, spec: ProcessSpec): string | undefined {
   const master = topology.masters.find(({ process }) => process === spec.name);
   const desired = hosts.find(({ name }) => name === master?.name);
   if (master === undefined || desired === undefined) return undefined;
   try {
-    return mayRunMaster(desired, observeStore(master.dataDir)) ? undefined : "its store is missing or superseded";
+    return mayRunMaster(desired, observeStore(master.dataDir, { platform }))
+      ? undefined
+      : "its store is missing or superseded";
   } catch (error) {
     return messageOf(error);
   }
 }
 
 /** Only an administrator reads a scratch copy. It applies no manifests, and needs none of the files that webhooks name. */
-function scratchProcesses(topology: Topology): readonly HostProcess[] {
+function scratchProcesses(platform: Platform, topology: Topology): readonly HostProcess[] {
   const kept = Object.entries(topology.settings).filter(
     ([name]) => !/authentication|authorization|admission|manifests/.test(name),
   );
-  return processesOf({ ...topology, settings: Object.fromEntries(kept) }).filter(({ group }) => group === "master");
+  return processesOf({ ...topology, settings: Object.fromEntries(kept) }, { platform }).filter(
+    ({ group }) => group === "master",
+  );
 }

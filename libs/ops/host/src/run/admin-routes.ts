@@ -8,6 +8,7 @@ import { requireKeyPair } from "@triarch/host-files";
 import { settingList } from "@triarch/host-plan";
 import { messageOf } from "@triarch/operation";
 import { dayMs, parseCsr, signCsr } from "@triarch/pki";
+import type { Platform } from "@triarch/platform";
 import { HttpFailure, readJson } from "@triarch/supervisor";
 import type { PortRoutesOptions } from "./port-routes.ts";
 import { callerOf, requireAdministrator } from "./supervisor-port.ts";
@@ -31,7 +32,9 @@ export async function handleAdminRoute(
     string,
     unknown
   >;
-  return request.url === "/v1/access" ? grantAccess(request, String(csrPem), options) : listSnapshotFiles(directory);
+  return request.url === "/v1/access"
+    ? grantAccess(request, String(csrPem), options)
+    : listSnapshotFiles(options.host.platform, directory);
 }
 
 /** The names in the request are ignored, and the certificate does not outlive the caller's own. */
@@ -43,10 +46,10 @@ async function grantAccess(
   await parseCsr(csrPem).catch((error: unknown) => {
     throw new HttpFailure(400, messageOf(error));
   });
-  const nowMs = Date.now();
+  const nowMs = host.platform.clock.nowMs();
   const remainingMs = Date.parse((request.socket as TLSSocket).getPeerCertificate().valid_to) - nowMs;
   const validityDays = Math.max(1_000, Math.min(grantLifetimeMs, remainingMs)) / dayMs;
-  const ca = await requireKeyPair(host.paths, "etcd-ca");
+  const ca = await requireKeyPair(host.paths, "etcd-ca", { platform: host.platform });
   // With the caller's serial number as its OU, it is revoked together with the caller's.
   const organizationalUnits = [callerOf(request)?.serialNumber ?? ""];
   const certificatePem = await signCsr(ca, csrPem, {
@@ -70,8 +73,8 @@ async function grantAccess(
   };
 }
 
-async function listSnapshotFiles(directory: unknown): Promise<SnapshotsResponse> {
+async function listSnapshotFiles(platform: Platform, directory: unknown): Promise<SnapshotsResponse> {
   if (typeof directory !== "string" || !isAbsolute(directory))
     throw new HttpFailure(400, "the directory must be an absolute path");
-  return { directory, files: await listDirectory(directory) };
+  return { directory, files: await listDirectory(directory, { platform }) };
 }

@@ -1,6 +1,5 @@
 // Verifies the address that a server gives its clients. While the virtual IP has not responded, as after a rebuild or a
 // move into another subnet, kubeconfigs and join commands name the server's own address. A failover changes nothing here.
-import { setTimeout as delay } from "node:timers/promises";
 import { serverClient } from "@triarch/access";
 import { ownEndpoint, writeKubeconfigs } from "@triarch/host-files";
 import { setting, virtualIpUrl } from "@triarch/host-plan";
@@ -39,11 +38,13 @@ export class ClientAddress {
     const ownUrl = ownEndpoint(spec).apiUrl;
     const wantedUrl = virtualIpUrl(spec.settings) ?? ownUrl;
     const key = `${wantedUrl} ${ownUrl}`;
-    if (this.#check.key !== key) this.#check = { key, sinceMs: performance.now(), hasResponded: false };
+    if (this.#check.key !== key)
+      this.#check = { key, sinceMs: this.#host.platform.clock.monotonicMs(), hasResponded: false };
     this.#check.hasResponded ||= await this.#responds(wantedUrl);
     if (this.#check.hasResponded) return this.#bypass(undefined, `the kubeconfig now names ${wantedUrl}`);
     const { problem } = this.#virtualIp.response;
-    const isElecting = problem === undefined && performance.now() - this.#check.sinceMs < electionMsMax;
+    const isElecting =
+      problem === undefined && this.#host.platform.clock.monotonicMs() - this.#check.sinceMs < electionMsMax;
     if (wantedUrl === ownUrl || isElecting || !(await this.#responds(ownUrl))) return false;
     const address = setting(spec.settings, "virtual-ip");
     return this.#bypass(
@@ -58,7 +59,7 @@ export class ClientAddress {
     if (this.#host.spec.silentVirtualIp === silentVirtualIp) return true;
     try {
       await this.#host.update({ silentVirtualIp });
-      await writeKubeconfigs(this.#host.topology);
+      await writeKubeconfigs(this.#host.topology, { platform: this.#host.platform });
     } catch {
       return false;
     }
@@ -68,12 +69,16 @@ export class ClientAddress {
 
   async #responds(url: string): Promise<boolean> {
     const { topology } = this.#host;
-    const kube = serverClient({ ...topology, urls: { ...topology.urls, api: [url] } }, { timeoutMs: probeTimeoutMs });
-    const deadlineMs = performance.now() + probeTimeoutMs;
-    while (performance.now() < deadlineMs) {
+    const kube = serverClient(
+      this.#host.platform,
+      { ...topology, urls: { ...topology.urls, api: [url] } },
+      { timeoutMs: probeTimeoutMs },
+    );
+    const deadlineMs = this.#host.platform.clock.monotonicMs() + probeTimeoutMs;
+    while (this.#host.platform.clock.monotonicMs() < deadlineMs) {
       const response = await kube.raw({ method: "GET", path: "/readyz" }).catch(() => undefined);
       if (response?.statusCode === 200) return true;
-      await delay(probeIntervalMs);
+      await this.#host.platform.timers.sleep(probeIntervalMs);
     }
     return false;
   }

@@ -1,5 +1,4 @@
 // The fault of the drill `member-replace`: a server deletes its store. Its reconciler then rejoins as after a lost disk.
-import { rm } from "node:fs/promises";
 import { setStoreAside } from "@triarch/host-files";
 import { discardObstacle, expectedStoreId, serverFacts, turnHolder } from "@triarch/host-plan";
 import { HttpFailure } from "@triarch/supervisor";
@@ -14,7 +13,7 @@ export function discardStore({ host, exchange, supervised, say }: PortRoutesOpti
     const { name, endpoint } = desired;
     const [master] = topology.masters;
     if (master === undefined || endpoint.id === undefined) throw new HttpFailure(409, `${name} has no member`);
-    const { quorum } = (await readQuorum(topology, [endpoint.etcdUrl], expectedStoreId(desired))) ?? {};
+    const { quorum } = (await readQuorum(host.platform, topology, [endpoint.etcdUrl], expectedStoreId(desired))) ?? {};
     const { reports } = await exchange.exchange(reconciler.reports.get(name));
     const obstacle = discardObstacle({
       id: endpoint.id,
@@ -25,7 +24,9 @@ export function discardStore({ host, exchange, supervised, say }: PortRoutesOpti
     say("drill: deleting the store");
     await reconciler.groups.stop(name, "master");
     // It is renamed first, so that a crash leaves no half of a store.
-    await rm(await setStoreAside(master.dataDir, "drill"), { recursive: true });
+    await host.platform.files.rm(await setStoreAside(master.dataDir, "drill", { platform: host.platform }), {
+      recursive: true,
+    });
     return { id: endpoint.id };
   });
 }

@@ -1,9 +1,5 @@
 // Turns a command's options into a data directory that is ready to run: a new cluster, a join, or a restart.
 // Everything that can be checked is checked before the cluster or the directory changes.
-import { randomBytes } from "node:crypto";
-import { existsSync } from "node:fs";
-import { readFile } from "node:fs/promises";
-import { hostname } from "node:os";
 import { basename, join } from "node:path";
 import type { JoinRequest, JoinResponse } from "@triarch/enrollment";
 import {
@@ -22,6 +18,7 @@ import {
 import { isEnabled, isList, setting, settingList, settingNames, settingTable, type Settings } from "@triarch/host-plan";
 import { messageOf, OperationError, usageError } from "@triarch/operation";
 import { writePrivateFile } from "@triarch/pki";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { SupervisorClient } from "@triarch/supervisor";
 import { callServer, contactTimeoutMs, discoverCa, whenAvailable } from "../join/join-client.ts";
 import { requirePassed } from "../machine/check.ts";
@@ -36,46 +33,64 @@ import { prepareRejoin } from "./rejoin.ts";
 import type { HostContext } from "./run-host.ts";
 
 /** @throws OperationError that names the cause and the remedy */
-export async function enroll(options: HostOptions, context: HostContext): Promise<InstalledHost> {
-  const directory = await requireDataDirectory(options.dataDir, [options.role, "empty"]);
+export async function enroll(
+  options: HostOptions,
+  context: HostContext,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<InstalledHost> {
+  const directory = await requireDataDirectory(options.dataDir, [options.role, "empty"], { platform });
   const paths = hostPaths(options.dataDir);
   if (directory.kind !== "empty")
-    return reopen(new InstalledHost(paths, directory.spec, options.joinUrl), options, context);
-  const settings = await withDetectedRuntime(options.settings);
-  if (options.joinUrl !== undefined) return joinCluster(paths, options.joinUrl, { ...options, settings }, context);
+    return reopen(new InstalledHost(paths, directory.spec, options.joinUrl, { platform }), options, context);
+  const settings = await withDetectedRuntime(options.settings, { platform });
+  if (options.joinUrl !== undefined)
+    return joinCluster(platform, paths, options.joinUrl, { ...options, settings }, context);
   if (!options.clusterInit) {
     const first = options.role === "server" ? "--cluster-init on the first server, or " : "";
     throw usageError(`there is no ${options.role} in ${paths.root} yet`, `pass ${first}--join URL --token TOKEN`);
   }
   if (isEnabled(settings, "standby"))
     throw usageError("the first server must vote, so it cannot be a standby", "pass --standby to a server that joins");
-  const outline = await outlineOf({ ...options, settings: mergeSettings(undefined, settings) });
-  await preflight(outline, paths, context);
-  await requireUnused(outline, paths.pki);
-  const clusterId = randomBytes(3).toString("hex");
+  const outline = await outlineOf({ ...options, settings: mergeSettings(undefined, settings) }, { platform });
+  await preflight(platform, outline, paths, context);
+  await requireUnused(platform, outline, paths.pki);
+  const clusterId = platform.random.bytes(3).toString("hex");
   const spec = asFirstServer({ formatVersion: 1, ...outline, clusterId }, clusterId, "new");
-  await writeHostSpec(paths, spec);
-  return new InstalledHost(paths, spec);
+  await writeHostSpec(paths, spec, { platform });
+  return new InstalledHost(paths, spec, undefined, { platform });
 }
 
 /** The name and address of a new host, given or detected. */
-export async function outlineOf({ role, settings }: Pick<HostOptions, "role" | "settings">): Promise<HostOutline> {
-  const name = setting(settings, "name") || hostname().toLowerCase();
+export async function outlineOf(
+  { role, settings }: Pick<HostOptions, "role" | "settings">,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<HostOutline> {
+  const name = setting(settings, "name") || platform.os.hostname().toLowerCase();
   if (!isDnsName(name)) throw usageError(`the host name "${name}" is not a valid node name`, "pass --name");
   const given = [setting(settings, "advertise-address"), setting(settings, "bind-address")];
-  const address = given.find((ip) => !["", "0.0.0.0", "::"].includes(ip)) ?? (await detectAddress());
+  const address = given.find((ip) => !["", "0.0.0.0", "::"].includes(ip)) ?? (await detectAddress(platform));
   return { role, name, address, settings };
 }
 
-async function preflight(outline: HostOutline, paths: HostPaths, { say }: HostContext): Promise<void> {
-  await requireFiles(outline.settings);
-  const checks = [...(await checkPorts(outline)), ...(await checkSystem(outline, paths.root))];
+async function preflight(
+  platform: Platform,
+  outline: HostOutline,
+  paths: HostPaths,
+  { say }: HostContext,
+): Promise<void> {
+  await requireFiles(outline.settings, { platform });
+  const checks = [
+    ...(await checkPorts(outline, { platform })),
+    ...(await checkSystem(outline, paths.root, { platform })),
+  ];
   requirePassed(checks);
-  if (!existsSync(paths.spec)) checks.push(...(await checkSurroundings(outline)));
+  if (!platform.files.existsSync(paths.spec))
+    checks.push(...(await checkSurroundings(outline, undefined, { platform })));
   for (const { result, detail, remedy } of checks) if (result === "warning") say(`warning: ${detail}; ${remedy}`);
 }
 
 async function joinCluster(
+  platform: Platform,
   paths: HostPaths,
   apiUrl: string,
   options: HostOptions,
@@ -87,10 +102,13 @@ async function joinCluster(
       "--join needs --token",
       `create one on a server with \`triarch token create --role ${options.role}\``,
     );
-  const { role, name, address } = await outlineOf(options);
+  const { role, name, address } = await outlineOf(options, { platform });
   const patience = { ...context, timeoutMs: contactTimeoutMs };
-  const server = { apiUrl, caPem: await whenAvailable(patience, () => discoverCa(apiUrl, token.caPin)) };
-  const secret = randomBytes(32).toString("hex");
+  const server = {
+    apiUrl,
+    caPem: await whenAvailable(platform, patience, () => discoverCa(apiUrl, token.caPin, undefined, { platform })),
+  };
+  const secret = platform.random.bytes(32).toString("hex");
   const apiNames = settingList(options.settings, "tls-san");
   const request: JoinRequest = {
     role,
@@ -101,15 +119,17 @@ async function joinCluster(
     keyringVersion: 1,
     token: token.bootstrap.token,
   };
-  const response = await whenAvailable(patience, () => callServer<JoinResponse>(server, "join", request));
+  const response = await whenAvailable(platform, patience, () =>
+    callServer<JoinResponse>(server, "join", request, undefined, { platform }),
+  );
   try {
     const own = Object.entries(options.settings).filter(([key]) =>
       settingNames.some((known) => known === key && settingTable[known].scope !== "cluster"),
     );
     const settings = mergeSettings({ ...response.settings, ...Object.fromEntries(own) }, options.settings);
-    await preflight({ role, name, address, settings }, paths, context);
-    await requireHoldable({ role, name, address, settings });
-    await requireSameKeys(options.settings, response);
+    await preflight(platform, { role, name, address, settings }, paths, context);
+    await requireHoldable(platform, { role, name, address, settings });
+    await requireSameKeys(platform, options.settings, response);
     const { clusterId, servers, incarnation } = response;
     const spec: HostSpec = {
       formatVersion: 1,
@@ -123,21 +143,21 @@ async function joinCluster(
       joining: true,
       staysLearner: isEnabled(settings, "standby") || undefined,
     };
-    await writeHostSpec(paths, spec);
-    const host = new InstalledHost(paths, spec, apiUrl);
-    await host.update({ settings: { ...(await storeFiles(paths, response)), ...settings } });
-    await writePrivateFile(paths.secret, secret); // Last: it marks the files as complete.
+    await writeHostSpec(paths, spec, { platform });
+    const host = new InstalledHost(paths, spec, apiUrl, { platform });
+    await host.update({ settings: { ...(await storeFiles(platform, paths, response)), ...settings } });
+    await writePrivateFile(paths.secret, secret, undefined, { platform }); // Last: it marks the files as complete.
     return host;
   } catch (error) {
-    await callServer(server, "abort", { name, secret }).catch(() => undefined); // The reservation also expires.
+    await callServer(server, "abort", { name, secret }, undefined, { platform }).catch(() => undefined); // The reservation also expires.
     throw error;
   }
 }
 
 /** With other keys, this server could not read the cluster's Secrets, nor the others what it writes. */
-async function requireSameKeys(given: Settings, { files }: JoinResponse): Promise<void> {
+async function requireSameKeys(platform: Platform, given: Settings, { files }: JoinResponse): Promise<void> {
   const [own] = settingList(given, "encryption-provider-config");
-  if (!own || (await readFile(own, "base64")) === files["encryption-provider-config"]?.[0]) return;
+  if (!own || (await platform.files.readFile(own, "base64")) === files["encryption-provider-config"]?.[0]) return;
   throw usageError(
     `${own} is not the cluster's encryption configuration`,
     "omit --encryption-provider-config: a server that joins receives it; change it with `triarch config set`",
@@ -145,15 +165,17 @@ async function requireSameKeys(given: Settings, { files }: JoinResponse): Promis
 }
 
 /** @returns the settings that name the copied files */
-async function storeFiles(paths: HostPaths, { pki, files }: JoinResponse): Promise<Settings> {
-  for (const [name, content] of Object.entries(pki)) await writePrivateFile(join(paths.pki, basename(name)), content);
+async function storeFiles(platform: Platform, paths: HostPaths, { pki, files }: JoinResponse): Promise<Settings> {
+  for (const [name, content] of Object.entries(pki))
+    await writePrivateFile(join(paths.pki, basename(name)), content, undefined, { platform });
   const settings: Record<string, string | readonly string[]> = {};
   for (const name of settingNames.filter((key) => key in files)) {
     const copies = (files[name] ?? []).map((content, i) => ({
       content,
       file: join(paths.pki, isList(name) ? `${name}-${i}` : name),
     }));
-    for (const { file, content } of copies) await writePrivateFile(file, Buffer.from(content, "base64"));
+    for (const { file, content } of copies)
+      await writePrivateFile(file, Buffer.from(content, "base64"), undefined, { platform });
     settings[name] = isList(name) ? copies.map(({ file }) => file) : join(paths.pki, name);
   }
   return settings;
@@ -161,14 +183,14 @@ async function storeFiles(paths: HostPaths, { pki, files }: JoinResponse): Promi
 
 async function reopen(host: InstalledHost, options: HostOptions, context: HostContext): Promise<InstalledHost> {
   const { paths, spec } = host;
-  if (spec.joining === true && !existsSync(paths.secret)) {
+  if (spec.joining === true && !host.platform.files.existsSync(paths.secret)) {
     throw new OperationError("unfinished", "a previous join was interrupted before it stored its credentials", {
       remedy: `delete ${paths.root} and join again`,
     });
   }
-  const { given, requested } = await withoutAddress(spec, options.settings);
+  const { given, requested } = await withoutAddress(host.platform, spec, options.settings);
   const settings = mergeSettings({ ...spec.settings, name: spec.name, "advertise-address": spec.address }, given);
-  const supervisor = new SupervisorClient(paths);
+  const supervisor = new SupervisorClient(paths, { platform: host.platform });
   if ((await supervisor.status()) !== undefined)
     throw new OperationError("alreadyRunning", `the ${spec.role} in ${paths.root} is already running`, {
       remedy: "stop it first",
@@ -179,15 +201,22 @@ async function reopen(host: InstalledHost, options: HostOptions, context: HostCo
   }
   // The ports cannot be checked at an address that is gone. The reconciler waits for it, or follows the new one.
   const isMoving =
-    requested !== undefined || (spec.addressHistory?.isLocal === true && !(await isOwnAddress(spec.address)));
-  await (isMoving ? requireFiles(settings) : preflight({ ...spec, settings }, paths, context));
-  if (settings["virtual-ip"] !== spec.settings["virtual-ip"]) await requireUnused({ ...spec, settings }, paths.pki);
+    requested !== undefined ||
+    (spec.addressHistory?.isLocal === true && !(await isOwnAddress(host.platform, spec.address)));
+  await (isMoving
+    ? requireFiles(settings, { platform: host.platform })
+    : preflight(host.platform, { ...spec, settings }, paths, context));
+  if (settings["virtual-ip"] !== spec.settings["virtual-ip"])
+    await requireUnused(host.platform, { ...spec, settings }, paths.pki);
   if (settings["bind-address"] !== spec.settings["bind-address"]) requireServed({ ...spec, settings });
   const addressHistory =
     requested === undefined
       ? spec.addressHistory
       : { moves: 0, isLocal: false, former: [], ...spec.addressHistory, requested };
-  const isNew = spec.store !== undefined && spec.storeState === undefined && hasNeverStarted(paths, [paths.store]);
+  const isNew =
+    spec.store !== undefined &&
+    spec.storeState === undefined &&
+    hasNeverStarted(paths, [paths.store], { platform: host.platform });
   const next = { ...spec, settings, addressHistory, ...(isNew ? { storeState: "new" as const } : {}) };
   if (JSON.stringify(next) !== JSON.stringify(spec)) await host.update(next);
   if (options.rejoin) await prepareRejoin(host, options, context);
@@ -205,11 +234,12 @@ async function reopen(host: InstalledHost, options: HostOptions, context: HostCo
 
 /** A new address is not a setting but a move. A configuration file may still name an address that the host has left. */
 async function withoutAddress(
+  platform: Platform,
   spec: HostSpec,
   settings: Settings,
 ): Promise<{ given: Settings; requested: string | undefined }> {
   const isLeft = async (address: string) =>
-    spec.addressHistory?.former.includes(address) === true && !(await isOwnAddress(address));
+    spec.addressHistory?.former.includes(address) === true && !(await isOwnAddress(platform, address));
   const { "advertise-address": _advertised, "bind-address": bind, ...rest } = settings;
   const address = setting(settings, "advertise-address");
   const requested = address === "" || address === spec.address || (await isLeft(address)) ? undefined : address;

@@ -1,10 +1,16 @@
 // A server that leads the store hands over as soon as the machine begins to shut down, before its pods have stopped.
 import { MemberAccess, openCluster } from "@triarch/access";
 import { messageOf } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 
-export async function handOverLeadership(dataDir: string, name: string, say: (line: string) => void): Promise<void> {
+export async function handOverLeadership(
+  platform: Platform,
+  dataDir: string,
+  name: string,
+  say: (line: string) => void,
+): Promise<void> {
   try {
-    const access = MemberAccess.of(await openCluster({ dataDir }));
+    const access = MemberAccess.of(await openCluster({ dataDir }, { platform }));
     const { members } = await access.view();
     const own = members.find((member) => member.name === name && member.role === "leader");
     const followers = members.filter(({ role }) => role === "follower");

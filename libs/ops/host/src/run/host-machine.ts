@@ -35,19 +35,19 @@ export function hostMachine({ host, exchange, port, installation, say }: HostMac
     writeFiles: () => host.writeFiles(),
     network: {
       address: async () => {
-        const hasAddress = await isOwnAddress(host.spec.address);
+        const hasAddress = await isOwnAddress(host.platform, host.spec.address);
         const isGone = !hasAddress && host.spec.addressHistory?.isLocal === true;
         const virtualIp = setting(host.spec.settings, "virtual-ip");
         return {
           hasAddress,
-          detectedAddress: isGone ? await detectAddress(virtualIp).catch(() => undefined) : undefined,
+          detectedAddress: isGone ? await detectAddress(host.platform, virtualIp).catch(() => undefined) : undefined,
         };
       },
       exchange: (own) => exchange.exchange(own),
       portState: () => port.state(),
       openPort: () => port.open(),
       fetchFile: (digest) => fetchFile(host, digest),
-      validateVirtualIp: (settings) => requireUnused({ ...host.spec, settings }, host.paths.pki),
+      validateVirtualIp: (settings) => requireUnused(host.platform, { ...host.spec, settings }, host.paths.pki),
       confirmJoin: async () => {
         await host.update({ joining: undefined });
         // A server that rejects it has forgotten the join, and repeating it would not help.
@@ -67,14 +67,17 @@ export function hostMachine({ host, exchange, port, installation, say }: HostMac
 }
 
 /** @throws OperationError "notFound" if every server responds and none has it */
-async function fetchFile({ paths, spec }: InstalledHost, digest: string): Promise<Uint8Array> {
-  const tls = await readTls(paths, "admin");
+async function fetchFile({ platform, paths, spec }: InstalledHost, digest: string): Promise<Uint8Array> {
+  const tls = await readTls(paths, "admin", undefined, { platform });
   let failure: unknown = new OperationError("notFound", `no server has the file ${digest}`, {
     remedy: "set it with `triarch config set`",
   });
   for (const { apiUrl } of spec.servers) {
     try {
-      return Buffer.from((await callPeer<FilesMessage>(apiUrl, tls, "files", { digest })).content ?? "", "base64");
+      return Buffer.from(
+        (await callPeer<FilesMessage>(apiUrl, tls, "files", { digest }, undefined, { platform })).content ?? "",
+        "base64",
+      );
     } catch (error) {
       if (hasFailed(error, "unavailable")) failure = error;
     }

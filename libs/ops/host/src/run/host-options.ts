@@ -1,5 +1,4 @@
 // The input of `server` and `agent`. Flags override the configuration file, which overrides stored settings.
-import { readFile } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import { decodeText } from "@triarch/base";
 import { ConfigFileError, readYamlFile } from "@triarch/config-file";
@@ -7,6 +6,7 @@ import { parseJoinToken, type JoinToken } from "@triarch/enrollment";
 import { defaultHostDataDir, parseSettings, settingsFromFlags } from "@triarch/host-files";
 import { settingNames, settingsOf, settingTable, type HostRole, type Settings } from "@triarch/host-plan";
 import { messageOf, OperationError, usageError } from "@triarch/operation";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 
 /** Commander's options; the settings are further properties. */
 export interface HostFlags {
@@ -34,12 +34,17 @@ export interface HostOptions {
 export type ConfigFile = Readonly<Record<string, unknown>>;
 
 /** Every scalar becomes the text that a flag would have. Null is the empty text, which selects the default. */
-export async function readConfigFile(file: string | undefined): Promise<ConfigFile> {
+export async function readConfigFile(
+  file: string | undefined,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<ConfigFile> {
   if (file === undefined) return {};
-  const document = await readYamlFile(file, { scalarsAsTyped: true, keepNulls: true }).catch((cause: unknown) => {
-    if (!(cause instanceof ConfigFileError)) throw cause;
-    throw new OperationError(cause.failure.code === "unreadable" ? "unreadable" : "usage", cause.message, { cause });
-  });
+  const document = await readYamlFile(file, { scalarsAsTyped: true, keepNulls: true }, { platform }).catch(
+    (cause: unknown) => {
+      if (!(cause instanceof ConfigFileError)) throw cause;
+      throw new OperationError(cause.failure.code === "unreadable" ? "unreadable" : "usage", cause.message, { cause });
+    },
+  );
   if (document === undefined) return {};
   if (typeof document !== "object" || document === null || Array.isArray(document)) {
     throw usageError(`${file}: must be a map`, "write `flag-name: value` on each line");
@@ -60,7 +65,12 @@ export function isMasterConfig(config: ConfigFile): boolean {
 }
 
 /** @throws OperationError with exit code 2 that names the invalid flag or key */
-export function hostOptions(role: HostRole, flags: HostFlags, config: ConfigFile): HostOptions {
+export function hostOptions(
+  role: HostRole,
+  flags: HostFlags,
+  config: ConfigFile,
+  { platform = systemPlatform }: OnPlatform = {},
+): HostOptions {
   const source = { names: settingsOf(role), prefix: `${flags.config}: `, folder: dirname(flags.config ?? ".") };
   const startKeys = ["data-dir", "join", "token", "token-file", ...(role === "server" ? ["cluster-init"] : [])];
   const fromFile = parseSettings(
@@ -82,20 +92,26 @@ export function hostOptions(role: HostRole, flags: HostFlags, config: ConfigFile
   const path = (value: string | undefined): string | undefined => value && resolve(source.folder, value);
   return {
     role,
-    dataDir: flags.dataDir ?? path(dataDir) ?? defaultHostDataDir(),
+    dataDir: flags.dataDir ?? path(dataDir) ?? defaultHostDataDir({ platform }),
     clusterInit,
     rejoin,
     joinUrl,
     readToken: () =>
       (flags.token ?? flags.tokenFile) === undefined
-        ? readToken(token, path(tokenFile))
-        : readToken(flags.token, flags.tokenFile),
+        ? readToken(platform, token, path(tokenFile))
+        : readToken(platform, flags.token, flags.tokenFile),
     settings: { ...fromFile, ...settingsFromFlags(flags, source.names) },
   };
 }
 
-async function readToken(given: string | undefined, file: string | undefined): Promise<JoinToken | undefined> {
-  const value = given ?? (file === undefined ? process.env["TRIARCH_TOKEN"] : await readUserFile(file, "--token-file"));
+async function readToken(
+  platform: Platform,
+  given: string | undefined,
+  file: string | undefined,
+): Promise<JoinToken | undefined> {
+  const value =
+    given ??
+    (file === undefined ? platform.process.env["TRIARCH_TOKEN"] : await readUserFile(platform, file, "--token-file"));
   if (value === undefined) return undefined;
   const token = parseJoinToken(value);
   if (token === undefined)
@@ -115,9 +131,9 @@ export function parseServerUrl(value: string | undefined, flag: string): string 
   return `https://${url.hostname}:${url.port || (/:443\/?$/.test(value) ? 443 : 6443)}`;
 }
 
-async function readUserFile(file: string, flag: string): Promise<string> {
+async function readUserFile(platform: Platform, file: string, flag: string): Promise<string> {
   try {
-    return decodeText(await readFile(file));
+    return decodeText(await platform.files.readFile(file));
   } catch (error) {
     throw new OperationError("unreadable", `${flag}: cannot read ${file}: ${messageOf(error)}`, { cause: error });
   }

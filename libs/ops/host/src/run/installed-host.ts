@@ -1,5 +1,4 @@
 // The machine of a server or an agent: host.json, its certificates, and its requests in the join protocol.
-import { access, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { serialQueue } from "@triarch/base";
 import type { ClusterInfo, SignResponse } from "@triarch/enrollment";
@@ -23,10 +22,12 @@ import {
 } from "@triarch/host-files";
 import { emptyKeyring, type DesiredHost, type ServerEndpoint } from "@triarch/host-plan";
 import { certificateInfo, createCsr, keyPairPaths, publicKeyPin, readOptionalFile, writeKeyPair } from "@triarch/pki";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { callServer, discoverCa, firstAvailable, isCertificateFailure, Unavailable } from "../join/join-client.ts";
 import { isOwnAddress } from "../machine/checks.ts";
 
 export class InstalledHost {
+  readonly platform: Platform;
   readonly paths: HostPaths;
   /** A server to try in addition to the stored ones. */
   readonly joinUrl: string | undefined;
@@ -38,7 +39,8 @@ export class InstalledHost {
   #topology: Topology | undefined;
   #lastResponder: string | undefined;
 
-  constructor(paths: HostPaths, spec: HostSpec, joinUrl?: string) {
+  constructor(paths: HostPaths, spec: HostSpec, joinUrl?: string, { platform = systemPlatform }: OnPlatform = {}) {
+    this.platform = platform;
     this.paths = paths;
     this.#spec = spec;
     this.mustConfirm = spec.joining === true || spec.nextStart?.mustConfirm === true;
@@ -61,7 +63,7 @@ export class InstalledHost {
 
   /** To be called once, before any component has started. */
   async chooseHealthPorts(): Promise<void> {
-    this.#busyHealthPorts = await busyHealthPorts(this.#spec);
+    this.#busyHealthPorts = await busyHealthPorts(this.#spec, { platform: this.platform });
     this.#topology = undefined;
   }
 
@@ -69,7 +71,7 @@ export class InstalledHost {
   update(change: Partial<HostSpec> | ((spec: HostSpec) => HostSpec)): Promise<void> {
     return this.#inTurn(async () => {
       const spec = typeof change === "function" ? change(this.#spec) : { ...this.#spec, ...change };
-      await writeHostSpec(this.paths, spec);
+      await writeHostSpec(this.paths, spec, { platform: this.platform });
       this.#spec = spec;
       this.#topology = undefined;
     });
@@ -89,17 +91,22 @@ export class InstalledHost {
   /** Sends a request with this host's credentials to the first server that is available. */
   async call<T>(action: "join" | "sign" | "finish" | "abort", body: object = {}): Promise<T> {
     const { name, address, addressHistory } = this.#spec;
-    const credentials = { name, secret: await readOptionalFile(this.paths.secret) };
+    const credentials = { name, secret: await readOptionalFile(this.paths.secret, { platform: this.platform }) };
     // A server accepts a new address only from a request that comes from it.
-    const hasMoved = action === "sign" && (addressHistory?.moves ?? 0) > 0 && (await isOwnAddress(address));
+    const hasMoved =
+      action === "sign" && (addressHistory?.moves ?? 0) > 0 && (await isOwnAddress(this.platform, address));
     const options = hasMoved ? { localAddress: address } : {};
-    return this.#atAnyServer((server) => callServer<T>(server, action, { ...body, ...credentials }, options));
+    return this.#atAnyServer((server) =>
+      callServer<T>(server, action, { ...body, ...credentials }, options, { platform: this.platform }),
+    );
   }
 
   /** The current servers, from one that has a quorum. */
   fetchServers(): Promise<readonly ServerEndpoint[]> {
     return this.#atAnyServer(async (server) => {
-      const { servers } = await callServer<ClusterInfo>(server, "info");
+      const { servers } = await callServer<ClusterInfo>(server, "info", undefined, undefined, {
+        platform: this.platform,
+      });
       if (servers.length === 0) throw new Unavailable(`${server.apiUrl} has no quorum`);
       return servers;
     });
@@ -110,32 +117,38 @@ export class InstalledHost {
   }
 
   async writeFiles(): Promise<void> {
-    if (this.#spec.role === "agent") return writeKubeconfigs(this.topology);
+    if (this.#spec.role === "agent") return writeKubeconfigs(this.topology, { platform: this.platform });
     await this.#issueCertificates(false);
     const moved = this.#spec.servers.filter(({ id, moves = 0 }) => id !== undefined && moves > 0);
     await writeIfChanged(
       this.paths.peerUrls,
       JSON.stringify(Object.fromEntries(moved.map(({ id, peerUrl }) => [id, peerUrl]))),
+      { platform: this.platform },
     );
   }
 
   async #issueCertificates(force: boolean): Promise<void> {
     // A new CA or signing key in place of a lost one would cut this server off from the others.
     if (this.topology.urls.api.length > 1) {
-      for (const name of caNames) await requireKeyPair(this.paths, name);
-      await access(join(this.paths.pki, "sa.key"));
+      for (const name of caNames) await requireKeyPair(this.paths, name, { platform: this.platform });
+      await this.platform.files.access(join(this.paths.pki, "sa.key"));
     }
     await this.#encryptNewCluster();
-    await ensureCredentials(this.topology, Date.now(), { force });
+    await ensureCredentials(this.topology, this.platform.clock.nowMs(), { force }, { platform: this.platform });
   }
 
   /** The first server of a new cluster creates a key for Secrets before it creates anything else. */
   async #encryptNewCluster(): Promise<void> {
     const { storeState, settings, store } = this.#spec;
-    const isNew = storeState === "new" && store?.joined !== true && hasNeverStarted(this.paths, []);
+    const isNew =
+      storeState === "new" && store?.joined !== true && hasNeverStarted(this.paths, [], { platform: this.platform });
     if (!isNew || "encryption-provider-config" in settings) return;
-    const key = newSecretsKey();
-    await writeKeyring(this.paths.pki, { ...emptyKeyring, serial: 1, secrets: { keys: [key], current: key.name } });
+    const key = newSecretsKey({ platform: this.platform });
+    await writeKeyring(
+      this.paths.pki,
+      { ...emptyKeyring, serial: 1, secrets: { keys: [key], current: key.name } },
+      { platform: this.platform },
+    );
   }
 
   /** The private keys never leave the agent. */
@@ -145,25 +158,25 @@ export class InstalledHost {
     );
     const body = { csrs: requests.map(({ csrPem }) => csrPem), address: this.#spec.address };
     const { caPem, certificates } = await this.call<SignResponse>("sign", body);
-    await writeIfChanged(join(this.paths.pki, "ca.crt"), caPem);
+    await writeIfChanged(join(this.paths.pki, "ca.crt"), caPem, { platform: this.platform });
     for (const [i, { name, keyPem }] of requests.entries()) {
       const certificatePem = certificates[i];
       if (certificatePem === undefined) throw new Error(`the server returned no certificate for ${name}`);
-      await writeKeyPair(keyPairPaths(this.paths.pki, name), { certificatePem, keyPem });
+      await writeKeyPair(keyPairPaths(this.paths.pki, name), { certificatePem, keyPem }, { platform: this.platform });
     }
-    await writeKubeconfigs(this.topology);
+    await writeKubeconfigs(this.topology, { platform: this.platform });
   }
 
   async #atAnyServer<T>(call: (server: { apiUrl: string; caPem: string }) => Promise<T>): Promise<T> {
-    const caPem = await readFile(join(this.paths.pki, "ca.crt"), "utf8");
+    const caPem = await this.platform.files.readFile(join(this.paths.pki, "ca.crt"), "utf8");
     const stored = this.#spec.servers.map(({ apiUrl }) => apiUrl);
     const urls = new Set([stored.filter((url) => url === this.#lastResponder), this.joinUrl ?? [], stored].flat());
     return firstAvailable([...urls], async (apiUrl) => {
       // The servers sign the CA again with the same key, so a copy with other dates still identifies it.
       const { notBeforeMs, notAfterMs } = certificateInfo(caPem);
-      const isValid = notBeforeMs <= Date.now() && Date.now() < notAfterMs;
+      const isValid = notBeforeMs <= this.platform.clock.nowMs() && this.platform.clock.nowMs() < notAfterMs;
       const discovering = async (): Promise<T> =>
-        call({ apiUrl, caPem: await discoverCa(apiUrl, publicKeyPin(caPem)) });
+        call({ apiUrl, caPem: await discoverCa(apiUrl, publicKeyPin(caPem), undefined, { platform: this.platform }) });
       // After a rotation that this host has missed, TLS may not accept the chain to the new CA.
       const result = await (isValid
         ? call({ apiUrl, caPem }).catch((error: unknown) => {

@@ -47,7 +47,7 @@ export async function handleKeyRoute(request: IncomingMessage, options: PortRout
   requireAdministrator(request, "keys and certificates");
   if (request.url === "/v1/secrets-keys") {
     options.say(`sent the keys of Secrets to ${describeCaller(request)}`);
-    return (await readKeyring(options.host.paths.pki)).secrets;
+    return (await readKeyring(options.host.paths.pki, { platform: options.host.platform })).secrets;
   }
   const body = await readJson(request);
   if (request.url === "/v1/recovery-key") return exchangeRecoveryKey(body, callerOf(request)?.commonName, options);
@@ -81,11 +81,13 @@ async function exchangeRecoveryKey(
       throw new HttpFailure(400, messageOf(error));
     });
     await supervised().reconciler.change(async () =>
-      writeKeyring(pki, withRecoveryKey(await readKeyring(pki), offered)),
+      writeKeyring(pki, withRecoveryKey(await readKeyring(pki, { platform: host.platform }), offered), {
+        platform: host.platform,
+      }),
     );
     say(`${user} exported the recovery key ${offered.recipient}`);
   }
-  const { recovery: key } = await readKeyring(pki);
+  const { recovery: key } = await readKeyring(pki, { platform: host.platform });
   if (offered === undefined && key?.identity !== undefined) say(`${user} read the private recovery key`);
   return { key };
 }
@@ -102,24 +104,24 @@ async function exchangeLedger(
   } catch (error) {
     throw new HttpFailure(400, messageOf(error));
   }
-  const nowMs = Date.now();
-  const own = await readLedger(host.paths.pki, nowMs);
+  const nowMs = host.platform.clock.nowMs();
+  const own = await readLedger(host.paths.pki, nowMs, { platform: host.platform });
   const ledger = mergeLedgers([own, added], nowMs);
   // An addition begins a pass, so two servers that took every one would keep each other busy.
   if (JSON.stringify(ledger) !== JSON.stringify(own)) {
-    await addToLedger(host.paths.pki, added);
+    await addToLedger(host.paths.pki, added, { platform: host.platform });
     supervised().reconciler.wake();
   }
   const digest = revokedDigest(revokedSerials(ledger));
-  const isInstalled = digest === revokedDigest(await readRevoked(host.paths.pki));
+  const isInstalled = digest === revokedDigest(await readRevoked(host.platform, host.paths.pki));
   return { ledger, isInstalled, agents: receipts.against(digest) };
 }
 
 /** The new certificate has the caller's names and expiry, and is revoked with the caller's. */
 async function renew(request: IncomingMessage, { host, supervised, say }: PortRoutesOptions): Promise<Renewal> {
   const caller = callerOf(request);
-  const nowMs = Date.now();
-  const ledger = await readLedger(host.paths.pki, nowMs);
+  const nowMs = host.platform.clock.nowMs();
+  const ledger = await readLedger(host.paths.pki, nowMs, { platform: host.platform });
   const own = ledger.find(({ id }) => id === caller?.serialNumber);
   if (caller === undefined || !(isAdministrator(request) || (own !== undefined && own.server === undefined)))
     throw new HttpFailure(
@@ -139,7 +141,7 @@ async function renew(request: IncomingMessage, { host, supervised, say }: PortRo
   await parseCsr(csrPem).catch((error: unknown) => {
     throw new HttpFailure(400, messageOf(error));
   });
-  const ca = await requireKeyPair(host.paths, "ca");
+  const ca = await requireKeyPair(host.paths, "ca", { platform: host.platform });
   const { commonName, organizations } = caller;
   const validityDays = Math.max(1_000, expiresAtMs - nowMs) / dayMs;
   const certificatePem = await signCsr(ca, csrPem, {
@@ -149,7 +151,9 @@ async function renew(request: IncomingMessage, { host, supervised, say }: PortRo
     nowMs,
     validityDays,
   });
-  await addToLedger(host.paths.pki, [{ ...ledgerEntryOf(certificatePem, ca.certificatePem), renews }]);
+  await addToLedger(host.paths.pki, [{ ...ledgerEntryOf(certificatePem, ca.certificatePem), renews }], {
+    platform: host.platform,
+  });
   supervised().reconciler.wake();
   say(`renewed the kubeconfig of ${describeCaller(request)}`);
   return { caPem: ca.certificatePem, certificatePem };

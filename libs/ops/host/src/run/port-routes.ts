@@ -1,5 +1,4 @@
 // What the supervisor's port serves: the join protocol, the exchange between hosts, shared files and faults.
-import { readFile } from "node:fs/promises";
 import type { IncomingMessage } from "node:http";
 import { join } from "node:path";
 import { hostOfCertificate, isCertificateRevoked, nodeNameOf } from "@triarch/auth";
@@ -69,7 +68,8 @@ export class PortRoutes {
     if (route === "GET /v1/info") return this.#info();
     if (route === "GET /v1/virtual-ip") return this.#options.virtualIp.response;
     if (route === "POST /v1/peers") return this.#peers(request);
-    if (route === "POST /v1/probes") return (await import("./probe-routes.ts")).handleProbes(request);
+    if (route === "POST /v1/probes")
+      return (await import("./probe-routes.ts")).handleProbes(this.#options.host.platform, request);
     if (route === "POST /v1/files") return this.#files(request);
     if (route === "POST /v1/access" || route === "POST /v1/snapshots")
       return (await import("./admin-routes.ts")).handleAdminRoute(request, this.#options);
@@ -86,7 +86,7 @@ export class PortRoutes {
   }
 
   #caPem(): Promise<string> {
-    return readFile(join(this.#options.host.paths.pki, "ca.crt"), "utf8");
+    return this.#options.host.platform.files.readFile(join(this.#options.host.paths.pki, "ca.crt"), "utf8");
   }
 
   async #info(): Promise<ClusterInfo> {
@@ -94,8 +94,9 @@ export class PortRoutes {
     return {
       protocolVersion,
       caPem: await this.#caPem(),
-      successions: (await readKeyring(this.#options.host.paths.pki)).authorities.ca?.successions,
-      nowMs: Date.now(),
+      successions: (await readKeyring(this.#options.host.paths.pki, { platform: this.#options.host.platform }))
+        .authorities.ca?.successions,
+      nowMs: this.#options.host.platform.clock.nowMs(),
       servers: report?.hasQuorum === true ? report.servers : [],
     };
   }
@@ -104,7 +105,7 @@ export class PortRoutes {
     const { host, exchange, say } = this.#options;
     const body = await readJson(request, bodyBytesMax);
     const { JoinService } = await import("../join/join-service.ts");
-    const service = new JoinService({
+    const service = new JoinService(this.#options.host.platform, {
       topology: host.topology,
       storeId: expectedStoreId(host.desired),
       currentServers: () => this.#currentServers(),
@@ -125,7 +126,8 @@ export class PortRoutes {
     const { readQuorum } = await import("../reconcile/store-members.ts");
     const sources = this.#report()?.isStandby === true ? desired.servers : [desired.endpoint];
     const urls = sources.map(({ etcdUrl }) => etcdUrl);
-    const { servers = [], learners = [] } = (await readQuorum(topology, urls, expectedStoreId(desired)))?.quorum ?? {};
+    const { servers = [], learners = [] } =
+      (await readQuorum(this.#options.host.platform, topology, urls, expectedStoreId(desired)))?.quorum ?? {};
     if (servers.length === 0) throw new HttpFailure(503, `${desired.name} has no quorum`);
     return [...servers, ...learners].map(
       (server) => desired.servers.find(({ id, moves = 0 }) => id === server.id && moves > 0) ?? server,
@@ -152,7 +154,7 @@ export class PortRoutes {
       throw new HttpFailure(401, `${agent} was removed from the cluster`);
     }
     receipts.record(agent, body.agent?.revocations);
-    const revoked = await readRevoked(host.paths.pki);
+    const revoked = await readRevoked(this.#options.host.platform, host.paths.pki);
     if (body.agent?.status !== undefined && report?.hasQuorum === true)
       await this.#writeAgentStatus(request, body.agent.status).catch(() => undefined);
     const { rollout, operations } = supervised().objects ?? {};
@@ -170,7 +172,7 @@ export class PortRoutes {
   async #isRemovedAgent(request: IncomingMessage): Promise<boolean> {
     const caller = callerOf(request);
     const host = caller && hostOfCertificate(caller);
-    this.#removedAgents ??= new (await import("../peers/removed-agents.ts")).RemovedAgents();
+    this.#removedAgents ??= new (await import("../peers/removed-agents.ts")).RemovedAgents(this.#options.host.platform);
     return host !== undefined && this.#removedAgents.has(this.#options.host.topology, host);
   }
 
@@ -194,7 +196,7 @@ export class PortRoutes {
     if (host === undefined) return;
     const parsed = parseAgentStatus(status);
     await this.#options.supervised().objects?.hosts.writeAgent(host.name, parsed, async () => {
-      const registry = HostRegistry.of(this.#options.host.topology);
+      const registry = HostRegistry.of(this.#options.host.platform, this.#options.host.topology);
       const [record, node] = await Promise.all([registry.get(host.name), registry.node(host.name)]);
       const uid = node?.metadata?.uid;
       return record?.role === "agent" && !isCertificateRevoked(host, record, uid) ? uid : undefined;

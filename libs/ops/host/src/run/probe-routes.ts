@@ -1,12 +1,13 @@
 // POST /v1/probes: this server's part of `triarch doctor --cluster`. It needs no quorum.
 import type { IncomingMessage } from "node:http";
+import type { Platform } from "@triarch/platform";
 import { readJson } from "@triarch/supervisor";
 import { parseProbes, runProbes, type ProbesResponse } from "../peers/probes.ts";
 import { requireAdministrator } from "./supervisor-port.ts";
 
 const bodyBytesMax = 64 * 1024;
 
-export async function handleProbes(request: IncomingMessage): Promise<ProbesResponse> {
+export async function handleProbes(platform: Platform, request: IncomingMessage): Promise<ProbesResponse> {
   requireAdministrator(request, "probes");
-  return runProbes(parseProbes(await readJson(request, bodyBytesMax)));
+  return runProbes(parseProbes(await readJson(request, bodyBytesMax)), { platform });
 }

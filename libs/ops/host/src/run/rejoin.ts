@@ -1,7 +1,5 @@
 // `--rejoin`: prepares a server to join as a new, empty member, after a restore, a recovery or its removal. Its own CA
 // keys let it in. If the cluster has other CAs by now, a token gets it those.
-import { randomBytes } from "node:crypto";
-import { cp, readFile, rm } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { discardEnrolledKeys, type JoinRequest, type JoinResponse, type JoinToken } from "@triarch/enrollment";
 import {
@@ -34,13 +32,15 @@ export async function prepareRejoin(host: InstalledHost, options: HostOptions, c
   const { spec, paths, joinUrl } = host;
   const patience = { ...context, timeoutMs: contactTimeoutMs };
   const apiUrls = [...new Set([joinUrl ?? [], spec.servers.map(({ apiUrl }) => apiUrl)].flat())];
-  const caPem = await readFile(join(paths.pki, "ca.crt"), "utf8");
-  const otherCasAt = await serverWithOtherCas(joinUrl === undefined ? apiUrls : [joinUrl], caPem);
+  const caPem = await host.platform.files.readFile(join(paths.pki, "ca.crt"), "utf8");
+  const otherCasAt = await serverWithOtherCas(host.platform, joinUrl === undefined ? apiUrls : [joinUrl], caPem);
   let admission: JoinResponse | undefined;
   try {
     const token = await options.readToken();
     if (token !== undefined)
-      admission = await whenAvailable(patience, () => firstAvailable(apiUrls, (url) => requestJoin(host, url, token)));
+      admission = await whenAvailable(host.platform, patience, () =>
+        firstAvailable(apiUrls, (url) => requestJoin(host, url, token)),
+      );
   } catch (error) {
     // A configuration file may still name the token of the first join.
     if (otherCasAt !== undefined || context.signal.aborted) throw error;
@@ -53,9 +53,9 @@ export async function prepareRejoin(host: InstalledHost, options: HostOptions, c
     throw new OperationError(code, message, { remedy: admission === undefined ? remedy : removal });
   }
   // This list has no learners, and may be seconds old. Where it proves nothing, the reconciler reads the members.
-  const servers = await whenAvailable(patience, () => host.fetchServers());
+  const servers = await whenAvailable(host.platform, patience, () => host.fetchServers());
   if (isListed(spec, servers)) return host.update({ mayRejoin: true });
-  if (spec.learner !== true) await discardEnrolledKeys(paths.root);
+  if (spec.learner !== true) await discardEnrolledKeys(host.platform, paths.root);
   await host.update(spec.learner === true ? { mayRejoin: true, servers } : withoutMember(spec, servers));
 }
 
@@ -71,10 +71,12 @@ function withoutMember({ settings }: HostSpec, servers: readonly ServerEndpoint[
 async function requestJoin(host: InstalledHost, apiUrl: string, token: JoinToken): Promise<JoinResponse> {
   const { paths, spec } = host;
   const { role, name, address, settings } = spec;
-  const server = { apiUrl, caPem: await discoverCa(apiUrl, token.caPin) };
+  const server = { apiUrl, caPem: await discoverCa(apiUrl, token.caPin, undefined, { platform: host.platform }) };
   // The first server has no secret yet. It is stored before the request, so that the request can be repeated.
-  const secret = (await readOptionalFile(paths.secret)) ?? randomBytes(32).toString("hex");
-  await writePrivateFile(paths.secret, secret);
+  const secret =
+    (await readOptionalFile(paths.secret, { platform: host.platform })) ??
+    host.platform.random.bytes(32).toString("hex");
+  await writePrivateFile(paths.secret, secret, undefined, { platform: host.platform });
   const apiNames = settingList(settings, "tls-san");
   const request: JoinRequest = {
     role,
@@ -85,9 +87,9 @@ async function requestJoin(host: InstalledHost, apiUrl: string, token: JoinToken
     keyringVersion: 1,
     token: token.bootstrap.token,
   };
-  const response = await callServer<JoinResponse>(server, "join", request);
+  const response = await callServer<JoinResponse>(server, "join", request, undefined, { platform: host.platform });
   if ([spec.clusterId, spec.incarnation?.clusterId].includes(response.clusterId)) return response;
-  await callServer(server, "abort", { name, secret }).catch(() => undefined); // The reservation also expires.
+  await callServer(server, "abort", { name, secret }, undefined, { platform: host.platform }).catch(() => undefined); // The reservation also expires.
   throw new OperationError("wrongCluster", `${apiUrl} belongs to another cluster than ${name}`, {
     remedy: `to move there, erase this server and its volumes with \`triarch down --data-dir ${paths.root} --delete-data\`, and join without --rejoin`,
   });
@@ -98,15 +100,18 @@ async function takeKeys(host: InstalledHost, admission: JoinResponse, { say }: H
   const { pki } = host.paths;
   const { [keyringName]: content, ...files } = admission.pki;
   const received = content === undefined ? emptyKeyring : parseKeyring(content, "the cluster's keyring");
-  const keyring = withSecretsKeys(received, (await readKeyring(pki)).secrets.keys);
-  const kept = `${pki}.before-rejoin-${new Date().toISOString().replaceAll(/[:.]/g, "-")}`;
-  await cp(pki, kept, { recursive: true, dereference: true });
-  await discardEnrolledKeys(host.paths.root);
+  const keyring = withSecretsKeys(received, (await readKeyring(pki, { platform: host.platform })).secrets.keys);
+  const kept = `${pki}.before-rejoin-${new Date(host.platform.clock.nowMs()).toISOString().replaceAll(/[:.]/g, "-")}`;
+  await host.platform.files.cp(pki, kept, { recursive: true, dereference: true });
+  await discardEnrolledKeys(host.platform, host.paths.root);
   // First, so that the old member never starts with the new keys.
   const { servers, incarnation } = admission;
   await host.update({ ...withoutMember(host.spec, servers), incarnation, formerServers: [] });
-  await (isEmptyKeyring(keyring) ? rm(join(pki, keyringName), { force: true }) : writeKeyring(pki, keyring));
-  for (const [name, file] of Object.entries(files)) await writePrivateFile(join(pki, basename(name)), file);
+  await (isEmptyKeyring(keyring)
+    ? host.platform.files.rm(join(pki, keyringName), { force: true })
+    : writeKeyring(pki, keyring, { platform: host.platform }));
+  for (const [name, file] of Object.entries(files))
+    await writePrivateFile(join(pki, basename(name)), file, undefined, { platform: host.platform });
   host.mustConfirm = true;
   say(`received the cluster's keys; the previous ones are kept in ${kept}`);
 }

@@ -1,11 +1,10 @@
 // Runs a server or an agent in the foreground. A first join that fails is rolled back, in the cluster and on disk.
-import { appendFileSync } from "node:fs";
-import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { HostPaths } from "@triarch/host-files";
 import { isEnabled } from "@triarch/host-plan";
 import { watchShutdown } from "@triarch/machine";
 import { messageOf, printable } from "@triarch/operation";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import { glibcAllocator, shrinkWhenIdle } from "@triarch/telemetry";
 import { Unavailable } from "../join/join-client.ts";
 import { SelfRestart } from "./self-restart.ts";
@@ -32,24 +31,36 @@ export interface HostContext {
 export async function runHost(host: InstalledHost, { signal, say, configFile }: HostContext): Promise<void> {
   (await glibcAllocator())?.fixThresholds();
   shrinkWhenIdle();
-  const installation = new SelfRestart({ host, configFile, say, stop: (reason) => void supervisor.stop(reason) });
+  const installation = new SelfRestart(host.platform, {
+    host,
+    configFile,
+    say,
+    stop: (reason) => void supervisor.stop(reason),
+  });
   await installation.keepPrograms();
-  const notifier = new ServiceNotifier(process.env, say);
+  const notifier = new ServiceNotifier(host.platform, host.platform.process.env, say);
   const faults = isEnabled(host.spec.settings, "allow-faults")
     ? (await import("./faults.ts")).faultHandler(host.paths, say)
     : undefined;
-  const exchange = new PeerExchange({ desired: () => host.desired, paths: host.paths, joinUrl: host.joinUrl });
-  const virtualIp = new VirtualIp(host, say);
+  const exchange = new PeerExchange(host.platform, {
+    desired: () => host.desired,
+    paths: host.paths,
+    joinUrl: host.joinUrl,
+  });
+  const virtualIp = new VirtualIp(host.platform, host, say);
   const receipts = new AgentReceipts();
   const routes = new PortRoutes({ host, exchange, receipts, faults, virtualIp, say, supervised: () => supervised });
   const port = new SupervisorPort(host, (request) => routes.handle(request));
-  const supervised = supervise({
-    machine: hostMachine({ host, exchange, port, installation, say }),
-    say,
-    aroundMasterStop: (stop) => virtualIp.whileWithdrawn(stop),
-  });
+  const supervised = supervise(
+    {
+      machine: hostMachine({ host, exchange, port, installation, say }),
+      say,
+      aroundMasterStop: (stop) => virtualIp.whileWithdrawn(stop),
+    },
+    { platform: host.platform },
+  );
   const { supervisor, reconciler } = supervised;
-  const watch = new StartWatch(host, supervisor, say);
+  const watch = new StartWatch(host.platform, host, supervisor, say);
   const clientAddress = new ClientAddress(host, virtualIp, say);
   const stop = (): void => void supervisor.stop("requested");
   const stopped = new AbortController();
@@ -87,8 +98,10 @@ export async function runHost(host: InstalledHost, { signal, say, configFile }: 
 /** Without logind, the master still hands over when it is stopped. */
 function handOverAtShutdown(host: InstalledHost, say: HostContext["say"], signal: AbortSignal): Promise<void> {
   const prepare = async (): Promise<void> =>
-    (await import("./hand-over.ts")).handOverLeadership(host.paths.root, host.spec.name, say);
-  return watchShutdown({ reason: "Transferring the store's leadership", prepare, warn: () => undefined }, signal);
+    (await import("./hand-over.ts")).handOverLeadership(host.platform, host.paths.root, host.spec.name, say);
+  return watchShutdown({ reason: "Transferring the store's leadership", prepare, warn: () => undefined }, signal, {
+    platform: host.platform,
+  });
 }
 
 /** @returns whether the cluster has no member that needs this host's data */
@@ -108,10 +121,12 @@ async function discardJoin(host: InstalledHost, say: HostContext["say"]): Promis
     await host.call("abort").catch((error: unknown) => {
       if (error instanceof Unavailable) throw error;
     });
-    await (await import("../machine/clean-up.ts")).cleanUpNodes(host.topology);
-    const entries = (await readdir(root)).filter((entry) => entry !== "lost+found" && entry !== "host.json");
+    await (await import("../machine/clean-up.ts")).cleanUpNodes(host.topology, { platform: host.platform });
+    const entries = (await host.platform.files.readdir(root)).filter(
+      (entry) => entry !== "lost+found" && entry !== "host.json",
+    );
     for (const path of [...entries.map((entry) => join(root, entry)), spec])
-      await rm(path, { recursive: true, force: true });
+      await host.platform.files.rm(path, { recursive: true, force: true });
     say("rolled back the join");
   } catch (error) {
     say(`cannot roll back the join; run the command again: ${messageOf(error)}`);
@@ -119,12 +134,12 @@ async function discardJoin(host: InstalledHost, say: HostContext["say"]): Promis
 }
 
 /** Writes a line to standard error, and to the supervisor's log if its folder exists and has space. */
-export function hostLogger(paths: HostPaths): HostContext["say"] {
+export function hostLogger(paths: HostPaths, { platform = systemPlatform }: OnPlatform = {}): HostContext["say"] {
   return (message) => {
-    const line = `${new Date().toISOString()} ${printable(message)}`;
-    process.stderr.write(`${line}\n`);
+    const line = `${new Date(platform.clock.nowMs()).toISOString()} ${printable(message)}`;
+    platform.process.stderr.write(`${line}\n`);
     try {
-      appendFileSync(paths.log("supervisor"), `${line}\n`, { mode: 0o600 });
+      platform.files.appendFileSync(paths.log("supervisor"), `${line}\n`, { mode: 0o600 });
     } catch {
       // Standard error has the line.
     }

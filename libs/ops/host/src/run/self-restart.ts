@@ -1,9 +1,9 @@
 // A server or an agent restarts on the installed version by replacing its own process, so systemd or a terminal sees no exit.
-import { readFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { isVersion } from "@triarch/host-plan";
 import { tryCommand } from "@triarch/machine";
-import { messageOf, OperationError, version as runningVersion } from "@triarch/operation";
+import { messageOf, OperationError } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 import { installationFolder, keepPrograms } from "@triarch/supervisor";
 import type { HostInstallation } from "../machine/machine.ts";
 import type { InstalledHost } from "./installed-host.ts";
@@ -24,41 +24,49 @@ const checkIntervalMsMin = 10_000;
 export class SelfRestart implements HostInstallation {
   readonly #options: SelfRestartOptions;
   /** Copied before the supervisor hides NOTIFY_SOCKET from its children. */
-  readonly #env = { ...process.env };
+  readonly #env: NodeJS.ProcessEnv;
   #failure: { readonly error: OperationError; readonly atMs: number } | undefined;
   #isRequested = false;
 
-  constructor(options: SelfRestartOptions) {
+  constructor(platform: Platform, options: SelfRestartOptions) {
+    this.#env = { ...platform.process.env };
     this.#options = options;
   }
 
   /** A full disk must not keep the host from starting. */
   async keepPrograms(): Promise<void> {
     const { host, say } = this.#options;
-    await keepPrograms(host.paths).catch((error: unknown) =>
+    await keepPrograms(host.paths, { platform: this.#options.host.platform }).catch((error: unknown) =>
       say(`warning: cannot copy the programs, so restart this host as soon as you install others: ${messageOf(error)}`),
     );
   }
 
   async versions(): ReturnType<HostInstallation["versions"]> {
-    const installed = await readFile(join(installationFolder, "package.json"), "utf8")
+    const installed = await this.#options.host.platform.files
+      .readFile(join(installationFolder, "package.json"), "utf8")
       .then((manifest) => (JSON.parse(manifest) as { version?: unknown }).version)
       .catch(() => undefined); // A package manager is replacing it.
-    return { running: runningVersion, installed: isVersion(installed) ? installed : undefined };
+    return { running: this.#options.host.platform.version, installed: isVersion(installed) ? installed : undefined };
   }
 
   /** @throws OperationError, with nothing stopped, if the installation is incomplete or cannot run on this machine */
   async restart(version: string): Promise<void> {
-    if (this.#failure && performance.now() - this.#failure.atMs < checkIntervalMsMin) throw this.#failure.error;
-    const { stdout, stderr } = await tryCommand(process.execPath, [launcher, "--version"], {
-      timeoutMs: checkTimeoutMs,
-    });
+    if (this.#failure && this.#options.host.platform.clock.monotonicMs() - this.#failure.atMs < checkIntervalMsMin)
+      throw this.#failure.error;
+    const { stdout, stderr } = await tryCommand(
+      process.execPath,
+      [launcher, "--version"],
+      {
+        timeoutMs: checkTimeoutMs,
+      },
+      { platform: this.#options.host.platform },
+    );
     if (stdout.trim() !== version) {
       const output = (stdout + stderr).trim().slice(0, 200);
       const error = new OperationError("hostCheckFailed", `the installed ${version} does not start: ${output}`, {
         remedy: "install it again",
       });
-      this.#failure = { error, atMs: performance.now() };
+      this.#failure = { error, atMs: this.#options.host.platform.clock.monotonicMs() };
       throw error;
     }
     this.#isRequested = true;
@@ -74,7 +82,7 @@ export class SelfRestart implements HostInstallation {
     const { host, configFile } = this.#options;
     const config = configFile === undefined ? [] : ["--config", resolve(configFile)];
     const args = [...process.execArgv, launcher, host.spec.role, "--data-dir", host.paths.root, ...config];
-    process.execve?.(process.execPath, [process.execPath, ...args], this.#env);
+    this.#options.host.platform.process.execve?.(process.execPath, [process.execPath, ...args], this.#env);
     throw new OperationError("unsupported", "this system cannot replace a running process", {
       remedy: `start the ${host.spec.role} again`,
     });

@@ -33,7 +33,7 @@ export class ServerChores {
   async #joiningLearner(members: readonly QuorumMember[]): Promise<QuorumMember | undefined> {
     const find = () => members.findLast(({ id, isLearner }) => isLearner && !this.#standbyIds.includes(id));
     if (find() === undefined) return undefined;
-    const kube = serverClient(this.#host.topology);
+    const kube = serverClient(this.#host.platform, this.#host.topology);
     const cluster = await ifExists(kube.get<ClusterObject>(objectRefs.clusters, { name: clusterName }));
     this.#standbyIds = (lifecycleProgress(cluster?.status?.operations).healing?.standbys ?? []).map(({ id }) => id);
     return find();
@@ -46,7 +46,9 @@ export class ServerChores {
     // The record may have been revoked together with a previous member of this server.
     const announcement = JSON.stringify([identity, this.#host.desired.endpoint.id]);
     if (this.#announced === announcement) return;
-    const reservations = new Reservations(HostRegistry.of(this.#host.topology), Date.now);
+    const reservations = new Reservations(HostRegistry.of(this.#host.platform, this.#host.topology), () =>
+      this.#host.platform.clock.nowMs(),
+    );
     for (const agent of await reservations.announce(identity)) {
       this.#say(
         `warning: the certificate of node ${agent} is valid for a --tls-san of this server, so that node can pose as the API; it will not be renewed`,
@@ -56,11 +58,11 @@ export class ServerChores {
   }
 
   async #watchLearner(learner: QuorumMember | undefined): Promise<void> {
-    if (learner === undefined || (await isListening(new URL(learner.peerUrl)))) {
+    if (learner === undefined || (await isListening(new URL(learner.peerUrl), { platform: this.#host.platform }))) {
       this.#silentLearner = undefined;
     } else if (this.#silentLearner?.id !== learner.id) {
-      this.#silentLearner = { id: learner.id, sinceMs: performance.now() };
-    } else if (performance.now() - this.#silentLearner.sinceMs > abandonedAfterMs) {
+      this.#silentLearner = { id: learner.id, sinceMs: this.#host.platform.clock.monotonicMs() };
+    } else if (this.#host.platform.clock.monotonicMs() - this.#silentLearner.sinceMs > abandonedAfterMs) {
       this.#silentLearner = undefined;
       await this.#removeAbandoned(learner);
     }
@@ -69,11 +71,12 @@ export class ServerChores {
   /** It would keep every other server from joining. A learner that was added by hand has no host record, and is kept. */
   async #removeAbandoned({ id, peerUrl }: QuorumMember): Promise<void> {
     const { topology, desired } = this.#host;
-    const registry = HostRegistry.of(topology);
+    const registry = HostRegistry.of(this.#host.platform, topology);
     const record = (await registry.list(addressOf(peerUrl))).find(({ role }) => role === "server");
     if (record === undefined) return;
-    await changeMember(topology, desired.endpoint.etcdUrl, { kind: "remove-member", id }, peerUrl);
-    if (record.joiningSinceMs !== undefined) await new Reservations(registry, Date.now).release(record);
+    await changeMember(this.#host.platform, topology, desired.endpoint.etcdUrl, { kind: "remove-member", id }, peerUrl);
+    if (record.joiningSinceMs !== undefined)
+      await new Reservations(registry, () => this.#host.platform.clock.nowMs()).release(record);
     this.#say(`removed the learner at ${peerUrl}: it never finished joining`);
   }
 }

@@ -1,6 +1,7 @@
 // Decides when a server or an agent is up, and when its start has failed for good.
 import { isListening } from "@triarch/host-files";
 import { hasFailed, OperationError } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 import { requireNoCrashLoop, type Supervisor } from "@triarch/supervisor";
 import { recoveryKeyNotice } from "../keys/recovery-key-notice.ts";
 import type { HostOutcome } from "../reconcile/reconciler.ts";
@@ -14,11 +15,12 @@ export class StartWatch {
   readonly #host: InstalledHost;
   readonly #supervisor: Supervisor;
   readonly #say: (line: string) => void;
-  readonly #startedAtMs = performance.now();
+  readonly #startedAtMs: number;
   readonly #said = new Set<string>();
   #wasReady = false;
 
-  constructor(host: InstalledHost, supervisor: Supervisor, say: (line: string) => void) {
+  constructor(platform: Platform, host: InstalledHost, supervisor: Supervisor, say: (line: string) => void) {
+    this.#startedAtMs = platform.clock.monotonicMs();
     this.#host = host;
     this.#supervisor = supervisor;
     this.#say = say;
@@ -41,7 +43,7 @@ export class StartWatch {
     const { spec, topology, paths } = this.#host;
     this.#wasReady = true;
     const address = spec.role === "server" ? ` at ${topology.urls.kubectl}; kubeconfig: ${paths.kubeconfig}` : "";
-    const notice = spec.role === "server" ? await recoveryKeyNotice(paths) : undefined;
+    const notice = spec.role === "server" ? await recoveryKeyNotice(this.#host.platform, paths) : undefined;
     if (notice !== undefined) this.#say(notice);
     this.#say(`${spec.role} ${spec.name} is ready${address}`);
   }
@@ -52,14 +54,22 @@ export class StartWatch {
     const statuses = [...this.#supervisor.processes.values()].map((child) => child.status);
     // A voter keeps running whatever its other components do, because the quorum may depend on it.
     if (settings.trial === undefined)
-      await requireNoCrashLoop(statuses.filter(({ group }) => isFirstJoin || group === "master"));
+      await requireNoCrashLoop(
+        statuses.filter(({ group }) => isFirstJoin || group === "master"),
+        { platform: this.#host.platform },
+      );
     const isPassing = (error: unknown): boolean => hasFailed(error, "unavailable") || hasFailed(error, "noQuorum");
     const lasting = failures.find(({ error }) => !isPassing(error));
     if (lasting !== undefined && (isFirstJoin || (!hasCredentials && statuses.length === 0))) {
       throw hasFailed(lasting.error, "voterDown") ? await this.#voterDown(lasting.error) : lasting.error;
     }
     const limitMs = report.memberRole === "learner" ? catchUpTimeoutMs : joinTimeoutMs;
-    if (!isFirstJoin || performance.now() - this.#startedAtMs < limitMs || report.state.kind === "ready") return;
+    if (
+      !isFirstJoin ||
+      this.#host.platform.clock.monotonicMs() - this.#startedAtMs < limitMs ||
+      report.state.kind === "ready"
+    )
+      return;
     const cause = failures[0]?.error;
     throw cause instanceof OperationError ? cause : new OperationError("timeout", report.state.message);
   }
@@ -67,7 +77,9 @@ export class StartWatch {
   async #voterDown(error: OperationError): Promise<OperationError> {
     const { servers } = this.#host.spec;
     const silent = await Promise.all(
-      servers.map(async ({ name, peerUrl }) => ((await isListening(new URL(peerUrl))) ? [] : [name])),
+      servers.map(async ({ name, peerUrl }) =>
+        (await isListening(new URL(peerUrl), { platform: this.#host.platform })) ? [] : [name],
+      ),
     );
     const [down] = silent.flat();
     if (down === undefined) return error;

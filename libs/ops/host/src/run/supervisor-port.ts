@@ -1,7 +1,7 @@
 // The supervisor's HTTPS port: its limits, and who its callers are. `port-routes.ts` has what it serves.
 import { once } from "node:events";
 import type { IncomingMessage } from "node:http";
-import { createServer, type Server } from "node:https";
+import type { Server } from "node:https";
 import type { TLSSocket } from "node:tls";
 import { bindAddress, readTls, supervisorPort, type ClientTls } from "@triarch/host-files";
 import type { GroupState } from "@triarch/host-plan";
@@ -60,14 +60,17 @@ export class SupervisorPort {
     }
     this.close();
     const options = { ...context, ...timeouts, requestCert: true, rejectUnauthorized: false };
-    const server = createServer(
+    const server = this.#host.platform.network.createHttpsServer(
       options,
       jsonListener((request) => this.#handleWithinLimit(request)),
     );
     limitConnections(server, connectionsMax);
     await once(server.listen(supervisorPort(spec), address), "listening");
     const revokedFile = revokedFileBeside(keyPairPaths(this.#host.paths.pki, "ca").certificateFile);
-    this.#guard = new ClientGuard({ revokedFile, caPem: () => this.#open?.tls.caPem ?? tls.caPem });
+    this.#guard = new ClientGuard(
+      { revokedFile, caPem: () => this.#open?.tls.caPem ?? tls.caPem },
+      { platform: this.#host.platform },
+    );
     this.#guard.watch(server, "keep");
     this.#open = { server, address, tls };
   }
@@ -80,13 +83,17 @@ export class SupervisorPort {
 
   #readTls(): Promise<ClientTls> {
     const { paths, spec } = this.#host;
-    return readTls(paths, `${spec.name}-${spec.role === "server" ? "apiserver" : "kubelet-server"}`);
+    return readTls(paths, `${spec.name}-${spec.role === "server" ? "apiserver" : "kubelet-server"}`, undefined, {
+      platform: this.#host.platform,
+    });
   }
 
   /** A removed server can no longer read the members, so this is where it learns of its removal. */
   async #rejectRevoked(caller: ClientCertificate | undefined): Promise<void> {
     if (this.#guard?.isRevoked(caller) !== true) return;
-    const ledger = await readLedger(this.#host.paths.pki, Date.now());
+    const ledger = await readLedger(this.#host.paths.pki, this.#host.platform.clock.nowMs(), {
+      platform: this.#host.platform,
+    });
     const isRemoved = ledger.some((entry) => entry.id === caller?.serialNumber && entry.isRemoved === true);
     throw new HttpFailure(
       401,

@@ -2,6 +2,7 @@
 // through a quorum, and its certificate is valid for the address.
 import { checkServerIdentity } from "node:tls";
 import { readTls, type HostPaths } from "@triarch/host-files";
+import type { Platform } from "@triarch/platform";
 import { Poller, pollTicks, tickMs } from "./polling.ts";
 
 /**
@@ -17,9 +18,13 @@ export class ApiWatch {
   #lastResult: keyof typeof patienceMs = "unreachable";
   #sinceReadyMs = Infinity;
 
-  constructor(address: string, own: { readonly apiUrl: string; readonly paths: HostPaths }) {
-    this.#poller = new Poller(`${own.apiUrl}/readyz`, async () => {
-      const { caPem: ca, certificatePem: cert, keyPem: key } = await readTls(own.paths, "admin");
+  constructor(platform: Platform, address: string, own: { readonly apiUrl: string; readonly paths: HostPaths }) {
+    this.#poller = new Poller(platform, `${own.apiUrl}/readyz`, async () => {
+      const {
+        caPem: ca,
+        certificatePem: cert,
+        keyPem: key,
+      } = await readTls(own.paths, "admin", undefined, { platform });
       return { ca, cert, key, checkServerIdentity: (_host, peer) => checkServerIdentity(address, peer) };
     });
   }

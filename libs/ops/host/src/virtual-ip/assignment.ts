@@ -1,10 +1,10 @@
 // The virtual IP on this machine's interface. It has a lifetime in the kernel, so it also leaves a server whose
 // supervisor hangs or was killed.
 import { isIPv6 } from "node:net";
-import { setTimeout as delay } from "node:timers/promises";
 import { announceAddress, AnnounceError } from "@triarch/announcer";
 import { runCommand, tryCommand } from "@triarch/machine";
 import { hostPort } from "@triarch/host-plan";
+import type { Platform } from "@triarch/platform";
 import { hostRoute, type Link } from "./link.ts";
 
 const lifetimeMs = 8_000;
@@ -18,6 +18,7 @@ const drainCheckMs = 100;
 const quick = { timeoutMs: 5_000 };
 
 export class Assignment {
+  readonly #platform: Platform;
   readonly #address: string;
   readonly #link: Link;
   readonly #say: (line: string) => void;
@@ -27,7 +28,8 @@ export class Assignment {
   #canAnnounce = true;
   #isDraining = false;
 
-  constructor(address: string, link: Link, say: (line: string) => void) {
+  constructor(platform: Platform, address: string, link: Link, say: (line: string) => void) {
+    this.#platform = platform;
     this.#address = address;
     this.#link = link;
     this.#say = say;
@@ -35,16 +37,18 @@ export class Assignment {
 
   /** This process was paused for so long that the kernel has removed the address. */
   get hasExpired(): boolean {
-    return performance.now() - this.#renewedAtMs > lifetimeMs;
+    return this.#platform.clock.monotonicMs() - this.#renewedAtMs > lifetimeMs;
   }
 
   /** Adds the address or extends its lifetime, when that is due. As a deprecated address it is never a source. */
   async renew(): Promise<void> {
-    const nowMs = performance.now();
+    const nowMs = this.#platform.clock.monotonicMs();
     if (nowMs - this.#renewedAtMs < renewalIntervalMs) return;
     const lifetimes = ["valid_lft", String(lifetimeMs / 1_000), "preferred_lft", "0"];
     const flags = isIPv6(this.#address) ? ["nodad"] : [];
-    await runCommand("ip", ["address", "replace", ...this.#selector(), ...flags, ...lifetimes], quick);
+    await runCommand("ip", ["address", "replace", ...this.#selector(), ...flags, ...lifetimes], quick, {
+      platform: this.#platform,
+    });
     this.#renewedAtMs = nowMs;
   }
 
@@ -55,10 +59,11 @@ export class Assignment {
    * @throws AnnounceError "sendFailed", after which another server should take the address
    */
   announce(): void {
-    if (!this.#canAnnounce || performance.now() < this.#announceAtMs) return;
-    this.#announceAtMs = performance.now() + (announcementGapsMs[this.#announcements++] ?? announcementIntervalMs);
+    if (!this.#canAnnounce || this.#platform.clock.monotonicMs() < this.#announceAtMs) return;
+    this.#announceAtMs =
+      this.#platform.clock.monotonicMs() + (announcementGapsMs[this.#announcements++] ?? announcementIntervalMs);
     try {
-      announceAddress({ address: this.#address, ...this.#link });
+      announceAddress(this.#platform, { address: this.#address, ...this.#link });
     } catch (error) {
       if (!(error instanceof AnnounceError) || error.failure.code !== "unsupported") throw error;
       this.#canAnnounce = false;
@@ -76,17 +81,17 @@ export class Assignment {
    * dropped, and the client's kernel retransmits it to the successor. Without iptables this does nothing.
    */
   async drain(): Promise<void> {
-    this.#isDraining = await synFilter("-I", this.#address);
-    const deadlineMs = performance.now() + drainMsMax;
-    while (this.#isDraining && performance.now() < deadlineMs && (await this.#connections()) !== "")
-      await delay(drainCheckMs);
+    this.#isDraining = await synFilter(this.#platform, "-I", this.#address);
+    const deadlineMs = this.#platform.clock.monotonicMs() + drainMsMax;
+    while (this.#isDraining && this.#platform.clock.monotonicMs() < deadlineMs && (await this.#connections()) !== "")
+      await this.#platform.timers.sleep(drainCheckMs);
     await this.#resetConnections();
   }
 
   async remove(): Promise<void> {
     await this.#resetConnections();
-    await tryCommand("ip", ["address", "del", ...this.#selector()], quick);
-    if (this.#isDraining) await synFilter("-D", this.#address);
+    await tryCommand("ip", ["address", "del", ...this.#selector()], quick, { platform: this.#platform });
+    if (this.#isDraining) await synFilter(this.#platform, "-D", this.#address);
   }
 
   /** An idle watch would otherwise learn of the move only at its client's next ping. */
@@ -96,7 +101,11 @@ export class Assignment {
 
   async #connections(...flags: readonly string[]): Promise<string> {
     const filter = ["state", "established", "state", "syn-recv", "src", hostPort(this.#address, "*")];
-    return (await tryCommand("ss", ["--no-header", "--tcp", "--numeric", ...flags, ...filter], quick)).stdout.trim();
+    return (
+      await tryCommand("ss", ["--no-header", "--tcp", "--numeric", ...flags, ...filter], quick, {
+        platform: this.#platform,
+      })
+    ).stdout.trim();
   }
 
   #selector(): readonly string[] {
@@ -105,13 +114,13 @@ export class Assignment {
 }
 
 /** Removes the rule of a supervisor that was killed during a drain. */
-export async function removeLeftOverFilter(address: string): Promise<void> {
-  await synFilter("-D", address);
+export async function removeLeftOverFilter(platform: Platform, address: string): Promise<void> {
+  await synFilter(platform, "-D", address);
 }
 
 /** @returns whether it succeeded */
-async function synFilter(operation: "-I" | "-D", address: string): Promise<boolean> {
+async function synFilter(platform: Platform, operation: "-I" | "-D", address: string): Promise<boolean> {
   const rule = ["INPUT", "-d", address, "-p", "tcp", "--syn", "-m", "comment", "--comment", "triarch-virtual-ip"];
   const tool = isIPv6(address) ? "ip6tables" : "iptables";
-  return (await tryCommand(tool, ["-w", "2", operation, ...rule, "-j", "DROP"], quick)).exitCode === 0;
+  return (await tryCommand(tool, ["-w", "2", operation, ...rule, "-j", "DROP"], quick, { platform })).exitCode === 0;
 }

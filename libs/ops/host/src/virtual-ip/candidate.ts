@@ -1,10 +1,9 @@
 // This server's part in the election for one virtual IP: it observes, calls `planVirtualIp` and executes.
-import { networkInterfaces } from "node:os";
 import { join } from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
 import { ownEndpoint, type HostPaths, type HostSpec } from "@triarch/host-files";
 import { planVirtualIp, virtualIpReport, type VirtualIpView } from "@triarch/host-plan";
 import { hasFailed, messageOf, OperationError } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 import type { VirtualIpResponse } from "../peers/virtual-ip-probe.ts";
 import { ApiWatch } from "./api-watch.ts";
 import { Assignment, removeLeftOverFilter } from "./assignment.ts";
@@ -25,6 +24,7 @@ export interface CurrentHost {
 }
 
 export class Candidate {
+  readonly #platform: Platform;
   readonly address: string;
   readonly #host: CurrentHost;
   readonly #say: (line: string) => void;
@@ -33,12 +33,14 @@ export class Candidate {
   readonly #running: Promise<void>;
   #api: { readonly url: string; readonly watch: ApiWatch } | undefined;
   #held: { readonly epoch: number; readonly assignment: Assignment } | undefined;
-  #standing = { canHold: false, sinceMs: performance.now() };
+  #standing: { readonly canHold: boolean; readonly sinceMs: number };
   #failure: { readonly problem: string; readonly untilMs: number; readonly isOfLink: boolean } | undefined;
   #epochSeen = 0;
   #withdrawal: "none" | "draining" | "withdrawn" = "none";
 
-  constructor(address: string, host: CurrentHost, say: (line: string) => void) {
+  constructor(platform: Platform, address: string, host: CurrentHost, say: (line: string) => void) {
+    this.#platform = platform;
+    this.#standing = { canHold: false, sinceMs: platform.clock.monotonicMs() };
     this.address = address;
     this.#host = host;
     this.#say = say;
@@ -57,8 +59,9 @@ export class Candidate {
     const hasSuccessor = this.#view().peers.some(({ report }) => typeof report === "object" && report.canHold);
     if (hasSuccessor) await this.#held?.assignment.drain();
     this.#withdrawal = "withdrawn";
-    const deadlineMs = performance.now() + handOverMsMax;
-    while (hasSuccessor && this.#held !== undefined && performance.now() < deadlineMs) await delay(tickMs / 2);
+    const deadlineMs = this.#platform.clock.monotonicMs() + handOverMsMax;
+    while (hasSuccessor && this.#held !== undefined && this.#platform.clock.monotonicMs() < deadlineMs)
+      await this.#platform.timers.sleep(tickMs / 2);
   }
 
   resume(): void {
@@ -71,17 +74,23 @@ export class Candidate {
   }
 
   async #run(): Promise<void> {
-    await removeLeftOverFilter(this.address);
-    let tickedAtMs = performance.now();
-    const ticker = setInterval(() => {
-      if (performance.now() - tickedAtMs > pauseMsMax) this.#forgetPeers();
-      tickedAtMs = performance.now();
+    await removeLeftOverFilter(this.#platform, this.address);
+    let tickedAtMs = this.#platform.clock.monotonicMs();
+    const ticker = this.#platform.timers.every(tickMs, () => {
+      if (this.#platform.clock.monotonicMs() - tickedAtMs > pauseMsMax) this.#forgetPeers();
+      tickedAtMs = this.#platform.clock.monotonicMs();
       this.#observe();
-    }, tickMs);
-    while (await delay(tickMs / 2, true, { signal: this.#closed.signal }).catch(() => false)) {
-      if (performance.now() - tickedAtMs <= pauseMsMax) await this.#step().catch((error: unknown) => this.#fail(error));
+    });
+    while (
+      await this.#platform.timers
+        .sleep(tickMs / 2, { signal: this.#closed.signal })
+        .then(() => true)
+        .catch(() => false)
+    ) {
+      if (this.#platform.clock.monotonicMs() - tickedAtMs <= pauseMsMax)
+        await this.#step().catch((error: unknown) => this.#fail(error));
     }
-    clearInterval(ticker);
+    ticker.cancel();
     this.#forgetPeers();
     this.#api?.watch.close();
     await this.#release("this server is stopping, or the setting has changed");
@@ -92,7 +101,7 @@ export class Candidate {
     const { apiUrl } = ownEndpoint(spec);
     if (this.#api?.url !== apiUrl) {
       this.#api?.watch.close();
-      this.#api = { url: apiUrl, watch: new ApiWatch(this.address, { apiUrl, paths }) };
+      this.#api = { url: apiUrl, watch: new ApiWatch(this.#platform, this.address, { apiUrl, paths }) };
     }
     this.#api.watch.tick();
     const others = spec.servers.filter(({ name }) => name !== spec.name);
@@ -104,7 +113,7 @@ export class Candidate {
     for (const { name, apiUrl } of others.filter((server) => !this.#peers.has(server.apiUrl)))
       this.#peers.set(apiUrl, {
         name,
-        watch: new PeerWatch(this.address, { apiUrl, caFile: join(paths.pki, "ca.crt") }),
+        watch: new PeerWatch(this.#platform, this.address, { apiUrl, caFile: join(paths.pki, "ca.crt") }),
       });
     for (const { watch } of this.#peers.values()) {
       watch.tick();
@@ -119,7 +128,7 @@ export class Candidate {
 
   #view(): VirtualIpView {
     const { name, servers } = this.#host.spec;
-    const [canHold, nowMs] = [this.#canHold(), performance.now()];
+    const [canHold, nowMs] = [this.#canHold(), this.#platform.clock.monotonicMs()];
     if (canHold !== this.#standing.canHold) this.#standing = { canHold, sinceMs: nowMs };
     const peers = servers
       .filter((server) => server.name !== name)
@@ -134,7 +143,9 @@ export class Candidate {
     const api = this.#api?.watch;
     if (api === undefined || !servers.some((server) => server.name === name)) return false;
     if (this.#held !== undefined) return this.#withdrawal !== "withdrawn" && api.wasReadyRecently;
-    return this.#withdrawal === "none" && api.isReady && performance.now() >= (this.#failure?.untilMs ?? 0);
+    return (
+      this.#withdrawal === "none" && api.isReady && this.#platform.clock.monotonicMs() >= (this.#failure?.untilMs ?? 0)
+    );
   }
 
   async #step(): Promise<void> {
@@ -153,15 +164,15 @@ export class Candidate {
 
   /** A link that was down has no addresses. Without this, only a successful claim would clear the problem. */
   #recheckLink(): void {
-    if (this.#failure?.isOfLink !== true || performance.now() < this.#failure.untilMs) return;
-    findLink(this.address, this.#host.spec, networkInterfaces());
+    if (this.#failure?.isOfLink !== true || this.#platform.clock.monotonicMs() < this.#failure.untilMs) return;
+    findLink(this.address, this.#host.spec, this.#platform.os.networkInterfaces());
     this.#failure = undefined;
   }
 
   async #claim(epoch: number): Promise<void> {
-    const link = findLink(this.address, this.#host.spec, networkInterfaces());
+    const link = findLink(this.address, this.#host.spec, this.#platform.os.networkInterfaces());
     const gone = this.#view().peers.flatMap(({ name, report }) => (report === "gone" ? [name] : []));
-    const assignment = new Assignment(this.address, link, this.#say);
+    const assignment = new Assignment(this.#platform, this.address, link, this.#say);
     this.#held = { epoch, assignment };
     this.#epochSeen = epoch;
     await assignment.renew();
@@ -183,7 +194,11 @@ export class Candidate {
     const remedy = error instanceof OperationError ? error.remedy : undefined;
     const problem = [messageOf(error), remedy ?? []].flat().join("; ");
     if (problem !== this.#failure?.problem) this.#say(`cannot hold the virtual IP: ${problem}`);
-    this.#failure = { problem, untilMs: performance.now() + failureBackoffMs, isOfLink: hasFailed(error, "usage") };
+    this.#failure = {
+      problem,
+      untilMs: this.#platform.clock.monotonicMs() + failureBackoffMs,
+      isOfLink: hasFailed(error, "usage"),
+    };
     await this.#release("it could not be assigned or announced");
   }
 }

@@ -1,8 +1,8 @@
 // Follows what one other server reports about the virtual IP.
-import { readFile } from "node:fs/promises";
 import { supervisorUrl } from "@triarch/enrollment";
 import { serverCommonName } from "@triarch/host-files";
 import { addressOf, type VirtualIpPeer, type VirtualIpReport } from "@triarch/host-plan";
+import type { Platform } from "@triarch/platform";
 import type { VirtualIpResponse } from "../peers/virtual-ip-probe.ts";
 import { knock, Poller, pollTicks, tickMs, type PollResponse } from "./polling.ts";
 
@@ -12,6 +12,7 @@ const unreachableMsMax = 700;
 const silentMsMax = 5_000;
 
 export class PeerWatch {
+  readonly #platform: Platform;
   readonly #address: string;
   readonly #url: string;
   readonly #poller: Poller;
@@ -20,11 +21,12 @@ export class PeerWatch {
   #silentMs = 0;
   #unreachableMs = 0;
 
-  constructor(address: string, peer: { readonly apiUrl: string; readonly caFile: string }) {
+  constructor(platform: Platform, address: string, peer: { readonly apiUrl: string; readonly caFile: string }) {
+    this.#platform = platform;
     this.#address = address;
     this.#url = supervisorUrl(peer.apiUrl);
-    this.#poller = new Poller(`${this.#url}/v1/virtual-ip`, async () => ({
-      ca: await readFile(peer.caFile, "utf8"),
+    this.#poller = new Poller(platform, `${this.#url}/v1/virtual-ip`, async () => ({
+      ca: await platform.files.readFile(peer.caFile, "utf8"),
       // Kubelets have serving certificates from the same CA.
       checkServerIdentity: (_host, { subject }) =>
         subject.CN === serverCommonName ? undefined : new Error("it is not a server"),
@@ -49,7 +51,7 @@ export class PeerWatch {
   }
 
   async #knock(): Promise<void> {
-    const result = await knock(addressOf(this.#url), Number(new URL(this.#url).port), unreachableMsMax);
+    const result = await knock(this.#platform, addressOf(this.#url), Number(new URL(this.#url).port), unreachableMsMax);
     if (result === "open" && this.report !== "gone") this.#unreachableMs = 0;
   }
 

@@ -1,10 +1,10 @@
 // The two kinds of probe of the virtual IP's election.
 import { once } from "node:events";
 import type { IncomingMessage } from "node:http";
-import { Agent, get, type RequestOptions } from "node:https";
-import { connect } from "node:net";
+import type { Agent, RequestOptions } from "node:https";
 import { text } from "node:stream/consumers";
 import { isCode } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 
 /** Time is counted in ticks, so that a pause of this process is not blamed on another one. */
 export const tickMs = 100;
@@ -20,15 +20,18 @@ export interface PollResponse {
 
 /** Repeats one GET on a connection that stays open, one request at a time. */
 export class Poller {
+  readonly #platform: Platform;
   readonly #url: string;
   readonly #tls: () => Promise<RequestOptions>;
-  readonly #agent = new Agent({ keepAlive: true, maxCachedSessions: 0 });
+  readonly #agent: Agent;
   #options: RequestOptions | undefined;
   #requests = 0;
   #inFlight: AbortController | undefined;
 
   /** @param tls is called again after a failure and each second, so that a connection is replaced before its CA is retired */
-  constructor(url: string, tls: () => Promise<RequestOptions>) {
+  constructor(platform: Platform, url: string, tls: () => Promise<RequestOptions>) {
+    this.#platform = platform;
+    this.#agent = platform.network.createHttpsAgent({ keepAlive: true, maxCachedSessions: 0 });
     this.#url = url;
     this.#tls = tls;
   }
@@ -37,12 +40,12 @@ export class Poller {
   poll(onResult: (response: PollResponse | undefined) => void): void {
     if (this.#inFlight !== undefined) return;
     const request = new AbortController();
-    const timer = setTimeout(() => request.abort(), requestTimeoutMs).unref();
+    const timer = this.#platform.timers.after(requestTimeoutMs, () => request.abort()).unref();
     this.#inFlight = request;
     void this.#send(request.signal)
       .catch(() => undefined)
       .then((response) => {
-        clearTimeout(timer);
+        timer.cancel();
         if (this.#inFlight !== request) return;
         this.#inFlight = undefined;
         if (response?.statusCode !== 200) this.#options = undefined;
@@ -62,17 +65,22 @@ export class Poller {
     this.#options ??= await this.#tls();
     const options = { ...this.#options, agent: this.#agent, allowPartialTrustChain: true, signal };
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      get(this.#url, options, resolve).on("error", reject);
+      this.#platform.network.request(this.#url, options, resolve).on("error", reject).end();
     });
     return { statusCode: response.statusCode ?? 0, body: await text(response) };
   }
 }
 
 /** Opens a TCP connection and closes it. The kernel accepts it even if the listening process does not run. */
-export async function knock(host: string, port: number, timeoutMs: number): Promise<"open" | "refused" | "silent"> {
-  const socket = connect({ host, port }).on("error", () => undefined);
+export async function knock(
+  platform: Platform,
+  host: string,
+  port: number,
+  timeoutMs: number,
+): Promise<"open" | "refused" | "silent"> {
+  const socket = platform.network.connect({ host, port }).on("error", () => undefined);
   try {
-    await once(socket, "connect", { signal: AbortSignal.timeout(timeoutMs) });
+    await once(socket, "connect", { signal: platform.timers.timeout(timeoutMs) });
     return "open";
   } catch (error) {
     return isCode(error, "ECONNREFUSED") ? "refused" : "silent";

@@ -1,11 +1,10 @@
 // The checks before a server accepts a new virtual IP.
-import { readFile } from "node:fs/promises";
-import { networkInterfaces } from "node:os";
 import { join } from "node:path";
 import type { HostOutline } from "@triarch/host-files";
 import { setting, settingNumber, virtualIpUrl } from "@triarch/host-plan";
 import { hasCommand } from "@triarch/machine";
 import { usageError } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 import { probeVirtualIp } from "../peers/virtual-ip-probe.ts";
 import { findLink } from "./link.ts";
 import { knock } from "./polling.ts";
@@ -13,13 +12,14 @@ import { knock } from "./polling.ts";
 const probeTimeoutMs = 1_500;
 
 /** Does nothing on an agent, or without a virtual IP. @throws OperationError "usage" */
-export async function requireHoldable(host: HostOutline): Promise<void> {
+export async function requireHoldable(platform: Platform, host: HostOutline): Promise<void> {
   const address = setting(host.settings, "virtual-ip");
   if (host.role !== "server" || address === "") return;
-  findLink(address, host, networkInterfaces());
-  if (process.platform !== "linux" || process.getuid?.() !== 0)
+  findLink(address, host, platform.os.networkInterfaces());
+  if (process.platform !== "linux" || platform.process.getuid?.() !== 0)
     throw usageError("--virtual-ip needs root on Linux", "use sudo, or `triarch proxy` in its place");
-  if (!(await hasCommand("ip"))) throw usageError("--virtual-ip needs the program ip", "install iproute2");
+  if (!(await hasCommand("ip", { platform })))
+    throw usageError("--virtual-ip needs the program ip", "install iproute2");
 }
 
 /**
@@ -27,15 +27,15 @@ export async function requireHoldable(host: HostOutline): Promise<void> {
  * @param pki the folder with the cluster's CA, if it has one yet
  * @throws OperationError "usage"
  */
-export async function requireUnused(host: HostOutline, pki: string): Promise<void> {
-  await requireHoldable(host);
+export async function requireUnused(platform: Platform, host: HostOutline, pki: string): Promise<void> {
+  await requireHoldable(platform, host);
   const { role, settings } = host;
   const [address, apiUrl] = [setting(settings, "virtual-ip"), virtualIpUrl(settings)];
   if (role !== "server" || apiUrl === undefined) return;
-  if ((await knock(address, settingNumber(settings, "port") + 1, probeTimeoutMs)) === "silent") return;
+  if ((await knock(platform, address, settingNumber(settings, "port") + 1, probeTimeoutMs)) === "silent") return;
   try {
-    const caPem = await readFile(join(pki, "ca.crt"), "utf8");
-    if ((await probeVirtualIp({ apiUrl, caPem }, {})).held === address) return;
+    const caPem = await platform.files.readFile(join(pki, "ca.crt"), "utf8");
+    if ((await probeVirtualIp({ apiUrl, caPem }, {}, { platform })).held === address) return;
   } catch {
     // It is not a server of this cluster.
   }

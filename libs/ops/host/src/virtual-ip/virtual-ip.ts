@@ -1,17 +1,20 @@
 // Keeps a server's candidacy in step with the setting, and hands the address over before its API server stops.
 import { serialQueue } from "@triarch/base";
 import { setting } from "@triarch/host-plan";
+import type { Platform } from "@triarch/platform";
 import type { VirtualIpResponse } from "../peers/virtual-ip-probe.ts";
 import type { Candidate, CurrentHost } from "./candidate.ts";
 
 export class VirtualIp {
+  readonly #platform: Platform;
   readonly #host: CurrentHost;
   readonly #say: (line: string) => void;
   readonly #inTurn = serialQueue();
   #candidate: Candidate | undefined;
   #isClosed = false;
 
-  constructor(host: CurrentHost, say: (line: string) => void) {
+  constructor(platform: Platform, host: CurrentHost, say: (line: string) => void) {
+    this.#platform = platform;
     this.#host = host;
     this.#say = say;
   }
@@ -31,7 +34,7 @@ export class VirtualIp {
       this.#candidate = undefined;
       if (address === "") return;
       const { Candidate } = await import("./candidate.ts");
-      this.#candidate = new Candidate(address, this.#host, this.#say);
+      this.#candidate = new Candidate(this.#platform, address, this.#host, this.#say);
     });
   }
 

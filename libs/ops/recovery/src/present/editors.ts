@@ -3,6 +3,7 @@ import { snapshotStatus } from "@triarch/bbolt";
 import type { DirectoryOf } from "@triarch/host-files";
 import type { Keyring } from "@triarch/host-plan";
 import { mergeLedgers, readLedger } from "@triarch/pki";
+import type { Platform } from "@triarch/platform";
 import { bundledLedger, encryptionConfiguration, readManifest } from "../bundle.ts";
 import { recordedPolicy } from "../recovery-files.ts";
 import type { RowEditor } from "../row-edits.ts";
@@ -21,6 +22,7 @@ export interface RestoreFacts {
 }
 
 export async function presentEditors(
+  platform: Platform,
   { directory, oldStore, snapshot, keyring, ownConfiguration }: RestoreFacts,
   options: SourceOptions & { readonly schedule?: boolean },
   context: OpenContext,
@@ -35,14 +37,14 @@ export async function presentEditors(
 
   const isArchiveNewer = (archive?.newestRevision ?? 0) > (own?.revision ?? 0);
   const encryptionOf = (opened: OpenSnapshot) =>
-    encryptionConfiguration(ownConfiguration, opened.attachments, spec?.settings, keyring);
-  const end = isArchiveNewer ? await readArchiveEnd(snapshot, encryptionOf, options, context) : undefined;
+    encryptionConfiguration(platform, ownConfiguration, opened.attachments, spec?.settings, keyring);
+  const end = isArchiveNewer ? await readArchiveEnd(platform, snapshot, encryptionOf, options, context) : undefined;
   const recorded = recordedPolicy(recovery);
   // Without a recovery file, the policy may have changed after the last snapshot.
   const archived = recorded === undefined ? end && { ...end, isHeld: true } : newestOf([recorded, end]);
   const found = newestOf([own, archived && policyFromArchive(archived, archive?.location ?? "")]);
 
-  const ownLedger = isInPlace ? await readLedger(directory.paths.pki, 0).catch(() => []) : [];
+  const ownLedger = isInPlace ? await readLedger(directory.paths.pki, 0, { platform }).catch(() => []) : [];
   return [
     keepPolicy({ found, isWanted: options.schedule !== false, continuesCluster: clusterId !== undefined }),
     keepAccess((end ?? own)?.access, mergeLedgers([ownLedger, bundledLedger(attachments)], 0)),

@@ -5,6 +5,7 @@ import type { EncryptionConfiguration } from "@triarch/encryption";
 import { liveRows, salvageMember, type LiveRow, type SalvagedMember } from "@triarch/etcd-server";
 import { readKeyring, type DirectoryOf } from "@triarch/host-files";
 import { messageOf } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
 import { encryptionConfiguration } from "../bundle.ts";
 import { EditableRows } from "../row-edits.ts";
 import type { OpenContext } from "../snapshot-file.ts";
@@ -22,19 +23,20 @@ const prefixes = [backupKeyPrefix, ...accessPrefixes];
 
 /** The most recent of the directory's stores that can still be read. */
 export async function readOldStore(
+  platform: Platform,
   directory: DirectoryOf<"local" | "server">,
   scratchDir: string,
 ): Promise<OldStore | undefined> {
   const { kind, paths, spec } = directory;
   // Damaged keys must not block the restore that replaces them.
-  const encryption = await readKeyring(paths.pki)
-    .then((keyring) => encryptionConfiguration(undefined, new Map(), spec.settings, keyring))
+  const encryption = await readKeyring(paths.pki, { platform })
+    .then((keyring) => encryptionConfiguration(platform, undefined, new Map(), spec.settings, keyring))
     .catch(() => undefined);
   const stores: OldStore[] = [];
   for (const dataDir of kind === "server" ? [paths.store] : spec.masters.map(({ name }) => paths.member(name))) {
     const rows = new Map<string, LiveRow>();
     const inspect = { prefixes, visit: (row: LiveRow) => void rows.set(row.key, row) };
-    const salvaged = await salvageMember({ dataDir, scratchDir, inspect }).catch(() => undefined);
+    const salvaged = await salvageMember({ dataDir, scratchDir, inspect }, { platform }).catch(() => undefined);
     if (salvaged !== undefined)
       stores.push({ ...stateOf(salvaged.revision, rows, encryption), members: salvaged.members });
   }
@@ -43,6 +45,7 @@ export async function readOldStore(
 
 /** Cost: a second pass over the archive, unless `snapshot` is its end. */
 export async function readArchiveEnd(
+  platform: Platform,
   snapshot: OpenSnapshot,
   encryptionOf: (opened: OpenSnapshot) => Promise<EncryptionConfiguration | undefined>,
   options: SourceOptions,
@@ -54,7 +57,9 @@ export async function readArchiveEnd(
   try {
     const end = { ...access, cluster, latest: false, toRevision: newestRevision };
     await using later =
-      snapshot.point?.revision === newestRevision ? undefined : await openSnapshot(location, end, context);
+      snapshot.point?.revision === newestRevision
+        ? undefined
+        : await openSnapshot(location, end, context, { platform });
     const rows = new Map<string, LiveRow>();
     for await (const row of liveRows((later ?? snapshot).reader, (key) =>
       prefixes.some((prefix) => key.startsWith(prefix)),

@@ -1,25 +1,26 @@
 // The unix socket through which commands control the supervisor. Only the owner of the data directory can connect.
 import { once } from "node:events";
-import { chmod, rm } from "node:fs/promises";
-import { createServer, type IncomingMessage, type Server } from "node:http";
+import type { IncomingMessage, Server } from "node:http";
+import type { Platform } from "@triarch/platform";
 import { supervisorFiles, type ProcessSpec } from "../processes/process-spec.ts";
 import { HttpFailure, jsonListener, readJson } from "./http-json.ts";
 import type { Supervisor } from "./supervisor.ts";
 
 /** Listens on the data directory's socket, replacing a stale one. */
-export async function serveControlSocket(supervisor: Supervisor): Promise<Server> {
-  const { socket } = supervisorFiles(supervisor.options.paths);
+export async function serveControlSocket(platform: Platform, supervisor: Supervisor): Promise<Server> {
+  const { socket } = supervisorFiles(platform, supervisor.options.paths);
   let registry: Promise<{ metrics(): Promise<string> }> | undefined;
-  const server = createServer(
+  const server = platform.network.createHttpServer(
+    {},
     jsonListener(async (request) => {
       if (request.url !== "/metrics") return handle(supervisor, request);
       registry ??= import("./metrics.ts").then(({ supervisorMetrics }) => supervisorMetrics(supervisor));
       return (await registry).metrics();
     }),
   );
-  await rm(socket, { force: true });
+  await platform.files.rm(socket, { force: true });
   await once(server.listen(socket), "listening");
-  await chmod(socket, 0o600);
+  await platform.files.chmod(socket, 0o600);
   return server;
 }
 

@@ -1,8 +1,9 @@
 // JSON over HTTP with Node's own client, for the supervisor's socket and port.
-import { request as httpRequest, type IncomingMessage, type OutgoingHttpHeaders, type ServerResponse } from "node:http";
-import { request as httpsRequest, type RequestOptions } from "node:https";
+import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from "node:http";
+import type { RequestOptions } from "node:https";
 import { parseUntrustedJson } from "@triarch/base";
 import { messageOf, OperationError, type FailureCode } from "@triarch/operation";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 
 const defaultBodyBytesMax = 4 * 1024 * 1024;
 
@@ -26,10 +27,10 @@ export interface JsonRequest extends RequestOptions {
 export async function requestJson<T>(
   url: string,
   { body, timeoutMs = 10_000, contentType = "application/json", ...options }: JsonRequest,
+  { platform = systemPlatform }: OnPlatform = {},
 ): Promise<T> {
-  const timeout = AbortSignal.timeout(timeoutMs);
+  const timeout = platform.timers.timeout(timeoutMs);
   const signal = AbortSignal.any(options.signal === undefined ? [timeout] : [timeout, options.signal]);
-  const send = url.startsWith("https:") ? httpsRequest : httpRequest;
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     const method = body === undefined ? "GET" : "POST";
     const content = body === undefined ? "" : JSON.stringify(body);
@@ -39,7 +40,8 @@ export async function requestJson<T>(
       "content-length": Buffer.byteLength(content),
       ...(options.headers as OutgoingHttpHeaders | undefined),
     };
-    send(url, { method, agent: false, allowPartialTrustChain: true, ...options, headers, signal }, resolve)
+    platform.network
+      .request(url, { method, agent: false, allowPartialTrustChain: true, ...options, headers, signal }, resolve)
       .on("error", (error) => reject(timeout.aborted ? new Error(`no response in ${timeoutMs / 1000} s`) : error))
       .end(content);
   });

@@ -1,7 +1,5 @@
-import { spawn } from "node:child_process";
-import { mkdir, open, readFile, writeFile } from "node:fs/promises";
-import { setTimeout as delay } from "node:timers/promises";
 import { OperationError } from "@triarch/operation";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import {
   supervisorFiles,
   type ProcessStatus,
@@ -14,9 +12,11 @@ import { requestJson } from "./http-json.ts";
 
 /** Controls the supervisor of one data directory. */
 export class SupervisorClient {
+  readonly #platform: Platform;
   readonly #paths: SupervisorPaths;
 
-  constructor(paths: SupervisorPaths) {
+  constructor(paths: SupervisorPaths, { platform = systemPlatform }: OnPlatform = {}) {
+    this.#platform = platform;
     this.#paths = paths;
   }
 
@@ -57,23 +57,33 @@ export class SupervisorClient {
     } catch {
       // The supervisor is gone, so its processes are signalled directly.
     }
-    const running = left.filter(isRunning);
-    for (const child of running) for (const name of ["SIGCONT", "SIGTERM"] as const) signal(child, name);
+    const running = left.filter((recorded) => isRunning(recorded, { platform: this.#platform }));
+    for (const child of running)
+      for (const name of ["SIGCONT", "SIGTERM"] as const) signal(this.#platform, child, name);
     await this.#waitGone(running, 15_000);
-    for (const child of running.filter(isRunning)) signal(child, "SIGKILL");
+    for (const child of running.filter((recorded) => isRunning(recorded, { platform: this.#platform })))
+      signal(this.#platform, child, "SIGKILL");
     await this.#waitGone(running, 5_000);
   }
 
   async #waitGone(all: readonly RunningProcess[], timeoutMs: number): Promise<void> {
-    const deadline = performance.now() + timeoutMs;
-    while (all.some(isRunning) && performance.now() < deadline) await delay(50);
+    const deadline = this.#platform.clock.monotonicMs() + timeoutMs;
+    while (
+      all.some((recorded) => isRunning(recorded, { platform: this.#platform })) &&
+      this.#platform.clock.monotonicMs() < deadline
+    )
+      await this.#platform.timers.sleep(50);
   }
 
   /** The recorded processes that are still running, whether or not the supervisor is. */
   async liveProcesses(): Promise<RunningProcess[]> {
     try {
-      const state = JSON.parse(await readFile(supervisorFiles(this.#paths).state, "utf8")) as SupervisorState;
-      return [state.supervisor, ...state.processes].filter(isRunning);
+      const state = JSON.parse(
+        await this.#platform.files.readFile(supervisorFiles(this.#platform, this.#paths).state, "utf8"),
+      ) as SupervisorState;
+      return [state.supervisor, ...state.processes].filter((recorded) =>
+        isRunning(recorded, { platform: this.#platform }),
+      );
     } catch {
       return [];
     }
@@ -85,13 +95,17 @@ export class SupervisorClient {
   }
 
   async #request(method: "GET" | "POST", path: string, body?: object): Promise<unknown> {
-    const socketPath = supervisorFiles(this.#paths).socket;
-    return requestJson(`http://supervisor${path}`, {
-      socketPath,
-      method,
-      body,
-      timeoutMs: method === "GET" ? 10_000 : 60_000,
-    });
+    const socketPath = supervisorFiles(this.#platform, this.#paths).socket;
+    return requestJson(
+      `http://supervisor${path}`,
+      {
+        socketPath,
+        method,
+        body,
+        timeoutMs: method === "GET" ? 10_000 : 60_000,
+      },
+      { platform: this.#platform },
+    );
   }
 }
 
@@ -103,14 +117,15 @@ export async function startSupervisor(
   options: {
     readonly onLine: (line: string) => void;
   },
+  { platform = systemPlatform }: OnPlatform = {},
 ): Promise<SupervisorHandle> {
-  const files = supervisorFiles(paths);
-  await mkdir(paths.run, { recursive: true });
-  await mkdir(paths.logs, { recursive: true });
-  await writeFile(files.plan, JSON.stringify(plan, undefined, 2), { mode: 0o600 });
-  const log = await open(paths.log("supervisor"), "a", 0o600);
+  const files = supervisorFiles(platform, paths);
+  await platform.files.mkdir(paths.run, { recursive: true });
+  await platform.files.mkdir(paths.logs, { recursive: true });
+  await platform.files.writeFile(files.plan, JSON.stringify(plan, undefined, 2), { mode: 0o600 });
+  const log = await platform.files.open(paths.log("supervisor"), "a", 0o600);
   const [file, ...args] = ownProgram();
-  const child = spawn(file, [...args, "supervise", files.plan], {
+  const child = platform.programs.spawn(file, [...args, "supervise", files.plan], {
     detached: true,
     stdio: ["ignore", log.fd, log.fd, "ipc"],
   });
@@ -153,9 +168,9 @@ export interface SupervisorHandle {
   stop(): Promise<void>;
 }
 
-function signal(child: RunningProcess, name: NodeJS.Signals): void {
+function signal(platform: Platform, child: RunningProcess, name: NodeJS.Signals): void {
   try {
-    process.kill(child.pid, name);
+    platform.process.kill(child.pid, name);
   } catch {
     // It has exited in the meantime.
   }

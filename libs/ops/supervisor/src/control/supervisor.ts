@@ -1,11 +1,10 @@
 // Keeps the processes of one data directory running. It records their pids and start times in a file, so that other
 // commands find the processes of a supervisor that was killed.
-import { renameSync, rmSync, writeFileSync } from "node:fs";
 import type { Server } from "node:http";
-import { setTimeout as delay } from "node:timers/promises";
 import { assert } from "@triarch/base";
 import { ensurePrivateDirectory } from "@triarch/pki";
 import { messageOf } from "@triarch/operation";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { SupervisedProcess } from "../processes/child-process.ts";
 import { rotateLog } from "../processes/log-rotation.ts";
 import {
@@ -46,13 +45,15 @@ export interface SupervisorGauge {
 }
 
 export class Supervisor {
+  readonly #platform: Platform;
   readonly processes = new Map<string, SupervisedProcess>();
   readonly options: SupervisorOptions;
   readonly #stopping = new AbortController();
   readonly #stopped = Promise.withResolvers<void>();
   #socket: Server | undefined;
 
-  constructor(options: SupervisorOptions) {
+  constructor(options: SupervisorOptions, { platform = systemPlatform }: OnPlatform = {}) {
+    this.#platform = platform;
     this.options = options;
   }
 
@@ -69,8 +70,10 @@ export class Supervisor {
   /** Opens the control socket. */
   async open(): Promise<void> {
     const { paths } = this.options;
-    await Promise.all([paths.run, paths.logs].map((folder) => ensurePrivateDirectory(folder)));
-    this.#socket = await serveControlSocket(this);
+    await Promise.all(
+      [paths.run, paths.logs].map((folder) => ensurePrivateDirectory(folder, { platform: this.#platform })),
+    );
+    this.#socket = await serveControlSocket(this.#platform, this);
     this.#writeState();
     void this.#rotateLogs();
   }
@@ -80,15 +83,20 @@ export class Supervisor {
     if (this.signal.aborted) return;
     assert(!this.processes.has(spec.name), `process ${spec.name} is added once`);
     const { paths, say, obstacle, candidateExited, aroundMasterStop } = this.options;
-    const child = new SupervisedProcess(spec, paths, {
-      say,
-      changed: () => this.#writeState(),
-      obstacle: () => obstacle?.(spec),
-      aroundStop: (stop) => (spec.group === "master" ? aroundMasterStop?.(stop) : undefined),
-      candidateExited: (lease) => {
-        if (!this.signal.aborted) candidateExited?.(spec, lease);
+    const child = new SupervisedProcess(
+      spec,
+      paths,
+      {
+        say,
+        changed: () => this.#writeState(),
+        obstacle: () => obstacle?.(spec),
+        aroundStop: (stop) => (spec.group === "master" ? aroundMasterStop?.(stop) : undefined),
+        candidateExited: (lease) => {
+          if (!this.signal.aborted) candidateExited?.(spec, lease);
+        },
       },
-    });
+      { platform: this.#platform },
+    );
     this.processes.set(spec.name, child);
     child.start();
   }
@@ -109,7 +117,7 @@ export class Supervisor {
       await Promise.all(children.map((child) => child.stop()));
     }
     this.#socket?.close().closeAllConnections();
-    rmSync(supervisorFiles(this.options.paths).state, { force: true });
+    this.#platform.files.rmSync(supervisorFiles(this.#platform, this.options.paths).state, { force: true });
     this.#stopped.resolve();
   }
 
@@ -117,9 +125,14 @@ export class Supervisor {
   async #rotateLogs(): Promise<void> {
     const { paths, say, logSizeBytesMax } = this.options;
     let lastFailure: string | undefined;
-    while (await delay(logCheckIntervalMs, true, { signal: this.signal }).catch(() => false)) {
+    while (
+      await this.#platform.timers
+        .sleep(logCheckIntervalMs, { signal: this.signal })
+        .then(() => true)
+        .catch(() => false)
+    ) {
       const rotating = ["supervisor", ...this.processes.keys()].map((name) =>
-        rotateLog(paths.log(name), logSizeBytesMax()),
+        rotateLog(paths.log(name), logSizeBytesMax(), { platform: this.#platform }),
       );
       const failure = await Promise.all(rotating).then(() => undefined, messageOf);
       if (failure !== undefined && failure !== lastFailure) say(`cannot rotate logs; retrying: ${failure}`);
@@ -129,15 +142,19 @@ export class Supervisor {
 
   #writeState(): void {
     if (this.#socket?.listening !== true) return;
-    const running = (name: string, pid: number) => ({ name, pid, startTime: processStartTime(pid) ?? "" });
+    const running = (name: string, pid: number) => ({
+      name,
+      pid,
+      startTime: processStartTime(pid, { platform: this.#platform }) ?? "",
+    });
     const processes = [...this.processes.values()].flatMap(({ status: { name, pid } }) =>
       pid === undefined ? [] : [running(name, pid)],
     );
-    const state: SupervisorState = { supervisor: running("supervisor", process.pid), processes };
-    const file = supervisorFiles(this.options.paths).state;
+    const state: SupervisorState = { supervisor: running("supervisor", this.#platform.process.pid), processes };
+    const file = supervisorFiles(this.#platform, this.options.paths).state;
     try {
-      writeFileSync(`${file}.new`, JSON.stringify(state), { mode: 0o600 });
-      renameSync(`${file}.new`, file);
+      this.#platform.files.writeFileSync(`${file}.new`, JSON.stringify(state), { mode: 0o600 });
+      this.#platform.files.renameSync(`${file}.new`, file);
     } catch (error) {
       // The supervisor must survive a full disk: it restarts the master when space returns.
       this.options.say(`cannot write ${file}: ${messageOf(error)}`);

@@ -1,7 +1,6 @@
 // Runs one supervised process, writes its output to its log, and restarts it with back-off when it exits or hangs.
-import { randomBytes } from "node:crypto";
-import { rmSync } from "node:fs";
 import { backoffDelayMs } from "@triarch/base";
+import { systemPlatform, type OnPlatform, type Platform, type PlatformTimer } from "@triarch/platform";
 import { livenessSocketVariable } from "@triarch/telemetry";
 import { HangDetector } from "./hang-detector.ts";
 import { launch, type Run } from "./launch.ts";
@@ -33,6 +32,7 @@ export interface ProcessHooks {
 }
 
 export class SupervisedProcess {
+  readonly #platform: Platform;
   readonly spec: ProcessSpec;
   readonly logFile: string;
   readonly #hooks: ProcessHooks;
@@ -43,14 +43,20 @@ export class SupervisedProcess {
   #restarts = 0;
   #lastExit: string | undefined;
   #earlyExits = 0;
-  #timer: NodeJS.Timeout | undefined;
+  #timer: PlatformTimer | undefined;
   #wanted: boolean | undefined;
   #extraEnv: ProcessSpec["env"];
 
-  constructor(spec: ProcessSpec, paths: SupervisorPaths, hooks: ProcessHooks) {
+  constructor(
+    spec: ProcessSpec,
+    paths: SupervisorPaths,
+    hooks: ProcessHooks,
+    { platform = systemPlatform }: OnPlatform = {},
+  ) {
+    this.#platform = platform;
     this.spec = spec;
     this.logFile = paths.log(spec.name);
-    this.#socketPath = socketPath(paths, spec.name);
+    this.#socketPath = socketPath(platform, paths, spec.name);
     this.#hooks = hooks;
   }
 
@@ -80,22 +86,25 @@ export class SupervisedProcess {
 
   start(): void {
     this.#wanted = true;
-    clearTimeout(this.#timer);
+    this.#timer?.cancel();
     if (this.#child !== undefined) return;
     const obstacle = this.#hooks.obstacle?.();
-    if (obstacle !== undefined) return void this.#backOff(obstacle, performance.now());
+    if (obstacle !== undefined) return void this.#backOff(obstacle, this.#platform.clock.monotonicMs());
     const { spec } = this;
-    const lease = spec.lease && { ...spec.lease, identity: `${spec.lease.identity}_${randomBytes(4).toString("hex")}` };
-    const startedAt = performance.now();
+    const lease = spec.lease && {
+      ...spec.lease,
+      identity: `${spec.lease.identity}_${this.#platform.random.bytes(4).toString("hex")}`,
+    };
+    const startedAt = this.#platform.clock.monotonicMs();
     const command: ProcessSpec["command"] = lease ? [...spec.command, "--identity", lease.identity] : spec.command;
     const env = { ...spec.env, ...this.#extraEnv, [livenessSocketVariable]: this.#socketPath };
-    const run = launch({ ...spec, command, env }, this.logFile);
+    const run = launch(this.#platform, { ...spec, command, env }, this.logFile);
     this.#child = run;
     this.#state = "running";
     let hang: string | undefined;
-    const stopProbing = probeLiveness({
+    const stopProbing = probeLiveness(this.#platform, {
       socketPath: this.#socketPath,
-      pid: run.pid ?? process.pid,
+      pid: run.pid ?? this.#platform.process.pid,
       detector: this.#detector,
       onHang: (silentMs) => {
         if (this.#wanted !== true) return; // A drill holds it, or it is stopping.
@@ -105,7 +114,7 @@ export class SupervisedProcess {
     });
     void run.exited.then((how) => {
       stopProbing();
-      rmSync(this.#socketPath, { force: true });
+      this.#platform.files.rmSync(this.#socketPath, { force: true });
       if (lease !== undefined) this.#hooks.candidateExited?.(lease);
       this.#ended(hang ?? how, startedAt);
     });
@@ -127,7 +136,7 @@ export class SupervisedProcess {
   /** Suspends restarts until `start` is called. */
   hold(): void {
     this.#wanted = false;
-    clearTimeout(this.#timer);
+    this.#timer?.cancel();
     if (this.#child === undefined) this.#state = "held";
     this.#hooks.changed();
   }
@@ -135,7 +144,7 @@ export class SupervisedProcess {
   /** Sends SIGTERM, then SIGKILL. Resolves when the process has exited. */
   async stop(): Promise<void> {
     this.#wanted = false;
-    clearTimeout(this.#timer);
+    this.#timer?.cancel();
     const child = this.#child;
     if (child === undefined) {
       this.#state = "stopped";
@@ -145,13 +154,13 @@ export class SupervisedProcess {
   }
 
   async #stopRun(child: Run): Promise<void> {
-    const timer = setTimeout(() => {
+    const timer = this.#platform.timers.after(stopTimeoutMs, () => {
       this.#hooks.say(`${this.spec.name} did not exit within ${stopTimeoutMs / 1000} s; killing it`);
       child.kill();
-    }, stopTimeoutMs);
+    });
     child.requestStop();
     await child.exited;
-    clearTimeout(timer);
+    timer.cancel();
     this.#state = "stopped";
   }
 
@@ -172,10 +181,10 @@ export class SupervisedProcess {
   /** @returns the delay */
   #backOff(how: string, startedAt: number): number {
     this.#lastExit = how;
-    this.#earlyExits = performance.now() - startedAt > stableMs ? 0 : this.#earlyExits + 1;
+    this.#earlyExits = this.#platform.clock.monotonicMs() - startedAt > stableMs ? 0 : this.#earlyExits + 1;
     const waitMs = backoffDelayMs(Math.max(0, this.#earlyExits - 1), { firstMs: backoffFirstMs, maxMs: backoffMaxMs });
     this.#state = "backoff";
-    this.#timer = setTimeout(() => this.start(), waitMs);
+    this.#timer = this.#platform.timers.after(waitMs, () => this.start());
     this.#hooks.changed();
     return waitMs;
   }

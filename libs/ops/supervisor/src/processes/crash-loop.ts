@@ -1,5 +1,5 @@
-import { readFile } from "node:fs/promises";
 import { messageOf, OperationError } from "@triarch/operation";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import type { ProcessStatus } from "./process-spec.ts";
 
 const earlyExitsMax = 4;
@@ -11,19 +11,25 @@ export function isCrashLooping({ state, earlyExits = 0 }: ProcessStatus): boolea
 }
 
 /** @throws OperationError with the end of the log of a process that keeps exiting at start-up */
-export async function requireNoCrashLoop(statuses: readonly ProcessStatus[]): Promise<void> {
+export async function requireNoCrashLoop(
+  statuses: readonly ProcessStatus[],
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<void> {
   const failing = statuses.find(isCrashLooping);
   if (failing === undefined) return;
-  const lines = new Set(await logTail(failing.logFile));
+  const lines = new Set(await logTail(failing.logFile, { platform }));
   throw new OperationError(
     "crashLoop",
     [`${failing.name} keeps exiting (${failing.lastExit}); the end of ${failing.logFile}:`, ...lines].join("\n  "),
   );
 }
 
-export async function logTail(file: string): Promise<readonly string[]> {
+export async function logTail(
+  file: string,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<readonly string[]> {
   try {
-    return (await readFile(file, "utf8")).trimEnd().split("\n").slice(-logTailLines);
+    return (await platform.files.readFile(file, "utf8")).trimEnd().split("\n").slice(-logTailLines);
   } catch (error) {
     return [messageOf(error)];
   }

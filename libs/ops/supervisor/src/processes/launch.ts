@@ -1,7 +1,5 @@
 // Starts one run of a component, as a child process or as a thread of the supervisor.
-import { spawn } from "node:child_process";
-import { closeSync, openSync } from "node:fs";
-import { Worker } from "node:worker_threads";
+import type { Platform } from "@triarch/platform";
 import type { ProcessSpec } from "./process-spec.ts";
 
 export interface Run {
@@ -15,21 +13,26 @@ export interface Run {
 }
 
 /** Output is appended to `logFile`, or goes to the supervisor's standard error if the file cannot be opened. */
-export function launch(spec: ProcessSpec, logFile: string): Run {
-  const start = spec.thread === true ? startThread : startProcess;
+export function launch(platform: Platform, spec: ProcessSpec, logFile: string): Run {
+  const start = (log: number): Run =>
+    spec.thread === true ? startThread(platform, spec, log) : startProcess(platform, spec, log);
   let log: number;
   try {
-    log = openSync(logFile, "a", 0o600);
+    log = platform.files.openSync(logFile, "a", 0o600);
   } catch {
-    return start(spec, process.stderr.fd);
+    return start(platform.process.stderr.fd);
   }
-  const run = start(spec, log);
-  return { ...run, exited: run.exited.finally(() => closeSync(log)) };
+  const run = start(log);
+  return { ...run, exited: run.exited.finally(() => platform.files.closeSync(log)) };
 }
 
-function startProcess({ command: [file, ...args], env }: ProcessSpec, log: number): Run {
+function startProcess(platform: Platform, { command: [file, ...args], env }: ProcessSpec, log: number): Run {
   // Detached, so that Ctrl-C reaches only the supervisor, which stops the processes in order.
-  const child = spawn(file, args, { stdio: ["ignore", log, log], env: { ...process.env, ...env }, detached: true });
+  const child = platform.programs.spawn(file, args, {
+    stdio: ["ignore", log, log],
+    env: { ...platform.process.env, ...env },
+    detached: true,
+  });
   return {
     pid: child.pid,
     exited: new Promise((resolve) => {
@@ -51,12 +54,12 @@ parentPort.once("message", () => process.emit("SIGTERM") || process.exit(0)).unr
 const flushAfterStart = `import { flushCompileCache } from "node:module";
 setTimeout(flushCompileCache, 30_000).unref();`;
 
-function startThread({ command, env, name }: ProcessSpec, log: number): Run {
+function startThread(platform: Platform, { command, env, name }: ProcessSpec, log: number): Run {
   const [script = "", ...argv] = command.slice(command.findIndex((word, i) => i > 0 && !word.startsWith("-")));
-  const worker = new Worker(script, {
+  const worker = platform.threads.start(script, {
     name,
     argv,
-    env: { ...process.env, ...env, TRIARCH_LOG_FD: String(log) },
+    env: { ...platform.process.env, ...env, TRIARCH_LOG_FD: String(log) },
     execArgv: [
       "--disable-warning=ExperimentalWarning",
       "--import",

@@ -1,8 +1,8 @@
 // Probes one run of a component at /livez on its unix socket. A flood on its ports, an iptables rule or another network
 // namespace cannot come between the two.
-import { readdirSync, readFileSync } from "node:fs";
-import { connect, type Socket } from "node:net";
-import { systemTimers, type Timers } from "@triarch/base";
+import type { Socket } from "node:net";
+import type { Timers } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import { probeIntervalMs, type HangDetector, type SilentInterval } from "./hang-detector.ts";
 
 export interface LivenessProbeOptions {
@@ -25,12 +25,13 @@ interface ThreadSample {
  *
  * @returns a function that stops probing
  */
-export function probeLiveness(options: LivenessProbeOptions): () => void {
-  const { socketPath, pid, detector, onHang, timers = systemTimers } = options;
+export function probeLiveness(platform: Platform, options: LivenessProbeOptions): () => void {
+  const { socketPath, pid, detector, onHang, timers = platform.timers } = options;
   let socket: Socket | undefined;
   let isInFlight = false;
   const open = (): Socket =>
-    connect(socketPath)
+    platform.network
+      .connect({ path: socketPath })
       .on("error", () => undefined)
       .on("data", () => (isInFlight = false))
       .on("close", () => {
@@ -47,7 +48,7 @@ export function probeLiveness(options: LivenessProbeOptions): () => void {
       socket.write("GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n");
       return;
     }
-    const current = { atMs: performance.now(), threads: sampleThreads(pid) };
+    const current = { atMs: platform.clock.monotonicMs(), threads: sampleThreads(platform, pid) };
     const silentMs =
       previous &&
       detector.stayedSilent({
@@ -75,12 +76,12 @@ function delaysOf(
 }
 
 /** Empty where there is no /proc; all elapsed time counts then. */
-function sampleThreads(pid: number): ReadonlyMap<string, ThreadSample> {
+function sampleThreads(platform: Platform, pid: number): ReadonlyMap<string, ThreadSample> {
   const threads = new Map<string, ThreadSample>();
   try {
-    for (const id of readdirSync(`/proc/${pid}/task`)) {
-      const stat = readFileSync(`/proc/${pid}/task/${id}/stat`, "utf8");
-      const [, waitNanos = "0"] = readFileSync(`/proc/${pid}/task/${id}/schedstat`, "utf8").split(" ");
+    for (const id of platform.files.readdirSync(`/proc/${pid}/task`)) {
+      const stat = platform.files.readFileSync(`/proc/${pid}/task/${id}/stat`, "utf8");
+      const [, waitNanos = "0"] = platform.files.readFileSync(`/proc/${pid}/task/${id}/schedstat`, "utf8").split(" ");
       threads.set(id, { cpuWaitMs: Number(waitNanos) / 1e6, waitsForDisk: stat[stat.lastIndexOf(")") + 2] === "D" });
     }
   } catch {

@@ -1,16 +1,20 @@
-import { copyFile, stat, truncate } from "node:fs/promises";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 
 /**
  * Moves the content of an oversized log to FILE.1, replacing the previous one. Like logrotate's copytruncate, it leaves
  * the writer's descriptor valid, so that processes do not depend on the supervisor for logging. A line written between
  * the copy and the truncation is lost.
  */
-export async function rotateLog(file: string, sizeBytesMax: number): Promise<void> {
-  const sizeBytes = await stat(file).then(
+export async function rotateLog(
+  file: string,
+  sizeBytesMax: number,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<void> {
+  const sizeBytes = await platform.files.stat(file).then(
     ({ size }) => size,
     () => 0,
   );
   if (sizeBytes <= sizeBytesMax) return;
-  await copyFile(file, `${file}.1`);
-  await truncate(file);
+  await platform.files.copyFile(file, `${file}.1`);
+  await platform.files.truncate(file);
 }

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
-import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
+import type { Platform } from "@triarch/platform";
 import type { RunningProcess } from "./running-process.ts";
 
 /** Where a supervisor keeps its files. */
@@ -64,18 +64,21 @@ export interface SupervisorState {
 const socketPathBytesMax = 100;
 
 /** The supervisor's files in a data directory. */
-export function supervisorFiles(paths: SupervisorPaths) {
+export function supervisorFiles(platform: Platform, paths: SupervisorPaths) {
   return {
     plan: join(paths.run, "plan.json"),
     state: join(paths.run, "processes.json"),
-    socket: socketPath(paths, "supervisor"),
+    socket: socketPath(platform, paths, "supervisor"),
   };
 }
 
 /** The unix socket of the supervisor or of one of its processes. */
-export function socketPath(paths: SupervisorPaths, name: string): string {
+export function socketPath(platform: Platform, paths: SupervisorPaths, name: string): string {
   const inside = join(paths.run, `${name}.sock`);
   if (Buffer.byteLength(inside) <= socketPathBytesMax) return inside;
   const suffix = name === "supervisor" ? "" : `-${name}`;
-  return join(tmpdir(), `triarch-${createHash("sha256").update(paths.root).digest("hex").slice(0, 16)}${suffix}.sock`);
+  return join(
+    platform.os.tmpdir(),
+    `triarch-${createHash("sha256").update(paths.root).digest("hex").slice(0, 16)}${suffix}.sock`,
+  );
 }

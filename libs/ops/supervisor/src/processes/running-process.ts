@@ -1,4 +1,4 @@
-import { readFileSync } from "node:fs";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 
 /** A process, identified by its pid and start time so that a reused pid does not match. */
 export interface RunningProcess {
@@ -8,9 +8,9 @@ export interface RunningProcess {
   readonly startTime: string;
 }
 
-export function processStartTime(pid: number): string | undefined {
+export function processStartTime(pid: number, { platform = systemPlatform }: OnPlatform = {}): string | undefined {
   try {
-    const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
+    const stat = platform.files.readFileSync(`/proc/${pid}/stat`, "utf8");
     // The name in parentheses may contain spaces. The start time is field 22, the 20th after the name.
     const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
     return fields[0] === "Z" ? undefined : fields[19];
@@ -19,6 +19,6 @@ export function processStartTime(pid: number): string | undefined {
   }
 }
 
-export function isRunning(recorded: RunningProcess): boolean {
-  return recorded.startTime !== "" && processStartTime(recorded.pid) === recorded.startTime;
+export function isRunning(recorded: RunningProcess, { platform = systemPlatform }: OnPlatform = {}): boolean {
+  return recorded.startTime !== "" && processStartTime(recorded.pid, { platform }) === recorded.startTime;
 }

@@ -23,6 +23,7 @@ import type {
   ResponseHeader,
 } from "@triarch/etcd-proto";
 import { utf8Text } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import type { Proposer } from "../server/proposer.ts";
 import type { Reads } from "../server/reads.ts";
 import type { Caller } from "./caller.ts";
@@ -63,11 +64,13 @@ export interface AuthParts {
 }
 
 export class AuthRequests implements AuthApi {
+  readonly #platform: Platform;
   readonly #parts: AuthParts;
   readonly #caller: Caller;
   readonly #header: () => ResponseHeader;
 
-  constructor(parts: AuthParts, caller: Caller, header: () => ResponseHeader) {
+  constructor(platform: Platform, parts: AuthParts, caller: Caller, header: () => ResponseHeader) {
+    this.#platform = platform;
     this.#parts = parts;
     this.#caller = caller;
     this.#header = header;
@@ -98,7 +101,9 @@ export class AuthRequests implements AuthApi {
       if (jwt !== undefined) {
         return { header: this.#header(), token: jwt.issue({ username: name, authRevision: revision }) };
       }
-      const applied = await this.#parts.proposer.propose({ authenticate: { name, simpleToken: tokenPrefix() } });
+      const applied = await this.#parts.proposer.propose({
+        authenticate: { name, simpleToken: tokenPrefix(this.#platform) },
+      });
       if (revision !== auth.store.revision) continue;
       return { header: this.#header(), token: (applied as AuthApplied).token };
     }

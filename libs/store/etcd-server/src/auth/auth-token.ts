@@ -1,4 +1,5 @@
 import { parseDurationMs } from "@triarch/base";
+import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import { checkJwt } from "./jwt.ts";
 import type { JwtAlgorithm, TokenOptions } from "./tokens.ts";
 
@@ -28,7 +29,11 @@ const jwtKeys = ["sign-method", "pub-key", "priv-key", "ttl"];
  * @param readKey returns the contents of a key file, and throws if it is unreadable
  * @throws RangeError describing what is wrong with the flag or the keys
  */
-export function parseAuthToken(text: string, readKey: (file: string) => string): TokenOptions {
+export function parseAuthToken(
+  text: string,
+  readKey: (file: string) => string,
+  { platform = systemPlatform }: OnPlatform = {},
+): TokenOptions {
   const [kind, ...given] = text.split(",");
   if (kind === "simple" && given.length === 0) return { kind };
   if (kind !== "jwt") throw new RangeError(`"${text}" is neither "simple" nor "jwt,sign-method=...,priv-key=..."`);
@@ -48,7 +53,7 @@ export function parseAuthToken(text: string, readKey: (file: string) => string):
     ...(ttl === undefined ? {} : { ttlSeconds: seconds(ttl) }),
   };
   try {
-    checkJwt(jwt);
+    checkJwt(platform, jwt);
   } catch (error) {
     throw new RangeError(`the keys are not valid for ${algorithm}: ${String(error)}`, { cause: error });
   }

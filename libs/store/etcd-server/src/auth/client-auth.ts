@@ -1,4 +1,5 @@
 import type { Clock } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import type { AppliedWaiter } from "../server/applied-waiter.ts";
 import { Jwt } from "./jwt.ts";
 import { Passwords } from "./passwords.ts";
@@ -19,18 +20,21 @@ export interface ClientAuth {
 const tokenIndexGapMax = 5_000;
 
 /** @throws Error if the JWT keys are unusable */
-export function clientAuth(options: {
-  readonly auth: ReplicatedAuth;
-  readonly applied: AppliedWaiter;
-  readonly clock: Clock;
-  readonly tokens: TokenOptions;
-}): ClientAuth {
+export function clientAuth(
+  platform: Platform,
+  options: {
+    readonly auth: ReplicatedAuth;
+    readonly applied: AppliedWaiter;
+    readonly clock: Clock;
+    readonly tokens: TokenOptions;
+  },
+): ClientAuth {
   const { auth, applied, clock } = options;
   const jwt = options.tokens.kind === "jwt" ? new Jwt(options.tokens, clock) : undefined;
   if (options.tokens.kind === "simple" && options.tokens.ttlMs !== undefined) auth.tokens.setTtl(options.tokens.ttlMs);
   const tokens = jwt ?? simpleTokenReader(auth, indexOfToken);
   return {
-    passwords: new Passwords(),
+    passwords: new Passwords(platform),
     jwt,
     tokens,
     tokenKnown: (token) => {

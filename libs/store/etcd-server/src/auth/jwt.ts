@@ -2,8 +2,9 @@
 // fast-jwt is used because every request is authenticated synchronously.
 import { createPrivateKey, createPublicKey } from "node:crypto";
 import { createSigner, createVerifier } from "fast-jwt";
-import { systemClock, type Clock } from "@triarch/base";
+import type { Clock } from "@triarch/base";
 import { cluster, type Identity } from "@triarch/etcd-auth";
+import type { Platform } from "@triarch/platform";
 import type { JwtOptions, TokenReader } from "./tokens.ts";
 
 const ttlSecondsDefault = 300;
@@ -30,7 +31,11 @@ export class Jwt implements TokenReader {
   /** @throws Error if this member has no private key */
   issue({ username, authRevision }: Identity): string {
     if (this.#sign === undefined) throw new Error("auth: token signing attempted with verify-only key"); // etcd's text
-    return this.#sign({ username, revision: authRevision, exp: Math.floor(this.#clock.nowMs() / 1000) + this.#ttlSeconds });
+    return this.#sign({
+      username,
+      revision: authRevision,
+      exp: Math.floor(this.#clock.nowMs() / 1000) + this.#ttlSeconds,
+    });
   }
 
   identityOf(token: string): Identity | undefined {
@@ -56,22 +61,28 @@ export class Jwt implements TokenReader {
 }
 
 /** @throws Error if the keys are unreadable, do not suit the algorithm, or are not a pair */
-export function checkJwt(options: JwtOptions): void {
-  const jwt = new Jwt(options, systemClock);
+export function checkJwt(platform: Platform, options: JwtOptions): void {
+  const jwt = new Jwt(options, platform.clock);
   if (options.privateKey === undefined) return;
   const token = jwt.issue({ username: "check", authRevision: 1 });
   if (jwt.identityOf(token) === undefined) throw new Error("the public key is not that of the private key");
 }
 
 /** The public key may also be configured as a certificate or a private key. */
-function normalizedKeys({ algorithm, publicKey, privateKey }: JwtOptions): { publicKey: string; privateKey: string | undefined } {
+function normalizedKeys({ algorithm, publicKey, privateKey }: JwtOptions): {
+  publicKey: string;
+  privateKey: string | undefined;
+} {
   const key = createPublicKey(publicKey);
   const wanted = algorithm === "EdDSA" ? "ed25519" : algorithm.startsWith("ES") ? "ec" : "rsa";
   if (key.asymmetricKeyType !== wanted) {
-    throw new Error(`the public key is of type ${key.asymmetricKeyType ?? "unknown"}, but ${algorithm} needs ${wanted}`);
+    throw new Error(
+      `the public key is of type ${key.asymmetricKeyType ?? "unknown"}, but ${algorithm} needs ${wanted}`,
+    );
   }
   return {
     publicKey: key.export({ type: "spki", format: "pem" }),
-    privateKey: privateKey === undefined ? undefined : createPrivateKey(privateKey).export({ type: "pkcs8", format: "pem" }),
+    privateKey:
+      privateKey === undefined ? undefined : createPrivateKey(privateKey).export({ type: "pkcs8", format: "pem" }),
   };
 }

@@ -1,14 +1,16 @@
 // Runs only as a worker thread: see passwords.ts.
-import { parentPort } from "node:worker_threads";
 import { assertDefined } from "@triarch/base";
 import bcrypt from "bcryptjs";
+import { runIfThread, type Platform } from "@triarch/platform";
 import type { PasswordJob, PasswordResult } from "./passwords.ts";
 
-const parent = assertDefined(parentPort, "password-worker.ts runs only as a worker thread");
+export function main(platform: Platform): void {
+  const parent = assertDefined(platform.threads.parentPort, "password-worker.ts runs only as a worker thread");
 
-parent.on("message", ({ id, job }: { readonly id: number; readonly job: PasswordJob }) => {
-  parent.postMessage(run(id, job));
-});
+  parent.on("message", ({ id, job }: { readonly id: number; readonly job: PasswordJob }) => {
+    parent.postMessage(run(id, job));
+  });
+}
 
 function run(id: number, job: PasswordJob): PasswordResult {
   try {
@@ -23,3 +25,5 @@ function run(id: number, job: PasswordJob): PasswordResult {
 function isBcrypt(hash: string): boolean {
   return /^\$2[aby]\$\d\d\$[./A-Za-z0-9]{53}$/.test(hash);
 }
+
+await runIfThread(main);

@@ -1,4 +1,5 @@
-import { Worker } from "node:worker_threads";
+import type { Worker } from "node:worker_threads";
+import type { Platform } from "@triarch/platform";
 import { EtcdServerError } from "../server/errors.ts";
 
 /** Hashes and comparisons in flight, each of which takes about 100 ms. Excess calls get "too many requests". */
@@ -23,10 +24,15 @@ interface Waiting {
  * first use and does not keep the process alive.
  */
 export class Passwords {
+  readonly #platform: Platform;
   readonly #waiting = new Map<number, Waiting>();
   #worker: Worker | undefined;
   #lastId = 0;
   #closed = false;
+
+  constructor(platform: Platform) {
+    this.#platform = platform;
+  }
 
   /** @throws EtcdServerError "tooManyRequests" | "stopped" */
   async hash(password: string): Promise<string> {
@@ -61,7 +67,7 @@ export class Passwords {
 
   #start(): Worker {
     const file = import.meta.url.endsWith(".ts") ? "password-worker.ts" : "password-worker.js";
-    const worker = new Worker(new URL(file, import.meta.url), { name: "passwords" });
+    const worker = this.#platform.threads.start(new URL(file, import.meta.url), { name: "passwords" });
     worker.unref();
     worker.on("message", (result: PasswordResult) => {
       const waiting = this.#waiting.get(result.id);

@@ -1,5 +1,5 @@
-import { randomInt } from "node:crypto";
 import type { Identity } from "@triarch/etcd-auth";
+import type { Platform } from "@triarch/platform";
 import type { ReplicatedAuth } from "./replicated-auth.ts";
 
 /** Resolves tokens to identities. */
@@ -41,8 +41,8 @@ const letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
 const tokenPrefixLength = 24;
 
 /** The random part of a simple token, with 136 bits of entropy. The log index is appended to make it unique. */
-export function tokenPrefix(): string {
-  return Array.from({ length: tokenPrefixLength }, () => letters[randomInt(letters.length)]).join("");
+export function tokenPrefix(platform: Platform): string {
+  return Array.from({ length: tokenPrefixLength }, () => letters[platform.random.int(letters.length)]).join("");
 }
 
 export function simpleTokenReader(auth: ReplicatedAuth, indexOf: (token: string) => number | undefined): TokenReader {

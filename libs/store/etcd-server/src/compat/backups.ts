@@ -1,6 +1,7 @@
 // Releases up to 0.3.0 ran the backup controller inside the store and exported its policy from this package.
 // Only `compat/` may import an operations package, and only `index.ts` may import `compat/`.
 import { backupExtension, type BackupSettings } from "@triarch/archive";
+import { systemPlatform } from "@triarch/platform";
 import { startStoreMember, type MemberOptions, type RunningStore } from "../start-store.ts";
 
 export { checkSchedule, decodeLast, decodeSchedule, encodeSchedule, savedSnapshots } from "@triarch/archive";
@@ -11,5 +12,8 @@ export interface StoreOptions extends Omit<MemberOptions, "startExtension">, Bac
 
 /** `startStoreMember` with the backup controller, which also follows a stored policy if the options have none. */
 export async function startStore(options: StoreOptions): Promise<RunningStore> {
-  return startStoreMember({ ...options, startExtension: backupExtension(options, options) });
+  return startStoreMember(systemPlatform, {
+    ...options,
+    startExtension: backupExtension(systemPlatform, options, options),
+  });
 }

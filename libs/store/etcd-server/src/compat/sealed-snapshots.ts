@@ -1,5 +1,6 @@
 // The released functions that also read `.sealed` snapshots, a format of `@triarch/backup`.
 import { EncryptionError, isSealed, readSnapshotKey, sealedKeyId, unsealed, type Chunks } from "@triarch/backup";
+import { systemPlatform } from "@triarch/platform";
 import { restoreMember, type RestoreMemberOptions, type RestoreResult } from "../snapshot/restore.ts";
 import { blockBytes, openPlainSnapshot, type SnapshotSource } from "../snapshot/snapshot-source.ts";
 
@@ -15,7 +16,7 @@ export interface RestoreOptions extends RestoreMemberOptions {
  * @throws EncryptionError if the file is encrypted and the key is missing or wrong, or the file was altered
  */
 export function restoreIntoDataDir(options: RestoreOptions): Promise<RestoreResult> {
-  return restoreMember(options, (file) => openSnapshotSource(file, options.keyFile));
+  return restoreMember(systemPlatform, options, (file) => openSnapshotSource(file, options.keyFile));
 }
 
 /**
@@ -23,7 +24,7 @@ export function restoreIntoDataDir(options: RestoreOptions): Promise<RestoreResu
  * @throws EncryptionError | the system's error when the file cannot be read
  */
 export async function openSnapshotSource(file: string, keyFile?: string): Promise<SnapshotSource> {
-  const source = await openPlainSnapshot(file);
+  const source = await openPlainSnapshot(systemPlatform, file);
   try {
     if (!(await isSealed(source))) return source;
     if (keyFile === undefined) {

@@ -1,6 +1,7 @@
 // Implements the access that an extension has to its member.
 import { emptyBytes, utf8 } from "@triarch/base";
 import { CompareResult, CompareTarget } from "@triarch/etcd-proto";
+import type { Platform } from "@triarch/platform";
 import type { ReplicatedState } from "../server/applier.ts";
 import type { Consensus } from "../server/consensus.ts";
 import type { EtcdServer } from "../server/etcd-server.ts";
@@ -20,7 +21,7 @@ export interface MemberParts {
 
 const everyKey = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 
-export function memberAccessOf(parts: MemberParts): MemberAccess {
+export function memberAccessOf(platform: Platform, parts: MemberParts): MemberAccess {
   const { name, clusterId, scratchDir, state, consensus, maintenance, server } = parts;
   return {
     member: name,
@@ -53,11 +54,14 @@ export function memberAccessOf(parts: MemberParts): MemberAccess {
         },
       ),
     leaseTtlSeconds: (id) => state.lessor.grantedSeconds(id),
-    snapshot: () => verifiableSnapshot(parts),
+    snapshot: () => verifiableSnapshot(platform, parts),
   };
 }
 
-async function verifiableSnapshot({ state, maintenance }: MemberParts): Promise<VerifiableSnapshot> {
+async function verifiableSnapshot(
+  platform: Platform,
+  { state, maintenance }: MemberParts,
+): Promise<VerifiableSnapshot> {
   const hashing = state.mvcc.hashKv(0);
   hashing.catch(() => undefined); // `verify` reports it.
   const { sizeBytes, chunks } = await maintenance.snapshot(state.mvcc.revision);
@@ -66,7 +70,7 @@ async function verifiableSnapshot({ state, maintenance }: MemberParts): Promise<
     chunks,
     verify: async (file, scratchDir, signal) => {
       const { hash, hashRevision: revision, compactRevision } = await hashing;
-      const verified = await verifyInWorker({ file, scratchDir, revision, compactRevision }, signal);
+      const verified = await verifyInWorker(platform, { file, scratchDir, revision, compactRevision }, signal);
       if (verified.hash === hash) return verified;
       throw new Error(
         `the snapshot differs from the store at revision ${revision} (hash ${verified.hash}, not ${hash}) and was ` +

@@ -1,4 +1,3 @@
-import { setTimeout as delay } from "node:timers/promises";
 import { type Clock, serialQueue } from "@triarch/base";
 import {
   MemberAddResponse,
@@ -12,6 +11,7 @@ import {
   type MemberReplaceRequest,
   type MemberUpdateRequest,
 } from "@triarch/etcd-proto";
+import type { Platform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
 import { callLeader } from "../server/call-leader.ts";
 import type { Consensus } from "../server/consensus.ts";
@@ -64,11 +64,13 @@ const retryOn = ["notLeader"] as const;
  * I2. A change whose outcome is unknown is never retried here.
  */
 export class MembershipRequests {
+  readonly #platform: Platform;
   readonly #options: MembershipRequestsOptions;
   /** Runs membership changes one at a time. */
   readonly #serially = serialQueue();
 
-  constructor(options: MembershipRequestsOptions) {
+  constructor(platform: Platform, options: MembershipRequestsOptions) {
+    this.#platform = platform;
     this.#options = options;
     const { peerCalls } = options;
     peerCalls.serve("memberAdd", (request) => this.#add(request));
@@ -80,27 +82,52 @@ export class MembershipRequests {
 
   /** @throws EtcdServerError see `member-rules.ts`; "noLeader" | "timeout" | "unreachable" | "stopped" */
   add(request: MemberAddRequest): Promise<MemberAddResponse> {
-    return callLeader(this.#options, { name: "memberAdd", request, serve: (own) => this.#add(own), retryOn });
+    return callLeader(this.#platform, this.#options, {
+      name: "memberAdd",
+      request,
+      serve: (own) => this.#add(own),
+      retryOn,
+    });
   }
 
   /** @throws as `add` */
   remove(request: MemberRemoveRequest): Promise<MemberRemoveResponse> {
-    return callLeader(this.#options, { name: "memberRemove", request, serve: (own) => this.#remove(own), retryOn });
+    return callLeader(this.#platform, this.#options, {
+      name: "memberRemove",
+      request,
+      serve: (own) => this.#remove(own),
+      retryOn,
+    });
   }
 
   /** @throws as `add` */
   update(request: MemberUpdateRequest): Promise<MemberUpdateResponse> {
-    return callLeader(this.#options, { name: "memberUpdate", request, serve: (own) => this.#update(own), retryOn });
+    return callLeader(this.#platform, this.#options, {
+      name: "memberUpdate",
+      request,
+      serve: (own) => this.#update(own),
+      retryOn,
+    });
   }
 
   /** @throws as `add` */
   promote(request: MemberPromoteRequest): Promise<MemberPromoteResponse> {
-    return callLeader(this.#options, { name: "memberPromote", request, serve: (own) => this.#promote(own), retryOn });
+    return callLeader(this.#platform, this.#options, {
+      name: "memberPromote",
+      request,
+      serve: (own) => this.#promote(own),
+      retryOn,
+    });
   }
 
   /** Replaces a voter with a learner in one step. @throws as `add` */
   replace(request: MemberReplaceRequest): Promise<MemberReplaceResponse> {
-    return callLeader(this.#options, { name: "memberReplace", request, serve: (own) => this.#replace(own), retryOn });
+    return callLeader(this.#platform, this.#options, {
+      name: "memberReplace",
+      request,
+      serve: (own) => this.#replace(own),
+      retryOn,
+    });
   }
 
   async #add({ peerUrls, isLearner, replacedId, ...standbys }: MemberAddRequest): Promise<MemberAddResponse> {
@@ -203,7 +230,7 @@ export class MembershipRequests {
     const { consensus, clock } = this.#options;
     while (consensus.status().confState.votersOutgoing.length > 0) {
       if (clock.monotonicMs() > deadlineMs) throw new EtcdServerError({ code: "timeout", cause: "none" });
-      await delay(jointRetryMs);
+      await this.#platform.timers.sleep(jointRetryMs);
     }
   }
 

@@ -1,5 +1,5 @@
-import { setTimeout as delay } from "node:timers/promises";
 import type { Clock } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import type { Consensus } from "./consensus.ts";
 import { EtcdServerError } from "./errors.ts";
 import type { LeaderWaiter } from "./leader-waiter.ts";
@@ -26,6 +26,7 @@ export interface LeaderCall<N extends PeerCallName> {
 
 /** Runs a request on the leader, locally or by forwarding it, and retries until `timeoutMs` has passed. */
 export async function callLeader<N extends PeerCallName>(
+  platform: Platform,
   { consensus, leader, clock, timeoutMs, peerCalls, memberId }: LeaderCallOptions,
   { name, request, serve, retryOn }: LeaderCall<N>,
 ): Promise<PeerResponse<N>> {
@@ -40,7 +41,7 @@ export async function callLeader<N extends PeerCallName>(
       return await peerCalls.call({ consensus, to, name, body: request, timeoutMs: leftMs });
     } catch (error) {
       if (!(error instanceof EtcdServerError) || !retryOn.includes(error.failure.code)) throw error;
-      await delay(leaderRetryMs);
+      await platform.timers.sleep(leaderRetryMs);
     }
   }
 }

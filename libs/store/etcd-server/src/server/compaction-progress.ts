@@ -1,17 +1,18 @@
 // Keeps periodic compaction's progress across restarts. The file is only a hint: without it, the period starts over.
-import { readFileSync } from "node:fs";
-import { rename, writeFile } from "node:fs/promises";
+import type { Platform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
 import type { CompactionProgress } from "./auto-compaction.ts";
 
 const formatVersion = 1;
 
 export class CompactionProgressFile {
+  readonly #platform: Platform;
   readonly #path: string;
   readonly #logger: Logger;
   #writing: Promise<void> | undefined;
 
-  constructor(path: string, logger: Logger) {
+  constructor(platform: Platform, path: string, logger: Logger) {
+    this.#platform = platform;
     this.#path = path;
     this.#logger = logger;
   }
@@ -19,7 +20,7 @@ export class CompactionProgressFile {
   /** Undefined if the file is missing or unusable, or names a revision that this store has not reached. */
   read(currentRevision: number): CompactionProgress | undefined {
     try {
-      const saved = JSON.parse(readFileSync(this.#path, "utf8")) as Record<string, unknown>;
+      const saved = JSON.parse(this.#platform.files.readFileSync(this.#path, "utf8")) as Record<string, unknown>;
       const { retentionMs, dueInMs, revisions } = saved;
       const isPast = (value: unknown): value is number => Number.isInteger(value) && Number(value) <= currentRevision;
       if (saved["formatVersion"] !== formatVersion || !Array.isArray(revisions) || !revisions.every(isPast)) return;
@@ -43,7 +44,9 @@ export class CompactionProgressFile {
   }
 
   async #write(progress: CompactionProgress): Promise<void> {
-    await writeFile(`${this.#path}.new`, JSON.stringify({ formatVersion, ...progress }), { mode: 0o600 });
-    await rename(`${this.#path}.new`, this.#path);
+    await this.#platform.files.writeFile(`${this.#path}.new`, JSON.stringify({ formatVersion, ...progress }), {
+      mode: 0o600,
+    });
+    await this.#platform.files.rename(`${this.#path}.new`, this.#path);
   }
 }

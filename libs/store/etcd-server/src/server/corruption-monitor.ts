@@ -1,5 +1,6 @@
 import type { Clock } from "@triarch/base";
 import { AlarmAction, AlarmType, type InternalRaftRequestInit } from "@triarch/etcd-proto";
+import type { Platform, PlatformTimer } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
 import { memberIdText } from "../members/member-ids.ts";
 import type { ReplicatedState } from "./applier.ts";
@@ -35,16 +36,16 @@ const idleFactor = 20;
  */
 export class CorruptionMonitor {
   readonly #options: CorruptionMonitorOptions;
-  readonly #timer: NodeJS.Timeout | undefined;
+  readonly #timer: PlatformTimer | undefined;
   #checking = false;
   #idleUntilMs = 0;
   #rounds = 0;
 
-  constructor(options: CorruptionMonitorOptions) {
+  constructor(platform: Platform, options: CorruptionMonitorOptions) {
     this.#options = options;
     const { intervalMs, peerCalls } = options;
     peerCalls.serve("hashKv", (request) => this.#serveHash(request.revision));
-    if (intervalMs > 0) this.#timer = setInterval(() => this.#tick(), intervalMs);
+    if (intervalMs > 0) this.#timer = platform.timers.every(intervalMs, () => this.#tick());
   }
 
   /** The number of conclusive comparisons, for metrics. */
@@ -53,7 +54,7 @@ export class CorruptionMonitor {
   }
 
   close(): void {
-    clearInterval(this.#timer);
+    this.#timer?.cancel();
   }
 
   #tick(): void {

@@ -1,12 +1,11 @@
-import { existsSync } from "node:fs";
-import { mkdir, rename, rm } from "node:fs/promises";
 import { decodeAuthRows, type AuthBucket, type AuthRow } from "@triarch/etcd-auth";
 import { AlarmMember } from "@triarch/etcd-proto";
 import { decodeLeaseRow, Lessor } from "@triarch/lease";
 import { decodeRevisionKey, openMvccStore } from "@triarch/mvcc";
+import type { Platform } from "@triarch/platform";
 import { metaKeys, openLevelStore, type Bucket, type LevelStore } from "@triarch/store-level";
 import type { Logger } from "@triarch/telemetry";
-import { systemClock, systemTimers, type Clock } from "@triarch/base";
+import type { Clock } from "@triarch/base";
 import { ReplicatedAuth } from "../auth/replicated-auth.ts";
 import { memberIdText } from "../members/member-ids.ts";
 import { Membership, memberIdOfKey, memberOfRow, memberRow } from "../members/membership.ts";
@@ -27,25 +26,28 @@ import { progressLog } from "./progress-log.ts";
  * `ready` and discards one that did not.
  */
 export class MemberDatabase {
+  readonly #platform: Platform;
   /** Throttles all long background reads of the rows. */
-  readonly background = new BackgroundWork({ clock: systemClock, timers: systemTimers });
+  readonly background: BackgroundWork;
   readonly #dir: MemberDataDir;
   readonly #logger: Logger | undefined;
   #level: LevelStore;
   #onDamaged: ((error: Error) => void) | undefined;
 
-  private constructor(dir: MemberDataDir, level: LevelStore, logger: Logger | undefined) {
+  private constructor(platform: Platform, dir: MemberDataDir, level: LevelStore, logger: Logger | undefined) {
+    this.#platform = platform;
+    this.background = new BackgroundWork({ clock: platform.clock, timers: platform.timers });
     this.#logger = logger;
     this.#dir = dir;
     this.#level = level;
   }
 
   /** @throws LevelStoreError */
-  static async open(dir: MemberDataDir, logger?: Logger): Promise<MemberDatabase> {
-    await mkdir(dir.root, { recursive: true, mode: 0o700 });
-    await rm(dir.incoming, { recursive: true, force: true });
-    await finishReplacement(dir);
-    return new MemberDatabase(dir, await openLevelStore({ directory: dir.database }), logger);
+  static async open(platform: Platform, dir: MemberDataDir, logger?: Logger): Promise<MemberDatabase> {
+    await platform.files.mkdir(dir.root, { recursive: true, mode: 0o700 });
+    await platform.files.rm(dir.incoming, { recursive: true, force: true });
+    await finishReplacement(platform, dir);
+    return new MemberDatabase(platform, dir, await openLevelStore({ directory: dir.database }, { platform }), logger);
   }
 
   get level(): LevelStore {
@@ -60,16 +62,16 @@ export class MemberDatabase {
 
   /** Opens the empty database into which a received snapshot is written. */
   async openIncoming(): Promise<LevelStore> {
-    await rm(this.#dir.incoming, { recursive: true, force: true });
-    return openLevelStore({ directory: this.#dir.incoming, bulkLoad: true });
+    await this.#platform.files.rm(this.#dir.incoming, { recursive: true, force: true });
+    return openLevelStore({ directory: this.#dir.incoming, bulkLoad: true }, { platform: this.#platform });
   }
 
   /** Replaces this database with the incoming one, which must be complete and closed. */
   async replaceByIncoming(): Promise<void> {
-    await rename(this.#dir.incoming, this.#dir.ready);
+    await this.#platform.files.rename(this.#dir.incoming, this.#dir.ready);
     await this.#level.close();
-    await finishReplacement(this.#dir);
-    this.#level = await openLevelStore({ directory: this.#dir.database });
+    await finishReplacement(this.#platform, this.#dir);
+    this.#level = await openLevelStore({ directory: this.#dir.database }, { platform: this.#platform });
     this.#level.onDamaged = this.#onDamaged;
   }
 
@@ -128,7 +130,7 @@ export class MemberDatabase {
   }
 
   #indexProgress(): ((bytes: number) => void) | undefined {
-    return this.#logger && progressLog(this.#logger, "rebuilding the key index");
+    return this.#logger && progressLog(this.#platform, this.#logger, "rebuilding the key index");
   }
 
   async #restoreLeases(lessor: Lessor): Promise<void> {
@@ -175,8 +177,8 @@ export class MemberDatabase {
   }
 }
 
-async function finishReplacement(dir: MemberDataDir): Promise<void> {
-  if (!existsSync(dir.ready)) return;
-  await rm(dir.database, { recursive: true, force: true });
-  await rename(dir.ready, dir.database);
+async function finishReplacement(platform: Platform, dir: MemberDataDir): Promise<void> {
+  if (!platform.files.existsSync(dir.ready)) return;
+  await platform.files.rm(dir.database, { recursive: true, force: true });
+  await platform.files.rename(dir.ready, dir.database);
 }

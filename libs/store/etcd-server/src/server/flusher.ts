@@ -1,5 +1,6 @@
-import { assert, systemTimers } from "@triarch/base";
+import { assert } from "@triarch/base";
 import type { Timers } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import type { BucketRow } from "@triarch/store-level";
 
 /** The state machine's position. It is written in the same atomic batch as the rows applied up to it. */
@@ -49,18 +50,21 @@ export class Flusher {
   #endPause = (): void => undefined;
   #failed: Error | undefined;
 
-  constructor(options: {
-    readonly target: FlushTarget;
-    readonly durable: AppliedPosition;
-    readonly onFlushed: (position: AppliedPosition) => void;
-    readonly onFailed: (error: Error) => void;
-    readonly timers?: Timers;
-  }) {
+  constructor(
+    platform: Platform,
+    options: {
+      readonly target: FlushTarget;
+      readonly durable: AppliedPosition;
+      readonly onFlushed: (position: AppliedPosition) => void;
+      readonly onFailed: (error: Error) => void;
+      readonly timers?: Timers;
+    },
+  ) {
     this.#target = options.target;
     this.#durable = options.durable;
     this.#onFlushed = options.onFlushed;
     this.#onFailed = options.onFailed;
-    this.#timers = options.timers ?? systemTimers;
+    this.#timers = options.timers ?? platform.timers;
   }
 
   get durableIndex(): number {

@@ -1,6 +1,7 @@
 import type { Clock } from "@triarch/base";
 import type { InternalRaftRequestInit } from "@triarch/etcd-proto";
 import { MvccError } from "@triarch/mvcc";
+import type { Platform, PlatformTimer } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
 import type { AppliedWaiter } from "./applied-waiter.ts";
 import type { ReplicatedState } from "./applier.ts";
@@ -39,28 +40,28 @@ export interface HousekeepingOptions {
  */
 export class Housekeeping {
   readonly #options: HousekeepingOptions;
-  readonly #sweeper: NodeJS.Timeout;
-  readonly #compactor: NodeJS.Timeout | undefined;
+  readonly #sweeper: PlatformTimer;
+  readonly #compactor: PlatformTimer | undefined;
   readonly #stopLeaderWatch: () => void;
   readonly #autoCompactor: AutoCompactor;
   /** At most one proposal of each kind is in flight. The next sweep retries if necessary. */
   readonly #inFlight = new Set<string>();
 
-  constructor(options: HousekeepingOptions) {
+  constructor(platform: Platform, options: HousekeepingOptions) {
     this.#options = options;
     const { consensus, clock, autoCompaction } = options;
     this.#stopLeaderWatch = consensus.onLeaderChange(() => this.#followLeadership());
     this.#followLeadership();
-    this.#sweeper = setInterval(() => this.#sweep(), sweepIntervalMs);
+    this.#sweeper = platform.timers.every(sweepIntervalMs, () => this.#sweep());
     const saved = options.compactionProgress.read(options.state.mvcc.revision);
     this.#autoCompactor = autoCompactor(autoCompaction, clock.monotonicMs(), saved);
     const { pollIntervalMs } = this.#autoCompactor;
-    if (pollIntervalMs > 0) this.#compactor = setInterval(() => this.#compact(), pollIntervalMs);
+    if (pollIntervalMs > 0) this.#compactor = platform.timers.every(pollIntervalMs, () => this.#compact());
   }
 
   close(): void {
-    clearInterval(this.#sweeper);
-    clearInterval(this.#compactor);
+    this.#sweeper.cancel();
+    this.#compactor?.cancel();
     this.#stopLeaderWatch();
   }
 

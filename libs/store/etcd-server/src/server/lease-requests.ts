@@ -1,6 +1,7 @@
 import { fromByteString, type Clock, type Rng } from "@triarch/base";
 import { LeaseKeepAliveResponse, LeaseTimeToLiveResponse } from "@triarch/etcd-proto";
 import { LeaseError, pickLeaseId, type Lessor } from "@triarch/lease";
+import type { Platform } from "@triarch/platform";
 import type { Caller } from "../auth/caller.ts";
 import type { AppliedWaiter } from "./applied-waiter.ts";
 import { callLeader } from "./call-leader.ts";
@@ -32,9 +33,11 @@ const retryOn = ["notLeader", "unreachable"] as const;
  * safe to repeat.
  */
 export class LeaseRequests {
+  readonly #platform: Platform;
   readonly #options: LeaseRequestsOptions;
 
-  constructor(options: LeaseRequestsOptions) {
+  constructor(platform: Platform, options: LeaseRequestsOptions) {
+    this.#platform = platform;
     this.#options = options;
     options.peerCalls.serve("leaseKeepAlive", (request) => this.#renew(request));
     options.peerCalls.serve("leaseTimeToLive", (request) => this.#timeToLive(request));
@@ -64,7 +67,7 @@ export class LeaseRequests {
    * @throws EtcdServerError "noLeader" | "timeout" | "stopped"
    */
   async keepAlive(id: bigint): Promise<number> {
-    const { ttl } = await callLeader(this.#options, {
+    const { ttl } = await callLeader(this.#platform, this.#options, {
       name: "leaseKeepAlive",
       request: { id },
       serve: (own) => this.#renew(own),
@@ -78,7 +81,7 @@ export class LeaseRequests {
     readonly id: bigint;
     readonly keys: boolean;
   }): Promise<Pick<LeaseTimeToLiveResponse, "ttl" | "grantedTtl" | "keys">> {
-    const { ttl, grantedTtl, keys } = await callLeader(this.#options, {
+    const { ttl, grantedTtl, keys } = await callLeader(this.#platform, this.#options, {
       name: "leaseTimeToLive",
       request,
       serve: (own) => this.#timeToLive(own),

@@ -1,5 +1,6 @@
 import { crc32c, utf8 } from "@triarch/base";
 import { AlarmType, type ResponseHeader, type StatusResponse } from "@triarch/etcd-proto";
+import type { Platform } from "@triarch/platform";
 import { buckets } from "@triarch/store-level";
 import type { Logger } from "@triarch/telemetry";
 import type { StoreStatus } from "../store-client.ts";
@@ -23,6 +24,7 @@ const spaceReadingsPerFileSize = 20;
 
 /** Maintenance operations on one member: status, hashes, snapshots, defragmentation and leadership transfer. */
 export class Maintenance {
+  readonly #platform: Platform;
   readonly #name: string;
   readonly #state: ReplicatedState;
   readonly #consensus: Consensus;
@@ -36,17 +38,21 @@ export class Maintenance {
   #spaceReadings = 0;
   #rewriting: Promise<void> | undefined;
 
-  constructor(options: {
-    readonly name: string;
-    readonly state: ReplicatedState;
-    readonly consensus: Consensus;
-    readonly database: MemberDatabase;
-    readonly flusher: Flusher;
-    readonly compactions: CompactionRunner;
-    readonly quotaBytes: number;
-    readonly disk: DiskHealth;
-    readonly logger: Logger;
-  }) {
+  constructor(
+    platform: Platform,
+    options: {
+      readonly name: string;
+      readonly state: ReplicatedState;
+      readonly consensus: Consensus;
+      readonly database: MemberDatabase;
+      readonly flusher: Flusher;
+      readonly compactions: CompactionRunner;
+      readonly quotaBytes: number;
+      readonly disk: DiskHealth;
+      readonly logger: Logger;
+    },
+  ) {
+    this.#platform = platform;
     this.#name = options.name;
     this.#state = options.state;
     this.#consensus = options.consensus;
@@ -116,7 +122,7 @@ export class Maintenance {
 
   async measureSpace(): Promise<SpaceReading> {
     if (this.#spaceReadings++ % spaceReadingsPerFileSize === 0) await this.measure();
-    const disk = await readDiskSpace(this.#database.level.directory);
+    const disk = await readDiskSpace(this.#platform, this.#database.level.directory);
     return { databaseBytes: this.liveBytes(), ...disk };
   }
 

@@ -1,7 +1,7 @@
-import { setTimeout as delay } from "node:timers/promises";
 import { BytePool, type Clock } from "@triarch/base";
 import { AuthError, type Identity } from "@triarch/etcd-auth";
 import { InternalRaftRequest, type InternalRaftRequestInit } from "@triarch/etcd-proto";
+import type { Platform } from "@triarch/platform";
 import type { Caller } from "../auth/caller.ts";
 import type { Consensus } from "./consensus.ts";
 import { EtcdServerError } from "./errors.ts";
@@ -21,6 +21,7 @@ const consensusFailures: readonly string[] = ["timeout", "noLeader", "leaderChan
  * `PendingProposals` ends its wait.
  */
 export class Proposer {
+  readonly #platform: Platform;
   readonly #clock: Clock;
   readonly #timeoutMs: number;
   readonly #consensus: Consensus;
@@ -33,17 +34,21 @@ export class Proposer {
   /** Proposals that failed for lack of a leader or a quorum. */
   failures = 0;
 
-  constructor(options: {
-    readonly memberId: bigint;
-    readonly clock: Clock;
-    readonly timeoutMs: number;
-    readonly consensus: Consensus;
-    readonly pending: PendingProposals;
-    readonly leader: LeaderWaiter;
-    readonly flusher: Flusher;
-    /** The default caller, for requests that do not come from a client. */
-    readonly cluster: Caller;
-  }) {
+  constructor(
+    platform: Platform,
+    options: {
+      readonly memberId: bigint;
+      readonly clock: Clock;
+      readonly timeoutMs: number;
+      readonly consensus: Consensus;
+      readonly pending: PendingProposals;
+      readonly leader: LeaderWaiter;
+      readonly flusher: Flusher;
+      /** The default caller, for requests that do not come from a client. */
+      readonly cluster: Caller;
+    },
+  ) {
+    this.#platform = platform;
     this.#clock = options.clock;
     this.#timeoutMs = options.timeoutMs;
     this.#consensus = options.consensus;
@@ -103,7 +108,7 @@ export class Proposer {
             ? error.cause
             : new EtcdServerError({ code: "noLeader" }, { cause: error });
         // Only retries within one term could spin, so a new leader gets the proposal immediately.
-        if (this.#consensus.term === term) await delay(droppedRetryMs);
+        if (this.#consensus.term === term) await this.#platform.timers.sleep(droppedRetryMs);
       }
     }
   }

@@ -1,3 +1,4 @@
+import type { Platform } from "@triarch/platform";
 import type { ConfState, Entry } from "@triarch/raft";
 import type { LogPosition, OutgoingSnapshot, SnapshotMeta, StateMachine as RaftStateMachine } from "@triarch/raft-node";
 import type { Logger } from "@triarch/telemetry";
@@ -12,6 +13,7 @@ import type { Watches } from "./watches.ts";
 
 /** Adapts the store to the Raft driver: applies entries, and streams snapshots to and from the database. */
 export class StoreStateMachine implements RaftStateMachine {
+  readonly #platform: Platform;
   readonly #memberId: bigint;
   readonly #onRemoved: () => void;
   readonly #machine: StateMachine;
@@ -22,18 +24,22 @@ export class StoreStateMachine implements RaftStateMachine {
   readonly #gate: Gate;
   readonly #logger: Logger;
 
-  constructor(options: {
-    readonly memberId: bigint;
-    /** Called when an applied entry removes this member. */
-    readonly onRemoved: () => void;
-    readonly machine: StateMachine;
-    readonly database: MemberDatabase;
-    readonly flusher: Flusher;
-    readonly compactions: CompactionRunner;
-    readonly watches: Watches;
-    readonly gate: Gate;
-    readonly logger: Logger;
-  }) {
+  constructor(
+    platform: Platform,
+    options: {
+      readonly memberId: bigint;
+      /** Called when an applied entry removes this member. */
+      readonly onRemoved: () => void;
+      readonly machine: StateMachine;
+      readonly database: MemberDatabase;
+      readonly flusher: Flusher;
+      readonly compactions: CompactionRunner;
+      readonly watches: Watches;
+      readonly gate: Gate;
+      readonly logger: Logger;
+    },
+  ) {
+    this.#platform = platform;
     this.#memberId = options.memberId;
     this.#onRemoved = options.onRemoved;
     this.#machine = options.machine;
@@ -64,7 +70,7 @@ export class StoreStateMachine implements RaftStateMachine {
     const snapshot = this.#database.level.snapshot();
     return {
       ...snapshot.appliedPosition(),
-      chunks: streamState(snapshot, progressLog(this.#logger, "sending snapshot to a peer")),
+      chunks: streamState(snapshot, progressLog(this.#platform, this.#logger, "sending snapshot to a peer")),
     };
   }
 
@@ -72,7 +78,11 @@ export class StoreStateMachine implements RaftStateMachine {
     const { index, term } = meta;
     const incoming = await this.#database.openIncoming();
     try {
-      await receiveState(chunks, incoming, progressLog(this.#logger, "installing snapshot from the leader"));
+      await receiveState(
+        chunks,
+        incoming,
+        progressLog(this.#platform, this.#logger, "installing snapshot from the leader"),
+      );
       await incoming.write([], { index, term });
     } finally {
       await incoming.close();

@@ -30,6 +30,7 @@ import {
   type EncodedRange,
   type RangeOptions,
 } from "@triarch/mvcc";
+import type { Platform } from "@triarch/platform";
 import { AuthRequests, type AuthApi } from "../auth/auth-requests.ts";
 import { clientCaller, type Credentials } from "../auth/caller.ts";
 import type { SpaceReserve, StoreStatus } from "../store-client.ts";
@@ -39,16 +40,25 @@ import { costOfLease, costOfPut, costOfTxn } from "./space-guard.ts";
 
 /** Implements `EtcdServer` over Raft. Reads go to `Reads`, writes go to `Proposer`, and headers are added here. */
 export class ReplicatedServer extends ClusterRequests implements EtcdServer {
+  readonly #platform: Platform;
+
+  constructor(platform: Platform, ...base: ConstructorParameters<typeof ClusterRequests>) {
+    super(...base);
+    this.#platform = platform;
+  }
+
   as(credentials: Credentials): EtcdServer {
     const { state, clientAuth } = this.parts;
     const caller = clientCaller(state.auth, clientAuth.tokens, credentials);
-    return new ReplicatedServer(this.parts, { caller, main: this.main });
+    return new ReplicatedServer(this.#platform, this.parts, { caller, main: this.main });
   }
 
   get auth(): AuthApi {
     this.assertOpen();
     const { state, reads, proposer, clientAuth } = this.parts;
-    return new AuthRequests({ auth: state.auth, reads, proposer, ...clientAuth }, this.caller, () => this.header());
+    return new AuthRequests(this.#platform, { auth: state.auth, reads, proposer, ...clientAuth }, this.caller, () =>
+      this.header(),
+    );
   }
 
   credentialsKnown({ token }: Credentials): Promise<void> | undefined {

@@ -5,10 +5,9 @@
  * or it found a corrupt row), a failure to open the database, or a log without a database. The old database is kept as
  * `db.damaged` until the next start.
  */
-import { existsSync } from "node:fs";
-import { open, readFile, rename, rm } from "node:fs/promises";
-import { systemTimers, type Clock, type Timers } from "@triarch/base";
+import type { Clock, Timers } from "@triarch/base";
 import { RestoreError } from "@triarch/mvcc";
+import type { Platform } from "@triarch/platform";
 import { RaftNodeError, reseedStateMachine, type PeerTls } from "@triarch/raft-node";
 import { LevelStoreError, openLevelStore } from "@triarch/store-level";
 import type { Logger } from "@triarch/telemetry";
@@ -26,16 +25,16 @@ export interface ReseedMark {
 }
 
 /** Call before the process exits. The marker is durable when this resolves. */
-export async function writeReseedMark(dir: MemberDataDir, mark: ReseedMark): Promise<void> {
-  const file = await open(`${dir.reseedMark}.new`, "w", 0o600);
+export async function writeReseedMark(platform: Platform, dir: MemberDataDir, mark: ReseedMark): Promise<void> {
+  const file = await platform.files.open(`${dir.reseedMark}.new`, "w", 0o600);
   try {
     await file.writeFile(JSON.stringify(mark));
     await file.sync();
   } finally {
     await file.close();
   }
-  await rename(`${dir.reseedMark}.new`, dir.reseedMark);
-  const folder = await open(dir.root, "r");
+  await platform.files.rename(`${dir.reseedMark}.new`, dir.reseedMark);
+  const folder = await platform.files.open(dir.root, "r");
   try {
     await folder.sync();
   } finally {
@@ -44,15 +43,18 @@ export async function writeReseedMark(dir: MemberDataDir, mark: ReseedMark): Pro
 }
 
 /** @returns the reason to reseed without opening the database, or undefined if the database may be intact */
-export async function reseedNeeded(dir: MemberDataDir): Promise<ReseedMark | undefined> {
-  if (existsSync(dir.reseedMark)) {
+export async function reseedNeeded(platform: Platform, dir: MemberDataDir): Promise<ReseedMark | undefined> {
+  if (platform.files.existsSync(dir.reseedMark)) {
     try {
-      return JSON.parse(await readFile(dir.reseedMark, "utf8")) as ReseedMark;
+      return JSON.parse(await platform.files.readFile(dir.reseedMark, "utf8")) as ReseedMark;
     } catch {
       return unmarked("unreadable reseed marker");
     }
   }
-  const lost = existsSync(dir.log) && !existsSync(dir.database) && !existsSync(dir.ready);
+  const lost =
+    platform.files.existsSync(dir.log) &&
+    !platform.files.existsSync(dir.database) &&
+    !platform.files.existsSync(dir.ready);
   return lost ? unmarked("there is a log and no database") : undefined;
 }
 
@@ -89,8 +91,8 @@ const waitingLogIntervalMs = 10_000;
  * database, they all wait for each other until an operator intervenes.
  * @throws RaftNodeError "lostLog" | "stopped" (no peers, or cancelled) | WalError | LevelStoreError "io"
  */
-export async function reseed(options: ReseedOptions): Promise<void> {
-  const { mark, logger, clock, timers = systemTimers } = options;
+export async function reseed(platform: Platform, options: ReseedOptions): Promise<void> {
+  const { mark, logger, clock, timers = platform.timers } = options;
   logger.warn({ reason: mark.reason }, "database is corrupt or missing; requesting a snapshot from a peer");
   const beganAtMs = clock.monotonicMs();
   let isReceiving = false;
@@ -102,8 +104,8 @@ export async function reseed(options: ReseedOptions): Promise<void> {
     logger.error({ reason: mark.reason, waitedSeconds }, waitingMessage);
   });
   try {
-    const logProgress = progressLog(logger, "receiving snapshot from a peer", clock);
-    await takeState(options, (bytes) => {
+    const logProgress = progressLog(platform, logger, "receiving snapshot from a peer", clock);
+    await takeState(platform, options, (bytes) => {
       isReceiving = true;
       logProgress(bytes);
     });
@@ -116,34 +118,41 @@ const waitingMessage =
   "no peer has sent a snapshot yet, and nothing is served until one does. If all members log this, no database of " +
   "the cluster is left: stop them and restore a snapshot (triarch snapshot restore FILE)";
 
-async function takeState(options: ReseedOptions, onProgress: (bytes: number) => void): Promise<void> {
+async function takeState(
+  platform: Platform,
+  options: ReseedOptions,
+  onProgress: (bytes: number) => void,
+): Promise<void> {
   const { dir, mark, memberId, clusterId, peers, peerTls, logger, signal } = options;
   const preferred = peers.filter(({ id }) => id.toString() === mark.preferred);
-  await reseedStateMachine({
-    id: memberId,
-    clusterId,
-    dir: dir.root,
-    peers: [...preferred, ...peers.filter((peer) => !preferred.includes(peer))],
-    ...(peerTls === undefined ? {} : { tls: peerTls }),
-    ...(signal === undefined ? {} : { signal }),
-    minIndex: mark.minIndex,
-    receive: async ({ index, term }, chunks) => {
-      await rm(dir.incoming, { recursive: true, force: true });
-      const incoming = await openLevelStore({ directory: dir.incoming, bulkLoad: true });
-      try {
-        await receiveState(chunks, incoming, onProgress);
-        await incoming.write([], { index, term });
-      } finally {
-        await incoming.close();
-      }
+  await reseedStateMachine(
+    {
+      id: memberId,
+      clusterId,
+      dir: dir.root,
+      peers: [...preferred, ...peers.filter((peer) => !preferred.includes(peer))],
+      ...(peerTls === undefined ? {} : { tls: peerTls }),
+      ...(signal === undefined ? {} : { signal }),
+      minIndex: mark.minIndex,
+      receive: async ({ index, term }, chunks) => {
+        await platform.files.rm(dir.incoming, { recursive: true, force: true });
+        const incoming = await openLevelStore({ directory: dir.incoming, bulkLoad: true }, { platform });
+        try {
+          await receiveState(chunks, incoming, onProgress);
+          await incoming.write([], { index, term });
+        } finally {
+          await incoming.close();
+        }
+      },
+      replace: async () => {
+        await platform.files.rm(dir.damaged, { recursive: true, force: true });
+        await platform.files.rename(dir.incoming, dir.ready);
+        if (platform.files.existsSync(dir.database)) await platform.files.rename(dir.database, dir.damaged);
+        await platform.files.rename(dir.ready, dir.database);
+        await platform.files.rm(dir.reseedMark, { force: true });
+      },
+      logger,
     },
-    replace: async () => {
-      await rm(dir.damaged, { recursive: true, force: true });
-      await rename(dir.incoming, dir.ready);
-      if (existsSync(dir.database)) await rename(dir.database, dir.damaged);
-      await rename(dir.ready, dir.database);
-      await rm(dir.reseedMark, { force: true });
-    },
-    logger,
-  });
+    { platform },
+  );
 }

@@ -1,10 +1,9 @@
 import { createHash } from "node:crypto";
-import { existsSync } from "node:fs";
-import { mkdir, rename, rm, rmdir } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import { equalBytes, utf8Text } from "@triarch/base";
 import { BboltError, openBbolt, verifyTrailer, type BboltReader } from "@triarch/bbolt";
 import { decodeRevisionKey, encodeRevisionKey } from "@triarch/mvcc";
+import type { Platform } from "@triarch/platform";
 import { metaKeys, openLevelStore, type Bucket, type BucketRow, type LevelStore } from "@triarch/store-level";
 import { Membership, memberRow, type InitialMember } from "../members/membership.ts";
 import { memberDataDir } from "../server/data-dir.ts";
@@ -65,23 +64,27 @@ export interface RestoreResult {
  * @throws BboltError if the file is corrupt or not a snapshot
  * @throws Error if the directory already holds a member
  */
-export async function restoreMember(options: RestoreMemberOptions, open = openPlainSnapshot): Promise<RestoreResult> {
+export async function restoreMember(
+  platform: Platform,
+  options: RestoreMemberOptions,
+  open = (file: string) => openPlainSnapshot(platform, file),
+): Promise<RestoreResult> {
   const dir = memberDataDir(options.dataDir);
-  if (existsSync(dir.root)) {
+  if (platform.files.existsSync(dir.root)) {
     throw new Error(`${dir.root} holds a member already; move it aside or choose another data directory`);
   }
   const source = await open(options.file);
   try {
     if (options.skipHashCheck !== true) await verifyTrailer(source, createHash("sha256"));
     const reader = await openBbolt(source);
-    const created = await mkdir(dir.root, { recursive: true, mode: 0o700 });
+    const created = await platform.files.mkdir(dir.root, { recursive: true, mode: 0o700 });
     try {
-      const result = await writeDatabase(reader, dir.incoming, options);
-      await rename(dir.incoming, dir.database);
+      const result = await writeDatabase(platform, reader, dir.incoming, options);
+      await platform.files.rename(dir.incoming, dir.database);
       return result;
     } catch (error) {
-      await rm(dir.root, { recursive: true, force: true });
-      if (created !== undefined) await removeEmptyParents(dir.root, created);
+      await platform.files.rm(dir.root, { recursive: true, force: true });
+      if (created !== undefined) await removeEmptyParents(platform, dir.root, created);
       throw error;
     }
   } finally {
@@ -116,18 +119,19 @@ async function requireKnownSchema(reader: BboltReader): Promise<void> {
 }
 
 /** Removes the empty directories above `path`, up to and including `top`. */
-async function removeEmptyParents(path: string, top: string): Promise<void> {
+async function removeEmptyParents(platform: Platform, path: string, top: string): Promise<void> {
   for (let parent = dirname(resolve(path)); parent.startsWith(resolve(top)); parent = dirname(parent)) {
-    await rmdir(parent).catch(() => undefined);
+    await platform.files.rmdir(parent).catch(() => undefined);
   }
 }
 
 async function writeDatabase(
+  platform: Platform,
   reader: BboltReader,
   directory: string,
   options: RestoreMemberOptions,
 ): Promise<RestoreResult> {
-  const level = await openLevelStore({ directory, bulkLoad: true });
+  const level = await openLevelStore({ directory, bulkLoad: true }, { platform });
   try {
     return await fillDatabase(reader, level, options);
   } finally {

@@ -1,14 +1,13 @@
 // Reads the newest state that a member's files contain: its database plus every readable WAL entry after it.
 // Entries that the member does not know to be committed are included, because the leader may have acknowledged them.
 // All work is done on a copy.
-import { existsSync } from "node:fs";
-import { cp, rm, writeFile } from "node:fs/promises";
 import { basename } from "node:path";
-import { prefixEnd, systemClock, utf8, utf8Text } from "@triarch/base";
+import { prefixEnd, utf8, utf8Text } from "@triarch/base";
 import { AuthError } from "@triarch/etcd-auth";
 import { InternalRaftRequest } from "@triarch/etcd-proto";
 import { LeaseError } from "@triarch/lease";
 import { MvccError } from "@triarch/mvcc";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import type { Entry } from "@triarch/raft";
 import { truncateAtLogHole, type AppliedPosition, type BucketRow } from "@triarch/store-level";
 import { nodeWalDisk, verifyWal, WalError, walRecords } from "@triarch/wal";
@@ -40,26 +39,29 @@ export interface SalvagedMember {
  * @param options.output where to write the state as a snapshot file
  * @throws Error if the database is missing, or damaged in a way that the WAL cannot make up for
  */
-export async function salvageMember(options: {
-  readonly dataDir: string;
-  readonly scratchDir: string;
-  readonly output?: string;
-  /** Receives the live rows below these prefixes. */
-  readonly inspect?: { readonly prefixes: readonly string[]; readonly visit: (row: LiveRow) => void };
-}): Promise<SalvagedMember> {
+export async function salvageMember(
+  options: {
+    readonly dataDir: string;
+    readonly scratchDir: string;
+    readonly output?: string;
+    /** Receives the live rows below these prefixes. */
+    readonly inspect?: { readonly prefixes: readonly string[]; readonly visit: (row: LiveRow) => void };
+  },
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<SalvagedMember> {
   const [original, copy] = [memberDataDir(options.dataDir), memberDataDir(options.scratchDir)];
-  const source = [original.ready, original.database].find((path) => existsSync(path));
+  const source = [original.ready, original.database].find((path) => platform.files.existsSync(path));
   if (source === undefined) throw new Error(`there is no database in ${options.dataDir}`);
   await using cleanup = new AsyncDisposableStack();
-  cleanup.defer(() => rm(copy.root, { recursive: true, force: true }));
-  await copyDatabase({ from: source, to: copy.database });
-  const hole = await truncateAtLogHole(copy.database);
-  const database = cleanup.adopt(await MemberDatabase.open(copy), (opened) => opened.close());
+  cleanup.defer(() => platform.files.rm(copy.root, { recursive: true, force: true }));
+  await copyDatabase({ from: source, to: copy.database }, { platform });
+  const hole = await truncateAtLogHole(copy.database, { platform });
+  const database = cleanup.adopt(await MemberDatabase.open(platform, copy), (opened) => opened.close());
   const applied = database.level.appliedPosition();
-  const state = await database.load(systemClock, new Membership(), 0n, true);
-  const { entries, commitIndex, damage } = await readTail(original.log, applied);
+  const state = await database.load(platform.clock, new Membership(), 0n, true);
+  const { entries, commitIndex, damage } = await readTail(platform, original.log, applied);
   if (hole !== undefined) damage.push(`LevelDB log ${hole.name} is damaged at byte ${hole.offset}`);
-  if (existsSync(original.reseedMark)) damage.push("the member had marked its database as corrupt");
+  if (platform.files.existsSync(original.reseedMark)) damage.push("the member had marked its database as corrupt");
   const { index, term } = entries.at(-1) ?? applied;
   if (index === 0 && hole !== undefined) throw new Error(damage.join("; "));
   const rows = entries.flatMap((entry) => rowsOf(state, entry));
@@ -74,22 +76,29 @@ export async function salvageMember(options: {
     await database.level.write(rows, { index, term });
     const confState = { voters: [], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
     const { chunks } = await snapshotFile(database.level.snapshot(), { revision, confState, pause });
-    await writeFile(options.output, chunks, { mode: 0o600 });
+    await platform.files.writeFile(options.output, chunks, { mode: 0o600 });
   }
   return { index, term, commitIndex: Math.min(index, commitIndex), revision, members: state.membership.list(), damage };
 }
 
 /** Copies a LevelDB directory. LOCK is skipped, because closing it would release this process's lock. */
-export function copyDatabase({ from, to }: { readonly from: string; readonly to: string }): Promise<void> {
-  return cp(from, to, { recursive: true, dereference: true, filter: (path) => basename(path) !== "LOCK" });
+export function copyDatabase(
+  { from, to }: { readonly from: string; readonly to: string },
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<void> {
+  return platform.files.cp(from, to, {
+    recursive: true,
+    dereference: true,
+    filter: (path) => basename(path) !== "LOCK",
+  });
 }
 
 /** The contiguous entries after `applied`, up to the first damage. */
-async function readTail(directory: string, applied: AppliedPosition) {
+async function readTail(platform: Platform, directory: string, applied: AppliedPosition) {
   const tail = { entries: [] as Entry[], commitIndex: applied.index, damage: [] as string[] };
   // A restored member has no WAL until its first start.
-  if (applied.index === 0 && !existsSync(directory)) return tail;
-  const disk = nodeWalDisk(directory);
+  if (applied.index === 0 && !platform.files.existsSync(directory)) return tail;
+  const disk = nodeWalDisk(directory, { platform });
   let base = applied.index;
   try {
     for await (const record of walRecords(disk, { fromIndex: applied.index })) {

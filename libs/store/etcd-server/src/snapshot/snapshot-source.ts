@@ -1,6 +1,7 @@
 /** A snapshot file to read from. */
-import { open, type FileHandle } from "node:fs/promises";
+import type { FileHandle } from "node:fs/promises";
 import type { ByteSource } from "@triarch/bbolt";
+import type { Platform } from "@triarch/platform";
 
 export interface SnapshotSource extends ByteSource {
   readonly encrypted: boolean;
@@ -8,8 +9,8 @@ export interface SnapshotSource extends ByteSource {
 }
 
 /** Opens a file as it is, without decrypting it. @throws the system's error when the file cannot be read */
-export async function openPlainSnapshot(file: string): Promise<SnapshotSource> {
-  const handle = await open(file, "r");
+export async function openPlainSnapshot(platform: Platform, file: string): Promise<SnapshotSource> {
+  const handle = await platform.files.open(file, "r");
   try {
     return { ...(await fileSource(handle)), encrypted: false, close: () => handle.close() };
   } catch (error) {

@@ -2,11 +2,9 @@
  * Verifies that a snapshot file can be restored, by restoring it into a scratch directory and hashing the result. It
  * runs on a worker thread (`verifyInWorker`), because it reads everything twice and builds a full key index.
  */
-import { rm } from "node:fs/promises";
-import { Worker } from "node:worker_threads";
-import { systemClock } from "@triarch/base";
 import { Lessor } from "@triarch/lease";
 import { decodeRevisionKey, openMvccStore } from "@triarch/mvcc";
+import type { Platform } from "@triarch/platform";
 import { metaKeys, openLevelStore } from "@triarch/store-level";
 import { memberDataDir } from "../server/data-dir.ts";
 import { pause } from "../server/pause.ts";
@@ -29,32 +27,35 @@ export interface VerifyResult {
 }
 
 /** @throws any error that would make a restore of the file fail */
-export async function verifySnapshot(request: VerifyRequest): Promise<VerifyResult> {
+export async function verifySnapshot(platform: Platform, request: VerifyRequest): Promise<VerifyResult> {
   const { file, scratchDir } = request;
-  await rm(scratchDir, { recursive: true, force: true });
+  await platform.files.rm(scratchDir, { recursive: true, force: true });
   try {
-    const restored = await restoreMember({
+    const restored = await restoreMember(platform, {
       file,
       dataDir: scratchDir,
       members: [{ name: "scratch", peerUrls: ["http://127.0.0.1:0"] }],
       clusterToken: "scratch",
       bumpRevision: 0,
     });
-    const hash = await hashRestored(request);
+    const hash = await hashRestored(platform, request);
     return { hash, revision: restored.snapshotRevision, rows: restored.rows };
   } finally {
-    await rm(scratchDir, { recursive: true, force: true });
+    await platform.files.rm(scratchDir, { recursive: true, force: true });
   }
 }
 
-async function hashRestored({ scratchDir, revision, compactRevision }: VerifyRequest): Promise<number> {
-  const level = await openLevelStore({ directory: memberDataDir(scratchDir).database });
+async function hashRestored(
+  platform: Platform,
+  { scratchDir, revision, compactRevision }: VerifyRequest,
+): Promise<number> {
+  const level = await openLevelStore({ directory: memberDataDir(scratchDir).database }, { platform });
   try {
     const scheduled = level.getSync("meta", metaKeys.scheduledCompactRevision);
     const finished = level.getSync("meta", metaKeys.finishedCompactRevision);
     const store = await openMvccStore({
       backend: level.keyRows,
-      leases: new Lessor({ clock: systemClock }),
+      leases: new Lessor({ clock: platform.clock }),
       pause,
       scheduledCompactRevision: scheduled === undefined ? undefined : decodeRevisionKey(scheduled)?.main,
       finishedCompactRevision: finished === undefined ? undefined : decodeRevisionKey(finished)?.main,
@@ -67,10 +68,17 @@ async function hashRestored({ scratchDir, revision, compactRevision }: VerifyReq
 }
 
 /** @throws Error with the worker's error message, or when aborted */
-export async function verifyInWorker(request: VerifyRequest, signal: AbortSignal): Promise<VerifyResult> {
+export async function verifyInWorker(
+  platform: Platform,
+  request: VerifyRequest,
+  signal: AbortSignal,
+): Promise<VerifyResult> {
   signal.throwIfAborted();
   const module = import.meta.url.endsWith(".ts") ? "./verify-worker.ts" : "./verify-worker.js";
-  const worker = new Worker(new URL(module, import.meta.url), { workerData: request, name: "verify-snapshot" });
+  const worker = platform.threads.start(new URL(module, import.meta.url), {
+    workerData: request,
+    name: "verify-snapshot",
+  });
   const abort = (): void => void worker.terminate();
   signal.addEventListener("abort", abort, { once: true });
   try {
@@ -85,6 +93,6 @@ export async function verifyInWorker(request: VerifyRequest, signal: AbortSignal
   } finally {
     signal.removeEventListener("abort", abort);
     await worker.terminate();
-    await rm(request.scratchDir, { recursive: true, force: true });
+    await platform.files.rm(request.scratchDir, { recursive: true, force: true });
   }
 }

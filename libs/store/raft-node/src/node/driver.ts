@@ -5,8 +5,9 @@
  *
  * Any disk or state machine failure is fatal: the node stops communicating and calls `onFatal`.
  */
-import { assert, systemClock, systemTimers } from "@triarch/base";
+import { assert } from "@triarch/base";
 import type { Clock, Timer, Timers } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import type { ConfChange, ConfState, MemberId, Message, RawNode, Ready, Role } from "@triarch/raft";
 import { silentLogger } from "@triarch/telemetry";
 import type { Logger } from "@triarch/telemetry";
@@ -70,13 +71,13 @@ export class Driver implements RaftNode {
   #holdLogUntilMs = 0;
   #rejectedByCluster = false;
 
-  constructor(options: RaftNodeOptions, log: RecoveredLog) {
+  constructor(platform: Platform, options: RaftNodeOptions, log: RecoveredLog) {
     this.#options = options;
     this.#log = log;
     const limits = { ...defaultLimits, ...options.limits };
     const timing = (this.#timing = { ...defaultTiming, ...options.timing });
-    const clock = (this.#clock = options.clock ?? systemClock);
-    const timers = (this.#timers = options.timers ?? systemTimers);
+    const clock = (this.#clock = options.clock ?? platform.clock);
+    const timers = (this.#timers = options.timers ?? platform.timers);
     this.#holdLogAfterSnapshotMs = limits.holdLogAfterSnapshotMs;
     const logger = (this.#logger = options.logger ?? silentLogger);
     const { id, rng, stateMachine } = options;
@@ -120,7 +121,7 @@ export class Driver implements RaftNode {
       campaign: () => this.#step(() => this.#raw.campaign()),
     });
     const parts = { raw: this.#raw, limits, clock, timers, logger };
-    this.#transport = openTransport(options, parts, this.#transportHandlers());
+    this.#transport = openTransport(platform, options, parts, this.#transportHandlers());
     this.#early = new EarlyHeartbeats(this.#raw, timing.electionTicks, (messages) =>
       this.#transport.send(messages, this.#term),
     );

@@ -1,3 +1,4 @@
+import type { Platform } from "@triarch/platform";
 import type { RawNode } from "@triarch/raft";
 import { Transport, type TransportHandlers, type TransportOptions } from "../transport/transport.ts";
 import type { RaftNodeOptions } from "../types.ts";
@@ -12,7 +13,12 @@ interface NodeParts extends Pick<TransportOptions, "limits" | "clock" | "timers"
 }
 
 /** Creates a node's transport, which is not started yet. */
-export function openTransport(options: RaftNodeOptions, parts: NodeParts, handlers: TransportHandlers): PeerTransport {
+export function openTransport(
+  platform: Platform,
+  options: RaftNodeOptions,
+  parts: NodeParts,
+  handlers: TransportHandlers,
+): PeerTransport {
   const { raw, ...shared } = parts;
   const urls = new Map(options.initialMembers.map((member) => [member.id, member.peerUrl]));
   const transportOptions: TransportOptions = {
@@ -27,5 +33,5 @@ export function openTransport(options: RaftNodeOptions, parts: NodeParts, handle
     hasStarted: (peer) => options.hasStarted?.(peer) ?? false,
     spoolPath: `${options.dir}/incoming-snapshot`,
   };
-  return options.transport?.(transportOptions, handlers) ?? new Transport(transportOptions, handlers);
+  return options.transport?.(transportOptions, handlers) ?? new Transport(platform, transportOptions, handlers);
 }

@@ -9,7 +9,7 @@
  *     the installation. Log entries beyond such a snapshot were never committed, or the leader sends them again.
  */
 import { join } from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import type { MemberId } from "@triarch/raft";
 import type { Logger } from "@triarch/telemetry";
 import { nodeWalDisk, openWal, walExists } from "@triarch/wal";
@@ -45,9 +45,12 @@ const roundsPerLogLine = 20;
  * Call before the node starts. Retries until a peer supplies a snapshot.
  * @throws RaftNodeError "lostLog" when there is no log | "stopped" when aborted or there is no peer | WalError
  */
-export async function reseedStateMachine(options: ReseedOptions): Promise<LogPosition> {
+export async function reseedStateMachine(
+  options: ReseedOptions,
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<LogPosition> {
   const { id, clusterId, dir, peers, logger, signal } = options;
-  const disk = nodeWalDisk(join(dir, "wal"));
+  const disk = nodeWalDisk(join(dir, "wal"), { platform });
   if (!(await walExists(disk))) {
     throw new RaftNodeError(
       "lostLog",
@@ -67,14 +70,14 @@ export async function reseedStateMachine(options: ReseedOptions): Promise<LogPos
       for (const peer of peers) {
         if (signal?.aborted === true) throw new RaftNodeError("stopped", "recovery from a peer was cancelled");
         try {
-          return await takeFrom(peer, options, replay, (batch) => wal.append(batch));
+          return await takeFrom(platform, peer, options, replay, (batch) => wal.append(batch));
         } catch (error) {
           if (error instanceof LocalFailure) throw error.cause;
           if (round % roundsPerLogLine > 0) continue;
           logger.warn({ peer: peer.id.toString(16), error: String(error) }, "no snapshot from this peer yet");
         }
       }
-      await delay(retryMs, undefined, signal === undefined ? {} : { signal }).catch(() => undefined);
+      await platform.timers.sleep(retryMs, signal === undefined ? {} : { signal }).catch(() => undefined);
     }
   } finally {
     await wal.close();
@@ -87,12 +90,13 @@ class LocalFailure extends Error {
 }
 
 async function takeFrom(
+  platform: Platform,
   peer: ReseedOptions["peers"][number],
   { id, clusterId, tls, minIndex, receive, replace, logger }: ReseedOptions,
   replay: WalReplay,
   append: (batch: { readonly installing: SnapshotMeta; readonly sync: true }) => Promise<void>,
 ): Promise<LogPosition> {
-  const state = await fetchState({ own: { clusterId, memberId: id }, peer: peer.id, url: peer.url, tls });
+  const state = await fetchState(platform, { own: { clusterId, memberId: id }, peer: peer.id, url: peer.url, tls });
   const { meta } = state;
   try {
     const needed = Math.max(minIndex, replay.snapshot.index); // I1

@@ -1,9 +1,9 @@
 /** Accepts connections from peers, validates their handshake and reads from them until they close. */
-import { rm } from "node:fs/promises";
 import type { AddressInfo, Server, Socket } from "node:net";
 import { assert, emptyBytes } from "@triarch/base";
 import type { Clock } from "@triarch/base";
 import { limitConnections } from "@triarch/listener";
+import type { Platform } from "@triarch/platform";
 import type { MemberId, Message } from "@triarch/raft";
 import type { Logger } from "@triarch/telemetry";
 import { decodeMessage } from "../codec/message-codec.ts";
@@ -48,6 +48,7 @@ export interface InboundOptions {
 }
 
 export class InboundServer {
+  readonly #platform: Platform;
   readonly #options: InboundOptions;
   readonly #rejections: RejectionLog;
   readonly #server: Server;
@@ -59,10 +60,12 @@ export class InboundServer {
   #serving: Promise<void> | undefined;
   #closed = false;
 
-  constructor(options: InboundOptions) {
+  constructor(platform: Platform, options: InboundOptions) {
+    this.#platform = platform;
     this.#options = options;
     const rejections = (this.#rejections = new RejectionLog(options.clock, options.logger));
     this.#server = createPeerServer(
+      platform,
       options.tls,
       (socket) => this.#accept(socket),
       (reason, address) => rejections.warn("peer connection rejected: TLS", { address, reason }),
@@ -117,7 +120,7 @@ export class InboundServer {
     await closed;
     await this.#serving;
     await this.#releaseSpool();
-    await rm(this.#options.spoolPath, { force: true });
+    await this.#platform.files.rm(this.#options.spoolPath, { force: true });
   }
 
   #accept(socket: Socket): void {
@@ -214,7 +217,7 @@ export class InboundServer {
       socket.end(helloResponse);
       return undefined;
     }
-    if (hello.kind === "snapshot") this.#spool = new SnapshotSpool(spoolPath, socket);
+    if (hello.kind === "snapshot") this.#spool = new SnapshotSpool(this.#platform, spoolPath, socket);
     socket.write(helloResponse);
     if (hello.kind === "state") this.#serving = this.#serve(socket, hello.memberId);
     else this.#options.onAccepted(hello.memberId);

@@ -8,6 +8,7 @@
 import type { Socket } from "node:net";
 import { backoffDelayMs, emptyBytes } from "@triarch/base";
 import type { Clock, Rng } from "@triarch/base";
+import type { Platform, PlatformTimer } from "@triarch/platform";
 import type { MemberId } from "@triarch/raft";
 import type { Logger } from "@triarch/telemetry";
 import { transportLimits } from "../limits.ts";
@@ -42,12 +43,13 @@ export interface OutboundOptions {
 }
 
 type State =
-  | { readonly kind: "dialing"; readonly socket: Socket; readonly timer: NodeJS.Timeout }
+  | { readonly kind: "dialing"; readonly socket: Socket; readonly timer: PlatformTimer }
   | { readonly kind: "open"; readonly socket: Socket; readonly openedMs: number }
-  | { readonly kind: "backoff"; readonly timer: NodeJS.Timeout }
+  | { readonly kind: "backoff"; readonly timer: PlatformTimer }
   | { readonly kind: "closed" };
 
 export class OutboundConnection {
+  readonly #platform: Platform;
   readonly #options: OutboundOptions;
   #state: State = { kind: "closed" };
   #attempt = 0;
@@ -58,7 +60,8 @@ export class OutboundConnection {
   #refusal = "";
   #dialedCertificate: string | undefined;
 
-  constructor(options: OutboundOptions) {
+  constructor(platform: Platform, options: OutboundOptions) {
+    this.#platform = platform;
     this.#options = options;
   }
 
@@ -110,7 +113,7 @@ export class OutboundConnection {
   /** Skips the remaining backoff. Call when the peer is known to be up. */
   redialNow(): void {
     if (this.#state.kind !== "backoff") return;
-    clearTimeout(this.#state.timer);
+    this.#state.timer.cancel();
     this.#dial();
   }
 
@@ -122,7 +125,7 @@ export class OutboundConnection {
   close(): void {
     const state = this.#state;
     this.#state = { kind: "closed" };
-    if (state.kind === "dialing" || state.kind === "backoff") clearTimeout(state.timer);
+    if (state.kind === "dialing" || state.kind === "backoff") state.timer.cancel();
     if (state.kind === "dialing" || state.kind === "open") state.socket.destroy();
   }
 
@@ -133,7 +136,7 @@ export class OutboundConnection {
     this.#dialedCertificate = tls?.cert;
     let socket: Socket;
     try {
-      socket = dial(url, tls, () => {
+      socket = dial(this.#platform, url, tls, () => {
         socket.write(
           frame(frameTypes.hello, encodeHello({ ...supportedVersions, ...own, to: peer, kind, fresh: isFresh() })),
         );
@@ -141,12 +144,14 @@ export class OutboundConnection {
     } catch (error) {
       return this.#backOff(`${url} cannot be dialed: ${String(error)}`);
     }
-    const timer = setTimeout(() => socket.destroy(new Error("request timed out")), transportLimits.dialTimeoutMs);
+    const timer = this.#platform.timers.after(transportLimits.dialTimeoutMs, () =>
+      socket.destroy(new Error("request timed out")),
+    );
     this.#state = { kind: "dialing", socket, timer };
     this.#listen(socket, url, timer);
   }
 
-  #listen(socket: Socket, url: string, timer: NodeJS.Timeout): void {
+  #listen(socket: Socket, url: string, timer: PlatformTimer): void {
     const reader = new FrameReader();
     let failure: NodeJS.ErrnoException | undefined;
     socket.on("data", (chunk: Uint8Array) => {
@@ -164,7 +169,7 @@ export class OutboundConnection {
     // The peer sends nothing after its FIN, so a half-open connection is useless.
     socket.on("end", () => socket.destroy());
     socket.on("close", () => {
-      clearTimeout(timer);
+      timer.cancel();
       const state = this.#state;
       if (state.kind === "closed") return;
       const openedMs = state.kind === "open" ? state.openedMs : undefined;
@@ -203,7 +208,7 @@ export class OutboundConnection {
       if (isOurs && helloResponse.lostLog === true) this.#options.onTurnedAway("lostLog", helloResponse.refusal);
       return;
     }
-    clearTimeout(this.#state.timer);
+    this.#state.timer.cancel();
     this.#state = { kind: "open", socket, openedMs: this.#options.clock.monotonicMs() };
     this.#queuedFrames = 0;
     if (this.#lastFailure !== "") this.#log("info", "reconnected to peer");
@@ -219,7 +224,7 @@ export class OutboundConnection {
     const delayMs = backoffDelayMs(this.#attempt, { firstMs: backoffStartMs, maxMs: backoffMaxMs });
     this.#attempt = Math.min(this.#attempt + 1, 16);
     const jitteredMs = delayMs * (0.75 + this.#options.rng.next() / 2);
-    this.#state = { kind: "backoff", timer: setTimeout(() => this.#dial(), jitteredMs) };
+    this.#state = { kind: "backoff", timer: this.#platform.timers.after(jitteredMs, () => this.#dial()) };
   }
 
   #log(level: "info" | "error", text: string): void {

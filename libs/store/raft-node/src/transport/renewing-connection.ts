@@ -2,16 +2,19 @@
  * An outbound connection that moves to a renewed certificate without a gap. The peer closes connections whose CA has been
  * retired, which would lose the proposals on their way and make followers forget their leader.
  */
+import type { Platform } from "@triarch/platform";
 import { transportLimits } from "../limits.ts";
 import { OutboundConnection, type OutboundOptions } from "./outbound.ts";
 
 export class RenewingConnection {
+  readonly #platform: Platform;
   readonly #options: OutboundOptions;
   #current: OutboundConnection;
   #next: OutboundConnection | undefined;
   #previous: { readonly connection: OutboundConnection; readonly untilMs: number } | undefined;
 
-  constructor(options: OutboundOptions) {
+  constructor(platform: Platform, options: OutboundOptions) {
+    this.#platform = platform;
     this.#options = options;
     this.#current = this.#create();
   }
@@ -37,7 +40,7 @@ export class RenewingConnection {
 
   #create(): OutboundConnection {
     const { onOpen, onLost } = this.#options;
-    const connection: OutboundConnection = new OutboundConnection({
+    const connection: OutboundConnection = new OutboundConnection(this.#platform, {
       ...this.#options,
       onOpen: () => (connection === this.#next ? this.#moveTo(connection) : onOpen()),
       onLost: () => (connection === this.#current ? onLost() : connection.close()),

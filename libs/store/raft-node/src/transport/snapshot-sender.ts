@@ -2,6 +2,7 @@
 import { once } from "node:events";
 import type { Socket } from "node:net";
 import { crc32c } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import type { MemberId, Message } from "@triarch/raft";
 import { transportLimits } from "../limits.ts";
 import type { PeerTls } from "../types.ts";
@@ -26,13 +27,13 @@ export interface SnapshotToSend {
  * Resolves when the receiver's Raft has handled the snapshot. The `chunks` iterator is always closed.
  * @throws Error when rejected, disconnected, aborted, or stalled for `snapshotStallMs`
  */
-export async function sendSnapshot(options: SnapshotToSend): Promise<void> {
+export async function sendSnapshot(platform: Platform, options: SnapshotToSend): Promise<void> {
   const { own, peer, url, tls, message, chunks, signal } = options;
   const iterator = chunks[Symbol.asyncIterator]();
   let socket: Socket | undefined;
   try {
     signal.throwIfAborted();
-    const dialed = dial(url, tls, () => {
+    const dialed = dial(platform, url, tls, () => {
       dialed.write(frame(frameTypes.hello, encodeHello({ ...supportedVersions, ...own, to: peer, kind: "snapshot" })));
     });
     socket = dialed;

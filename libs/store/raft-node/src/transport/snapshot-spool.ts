@@ -2,11 +2,10 @@
  * Spools an incoming snapshot to a file, because Raft may still ignore it. Only a complete snapshot that Raft accepts
  * replaces the state machine. The socket is paused while more than `pausedAboveBytes` wait for the disk.
  */
-import { createReadStream } from "node:fs";
-import { open, rm } from "node:fs/promises";
 import type { FileHandle } from "node:fs/promises";
 import type { Socket } from "node:net";
 import { assert, crc32c } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import type { Message } from "@triarch/raft";
 import { DecodeError } from "../codec/varint.ts";
 
@@ -20,6 +19,7 @@ export interface ReceivedSnapshot {
 }
 
 export class SnapshotSpool {
+  readonly #platform: Platform;
   readonly socket: Socket;
   readonly #path: string;
   readonly #file: Promise<FileHandle>;
@@ -29,10 +29,11 @@ export class SnapshotSpool {
   #checksum = 0;
   #finishing = false;
 
-  constructor(path: string, socket: Socket) {
+  constructor(platform: Platform, path: string, socket: Socket) {
+    this.#platform = platform;
     this.#path = path;
     this.socket = socket;
-    this.#file = open(path, "w", 0o600);
+    this.#file = platform.files.open(path, "w", 0o600);
     this.#written = this.#file;
     // `finish` reports any failure.
     this.#written.catch(() => undefined);
@@ -71,7 +72,7 @@ export class SnapshotSpool {
     const sent = new DataView(checksum.buffer, checksum.byteOffset, checksum.byteLength).getUint32(0, true);
     if (sent !== this.#checksum) throw new DecodeError("the snapshot's checksum does not match");
     assert(this.#waitingBytes === 0, "all chunks are in the file");
-    return { message, chunks: () => createReadStream(this.#path, { highWaterMark: 256 * 1024 }) };
+    return { message, chunks: () => this.#platform.files.createReadStream(this.#path, { highWaterMark: 256 * 1024 }) };
   }
 
   /** Deletes the file. */
@@ -79,6 +80,6 @@ export class SnapshotSpool {
     await this.#written.catch(() => undefined);
     const file = await this.#file.catch(() => undefined);
     await file?.close();
-    await rm(this.#path, { force: true });
+    await this.#platform.files.rm(this.#path, { force: true });
   }
 }

@@ -1,9 +1,8 @@
 /** Sockets to and from peers: mutual TLS, or plain TCP where no TLS is configured. */
-import { connect as connectTcp, createServer as createTcpServer } from "node:net";
 import type { Server, Socket } from "node:net";
-import { connect as connectTls, createSecureContext, createServer as createTlsServer } from "node:tls";
 import type { SecureContext } from "node:tls";
 import { ClientGuard, followSecureContext } from "@triarch/pki";
+import type { Platform } from "@triarch/platform";
 import { transportLimits } from "../limits.ts";
 import type { PeerTls } from "../types.ts";
 
@@ -13,26 +12,29 @@ const portDefault = 2380;
  * @param onReady called once the connection is established and the certificates are verified
  * @throws TypeError if `url` is invalid
  */
-export function dial(url: string, tls: PeerTls | undefined, onReady: () => void): Socket {
+export function dial(platform: Platform, url: string, tls: PeerTls | undefined, onReady: () => void): Socket {
   const { hostname, port } = new URL(url);
   const host = hostname.replace(/^\[|\]$/g, "");
   const target = { host, port: port === "" ? portDefault : Number(port) };
   const socket =
     tls === undefined
-      ? connectTcp(target, onReady)
-      : connectTls({ ...target, secureContext: clientContext(tls), rejectUnauthorized: true }, onReady);
+      ? platform.network.connect(target).once("connect", onReady)
+      : platform.network
+          .connectTls({ ...target, secureContext: clientContext(platform, tls), rejectUnauthorized: true })
+          .once("secureConnect", onReady);
   return socket.setNoDelay(true);
 }
 
 /** Creates a server that passes on only established connections whose certificates have been verified. */
 export function createPeerServer(
+  platform: Platform,
   tls: PeerTls | undefined,
   onConnection: (socket: Socket) => void,
   onRejected: (reason: string, address: string) => void,
 ): Server {
   const accept = (socket: Socket): void => onConnection(socket.setNoDelay(true));
-  if (tls === undefined) return createTcpServer(accept);
-  const server = createTlsServer(
+  if (tls === undefined) return platform.network.createServer({}, accept);
+  const server = platform.network.createTlsServer(
     {
       ...certificates(tls),
       requestCert: true,
@@ -43,7 +45,7 @@ export function createPeerServer(
   );
   followSecureContext(server, () => certificates(tls));
   // A peer names its own member id, so a removed one could name another.
-  const guard = new ClientGuard({ revokedFile: tls.revokedFile, caPem: () => tls.ca });
+  const guard = new ClientGuard({ revokedFile: tls.revokedFile, caPem: () => tls.ca }, { platform });
   guard.watch(server, "close");
   server.once("close", () => guard.close());
   server.on("tlsClientError", (error, socket) => {
@@ -56,11 +58,11 @@ export function createPeerServer(
 const clientContexts = new WeakMap<PeerTls, { readonly source: PeerTls; readonly context: SecureContext }>();
 
 /** Parsing the keys takes milliseconds, and a lost leader is redialed several times during the election. */
-function clientContext(tls: PeerTls): SecureContext {
+function clientContext(platform: Platform, tls: PeerTls): SecureContext {
   const { ca, cert, key } = tls;
   const cached = clientContexts.get(tls);
   if (cached?.source.ca === ca && cached.source.cert === cert && cached.source.key === key) return cached.context;
-  const context = createSecureContext(certificates(tls));
+  const context = platform.network.createSecureContext(certificates(tls));
   clientContexts.set(tls, { source: { ca, cert, key }, context });
   return context;
 }

@@ -5,6 +5,7 @@
 import { once } from "node:events";
 import type { Socket } from "node:net";
 import { crc32c } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import type { MemberId, Message } from "@triarch/raft";
 import { decodeMessage } from "../codec/message-codec.ts";
 import { DecodeError } from "../codec/varint.ts";
@@ -57,14 +58,17 @@ export interface FetchedState {
 }
 
 /** @throws Error if the peer is unreachable, rejects the request, or is silent for `snapshotStallMs` */
-export async function fetchState(options: {
-  readonly own: Identity;
-  readonly peer: MemberId;
-  readonly url: string;
-  readonly tls: PeerTls | undefined;
-}): Promise<FetchedState> {
+export async function fetchState(
+  platform: Platform,
+  options: {
+    readonly own: Identity;
+    readonly peer: MemberId;
+    readonly url: string;
+    readonly tls: PeerTls | undefined;
+  },
+): Promise<FetchedState> {
   const { own, peer, url, tls } = options;
-  const socket = dial(url, tls, () => {
+  const socket = dial(platform, url, tls, () => {
     socket.write(frame(frameTypes.hello, encodeHello({ ...supportedVersions, ...own, to: peer, kind: "state" })));
   });
   socket.setTimeout(transportLimits.snapshotStallMs, () => socket.destroy(new Error("no progress")));

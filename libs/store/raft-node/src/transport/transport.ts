@@ -6,6 +6,7 @@
  */
 import { assert } from "@triarch/base";
 import type { Clock, Rng, Timer, Timers } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import type { MemberId, Message } from "@triarch/raft";
 import type { Logger } from "@triarch/telemetry";
 import { transportLimits } from "../limits.ts";
@@ -62,6 +63,7 @@ interface Peer {
 }
 
 export class Transport {
+  readonly #platform: Platform;
   readonly #options: TransportOptions;
   readonly #handlers: TransportHandlers;
   readonly #inbound: InboundServer;
@@ -74,11 +76,12 @@ export class Transport {
   readonly #requests: PeerRequests;
   #pings: Timer | undefined;
 
-  constructor(options: TransportOptions, handlers: TransportHandlers) {
+  constructor(platform: Platform, options: TransportOptions, handlers: TransportHandlers) {
+    this.#platform = platform;
     this.#options = options;
     this.#handlers = handlers;
     this.#requests = new PeerRequests(options.clock);
-    this.#inbound = new InboundServer({
+    this.#inbound = new InboundServer(platform, {
       ...options,
       removed: { has: (id) => this.#removed.has(id) || options.isRemoved(id) },
       onMessages: handlers.onMessages,
@@ -194,7 +197,15 @@ export class Transport {
     const send = async (): Promise<void> => {
       try {
         if (url === undefined) throw new Error("its address is not known");
-        await sendSnapshot({ own, peer: id, url, tls, message, chunks: snapshot.chunks, signal: abort.signal });
+        await sendSnapshot(this.#platform, {
+          own,
+          peer: id,
+          url,
+          tls,
+          message,
+          chunks: snapshot.chunks,
+          signal: abort.signal,
+        });
         logger.info(fields, "snapshot sent");
         peer.snapshot = undefined;
         this.#handlers.onSnapshotSent(id, true);
@@ -230,7 +241,7 @@ export class Transport {
     if (known !== undefined) return known;
     const { own, tls, peerUrlOf, limits, clock, rng, logger } = this.#options;
     const connection = (kind: "control" | "bulk"): RenewingConnection =>
-      new RenewingConnection({
+      new RenewingConnection(this.#platform, {
         own,
         peer: id,
         kind,

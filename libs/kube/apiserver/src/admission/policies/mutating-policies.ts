@@ -1,13 +1,14 @@
 // Applies MutatingAdmissionPolicies to objects as they are written.
 import { compileMutatingPolicy, mutateByPolicy, type MutatingPolicy } from "@triarch/api";
 import { failure, forbiddenRequest, type JsonObject, type MutableObject, StatusError } from "@triarch/apimachinery";
+import type { Platform } from "@triarch/platform";
 import { pauseWhenDue } from "../../request/pause.ts";
 import { type AdmissionPlugin, type AdmissionRequest, rejectedName } from "../admission.ts";
 import { changeWritten } from "../changed-object.ts";
 import { admissionSubject } from "../subjects.ts";
 import { type PolicyOptions, PolicySource } from "./policy-source.ts";
 
-export function mutatingPolicies(options: PolicyOptions): AdmissionPlugin {
+export function mutatingPolicies(platform: Platform, options: PolicyOptions): AdmissionPlugin {
   const source = new PolicySource<MutatingPolicy>(options, "mutatingadmissionpolicies", compileMutatingPolicy);
   const mutate = async (
     request: AdmissionRequest,
@@ -18,7 +19,7 @@ export function mutatingPolicies(options: PolicyOptions): AdmissionPlugin {
     const operation = old === undefined ? "CREATE" : "UPDATE";
     const problems: Problem[] = [];
     let isChanged = false;
-    const pause = pauseWhenDue();
+    const pause = pauseWhenDue(platform);
     for (const call of await source.callsFor(admissionSubject(operation, request, next, old))) {
       await pause();
       const { policy, binding } = call;

@@ -10,6 +10,7 @@ import {
 } from "@triarch/api";
 import { failure, forbiddenRequest, type JsonObject, StatusError } from "@triarch/apimachinery";
 import { lookupTable } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import { pauseWhenDue, runStages } from "../../request/pause.ts";
 import type { AdmissionPlugin, AdmissionRequest } from "../admission.ts";
 import { admissionSubject } from "../subjects.ts";
@@ -34,14 +35,14 @@ interface Denial {
   readonly reason: string;
 }
 
-export function validatingPolicies(options: PolicyOptions): AdmissionPlugin {
+export function validatingPolicies(platform: Platform, options: PolicyOptions): AdmissionPlugin {
   const source = new PolicySource<CompiledPolicy>(options, "validatingadmissionpolicies", compilePolicy);
   /** @throws StatusError with the reason of the first denial; 422 by default */
   const validate = async (request: AdmissionRequest, subject: AdmissionSubject): Promise<void> => {
     const calls = await source.callsFor(subject);
     if (calls.length === 0) return;
     const report = new Report(request);
-    const pause = pauseWhenDue();
+    const pause = pauseWhenDue(platform);
     for (const call of calls) {
       await pause();
       const { policy, binding, actions } = call;

@@ -28,10 +28,10 @@ export async function handleReview(call: ResourceCall, evaluate: EvaluateReview)
   const { api, request, info, resource } = call;
   const form = negotiateWithoutTable(request.headers.accept);
   const { fieldValidation } = readWriteOptions(request.query, "CreateOptions");
-  const review = await decodeBody(request, kindOf(resource), fieldValidation);
+  const review = await decodeBody(call.api.platform, request, kindOf(resource), fieldValidation);
   checkNamespace(childOf(review, "metadata"), info.namespace);
   applyDefaults(apiVersionOf(resource), resource.kind, review);
-  const pause = checkObjectSize(review);
+  const pause = checkObjectSize(call.api.platform, review);
   await pause();
   const manager = fieldManagerOf(request);
   trackCreate({ resource, subresource: info.subresource, manager, nowMs: api.registry.clock.nowMs() }, review);

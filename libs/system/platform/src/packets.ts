@@ -4,8 +4,20 @@ import type { DynamicLibraryResult } from "node:ffi";
 import { endianness } from "node:os";
 import { getSystemErrorName } from "node:util";
 import { isMainThread } from "node:worker_threads";
-import type { Announcement } from "./announcement.ts";
-import { AnnounceError } from "./errors.ts";
+
+export interface EthernetFrame {
+  readonly etherType: number;
+  readonly destination: Buffer;
+  /** What follows the Ethernet header. */
+  readonly payload: Buffer;
+}
+
+export interface Packets {
+  /** @throws Error whose `code` is the system's, such as ENETDOWN, or ENOSYS if the C library cannot be called */
+  send(device: string, frame: EthernetFrame): void;
+}
+
+export const systemPackets: Packets = { send };
 
 const packetFamily = 17;
 /** SOCK_DGRAM, for which the kernel adds the Ethernet header, with SOCK_NONBLOCK and SOCK_CLOEXEC. */
@@ -28,13 +40,13 @@ let libc: Libc | undefined;
 /** Stays open, because closing a packet socket blocks. With protocol 0 it receives nothing. */
 let descriptor: number | undefined;
 
-/** @throws AnnounceError */
-export function sendFrame(device: string, frame: Announcement): void {
+function send(device: string, frame: EthernetFrame): void {
   const loaded = (libc ??= loadLibc());
   const { functions } = loaded.library;
   const checked = (result: number): number => {
     if (result >= 0) return result;
-    throw new AnnounceError({ code: "sendFailed", device, systemError: getSystemErrorName(-loaded.errno()) });
+    const code = getSystemErrorName(-loaded.errno());
+    throw Object.assign(new Error(`${code}: cannot send on ${device}`), { code });
   };
   if (descriptor === undefined) {
     const opened = (descriptor = checked(functions.socket(packetFamily, socketType, 0)));
@@ -53,12 +65,12 @@ function loadLibc(): Libc {
     const library = dlopen(null, signatures);
     return { library, errno: () => getInt32(library.functions.__errno_location()) };
   } catch (cause) {
-    throw new AnnounceError({ code: "unsupported" }, { cause });
+    throw Object.assign(new Error("ENOSYS: node:ffi is unavailable", { cause }), { code: "ENOSYS" });
   }
 }
 
 /** A `struct sockaddr_ll`. */
-function linkAddress(interfaceIndex: number, { etherType, destination }: Announcement): Buffer {
+function linkAddress(interfaceIndex: number, { etherType, destination }: EthernetFrame): Buffer {
   const bytes = Buffer.alloc(20);
   const fields = new DataView(bytes.buffer, bytes.byteOffset);
   const isLittleEndian = endianness() === "LE";
