@@ -57,7 +57,7 @@ export function trackHttp1Connections(
 }
 
 function isIdle({ bytesRead, parser, _httpMessage: response }: HttpSocket): boolean {
-  return bytesRead > 0 && parser?.duration() === 0 && response?.writableEnded !== false;
+  return bytesRead > 0 && !!parser && parser.incoming?.complete !== false && response?.writableEnded !== false;
 }
 
 /** Node takes the Date header from the real clock. */

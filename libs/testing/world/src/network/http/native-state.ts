@@ -1,13 +1,13 @@
 // Node's HTTP parsers and HTTP/2 streams are roots for the garbage collector until they are closed, and the sockets of
 // an ended task never close.
 import type { EventEmitter } from "node:events";
+import type { IncomingMessage } from "node:http";
 import type { Task } from "../../time/task.ts";
 
 /** Node's internal property of a socket or a request that is being parsed. */
 export interface WithParser {
   readonly parser?: {
-    /** Milliseconds since the current message began, or 0 between messages. */
-    duration(): number;
+    readonly incoming: IncomingMessage | null;
     close(): void;
   } | null;
 }

@@ -94,6 +94,7 @@ export class Endpoint {
 
   /** What was written is still delivered. As in Linux, unread data turns the FIN into a reset. */
   close(): void {
+    if (this.#isOrphan) return;
     if (this.hasData) return this.reset();
     this.shutDown();
     this.#orphan();
