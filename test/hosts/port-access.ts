@@ -2,9 +2,9 @@
 import { once } from "node:events";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { connect } from "node:tls";
 import type { ClientTls } from "@triarch/host-files";
 import { createCsr } from "@triarch/pki";
+import { systemPlatform, type Platform } from "@triarch/platform";
 import { HttpFailure, requestJson, type JsonRequest } from "@triarch/supervisor";
 
 export interface Holder {
@@ -32,6 +32,7 @@ export async function portsServing(
   address: string,
   { certificates = [], token, host }: Holder,
   tried: readonly Port[] = ports,
+  platform = systemPlatform,
 ): Promise<Port[]> {
   const callers: JsonRequest[] = certificates.map(({ certificatePem: cert, keyPem: key }) => ({ cert, key }));
   if (token !== undefined) callers.push({ headers: { authorization: `Bearer ${token}` } });
@@ -39,23 +40,30 @@ export async function portsServing(
   for (const port of tried) {
     const body = port === "supervisor" ? {} : undefined;
     const attempts = callers.map((caller) =>
-      port === "peers" ? greet(address, caller) : request(address + requests[port], { ...caller, body }),
+      port === "peers"
+        ? greet(platform, address, caller)
+        : request(address + requests[port], { ...caller, body }, platform),
     );
     if (port === "supervisor" && host !== undefined)
-      attempts.push(request(`${address}:6444/v1/sign`, { body: { ...host, csrs: [csrPem, csrPem, csrPem] } }));
+      attempts.push(
+        request(`${address}:6444/v1/sign`, { body: { ...host, csrs: [csrPem, csrPem, csrPem] } }, platform),
+      );
     if ((await Promise.all(attempts)).includes(true)) serving.push(port);
   }
   return serving;
 }
 
 /** The server is not verified, so that only its own decision counts. */
-export function request(target: string, options: JsonRequest): Promise<boolean> {
-  return requestJson(`https://${target}`, { ...options, rejectUnauthorized: false }).then(() => true, requireRejection);
+export function request(target: string, options: JsonRequest, platform = systemPlatform): Promise<boolean> {
+  return requestJson(`https://${target}`, { ...options, rejectUnauthorized: false }, { platform }).then(
+    () => true,
+    requireRejection,
+  );
 }
 
 /** A member responds to the greeting of any peer whose certificate it accepts. */
-async function greet(host: string, { cert, key }: JsonRequest): Promise<boolean> {
-  const socket = connect({ host, port: 2380, cert, key, rejectUnauthorized: false });
+async function greet({ network }: Platform, host: string, { cert, key }: JsonRequest): Promise<boolean> {
+  const socket = network.connectTls({ host, port: 2380, cert, key, rejectUnauthorized: false });
   socket.write(peerHello);
   const outcomes = [once(socket, "data").then(() => true), once(socket, "close").then(() => false)];
   return Promise.race(outcomes)

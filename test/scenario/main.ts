@@ -1,12 +1,21 @@
 // `npm run scenario`
 import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { decodeText, messageOf } from "@triarch/base";
-import { formatScenario, generateScenario, parseScenarioFile, type Scenario } from "@triarch/scenario";
+import { formatScenario, generateScenario, parseScenarioFile } from "@triarch/scenario";
 import { interruption } from "../../tools/test/run-steps.ts";
+import { runSimulated, type Job } from "./run-simulated.ts";
 
-const usage =
-  "usage: npm run scenario -- (--real | --print) (--seed N [--seeds COUNT] [--rounds COUNT] | --replay FILE)";
+const usage = `usage: npm run scenario -- [--real | --print | --no-shrink] --seed N [--seeds COUNT] [--rounds COUNT]
+       npm run scenario -- [--real | --print | --no-shrink] --replay FILE [--seed N] [--seeds COUNT]`;
+const shrinkAttemptsMax = 40;
+
+interface Plan {
+  readonly jobs: readonly Job[];
+  readonly mode: "simulated" | "real" | "print";
+  readonly shrinks: boolean;
+}
 
 function wholeNumber(flag: string, text: string | undefined, max: number): number {
   if (!/^[1-9]\d*$/.test(text ?? "") || Number(text) > max)
@@ -14,52 +23,87 @@ function wholeNumber(flag: string, text: string | undefined, max: number): numbe
   return Number(text);
 }
 
-function plan(): { scenarios: Map<string, Scenario>; print: boolean } {
+function plan(): Plan {
   const { values } = parseArgs({
     options: {
       real: { type: "boolean", default: false },
       print: { type: "boolean", default: false },
+      "no-shrink": { type: "boolean", default: false },
       seed: { type: "string" },
-      seeds: { type: "string" },
+      seeds: { type: "string", default: "1" },
       rounds: { type: "string" },
       replay: { type: "string" },
     },
   });
-  const { real, print, seed, seeds, rounds, replay } = values;
-  if (real === print) throw new Error("pass either --real or --print");
-  const scenarios = new Map<string, Scenario>();
-  if (replay !== undefined) {
-    if ((seed ?? seeds ?? rounds) !== undefined) throw new Error("--replay excludes --seed, --seeds and --rounds");
-    return { scenarios: scenarios.set("replay", parseScenarioFile(decodeText(readFileSync(replay)))), print };
-  }
-  const first = wholeNumber("seed", seed, 2 ** 31);
-  const end = first + wholeNumber("seeds", seeds ?? "1", 100_000);
+  const { real, print, seeds, rounds, replay } = values;
+  if (real && print) throw new Error("--real excludes --print");
+  if (replay !== undefined && rounds !== undefined) throw new Error("--replay excludes --rounds");
+  const saved = replay === undefined ? undefined : parseScenarioFile(decodeText(readFileSync(replay)));
+  const first = wholeNumber("seed", values.seed ?? (saved && "1"), 2 ** 31);
   const roundCount = wholeNumber("rounds", rounds ?? "5", 30);
-  for (let next = first; next < end; next++) scenarios.set(`seed-${next}`, generateScenario(next, roundCount));
-  return { scenarios, print };
+  const jobs = Array.from({ length: wholeNumber("seeds", seeds, 100_000) }, (_, index): Job => {
+    const seed = first + index;
+    return {
+      name: `${saved ? "replay" : "seed"}-${seed}`,
+      seed,
+      scenario: saved ?? generateScenario(seed, roundCount),
+    };
+  });
+  const mode = print ? "print" : "simulated";
+  return { jobs, mode: real ? "real" : mode, shrinks: !values["no-shrink"] };
 }
 
-async function run(scenarios: ReadonlyMap<string, Scenario>): Promise<void> {
+function printJob({ name, scenario }: Job): void {
+  console.log(`# ${name}\n${formatScenario(scenario)}`);
+}
+
+async function runOnRealHosts({ jobs }: Plan, signal: AbortSignal): Promise<void> {
   // Loading it installs SeaweedFS.
   const { needsRealWorld, runReal } = await import("./run-real.ts");
   const missing = await needsRealWorld();
   if (missing !== false) throw new Error(`--real ${missing}`);
-  const signal = interruption();
-  for (const [name, scenario] of scenarios) {
-    console.log(`# ${name}\n${formatScenario(scenario)}`);
-    const { passed, results } = await runReal(name, scenario, signal);
+  for (const job of jobs) {
+    printJob(job);
+    const { passed, results } = await runReal(job.name, job.scenario, signal);
     if (!passed) process.exitCode = 1;
     if (signal.aborted) return;
     console.log(
-      passed ? `${name} passed` : `${name} failed: npm run scenario -- --real --replay ${results}/steps.scenario`,
+      passed
+        ? `${job.name} passed`
+        : `${job.name} failed: npm run scenario -- --real --replay ${results}/steps.scenario`,
     );
   }
 }
 
+async function simulate({ jobs, shrinks }: Plan, signal: AbortSignal): Promise<void> {
+  const options = { printsTrace: jobs.length === 1, shrinkAttempts: shrinks ? shrinkAttemptsMax : 0 };
+  const total = { passed: 0, failed: 0, steps: 0, simulatedSeconds: 0, realSeconds: 0 };
+  for await (const { name, seed, folder, failure, steps, simulatedSeconds, realSeconds } of runSimulated(
+    jobs,
+    options,
+    signal,
+  )) {
+    total[failure === undefined ? "passed" : "failed"]++;
+    total.steps += steps;
+    total.simulatedSeconds += simulatedSeconds;
+    total.realSeconds += realSeconds;
+    console.log(
+      `${name} ${failure ?? "passed"}: ${steps} steps, ${simulatedSeconds.toFixed(0)} s in ${realSeconds.toFixed(0)} s`,
+    );
+    if (failure === undefined) continue;
+    const file = join(folder, shrinks ? "shrunk.scenario" : "steps.scenario");
+    console.log(`${readFileSync(file, "utf8")}npm run scenario -- --seed ${seed} --replay ${file}\n`);
+  }
+  const { passed, failed, steps, simulatedSeconds, realSeconds } = total;
+  const time = `${(simulatedSeconds / 3600).toFixed(2)} simulated hours at ${(simulatedSeconds / realSeconds).toFixed(1)} s per second`;
+  console.log(`${passed} passed, ${failed} failed; ${steps} steps, ${time}`);
+  if (passed < jobs.length) process.exitCode = 1;
+}
+
 try {
-  const { scenarios, print } = plan();
-  if (print) for (const [name, scenario] of scenarios) console.log(`# ${name}\n${formatScenario(scenario)}`);
-  else await run(scenarios);
+  const planned = plan();
+  if (planned.mode === "print") planned.jobs.forEach(printJob);
+  else await (planned.mode === "real" ? runOnRealHosts : simulate)(planned, interruption());
 } catch (error) {
   console.error(`error: ${messageOf(error)}\n${usage}`);
   process.exitCode = 2;

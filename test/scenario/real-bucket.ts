@@ -7,9 +7,7 @@ import { CreateBucketCommand } from "@aws-sdk/client-s3";
 import type { Bucket } from "@triarch/scenario";
 import { credentialsText, seaweedClient, startSeaweed } from "../recovery/seaweed.ts";
 import { until } from "../support/until.ts";
-import { gateway } from "./real-machine.ts";
-
-const port = 9000;
+import { bucketPort, gateway } from "./gateway.ts";
 
 /** It runs until the world's namespaces end. */
 export async function startBucket(folder: string): Promise<Bucket> {
@@ -25,11 +23,11 @@ export async function startBucket(folder: string): Promise<Bucket> {
     if (!isUp) return void socket.destroy();
     sockets.add(socket);
     pipeline(socket, connect(Number(new URL(endpoint).port), "127.0.0.1"), socket, () => sockets.delete(socket));
-  }).listen(port, gateway);
+  }).listen(bucketPort, gateway);
 
   return {
     url: "s3://backups/prod",
-    flags: [`--s3-endpoint=http://${gateway}:${port}`, `--s3-credentials-file=${credentialsFile}`],
+    flags: [`--s3-endpoint=http://${gateway}:${bucketPort}`, `--s3-credentials-file=${credentialsFile}`],
     interrupt() {
       isUp = false;
       for (const socket of sockets) socket.destroy();

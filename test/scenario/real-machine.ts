@@ -10,11 +10,10 @@ import { assert, assertDefined } from "@triarch/base";
 import { runCommand, tryCommand } from "@triarch/machine";
 import type { Fault, Machine, Process, Undo, Version } from "@triarch/scenario";
 import { faketimeEnvironment } from "@triarch/supervisor";
+import { gateway } from "./gateway.ts";
 import type { Packages } from "./packages.ts";
 import { RealProcess } from "./real-process.ts";
 
-export const subnet = "192.0.2";
-export const gateway = `${subnet}.1`;
 export const bridge = "net0";
 const diskSize = "4g";
 

@@ -1,21 +1,17 @@
 // The world of real processes. This process is the gateway of the machines' subnet, so it needs namespaces of its own.
 import { mkdir } from "node:fs/promises";
-import type { IncomingMessage } from "node:http";
-import { request as httpsRequest } from "node:https";
 import { networkInterfaces } from "node:os";
 import { join } from "node:path";
-import { text } from "node:stream/consumers";
 import { assert, systemClock, systemTimers } from "@triarch/base";
 import { runCommand } from "@triarch/machine";
-import type { Request, Response, World } from "@triarch/scenario";
+import { systemPlatform } from "@triarch/platform";
+import type { World } from "@triarch/scenario";
 import { portsServing } from "../hosts/port-access.ts";
+import { addresses, gateway, request, virtualIp } from "./gateway.ts";
 import { Packages } from "./packages.ts";
 import { startBucket } from "./real-bucket.ts";
-import { bridge, gateway, RealMachine, subnet } from "./real-machine.ts";
+import { bridge, RealMachine } from "./real-machine.ts";
 import { serveProvider } from "./real-provider.ts";
-
-const firstAddress = 11;
-const lastAddress = 254;
 
 export async function createRealWorld(folder: string, logsFolder: string): Promise<World & AsyncDisposable> {
   assert(Object.keys(networkInterfaces()).length === 0, "the world has a new network namespace");
@@ -29,20 +25,20 @@ export async function createRealWorld(folder: string, logsFolder: string): Promi
   const packages = new Packages(join(folder, "packages"));
   const [bucket] = await Promise.all([startBucket(join(folder, "bucket")), packages.prefixOf("current")]);
   const machines: RealMachine[] = [];
-  let nextAddress = firstAddress;
+  const unused = addresses();
   return {
     clock: systemClock,
     timers: systemTimers,
     home,
-    virtualIp: `${subnet}.10`,
+    virtualIp,
     providersDir,
     bucket,
-    request,
+    request: (options) => request(systemPlatform, options),
     portsServing,
     serveProvider: (respond) => serveProvider(providersDir, respond),
     async addMachine(name, version) {
-      assert(nextAddress <= lastAddress, "the subnet has an unused address");
-      const address = `${subnet}.${nextAddress++}`;
+      const { value: address } = unused.next();
+      assert(address !== undefined, "the subnet has an unused address");
       const machine = await RealMachine.create({
         name,
         address,
@@ -59,24 +55,4 @@ export async function createRealWorld(folder: string, logsFolder: string): Promi
       await Promise.all(machines.map((machine) => machine.destroy()));
     },
   };
-}
-
-async function request({ method, url, body, credentials, timeoutMs }: Request): Promise<Response> {
-  const { token, certificates: [certificate] = [] } = credentials;
-  const options = {
-    method,
-    agent: false,
-    rejectUnauthorized: false,
-    cert: certificate?.certificatePem,
-    key: certificate?.keyPem,
-    signal: AbortSignal.timeout(timeoutMs),
-    headers: {
-      "content-type": method === "PATCH" ? "application/merge-patch+json" : "application/json",
-      ...(token === undefined ? {} : { authorization: `Bearer ${token}` }),
-    },
-  };
-  const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    httpsRequest(url, options, resolve).on("error", reject).end(JSON.stringify(body));
-  });
-  return { statusCode: response.statusCode ?? 0, text: await text(response) };
 }

@@ -6,6 +6,7 @@ import type { Platform } from "@triarch/platform";
 import { BackupError, explaining } from "./errors.ts";
 import type { S3Location } from "./s3-location.ts";
 import { readS3Profile } from "./s3-profile.ts";
+import { s3Retries, S3Transport } from "./s3-transport.ts";
 
 const regionDefault = "us-east-1";
 /** Other S3 clients send everything to the proxy unless NO_PROXY names it; only this machine itself is exempt here. */
@@ -31,17 +32,16 @@ export async function createS3Client(
     // The mode `auto` would query instance metadata.
     defaultsMode: "standard",
     maxAttempts: 3,
+    retryStrategy: s3Retries(platform),
     ...(endpoint === undefined ? { followRegionRedirects: true } : { endpoint }),
     forcePathStyle: location.addressing === undefined ? endpoint !== undefined : location.addressing === "path",
     // Many compatible servers lack the newer checksums; all of them verify Content-MD5.
     requestChecksumCalculation: "WHEN_REQUIRED",
     responseChecksumValidation: "WHEN_REQUIRED",
-    requestHandler: {
-      connectionTimeout: 5_000,
-      socketTimeout: 60_000,
-      httpAgent: outboundAgent("http:", agent, { platform }),
-      httpsAgent: outboundAgent("https:", agent, { platform }),
-    },
+    requestHandler: new S3Transport(platform, {
+      http: outboundAgent("http:", agent, { platform }),
+      https: outboundAgent("https:", agent, { platform }),
+    }),
   });
   await client.config.credentials().catch((cause: unknown) => {
     client.destroy();

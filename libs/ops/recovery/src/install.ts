@@ -32,14 +32,17 @@ export async function stageStores(
 ): Promise<RestoreResult> {
   const [dataDir = staged, ...others] = stores.map((store) => confinedPath(staged, store, { allowRoot: true }));
   try {
-    const result = await restoreIntoDataDir({
-      ...options,
-      dataDir,
-      members,
-      clusterToken,
-      skipHashCheck: true,
-      continueAtRevision: platform.clock.nowMs() * revisionsPerMs,
-    });
+    const result = await restoreIntoDataDir(
+      {
+        ...options,
+        dataDir,
+        members,
+        clusterToken,
+        skipHashCheck: true,
+        continueAtRevision: platform.clock.nowMs() * revisionsPerMs,
+      },
+      { platform },
+    );
     for (const other of others) {
       await ensurePrivateDirectory(memberDataDir(other).root, { platform });
       await copyDatabase({ from: memberDataDir(dataDir).database, to: memberDataDir(other).database }, { platform });

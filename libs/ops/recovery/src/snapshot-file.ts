@@ -42,13 +42,16 @@ export async function openSnapshotFile(
     await platform.files.mkdir(parent, { recursive: true, mode: 0o700 });
     const scratchDir = cleanup.use(await platform.files.mkdtempDisposable(join(parent, "triarch-snapshot-"))).path;
     const sizeBytesMax = Number(options.quotaBackendBytes) || quotaBytesDefault;
-    const unpacking = { ...context, scratchDir, sizeBytesMax, keyFile: options.keyFile, unseal: unsealFile };
+    const unseal = (file: string, keyFile: string | undefined) => unsealFile(file, keyFile, { platform });
+    const unpacking = { ...context, scratchDir, sizeBytesMax, keyFile: options.keyFile, unseal };
     const unpacked = await unpackSnapshot(
       isS3Url(location) ? await download(platform, location, options, unpacking) : location,
       unpacking,
       { platform },
     );
-    const source = cleanup.adopt(await openSnapshotSource(unpacked.file), (opened) => opened.close());
+    const source = cleanup.adopt(await openSnapshotSource(unpacked.file, undefined, { platform }), (opened) =>
+      opened.close(),
+    );
     if (options.skipHashCheck !== true) await verifyChecksum(location, source);
     const reader = await openBbolt(source);
     const resources = cleanup.move();

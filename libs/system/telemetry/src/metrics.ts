@@ -1,4 +1,5 @@
 import { collectDefaultMetrics, Gauge, Registry as ClientRegistry } from "prom-client";
+import { assertDefined } from "@triarch/base";
 import { registerEventLoopDelay } from "./event-loop-delay.ts";
 import { labelText, type Labels } from "./exposition.ts";
 
@@ -58,6 +59,17 @@ export function registerBuildInfo(
 export function createRegistry(component?: string): Registry {
   const registry = new Registry();
   if (component !== undefined) registry.setDefaultLabels({ component });
+  nodeMetrics ??= collectNodeMetrics();
+  for (const { name } of nodeMetrics.getMetricsAsArray())
+    registry.registerMetric(assertDefined(nodeMetrics.getSingleMetric(name), "a listed metric exists"));
+  return registry;
+}
+
+/** Their samplers never stop, so all registries of a thread share them. */
+let nodeMetrics: ClientRegistry | undefined;
+
+function collectNodeMetrics(): ClientRegistry {
+  const registry = new ClientRegistry();
   collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: unusedSamplerPeriodMs });
   registerEventLoopDelay(registry);
   return registry;

@@ -4,3 +4,4 @@ export { formatScenario, parseScenarioFile } from "./scenario-file.ts";
 export type { Scenario } from "./scenario.ts";
 export { Violation } from "./violation.ts";
 export type * from "./world.ts";
+export { shrink } from "./shrink.ts";

@@ -1,2 +1,5 @@
+export { Computer } from "./machine/computer.ts";
+export type { Program } from "./machine/program.ts";
+export { Lan } from "./network/lan.ts";
+export { serveBucket } from "./services/bucket.ts";
 export { Simulation } from "./time/simulation.ts";
-export { Task } from "./time/task.ts";

@@ -3,7 +3,7 @@
 import { checkServerIdentity } from "node:tls";
 import { readTls, type HostPaths } from "@triarch/host-files";
 import type { Platform } from "@triarch/platform";
-import { Poller, pollTicks, tickMs } from "./polling.ts";
+import { Poller, pollTicks, tickMs, type IdentityCheck } from "./polling.ts";
 
 /**
  * For how long a holder keeps the address, by the last result. A move resets every connection, so an election or a busy
@@ -19,13 +19,14 @@ export class ApiWatch {
   #sinceReadyMs = Infinity;
 
   constructor(platform: Platform, address: string, own: { readonly apiUrl: string; readonly paths: HostPaths }) {
-    this.#poller = new Poller(platform, `${own.apiUrl}/readyz`, async () => {
+    const isForAddress: IdentityCheck = (_host, peer) => checkServerIdentity(address, peer);
+    this.#poller = new Poller(platform, `${own.apiUrl}/readyz`, isForAddress, async () => {
       const {
         caPem: ca,
         certificatePem: cert,
         keyPem: key,
       } = await readTls(own.paths, "admin", undefined, { platform });
-      return { ca, cert, key, checkServerIdentity: (_host, peer) => checkServerIdentity(address, peer) };
+      return { ca, cert, key };
     });
   }
 

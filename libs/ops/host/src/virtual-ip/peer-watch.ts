@@ -4,12 +4,16 @@ import { serverCommonName } from "@triarch/host-files";
 import { addressOf, type VirtualIpPeer, type VirtualIpReport } from "@triarch/host-plan";
 import type { Platform } from "@triarch/platform";
 import type { VirtualIpResponse } from "../peers/virtual-ip-probe.ts";
-import { knock, Poller, pollTicks, tickMs, type PollResponse } from "./polling.ts";
+import { knock, Poller, pollTicks, tickMs, type IdentityCheck, type PollResponse } from "./polling.ts";
 
 /** A server whose port accepts no connection for this long has lost its power, its link or its supervisor. */
 const unreachableMsMax = 700;
 /** One whose kernel still accepts connections may only be busy. Its address expires soon after this time. */
 const silentMsMax = 5_000;
+
+/** Kubelets have serving certificates from the same CA. */
+const isServer: IdentityCheck = (_host, { subject }) =>
+  subject.CN === serverCommonName ? undefined : new Error("it is not a server");
 
 export class PeerWatch {
   readonly #platform: Platform;
@@ -25,11 +29,8 @@ export class PeerWatch {
     this.#platform = platform;
     this.#address = address;
     this.#url = supervisorUrl(peer.apiUrl);
-    this.#poller = new Poller(platform, `${this.#url}/v1/virtual-ip`, async () => ({
+    this.#poller = new Poller(platform, `${this.#url}/v1/virtual-ip`, isServer, async () => ({
       ca: await platform.files.readFile(peer.caFile, "utf8"),
-      // Kubelets have serving certificates from the same CA.
-      checkServerIdentity: (_host, { subject }) =>
-        subject.CN === serverCommonName ? undefined : new Error("it is not a server"),
     }));
   }
 

@@ -18,6 +18,8 @@ export interface PollResponse {
   readonly body: string;
 }
 
+export type IdentityCheck = NonNullable<RequestOptions["checkServerIdentity"]>;
+
 /** Repeats one GET on a connection that stays open, one request at a time. */
 export class Poller {
   readonly #platform: Platform;
@@ -28,10 +30,13 @@ export class Poller {
   #requests = 0;
   #inFlight: AbortController | undefined;
 
-  /** @param tls is called again after a failure and each second, so that a connection is replaced before its CA is retired */
-  constructor(platform: Platform, url: string, tls: () => Promise<RequestOptions>) {
+  /**
+   * @param checkServerIdentity belongs to the agent, because Node closes the connection of a request that has its own
+   * @param tls is called again after a failure and each second, so that a connection is replaced before its CA is retired
+   */
+  constructor(platform: Platform, url: string, checkServerIdentity: IdentityCheck, tls: () => Promise<RequestOptions>) {
     this.#platform = platform;
-    this.#agent = platform.network.createHttpsAgent({ keepAlive: true, maxCachedSessions: 0 });
+    this.#agent = platform.network.createHttpsAgent({ keepAlive: true, maxCachedSessions: 0, checkServerIdentity });
     this.#url = url;
     this.#tls = tls;
   }

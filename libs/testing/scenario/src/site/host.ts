@@ -57,7 +57,9 @@ export class Host {
     if (this.isRunning) return;
     if (flags.length > 0 || this.output.includes(" is ready")) this.#firstFlags = flags;
     this.#service = this.machine.launch([this.role, ...this.#firstFlags]);
-    this.#around.say(`${this.name}$ triarch ${[this.role, ...this.#firstFlags].join(" ")} &`);
+    this.#around.say(
+      `${this.name}$ triarch ${[this.role, ...this.#firstFlags].join(" ").replace(/triarch1:\S+/, "TOKEN")} &`,
+    );
   }
 
   async start(...flags: string[]): Promise<void> {

@@ -6,6 +6,9 @@ import type { Task } from "./task.ts";
 const delayMsMin = 1;
 const delayMsMax = 2 ** 31 - 1;
 
+/** Shared, because most timeouts expire long after their work has ended. */
+const timedOut = new DOMException("The operation was aborted due to timeout", "TimeoutError");
+
 /** A thread ends when its `main` returns, so it does not matter which timers would keep it alive. */
 class TaskTimer implements PlatformTimer {
   readonly #task: Task;
@@ -56,9 +59,7 @@ export function taskTimers(task: Task): PlatformTimers {
     sleep: (delayMs, options = {}) => sleep(task, delayMs, options),
     timeout(delayMs) {
       const controller = new AbortController();
-      task.after(delayMs, () =>
-        controller.abort(new DOMException("The operation was aborted due to timeout", "TimeoutError")),
-      );
+      task.after(delayMs, () => controller.abort(timedOut));
       return controller.signal;
     },
   };

@@ -1,0 +1,54 @@
+// Reduces a failing scenario to a few steps. Pure, apart from `fails`.
+import type { Choices, Chosen } from "./choices.ts";
+import { topologyChoices, type Scenario, type Step } from "./scenario.ts";
+import { kindOf } from "./steps/kinds.ts";
+
+/**
+ * Takes each simplification with which the scenario still fails, until none is left or the attempts are used up.
+ * @param fails whether a candidate fails in the same way
+ */
+export async function shrink(
+  failing: Scenario,
+  fails: (candidate: Scenario) => Promise<boolean>,
+  attemptsMax: number,
+): Promise<Scenario> {
+  const tried = new Set<string>();
+  const firstFailing = async (scenario: Scenario): Promise<Scenario | undefined> => {
+    for (const candidate of simplifications(scenario)) {
+      const key = JSON.stringify(candidate);
+      if (tried.has(key) || tried.size >= attemptsMax) continue;
+      tried.add(key);
+      if (await fails(candidate)) return candidate;
+    }
+    return undefined;
+  };
+  let smallest = failing;
+  for (let next = await firstFailing(smallest); next !== undefined; next = await firstFailing(smallest))
+    smallest = next;
+  return smallest;
+}
+
+/** The boldest first. */
+function* simplifications({ topology, rounds }: Scenario): Generator<Scenario> {
+  if (rounds.length > 2) yield { topology, rounds: rounds.slice(-1) };
+  for (const index of rounds.keys()) yield { topology, rounds: rounds.toSpliced(index, 1) };
+  const inEachRound = function* (simplify: (steps: readonly Step[]) => readonly Step[][]): Generator<Scenario> {
+    for (const [index, steps] of rounds.entries()) {
+      for (const simpler of simplify(steps)) yield { topology, rounds: rounds.with(index, simpler) };
+    }
+  };
+  yield* inEachRound((steps) => (steps.length > 1 ? steps.map((_, index) => steps.toSpliced(index, 1)) : []));
+  for (const simpler of withOneDefault(topology, topologyChoices)) yield { topology: simpler, rounds };
+  yield* inEachRound((steps) =>
+    steps.flatMap(({ kind, parameters }, index) =>
+      withOneDefault(parameters, kindOf(kind).choices).map((simpler) =>
+        steps.with(index, { kind, parameters: simpler }),
+      ),
+    ),
+  );
+}
+
+function withOneDefault<Table extends Choices>(chosen: Chosen<Table>, table: Table): Chosen<Table>[] {
+  const changed = Object.entries(table).filter(([name, [first]]) => chosen[name] !== first);
+  return changed.map(([name, [first]]) => ({ ...chosen, [name]: first }));
+}

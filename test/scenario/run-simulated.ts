@@ -1,0 +1,82 @@
+// Runs scenarios in simulated worlds, in a process that Node's permission model keeps from the machine. Product code that
+// bypasses its platform gets ERR_ACCESS_DENIED there.
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdir, mkdtempDisposable, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { createInterface } from "node:readline";
+import type { Scenario } from "@triarch/scenario";
+
+export interface Job {
+  readonly name: string;
+  /** Of the world's latencies and random numbers. */
+  readonly seed: number;
+  readonly scenario: Scenario;
+}
+
+export interface Jobs {
+  readonly jobs: readonly Job[];
+  /** Gets a folder for each job. */
+  readonly results: string;
+  /** Also saves the logs of a run that passes. */
+  readonly printsTrace: boolean;
+  readonly shrinkAttempts: number;
+}
+
+export interface Result {
+  readonly name: string;
+  readonly seed: number;
+  /** Has `steps.scenario` and `trace.txt`, and after a failure `shrunk.scenario` and each machine's logs. */
+  readonly folder: string;
+  readonly failure?: string | undefined;
+  readonly steps: number;
+  readonly simulatedSeconds: number;
+  readonly realSeconds: number;
+}
+
+const top = resolve(import.meta.dirname, "../..");
+const compileCache = join(top, "node_modules/.cache/simulation");
+/** It is also the simulated machines' home, so it is the same in every checkout. */
+const workingDirectory = "/home";
+
+/** The simulation runs only this checkout's code, so a scenario that would start from a release starts from that. */
+export async function* runSimulated(
+  given: readonly Job[],
+  options: Partial<Omit<Jobs, "jobs">> = {},
+  signal?: AbortSignal,
+): AsyncGenerator<Result> {
+  const { results = join(top, ".test-results/scenarios"), printsTrace = false, shrinkAttempts = 0 } = options;
+  const jobs = given.map((job): Job => ({
+    ...job,
+    scenario: { ...job.scenario, topology: { ...job.scenario.topology, version: "current" } },
+  }));
+  await using scratch = await mkdtempDisposable(join(tmpdir(), "simulation-"));
+  const jobsFile = join(scratch.path, "jobs.json");
+  await writeFile(jobsFile, JSON.stringify({ jobs, results, printsTrace, shrinkAttempts } satisfies Jobs));
+  await Promise.all([results, compileCache].map((folder) => mkdir(folder, { recursive: true })));
+  const flags = [
+    "--disable-warning=ExperimentalWarning",
+    "--max-semi-space-size=64",
+    "--permission",
+    ...[top, jobsFile, results].map((path) => `--allow-fs-read=${path}`),
+    ...[results, compileCache].map((path) => `--allow-fs-write=${path}`),
+    ...(process.env["SIM_FLAGS"]?.split(" ") ?? []),
+  ];
+  const child = spawn(process.execPath, [...flags, join(import.meta.dirname, "simulated.ts"), jobsFile], {
+    cwd: workingDirectory,
+    // With one thread, compression and cryptography finish in the order in which they began.
+    env: { UV_THREADPOOL_SIZE: "1", NODE_COMPILE_CACHE: compileCache, TZ: "UTC" },
+    stdio: ["ignore", "pipe", "inherit"],
+    signal,
+  });
+  const exited = once(child, "close").catch(() => undefined);
+  try {
+    for await (const line of createInterface({ input: child.stdout })) yield JSON.parse(line) as Result;
+    await exited;
+    if (child.exitCode !== 0 && signal?.aborted !== true)
+      throw new Error(`the simulation exited with ${child.exitCode ?? child.signalCode}`);
+  } finally {
+    child.kill("SIGKILL");
+  }
+}

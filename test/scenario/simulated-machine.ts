@@ -1,0 +1,161 @@
+// A scenario's machine on a simulated computer.
+import { join, resolve } from "node:path";
+import { assert } from "@triarch/base";
+import { version as builtVersion } from "@triarch/operation";
+import type { Platform } from "@triarch/platform";
+import type { Fault, Machine, Process, Undo, Version } from "@triarch/scenario";
+import { installationFolder } from "@triarch/supervisor";
+import type { Computer } from "@triarch/world";
+import { main } from "../../apps/triarch/src/cli/run.ts";
+
+const launcher = join(installationFolder, "apps/triarch/bin/triarch.js");
+const diskBytes = 4 * 2 ** 30;
+const [major = 0, minor = 0] = builtVersion.split(".").map(Number);
+const laterVersion = `${major}.${minor + 1}.0`;
+const killedCode = 137;
+const unreachableCode = 255;
+
+export class SimulatedMachine implements Machine {
+  readonly name: string;
+  readonly address: string;
+  readonly #computer: Computer;
+  readonly #operator: Platform;
+  readonly #dataDisk;
+  readonly #backupDisk;
+  /** What its commands and its service have printed. */
+  #terminal = "";
+  #state: "on" | "hung" | "off" | "destroyed" = "on";
+
+  constructor(computer: Computer, operator: Platform) {
+    this.name = computer.name;
+    this.address = computer.stack.address;
+    this.#computer = computer;
+    this.#operator = operator;
+    const { fileSystem } = computer;
+    this.#dataDisk = fileSystem.createVolume(diskBytes);
+    this.#backupDisk = fileSystem.createVolume(diskBytes);
+    fileSystem.mount(this.#path("data"), this.#dataDisk);
+    fileSystem.mount(this.#path("backup"), this.#backupDisk);
+    // As in a checkout, a supervisor makes no copy of its programs. Its children inherit its version instead.
+    fileSystem.writeText(join(installationFolder, "tools/build/main.ts"), "");
+  }
+
+  launch(args: readonly string[]): Process {
+    const exited = Promise.withResolvers<void>();
+    const state = { exitCode: undefined as number | undefined, stdout: "", output: "", exited: exited.promise };
+    const print = (text: string): void => {
+      state.output += text;
+      if (args[0] !== "status") this.#terminal += text;
+    };
+    const onExit = (code: number | null): void => {
+      state.exitCode = code ?? killedCode;
+      exited.resolve();
+    };
+    if (this.#state !== "on") {
+      print(`the machine is ${this.#state}\n`);
+      this.#operator.timers.after(1, () => onExit(unreachableCode));
+      return Object.assign(state, { signal: () => undefined });
+    }
+    const started = this.#computer.start({
+      file: process.execPath,
+      args: [launcher, ...args],
+      env: { TRIARCH_DATA_DIR: this.#path("data"), AWS_REGION: "us-east-1" },
+      stdout: (text) => {
+        state.stdout += text;
+        print(text);
+      },
+      stderr: print,
+      onExit,
+    });
+    return Object.assign(state, { signal: (name: NodeJS.Signals) => started.signal(name) });
+  }
+
+  async killAll(): Promise<void> {
+    this.#computer.signalAll("SIGKILL");
+    await this.#operator.timers.sleep(1);
+  }
+
+  async inject(fault: Fault): Promise<Undo> {
+    const undo = this.#inject(fault);
+    await this.#operator.timers.sleep(1);
+    return async () => void (this.#state === "destroyed" || undo());
+  }
+
+  async install(version: Version): Promise<void> {
+    assert(version !== "released", "the simulation runs only this checkout's code");
+    const number = version === "next" ? laterVersion : builtVersion;
+    this.#computer.programs.set(launcher, { main, version: number });
+    this.#computer.fileSystem.writeText(join(installationFolder, "package.json"), JSON.stringify({ version: number }));
+  }
+
+  async addresses(): Promise<readonly string[]> {
+    return this.#computer.stack.addresses();
+  }
+
+  async read(path: string): Promise<string> {
+    return this.#computer.fileSystem.readText(this.#path(path));
+  }
+
+  async write(path: string, content: string): Promise<void> {
+    this.#computer.fileSystem.writeText(this.#path(path), content, 0o600);
+  }
+
+  async remove(path: string): Promise<void> {
+    this.#computer.fileSystem.remove(this.#path(path));
+  }
+
+  async copyTo(path: string, other: Machine, target: string): Promise<void> {
+    assert(other instanceof SimulatedMachine, "both machines are of one world");
+    this.#computer.fileSystem.copyTo(this.#path(path), other.#computer.fileSystem, other.#path(target));
+  }
+
+  async destroy(): Promise<void> {
+    await this.inject({ kind: "power-cut" });
+    this.#state = "destroyed";
+  }
+
+  /** The name and the content of each. */
+  logs(): (readonly [string, string])[] {
+    const { fileSystem } = this.#computer;
+    const folder = this.#path("data/logs");
+    const names = fileSystem.list(this.#path("data")).includes("logs") ? fileSystem.list(folder) : [];
+    const logs = names.map((name) => [join(this.name, name), fileSystem.readText(join(folder, name))] as const);
+    return [[join(this.name, "terminal.log"), this.#terminal], ...logs];
+  }
+
+  #inject(fault: Fault): () => void {
+    const computer = this.#computer;
+    switch (fault.kind) {
+      case "power-cut":
+        if (this.#state !== "destroyed") this.#state = "off";
+        computer.powerOff();
+        return () => {
+          this.#state = "on";
+          computer.powerOn();
+        };
+      case "hang":
+        this.#state = "hung";
+        computer.signalAll("SIGSTOP");
+        return () => {
+          this.#state = "on";
+          computer.signalAll("SIGCONT");
+        };
+      case "partition":
+        computer.stack.setLink(false);
+        return () => computer.stack.setLink(true);
+      case "full-disk":
+        this.#dataDisk.capacityBytes = this.#dataDisk.usedBytes;
+        return () => (this.#dataDisk.capacityBytes = diskBytes);
+      case "unmounted-disk":
+        computer.fileSystem.unmount(this.#path("backup"));
+        return () => computer.fileSystem.mount(this.#path("backup"), this.#backupDisk);
+      case "wrong-clock":
+        computer.clockOffsetMs = fault.offsetSeconds * 1000;
+        return () => (computer.clockOffsetMs = 0);
+    }
+  }
+
+  #path(path: string): string {
+    return resolve(this.#computer.home, path);
+  }
+}
