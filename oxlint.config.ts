@@ -5,6 +5,25 @@ const coreFolders = workspacePackages(import.meta.dirname)
   .filter(({ manifest }) => manifest.nx?.tags?.includes("layer:core"))
   .map(({ folder }) => folder);
 
+const simulatedFolders = [
+  "apps/{apiserver,controller-manager,kubelet,scheduler,triarch}",
+  "libs/{clients,kube,ops,store,system}/*",
+  "libs/network/announcer",
+  "libs/node/{pod-logs,runtime-hollow,streaming}",
+];
+/** These act on the real machine wherever they run, so no simulated scenario may reach them. */
+const unsimulatedFiles = [
+  "apps/triarch/src/testing/*",
+  "libs/clients/client/src/credentials.ts",
+  "libs/kube/apiserver/src/tunnel/service-resolver.ts",
+  "libs/kube/encryption/src/**",
+  "libs/ops/{console,drill}/src/**",
+  "libs/ops/supervisor/src/faults/*",
+  "libs/system/{local-grpc,platform}/src/**",
+  "libs/system/machine/src/{containerd,docker-engine,local-image,system-packages}.ts",
+  "libs/system/telemetry/src/idle-memory.ts",
+];
+
 /** In each of these, a folder imports only the folders after it. */
 const folderOrders = {
   "libs/kube/api": [
@@ -172,6 +191,12 @@ const overrides: OxlintOverride[] = [
     }),
   ),
   {
+    // What the simulated cluster runs has its effects through the platform (ADR 22).
+    files: simulatedFolders.map((folder) => `${folder}/src/**/*.ts`),
+    excludeFiles: unsimulatedFiles,
+    rules: { "effects/through-platform": "error" },
+  },
+  {
     // The cluster controllers have their effects through ports, which `system/` implements.
     files: ["libs/ops/cluster-controllers/src/**/*.ts"],
     excludeFiles: ["libs/ops/cluster-controllers/src/system/*.ts"],
@@ -240,6 +265,6 @@ export default defineConfig({
   options: { typeAware: true },
   categories: { correctness: "off" },
   plugins: ["typescript"],
-  jsPlugins: ["./tools/lint/layers.js", "./tools/lint/import-order.js"],
+  jsPlugins: ["./tools/lint/layers.js", "./tools/lint/import-order.js", "./tools/lint/effects.js"],
   overrides,
 });

@@ -9,7 +9,7 @@ import { HttpFailure, requestJson, type JsonRequest } from "@triarch/supervisor"
 
 export interface Holder {
   /** Each is tried on every port. */
-  readonly certificates?: readonly ClientTls[];
+  readonly certificates?: readonly Pick<ClientTls, "certificatePem" | "keyPem">[];
   readonly token?: string;
   readonly host?: { readonly name: string; readonly secret: string };
 }

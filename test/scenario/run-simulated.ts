@@ -6,6 +6,7 @@ import { mkdir, mkdtempDisposable, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { createInterface } from "node:readline";
+import { fileURLToPath } from "node:url";
 import type { Scenario } from "@triarch/scenario";
 
 export interface Job {
@@ -36,6 +37,8 @@ export interface Result {
 }
 
 const top = resolve(import.meta.dirname, "../..");
+/** Has the dependencies, which a copy of the sources links to. */
+const installation = resolve(fileURLToPath(import.meta.resolve("undici")), "../../..");
 const compileCache = join(top, "node_modules/.cache/simulation");
 /** It is also the simulated machines' home, so it is the same in every checkout. */
 const workingDirectory = "/home";
@@ -59,7 +62,7 @@ export async function* runSimulated(
     "--disable-warning=ExperimentalWarning",
     "--max-semi-space-size=64",
     "--permission",
-    ...[top, jobsFile, results].map((path) => `--allow-fs-read=${path}`),
+    ...[top, installation, jobsFile, results].map((path) => `--allow-fs-read=${path}`),
     ...[results, compileCache].map((path) => `--allow-fs-write=${path}`),
     ...(process.env["SIM_FLAGS"]?.split(" ") ?? []),
   ];

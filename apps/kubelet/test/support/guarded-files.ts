@@ -1,8 +1,8 @@
-// Replaces the functions of node:fs/promises that change files, for this process. A change outside the allowed
+// Replaces the functions of the system's platform that change files, for this process. A change outside the allowed
 // directories is recorded and not carried out, so a test of hostile paths is harmless even if the kubelet regresses.
-import { existsSync, promises, realpathSync } from "node:fs";
-import { syncBuiltinESMExports } from "node:module";
+import { existsSync, realpathSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
+import { systemPlatform } from "@triarch/platform";
 
 /** The arguments that name a changed file. */
 const changedArguments = {
@@ -27,7 +27,7 @@ export interface FileGuard extends Disposable {
 }
 
 export function guardFiles(): FileGuard {
-  const functions = promises as unknown as Record<string, (...args: unknown[]) => Promise<unknown>>;
+  const functions = systemPlatform.files as unknown as Record<string, (...args: unknown[]) => Promise<unknown>>;
   const originals = Object.fromEntries(Object.keys(changedArguments).map((name) => [name, functions[name]]));
   const guard: FileGuard = {
     allowed: [],
@@ -35,7 +35,6 @@ export function guardFiles(): FileGuard {
     changes: 0,
     [Symbol.dispose]() {
       Object.assign(functions, originals);
-      syncBuiltinESMExports();
     },
   };
   for (const [name, offsets] of Object.entries(changedArguments)) {
@@ -51,7 +50,6 @@ export function guardFiles(): FileGuard {
       return originals[name]?.(...args);
     };
   }
-  syncBuiltinESMExports();
   return guard;
 }
 

@@ -25,7 +25,7 @@ export interface BootstrapSecret {
 }
 
 /** Creates a random token. */
-export function generateBootstrapToken({ platform = systemPlatform }: OnPlatform = {}): BootstrapToken {
+export function generateBootstrapToken({ platform = systemPlatform }: OnPlatform<"random"> = {}): BootstrapToken {
   const random = (length: number): string =>
     Array.from({ length }, () => platform.random.int(36).toString(36)).join("");
   const [id, secret] = [random(6), random(16)];

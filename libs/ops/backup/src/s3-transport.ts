@@ -31,10 +31,10 @@ export class S3Transport {
     this.#agents = agents;
   }
 
-  async handle(signed: SignedRequest, { abortSignal }: { readonly abortSignal?: AbortSignal } = {}) {
+  async handle(signed: SignedRequest, { abortSignal }: { readonly abortSignal?: object } = {}) {
     const { protocol, hostname, port, method, headers } = signed;
     const agent = protocol === "https:" ? this.#agents.https : this.#agents.http;
-    const options = { method, path: targetOf(signed), headers, agent, signal: abortSignal };
+    const options = { method, path: targetOf(signed), headers, agent, signal: abortSignal as AbortSignal | undefined };
     const request = this.#platform.network.request(`${protocol}//${hostname}:${port ?? ""}`, options);
     const body = await new Promise<IncomingMessage>((resolve, reject) => {
       request.once("response", resolve).on("error", reject);

@@ -1,9 +1,9 @@
 // A replacement in which `store` is a link to another file system, interrupted after each rename.
 import { existsSync, statSync } from "node:fs";
-import files, { mkdir, mkdtempDisposable, readdir, readFile, rename, symlink, writeFile } from "node:fs/promises";
-import { syncBuiltinESMExports } from "node:module";
+import { mkdir, mkdtempDisposable, readdir, readFile, rename, symlink, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import t, { type Test } from "tap";
+import { systemPlatform } from "@triarch/platform";
 import { commitReplacement, finishReplacement, keptFolders, replacementPaths } from "../src/index.ts";
 
 const memory = "/dev/shm";
@@ -12,12 +12,11 @@ const skip = !hasOtherDisk && `needs ${memory} as a second file system`;
 const replacement = { keptIn: "before", install: ["store/member", "host.json"], remove: [] };
 
 let renamesLeft = Infinity;
-const realRename = files.rename;
-files.rename = async (from, to) => {
-  await realRename(from, to);
+const crashingRename: typeof rename = async (from, to) => {
+  await rename(from, to);
   if (--renamesLeft === 0) throw new Error("crash");
 };
-syncBuiltinESMExports();
+const crashing = { platform: { ...systemPlatform, files: { ...systemPlatform.files, rename: crashingRename } } };
 
 async function write(file: string, content: string): Promise<void> {
   await mkdir(dirname(file), { recursive: true });
@@ -54,8 +53,8 @@ for (const step of [1, 2, 3, 4, 5, 6]) {
   t.test(`a crash after rename ${step}`, { skip }, async (t) => {
     const { root } = await prepare(t);
     renamesLeft = step;
-    await t.rejects(commitReplacement(root, replacement), { message: "crash" });
-    if (await finishReplacement(root)) return expectReplaced(t, root);
+    await t.rejects(commitReplacement(root, replacement, crashing), { message: "crash" });
+    if (await finishReplacement(root, crashing)) return expectReplaced(t, root);
     t.same([step, await contentOf(root, "store/member/db", "host.json")], [1, ["old", "old"]], "not committed");
   });
 }
@@ -67,8 +66,8 @@ for (const step of [1, 2, 3, 4]) {
     await mkdir(join(root, "before/store"), { recursive: true });
     await rename(join(root, "host.json"), join(root, "before/host.json"));
     renamesLeft = step;
-    await t.rejects(finishReplacement(root), { message: "crash" });
-    t.equal(await finishReplacement(root), true);
+    await t.rejects(finishReplacement(root, crashing), { message: "crash" });
+    t.equal(await finishReplacement(root, crashing), true);
     await expectReplaced(t, root);
   });
 }
@@ -76,10 +75,10 @@ for (const step of [1, 2, 3, 4]) {
 t.test("the replacement waits for a disk that is missing after a crash", { skip }, async (t) => {
   const { root } = await prepare(t);
   renamesLeft = 2;
-  await t.rejects(commitReplacement(root, replacement), { message: "crash" });
+  await t.rejects(commitReplacement(root, replacement, crashing), { message: "crash" });
   await rename(join(root, "store"), join(root, "unmounted"));
-  await t.rejects(finishReplacement(root), /mount its disk/);
+  await t.rejects(finishReplacement(root, crashing), /mount its disk/);
   await rename(join(root, "unmounted"), join(root, "store"));
-  await finishReplacement(root);
+  await finishReplacement(root, crashing);
   await expectReplaced(t, root);
 });

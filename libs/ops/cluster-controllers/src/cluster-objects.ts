@@ -26,7 +26,6 @@ import {
   type HostStatus,
 } from "@triarch/objects";
 import { hasFailed } from "@triarch/operation";
-import type { Platform } from "@triarch/platform";
 import type { BackupObject } from "./backups/backup-object.ts";
 import { HostObjects } from "./host-objects.ts";
 import type { ControllerMachine, LeaderPass } from "./leader-task.ts";
@@ -52,7 +51,6 @@ const timeoutMs = 3_000;
 const writesPerPassMax = 4;
 
 export class ClusterObjects {
-  readonly #platform: Platform;
   readonly hosts: HostObjects;
   readonly #options: ClusterObjectsOptions;
   #tasks: LeaderTasks | undefined;
@@ -64,8 +62,7 @@ export class ClusterObjects {
   #readyMaster = "";
   #turn = { key: "", sinceMs: 0 };
 
-  constructor(platform: Platform, options: ClusterObjectsOptions) {
-    this.#platform = platform;
+  constructor(options: ClusterObjectsOptions) {
     this.#options = options;
     this.hosts = new HostObjects(() => this.#kube(), options.ports.clock);
   }
@@ -132,12 +129,12 @@ export class ClusterObjects {
     const localWorkers = machine.localWorkers?.bind(machine);
     const api: ControllerPorts["api"] = (options) => this.#api(options);
     const { LeaderTasks } = await import("./leader-tasks.ts");
-    this.#tasks ??= new LeaderTasks(this.#platform);
+    this.#tasks ??= new LeaderTasks();
     const { isBusy, cluster } = await this.#tasks.sync({ ...ports, ...view, api, topology, localWorkers, signal, say });
     this.#areTasksBusy = isBusy;
     this.#take(cluster, view.quorum);
     const { BackupObject } = await import("./backups/backup-object.ts");
-    this.#backups ??= new BackupObject(this.#platform, ports, signal);
+    this.#backups ??= new BackupObject(ports, signal);
     await this.#backups.sync({
       kube: this.#kube(),
       cluster,

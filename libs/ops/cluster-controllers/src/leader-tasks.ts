@@ -5,7 +5,6 @@ import { HostRegistry } from "@triarch/enrollment";
 import { turnHolder, type OperationsStatus } from "@triarch/host-plan";
 import { objectRefs, type ClusterObject } from "@triarch/objects";
 import { messageOf } from "@triarch/operation";
-import type { Platform } from "@triarch/platform";
 import { RecoveryKeyTask } from "./keys/recovery-key-task.ts";
 import { RemovedServersTask } from "./keys/removed-servers.ts";
 import { RotationTask } from "./keys/rotation-task.ts";
@@ -33,28 +32,24 @@ interface TaskEntry {
   readonly timeoutMs?: number;
 }
 
-function allTasks(platform: Platform): readonly TaskEntry[] {
+function allTasks(): readonly TaskEntry[] {
   const { cluster, membership, rotation, maintenance, nodePool, drill } = clusterControllers;
   return [
     { task: new RecoveryKeyTask(), user: rotation },
-    { task: new RotationTask(platform), user: rotation },
+    { task: new RotationTask(), user: rotation },
     { task: new RemovedServersTask(), user: membership },
     { task: new MaintenanceTask(), user: maintenance },
     { task: new UpgradeTask(), user: cluster },
     { task: new HealingTask(), user: membership },
-    { task: new PoolTask(platform), user: nodePool, timeoutMs: poolTimeoutMs },
+    { task: new PoolTask(), user: nodePool, timeoutMs: poolTimeoutMs },
     { task: new DrillTask(), user: drill },
   ];
 }
 
 export class LeaderTasks {
-  readonly #tasks: readonly TaskEntry[];
+  readonly #tasks = allTasks();
   /** The last failure logged for each task, so that a lasting one is logged once. */
   readonly #failures = new Map<string, string>();
-
-  constructor(platform: Platform) {
-    this.#tasks = allTasks(platform);
-  }
 
   /** One task's failure does not hold up the others. */
   async sync({ api, ...pass }: SharedPass): Promise<{ isBusy: boolean; cluster: ClusterObject }> {

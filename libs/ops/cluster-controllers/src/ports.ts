@@ -1,17 +1,17 @@
-// Everything that the controllers do outside their own memory. `system/` implements it for a real host.
+// Everything that the controllers do outside their own memory. `system/` implements it on a platform.
 import type { ServerClientOptions } from "@triarch/access";
-import type { Clock, Rng } from "@triarch/base";
+import type { Clock } from "@triarch/base";
 import type { KubeClient } from "@triarch/client";
 import type { EnrolledKeys } from "@triarch/enrollment";
 import type { EtcdClient } from "@triarch/etcd-grpc";
 import type { AuthorityName, Keyring } from "@triarch/host-plan";
 import type { LedgerEntry } from "@triarch/pki";
+import type { Random } from "@triarch/platform";
 import type { ExecProviderOptions, WorkerProvider } from "./pools/worker-provider.ts";
 
 export interface ControllerPorts {
   readonly clock: Clock;
-  /** For names only. Keys and tokens do not come from it. */
-  readonly rng: Rng;
+  readonly random: Random;
   /** Calls back once, unless the result is disposed first. */
   readonly after: (delayMs: number, callback: () => void) => Disposable;
   readonly api: (options: ServerClientOptions) => KubeClient;

@@ -29,9 +29,9 @@ export interface Platform {
 }
 
 /** The last parameter of a released function, whose other parameters keep their places. */
-export interface OnPlatform {
+export interface OnPlatform<Used extends keyof Platform = keyof Platform> {
   /** Default: `systemPlatform`. */
-  readonly platform?: Platform;
+  readonly platform?: Pick<Platform, Used>;
   /** Every value has it, so `items.map(released)`, which passes an index here, still compiles. */
   valueOf(): unknown;
 }

@@ -5,7 +5,6 @@ import { backupKeys, encodeRecord, nextDueMs, type BackupRecords } from "@triarc
 import { utf8 } from "@triarch/base";
 import type { KubeClient } from "@triarch/client";
 import { isUnseenMirror, withMirroredBackup, objectRefs, type ClusterObject } from "@triarch/objects";
-import type { Platform } from "@triarch/platform";
 import type { ControllerPorts } from "../ports.ts";
 import { planBackup } from "./backup-plan.ts";
 
@@ -24,14 +23,12 @@ export interface BackupPass {
 }
 
 export class BackupObject {
-  readonly #platform: Platform;
   readonly #ports: ControllerPorts;
   readonly #signal: AbortSignal;
   #readAtMs = -Infinity;
   #isDrilling = false;
 
-  constructor(platform: Platform, ports: ControllerPorts, signal: AbortSignal) {
-    this.#platform = platform;
+  constructor(ports: ControllerPorts, signal: AbortSignal) {
     this.#ports = ports;
     this.#signal = signal;
   }
@@ -46,7 +43,7 @@ export class BackupObject {
     this.#readAtMs = clock.monotonicMs();
     this.#drillIfDue(pass, records);
     const object = { spec, status, isMirror: isUnseenMirror(cluster), generation: cluster.metadata.generation };
-    const plan = planBackup({ ...object, records, storeId, defaultDirectory, newId: this.#platform.random.uuid() });
+    const plan = planBackup({ ...object, records, storeId, defaultDirectory, newId: this.#ports.random.uuid() });
     if (plan.kind === "mirror") {
       if (mayWriteSpec) await kube.update(objectRefs.clusters, withMirroredBackup(cluster, plan.spec));
       return;

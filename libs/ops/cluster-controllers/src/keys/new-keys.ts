@@ -8,22 +8,16 @@ import {
   type RotationRequest,
 } from "@triarch/host-plan";
 import { createCa, createSigningKey, crossSign, splitCertificates } from "@triarch/pki";
-import type { Platform } from "@triarch/platform";
 import type { ControllerPorts } from "../ports.ts";
 
-type KeyPorts = Pick<ControllerPorts, "keys" | "clock">;
+type KeyPorts = Pick<ControllerPorts, "keys" | "clock" | "random">;
 
 const caDays = 3_650;
 /** Clients and join tokens that know only a CA older than this many rotations no longer verify the servers. */
 const successionsMax = 4;
 
 /** The keyring in which the new keys are accepted and not yet used. */
-export async function withNewKeys(
-  platform: Platform,
-  ports: KeyPorts,
-  keyring: Keyring,
-  { id, keys }: RotationRequest,
-): Promise<Keyring> {
+export async function withNewKeys(ports: KeyPorts, keyring: Keyring, { id, keys }: RotationRequest): Promise<Keyring> {
   const authorities = { ...keyring.authorities };
   for (const name of authorityNames.filter((candidate) => keys.includes(candidate)))
     authorities[name] = await withSuccessor(ports, name, keyring);
@@ -34,7 +28,7 @@ export async function withNewKeys(
     serviceAccount = { keyPem, nextPem: await createSigningKey(), former };
   }
   if (keys.includes("secrets")) {
-    const key = newSecretsKey({ platform });
+    const key = newSecretsKey({ platform: ports });
     secrets = { ...secrets, keys: [...secrets.keys, key], next: key.name };
   }
   return {

@@ -21,7 +21,6 @@ import {
 } from "@triarch/host-plan";
 import { objectRefs, type HostStatus, type HostObject } from "@triarch/objects";
 import { publicKeyPin, usableKubeconfigs } from "@triarch/pki";
-import type { Platform } from "@triarch/platform";
 import type { LeaderPass, LeaderTask } from "../leader-task.ts";
 import { deleteExposedTokens, joiningServers, recipientsOf, replacesCas } from "./exclusion.ts";
 import { withNewKeys } from "./new-keys.ts";
@@ -44,13 +43,8 @@ interface PhaseState {
 }
 
 export class RotationTask implements LeaderTask {
-  readonly #platform: Platform;
   readonly name = rotationOperation;
   #state: PhaseState | undefined;
-
-  constructor(platform: Platform) {
-    this.#platform = platform;
-  }
 
   async sync(pass: LeaderPass): Promise<boolean> {
     const keyring = await pass.keys.readKeyring();
@@ -121,7 +115,7 @@ export class RotationTask implements LeaderTask {
     let next: Keyring | undefined;
     if (plan.action === "begin" && request !== undefined) {
       const recipients = closesJoins ? await recipientsOf(pass) : undefined;
-      next = { ...(await withNewKeys(this.#platform, pass, keyring, request)), recipients };
+      next = { ...(await withNewKeys(pass, keyring, request)), recipients };
     } else if (plan.action === "issue") next = issuing(keyring);
     else if (plan.action === "retire") next = retiring(keyring, untilMs);
     if (next?.rotation === undefined) return progress?.isPaused !== true;

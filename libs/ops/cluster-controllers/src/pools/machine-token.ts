@@ -5,7 +5,6 @@ import { bootstrapSecretName, bootstrapTokenSecret, generateBootstrapToken } fro
 import { resourceRefs, type KubeClient } from "@triarch/client";
 import { formatJoinToken, joinGroup, tokenHostKey } from "@triarch/enrollment";
 import { publicKeyPin } from "@triarch/pki";
-import type { Platform } from "@triarch/platform";
 import { machineLabels, zoneLabel, poolLabel, type NodePool, type PoolMachine } from "@triarch/pool-plan";
 import type { LeaderPass } from "../leader-task.ts";
 
@@ -20,12 +19,11 @@ export interface JoinOffer {
 
 /** Stores the token. @returns the agent's configuration file, in JSON, which is also YAML */
 export async function issueAgentConfig(
-  platform: Platform,
-  { kube, keys }: Pick<LeaderPass, "kube" | "keys">,
+  { kube, keys, random }: Pick<LeaderPass, "kube" | "keys" | "random">,
   offer: JoinOffer,
 ): Promise<string> {
   const { pool, machine, joinUrl, expiresAtMs } = offer;
-  const { secret } = generateBootstrapToken({ platform });
+  const { secret } = generateBootstrapToken({ platform: { random } });
   const id = machine.tokenId ?? "";
   const bootstrap = { id, secret, token: `${id}.${secret}` };
   const description = `for ${machine.name} of NodePool ${pool.metadata.name}`;

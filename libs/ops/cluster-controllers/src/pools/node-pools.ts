@@ -3,28 +3,20 @@ import { listObjects } from "@triarch/access";
 import type { Node } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
 import { messageOf } from "@triarch/operation";
-import type { Platform } from "@triarch/platform";
 import type { NodePool } from "@triarch/pool-plan";
 import type { LeaderPass } from "../leader-task.ts";
 import { Autoscaler } from "./autoscaler.ts";
 import { PoolController } from "./pool-controller.ts";
 
 export class NodePools {
-  readonly #platform: Platform;
   readonly #autoscaler = new Autoscaler();
   /** By the pool's uid. */
   #controllers = new Map<string, PoolController>();
 
-  constructor(platform: Platform) {
-    this.#platform = platform;
-  }
-
   /** One pool's failure does not hold up the others. @returns whether a pool is changing */
   async sync(pools: readonly NodePool[], pass: LeaderPass): Promise<boolean> {
     const uids = pools.map(({ metadata }) => metadata.uid ?? "");
-    this.#controllers = new Map(
-      uids.map((uid) => [uid, this.#controllers.get(uid) ?? new PoolController(this.#platform, pass)]),
-    );
+    this.#controllers = new Map(uids.map((uid) => [uid, this.#controllers.get(uid) ?? new PoolController(pass)]));
     const listed = await listObjects<Node>(pass.kube, resourceRefs.nodes);
     const nodes = new Map(listed.map((node) => [node.metadata?.name ?? "", node]));
     const advice = await this.#autoscaler.advise(pass, pools, listed);

@@ -7,7 +7,6 @@ import { resourceRefs, type KubeClient } from "@triarch/client";
 import { ConditionTimers, setting, virtualIpUrl } from "@triarch/host-plan";
 import { objectsGroup, objectRefs } from "@triarch/objects";
 import { messageOf, OperationError } from "@triarch/operation";
-import type { Platform } from "@triarch/platform";
 import {
   isMachineName,
   machinePrefix,
@@ -38,15 +37,13 @@ export interface PoolPass extends LeaderPass {
 const phaseKey = ({ name, phase }: PoolMachine): string => `${name} ${phase}`;
 
 export class PoolController {
-  readonly #platform: Platform;
   readonly #calls: ProviderCalls;
   readonly #timers = new ConditionTimers();
   #drains = new Map<string, string>();
   /** The generation of the pool whose labels this server has applied to every Node. */
   #labelledGeneration: number | undefined;
 
-  constructor(platform: Platform, { clock }: Pick<LeaderPass, "clock">) {
-    this.#platform = platform;
+  constructor({ clock }: Pick<LeaderPass, "clock">) {
     this.#calls = new ProviderCalls(clock);
   }
 
@@ -82,7 +79,7 @@ export class PoolController {
     return status.state === "Progressing" || status.state === "Deleting";
   }
 
-  #plan(pool: NodePool, machines: readonly PoolMachine[], { topology, clock, rng, nodes, advice }: PoolPass) {
+  #plan(pool: NodePool, machines: readonly PoolMachine[], { topology, clock, random, nodes, advice }: PoolPass) {
     const prefix = machinePrefix(pool.metadata.name, topology.clusterId);
     const ages = this.#timers.observe(machines.map(phaseKey), clock.monotonicMs());
     const zones = new Map(machines.map(({ name, zone }) => [name, zone]));
@@ -100,9 +97,8 @@ export class PoolController {
       wanted: advice.wanted.get(pool.metadata.name) ?? [],
       idle: advice.idle,
       newMachine: () => ({
-        name: prefix + randomSuffix(rng),
-        tokenId:
-          pool.spec.provider.type === "exec" ? generateBootstrapToken({ platform: this.#platform }).id : undefined,
+        name: prefix + randomSuffix(random),
+        tokenId: pool.spec.provider.type === "exec" ? generateBootstrapToken({ platform: { random } }).id : undefined,
       }),
     });
     const model = nodes.get(plan.status.machines.find(({ phase }) => phase === "Ready")?.name ?? "");
@@ -148,8 +144,7 @@ export class PoolController {
     const { kubectl } = topology.urls;
     const joinUrl = kubectl === virtualIpUrl(topology.settings) ? kubectl : leader.endpoint.apiUrl;
     const expiresAtMs = clock.nowMs() + providerTimeoutMs + joinTimeoutMs;
-    const agentConfig = (): Promise<string> =>
-      issueAgentConfig(this.#platform, pass, { pool, machine, joinUrl, expiresAtMs });
+    const agentConfig = (): Promise<string> => issueAgentConfig(pass, { pool, machine, joinUrl, expiresAtMs });
     const { name, zone } = machine;
     this.#calls.create(machine, { name, zone, taints: pool.spec.taints ?? [], agentConfig }, context);
   }

@@ -2,7 +2,6 @@
 import { listObjects } from "@triarch/access";
 import { objectRefs } from "@triarch/objects";
 import { messageOf } from "@triarch/operation";
-import type { Platform } from "@triarch/platform";
 import type { NodePool } from "@triarch/pool-plan";
 import type { LeaderPass, LeaderTask } from "../leader-task.ts";
 import type { NodePools } from "./node-pools.ts";
@@ -14,16 +13,11 @@ const restMsMax = 10_000;
 const restWithoutPoolsMs = 5_000;
 
 export class PoolTask implements LeaderTask {
-  readonly #platform: Platform;
   readonly name = "node-pools";
   #pools: NodePools | undefined;
   #dueAtMs = -Infinity;
   #isChanging = false;
   #failure: string | undefined;
-
-  constructor(platform: Platform) {
-    this.#platform = platform;
-  }
 
   sync(pass: LeaderPass): Promise<boolean> {
     if (pass.clock.monotonicMs() >= this.#dueAtMs) void this.#run(pass);
@@ -36,7 +30,7 @@ export class PoolTask implements LeaderTask {
     try {
       const pools = await listObjects<NodePool>(pass.kube, objectRefs.nodePools);
       if (pools.length === 0) this.#pools = undefined;
-      else this.#pools ??= new (await import("./node-pools.ts")).NodePools(this.#platform);
+      else this.#pools ??= new (await import("./node-pools.ts")).NodePools();
       this.#isChanging = (await this.#pools?.sync(pools, pass)) ?? false;
       this.#failure = undefined;
     } catch (error) {

@@ -1,7 +1,6 @@
-// The controllers' ports on a real host: its clock, its data directory, TLS connections and child processes.
+// The controllers' ports on a host: its clock, its data directory, TLS connections and child processes.
 import { join } from "node:path";
 import { MemberAccess, serverClient } from "@triarch/access";
-import { seededRng } from "@triarch/base";
 import { readEnrolledKeys } from "@triarch/enrollment";
 import { connectEtcd } from "@triarch/etcd-grpc";
 import {
@@ -23,7 +22,7 @@ export function systemPorts(platform: Platform, machine: { readonly topology: To
   const { paths } = machine.topology;
   return {
     clock: platform.clock,
-    rng: seededRng(platform.random.int(2 ** 32)),
+    random: platform.random,
     after: (delayMs, callback) => platform.timers.after(delayMs, callback),
     api: (options) => serverClient(platform, machine.topology, options),
     store: storePort(platform, paths),

@@ -108,7 +108,7 @@ export class Leader {
       urls: { kubectl: endpointOf("s1").apiUrl },
     } as unknown as Topology;
     const { signal } = new AbortController();
-    return new ClusterObjects(systemPlatform, {
+    return new ClusterObjects({
       machine: { topology },
       ports: this.#ports(),
       signal,
@@ -130,7 +130,7 @@ export class Leader {
     } as unknown as EtcdClient;
     return {
       clock: this.clock,
-      rng: seededRng(1),
+      random: { ...systemPlatform.random, ...seededRng(1) },
       after: () => ({ [Symbol.dispose]: () => undefined }),
       api: ({ user }) => this.api.client(user),
       store: { call: (_target, call) => call(store), change: (_url, call) => call(store) },

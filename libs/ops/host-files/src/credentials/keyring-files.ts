@@ -112,7 +112,7 @@ export function publicHalfOf(keyPem: string): string {
 }
 
 /** The name is random, so that the keys of two clusters, or of two histories of one, never share it. */
-export function newSecretsKey({ platform = systemPlatform }: OnPlatform = {}): SecretsKey {
+export function newSecretsKey({ platform = systemPlatform }: OnPlatform<"random"> = {}): SecretsKey {
   return {
     name: `triarch-${platform.random.bytes(6).toString("hex")}`,
     secret: platform.random.bytes(32).toString("base64"),

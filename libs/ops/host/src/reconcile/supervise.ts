@@ -72,7 +72,7 @@ export function supervise(options: SuperviseOptions, { platform = systemPlatform
   const files = new SharedFiles(machine.topology.paths.pki, { platform });
   const objects =
     machine.topology.masters.length > 0 && !mastersOnly
-      ? new ClusterObjects(platform, { machine, ports: systemPorts(platform, machine), signal: supervisor.signal, say })
+      ? new ClusterObjects({ machine, ports: systemPorts(platform, machine), signal: supervisor.signal, say })
       : undefined;
   let cached: { readonly topology: Topology; readonly processes: readonly HostProcess[] } | undefined;
   const processes = (): readonly HostProcess[] => {

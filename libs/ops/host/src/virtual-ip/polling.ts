@@ -1,7 +1,7 @@
 // The two kinds of probe of the virtual IP's election.
 import { once } from "node:events";
 import type { IncomingMessage } from "node:http";
-import type { Agent, RequestOptions } from "node:https";
+import type { Agent, AgentOptions, RequestOptions } from "node:https";
 import { text } from "node:stream/consumers";
 import { isCode } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
@@ -18,7 +18,7 @@ export interface PollResponse {
   readonly body: string;
 }
 
-export type IdentityCheck = NonNullable<RequestOptions["checkServerIdentity"]>;
+export type IdentityCheck = NonNullable<AgentOptions["checkServerIdentity"]>;
 
 /** Repeats one GET on a connection that stays open, one request at a time. */
 export class Poller {
