@@ -1,10 +1,10 @@
-// Faults that release 0.3.0 had, as edits to today's sources.
+// Faults that generated scenarios must find, as edits to today's sources.
 import type { Edit } from "../mutants/mutant.ts";
 
 export interface PlantedFault {
   readonly name: string;
   readonly edits: readonly Edit[];
-  /** Real hosts are slow, so only the first generated scenario of so many rounds whose file matches is run. */
+  /** Only the first generated scenarios of so many rounds whose files match are run. */
   readonly rounds: number;
   readonly scenario: RegExp;
   readonly finding: RegExp;
@@ -17,7 +17,8 @@ function edit(file: string, search: string, replacement: string): Edit {
 const restoreNamespace = "recovery/src/restore-namespace";
 const recoveryWriter = "archive/src/controller/recovery-writer";
 
-export const plantedFaults: readonly PlantedFault[] = [
+/** Release 0.3.0 had these. */
+export const releasedFaults: readonly PlantedFault[] = [
   {
     name: "a copy keeps the virtual IP",
     edits: [edit("recovery/src/copy/classification", '"virtual-ip": "omitted"', '"virtual-ip": "copied"')],
@@ -37,7 +38,9 @@ export const plantedFaults: readonly PlantedFault[] = [
   },
   {
     name: "a restore undoes a revocation",
-    edits: [edit("archive/src/controller/cluster-keys", "await readLedger(pki, nowMs)", "[]")],
+    edits: [
+      edit("archive/src/controller/cluster-keys", "await readLedger(pki, nowMs, { platform: this.#platform })", "[]"),
+    ],
     rounds: 1,
     scenario: /revoke/,
     finding: /promise 8 .*accepts the kubeconfig/,
@@ -63,8 +66,8 @@ export const plantedFaults: readonly PlantedFault[] = [
       ),
       edit(
         restoreNamespace,
-        "const volumes = await reserveVolumes(planned.filter",
-        "const reserve = (item) => reserveVolumes([item].filter",
+        "const volumes = await reserveVolumes(platform, planned.filter",
+        "const reserve = (item) => reserveVolumes(platform, [item].filter",
       ),
       edit(restoreNamespace, "volumes.get(item)", "(await reserve(item)).get(item)"),
       edit(restoreNamespace, "if (dryRun) return { failed };", "return { failed };"),
@@ -78,8 +81,8 @@ export const plantedFaults: readonly PlantedFault[] = [
     edits: [
       edit(
         "archive/src/controller/directory-guard",
-        "const identity = await identityOf(this.#path);",
-        "const identity = await mkdir(this.#path, { recursive: true }); return;",
+        "const identity = await identityOf(this.#platform, this.#path);",
+        "const identity = await this.#platform.files.mkdir(this.#path, { recursive: true }); return;",
       ),
       edit(
         "archive/src/controller/directory-audit",
@@ -100,5 +103,56 @@ export const plantedFaults: readonly PlantedFault[] = [
     rounds: 2,
     scenario: /remove .*\n.*rotate keys=ca/,
     finding: /promise 9 .*s\d is not ready/,
+  },
+];
+
+/** In the code around the plans. Real hosts lose nothing at a power cut, so only the simulation looks for these. */
+export const shellFaults: readonly PlantedFault[] = [
+  {
+    name: "the log is never synced",
+    edits: [
+      {
+        file: "libs/store/wal/src/node-disk.ts",
+        search: "() => platform.descriptors.datasync(fd)",
+        replacement: "async () => {}",
+      },
+    ],
+    rounds: 1,
+    scenario: /power-cut host=all/,
+    finding: /promise (1 .*lacks|9 .*is not ready)/,
+  },
+  {
+    name: "keys and settings are renamed into place without a sync",
+    edits: [{ file: "libs/system/pki/src/private-files.ts", search: ", flush: true", replacement: "" }],
+    rounds: 1,
+    scenario: /(?=.*power-cut .*after=(5|12))(?=.*rotate keys=ca after=0)/s,
+    finding: /promise 9 /,
+  },
+  {
+    name: "an agent does not write the revocations that it receives",
+    edits: [edit("host/src/keys/agent-trust", "await writeRevoked(", "((...args) => args)(")],
+    rounds: 1,
+    scenario: /revoke/,
+    finding: /promise 8 .*a1 accepts/,
+  },
+  {
+    name: "a superseded store is not set aside",
+    edits: [edit("host/src/reconcile/execute", 'case "set-store-aside":', 'case "set-store-aside": return;')],
+    rounds: 1,
+    scenario: /\nrecover /,
+    finding: /promise 9 .*is not ready/,
+  },
+  {
+    name: "the pruner takes every file for expired",
+    edits: [
+      edit(
+        "archive/src/controller/directory-audit",
+        "directory.catalog, schedule, {",
+        "directory.catalog, { ...schedule, keepCount: 0 }, {",
+      ),
+    ],
+    rounds: 1,
+    scenario: /schedule /,
+    finding: /promise [56] /,
   },
 ];

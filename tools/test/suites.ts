@@ -72,6 +72,7 @@ const namedSuites: readonly Suite[] = [
     files: ["test/{dead-code,wording,bench-figures}.test.ts", "test/{docs,runner}/**/*.test.ts"],
     input: "repository",
   },
+  { ...check, name: "scenarios", files: ["test/scenario/*.test.ts"], budgetMinutes: 2 },
   {
     name: "cluster",
     tier: "quick",

@@ -42,9 +42,10 @@ async function niceValues(prelude: string): Promise<unknown> {
     import { getPriority, setPriority } from "node:os";
     import { Worker } from "node:worker_threads";
     import { processPriority } from ${JSON.stringify(import.meta.resolve("../src/server/process-priority.ts"))};
+    import { systemPlatform } from ${JSON.stringify(import.meta.resolve("@triarch/platform"))};
     const values = () => [...new Set(readdirSync("/proc/self/task").map((id) => getPriority(Number(id))))].sort();
     ${prelude};
-    const priority = processPriority();
+    const priority = processPriority(systemPlatform);
     priority?.raise();
     const raised = getPriority();
     await once(new Worker("setInterval(() => {}, 1000)", { eval: true }), "online");

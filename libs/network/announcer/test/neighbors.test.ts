@@ -44,8 +44,9 @@ async function awaitOutput(namespace: Namespace, command: string, pattern: RegEx
 /** A script that prints the failure, if there is one. It runs as a program or as a worker thread. */
 function announcing(...addresses: readonly string[]): string {
   const announcements = JSON.stringify(addresses.map((address) => ({ address, device: "holder", mac })));
-  return `import(${JSON.stringify(import.meta.resolve("@triarch/announcer"))})
-    .then(({ announceAddress }) => ${announcements}.forEach(announceAddress))
+  const modules = JSON.stringify(["@triarch/announcer", "@triarch/platform"].map((name) => import.meta.resolve(name)));
+  return `Promise.all(${modules}.map((url) => import(url)))
+    .then(([{ announceAddress }, { systemPlatform }]) => ${announcements}.forEach((each) => announceAddress(systemPlatform, each)))
     .catch(({ failure, message }) => process.stdout.write(JSON.stringify({ failure, message })));`;
 }
 

@@ -50,8 +50,9 @@ t.test("the settings alone rule out some addresses", async (t) => {
 t.test("without node:ffi, a holder reports the problem once and does not fail", async (t) => {
   const script = `
     import { Assignment } from ${JSON.stringify(import.meta.resolve("../src/virtual-ip/assignment.ts"))};
+    import { systemPlatform } from ${JSON.stringify(import.meta.resolve("@triarch/platform"))};
     const lines = [];
-    const assignment = new Assignment("192.0.2.100", { device: "lo", mac: "${mac}" }, (line) => lines.push(line));
+    const assignment = new Assignment(systemPlatform, "192.0.2.100", { device: "lo", mac: "${mac}" }, (line) => lines.push(line));
     assignment.announce();
     assignment.restartAnnouncements();
     assignment.announce();

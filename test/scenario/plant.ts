@@ -1,0 +1,39 @@
+// Runs generated scenarios on a copy of the sources that has a fault.
+import type { Test } from "tap";
+import { formatScenario, generateScenario } from "@triarch/scenario";
+import { Workspace } from "../mutants/workspace.ts";
+import { top } from "../support/cluster.ts";
+import { runProgram } from "../support/command.ts";
+import type { PlantedFault } from "./planted-faults.ts";
+
+export const timeout = 1_200_000;
+const seedsMax = 10_000;
+const forPackages = ["apps", "deploy", "LICENSE", "package-lock.json", "tsconfig.json", "tsconfig.base.json"];
+
+function* matchingSeeds({ rounds, scenario }: PlantedFault): Generator<number> {
+  for (let seed = 1; seed <= seedsMax; seed++) {
+    const generated = generateScenario(seed, rounds);
+    if (generated.topology.version === "current" && scenario.test(formatScenario(generated))) yield seed;
+  }
+}
+
+/** With an argument, a test file plants only the faults whose name contains it. */
+export function isSelected({ name }: PlantedFault): boolean {
+  return name.includes(process.argv[2] ?? "");
+}
+
+/** The first scenario that fails must have the fault's finding. */
+export async function expectFound(t: Test, fault: PlantedFault, flag: "--real" | "--no-shrink", attemptsMax: number) {
+  const workspace = await Workspace.copyOf(top, forPackages);
+  t.teardown(() => workspace.remove());
+  for (const seed of matchingSeeds(fault).take(attemptsMax)) {
+    const args = ["test/scenario/main.ts", flag, `--seed=${seed}`, `--rounds=${fault.rounds}`];
+    const { exitCode, stderr } = await workspace.with(fault, () =>
+      runProgram(process.execPath, args, { cwd: workspace.folder, timeoutMs: timeout }),
+    );
+    if (exitCode === 0) continue;
+    const [verdict = "the run broke off"] = /^FAILED: .*/m.exec(stderr) ?? [];
+    return void t.match(verdict, fault.finding, `seed ${seed}: ${verdict}`, { trace: stderr });
+  }
+  t.fail("nothing was found");
+}

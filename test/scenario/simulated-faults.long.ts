@@ -1,0 +1,13 @@
+// Generated scenarios in the simulated cluster find each planted fault.
+import t from "tap";
+import { expectFound, isSelected, timeout } from "./plant.ts";
+import { releasedFaults, shellFaults } from "./planted-faults.ts";
+
+const faults = [...releasedFaults, ...shellFaults];
+const attemptsMax = 4;
+
+t.setTimeout(faults.length * timeout);
+
+for (const fault of faults.filter(isSelected)) {
+  t.test(fault.name, { timeout }, (t) => expectFound(t, fault, "--no-shrink", attemptsMax));
+}
