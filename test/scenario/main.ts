@@ -5,16 +5,18 @@ import { parseArgs } from "node:util";
 import { decodeText, messageOf } from "@triarch/base";
 import { formatScenario, generateScenario, parseScenarioFile } from "@triarch/scenario";
 import { interruption } from "../../tools/test/run-steps.ts";
+import { coverageFolder, coverageReport } from "./coverage.ts";
 import { runSimulated, type Job } from "./run-simulated.ts";
 
-const usage = `usage: npm run scenario -- [--real | --print | --no-shrink] --seed N [--seeds COUNT] [--rounds COUNT]
-       npm run scenario -- [--real | --print | --no-shrink] --replay FILE [--seed N] [--seeds COUNT]`;
+const usage = `usage: npm run scenario -- [--real | --print | --coverage] [--no-shrink] --seed N [--seeds COUNT] [--rounds COUNT]
+       npm run scenario -- [--real | --print | --coverage] [--no-shrink] --replay FILE [--seed N] [--seeds COUNT]`;
 const shrinkAttemptsMax = 40;
 
 interface Plan {
   readonly jobs: readonly Job[];
   readonly mode: "simulated" | "real" | "print";
   readonly shrinks: boolean;
+  readonly measuresCoverage: boolean;
 }
 
 function wholeNumber(flag: string, text: string | undefined, max: number): number {
@@ -29,14 +31,16 @@ function plan(): Plan {
       real: { type: "boolean", default: false },
       print: { type: "boolean", default: false },
       "no-shrink": { type: "boolean", default: false },
+      coverage: { type: "boolean", default: false },
       seed: { type: "string" },
       seeds: { type: "string", default: "1" },
       rounds: { type: "string" },
       replay: { type: "string" },
     },
   });
-  const { real, print, seeds, rounds, replay } = values;
-  if (real && print) throw new Error("--real excludes --print");
+  const { real, print, coverage, seeds, rounds, replay } = values;
+  if ([real, print, coverage].filter(Boolean).length > 1)
+    throw new Error("pass only one of --real, --print and --coverage");
   if (replay !== undefined && rounds !== undefined) throw new Error("--replay excludes --rounds");
   const saved = replay === undefined ? undefined : parseScenarioFile(decodeText(readFileSync(replay)));
   const first = wholeNumber("seed", values.seed ?? (saved && "1"), 2 ** 31);
@@ -50,7 +54,7 @@ function plan(): Plan {
     };
   });
   const mode = print ? "print" : "simulated";
-  return { jobs, mode: real ? "real" : mode, shrinks: !values["no-shrink"] };
+  return { jobs, mode: real ? "real" : mode, shrinks: !values["no-shrink"], measuresCoverage: coverage };
 }
 
 function printJob({ name, scenario }: Job): void {
@@ -75,8 +79,12 @@ async function runOnRealHosts({ jobs }: Plan, signal: AbortSignal): Promise<void
   }
 }
 
-async function simulate({ jobs, shrinks }: Plan, signal: AbortSignal): Promise<void> {
-  const options = { printsTrace: jobs.length === 1, shrinkAttempts: shrinks ? shrinkAttemptsMax : 0 };
+async function simulate({ jobs, shrinks, measuresCoverage }: Plan, signal: AbortSignal): Promise<void> {
+  const options = {
+    printsTrace: jobs.length === 1,
+    shrinkAttempts: shrinks ? shrinkAttemptsMax : 0,
+    coverage: measuresCoverage ? coverageFolder : undefined,
+  };
   const total = { passed: 0, failed: 0, steps: 0, simulatedSeconds: 0, realSeconds: 0 };
   for await (const { name, seed, folder, failure, steps, simulatedSeconds, realSeconds } of runSimulated(
     jobs,
@@ -94,6 +102,7 @@ async function simulate({ jobs, shrinks }: Plan, signal: AbortSignal): Promise<v
     const file = join(folder, shrinks ? "shrunk.scenario" : "steps.scenario");
     console.log(`${readFileSync(file, "utf8")}npm run scenario -- --seed ${seed} --replay ${file}\n`);
   }
+  if (measuresCoverage) console.log(await coverageReport());
   const { passed, failed, steps, simulatedSeconds, realSeconds } = total;
   const time = `${(simulatedSeconds / 3600).toFixed(2)} simulated hours at ${(simulatedSeconds / realSeconds).toFixed(1)} s per second`;
   console.log(`${passed} passed, ${failed} failed; ${steps} steps, ${time}`);

@@ -25,6 +25,11 @@ export interface Jobs {
   readonly shrinkAttempts: number;
 }
 
+interface Options extends Partial<Omit<Jobs, "jobs">> {
+  /** A folder that gets V8's coverage when the last job has ended. */
+  readonly coverage?: string | undefined;
+}
+
 export interface Result {
   readonly name: string;
   readonly seed: number;
@@ -46,10 +51,10 @@ const workingDirectory = "/home";
 /** The simulation runs only this checkout's code, so a scenario that would start from a release starts from that. */
 export async function* runSimulated(
   given: readonly Job[],
-  options: Partial<Omit<Jobs, "jobs">> = {},
+  options: Options = {},
   signal?: AbortSignal,
 ): AsyncGenerator<Result> {
-  const { results = join(top, ".test-results/scenarios"), printsTrace = false, shrinkAttempts = 0 } = options;
+  const { results = join(top, ".test-results/scenarios"), printsTrace = false, shrinkAttempts = 0, coverage } = options;
   const jobs = given.map((job): Job => ({
     ...job,
     scenario: { ...job.scenario, topology: { ...job.scenario.topology, version: "current" } },
@@ -57,19 +62,21 @@ export async function* runSimulated(
   await using scratch = await mkdtempDisposable(join(tmpdir(), "simulation-"));
   const jobsFile = join(scratch.path, "jobs.json");
   await writeFile(jobsFile, JSON.stringify({ jobs, results, printsTrace, shrinkAttempts } satisfies Jobs));
-  await Promise.all([results, compileCache].map((folder) => mkdir(folder, { recursive: true })));
+  await Promise.all([results, compileCache, coverage ?? results].map((folder) => mkdir(folder, { recursive: true })));
   const flags = [
     "--disable-warning=ExperimentalWarning",
     "--max-semi-space-size=64",
     "--permission",
     ...[top, installation, jobsFile, results].map((path) => `--allow-fs-read=${path}`),
     ...[results, compileCache].map((path) => `--allow-fs-write=${path}`),
-    ...(process.env["SIM_FLAGS"]?.split(" ") ?? []),
+    ...(coverage === undefined
+      ? []
+      : ["--allow-inspector", "--disable-warning=SecurityWarning", `--allow-fs-write=${coverage}`]),
   ];
   const child = spawn(process.execPath, [...flags, join(import.meta.dirname, "simulated.ts"), jobsFile], {
     cwd: workingDirectory,
     // With one thread, compression and cryptography finish in the order in which they began.
-    env: { UV_THREADPOOL_SIZE: "1", NODE_COMPILE_CACHE: compileCache, TZ: "UTC" },
+    env: { UV_THREADPOOL_SIZE: "1", NODE_COMPILE_CACHE: compileCache, NODE_V8_COVERAGE: coverage, TZ: "UTC" },
     stdio: ["ignore", "pipe", "inherit"],
     signal,
   });
