@@ -4,7 +4,7 @@ import type { Policy, Site } from "../site/site.ts";
 import type { Claim, Status } from "../site/status.ts";
 import { demand, expect } from "../violation.ts";
 import { readWrites } from "../workload/writer.ts";
-import { withCopy } from "./copy.ts";
+import { latestOf, withCopy } from "./copy.ts";
 import { checkRevocations, serverPorts } from "./revocations.ts";
 
 const safer = "backups only get safer";
@@ -32,7 +32,7 @@ export class BackupChecker {
     this.#checkPolicy(status);
     const claim = await site.time.within(auditSeconds, "status is true", async () => {
       const current = await site.time.within(resumeSeconds, safer, () => readClaim(site));
-      await withCopy(site, current, async (copy) => {
+      await withCopy(site, latestOf(site, current), async (copy) => {
         const difference = site.model.writes.differenceFrom(await readWrites(copy));
         expect(difference === undefined, `a restore from ${current.location} ${difference}`);
         await checkRevocations(site, copy, serverPorts);

@@ -6,13 +6,20 @@ import type { Site } from "../site/site.ts";
 import type { Claim } from "../site/status.ts";
 import { demand } from "../violation.ts";
 
-/** Restores the backups on a new machine, which can reach all that the original has, and lends it to `use`. */
-export async function withCopy(site: Site, claim: Claim, use: (copy: Host) => Promise<void>): Promise<void> {
+/** Brings backups to a host. @returns the source of `snapshot restore`, and its flags */
+type Source = (host: Host) => Promise<string[]>;
+
+export function latestOf(site: Site, claim: Claim): Source {
+  return async (host) => [...(await fetchBackups(site, host, claim)), "--latest"];
+}
+
+/** Restores backups on a new machine, which can reach all that the original has, and lends it to `use`. */
+export async function withCopy(site: Site, fetch: Source, use: (copy: Host) => Promise<void>): Promise<void> {
   const copy = await site.newHost("copy", "server");
   try {
-    const source = await fetchBackups(site, copy, claim);
+    const source = await fetch(copy);
     const identity = [`--name=${copy.name}`, `--advertise-address=${copy.machine.address}`];
-    await copy.triarch("snapshot", "restore", ...source, "--latest", "--copy", ...identity);
+    await copy.triarch("snapshot", "restore", ...source, "--copy", ...identity);
     await copy.start(`--providers-dir=${site.world.providersDir}`);
     await use(copy);
     await checkInert(site, copy);

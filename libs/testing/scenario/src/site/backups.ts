@@ -32,6 +32,10 @@ export async function readClaim(site: Site): Promise<Claim> {
   return claim;
 }
 
+export function awaitClaim(site: Site): Promise<Claim> {
+  return site.time.until(60, () => readClaim(site));
+}
+
 /** Brings the named files and key to the host, and nothing else. @returns the source and its flags */
 export async function fetchBackups(site: Site, host: Host, { location, server, key }: Claim): Promise<string[]> {
   const flags = key === undefined ? [] : await keyFlags(site, host, key);

@@ -6,6 +6,7 @@ import { accident, hostRoles, serverRoles, type StepKind } from "./step-kind.ts"
 /** The last outlasts the pause that clients may see, and the time after which a standby takes over. */
 const seconds = [5, 15, 45] as const;
 const flapSeconds = 2.5;
+const storeParts = { all: "data/store", database: "data/store/member/db", manifest: "data/store/member/db/CURRENT" };
 
 async function suffer(site: Site, host: Host, fault: Fault, seconds: number): Promise<void> {
   site.impaired.add(host);
@@ -66,14 +67,14 @@ export const accidents = {
   }),
 
   "lost-store": accident({
-    choices: { host: serverRoles },
+    choices: { host: serverRoles, part: ["all", "all", "database", "manifest"] },
     uses: ["machines", "members"],
-    async run({ host }, { site, roles }) {
+    async run({ host, part }, { site, roles }) {
       // Without a majority of the stores, this would be the step `recover`.
       const { failuresTolerated } = await site.server.status();
       if ((failuresTolerated ?? 0) < 1) return site.say("skipped: no failure is tolerated");
       await roles[host].machine.killAll();
-      await roles[host].machine.remove("data/store");
+      await roles[host].machine.remove(storeParts[part]);
       boot(site, roles[host]);
     },
   }),

@@ -1,7 +1,7 @@
-import type { Host } from "../site/host.ts";
+import { lastLines, type Host } from "../site/host.ts";
 import { demand, expect } from "../violation.ts";
 import type { Certificate } from "../world.ts";
-import { command } from "./step-kind.ts";
+import { command, hostRoles } from "./step-kind.ts";
 
 const rotations = {
   ca: { args: ["certs", "rotate-ca"], read: (server: Host) => server.machine.read("data/pki/ca.key") },
@@ -20,6 +20,44 @@ export const credentials = {
       await operate(server, ...args, "--timeout=2m");
       // A repeated command may only follow the end of the first one's rotation.
       demand(isRepeated || (await read(server)) !== before, "status is true", `the rotation has not replaced the key`);
+    },
+  }),
+
+  "renew-certificates": command({
+    choices: { host: hostRoles },
+    async run({ host }, { roles, operate }) {
+      await operate(roles[host], "certs", "rotate");
+    },
+  }),
+
+  "replace-recovery-key": command({
+    choices: {},
+    uses: ["backups"],
+    async run(_parameters, { site, operate }) {
+      const { server } = site;
+      const file = site.newName("recovery-key");
+      await operate(server, "recovery-key", "export", file, "--new");
+      site.model.keys.set("recovery", await server.machine.read(file));
+    },
+  }),
+
+  "delete-token": command({
+    choices: { role: ["agent", "server"] },
+    uses: ["revocations"],
+    async run({ role }, { site, operate }) {
+      const { server, world } = site;
+      const token = await server.query("token", "create", "--role", role);
+      const [, id = ""] = /(\w+)\.\w+$/.exec(token) ?? [];
+      await operate(server, "token", "delete", id);
+      const stranger = await site.newHost("x", role);
+      await stranger.machine.write("token", token);
+      const { exitCode, output } = await stranger.attempt(
+        [role, "--join", world.virtualIp, "--token-file=token", "--runtime=hollow"],
+        20,
+      );
+      await stranger.machine.destroy();
+      demand(!output.includes(" is ready"), "revocation is final", "a host has joined with a deleted token");
+      expect(exitCode === 1, `a join with a deleted token exited with ${exitCode}: ${lastLines(output)}`);
     },
   }),
 

@@ -1,13 +1,22 @@
 import { accidents } from "./accidents.ts";
 import { administration } from "./administration.ts";
 import { credentials } from "./credentials.ts";
+import { inspection } from "./inspection.ts";
 import { membership } from "./membership.ts";
 import { misuse } from "./misuse.ts";
 import { restores } from "./restores.ts";
 import type { StepKind } from "./step-kind.ts";
 
 export const stepKinds: ReadonlyMap<string, StepKind> = new Map(
-  Object.entries({ ...accidents, ...administration, ...credentials, ...membership, ...misuse, ...restores }),
+  Object.entries({
+    ...accidents,
+    ...administration,
+    ...credentials,
+    ...inspection,
+    ...membership,
+    ...misuse,
+    ...restores,
+  }),
 );
 
 export function kindOf(name: string): StepKind {

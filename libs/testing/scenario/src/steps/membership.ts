@@ -19,6 +19,15 @@ export const membership = {
     },
   }),
 
+  "move-leader": command({
+    choices: {},
+    async run(_parameters, { site, operate }) {
+      const { members } = await site.server.status();
+      if (members.filter(({ role }) => role !== "learner").length < 2) return site.say("skipped: there is one voter");
+      await operate(site.server, "move-leader");
+    },
+  }),
+
   remove: command({
     choices: { host: serverRoles, through: ["supervisor", "etcd"] },
     uses: ["members"],
