@@ -41,6 +41,8 @@ export interface MemberOptions {
   readonly peerUrlOf?: (name: string) => string | undefined;
   /** The URL of a member that has moved, which overrides every other source. */
   readonly movedPeerUrl?: (id: bigint) => string | undefined;
+  /** The members that were last known, with their peer URLs. A damaged database names none, and may be fetched from these. */
+  readonly knownMembers?: () => ReadonlyMap<bigint, string>;
   readonly timing?: Partial<RaftTiming>;
   /** Size of the live data, history included, at which writes are rejected. Default 2 GiB. */
   readonly quotaBytes?: number;
@@ -115,19 +117,26 @@ export async function startStoreMember(platform: Platform, options: MemberOption
 async function reseedFromPeer(
   platform: Platform,
   options: MemberOptions,
-  { memberId, clusterId, idOf }: Identity,
+  identity: Identity,
   dir: MemberDataDir,
   mark: ReseedMark,
 ): Promise<void> {
-  const { initialMembers, peerUrlOf, peerTls, logger, onWaiting, signal, clock = platform.clock } = options;
-  const peers = initialMembers
-    .filter(({ name }) => name !== options.name)
-    .map((member) => ({
-      id: idOf(member),
-      url: options.movedPeerUrl?.(idOf(member)) ?? peerUrlOf?.(member.name) ?? member.peerUrls[0] ?? "",
-    }));
+  const { peerTls, logger, onWaiting, signal, clock = platform.clock } = options;
+  const { memberId, clusterId } = identity;
+  const peers = reseedPeers(options, identity);
   onWaiting?.(mark.reason);
   await reseed(platform, { dir, mark, memberId, clusterId, peers, peerTls, logger, clock, signal });
+}
+
+/** The initial members are not enough: a cluster's founder has no others, and those of a later member may all be gone. */
+function reseedPeers(options: MemberOptions, { memberId, idOf }: Identity): { id: bigint; url: string }[] {
+  const { initialMembers, peerUrlOf, knownMembers, movedPeerUrl } = options;
+  const urls = new Map(knownMembers?.());
+  for (const member of initialMembers) {
+    if (!urls.has(idOf(member))) urls.set(idOf(member), peerUrlOf?.(member.name) ?? member.peerUrls[0] ?? "");
+  }
+  urls.delete(memberId);
+  return [...urls].map(([id, url]) => ({ id, url: movedPeerUrl?.(id) ?? url }));
 }
 
 async function openAndRun(
@@ -152,8 +161,8 @@ async function openAndRun(
 /** From now on, corruption is fatal, and leaves a marker that makes the next start fetch a peer's snapshot. */
 function exitOnCorruption(
   platform: Platform,
-  { initialMembers }: MemberOptions,
-  { memberId }: Identity,
+  options: MemberOptions,
+  identity: Identity,
   dir: MemberDataDir,
   { database, untrusted }: Local,
   node: RaftNode,
@@ -161,8 +170,12 @@ function exitOnCorruption(
 ): void {
   const markAndExit = (error: Error, minIndex: number): void => {
     // A single member has no peer to reseed from, and the next read from its disk may succeed.
-    if (initialMembers.length === 1) return fatal(error);
-    const mark = { reason: error.message, minIndex, preferred: node.leader === memberId ? "" : node.leader.toString() };
+    if (reseedPeers(options, identity).length === 0) return fatal(error);
+    const mark = {
+      reason: error.message,
+      minIndex,
+      preferred: node.leader === identity.memberId ? "" : node.leader.toString(),
+    };
     writeReseedMark(platform, dir, mark).then(() => fatal(error), fatal);
   };
   database.watchForDamage((error) => markAndExit(error, 0));

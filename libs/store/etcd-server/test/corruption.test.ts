@@ -157,3 +157,19 @@ t.test("if no hash has a quorum, the cluster stops, as in etcd, until an operato
   await server.put({ key: utf8("/a"), value: utf8("1") });
   await cluster.close();
 });
+
+t.test("a member that was started alone takes its snapshot from the known members", async (t) => {
+  const cluster = await LocalCluster.start(t, 3);
+  const { server } = await cluster.leader();
+  await server.put({ key: utf8("a"), value: utf8("1") });
+  const { members } = await server.memberList({ linearizable: true });
+  const [name = ""] = await cluster.followers();
+  const { clusterId, memberId } = cluster.member(name);
+  await cluster.stop(name);
+  rmSync(join(cluster.dir(name), "member/db"), { recursive: true });
+  const urls = new Map(members.map(({ id, peerUrls: [url = ""] }) => [id, url]));
+  const alone = { clusterId, initialMembers: [{ name, id: memberId, peerUrls: [urls.get(memberId) ?? ""] }] };
+  await t.rejects(cluster.startMember(name, alone), /a lone member has no peer/);
+  const restarted = await cluster.startMember(name, { ...alone, knownMembers: () => urls });
+  t.equal((await restarted.server.range({ key: utf8("a") })).count, 1);
+});

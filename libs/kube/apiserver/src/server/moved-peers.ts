@@ -7,12 +7,26 @@ import type { Platform } from "@triarch/platform";
  * @returns undefined if the file does not list the member
  */
 export function movedPeerUrl(platform: Platform, file: string, memberId: bigint): string | undefined {
+  return urlsIn(readUrlsFile(platform, file)).get(memberId);
+}
+
+/** The file's field `members` has the same form. It lists all members, and overrides nothing. */
+export function knownMembers(platform: Platform, file: string): ReadonlyMap<bigint, string> {
+  return urlsIn(readUrlsFile(platform, file)["members"]);
+}
+
+function readUrlsFile({ files }: Platform, file: string): Readonly<Record<string, unknown>> {
   try {
-    const url = (JSON.parse(platform.files.readFileSync(file, "utf8")) as Record<string, unknown>)[
-      memberId.toString(16)
-    ];
-    return typeof url === "string" ? url : undefined;
+    return Object(JSON.parse(files.readFileSync(file, "utf8"))) as Record<string, unknown>;
   } catch {
-    return undefined;
+    return {};
   }
+}
+
+function urlsIn(table: unknown): ReadonlyMap<bigint, string> {
+  const urls = new Map<bigint, string>();
+  for (const [id, url] of Object.entries(Object(table) as Record<string, unknown>)) {
+    if (/^[0-9a-f]+$/.test(id) && typeof url === "string") urls.set(BigInt(`0x${id}`), url);
+  }
+  return urls;
 }

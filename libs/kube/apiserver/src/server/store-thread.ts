@@ -9,7 +9,7 @@ import { createLogger, createRegistry, silentLogger, type Logger, type Registry 
 import { revokedFileBeside } from "@triarch/pki";
 import { CredentialReloader } from "./credential-reload.ts";
 import { raiseDuringElections } from "./election-priority.ts";
-import { movedPeerUrl } from "./moved-peers.ts";
+import { knownMembers, movedPeerUrl } from "./moved-peers.ts";
 import { processPriority } from "./process-priority.ts";
 import { SharedTimestamp } from "./shared-timestamp.ts";
 import type { StoreTuning } from "./store-config.ts";
@@ -85,6 +85,7 @@ async function startServing(
     ...(clusterId === undefined ? {} : { clusterId }),
     ...(join === undefined ? {} : { join }),
     listenPeer: peer.listen,
+    knownMembers: () => (peer.urlsFile === undefined ? new Map() : knownMembers(platform, peer.urlsFile)),
     movedPeerUrl: (id) => (peer.urlsFile === undefined ? undefined : movedPeerUrl(platform, peer.urlsFile, id)),
     ...(ownClientUrl === undefined ? {} : { clientUrls: [ownClientUrl] }),
     ...(peerTls === undefined ? {} : { peerTls }),

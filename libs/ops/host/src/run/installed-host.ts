@@ -119,12 +119,11 @@ export class InstalledHost {
   async writeFiles(): Promise<void> {
     if (this.#spec.role === "agent") return writeKubeconfigs(this.topology, { platform: this.platform });
     await this.#issueCertificates(false);
-    const moved = this.#spec.servers.filter(({ id, moves = 0 }) => id !== undefined && moves > 0);
-    await writeIfChanged(
-      this.paths.peerUrls,
-      JSON.stringify(Object.fromEntries(moved.map(({ id, peerUrl }) => [id, peerUrl]))),
-      { platform: this.platform },
-    );
+    const members = this.#spec.servers.filter(({ id }) => id !== undefined);
+    const urlsOf = (servers: readonly ServerEndpoint[]): object =>
+      Object.fromEntries(servers.map(({ id = "", peerUrl }) => [id, peerUrl]));
+    const urls = { ...urlsOf(members.filter(({ moves = 0 }) => moves > 0)), members: urlsOf(members) };
+    await writeIfChanged(this.paths.peerUrls, JSON.stringify(urls), { platform: this.platform });
   }
 
   async #issueCertificates(force: boolean): Promise<void> {
