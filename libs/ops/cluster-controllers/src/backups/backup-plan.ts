@@ -31,31 +31,65 @@ export type BackupPlan =
   | { readonly kind: "mirror"; readonly spec: BackupSpec | undefined }
   | { readonly kind: "report"; readonly status: BackupStatus; readonly proposal?: Proposal };
 
+/** How the spec relates to the policy in effect. */
+type SpecState =
+  | { readonly kind: "inEffect" }
+  /** The policy has changed in another way, so the spec follows it. */
+  | { readonly kind: "outdated" }
+  | { readonly kind: "edited"; readonly policy: BackupPolicy }
+  | { readonly kind: "underReview"; readonly proposalId: string }
+  | { readonly kind: "rejected"; readonly reason: string | undefined };
+
 export function planBackup(view: BackupView): BackupPlan {
-  const { spec, status, records, storeId, newId } = view;
+  const { spec, records, storeId, newId } = view;
   const { policyRevision, proposal } = records;
-  const effective = policyRevision === 0 ? undefined : specOfPolicy(records.policy);
   const report = (phase: BackupStatus["phase"], message = "", proposalId?: string) => {
     const seen = { storeId, observedSpec: spec ?? {}, observedGeneration: view.generation, policyRevision, proposalId };
     return { kind: "report", status: { phase, message, ...seen, ...healthOf(records) } } as const;
   };
-  const notes = proposal?.notes?.join("; ");
-  if (isDeepStrictEqual(spec, effective)) return report("Accepted", notes);
-  if (spec === undefined || view.isMirror === true) return { kind: "mirror", spec: effective };
-  const wanted = wantedPolicy(spec, view);
-  if (typeof wanted === "object" && isDeepStrictEqual(specOfPolicy(wanted), effective))
-    return report("Accepted", notes);
-  if (status !== undefined && status.storeId !== storeId) return { kind: "mirror", spec: effective };
-  if (status === undefined || !isDeepStrictEqual(spec, status.observedSpec)) {
-    if (typeof wanted === "string") return report("Rejected", wanted);
-    return { ...report("Checking", "", newId), proposal: { id: newId, policy: wanted, basedOn: policyRevision } };
+  const state = stateOf(view);
+  switch (state.kind) {
+    case "inEffect":
+      return report("Accepted", proposal?.notes?.join("; "));
+    case "outdated":
+      return { kind: "mirror", spec: effectiveSpec(records) };
+    case "edited":
+      return {
+        ...report("Checking", "", newId),
+        proposal: { id: newId, policy: state.policy, basedOn: policyRevision },
+      };
+    case "underReview":
+      return report("Checking", "", state.proposalId);
+    case "rejected":
+      return report("Rejected", state.reason);
   }
-  if (status.phase === "Accepted" || status.policyRevision !== policyRevision)
-    return { kind: "mirror", spec: effective };
-  if (status.phase === "Rejected") return report("Rejected", status.message);
+}
+
+function effectiveSpec({ policy, policyRevision }: BackupRecords): BackupSpec | undefined {
+  return policyRevision === 0 ? undefined : specOfPolicy(policy);
+}
+
+function stateOf(view: BackupView): SpecState {
+  const { spec, status, records, storeId } = view;
+  const effective = effectiveSpec(records);
+  if (isDeepStrictEqual(spec, effective)) return { kind: "inEffect" };
+  if (spec === undefined || view.isMirror === true) return { kind: "outdated" };
+  const wanted = wantedPolicy(spec, view);
+  if (typeof wanted === "object" && isDeepStrictEqual(specOfPolicy(wanted), effective)) return { kind: "inEffect" };
+  const isRestored = status !== undefined && status.storeId !== storeId;
+  if (isRestored) return { kind: "outdated" };
+  if (status !== undefined && isDeepStrictEqual(spec, status.observedSpec)) return stateOfSeenEdit(status, records);
+  return typeof wanted === "string" ? { kind: "rejected", reason: wanted } : { kind: "edited", policy: wanted };
+}
+
+function stateOfSeenEdit(status: BackupStatus, { policyRevision, proposal }: BackupRecords): SpecState {
+  if (status.phase === "Accepted" || status.policyRevision !== policyRevision) return { kind: "outdated" };
+  if (status.phase === "Rejected") return { kind: "rejected", reason: status.message };
   if (proposal === undefined || proposal.id !== status.proposalId)
-    return report("Rejected", "another change replaced it");
-  return proposal.outcome === "rejected" ? report("Rejected", proposal.reason) : report("Checking", "", proposal.id);
+    return { kind: "rejected", reason: "another change replaced it" };
+  return proposal.outcome === "rejected"
+    ? { kind: "rejected", reason: proposal.reason }
+    : { kind: "underReview", proposalId: proposal.id };
 }
 
 /** @returns the policy, or why the spec is invalid */

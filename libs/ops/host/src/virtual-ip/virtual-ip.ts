@@ -3,7 +3,8 @@ import { serialQueue } from "@triarch/base";
 import { setting } from "@triarch/host-plan";
 import type { Platform } from "@triarch/platform";
 import type { VirtualIpResponse } from "../peers/virtual-ip-probe.ts";
-import type { Candidate, CurrentHost } from "./candidate.ts";
+import type { Candidate } from "./candidate.ts";
+import type { CurrentHost } from "./watches.ts";
 
 export class VirtualIp {
   readonly #platform: Platform;
