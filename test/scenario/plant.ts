@@ -28,12 +28,14 @@ export async function expectFound(t: Test, fault: PlantedFault, flag: "--real" |
   t.teardown(() => workspace.remove());
   for (const seed of matchingSeeds(fault).take(attemptsMax)) {
     const args = ["test/scenario/main.ts", flag, `--seed=${seed}`, `--rounds=${fault.rounds}`];
-    const { exitCode, stderr } = await workspace.with(fault, () =>
-      runProgram(process.execPath, args, { cwd: workspace.folder, timeoutMs: timeout }),
-    );
+    const run = () => runProgram(process.execPath, args, { cwd: workspace.folder, timeoutMs: timeout });
+    const { exitCode, stderr } = await workspace.with(fault, run);
     if (exitCode === 0) continue;
     const [verdict = "the run broke off"] = /^FAILED: .*/m.exec(stderr) ?? [];
-    return void t.match(verdict, fault.finding, `seed ${seed}: ${verdict}`, { trace: stderr });
+    t.match(verdict, fault.finding, `seed ${seed}: ${verdict}`, { trace: stderr });
+    if (flag === "--real") return;
+    const control = await run();
+    return void t.equal(control.exitCode, 0, "the seed passes without the fault", { trace: control.stderr });
   }
   t.fail("nothing was found");
 }
