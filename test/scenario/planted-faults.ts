@@ -151,8 +151,8 @@ export const shellFaults: readonly PlantedFault[] = [
         "directory.catalog, { ...schedule, keepCount: 0 }, {",
       ),
     ],
-    rounds: 1,
-    scenario: /schedule /,
-    finding: /promise [56] /,
+    rounds: 2,
+    scenario: /\nschedule to=bucket keep=(24|100) \S+ every=30s .*\n(?!.*schedule).*seconds=45/,
+    finding: /promise 6 .*has lost/,
   },
 ];

@@ -1,8 +1,9 @@
 // Decides when a server or an agent is up, and when its start has failed for good.
 import { isListening } from "@triarch/host-files";
-import { hasFailed, OperationError } from "@triarch/operation";
+import type { HostState } from "@triarch/host-plan";
+import { hasFailed, messageOf, OperationError } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
-import { requireNoCrashLoop, type Supervisor } from "@triarch/supervisor";
+import { requireNoCrashLoop, type ProcessStatus, type Supervisor } from "@triarch/supervisor";
 import { recoveryKeyNotice } from "../keys/recovery-key-notice.ts";
 import type { HostOutcome } from "../reconcile/reconciler.ts";
 import type { InstalledHost } from "./installed-host.ts";
@@ -53,11 +54,8 @@ export class StartWatch {
     const { isFirstJoin, settings } = this.#host.desired;
     const statuses = [...this.#supervisor.processes.values()].map((child) => child.status);
     // A voter keeps running whatever its other components do, because the quorum may depend on it.
-    if (settings.trial === undefined)
-      await requireNoCrashLoop(
-        statuses.filter(({ group }) => isFirstJoin || group === "master"),
-        { platform: this.#host.platform },
-      );
+    const essential = statuses.filter(({ group }) => isFirstJoin || group === "master");
+    if (settings.trial === undefined) await this.#requireNoCrashLoop(essential, report.state);
     const isPassing = (error: unknown): boolean => hasFailed(error, "unavailable") || hasFailed(error, "noQuorum");
     const lasting = failures.find(({ error }) => !isPassing(error));
     if (lasting !== undefined && (isFirstJoin || (!hasCredentials && statuses.length === 0))) {
@@ -72,6 +70,16 @@ export class StartWatch {
       return;
     const cause = failures[0]?.error;
     throw cause instanceof OperationError ? cause : new OperationError("timeout", report.state.message);
+  }
+
+  /** The store of a removed server cannot start, and its own advice is not the way back for a host. */
+  async #requireNoCrashLoop(statuses: readonly ProcessStatus[], state: HostState): Promise<void> {
+    try {
+      await requireNoCrashLoop(statuses, { platform: this.#host.platform });
+    } catch (cause) {
+      if (state.kind !== "blocked") throw cause;
+      throw new OperationError("crashLoop", messageOf(cause), { remedy: `${state.message}; ${state.remedy}`, cause });
+    }
   }
 
   async #voterDown(error: OperationError): Promise<OperationError> {

@@ -62,8 +62,9 @@ export class BackupChecker {
     const previous = this.#previous;
     this.#previous = { place, policy, files };
     if (previous?.place !== place) return;
-    const due = Math.min(previous.files.length, previous.policy.keep, policy.keep);
-    demand(files.length >= due, safer, `${place} has ${files.length} snapshots left of ${previous.files.length}`);
+    const gone = previous.files.filter(({ name }) => !files.some((file) => file.name === name));
+    const isFull = files.length >= Math.min(previous.policy.keep, policy.keep);
+    demand(isFull || gone.length === 0, safer, `${place} has ${files.length} snapshots, and has lost ${gone[0]?.name}`);
     if (!policy.encrypted || !previous.policy.encrypted) return;
     for (const { name, encrypted } of files)
       demand(encrypted || previous.files.some((file) => file.name === name), safer, `${name} is not encrypted`);

@@ -21,7 +21,16 @@ export async function scheduleCommand(site: Site, server: Host, policy: Policy):
   const protection = policy.encrypted ? await keyFlags(site, server, "schedule") : ["--no-encryption"];
   const upload = policy.to === "bucket" ? [`--s3-url=${bucket.url}`, ...bucket.flags] : ["--no-s3"];
   const directory = `--directory=${directoryOf(site, policy)}`;
-  return ["snapshot", "schedule", "--continuous", `--keep=${policy.keep}`, directory, ...protection, ...upload];
+  return [
+    "snapshot",
+    "schedule",
+    "--continuous",
+    `--every=${policy.every}`,
+    `--keep=${policy.keep}`,
+    directory,
+    ...protection,
+    ...upload,
+  ];
 }
 
 /** @throws Error if `status` calls nothing restorable */

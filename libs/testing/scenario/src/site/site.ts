@@ -8,6 +8,7 @@ import { Host, type Surroundings } from "./host.ts";
 
 export interface Policy {
   readonly to: Topology["backups"];
+  readonly every: string;
   readonly keep: number;
   readonly encrypted: boolean;
 }
@@ -49,7 +50,7 @@ export class Site implements Surroundings {
     this.model = {
       clusterId: "",
       version: topology.version,
-      policy: { to: "default", keep: 24, encrypted: false },
+      policy: { to: "default", every: "1h", keep: 24, encrypted: false },
       poolSize: 1,
       writes: new WriteLog(),
       checkpoints: [],

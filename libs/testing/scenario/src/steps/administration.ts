@@ -19,12 +19,12 @@ export const administration = {
   }),
 
   schedule: command({
-    choices: { to: ["default", "disk", "bucket"], keep: [24, 2, 100], encrypted: [false, true] },
+    choices: { to: ["default", "disk", "bucket"], keep: [24, 2, 100], encrypted: [false, true], every: ["1h", "30s"] },
     uses: ["backups"],
     weight: 2,
-    async run({ to, keep, encrypted }, { site, operate }) {
+    async run({ to, keep, encrypted, every }, { site, operate }) {
       const { server } = site;
-      const policy = { to, keep, encrypted };
+      const policy = { to, keep, encrypted, every };
       await operate(server, ...(await scheduleCommand(site, server, policy)));
       site.model.policy = policy;
     },
