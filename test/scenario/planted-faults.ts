@@ -143,13 +143,9 @@ export const shellFaults: readonly PlantedFault[] = [
     finding: /promise 9 .*is not ready/,
   },
   {
-    name: "the pruner takes every file for expired",
+    name: "the pruner keeps one snapshot in the bucket",
     edits: [
-      edit(
-        "archive/src/controller/directory-audit",
-        "directory.catalog, schedule, {",
-        "directory.catalog, { ...schedule, keepCount: 0 }, {",
-      ),
+      edit("archive/src/controller/bucket-pruner", "(remote, schedule,", "(remote, { ...schedule, keepCount: 1 },"),
     ],
     rounds: 2,
     scenario: /\nschedule to=bucket keep=(24|100) \S+ every=30s .*\n(?!.*schedule).*seconds=45/,

@@ -48,11 +48,23 @@ const compileCache = join(top, "node_modules/.cache/simulation");
 /** It is also the simulated machines' home, so it is the same in every checkout. */
 const workingDirectory = "/home";
 
-/** The simulation runs only this checkout's code, so a scenario that would start from a release starts from that. */
+/** A finished world leaves about 150 MB behind, so each process runs only a few. */
+const jobsPerProcess = 8;
+
 export async function* runSimulated(
-  given: readonly Job[],
+  jobs: readonly Job[],
   options: Options = {},
   signal?: AbortSignal,
+): AsyncGenerator<Result> {
+  for (let first = 0; first < jobs.length && signal?.aborted !== true; first += jobsPerProcess)
+    yield* runInOneProcess(jobs.slice(first, first + jobsPerProcess), options, signal);
+}
+
+/** The simulation runs only this checkout's code, so a scenario that would start from a release starts from that. */
+async function* runInOneProcess(
+  given: readonly Job[],
+  options: Options,
+  signal: AbortSignal | undefined,
 ): AsyncGenerator<Result> {
   const { results = join(top, ".test-results/scenarios"), printsTrace = false, shrinkAttempts = 0, coverage } = options;
   const jobs = given.map((job): Job => ({
