@@ -6,7 +6,7 @@ import { generateScenario } from "@triarch/scenario";
 import { runSimulated } from "./run-simulated.ts";
 
 const timeout = 540_000;
-const [repeatedSeed, otherSeed] = [9, 7];
+const [repeatedSeed, otherSeed] = [10, 14];
 
 t.setTimeout(timeout);
 

@@ -1,6 +1,5 @@
 // The parts of a kubelet, and the order in which they start and stop.
 import { once } from "node:events";
-import { setTimeout as delay } from "node:timers/promises";
 import { deepEqual, type Node, type PersistentVolume, type Pod, type Service } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
 import { createInformer, type Informer } from "@triarch/informer";
@@ -120,7 +119,8 @@ async function followShutdown(
   const prepare = async (delayMs: number): Promise<void> => {
     logger.info({}, "the machine is shutting down; stopping pods");
     setShuttingDown(true);
-    await stopPodsInOrder({ manager, isReported, clock, sleep: delay }, Math.min(delayMs, wantedDelayMs));
+    const sleep = (ms: number): Promise<void> => context.platform.timers.sleep(ms);
+    await stopPodsInOrder({ manager, isReported, clock, sleep }, Math.min(delayMs, wantedDelayMs));
   };
   const warn = (message: string): void => logger.warn({}, message);
   await watchShutdown(

@@ -36,7 +36,7 @@ export function followHostRemovals(platform: Platform, options: RemovalOptions):
     endAccess(options, name).catch((error: unknown) => {
       if (options.signal.aborted) return;
       options.logger.warn({ node: name, error }, "cannot end the access of a removed host; retrying");
-      setTimeout(attempt, retryMs, name).unref();
+      platform.timers.after(retryMs, () => attempt(name)).unref();
     });
   };
   return followResource(

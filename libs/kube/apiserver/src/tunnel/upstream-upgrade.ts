@@ -1,6 +1,5 @@
 // Sends an upgrade request to a kubelet or a pod, on a dedicated connection.
-import http, { type IncomingMessage } from "node:http";
-import https from "node:https";
+import type { IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
 import type { Platform } from "@triarch/platform";
 
@@ -41,8 +40,7 @@ export async function requestUpgrade(
   platform: Platform,
   { url, method, headers, tls, signal }: UpgradeRequest,
 ): Promise<UpgradeResult> {
-  const { request } = url.protocol === "https:" ? https : http;
-  const outgoing = request(url, { method, headers, agent: false, ...tls });
+  const outgoing = platform.network.request(url, { method, headers, agent: false, ...tls });
   const abort = (): void => void outgoing.destroy(new Error("the client is gone"));
   const timer = platform.timers.after(upgradeTimeoutMs, () => {
     outgoing.destroy(new Error(`no response within ${upgradeTimeoutMs / 1000} s`));
