@@ -1,6 +1,7 @@
 // API and store throughput beside another checkout. Two clusters get the same load in alternating rounds.
 // The one that is not measured is suspended. Otherwise each side would pay for the other's work at rest, and a change
 // that saves such work would look like a regression.
+import { setTimeout as delay } from "node:timers/promises";
 import { ApiFixture, type CpuUse } from "./api/fixture.ts";
 import { fillFor, loopCases, orderOf, ratePerSecond } from "./api/loops.ts";
 import { LoadConnection } from "./etcd/grpc-load.ts";
@@ -13,6 +14,8 @@ const clients = 64;
 const connectionsPerMember = 5;
 /** On two cores, V8 spends a fifth of the CPU on compiling for the first ten seconds or more of a new load. */
 const warmUpMs = 20_000;
+/** A cluster that has just been resumed may elect a leader, and fail the writes in flight. */
+const settleMs = 1_500;
 
 /** Applies a load for this long, and returns requests per second. */
 type Run = (durationMs: number) => Promise<number>;
@@ -160,6 +163,7 @@ function suspending(other: ApiFixture, measure: Measure): Measure {
       process.kill(pid, "SIGSTOP");
       suspended.defer(() => process.kill(pid, "SIGCONT"));
     }
+    await delay(settleMs);
     return await measure(durationMs);
   };
 }
