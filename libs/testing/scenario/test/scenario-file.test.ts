@@ -13,9 +13,16 @@ t.test("a seed gives the same scenario, also from its file and with more rounds"
 
 t.test("any two kinds of steps overlap in some seed, unless they conflict", async (t) => {
   const rounds = scenarios.flatMap(({ rounds }) => rounds);
-  const met = new Set(rounds.flatMap((steps) => steps.flatMap((a) => steps.map((b) => a !== b && `${a.kind} ${b.kind}`))));
+  const met = new Set(
+    rounds.flatMap((steps) => steps.flatMap((a) => steps.map((b) => a !== b && `${a.kind} ${b.kind}`))),
+  );
   const names = [...stepKinds.keys()];
-  for (const name of names) t.same(names.filter((other) => met.has(`${name} ${other}`) === conflict(name, other)), [], name);
+  for (const name of names)
+    t.same(
+      names.filter((other) => met.has(`${name} ${other}`) === conflict(name, other)),
+      [],
+      name,
+    );
 });
 
 t.test("a file may have comments, CRLF and omitted parameters", async (t) => {
@@ -23,7 +30,7 @@ t.test("a file may have comments, CRLF and omitted parameters", async (t) => {
   t.equal(
     formatScenario(scenario),
     "cluster version=current standby=true workers=false backups=default\n" +
-      "kill host=leader seconds=45 after=0 & revoke after=0 interrupt=0\n",
+      "kill host=leader seconds=45 after=0 & revoke used=false after=0 interrupt=0\n",
   );
 });
 

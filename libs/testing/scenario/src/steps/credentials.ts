@@ -1,6 +1,7 @@
 import { lastLines, type Host } from "../site/host.ts";
 import { demand, expect } from "../violation.ts";
 import type { Certificate } from "../world.ts";
+import { administerRemotely } from "./remote.ts";
 import { command, hostRoles } from "./step-kind.ts";
 
 const rotations = {
@@ -62,17 +63,22 @@ export const credentials = {
   }),
 
   revoke: command({
-    choices: {},
+    choices: { used: [false, true] },
     uses: ["revocations"],
     weight: 2,
-    async run(_parameters, { site, operate }) {
+    async run({ used }, { site, operate }) {
       const { server, world, model } = site;
       // A repeated step revokes the first attempt's kubeconfig too, since it has the same user.
       const user = `admin${model.checkpoints.length}`;
       const kubeconfig = await server.triarch("kubeconfig", "--user", user, "--group=system:masters");
       const holder = { certificates: [certificateIn(kubeconfig)] };
       const serving = await world.portsServing(server.machine.address, holder, ["api"]);
-      await operate(server, "kubeconfig", "revoke", user);
+      try {
+        if (used) await administerRemotely(site, kubeconfig);
+      } finally {
+        // A rotation of the CA would wait for its holder.
+        await operate(server, "kubeconfig", "revoke", user);
+      }
       expect(serving.length > 0, `the kubeconfig of ${user} never worked`);
       model.revoked.set(`the kubeconfig of ${user}`, holder);
     },
