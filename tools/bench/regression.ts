@@ -31,6 +31,8 @@ const apiCases = loopCases
     name: loop.what,
     async prepare(fixture) {
       await fillFor(fixture, loop);
+      // The creates that follow must not repeat those names.
+      fixture.claimNumbers(loop.held ?? 0);
       return async (durationMs) =>
         ratePerSecond(await fixture.load.run(orderOf(fixture, loop, { round: 0, durationMs })));
     },
