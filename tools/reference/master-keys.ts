@@ -11,7 +11,8 @@ export const masterKeys: Readonly<Record<string, string>> = {
   "api.certFile, api.keyFile, api.clientCaFile": "Required. Serving certificate, its key, and the CA of clients.",
   "api.tokenFile": "Static tokens in Kubernetes' CSV format.",
   "peer.listen, peer.certFile, peer.keyFile, peer.caFile": "Required. The Raft port and its mutual TLS.",
-  "peer.urlsFile": "JSON map of hexadecimal member ids to peer URLs that override the stored ones. Read at each dial. Its field `members`, in the same form, lists the members from which a damaged database may be fetched.",
+  "peer.urlsFile":
+    "JSON map of hexadecimal member ids to peer URLs that override the stored ones. Read at each dial. Its field `members`, in the same form, lists the members from which a damaged database may be fetched.",
   "etcd.listen, etcd.certFile, etcd.keyFile, etcd.clientCaFile": "The etcd port and its mutual TLS. Default: closed.",
   "kubeletClient.certFile, kubeletClient.keyFile, kubeletClient.caFile":
     "Credentials for logs, exec and port forwarding.",
