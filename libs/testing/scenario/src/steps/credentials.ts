@@ -50,13 +50,13 @@ export const credentials = {
       const token = await server.query("token", "create", "--role", role);
       const [, id = ""] = /(\w+)\.\w+$/.exec(token) ?? [];
       await operate(server, "token", "delete", id);
-      const stranger = await site.newHost("x", role);
-      await stranger.machine.write("token", token);
-      const { exitCode, output } = await stranger.attempt(
+      const newHost = await site.newHost("x", role);
+      await newHost.machine.write("token", token);
+      const { exitCode, output } = await newHost.attempt(
         [role, "--join", world.virtualIp, "--token-file=token", "--runtime=hollow"],
         20,
       );
-      await stranger.machine.destroy();
+      await newHost.machine.destroy();
       demand(!output.includes(" is ready"), "revocation is final", "a host has joined with a deleted token");
       expect(exitCode === 1, `a join with a deleted token exited with ${exitCode}: ${lastLines(output)}`);
     },
