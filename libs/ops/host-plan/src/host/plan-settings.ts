@@ -15,7 +15,7 @@ export function planSettings(view: HostView, state: HostState): HostPlan | undef
   const { target } = view.observed;
   if (settings.trial !== undefined) return planTrial(view, settings.trial, state);
   if (target === undefined) return undefined;
-  // At first it keeps its values, which came from its flags or its join. Where they differ, it is reported.
+  // A founder, or a host of 0.2.0, keeps the values of its flags. Where they differ, it is reported.
   if (settings.shared === undefined)
     return recording({ settings: { ...settings, shared: governedSettings(target.values, {}) } });
   if (!target.mayApply || state.kind !== "ready" || sameSettings(settings.shared, target.values)) return undefined;

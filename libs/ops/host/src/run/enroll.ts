@@ -10,6 +10,7 @@ import {
   mergeSettings,
   requireDataDirectory,
   requireFiles,
+  SharedFiles,
   writeHostSpec,
   type HostOutline,
   type HostPaths,
@@ -145,7 +146,10 @@ async function joinCluster(
     };
     await writeHostSpec(paths, spec, { platform });
     const host = new InstalledHost(paths, spec, apiUrl, { platform });
-    await host.update({ settings: { ...(await storeFiles(platform, paths, response)), ...settings } });
+    const files = await storeFiles(platform, paths, response);
+    // A rollout may be under way. What the cluster changes after this response is then applied like on any other host.
+    const shared = await new SharedFiles(paths.pki, { platform }).shared({ ...response.settings, ...files });
+    await host.update({ settings: { ...files, ...settings }, sharedSettings: { shared } });
     await writePrivateFile(paths.secret, secret, undefined, { platform }); // Last: it marks the files as complete.
     return host;
   } catch (error) {
