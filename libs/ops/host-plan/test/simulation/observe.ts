@@ -133,8 +133,8 @@ export function observe(
     inEffect: desired.settings.values,
     nodeProblem: undefined,
     target: rollout && settingsTargetOf(rollout, desired),
-    orders: run.orders,
-    versions: run.version === undefined ? undefined : { running: run.version, installed: machine.installed },
+    orders: undefined,
+    versions: undefined,
     masterAgeMs: world.nowMs - (run.master?.sinceMs ?? world.nowMs),
     trialAgeMs: world.nowMs - run.trialSinceMs,
   };

@@ -4,12 +4,11 @@ import { seededRng, type Rng } from "@triarch/base";
 import { accident, addHost, copyOf, operate } from "./accidents.ts";
 import { execute } from "./execute.ts";
 import { observe, peerOf } from "./observe.ts";
-import { Violation, World, type SimulatedMachine, type Store } from "./world.ts";
+import { Violation, World, type SimulatedMachine } from "./world.ts";
 import { planHost } from "../../src/host/plan-host.ts";
 import type { DesiredHost } from "../../src/model/desired.ts";
 import { compareIncarnations } from "../../src/model/incarnation.ts";
 import type { ObservedHost } from "../../src/model/observed.ts";
-import { turnHolder } from "../../src/model/operations.ts";
 import type { HostAction } from "../../src/model/plan.ts";
 import { planRollout } from "../../src/rollout/plan-rollout.ts";
 import { sameSettings } from "../../src/settings/shared-settings.ts";
@@ -24,8 +23,6 @@ export type Plant = (desired: DesiredHost, observed: ObservedHost) => ObservedHo
 
 export interface Hooks {
   readonly plant?: Plant | undefined;
-  /** The leader's further tasks, after the rollout of settings. */
-  readonly lead?: (store: Store, leader: SimulatedMachine) => void;
 }
 
 export interface Failure {
@@ -40,10 +37,8 @@ export class Simulation {
   readonly trace: string[] = [];
   readonly #rng: Rng;
   readonly #plant: Plant;
-  readonly #lead: Hooks["lead"];
 
-  constructor(seed: number, { plant = (_, observed) => observed, lead }: Hooks) {
-    this.#lead = lead;
+  constructor(seed: number, { plant = (_, observed) => observed }: Hooks) {
     this.#rng = seededRng(seed);
     this.#plant = plant;
   }
@@ -198,13 +193,10 @@ export class Simulation {
         voters,
         turnAgeMs: 0,
       });
-      const holder = turnHolder({ rollout: store.cluster.status, operations: store.cluster.operations });
-      const mustWait = plan.status?.turn !== undefined && (holder ?? "settings") !== "settings";
-      if (plan.status !== undefined && !mustWait) store.cluster.status = plan.status;
+      if (plan.status !== undefined) store.cluster.status = plan.status;
       if (plan.spec !== undefined)
         Object.assign(store.cluster, { spec: plan.spec, generation: store.cluster.generation + 1 });
       if (plan.spec ?? plan.status) this.trace.push(`  rollout in ${store.id}: ${JSON.stringify(plan)}`);
-      this.#lead?.(store, leader);
     }
   }
 
@@ -231,7 +223,7 @@ export function simulate(seed: number, plant?: Plant): Failure | undefined {
   return outcomeOf(seed, simulation, () => simulation.run());
 }
 
-export function outcomeOf(seed: number, simulation: Simulation, run: () => void): Failure | undefined {
+function outcomeOf(seed: number, simulation: Simulation, run: () => void): Failure | undefined {
   try {
     run();
     return undefined;

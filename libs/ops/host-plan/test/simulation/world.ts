@@ -2,10 +2,8 @@
 import type { DesiredHost, QuorumMember } from "../../src/model/desired.ts";
 import type { ServerEndpoint } from "../../src/model/endpoint.ts";
 import type { Incarnation } from "../../src/model/incarnation.ts";
-import type { UpgradeRequest } from "../../src/lifecycle/index.ts";
-import type { MaintenanceRequest } from "../../src/lifecycle/plan-maintenance.ts";
-import type { OperationsStatus } from "../../src/model/operations.ts";
-import type { HostOrders, Peer, ProcessGroup, StoreTag } from "../../src/model/observed.ts";
+
+import type { Peer, ProcessGroup, StoreTag } from "../../src/model/observed.ts";
 import type { HostState } from "../../src/model/plan.ts";
 import type { RolloutStatus } from "../../src/rollout/plan-rollout.ts";
 import type { Settings } from "../../src/settings/settings.ts";
@@ -29,9 +27,6 @@ export interface SimulatedMachine {
   side: number;
   certificate?: { readonly issuedAtMs: number; readonly address: string };
   isCopy?: boolean;
-  zone?: string;
-  /** The version that its next start runs. */
-  installed?: string;
   joinUrl?: string | undefined;
   run?: Run | undefined;
 }
@@ -46,8 +41,6 @@ export interface Run {
   master?:
     | { readonly memberId: string; readonly storeId: string; readonly settings: Settings; readonly sinceMs: number }
     | undefined;
-  readonly version: string | undefined;
-  orders?: HostOrders | undefined;
   trialSinceMs: number;
   state: HostState;
 }
@@ -61,8 +54,6 @@ export interface Store {
     spec: SharedSettings;
     generation: number;
     status: RolloutStatus | undefined;
-    requests?: { upgrade?: UpgradeRequest; maintenance?: MaintenanceRequest | undefined };
-    operations?: OperationsStatus;
   };
 }
 
@@ -97,7 +88,6 @@ export class World {
       groups: new Map(),
       callers: new Map(),
       notices: [],
-      version: machine.installed,
       trialSinceMs: this.nowMs,
       state,
     };
