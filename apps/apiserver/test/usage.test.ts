@@ -37,7 +37,7 @@ t.test("invalid invocations print one line, and the exit code distinguishes usag
     [[], 2, /specify --config FILE or --standalone/],
     [["--standalone", "--port", "x"], 2, /a port from 0 to 65535/],
     [["--config", join(folder, "none.yaml")], 1, /can't read .*none\.yaml: ENOENT/],
-    [["--config", config], 2, /m1\.yaml: listen is not known/],
+    [["--config", config], 2, /m1\.yaml: listen: unknown field/],
     [
       ["--standalone", "--plain-http", "--log-level", "silent", "--data-dir", join(folder, "data"), "--port", port],
       1,

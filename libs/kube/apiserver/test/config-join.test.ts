@@ -41,11 +41,11 @@ t.test("a master that joins a running cluster: ids from `member add --config-onl
   });
   t.match(await read({ serviceAccounts: { keyFile: "pki/sa.key" } }), { serviceAccountKeyPem: "PEM" });
   await t.rejects(read({ serviceAccounts: { keyFil: "pki/sa.key" } }), {
-    message: /serviceAccounts.keyFil is not known/,
+    message: /serviceAccounts.keyFil: unknown field/,
   });
   t.match(await read({ flowControl: { seatsTotal: 200 } }), { seatsTotal: 200 });
   await t.rejects(read({ flowControl: { seatsTotal: 0 } }), {
-    message: /flowControl.seatsTotal must be a whole number/,
+    message: /flowControl.seatsTotal: must be a whole number/,
   });
   const policy = { apiVersion: "audit.k8s.io/v1", kind: "Policy", rules: [{ level: "Metadata" }] };
   writeFileSync(join(dir, "policy.yaml"), stringify(policy));
@@ -57,17 +57,17 @@ t.test("a master that joins a running cluster: ids from `member add --config-onl
       backupsMax: 10,
     },
   );
-  await t.rejects(read({ audit: { policyFile: "policy.yaml" } }), { message: /audit.logFile is missing/ });
-  await t.rejects(read({ flowControl: { seats: 1 } }), { message: /flowControl.seats is not known/ });
+  await t.rejects(read({ audit: { policyFile: "policy.yaml" } }), { message: /audit.logFile: is missing/ });
+  await t.rejects(read({ flowControl: { seats: 1 } }), { message: /flowControl.seats: unknown field/ });
   const { join: joins, clusterId } = await read({ join: undefined, clusterId: undefined });
   t.same([joins, clusterId], [false, undefined]);
   await t.rejects(read({ clusterId: undefined }), {
-    message: /join existing needs clusterId, and an id for each member/,
+    message: /join: existing needs clusterId, and an id for each member/,
   });
   await t.rejects(read({ initialCluster: { m4: { peerUrl: "https://10.0.0.4:2380" } } }), {
     message: /an id for each/,
   });
-  await t.rejects(read({ join: "maybe" }), { message: /join must be "new" or "existing"/ });
-  await t.rejects(read({ clusterId: "0xZZ" }), { message: /clusterId must be an id in hexadecimal, in quotes/ });
+  await t.rejects(read({ join: "maybe" }), { message: /join: must be one of new, existing/ });
+  await t.rejects(read({ clusterId: "0xZZ" }), { message: /clusterId: must be an id in hexadecimal, in quotes/ });
   await t.rejects(read({ clusterId: 12 }), { message: /in quotes/ });
 });

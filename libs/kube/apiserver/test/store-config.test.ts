@@ -1,9 +1,17 @@
 import t from "tap";
 import { systemPlatform } from "@triarch/platform";
+import * as z from "zod/mini";
+import { validate } from "@triarch/config-file";
+import { storeSection } from "../src/server/config-schema.ts";
+import { ConfigSource } from "../src/server/config-source.ts";
 import { readStoreTuning } from "../src/server/store-config.ts";
 
-const read = (value: unknown): ReturnType<typeof readStoreTuning> =>
-  readStoreTuning(systemPlatform, value, "m1.yaml", (path) => `/etc/${path}`);
+const readIn = (folder: string, store: unknown) =>
+  readStoreTuning(
+    new ConfigSource(systemPlatform, `${folder}/m1.yaml`),
+    validate(z.object({ store: z.optional(storeSection) }), { store }, "m1.yaml").store,
+  );
+const read = (store: unknown) => readIn("/etc", store);
 
 t.test("everything has a default", (t) => {
   t.strictSame(read(undefined), {});
@@ -45,25 +53,22 @@ t.test("auth tokens, with key files relative to the configuration", async (t) =>
   const dir = t.testdir({ "secret.key": "a shared secret" });
   const options = { authToken: "jwt,sign-method=HS256,priv-key=secret.key,ttl=90s" };
   const keys = { publicKey: "a shared secret", privateKey: "a shared secret" };
-  t.strictSame(
-    readStoreTuning(systemPlatform, options, "m1.yaml", (path) => `${dir}/${path}`),
-    { authTokens: { kind: "jwt", algorithm: "HS256", ...keys, ttlSeconds: 90 } },
-  );
-  t.throws(() => read(options), /store.authToken is wrong: the key file secret.key can't be read/);
+  t.strictSame(readIn(dir, options), { authTokens: { kind: "jwt", algorithm: "HS256", ...keys, ttlSeconds: 90 } });
+  t.throws(() => read(options), /store.authToken: is wrong: the key file secret.key can't be read/);
 });
 
 t.test("mistakes are named with their key", (t) => {
   for (const [value, message] of [
-    [3, /store must be a map/],
-    [{ qouta: 1 }, /store has "qouta"; known are quotaBytes/],
-    [{ quotaBytes: -1 }, /store.quotaBytes must be a whole number/],
-    [{ autoCompactionMode: "weekly" }, /store.autoCompactionRetention is wrong/],
-    [{ hashCheckInterval: "often" }, /store.hashCheckInterval "often" is not a duration/],
-    [{ authToken: "kerberos" }, /store.authToken is wrong: "kerberos" is neither/],
-    [{ authToken: "jwt,priv-key=x" }, /store.authToken is wrong: sign-method must be one of/],
-    [{ snapshots: { directory: "x" } }, /store.snapshots.every is missing/],
-    [{ snapshots: { every: "1s", directory: "x" } }, /store.snapshots is wrong: .*at least 10 s/],
-    [{ snapshots: { every: "1h", directory: "x", when: 1 } }, /store.snapshots has "when"/],
+    [3, /store: must be a map/],
+    [{ qouta: 1 }, /store.qouta: unknown field; use quotaBytes/],
+    [{ quotaBytes: -1 }, /store.quotaBytes: must be a whole number/],
+    [{ autoCompactionMode: "weekly" }, /store.autoCompactionRetention: is wrong/],
+    [{ hashCheckInterval: "often" }, /store.hashCheckInterval: "often" is not a duration/],
+    [{ authToken: "kerberos" }, /store.authToken: is wrong: "kerberos" is neither/],
+    [{ authToken: "jwt,priv-key=x" }, /store.authToken: is wrong: sign-method must be one of/],
+    [{ snapshots: { directory: "x" } }, /store.snapshots.every: is missing/],
+    [{ snapshots: { every: "1s", directory: "x" } }, /store.snapshots: is wrong: .*at least 10 s/],
+    [{ snapshots: { every: "1h", directory: "x", when: 1 } }, /store.snapshots.when: unknown field/],
   ] as const) {
     t.throws(() => read(value), message);
   }

@@ -8,8 +8,8 @@ import {
   type AutoCompactionPolicy,
   type TokenOptions,
 } from "@triarch/etcd-server";
-import type { Platform } from "@triarch/platform";
-import { UsageError } from "../usage-error.ts";
+import type { MasterConfig } from "./config-schema.ts";
+import type { ConfigSource } from "./config-source.ts";
 
 export interface StoreTuning {
   readonly quotaBytes?: number;
@@ -20,146 +20,78 @@ export interface StoreTuning {
   readonly authTokens?: TokenOptions;
 }
 
-type Section = Readonly<Record<string, unknown>>;
+type StoreSection = NonNullable<MasterConfig["store"]>;
 
-const knownKeys = [
-  "quotaBytes",
-  "autoCompactionMode",
-  "autoCompactionRetention",
-  "hashCheckInterval",
-  "authToken",
-  "authTokenTtl",
-  "snapshots",
-  "installation",
-] as const;
-const knownSnapshotKeys = [
-  "every",
-  "directory",
-  "keep",
-  "keepAge",
-  "keyFile",
-  "recipient",
-  "compress",
-  "continuous",
-] as const;
-const knownInstallationKeys = ["clusterId", "kind", "directory", "bundleFile"] as const;
 const keepDefault = 24;
 
-/**
- * @param file the configuration file, for error messages
- * @param at resolves a path against the file's directory
- * @throws UsageError
- */
-export function readStoreTuning(
-  platform: Platform,
-  value: unknown,
-  file: string,
-  at: (path: string) => string,
-): StoreTuning {
-  if (value === undefined) return {};
-  const fail = (path: string, why: string): never => {
-    throw new UsageError(`${file}: store${path === "" ? "" : `.${path}`} ${why}`);
-  };
-  const section = (given: unknown, path: string, known: readonly string[]): Section => {
-    if (typeof given !== "object" || given === null || Array.isArray(given)) return fail(path, "must be a map");
-    const unknownKey = Object.keys(given).find((key) => !known.includes(key));
-    if (unknownKey !== undefined) return fail(path, `has "${unknownKey}"; known are ${known.join(", ")}`);
-    return given as Section;
-  };
-  const text = (given: Section, path: string): string | undefined => {
-    const found = given[path.slice(path.lastIndexOf(".") + 1)];
-    if (found === undefined) return undefined;
-    return typeof found === "string" || typeof found === "number" ? String(found) : fail(path, "must be a string");
-  };
-  const count = (given: Section, path: string): number | undefined => {
-    const found = given[path.slice(path.lastIndexOf(".") + 1)];
-    if (found === undefined) return undefined;
-    return typeof found === "number" && Number.isSafeInteger(found) && found > 0
-      ? found
-      : fail(path, "must be a whole number above 0");
-  };
-  const durationMs = (given: Section, path: string): number | undefined => {
-    const found = text(given, path);
-    if (found === undefined) return undefined;
-    return parseDurationMs(found) ?? fail(path, `"${found}" is not a duration such as 30s, 1h or 7d`);
-  };
-
-  const store = section(value, "", knownKeys);
-  const quotaBytes = count(store, "quotaBytes");
-  const mode = text(store, "autoCompactionMode");
-  const retention = text(store, "autoCompactionRetention");
-  const hashCheckIntervalMs = durationMs(store, "hashCheckInterval");
-  const autoCompaction =
-    mode === undefined && retention === undefined
-      ? undefined
-      : attempt(
-          () => parseAutoCompaction(mode ?? "periodic", retention ?? "0"),
-          (why) => fail("autoCompactionRetention", why),
-        );
-  const authTokens = tokensOf(text(store, "authToken"), durationMs(store, "authTokenTtl"));
-  const snapshots =
-    store["snapshots"] === undefined ? undefined : section(store["snapshots"], "snapshots", knownSnapshotKeys);
+/** @throws UsageError */
+export function readStoreTuning(source: ConfigSource, store: StoreSection | undefined): StoreTuning {
+  if (store === undefined) return {};
+  const { quotaBytes, hashCheckInterval, snapshots, installation } = store;
+  const autoCompaction = compactionOf(source, store);
+  const authTokens = tokensOf(source, store);
   return {
-    ...(quotaBytes === undefined ? {} : { quotaBytes }),
-    ...(autoCompaction === undefined ? {} : { autoCompaction }),
-    ...(hashCheckIntervalMs === undefined ? {} : { hashCheckIntervalMs }),
-    ...(authTokens === undefined ? {} : { authTokens }),
-    ...(snapshots === undefined ? {} : { snapshotSchedule: scheduleOf(snapshots) }),
-    ...(store["installation"] === undefined ? {} : { installation: installationOf(store["installation"]) }),
+    ...(quotaBytes !== undefined && { quotaBytes }),
+    ...(autoCompaction && { autoCompaction }),
+    ...(hashCheckInterval !== undefined && {
+      hashCheckIntervalMs: durationMs(source, "hashCheckInterval", hashCheckInterval),
+    }),
+    ...(authTokens && { authTokens }),
+    ...(snapshots && { snapshotSchedule: scheduleOf(source, snapshots) }),
+    ...(installation && { installation: installationOf(source, installation) }),
   };
-
-  function installationOf(value: unknown): Installation {
-    const given = section(value, "installation", knownInstallationKeys);
-    const required = (key: string): string =>
-      text(given, `installation.${key}`) ?? fail(`installation.${key}`, "is missing");
-    const clusterId = required("clusterId");
-    if (!/^[\da-f]{6}$/.test(clusterId)) fail("installation.clusterId", "must be six hexadecimal digits");
-    const isServer = required("kind") === "server";
-    return { clusterId, isServer, directory: at(required("directory")), bundleFile: at(required("bundleFile")) };
-  }
-
-  function tokensOf(given: string | undefined, ttlMs: number | undefined): TokenOptions | undefined {
-    if (given === undefined && ttlMs === undefined) return undefined;
-    const tokens = attempt(
-      () => parseAuthToken(given ?? "simple", (path) => platform.files.readFileSync(at(path), "utf8"), { platform }),
-      (why) => fail("authToken", why),
-    );
-    if (ttlMs === undefined) return tokens;
-    return tokens.kind === "simple"
-      ? { ...tokens, ttlMs }
-      : fail("authTokenTtl", "is for simple tokens: give jwt a ttl=");
-  }
-
-  function scheduleOf(given: Section): SnapshotSchedule {
-    const keepAgeMs = durationMs(given, "snapshots.keepAge");
-    const keyFile = text(given, "snapshots.keyFile");
-    const recipient = text(given, "snapshots.recipient");
-    const { compress = false, continuous } = given;
-    if (continuous !== undefined && typeof continuous !== "boolean")
-      return fail("snapshots.continuous", "must be true or false");
-    if (typeof compress !== "boolean") return fail("snapshots.compress", "must be true or false");
-    const schedule = {
-      intervalMs: durationMs(given, "snapshots.every") ?? fail("snapshots.every", "is missing"),
-      directory: at(text(given, "snapshots.directory") ?? fail("snapshots.directory", "is missing")),
-      keepCount: count(given, "snapshots.keep") ?? keepDefault,
-      ...(keepAgeMs === undefined ? {} : { keepAgeMs }),
-      ...(keyFile === undefined ? {} : { keyFile: at(keyFile) }),
-      ...(recipient === undefined ? {} : { recipients: [recipient] }),
-      ...(compress ? { compress } : {}),
-      ...(continuous === undefined ? {} : { continuous }),
-    };
-    return attempt(
-      () => checkSchedule(schedule),
-      (why) => fail("snapshots", why),
-    );
-  }
 }
 
-function attempt<T>(run: () => T, onWrong: (why: string) => never): T {
+function compactionOf(source: ConfigSource, store: StoreSection): AutoCompactionPolicy | undefined {
+  const { autoCompactionMode: mode, autoCompactionRetention: retention } = store;
+  if (mode === undefined && retention === undefined) return undefined;
+  return attempt(source, "autoCompactionRetention", () => parseAutoCompaction(mode ?? "periodic", retention ?? "0"));
+}
+
+function tokensOf(source: ConfigSource, { authToken, authTokenTtl }: StoreSection): TokenOptions | undefined {
+  if (authToken === undefined && authTokenTtl === undefined) return undefined;
+  const { platform } = source;
+  const read = (path: string): string => platform.files.readFileSync(source.resolve(path), "utf8");
+  const tokens = attempt(source, "authToken", () => parseAuthToken(authToken ?? "simple", read, { platform }));
+  if (authTokenTtl === undefined) return tokens;
+  if (tokens.kind !== "simple") return source.fail("store.authTokenTtl", "is for simple tokens: give jwt a ttl=");
+  return { ...tokens, ttlMs: durationMs(source, "authTokenTtl", authTokenTtl) };
+}
+
+function scheduleOf(source: ConfigSource, given: NonNullable<StoreSection["snapshots"]>): SnapshotSchedule {
+  const { keepAge, keyFile, recipient, compress, continuous } = given;
+  const schedule = {
+    intervalMs: durationMs(source, "snapshots.every", given.every),
+    directory: source.resolve(given.directory),
+    keepCount: given.keep ?? keepDefault,
+    ...(keepAge !== undefined && { keepAgeMs: durationMs(source, "snapshots.keepAge", keepAge) }),
+    ...(keyFile !== undefined && { keyFile: source.resolve(keyFile) }),
+    ...(recipient !== undefined && { recipients: [recipient] }),
+    ...(compress === true && { compress }),
+    ...(continuous !== undefined && { continuous }),
+  };
+  return attempt(source, "snapshots", () => checkSchedule(schedule));
+}
+
+function installationOf(source: ConfigSource, given: NonNullable<StoreSection["installation"]>): Installation {
+  const { clusterId, kind, directory, bundleFile } = given;
+  return {
+    clusterId,
+    isServer: kind === "server",
+    directory: source.resolve(directory),
+    bundleFile: source.resolve(bundleFile),
+  };
+}
+
+function durationMs(source: ConfigSource, key: string, text: string): number {
+  return parseDurationMs(text) ?? source.fail(`store.${key}`, `"${text}" is not a duration such as 30s, 1h or 7d`);
+}
+
+function attempt<T>(source: ConfigSource, key: string, run: () => T): T {
   try {
     return run();
   } catch (error) {
-    if (error instanceof RangeError) return onWrong(`is wrong: ${error.message}`);
+    if (error instanceof RangeError) return source.fail(`store.${key}`, `is wrong: ${error.message}`);
     throw error;
   }
 }

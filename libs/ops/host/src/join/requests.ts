@@ -1,4 +1,5 @@
 // Validates the bodies of the join protocol's requests. They come from anonymous clients.
+import * as z from "zod/mini";
 import { isIpv4, isIpv6 } from "@triarch/apimachinery";
 import type { HostCredentials, JoinRequest } from "@triarch/enrollment";
 import { isCertificateName, isDnsName } from "@triarch/host-files";
@@ -7,47 +8,51 @@ import { HttpFailure } from "@triarch/supervisor";
 const apiNamesMax = 100;
 const csrLengthMax = 8_192;
 
+const stringWhere = (isValid: (value: string) => boolean) => z.string().check(z.refine(isValid));
+const name = stringWhere(isDnsName);
+const address = stringWhere((value) => isIpv4(value) || isIpv6(value));
+
+const joinRequest = z.object({
+  name,
+  secret: z.string().check(z.minLength(32)),
+  token: z.string(),
+  role: z.enum(["server", "agent"]),
+  address,
+  apiNames: z._default(z.array(stringWhere(isCertificateName)).check(z.maxLength(apiNamesMax)), []),
+});
+const credentials = z.object({ name, secret: z.string() });
+const signingRequests = z.object({ csrs: z.array(z.string().check(z.maxLength(csrLengthMax))) });
+const currentAddress = z.object({ address: z.optional(z.union([z.literal(""), address])) });
+
 function invalid(field: string): HttpFailure {
   return new HttpFailure(400, `the join request has no valid ${field}`);
 }
 
-function fieldsOf(body: unknown): Readonly<Record<string, unknown>> {
-  return Object(body) as Record<string, unknown>;
-}
-
-function isListOf(value: unknown, isValid: (item: string) => boolean): value is readonly string[] {
-  return Array.isArray(value) && value.every((item) => typeof item === "string" && isValid(item));
+function parse<Schema extends z.ZodMiniObject>(schema: Schema, body: unknown): z.output<Schema> {
+  const result = schema.safeParse(typeof body === "object" && body !== null && !Array.isArray(body) ? body : {});
+  if (!result.success) throw invalid(String(result.error.issues[0]?.path[0]));
+  return result.data;
 }
 
 /** @throws HttpFailure 400 */
 export function parseJoinRequest(body: unknown): JoinRequest {
-  const { name, secret, token, role, address, apiNames = [] } = fieldsOf(body);
-  if (typeof name !== "string" || !isDnsName(name)) throw invalid("name");
-  if (typeof secret !== "string" || secret.length < 32) throw invalid("secret");
-  if (typeof token !== "string") throw invalid("token");
-  if (role !== "server" && role !== "agent") throw invalid("role");
-  if (typeof address !== "string" || !(isIpv4(address) || isIpv6(address))) throw invalid("address");
-  if (!isListOf(apiNames, isCertificateName) || apiNames.length > apiNamesMax) throw invalid("apiNames");
-  return { name, secret, token, role, address, ...(role === "server" ? { apiNames } : {}) };
+  const { apiNames, ...request } = parse(joinRequest, body);
+  return request.role === "server" ? { ...request, apiNames } : request;
 }
 
 /** @returns undefined if the body names no host */
 export function parseCredentials(body: unknown): HostCredentials | undefined {
-  const { name, secret } = fieldsOf(body);
-  return typeof name === "string" && isDnsName(name) && typeof secret === "string" ? { name, secret } : undefined;
+  return credentials.safeParse(body).data;
 }
 
 /** @throws HttpFailure 400 unless the body has at least `count` of them */
 export function parseCsrs(body: unknown, count: number): readonly string[] {
-  const { csrs } = fieldsOf(body);
-  if (!isListOf(csrs, (csr) => csr.length <= csrLengthMax) || csrs.length < count) throw invalid("csrs");
+  const { csrs } = parse(signingRequests, body);
+  if (csrs.length < count) throw invalid("csrs");
   return csrs;
 }
 
 /** The address that a host has now. 0.2.0 does not send it. @throws HttpFailure 400 */
 export function parseAddress(body: unknown): string | undefined {
-  const { address } = fieldsOf(body);
-  if (address === undefined || address === "") return undefined;
-  if (typeof address === "string" && (isIpv4(address) || isIpv6(address))) return address;
-  throw invalid("address");
+  return parse(currentAddress, body).address || undefined;
 }
