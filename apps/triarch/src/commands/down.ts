@@ -1,5 +1,5 @@
 import { cleanUpNodes } from "@triarch/host";
-import { requireDataDirectory, topologyOf } from "@triarch/host-files";
+import { requireDataDirectory, topologyOf, startCommands } from "@triarch/host-files";
 import type { Platform } from "@triarch/platform";
 import { takeDown } from "@triarch/provision";
 import { SupervisorClient } from "@triarch/supervisor";
@@ -25,9 +25,7 @@ export async function downCommand(platform: Platform, options: DownOptions): Pro
       () => paths.root,
     );
   } else {
-    platform.console.log(
-      `The data stays in ${paths.root}; \`triarch ${kind === "local" ? "up" : kind}\` starts it again.`,
-    );
+    platform.console.log(`The data stays in ${paths.root}; \`triarch ${startCommands[kind]}\` starts it again.`);
   }
   return 0;
 }

@@ -45,7 +45,7 @@ export const clusterControllerRules: readonly (readonly [string, readonly Policy
       rule("list", "storage.k8s.io", "storageclasses csinodes csidrivers csistoragecapacities"),
     ],
   ],
-  [clusterControllers.drill, [rule("get list", own, "drills"), rule("update", own, "drills/status")]],
+  [clusterControllers.drill, [rule("get list create", own, "drills"), rule("update", own, "drills/status")]],
 ];
 
 /** A rule cannot name a namespace or a prefix. These verbs on Secrets in kube-system apply to names with the prefix. */

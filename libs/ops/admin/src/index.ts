@@ -11,6 +11,7 @@ export {
 export { describeWait, readRotation, rotateKeys, type RotationOptions } from "./credentials/rotation.ts";
 export { exportSecretsKeys, readEncryptionStatus, type EncryptionStatus } from "./credentials/secrets-encryption.ts";
 export { createJoinToken, deleteJoinToken, listJoinTokens, type TokenRequest } from "./credentials/tokens.ts";
+export { deploymentOf } from "./deployment/deployment.ts";
 export { diagnoseHost } from "./doctor/diagnose.ts";
 export { diagnoseCluster } from "./doctor/diagnose-cluster.ts";
 export { beginMaintenance, endMaintenance, type MaintenanceOptions } from "./lifecycle/maintenance.ts";

@@ -134,7 +134,7 @@ export class ClusterObjects {
     this.#areTasksBusy = isBusy;
     this.#take(cluster, view.quorum);
     const { BackupObject } = await import("./backups/backup-object.ts");
-    this.#backups ??= new BackupObject(ports, signal);
+    this.#backups ??= new BackupObject(ports);
     await this.#backups.sync({
       kube: this.#kube(),
       cluster,

@@ -4,6 +4,7 @@ import type { HostRegistry } from "@triarch/enrollment";
 import type { Topology } from "@triarch/host-files";
 import type { HostReport, OperationProgress, Quorum } from "@triarch/host-plan";
 import type { ClusterObject } from "@triarch/objects";
+import type { Deployment } from "./deployment.ts";
 import type { WorkerProvider } from "./pools/worker-provider.ts";
 import type { ControllerPorts } from "./ports.ts";
 
@@ -29,6 +30,7 @@ export interface LeaderPass extends ControllerMachine, Omit<ControllerPorts, "ap
   readonly kubeAt: (offset: number) => KubeClient;
   /** The host records, with the rights of the membership controller. */
   readonly registry: HostRegistry;
+  readonly deployment: Deployment;
   readonly cluster: ClusterObject;
   readonly quorum: Quorum;
   readonly leader: HostReport;

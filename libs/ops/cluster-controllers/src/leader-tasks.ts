@@ -5,6 +5,7 @@ import { HostRegistry } from "@triarch/enrollment";
 import { turnHolder, type OperationsStatus } from "@triarch/host-plan";
 import { objectRefs, type ClusterObject } from "@triarch/objects";
 import { messageOf } from "@triarch/operation";
+import { deploymentOf } from "./deployment.ts";
 import { RecoveryKeyTask } from "./keys/recovery-key-task.ts";
 import { RemovedServersTask } from "./keys/removed-servers.ts";
 import { RotationTask } from "./keys/rotation-task.ts";
@@ -22,7 +23,10 @@ const taskTimeoutMs = 5_000;
 const poolTimeoutMs = 10_000;
 
 /** A pass, before it has the rights of a task. */
-export type SharedPass = Omit<LeaderPass, "kube" | "kubeAt" | "registry" | "mayTakeTurn" | "writeProgress"> &
+export type SharedPass = Omit<
+  LeaderPass,
+  "kube" | "kubeAt" | "registry" | "deployment" | "mayTakeTurn" | "writeProgress"
+> &
   Pick<ControllerPorts, "api">;
 
 interface TaskEntry {
@@ -71,14 +75,17 @@ export class LeaderTasks {
     if (stored?.storeId !== storeId) await writeAll({});
 
     const registry = new HostRegistry(api({ user: clusterControllers.membership }));
+    const deployment = deploymentOf(pass.topology);
     let isBusy = false;
     for (const { task, user, timeoutMs = taskTimeoutMs } of this.#tasks) {
+      if (deployment.idleTasks.includes(task.name)) continue;
       try {
         const isTaskBusy = await task.sync({
           ...pass,
           kube: api({ user, timeoutMs }),
           kubeAt: (server) => api({ user, timeoutMs, server }),
           registry,
+          deployment,
           cluster,
           mayTakeTurn: (turnHolder(cluster.status ?? {}) ?? task.name) === task.name,
           writeProgress: (progress) => writeAll({ ...cluster.status?.operations?.progress, [task.name]: progress }),

@@ -46,11 +46,13 @@ export interface KeyFiles {
 export interface Programs {
   /** The drill records its result itself. An abort interrupts it. @returns the end of its output */
   runDrill(name: string, window: string, signal: AbortSignal): Promise<string>;
-  /** The backup policy's drill, which also records its result itself. @returns the last line of its errors */
-  runRestoreDrill(keyFile: string | undefined, signal: AbortSignal): Promise<string>;
   /** @throws OperationError if this server has no such provider */
   provider(options: ExecProviderOptions): WorkerProvider;
 }
 
-/** Longer than any drill's own deadline. `runDrill` interrupts a drill after this time. */
-export const scheduledDrillMsMax = 30 * 60_000;
+export const restoreDrill = "point-in-time-restore";
+
+/** Longer than the drill's own deadline. `runDrill` interrupts it after this time. */
+export function scheduledDrillMsMax(name: string): number {
+  return (name === restoreDrill ? 60 : 30) * 60_000;
+}

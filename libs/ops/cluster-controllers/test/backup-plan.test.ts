@@ -28,6 +28,22 @@ t.test("an edit becomes a proposal, and its outcome the status", async (t) => {
   t.match(plan({ spec: { every: "1h", recipients: [] } }), { status: { phase: "Checking" } });
 });
 
+t.test("a command's request is proposed once, even for an unchanged policy, and never after a restore", async (t) => {
+  const request = { id: "r", storeId: "s", basedOn: 6, namesDirectory: true, isPlain: false };
+  t.match(plan({ request }), {
+    status: { phase: "Checking", proposalId: "r", requestId: "r" },
+    proposal: { id: "r", basedOn: 6, namesDirectory: true, policy },
+  });
+  const proposed = plan({ request, records: { ...records, proposal: { id: "r", policy, basedOn: 6 } } });
+  t.match(proposed, { status: { phase: "Checking", requestId: "r" } });
+  t.notOk("proposal" in proposed, "the previous leader has stored it");
+  t.match(plan({ request, status: { ...status, requestId: "r" } }), { status: { phase: "Accepted" } });
+  t.same(plan({ request, spec: { ...spec, keep: 1 }, storeId: "restored" }), { kind: "mirror", spec });
+  t.match(plan({ request, spec: { every: "1h" } }), { status: { message: /turn encryption off/ } });
+  t.match(plan({ request: { ...request, isPlain: true }, spec: { every: "1h" } }), { status: { phase: "Checking" } });
+  t.match(plan({ request, spec: { ...spec, keep: 0 } }), { status: { phase: "Rejected", requestId: "r" } });
+});
+
 t.test("every other difference changes the spec, never the policy", async (t) => {
   t.same(plan({ spec: undefined }), { kind: "mirror", spec });
   const changed = { ...records, policyRevision: 9, policy: { ...policy, keepCount: 9 } };

@@ -4,6 +4,7 @@ import type { Node } from "@triarch/apimachinery";
 import { clusterControllers } from "@triarch/auth";
 import { HostRegistry, recordSecret } from "@triarch/enrollment";
 import { storeOwner } from "@triarch/host-plan";
+import { backupKeys, encodeRecord, policyOfSpec, lastSnapshotKey, snapshotScheduleKey } from "@triarch/archive";
 import type { DrillObject } from "@triarch/objects";
 import type { NodePool } from "@triarch/pool-plan";
 import "../src/pools/node-pools.ts"; // Loaded ahead, so that a sync beside the passes does not wait for the disk.
@@ -173,6 +174,26 @@ t.test("a scheduled drill starts once in its window, across changes of leader", 
     "it recorded no result itself",
   );
   t.equal(leader.progress("drill"), undefined);
+});
+
+t.test("the backup policy's drill runs at its interval, and one that stores no result has failed", async (t) => {
+  const leader = await startedLeader();
+  leader.records.set(snapshotScheduleKey, encodeRecord(policyOfSpec({ drillEvery: "5m" }, "/snapshots")));
+  await leader.run(30);
+  t.strictSame(leader.effects, [], "there is no snapshot yet");
+  leader.records.set(lastSnapshotKey, encodeRecord({ atMs: 1, goodAtMs: 1, member: "s1" }));
+  for (let term = 0; term < 4; term++) {
+    await leader.run(60);
+    leader.restart();
+  }
+  t.strictSame(leader.effects, ["drill point-in-time-restore"]);
+  t.has(leader.api.get<DrillObject>("drills/point-in-time-restore")?.status?.history, [{ result: "failed" }]);
+  t.match(JSON.parse(Buffer.from(leader.records.get(backupKeys.drill)!).toString()), {
+    passed: false,
+    detail: /did not finish/,
+  });
+  await leader.run(100);
+  t.equal(leader.effects.length, 2);
 });
 
 t.test("a drill whose object is deleted as its window opens does not start", async (t) => {

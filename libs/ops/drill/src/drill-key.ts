@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { ClusterConnection } from "@triarch/access";
-import { readRecoveryKey } from "@triarch/admin";
+import { deploymentOf, readRecoveryKey } from "@triarch/admin";
 import type { SnapshotSchedule } from "@triarch/archive";
 import { cipherOf } from "@triarch/backup";
 
@@ -21,8 +21,8 @@ export async function findDrillKey(
 ): Promise<DrillKey> {
   const named = given ?? [schedule.drill?.keyFile, schedule.keyFile].find((file) => file && existsSync(file));
   if (named !== undefined) return { kind: "found", keyFile: named };
-  const isLocal = access.directory?.kind === "local";
-  const recovery = isLocal ? undefined : await readRecoveryKey(access);
+  const { preparesForLoss } = deploymentOf(access);
+  const recovery = preparesForLoss ? await readRecoveryKey(access) : undefined;
   if (recovery?.isExported === true && recovery.identity !== undefined) {
     const keyFile = join(scratchDir, "recovery.key");
     await writeFile(keyFile, recovery.identity, { mode: 0o600 });
@@ -30,7 +30,7 @@ export async function findDrillKey(
   }
   if (cipherOf(schedule) !== undefined)
     return { kind: "elsewhere", reason: "needs --key-file, because the backups are encrypted" };
-  if (isLocal) return { kind: "found", keyFile: undefined };
+  if (!preparesForLoss) return { kind: "found", keyFile: undefined };
   if (recovery?.isExported !== true) return { kind: "notExported" };
   const reason = "needs the recovery key: pass --key-file, or run `triarch recovery-key export FILE --keep` with it";
   return { kind: "elsewhere", reason };

@@ -8,6 +8,10 @@ import { injectFault, machineState, type ActiveFault, type Fault, type MachineSt
 import type { Target } from "./scenario.ts";
 
 export interface Machines {
+  /** Faults then need `--yes`. */
+  readonly mayServeUsers: boolean;
+  /** Whether the clock of this process can be skewed alone. */
+  hasOwnClock(target: Target): boolean;
   /** The key of a target in `MachineState.runs`. */
   processOf(target: Target): string;
   /** The combined state of all machines. */
@@ -37,6 +41,8 @@ export function localMachine(paths: ClusterPaths, progress: Progress): Machines 
     ];
   };
   return {
+    mayServeUsers: false,
+    hasOwnClock: () => true,
     processOf,
     targetsOf,
     // The masters share the machine's link and its supervisor.

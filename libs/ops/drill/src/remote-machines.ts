@@ -40,6 +40,8 @@ export async function remoteMachines(access: ClusterConnection): Promise<Machine
     return access.servers.some(({ name }) => name === host) ? state : state.catch(() => []);
   };
   return {
+    mayServeUsers: true,
+    hasOwnClock: ({ component }) => component === "master",
     processOf: (target) => `${target.owner}/${processName(target)}`,
     state: async () => {
       const states = (await Promise.all([...addresses.keys()].map(stateOf))).flat();

@@ -75,11 +75,10 @@ export async function prepareDrills(
         );
   const access = await openCluster(options);
   const { directory } = access;
-  const isLocal = directory?.kind === "local";
-  const machines = isLocal ? localMachine(directory.paths, progress) : await remoteMachines(access);
+  const machines = directory?.kind === "local" ? localMachine(directory.paths, progress) : await remoteMachines(access);
   const disrupts = chosen.some((drill) => "run" in drill);
   if (disrupts) await machines.state(); // fails if the cluster is not running or does not allow faults
-  if (disrupts && !isLocal && options.yes !== true)
+  if (disrupts && machines.mayServeUsers && options.yes !== true)
     throw new OperationError(
       "usage",
       `this drill disrupts the cluster of ${access.servers.map((server) => server.name).join(", ")}`,

@@ -163,10 +163,8 @@ export class RunningDrill implements Drill {
   }
 
   async skewClock(server: ServerEndpoint, offsetMs: number): Promise<void> {
-    const { machines, members, access } = this.#parts;
-    const hasOwnClock = ({ component }: Target): boolean =>
-      component === "master" || access.directory?.kind === "local";
-    for (const target of (await machines.targetsOf(server)).filter(hasOwnClock))
+    const { machines, members } = this.#parts;
+    for (const target of (await machines.targetsOf(server)).filter((each) => machines.hasOwnClock(each)))
       await this.inject(target, { kind: "clock-skew", offsetMs });
     const skewOf = async (): Promise<number> => (await members.clockMs(server)) - this.#parts.clock.nowMs();
     const isSkewed = async (): Promise<boolean> => Math.abs((await skewOf()) - offsetMs) < Math.abs(offsetMs) / 2;

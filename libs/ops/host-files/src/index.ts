@@ -56,6 +56,7 @@ export {
   hasNeverStarted,
   inspectDataDirectory,
   requireDataDirectory,
+  startCommands,
   type DirectoryOf,
   type SupervisedDirectory,
 } from "./specs/data-directory.ts";

@@ -10,6 +10,8 @@ export interface BackupStatus {
   readonly observedGeneration?: number | undefined;
   readonly policyRevision: number;
   readonly proposalId?: string | undefined;
+  /** The last request that was seen, or empty. Absent while the leader runs 0.3.0, which knows no requests. */
+  readonly requestId?: string | undefined;
   /** From this time on, every point can be restored; without archived changes, that of the last snapshot. */
   readonly restorableFrom?: string | undefined;
   readonly lastSnapshot?: string | undefined;

@@ -1,4 +1,5 @@
 export { isUnseenMirror, withMirroredBackup } from "./backup-mirror.ts";
+export { backupRequestOf, withBackupRequest, type BackupRequest } from "./backup-request.ts";
 export { type BackupStatus } from "./backup-status.ts";
 export {
   clusterName,

@@ -76,6 +76,7 @@ const backup = fields<BackupStatus>({
   observedGeneration: integer,
   policyRevision: integer,
   proposalId: text,
+  requestId: text,
   restorableFrom: text,
   lastSnapshot: text,
   lastGap: fields<BackupStatus["lastGap"]>({ from: text, until: text }),

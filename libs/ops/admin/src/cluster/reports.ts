@@ -12,23 +12,18 @@ export interface DirectReports {
   readonly outdated: readonly string[];
 }
 
-/** The reports of all servers that respond, and on a local cluster those of the workers too. */
-export async function readReports({
+/** The reports of all installed servers that respond. */
+export async function readServerReports({
   platform,
   directory,
   servers,
   adminTls,
 }: ClusterConnection): Promise<DirectReports> {
-  if (directory?.kind === "local")
-    return readMachineReports(
-      platform,
-      directory.paths,
-      servers.map(({ name }) => name),
-    );
   const results = await Promise.all(
     servers.map(async ({ name, apiUrl }): Promise<DirectReports> => {
       // A server whose certificates or address are at fault can still report through its socket.
-      if (name === directory?.spec.name) return readMachineReports(platform, directory.paths, [name]);
+      if (directory?.kind === "server" && name === directory.spec.name)
+        return readMachineReports(platform, directory.paths, [name]);
       try {
         const { report } = await callPeer<PeersResponse>(apiUrl, await adminTls(), "peers", {}, undefined, {
           platform,

@@ -9,9 +9,9 @@ import {
 } from "@triarch/host-plan";
 import { hasFailed, OperationError, type Progress } from "@triarch/operation";
 import { isRollingOut } from "../cluster/objects.ts";
-import { readReports } from "../cluster/reports.ts";
-import { propose, uploadSharedFile, validateProposal, type SettingChanges } from "./proposal.ts";
+import { propose, validateProposal, type SettingChanges } from "./proposal.ts";
 import { changedMeanwhile, SettingsObject, type SettingsState } from "./settings-object.ts";
+import { deploymentOf } from "../deployment/deployment.ts";
 
 export interface ChangeOptions {
   /** False returns as soon as the change is stored. */
@@ -46,7 +46,7 @@ export async function changeSettings(
   const before = await object.read();
   const proposal = await propose(cluster.platform, settingsOfState(before), changes);
   await validateProposal(cluster, proposal, before.rollout);
-  for (const content of proposal.files.values()) await uploadSharedFile(cluster, content);
+  for (const content of proposal.files.values()) await deploymentOf(cluster).uploadSharedFile(content);
   const { settings } = proposal;
   const generation = await object.write(before, settings);
   const change = { changed: differingSettings(settingsOfState(before), settings), settings };
@@ -74,7 +74,7 @@ async function openSettings(
   cleanup: AsyncDisposableStack,
   signal: AbortSignal | undefined,
 ) {
-  const { reports, outdated } = await readReports(cluster);
+  const { reports, outdated } = await deploymentOf(cluster).readReports();
   if (outdated.length > 0) {
     throw new OperationError(
       "unsupported",

@@ -1,15 +1,7 @@
-// Turns an operator's input into valid shared settings, and gives their files to the servers.
+// Turns an operator's input into valid shared settings.
 import type { ClusterConnection } from "@triarch/access";
-import { callPeer, requireSafeKeyChange, type FilesMessage } from "@triarch/host";
-import {
-  digestOf,
-  isDigest,
-  localVirtualIpError,
-  parseSettings,
-  sharedFileBytesMax,
-  SharedFiles,
-  validateSharedSettings,
-} from "@triarch/host-files";
+import { requireSafeKeyChange } from "@triarch/host";
+import { digestOf, isDigest, parseSettings, sharedFileBytesMax, validateSharedSettings } from "@triarch/host-files";
 import {
   isFileSetting,
   isList,
@@ -23,6 +15,7 @@ import {
 } from "@triarch/host-plan";
 import { bytesText, messageOf, OperationError, usageError } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
+import { deploymentOf } from "../deployment/deployment.ts";
 
 /** New values by name. An empty one resets the setting. A file is a path on this machine, or a digest. */
 export type SettingChanges = Readonly<Record<string, unknown>>;
@@ -90,52 +83,16 @@ export async function validateProposal(
   { settings, files }: Proposal,
   { settled, target }: RolloutStatus,
 ): Promise<void> {
-  if (cluster.directory?.kind === "local" && settings["virtual-ip"] !== undefined) throw localVirtualIpError();
+  const deployment = deploymentOf(cluster);
+  deployment.requireSupported(settings);
   validateSharedSettings(settings, settled);
   const digestIn = (values: SharedSettings): string => setting(values, "encryption-provider-config");
   const read = async (digest: string) =>
-    digest === "" ? undefined : (files.get(digest) ?? (await fetchSharedFile(cluster, digest)));
+    digest === "" ? undefined : (files.get(digest) ?? (await deployment.fetchSharedFile(digest)));
   const isKnown = async (values: SharedSettings) =>
     digestIn(values) === "" || (await read(digestIn(values))) !== undefined;
   for (const from of [settled, target].filter((values) => digestIn(values) !== digestIn(settings))) {
     const canCompare = (await isKnown(from)) && (await isKnown(settings));
     await requireSafeKeyChange({ from: canCompare ? from : settings, to: settings }, { read });
   }
-}
-
-async function fetchSharedFile(cluster: ClusterConnection, digest: string): Promise<Uint8Array | undefined> {
-  if (cluster.directory?.kind === "local") {
-    const inUse = await cluster.readEncryptionFile().catch(() => undefined);
-    return inUse !== undefined && digestOf(inUse) === digest
-      ? inUse
-      : new SharedFiles(cluster.directory.paths.pki, { platform: cluster.platform }).read(digest);
-  }
-  const tls = await cluster.adminTls();
-  const requests = cluster.servers.map(({ apiUrl }) =>
-    callPeer<FilesMessage>(apiUrl, tls, "files", { digest }, undefined, { platform: cluster.platform }),
-  );
-  return Promise.any(requests).then(
-    ({ content = "" }) => Buffer.from(content, "base64"),
-    () => undefined,
-  );
-}
-
-/** A server that is down fetches the file from another one later. @throws OperationError if none has taken it */
-export async function uploadSharedFile(
-  { platform, directory, servers, adminTls }: ClusterConnection,
-  content: Uint8Array,
-): Promise<void> {
-  if (directory?.kind === "local") {
-    await new SharedFiles(directory.paths.pki, { platform }).write(content);
-    return;
-  }
-  const [tls, body] = [await adminTls(), { content: Buffer.from(content).toString("base64") }];
-  const results = await Promise.allSettled(
-    servers.map(({ apiUrl }) => callPeer(apiUrl, tls, "files", body, 10_000, { platform })),
-  );
-  const failures = results.flatMap((result) => (result.status === "rejected" ? [messageOf(result.reason)] : []));
-  if (failures.length < servers.length) return;
-  throw new OperationError("unavailable", `no server took the file: ${failures.join("; ")}`, {
-    remedy: "see `triarch status`; nothing was changed",
-  });
 }

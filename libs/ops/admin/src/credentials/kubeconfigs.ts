@@ -19,7 +19,8 @@ import {
 } from "@triarch/pki";
 import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { SupervisorClient } from "@triarch/supervisor";
-import { awaitRevocation, type RevocationReach } from "./revocation-reach.ts";
+import { type RevocationReach } from "./revocation-reach.ts";
+import { deploymentOf } from "../deployment/deployment.ts";
 
 export interface IssuedKubeconfig {
   readonly serial: string;
@@ -69,10 +70,7 @@ export async function revokeKubeconfigs(cluster: ClusterConnection, which: strin
     cluster,
     entries.map((entry) => ({ revokedAtMs: cluster.platform.clock.nowMs(), ...entry })),
   );
-  const reach = await awaitRevocation(
-    cluster,
-    entries.map(({ id }) => id),
-  );
+  const reach = await deploymentOf(cluster).awaitRevocation(entries.map(({ id }) => id));
   return { revoked: newestOfEach(entries).map((entry) => describe(entry, "revoked")), ...reach };
 }
 
@@ -105,13 +103,13 @@ export async function renewKubeconfig(file: string, { platform = systemPlatform 
 }
 
 /** Adds entries on every server that responds. @returns the union of their ledgers */
-async function exchange(
-  { platform, directory, servers, adminTls }: ClusterConnection,
-  entries: readonly LedgerEntry[],
-): Promise<readonly LedgerEntry[]> {
+async function exchange(cluster: ClusterConnection, entries: readonly LedgerEntry[]): Promise<readonly LedgerEntry[]> {
+  const { platform, directory, adminTls } = cluster;
   // This machine's own certificate may be the one that is revoked, so it is read first.
   const tls = await adminTls();
-  const others = directory?.kind === "local" ? [] : servers.filter(({ name }) => name !== directory?.spec.name);
+  const others = deploymentOf(cluster).supervisors.filter(
+    ({ name }) => directory?.kind !== "server" || name !== directory.spec.name,
+  );
   const results = await Promise.allSettled(
     others.map(({ apiUrl }) =>
       callPeer<{ ledger: readonly LedgerEntry[] }>(apiUrl, tls, "certificates", { entries }, 5_000, { platform }),

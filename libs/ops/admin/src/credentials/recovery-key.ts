@@ -9,7 +9,8 @@ import { emptyKeyring, withRecoveryKey, type RecoveryKey } from "@triarch/host-p
 import { messageOf, OperationError, usageError } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
 import { HttpFailure } from "@triarch/supervisor";
-import { readRecords } from "../snapshots/schedule.ts";
+import { readRecords } from "../snapshots/records.ts";
+import { deploymentOf } from "../deployment/deployment.ts";
 
 export interface RecoveryExportOptions {
   /** The servers keep the private half, for scheduled drills. */
@@ -39,7 +40,7 @@ export async function exportRecoveryKey(
   file: string,
   options: RecoveryExportOptions,
 ): Promise<RecoveryExport> {
-  if (cluster.directory?.kind === "local") {
+  if (!deploymentOf(cluster).preparesForLoss) {
     throw new OperationError("unsupported", "a local cluster has no recovery key", {
       remedy: "give its backups their keys with `triarch snapshot schedule --key-file`",
     });

@@ -36,7 +36,6 @@ export async function awaitRevocation(
   cluster: ClusterConnection,
   serials: readonly string[],
 ): Promise<RevocationReach> {
-  if (cluster.directory?.kind === "local") return { unreached: [], mayAccept: [], knowsAllHosts: true };
   const listed = await listHosts(cluster).catch(() => undefined);
   const hosts = new Map([...(listed ?? []), ...cluster.servers.map(serverAt)].map((host) => [host.name, host]));
   const confirmed = new Set<string>();

@@ -13,9 +13,9 @@ import { durationText, hasFailed, messageOf, OperationError, usageError, type Pr
 import { mayCrossSign } from "@triarch/pki";
 import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { readClusterObject } from "../cluster/objects.ts";
-import { readReports } from "../cluster/reports.ts";
 import { renewKubeconfig } from "./kubeconfigs.ts";
 import { followedRotation, progressOf, requestOf, unfinishedRotation } from "./rotation-turn.ts";
+import { deploymentOf } from "../deployment/deployment.ts";
 
 export interface RotationOptions {
   /** False returns as soon as the request is stored. */
@@ -141,7 +141,7 @@ function writeRequest(client: KubeClient, object: ClusterObject, request: Rotati
 }
 
 async function requireServers(cluster: ClusterConnection): Promise<void> {
-  const { reports, outdated } = await readReports(cluster);
+  const { reports, outdated } = await deploymentOf(cluster).readReports();
   if (outdated.length > 0)
     throw new OperationError(
       "unsupported",

@@ -3,8 +3,8 @@ import { MemberAccess, type ClusterConnection } from "@triarch/access";
 import { countSecretsByKey } from "@triarch/cluster-controllers";
 import { secretsKeysText } from "@triarch/host-files";
 import { setting, type RotationProgress } from "@triarch/host-plan";
-import { readReports } from "../cluster/reports.ts";
 import { readRotation } from "./rotation.ts";
+import { deploymentOf } from "../deployment/deployment.ts";
 
 export interface EncryptionStatus {
   /** `custom`: encryption-provider-config is set. */
@@ -26,7 +26,7 @@ export async function readEncryptionStatus(cluster: ClusterConnection): Promise<
   const [{ keys, current }, counts, { reports }, rotation] = await Promise.all([
     cluster.readSecretsKeys(),
     store.request(countSecretsByKey),
-    readReports(cluster),
+    deploymentOf(cluster).readReports(),
     readRotation(cluster),
   ]);
   const isCustom = setting(cluster.settings, "encryption-provider-config") !== "";

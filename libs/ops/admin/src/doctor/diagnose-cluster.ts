@@ -18,6 +18,7 @@ import {
 } from "./cluster-plan.ts";
 import { checkBackups } from "./backup-checks.ts";
 import { clientScript, parseReport, runPods, serverScript, type PodOptions } from "./probe-pods.ts";
+import { deploymentOf } from "../deployment/deployment.ts";
 
 export interface ClusterDiagnosisOptions extends ClusterTarget, Pick<PodOptions, "image" | "timeoutMs" | "signal"> {}
 
@@ -28,9 +29,8 @@ export async function diagnoseCluster(
 ): Promise<readonly Check[]> {
   const cluster = await openCluster(options, { platform });
   const network = await checkNetwork(cluster, options);
-  return cluster.directory?.kind === "local"
-    ? network
-    : [...network, ...(await checkBackups(platform, async () => cluster))];
+  const backups = deploymentOf(cluster).preparesForLoss ? await checkBackups(platform, async () => cluster) : [];
+  return [...network, ...backups];
 }
 
 async function checkNetwork(cluster: ClusterConnection, options: ClusterDiagnosisOptions): Promise<readonly Check[]> {
@@ -98,9 +98,11 @@ function probedCluster(
     if (address === undefined || kubeletPort < 1 || kubeletPort > 65_535) return [];
     return [{ name: nameOf(node), address, kubeletPort, podIp: podIpOf(pods.get(nameOf(node))) }];
   });
-  // The masters of `triarch up` share this machine, and have no supervisor port.
-  const servers = cluster.directory?.kind === "local" ? [] : cluster.servers;
-  return { servers, nodes: probed, vxlanPort: setting(cluster.settings, "vxlan-port") };
+  return {
+    servers: deploymentOf(cluster).supervisors,
+    nodes: probed,
+    vxlanPort: setting(cluster.settings, "vxlan-port"),
+  };
 }
 
 async function temporaryNamespace(

@@ -21,6 +21,7 @@ import {
   type DirectoryOf,
   type HostOutline,
   type SupervisedDirectory,
+  startCommands,
 } from "@triarch/host-files";
 import type { HostRole, Settings } from "@triarch/host-plan";
 import { messageOf, OperationError } from "@triarch/operation";
@@ -78,7 +79,7 @@ async function checkInstalled(platform: Platform, directory: SupervisedDirectory
         "supervisor",
         processes !== undefined,
         "not running",
-        `start it with \`triarch ${directory.kind === "local" ? "up" : directory.kind}\``,
+        `start it with \`triarch ${startCommands[directory.kind]}\``,
       ),
     ),
     ...(processes ?? []).map(({ name, state, logFile }) =>

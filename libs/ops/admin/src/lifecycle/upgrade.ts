@@ -12,10 +12,10 @@ import {
 import { OperationError, usageError, type Progress } from "@triarch/operation";
 import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { readHosts } from "../cluster/objects.ts";
-import { readReports } from "../cluster/reports.ts";
 import { saveSnapshot } from "../snapshots/save.ts";
 import { explainInterruption, LifecycleObject, type LifecycleState } from "./lifecycle-object.ts";
 import { readUpgradeHosts } from "./upgrade-hosts.ts";
+import { deploymentOf } from "../deployment/deployment.ts";
 
 export interface UpgradeOptions extends ClusterTarget {
   /** Where the snapshot is saved; false saves none. Default: the server's folder for snapshots. */
@@ -129,7 +129,7 @@ function runningRequest({ object, upgrade }: LifecycleState): UpgradeRequest | u
 
 /** Any finding may come from a report that is older than the installation, so it counts only when it lasts. */
 async function requireReview(cluster: ClusterConnection, object: LifecycleObject): Promise<UpgradeReview> {
-  const { outdated } = await readReports(cluster);
+  const { outdated } = await deploymentOf(cluster).readReports();
   const deadlineMs = cluster.platform.clock.monotonicMs() + reportDelayMsMax;
   const review = await object.until(async (state, client) => {
     const { leader = "", operations } = state.object.status ?? {};

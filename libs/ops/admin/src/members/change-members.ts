@@ -49,25 +49,29 @@ export async function removeMember(
   { platform = systemPlatform }: OnPlatform = {},
 ): Promise<ClusterView> {
   const cluster = options.endpoints === undefined ? await openCluster(options, { platform }) : undefined;
-  const isLocal = cluster?.directory?.kind === "local";
-  if (!isLocal && options.deleteData === true)
-    throw usageError(
-      "--delete-data applies only to a local cluster",
-      "run `triarch down --delete-data` on the removed host",
-    );
-  if (cluster !== undefined && !isLocal)
-    return removeServer(cluster, findMember(await MemberAccess.of(cluster).view(), nameOrId));
-  const local = isLocal ? await localCluster(platform, options) : undefined;
-  const master = local && findMaster(local, nameOrId);
-  if (local !== undefined && master !== undefined) {
-    await removeLocalMember(local, master, { deleteData: options.deleteData === true }, { platform });
+  if (cluster?.directory?.kind === "local") {
+    const local = await localCluster(platform, options);
+    const master = findMaster(local, nameOrId);
+    if (master === undefined) await removeBareMember(platform, nameOrId, options);
+    else await removeLocalMember(local, master, { deleteData: options.deleteData === true }, { platform });
   } else {
-    const access = await MemberAccess.open(options, { platform });
-    const { id } = findMember(await access.view(), nameOrId);
-    await access.remove(id);
+    if (options.deleteData === true)
+      throw usageError(
+        "--delete-data applies only to a local cluster",
+        "run `triarch down --delete-data` on the removed host",
+      );
+    if (cluster !== undefined)
+      return removeServer(cluster, findMember(await MemberAccess.of(cluster).view(), nameOrId));
+    await removeBareMember(platform, nameOrId, options);
   }
   // The endpoints are read again, without the removed master.
   return (await MemberAccess.open(options, { platform })).viewAfterChange();
+}
+
+/** A member that no supervisor runs. */
+async function removeBareMember(platform: Platform, nameOrId: string, options: AccessOptions): Promise<void> {
+  const access = await MemberAccess.open(options, { platform });
+  await access.remove(findMember(await access.view(), nameOrId).id);
 }
 
 /** Replaces a master of a local cluster with an empty one. */

@@ -15,7 +15,7 @@ import { messageOf, usageError, type Progress } from "@triarch/operation";
 import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import { s3Location, type S3Options } from "@triarch/recovery";
 import { HttpFailure } from "@triarch/supervisor";
-import { readRecords } from "./schedule.ts";
+import { readRecords } from "./records.ts";
 
 export interface SnapshotListOptions extends S3Options, ClusterTarget {
   readonly s3Url?: string | undefined;

@@ -1,6 +1,7 @@
 // What the loss of all servers would cost, although nothing is failing. Pure.
 import type { BackupRecords, SnapshotSchedule } from "@triarch/archive";
 import { cipherOf } from "@triarch/backup";
+import type { Deployment } from "../deployment/deployment.ts";
 
 export interface BackupRisk {
   readonly code: "noBackups" | "recoveryKeyNotExported" | "backupsOnlyOnServers" | "retentionHeld" | "bucketLocked";
@@ -11,8 +12,15 @@ export interface BackupRisk {
 type Records = Pick<BackupRecords, "leader" | "isRetentionHeld" | "destinations">;
 
 /** @param schedule undefined if backups are off */
-export function backupRisks(schedule: SnapshotSchedule | undefined, records: Records, isLocal: boolean): BackupRisk[] {
-  return [...(isLocal ? [] : lossRisks(schedule, records)), ...(schedule ? growthRisks(schedule, records) : [])];
+export function backupRisks(
+  schedule: SnapshotSchedule | undefined,
+  records: Records,
+  { preparesForLoss }: Pick<Deployment, "preparesForLoss">,
+): BackupRisk[] {
+  return [
+    ...(preparesForLoss ? lossRisks(schedule, records) : []),
+    ...(schedule ? growthRisks(schedule, records) : []),
+  ];
 }
 
 function lossRisks(schedule: SnapshotSchedule | undefined, { leader }: Records): BackupRisk[] {

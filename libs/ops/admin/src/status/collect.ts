@@ -16,12 +16,13 @@ import {
   topologyOf,
   type DirectoryOf,
   type SupervisedDirectory,
+  startCommands,
 } from "@triarch/host-files";
 import { messageOf } from "@triarch/operation";
 import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { SupervisorClient, type ProcessStatus } from "@triarch/supervisor";
 import type { NamedHostStatus } from "../cluster/objects.ts";
-import { readMachineReports, readReports } from "../cluster/reports.ts";
+import { readMachineReports } from "../cluster/reports.ts";
 import { readApiStatus, readOwnNode, type ApiStatus } from "./api-status.ts";
 import { problemLine, type MachineFacts, type StatusFacts, type StatusProblem } from "./facts.ts";
 import { hostsOf } from "./host-problems.ts";
@@ -29,6 +30,7 @@ import { queryMembers, responseTimeoutMs, type MemberStatus } from "./members.ts
 import { clusterProblems, toleratedFailures } from "./problems.ts";
 import { scheduleReportOf, type ScheduleReport } from "./snapshots.ts";
 import { readVirtualIp, type VirtualIpStatus } from "./virtual-ip.ts";
+import { deploymentOf } from "../deployment/deployment.ts";
 
 /** Also the form of `-o json`, so fields are only added. */
 export interface ClusterStatus extends Pick<ApiStatus, "components" | "nodes"> {
@@ -84,7 +86,7 @@ export async function clusterStatus(cluster: ClusterConnection): Promise<Cluster
   };
   const [members, direct, virtualIp] = await Promise.all([
     queryMembers(cluster.platform, cluster.servers, cluster.etcdTls, pidOf),
-    readReports(cluster),
+    deploymentOf(cluster).readReports(),
     readVirtualIp(cluster),
   ]);
   const leader = members.find(({ role }) => role === "leader");
@@ -182,7 +184,7 @@ async function machineFacts(platform: Platform, directory: SupervisedDirectory):
   );
   return {
     root: directory.paths.root,
-    command: directory.kind === "local" ? "up" : directory.kind,
+    command: startCommands[directory.kind],
     isSupervised: supervised !== undefined,
     processes: supervised ?? orphans.map(({ name, pid }) => ({ name, pid, state: "running", restarts: 0 })),
     overdueCertificates: overdue.length,

@@ -13,11 +13,10 @@ import {
   type SnapshotSchedule,
 } from "@triarch/archive";
 import { cipherOf } from "@triarch/backup";
-import { parseDurationMs } from "@triarch/base";
-import { setting, settingNumber } from "@triarch/host-plan";
 import { durationText } from "@triarch/operation";
 import { backupRisks, type BackupRisk } from "./backup-risks.ts";
 import type { StatusFacts, StatusProblem } from "./facts.ts";
+import { deploymentOf } from "../deployment/deployment.ts";
 
 export interface ScheduleReport {
   /** Undefined if backups are off. */
@@ -40,32 +39,27 @@ const gapShownMs = 24 * 3_600_000;
 
 /** The stored policy, or else the one that the servers' settings give. */
 export function policyInEffect(records: BackupRecords, cluster: ClusterConnection): BackupPolicy | undefined {
-  if (records.policyRevision > 0) return records.policy;
-  if (cluster.directory?.kind === "local") return undefined;
-  const intervalMs = parseDurationMs(setting(cluster.settings, "snapshot-interval"));
-  const keepCount = settingNumber(cluster.settings, "snapshot-retention");
-  if (!intervalMs) return undefined;
-  return { intervalMs, directory: cluster.snapshotsDir, usesDataDirectory: true, keepCount, compress: true };
+  return records.policyRevision > 0 ? records.policy : deploymentOf(cluster).defaultPolicy();
 }
 
 export function scheduleReportOf(records: BackupRecords, cluster: ClusterConnection): ScheduleReport {
   const { last, gap, drill, leader } = records;
-  const isLocal = cluster.directory?.kind === "local";
+  const deployment = deploymentOf(cluster);
   const policy = policyInEffect(records, cluster);
   if (policy === undefined || policy.stopped === true)
-    return { schedule: undefined, last, leader, risks: backupRisks(undefined, records, isLocal) };
+    return { schedule: undefined, last, leader, risks: backupRisks(undefined, records, deployment) };
   const schedule = policy.usesDataDirectory === true ? { ...policy, directory: cluster.snapshotsDir } : policy;
   return {
     schedule,
     last,
-    continuous: continuousTargets(policy, !isLocal),
+    continuous: continuousTargets(policy, deployment.preparesForLoss),
     destinations: records.destinations.filter(
       ({ member, location }) => location === policy.s3?.url || cluster.servers.some(({ name }) => name === member),
     ),
     gap,
     drill,
     leader,
-    risks: backupRisks(schedule, records, isLocal),
+    risks: backupRisks(schedule, records, deployment),
   };
 }
 

@@ -1,7 +1,7 @@
-// Keeps `spec.backup` of the Cluster object and the policy that the masters follow equal. Pure.
+// Derives the policy that the masters follow from `spec.backup` of the Cluster object. Pure.
 //
-// An edit of the spec becomes a proposal, which every server checks. Any other difference, such as a restore, a deleted
-// field or `triarch snapshot schedule`, is resolved by writing the policy in effect to the spec.
+// An edit becomes a proposal, which every server checks. Where the spec is behind without an edit (after a restore, a
+// deleted field or a command of 0.3.0), it is reset to the policy in effect.
 import { isDeepStrictEqual } from "node:util";
 import {
   policyOfSpec,
@@ -11,13 +11,14 @@ import {
   type BackupSpec,
   type Proposal,
 } from "@triarch/archive";
-import type { BackupStatus } from "@triarch/objects";
+import type { BackupRequest, BackupStatus } from "@triarch/objects";
 import { messageOf } from "@triarch/operation";
 
 export interface BackupView {
   readonly spec: BackupSpec | undefined;
   /** The spec is a copy of a policy that was in effect, and not an edit. */
   readonly isMirror?: boolean;
+  readonly request?: BackupRequest | undefined;
   readonly generation?: number | undefined;
   readonly status: BackupStatus | undefined;
   readonly records: BackupRecords;
@@ -36,16 +37,17 @@ type SpecState =
   | { readonly kind: "inEffect" }
   /** The policy has changed in another way, so the spec follows it. */
   | { readonly kind: "outdated" }
-  | { readonly kind: "edited"; readonly policy: BackupPolicy }
+  | { readonly kind: "edited"; readonly proposal: Proposal }
   | { readonly kind: "underReview"; readonly proposalId: string }
   | { readonly kind: "rejected"; readonly reason: string | undefined };
 
 export function planBackup(view: BackupView): BackupPlan {
-  const { spec, records, storeId, newId } = view;
+  const { spec, records, storeId, request } = view;
   const { policyRevision, proposal } = records;
   const report = (phase: BackupStatus["phase"], message = "", proposalId?: string) => {
     const seen = { storeId, observedSpec: spec ?? {}, observedGeneration: view.generation, policyRevision, proposalId };
-    return { kind: "report", status: { phase, message, ...seen, ...healthOf(records) } } as const;
+    const requestId = request?.id ?? "";
+    return { kind: "report", status: { phase, message, ...seen, requestId, ...healthOf(records) } } as const;
   };
   const state = stateOf(view);
   switch (state.kind) {
@@ -54,10 +56,7 @@ export function planBackup(view: BackupView): BackupPlan {
     case "outdated":
       return { kind: "mirror", spec: effectiveSpec(records) };
     case "edited":
-      return {
-        ...report("Checking", "", newId),
-        proposal: { id: newId, policy: state.policy, basedOn: policyRevision },
-      };
+      return { ...report("Checking", "", state.proposal.id), proposal: state.proposal };
     case "underReview":
       return report("Checking", "", state.proposalId);
     case "rejected":
@@ -70,7 +69,9 @@ function effectiveSpec({ policy, policyRevision }: BackupRecords): BackupSpec | 
 }
 
 function stateOf(view: BackupView): SpecState {
-  const { spec, status, records, storeId } = view;
+  const { spec, status, request, records, storeId, newId } = view;
+  if (request?.storeId === storeId && request.id !== status?.requestId && spec !== undefined)
+    return stateOfRequest(request, wantedPolicy(spec, view, request), records);
   const effective = effectiveSpec(records);
   if (isDeepStrictEqual(spec, effective)) return { kind: "inEffect" };
   if (spec === undefined || view.isMirror === true) return { kind: "outdated" };
@@ -79,7 +80,16 @@ function stateOf(view: BackupView): SpecState {
   const isRestored = status !== undefined && status.storeId !== storeId;
   if (isRestored) return { kind: "outdated" };
   if (status !== undefined && isDeepStrictEqual(spec, status.observedSpec)) return stateOfSeenEdit(status, records);
-  return typeof wanted === "string" ? { kind: "rejected", reason: wanted } : { kind: "edited", policy: wanted };
+  if (typeof wanted === "string") return { kind: "rejected", reason: wanted };
+  return { kind: "edited", proposal: { id: newId, policy: wanted, basedOn: records.policyRevision } };
+}
+
+/** The proposal has the request's id, so a leader that follows one that has made it does not make it again. */
+function stateOfRequest(request: BackupRequest, wanted: BackupPolicy | string, records: BackupRecords): SpecState {
+  const { id, basedOn, namesDirectory } = request;
+  if (records.proposal?.id === id) return { kind: "underReview", proposalId: id };
+  if (typeof wanted === "string") return { kind: "rejected", reason: wanted };
+  return { kind: "edited", proposal: { id, policy: wanted, basedOn, namesDirectory } };
 }
 
 function stateOfSeenEdit(status: BackupStatus, { policyRevision, proposal }: BackupRecords): SpecState {
@@ -93,9 +103,14 @@ function stateOfSeenEdit(status: BackupStatus, { policyRevision, proposal }: Bac
 }
 
 /** @returns the policy, or why the spec is invalid */
-function wantedPolicy(spec: BackupSpec, { records, defaultDirectory }: BackupView): BackupPolicy | string {
+function wantedPolicy(
+  spec: BackupSpec,
+  { records, defaultDirectory }: BackupView,
+  request?: BackupRequest,
+): BackupPolicy | string {
   const { recipients = [], keyFile } = records.policy ?? {};
-  if ((recipients.length > 0 || keyFile !== undefined) && (spec.recipients ?? spec.keyFile) === undefined)
+  const dropsKeys = (recipients.length > 0 || keyFile !== undefined) && (spec.recipients ?? spec.keyFile) === undefined;
+  if (dropsKeys && request?.isPlain !== true)
     return "it would turn encryption off; if that is intended, set recipients to an empty list";
   try {
     return policyOfSpec(spec, defaultDirectory);

@@ -1,14 +1,22 @@
-// Starts scheduled drills inside their windows. A drill has the turn while it runs, so no other operation takes a host
-// down beside it. A window is marked as used before its drill starts, so it runs at most once, also across a change of
-// leader.
+// Starts scheduled drills, one at a time: inside their windows, and at the interval of the backup policy. A drill that
+// injects faults has the turn while it runs, so no other operation takes a host down beside it. A window is marked as used
+// before its drill starts, so it runs at most once, also across a change of leader.
 import { isDeepStrictEqual } from "node:util";
 import { listObjects, ifExists, objectKey } from "@triarch/access";
 import type { KubeClient } from "@triarch/client";
 import type { OperationProgress } from "@triarch/host-plan";
-import { recordWithoutRun, withRecord, objectRefs, type DrillObject } from "@triarch/objects";
+import {
+  recordWithoutRun,
+  withRecord,
+  objectRefs,
+  objectsApiVersion,
+  type DrillObject,
+  type DrillRecord,
+} from "@triarch/objects";
 import { messageOf } from "@triarch/operation";
 import type { LeaderPass, LeaderTask } from "../leader-task.ts";
-import { scheduledDrillMsMax } from "../ports.ts";
+import { restoreDrill, scheduledDrillMsMax } from "../ports.ts";
+import { ensureBackupRecord, isPolicyDrillDue } from "./policy-drill.ts";
 
 interface DrillTurn extends OperationProgress {
   readonly drill: string;
@@ -17,6 +25,9 @@ interface DrillTurn extends OperationProgress {
 
 const checkIntervalMs = 15_000;
 const finishAttemptsMax = 5;
+const anotherDrill = "another drill is running";
+/** A rotation takes turns itself, and a restore into a scratch cluster disturbs nothing. */
+const withoutTurn = ["ca-rotation", restoreDrill];
 
 export class DrillTask implements LeaderTask {
   readonly name = "drill";
@@ -43,15 +54,23 @@ export class DrillTask implements LeaderTask {
       await writeStatus(pass.kube, drill, status);
       if (window === undefined) continue;
       await this.#start(pass, { drill: drill.metadata.name, window });
-      obstacle = "another drill is running";
+      obstacle = anotherDrill;
     }
+    if (obstacle === anotherDrill) return;
+    if (!(await isPolicyDrillDue(pass))) return;
+    if (!drills.some(({ metadata }) => metadata.name === restoreDrill))
+      await pass.kube.create(objectRefs.drills, {
+        apiVersion: objectsApiVersion,
+        kind: "Drill",
+        metadata: { name: restoreDrill },
+      });
+    await this.#start(pass, { drill: restoreDrill, window: new Date(pass.clock.nowMs()).toISOString() });
   }
 
   async #start(pass: LeaderPass, turn: DrillTurn): Promise<void> {
     const { programs, signal, leader } = pass;
     try {
-      // A rotation takes turns itself.
-      await pass.writeProgress({ ...turn, turn: turn.drill === "ca-rotation" ? undefined : leader.name });
+      await pass.writeProgress({ ...turn, turn: withoutTurn.includes(turn.drill) ? undefined : leader.name });
     } catch (error) {
       return ensureRecord(pass, turn, `it could not start: ${messageOf(error)}`);
     }
@@ -67,10 +86,15 @@ export class DrillTask implements LeaderTask {
   async #awaitResult(pass: LeaderPass, turn: DrillTurn): Promise<void> {
     const key = `${turn.drill} ${turn.window}`;
     if (this.#turn.key !== key) this.#turn = { key, sinceMs: pass.clock.monotonicMs() };
-    if (pass.clock.monotonicMs() - this.#turn.sinceMs > scheduledDrillMsMax)
+    if (pass.clock.monotonicMs() - this.#turn.sinceMs > scheduledDrillMsMax(turn.drill))
       await ensureRecord(pass, turn, "the server that ran it reported no result");
     const drill = await ifExists(pass.kube.get<DrillObject>(objectRefs.drills, objectKey(turn.drill)));
-    if (drill === undefined || hasRecord(drill, turn.window)) await pass.writeProgress(undefined);
+    const record = drill && recordOf(drill, turn.window);
+    if (drill !== undefined && record === undefined) return;
+    if (turn.drill === restoreDrill) {
+      await ensureBackupRecord(pass, turn.window, record?.message ?? "its Drill object was deleted");
+    }
+    await pass.writeProgress(undefined);
   }
 }
 
@@ -79,8 +103,8 @@ function obstacleTo({ cluster, mayTakeTurn }: LeaderPass): string | undefined {
   return cluster.status?.readyVoters === cluster.status?.voters ? undefined : "a server is not ready";
 }
 
-function hasRecord({ status }: DrillObject, window: string): boolean {
-  return status?.history?.some((record) => record.window === window) === true;
+function recordOf({ status }: DrillObject, window: string): DrillRecord | undefined {
+  return status?.history?.find((record) => record.window === window);
 }
 
 /** A drill that could not start, or could not record its result, counts as failed. */
@@ -93,7 +117,7 @@ async function ensureRecord(
     try {
       const kube = kubeAt(attempt);
       const drill = await ifExists(kube.get<DrillObject>(objectRefs.drills, objectKey(name)));
-      if (drill === undefined || hasRecord(drill, window)) return;
+      if (drill === undefined || recordOf(drill, window) !== undefined) return;
       const body = withRecord(drill, recordWithoutRun(window, "failed", message));
       await kube.update(objectRefs.drills, body, { subresource: "status" });
       return;

@@ -2,7 +2,6 @@
 import { listObjects, ifExists, objectKey } from "@triarch/access";
 import type { Secret } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
-import { Reservations } from "@triarch/enrollment";
 import { authorityNames, storeOwner, type Keyring, type RotationRequest } from "@triarch/host-plan";
 import { publicKeyPin } from "@triarch/pki";
 import type { LeaderPass } from "../leader-task.ts";
@@ -11,13 +10,6 @@ const bootstrapTokens = { namespace: "kube-system", fieldSelector: "type=bootstr
 
 export function replacesCas({ keys }: RotationRequest): boolean {
   return authorityNames.some((name) => keys.includes(name));
-}
-
-/** They have received the present keys, and would be left behind by a rotation that began now. */
-export async function joiningServers({ topology, registry, clock }: LeaderPass): Promise<readonly string[]> {
-  if (topology.isLocal) return [];
-  const reservations = new Reservations(registry, () => clock.nowMs());
-  return (await registry.joiningServers()).filter((record) => reservations.isJoining(record)).map(({ name }) => name);
 }
 
 /** @returns undefined in a local cluster, whose masters share their files */

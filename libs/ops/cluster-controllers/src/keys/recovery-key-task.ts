@@ -6,8 +6,7 @@ import type { LeaderPass, LeaderTask } from "../leader-task.ts";
 export class RecoveryKeyTask implements LeaderTask {
   readonly name = "recoveryKey";
 
-  async sync({ topology, keys, reports }: LeaderPass): Promise<boolean> {
-    if (topology.isLocal) return false;
+  async sync({ keys, reports }: LeaderPass): Promise<boolean> {
     const keyring = await keys.readKeyring();
     if (keyring.recovery !== undefined) return false;
     // The higher serial makes servers of 0.3.0 take the keyring, so it must not be given to an outdated one.

@@ -1,8 +1,5 @@
 // The leading server's part in a rotation: it observes the hosts, and writes the next keyring when `planRotation` says so.
 // The phase is in the keyring itself, so any server that has the newest one can continue.
-import { eachObject } from "@triarch/access";
-import type { Node } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client";
 import { keyringDigest } from "@triarch/host-files";
 import {
   awaitsAgents,
@@ -17,12 +14,10 @@ import {
   type Keyring,
   type RotationProgress,
   type RotationRequest,
-  type RotationView,
 } from "@triarch/host-plan";
-import { objectRefs, type HostStatus, type HostObject } from "@triarch/objects";
 import { publicKeyPin, usableKubeconfigs } from "@triarch/pki";
 import type { LeaderPass, LeaderTask } from "../leader-task.ts";
-import { deleteExposedTokens, joiningServers, recipientsOf, replacesCas } from "./exclusion.ts";
+import { deleteExposedTokens, recipientsOf, replacesCas } from "./exclusion.ts";
 import { withNewKeys } from "./new-keys.ts";
 import { rewritePage, rewriteStart, type RewriteState } from "./stored-secrets.ts";
 import { reissueTokens } from "./token-secrets.ts";
@@ -88,8 +83,10 @@ export class RotationTask implements LeaderTask {
     const closesJoins = request !== undefined && request.id !== rotation?.id && replacesCas(request);
     const behind = {
       ...phase,
-      serversBehind: [...new Set([...serversBehind(pass, state), ...(closesJoins ? await joiningServers(pass) : [])])],
-      agentsBehind: isCaChanging && awaitsAgents(phase) ? await agentsBehind(pass) : [],
+      serversBehind: [
+        ...new Set([...serversBehind(pass, state), ...(closesJoins ? await pass.deployment.joiningServers(pass) : [])]),
+      ],
+      agentsBehind: isCaChanging && awaitsAgents(phase) ? await pass.deployment.agentsBehind(pass) : [],
     };
     state.settledSinceMs = hostsAwaited(behind).length > 0 ? undefined : (state.settledSinceMs ?? clock.monotonicMs());
     const hasSecrets = rotation?.keys.includes("secrets") === true;
@@ -150,24 +147,6 @@ function problemOf({ id, keys }: RotationRequest, { rotation }: Keyring, { topol
 function serversBehind({ quorum, reports }: LeaderPass, { digest, confirmed }: PhaseState): readonly string[] {
   for (const { endpoint, installed } of reports) if (installed?.keyring === digest) confirmed.add(endpoint.id);
   return quorum.members.filter(({ id }) => !confirmed.has(id)).map(({ name, peerUrl }) => name || peerUrl);
-}
-
-/** Every Node that is not a server's. The workers of a local cluster use the masters' files. */
-async function agentsBehind({ topology, kube, quorum, leader }: LeaderPass): Promise<RotationView["agentsBehind"]> {
-  if (topology.isLocal) return [];
-  const hosts = new Map<string, HostStatus | undefined>();
-  for await (const host of eachObject<HostObject>(kube, objectRefs.hosts)) hosts.set(host.metadata.name, host.status);
-  const behind: { name: string; isOff: boolean }[] = [];
-  for await (const { metadata: { name = "" } = {}, status } of eachObject<Node>(kube, resourceRefs.nodes)) {
-    const trust = hosts.get(name)?.trust;
-    if (quorum.members.some((member) => member.name === name) || trust === leader.installed?.trust) continue;
-    const isReady =
-      status?.conditions?.some((condition) => condition.type === "Ready" && condition.status === "True") === true;
-    // Such a Node is left over from a removed server, or has never reported.
-    if (!isReady && !hosts.has(name)) continue;
-    behind.push({ name, isOff: !isReady || trust === undefined });
-  }
-  return behind;
 }
 
 async function oldKubeconfigs({ keys, clock }: LeaderPass, { authorities }: Keyring): Promise<readonly string[]> {

@@ -24,7 +24,6 @@ export class HealingTask implements LeaderTask {
 
   async sync(pass: LeaderPass): Promise<boolean> {
     const { cluster, topology, quorum, mayTakeTurn } = pass;
-    if (topology.isLocal) return false;
     const servers = serverFacts(quorum.members, pass.reports);
     const view: HealingView = {
       progress: lifecycleProgress(cluster.status?.operations).healing,

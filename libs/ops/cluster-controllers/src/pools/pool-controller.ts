@@ -175,7 +175,10 @@ export class PoolController {
   }
 }
 
-function providerOf({ metadata, spec }: NodePool, { localWorkers, topology, programs }: PoolPass): WorkerProvider {
+function providerOf(
+  { metadata, spec }: NodePool,
+  { localWorkers, deployment, topology, programs }: PoolPass,
+): WorkerProvider {
   const { type, name = "", parameters = {} } = spec.provider;
   if (type === "local") {
     if (localWorkers !== undefined) return localWorkers(metadata.name);
@@ -183,11 +186,7 @@ function providerOf({ metadata, spec }: NodePool, { localWorkers, topology, prog
       remedy: "use the exec provider",
     });
   }
-  if (topology.isLocal) {
-    throw new OperationError("unsupported", "no agent can join a cluster made by `triarch up`", {
-      remedy: "use the local provider",
-    });
-  }
+  deployment.requireJoinable();
   const { clusterId, settings } = topology;
   const names = { name, pool: metadata.name, clusterId, prefix: machinePrefix(metadata.name, clusterId) };
   return programs.provider({ ...names, parameters, providersDir: setting(settings, "providers-dir") });

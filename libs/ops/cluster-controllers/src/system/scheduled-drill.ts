@@ -5,9 +5,7 @@ import type { Platform } from "@triarch/platform";
 import { ownProgram } from "@triarch/supervisor";
 import { scheduledDrillMsMax } from "../ports.ts";
 
-const restoreDrillMsMax = 60 * 60_000;
 const messageLengthMax = 300;
-const errorsLengthMax = 64 * 1024;
 
 /** An abort interrupts the drill, which then heals its faults. @returns the end of its output */
 export async function runScheduledDrill(
@@ -24,30 +22,9 @@ export async function runScheduledDrill(
   const child = platform.programs.spawn(file, [...args, "drill", "run", ...flags, "--", name], {
     stdio: ["ignore", log.fd, log.fd],
     signal,
-    timeout: scheduledDrillMsMax,
+    timeout: scheduledDrillMsMax(name),
     killSignal: "SIGINT",
   });
   await once(child, "exit");
   return (await platform.files.readFile(logFile, "utf8")).trim().replace(/\s+/g, " ").slice(-messageLengthMax);
-}
-
-/** @returns the last line of its errors */
-export async function runRestoreDrill(
-  platform: Platform,
-  paths: ClusterPaths,
-  keyFile: string | undefined,
-  signal: AbortSignal,
-): Promise<string> {
-  const [program, ...start] = ownProgram();
-  const key = keyFile === undefined ? [] : ["--key-file", keyFile];
-  const args = [...start, "drill", "run", "point-in-time-restore", "--data-dir", paths.root, ...key];
-  const child = platform.programs.spawn(program, args, {
-    stdio: ["ignore", "ignore", "pipe"],
-    signal,
-    timeout: restoreDrillMsMax,
-  });
-  let errors = "";
-  child.stderr.setEncoding("utf8").on("data", (text: string) => (errors = (errors + text).slice(-errorsLengthMax)));
-  await once(child, "close").catch(() => undefined);
-  return errors.trim().split("\n").at(-1) ?? "";
 }

@@ -15,7 +15,7 @@ import { addToLedger, readLedger } from "@triarch/pki";
 import type { Platform } from "@triarch/platform";
 import type { ControllerPorts, KeyFiles, StorePort } from "../ports.ts";
 import { execProvider } from "./exec-provider.ts";
-import { runRestoreDrill, runScheduledDrill } from "./scheduled-drill.ts";
+import { runScheduledDrill } from "./scheduled-drill.ts";
 
 /** @param machine its topology is read for each client, since the servers and their addresses change */
 export function systemPorts(platform: Platform, machine: { readonly topology: Topology }): ControllerPorts {
@@ -29,7 +29,6 @@ export function systemPorts(platform: Platform, machine: { readonly topology: To
     keys: keyFiles(platform, paths),
     programs: {
       runDrill: (name, window, signal) => runScheduledDrill(platform, paths, name, window, signal),
-      runRestoreDrill: (keyFile, signal) => runRestoreDrill(platform, paths, keyFile, signal),
       provider: (options) => execProvider(platform, options),
     },
   };

@@ -1,6 +1,6 @@
 // The controllers of a leading server, on ports in memory and a clock that moves with each pass.
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { ManualClock, seededRng } from "@triarch/base";
+import { ManualClock, seededRng, utf8 } from "@triarch/base";
 import type { EtcdClient } from "@triarch/etcd-grpc";
 import { keyringDigest, type Topology } from "@triarch/host-files";
 import { emptyKeyring, type HostReport, type Keyring, type Quorum } from "@triarch/host-plan";
@@ -19,6 +19,8 @@ export class Leader {
   readonly log: string[] = [];
   /** Calls of the store and of programs, such as `moveLeader 2`. */
   readonly effects: string[] = [];
+  /** The records of the backups, by their key in the store. */
+  readonly records = new Map<string, Uint8Array>();
   readonly machines = new Set<string>();
   /** The members. `s1` leads, and the id of `sN` is N. */
   voters = ["s1", "s2", "s3"];
@@ -119,7 +121,12 @@ export class Leader {
   #ports(): ControllerPorts {
     const effect = (description: string) => Promise.resolve(String(this.effects.push(description)));
     const store = {
-      range: () => Promise.resolve({ kvs: [], more: false }),
+      range: () => {
+        const kvs = [...this.records].map(([key, value]) => ({ key: utf8(key), value, modRevision: 1 }));
+        return Promise.resolve({ kvs, more: false });
+      },
+      put: ({ key, value }: { key: Uint8Array; value: Uint8Array }) =>
+        Promise.resolve(this.records.set(Buffer.from(key).toString(), value)),
       status: () => Promise.reject(new Error("no response")),
       moveLeader: (id: bigint) => effect(`moveLeader ${id}`),
       memberReplace: ({ learnerId, removedId }: { learnerId: bigint; removedId: bigint }) => {
@@ -148,7 +155,6 @@ export class Leader {
       },
       programs: {
         runDrill: (name) => effect(`drill ${name}`),
-        runRestoreDrill: () => effect("restore drill"),
         provider: () => ({
           create: async (request) => {
             await request.agentConfig();

@@ -19,6 +19,9 @@ export type DirectoryOf<Kind extends DataDirectory["kind"]> = Extract<DataDirect
 /** A directory whose processes a supervisor runs. */
 export type SupervisedDirectory = DirectoryOf<"local" | "server" | "agent">;
 
+/** The command that starts what a directory holds. */
+export const startCommands = { local: "up", server: "server", agent: "agent" } as const;
+
 /** Changes nothing. A missing directory is `empty`. @throws OperationError when the directory cannot be read */
 export async function inspectDataDirectory(
   dataDir: string,

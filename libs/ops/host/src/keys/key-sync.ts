@@ -7,7 +7,6 @@ import {
   closedRecipients,
   expectedStoreId,
   mergeKeyrings,
-  storeOwner,
   type DesiredHost,
   type HostReport,
   type Keyring,
@@ -27,6 +26,7 @@ import { HttpFailure } from "@triarch/supervisor";
 import type { Machine } from "../machine/machine.ts";
 import { callPeer } from "../peers/peer-client.ts";
 import { KeyringExchange } from "./keyring-exchange.ts";
+import { mustReplace, ownershipOf, type Ownership } from "./own-certificates.ts";
 import { writeRevoked } from "./revoked-list.ts";
 
 /** Past this, the oldest offer is dropped. Its sender repeats it. */
@@ -35,6 +35,7 @@ const offersMax = 16;
 export class KeySync {
   readonly #platform: Platform;
   readonly #machine: Machine;
+  readonly #ownership: Ownership;
   readonly #say: (line: string) => void;
   #exchange: KeyringExchange | undefined;
   #offers: { readonly keyring: Keyring; readonly ledger: readonly LedgerEntry[] }[] = [];
@@ -46,6 +47,7 @@ export class KeySync {
     this.#platform = platform;
     this.#say = say;
     this.#machine = machine;
+    this.#ownership = ownershipOf(machine.topology);
   }
 
   get installed(): HostReport["installed"] {
@@ -150,10 +152,7 @@ export class KeySync {
     const trust = isNew ? await readTrust(pki, { platform: this.#platform }) : (this.#installed?.trust ?? "");
 
     const known = await foldLedger(pki, entries, this.#platform.clock.nowMs(), { platform: this.#platform });
-    const isReplaced = mustReplace(desired, await this.#ownCertificates(), {
-      ledger: known,
-      isLocal: this.#machine.topology.isLocal,
-    });
+    const isReplaced = mustReplace(desired, await this.#ownCertificates(), known, this.#ownership);
     if (isReplaced) await this.#machine.renewCertificates({ rotate: true });
     const ledger = await this.#register(desired, known);
     await writeRevoked(this.#platform, pki, revokedSerials(ledger));
@@ -165,9 +164,7 @@ export class KeySync {
   /** Records this server's certificates, so that they can be revoked when its member is removed. */
   async #register({ name, membership }: DesiredHost, ledger: readonly LedgerEntry[]): Promise<readonly LedgerEntry[]> {
     if (membership.kind !== "member") return ledger;
-    const server = this.#machine.topology.isLocal
-      ? { name: "local", member: "" }
-      : { name, member: storeOwner(membership) };
+    const server = this.#ownership.ownerOf(name, membership);
     const added = (await this.#ownCertificates()).filter(({ id }) => !ledger.some((entry) => entry.id === id));
     if (added.length === 0) return ledger;
     return foldLedger(
@@ -178,14 +175,11 @@ export class KeySync {
     );
   }
 
-  /** The masters of a local cluster share their certificates, so there only the administrator's counts. */
   async #ownCertificates(): Promise<readonly LedgerEntry[]> {
     const { topology } = this.#machine;
     const read = (name: string): Promise<string> =>
       this.#platform.files.readFile(keyPairPaths(topology.paths.pki, name).certificateFile, "utf8");
-    const clients = identitiesOf(topology).filter(({ name, usages }) =>
-      topology.isLocal ? name === "admin" : usages.includes("client"),
-    );
+    const clients = identitiesOf(topology).filter(this.#ownership.isRecorded);
     const entries = new Map<string, LedgerEntry>();
     for (const { name, ca } of clients) {
       const pem = await read(name);
@@ -194,21 +188,4 @@ export class KeySync {
     this.#entries = entries;
     return [...entries.values()];
   }
-}
-
-/** A server replaces a certificate that an administrator has revoked, and those that belong to its previous member. */
-function mustReplace(
-  { membership }: DesiredHost,
-  own: readonly LedgerEntry[],
-  { ledger, isLocal }: { readonly ledger: readonly LedgerEntry[]; readonly isLocal: boolean },
-): boolean {
-  const registered = ledger.filter(({ id }) => own.some((entry) => entry.id === id));
-  if (membership.kind === "joining") return !isLocal && registered.length > 0;
-  if (membership.kind !== "member") return false;
-  const revoked = revokedSerials(ledger);
-  const member = isLocal ? "" : storeOwner(membership);
-  return registered.some(
-    ({ id, isRemoved, server }) =>
-      isRemoved !== true && (revoked.includes(id) || (server !== undefined && server.member !== member)),
-  );
 }

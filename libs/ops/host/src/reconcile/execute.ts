@@ -58,8 +58,8 @@ export async function execute(
       const { changeMember } = await import("./store-members.ts");
       const url = assertDefined(quorumUrl, "members change only with a quorum");
       const { membership } = desired;
-      const isStandby = !machine.topology.isLocal && membership.kind === "joining" && membership.staysLearner === true;
-      return changeMember(platform, machine.topology, url, action, desired.endpoint.peerUrl, { isStandby });
+      const staysLearner = membership.kind === "joining" && membership.staysLearner === true;
+      return changeMember(platform, machine.topology, url, action, desired.endpoint.peerUrl, { staysLearner });
     }
     case "apply-settings": {
       const settings = await settingsAfter(desired, action.target, {

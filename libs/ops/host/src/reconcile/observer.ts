@@ -37,6 +37,8 @@ export interface Observation {
   readonly observed: ObservedHost;
   /** The member that reported the quorum. */
   readonly quorumUrl: string | undefined;
+  /** Why the members that were asked reported none. */
+  readonly quorumFailures: readonly string[];
   /** Of the other servers. */
   readonly reports: readonly HostReport[];
   readonly news: PeerNews | undefined;
@@ -104,7 +106,8 @@ export class Observer {
         this.#platform.clock.monotonicMs() - (groups.started(master?.process ?? "")?.startedAtMonotonicMs ?? Infinity),
       trialAgeMs: this.#trialAgeMs(desired),
     };
-    return { observed, quorumUrl: members?.etcdUrl, reports: news?.reports ?? [], news };
+    const quorumFailures = members?.quorum === undefined ? (members?.failures ?? []) : [];
+    return { observed, quorumUrl: members?.etcdUrl, quorumFailures, reports: news?.reports ?? [], news };
   }
 
   #runIdOf(host: string): string {
@@ -128,12 +131,17 @@ export class Observer {
     const serving = peers.filter((peer) => peer.isServing && peer.name !== desired.name);
     const others = serving.toSorted((left, right) => Number(right.hasQuorum) - Number(left.hasQuorum));
     const urls = isReady && !isLearner(desired) ? [own] : others.map(({ endpoint }) => endpoint.etcdUrl);
-    const found = await readQuorum(this.#platform, topology, [...new Set(urls)], expectedStoreId(desired));
+    const { found, failures } = await readQuorum(
+      this.#platform,
+      topology,
+      [...new Set(urls)],
+      expectedStoreId(desired),
+    );
     const lag =
       found && isLearner(desired)
         ? await learnerLag(this.#platform, topology, { learner: own, voter: found.etcdUrl })
         : undefined;
-    return found && { ...found, lag };
+    return { ...found, lag, failures };
   }
 
   async #nodeProblem(host: string): Promise<string | undefined> {

@@ -194,6 +194,7 @@ export class Reconciler {
       if (desired === undefined) throw new Error(`host ${name} left the machine during a pass`);
       this.#period ??= this.#credentials.period();
       const observation = await this.#observer.observe(desired, await this.#period);
+      this.#logQuorum(name, observation);
       const keys = await this.#syncKeys(desired, observation);
       if (keys.hasChanged && step < stepsMax) continue;
       const { keyring, serverKey } = this.#keys.installed ?? {};
@@ -227,6 +228,14 @@ export class Reconciler {
       else if (state.kind === "ready") this.#said.delete(`${name} state`);
       return { outcome: { report, failures, hasCredentials: view.observed.peers !== undefined }, observation };
     }
+  }
+
+  /** The first failure of each outage. Those that follow differ only in their details. */
+  #logQuorum(name: string, { observed, quorumFailures }: Observation): void {
+    const subject = `${name} quorum`;
+    if (observed.quorum !== undefined) this.#said.delete(subject);
+    if (quorumFailures.length > 0 && !this.#said.has(subject))
+      this.#sayOnce(subject, `${name} cannot read the members yet: ${quorumFailures.join("; ")}`);
   }
 
   /** The hosts of one machine share their keys, so the first does it for all. */

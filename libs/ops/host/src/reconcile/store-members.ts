@@ -9,20 +9,30 @@ import { MemberConnections } from "./member-connections.ts";
 
 const connectionsOf = perPlatform((platform) => new MemberConnections(platform));
 
+export interface QuorumRead {
+  readonly found: { readonly quorum: Quorum; readonly etcdUrl: string } | undefined;
+  /** Why each member before it was of no use. */
+  readonly failures: readonly string[];
+}
+
 /** The members, from the first of `etcdUrls` that has a quorum of the wanted store. */
 export async function readQuorum(
   platform: Platform,
   topology: Topology,
   etcdUrls: readonly string[],
   storeId: string | undefined,
-) {
+): Promise<QuorumRead> {
+  const failures: string[] = [];
   for (const etcdUrl of etcdUrls) {
-    const quorum = await withClient(platform, topology, etcdUrl, (client) => quorumAt(client, topology)).catch(
-      () => undefined,
-    );
-    if (quorum !== undefined && quorum.storeId === (storeId ?? quorum.storeId)) return { quorum, etcdUrl };
+    try {
+      const quorum = await withClient(platform, topology, etcdUrl, (client) => quorumAt(client, topology));
+      if (quorum.storeId === (storeId ?? quorum.storeId)) return { found: { quorum, etcdUrl }, failures };
+      failures.push(`${etcdUrl} has the store ${quorum.storeId}`);
+    } catch (error) {
+      failures.push(`${etcdUrl}: ${messageOf(error)}`);
+    }
   }
-  return undefined;
+  return { found: undefined, failures };
 }
 
 async function quorumAt(client: EtcdClient, topology: Topology): Promise<Quorum> {
@@ -70,9 +80,11 @@ export async function changeMember(
   etcdUrl: string,
   action: MemberAction,
   peerUrl: string,
-  { isStandby = false } = {},
+  { staysLearner = false } = {},
 ): Promise<void> {
-  const learner = { peerUrls: [peerUrl], isLearner: true, besideStandbys: !topology.isLocal, isStandby };
+  // The learners of a local cluster are promoted by hand, and never replace a voter.
+  const standing = topology.isLocal ? {} : { besideStandbys: true, isStandby: staysLearner };
+  const learner = { peerUrls: [peerUrl], isLearner: true, ...standing };
   const access = new MemberAccess([etcdUrl], await etcdTls(topology.paths, { platform }), { platform });
   if (action.kind === "add-learner") {
     return void (await access.request((client) => client.memberAdd(learner)).catch(rethrowJoinError));

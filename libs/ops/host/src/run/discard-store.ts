@@ -13,7 +13,8 @@ export function discardStore({ host, exchange, supervised, say }: PortRoutesOpti
     const { name, endpoint } = desired;
     const [master] = topology.masters;
     if (master === undefined || endpoint.id === undefined) throw new HttpFailure(409, `${name} has no member`);
-    const { quorum } = (await readQuorum(host.platform, topology, [endpoint.etcdUrl], expectedStoreId(desired))) ?? {};
+    const { quorum } =
+      (await readQuorum(host.platform, topology, [endpoint.etcdUrl], expectedStoreId(desired))).found ?? {};
     const { reports } = await exchange.exchange(reconciler.reports.get(name));
     const obstacle = discardObstacle({
       id: endpoint.id,

@@ -127,7 +127,7 @@ export class PortRoutes {
     const sources = this.#report()?.isStandby === true ? desired.servers : [desired.endpoint];
     const urls = sources.map(({ etcdUrl }) => etcdUrl);
     const { servers = [], learners = [] } =
-      (await readQuorum(this.#options.host.platform, topology, urls, expectedStoreId(desired)))?.quorum ?? {};
+      (await readQuorum(this.#options.host.platform, topology, urls, expectedStoreId(desired))).found?.quorum ?? {};
     if (servers.length === 0) throw new HttpFailure(503, `${desired.name} has no quorum`);
     return [...servers, ...learners].map(
       (server) => desired.servers.find(({ id, moves = 0 }) => id === server.id && moves > 0) ?? server,

@@ -8,7 +8,7 @@ import type { InstalledHost } from "./installed-host.ts";
 export async function withdrawLearner({ platform, desired, topology }: InstalledHost): Promise<boolean> {
   const { peerUrl, etcdUrl } = desired.endpoint;
   const others = desired.servers.map((server) => server.etcdUrl).filter((url) => url !== etcdUrl);
-  const found = await readQuorum(platform, topology, others, expectedStoreId(desired));
+  const { found } = await readQuorum(platform, topology, others, expectedStoreId(desired));
   if (found === undefined) throw new OperationError("noQuorum", "the other servers have no quorum");
   const member = found.quorum.members.find((candidate) => candidate.peerUrl === peerUrl);
   if (member?.isLearner === false) return false;
