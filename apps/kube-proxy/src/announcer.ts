@@ -7,7 +7,7 @@ import { systemPlatform } from "@triarch/platform";
 import { familyOf, hostCidr } from "@triarch/service-rules";
 import { heldAddresses, holdAddresses, releaseAddress, type OwnAddress } from "./addresses.ts";
 import { candidacies, type Candidacy } from "./announcer-election.ts";
-import { internalIps } from "./cluster-state.ts";
+import { internalIps, type ClusterView } from "./cluster-state.ts";
 import type { ProxyContext } from "./context.ts";
 import { SyncLoop } from "./sync-loop.ts";
 
@@ -29,11 +29,17 @@ export class Announcer {
   /** Addresses that the host has by its own configuration, which must never be given a lifetime or removed. */
   #configuredIps = new Set<string>();
   #renewedAtMs = -Infinity;
+  /** Ends the wait for a probe, which may be that of the node that has just been lost. */
+  #onReachability = (): void => undefined;
   /** A failure that repeats is logged once. */
   readonly #problemsByDevice = new Map<string, string>();
 
   constructor(context: ProxyContext) {
     this.#context = context;
+    context.reachability.onChange(() => {
+      this.#onReachability();
+      this.loop.request();
+    });
   }
 
   async #sync(): Promise<void> {
@@ -47,7 +53,7 @@ export class Announcer {
     if (uplink === undefined) throw new Error("no interface has this node's address: check --node-ip");
     const isNeighbour = (ip: string): boolean => connectedLink([uplink], ip) !== undefined;
     const candidates = candidacies(view, flags.nodeName, isNeighbour, flags.serverIp);
-    const elected = (await this.#elect(candidates)).filter((ip) => isHealthy() && !this.#configuredIps.has(ip));
+    const elected = (await this.#elect(candidates, view)).filter((ip) => isHealthy() && !this.#configuredIps.has(ip));
     const lost = [...this.#held.values()].filter(({ ip }) => !elected.includes(ip));
     const won = elected.filter((ip) => !this.#held.has(ip));
     for (const address of lost) if (this.#held.delete(address.ip)) await releaseAddress(address);
@@ -70,15 +76,20 @@ export class Announcer {
     );
   }
 
-  async #elect(candidates: readonly Candidacy[]): Promise<string[]> {
+  async #elect(candidates: readonly Candidacy[], { nodes }: ClusterView): Promise<string[]> {
+    const { reachability, flags } = this.#context;
+    const isLost = (host: string): boolean =>
+      reachability.lostNodes.values().some((name) => internalIps(nodes.get(name)).includes(host));
+    const changed = Promise.withResolvers<false>();
+    this.#onReachability = () => changed.resolve(false);
     const probes = [...new Set(candidates.flatMap(({ superiors }) => superiors))].map(async (host) => {
-      const healthy = await probe(host, this.#context.flags.healthzPort);
+      const healthy = !isLost(host) && (await Promise.race([probe(host, flags.healthzPort), changed.promise]));
       return [host, healthy ? 0 : (this.#failures.get(host) ?? 0) + 1] as const;
     });
     this.#failures = new Map(await Promise.all(probes));
     // A holder gives an address up only to a node that has responded.
     const isDown = (host: string, ip: string): boolean =>
-      (this.#failures.get(host) ?? 0) >= (this.#held.has(ip) ? 1 : probeFailuresMax);
+      isLost(host) || (this.#failures.get(host) ?? 0) >= (this.#held.has(ip) ? 1 : probeFailuresMax);
     return candidates.filter(({ ip, superiors }) => superiors.every((host) => isDown(host, ip))).map(({ ip }) => ip);
   }
 

@@ -20,10 +20,11 @@ import { namespaceIndex, objectKey } from "@triarch/informer";
 import type { Section } from "@triarch/iptables";
 import { familyOf, hostCidr } from "@triarch/service-rules";
 import { holdAddresses } from "./addresses.ts";
-import { serviceKeyOf, type ClusterView } from "./cluster-state.ts";
+import { serviceKeyOf } from "./cluster-state.ts";
 import type { ProxyContext } from "./context.ts";
 import { DnsForwarding } from "./dns-forwarding.ts";
 import type { ProxyFlags } from "./flags.ts";
+import { withoutLostNodes } from "./reachability/usable-endpoints.ts";
 import { SyncLoop } from "./sync-loop.ts";
 
 /** Used, behind a NAT rule, on a host whose own name server listens on port 53 of all addresses. */
@@ -39,7 +40,7 @@ export function clusterDnsLoop(context: ProxyContext): SyncLoop {
   const zone: ResolverOptions = {
     domain: flags.clusterDomain,
     serverIps: flags.clusterDns,
-    source: zoneSource(context.view),
+    source: zoneSource(context),
     isLoaded: () => context.view() !== undefined,
     isClusterAddress: (ip) => [...flags.clusterCidr, ...flags.serviceCidr].some((cidr) => containsAddress(cidr, ip)),
     forward: (question, client) => forwarder.resolve(question, client),
@@ -103,10 +104,11 @@ async function upstreamServers({ dnsUpstream, resolvConf, clusterDns }: ProxyFla
   return parseNameServers(decodeText(bytes)).filter(({ host }) => !clusterDns.includes(host));
 }
 
-function zoneSource(view: () => ClusterView | undefined): ZoneSource {
+function zoneSource({ view, reachability }: ProxyContext): ZoneSource {
   return {
     service: (key) => view()?.services.get(key),
-    slicesOf: (key) => view()?.slices.byIndex("service", key) ?? [],
+    slicesOf: (key) =>
+      withoutLostNodes(view()?.services.get(key), view()?.slices.byIndex("service", key) ?? [], reachability.lostNodes),
     hasServicesIn: (namespace) => (view()?.services.byIndex(namespaceIndex, namespace).length ?? 0) > 0,
     servicesAt: (ip) => [
       ...(view()?.services.byIndex("ip", ip).map(objectKey) ?? []),

@@ -31,6 +31,7 @@ export const serviceIndexes = {
 export const sliceIndexes = {
   service: (slice: EndpointSlice) => [serviceKeyOf(slice)],
   ip: (slice: EndpointSlice) => (slice.endpoints ?? []).flatMap((endpoint) => endpoint.addresses ?? []),
+  node: (slice: EndpointSlice) => [...new Set((slice.endpoints ?? []).flatMap(({ nodeName }) => nodeName ?? []))],
 };
 
 /** The informers, not yet started. */

@@ -1,7 +1,7 @@
-// Deletes the conntrack entries of UDP flows to endpoints that are gone, and of connections to a lost master.
+// Deletes the conntrack entries of UDP flows to endpoints that are gone, and of connections to a lost master or node.
 import { listLinks } from "@triarch/cni";
 import { CommandError, runCommand, tryCommand } from "@triarch/machine";
-import { staleUdpFlows, type IpFamily, type UdpFlow, type UdpFrontend } from "@triarch/service-rules";
+import { familyOf, staleUdpFlows, type IpFamily, type UdpFlow, type UdpFrontend } from "@triarch/service-rules";
 
 /** Must run after the rules are written, or the next packet would recreate the entry. */
 export async function clearStaleFlows(family: IpFamily, frontends: readonly UdpFrontend[]): Promise<void> {
@@ -17,20 +17,49 @@ export async function clearStaleFlows(family: IpFamily, frontends: readonly UdpF
 }
 
 /** Deletes the entries of TCP connections that reach this endpoint through this Service address. */
-export function forgetConnections(
+export async function forgetConnections(
   family: IpFamily,
   serviceIp: string,
   endpoint: UdpFlow["replySource"],
 ): Promise<void> {
   const tcp = ["-f", family.toLowerCase(), "-p", "tcp", "--orig-dst", serviceIp];
-  return deleteEntries([...tcp, "--reply-src", endpoint.ip, "--reply-port-src", String(endpoint.port)]);
+  await deleteEntries([...tcp, "--reply-src", endpoint.ip, "--reply-port-src", String(endpoint.port)]);
 }
 
-async function deleteEntries(filter: readonly string[]): Promise<void> {
+/** As its client sees it. */
+export interface Connection {
+  readonly client: UdpFlow["destination"];
+  readonly server: UdpFlow["destination"];
+}
+
+/** Deletes the entries of TCP connections that end at this address. @returns those that were established */
+export async function takeConnectionsTo(
+  ip: string,
+  { onlyTranslated }: { readonly onlyTranslated: boolean },
+): Promise<Connection[]> {
+  const filter = [
+    "-f",
+    familyOf(ip).toLowerCase(),
+    "-p",
+    "tcp",
+    "--reply-src",
+    ip,
+    ...(onlyTranslated ? ["--dst-nat"] : []),
+  ];
+  const entries = (await deleteEntries(filter)).matchAll(/ESTABLISHED src=(\S+) dst=(\S+) sport=(\d+) dport=(\d+)/g);
+  return [...entries].map(([, clientIp = "", serverIp = "", clientPort, serverPort]) => ({
+    client: { ip: clientIp, port: Number(clientPort) },
+    server: { ip: serverIp, port: Number(serverPort) },
+  }));
+}
+
+/** @returns the entries, one on each line */
+async function deleteEntries(filter: readonly string[]): Promise<string> {
   const result = await tryCommand("conntrack", ["-D", ...filter]);
   // conntrack also exits with 1 when there are none.
   if (result.exitCode !== 0 && !result.stderr.includes("0 flow entries"))
     throw new CommandError("conntrack -D", result);
+  return result.stdout;
 }
 
 function parseFlows(text: string): UdpFlow[] {

@@ -12,6 +12,7 @@ import { proxyHealthReport } from "./health-report.ts";
 import { probeHeader } from "./path-prober.ts";
 import { probesPaths } from "./pod-routing.ts";
 import { reservedTcpPorts } from "./protected-hosts.ts";
+import { suspectPath } from "./reachability/reachability.ts";
 import { SyncLoop } from "./sync-loop.ts";
 
 const connectionsMax = 1024;
@@ -79,9 +80,13 @@ export function createHealthServer(listener: RequestListener, timeoutMs = reques
   });
 }
 
-function healthz({ flags, isHealthy, lastSyncMs, view, prober, component }: ProxyContext): Listener {
+function healthz({ flags, isHealthy, lastSyncMs, view, prober, reachability, component }: ProxyContext): Listener {
   const create = (): Server =>
     createHealthServer((request, response) => {
+      if (request.method === "POST" && request.url?.startsWith(suspectPath) === true) {
+        reachability.suspect(request.url.slice(suspectPath.length));
+        return void response.writeHead(202).end();
+      }
       if (probesPaths(flags)) response.setHeader(probeHeader, "1");
       const { statusCode, body } = proxyHealthReport(request.url ?? "", {
         isHealthy: isHealthy(),

@@ -8,6 +8,7 @@ export interface ProxyMetrics {
   readonly commands: Counter;
   readonly rules: Gauge;
   readonly dnsResponses: Counter;
+  readonly lostNodes: Gauge;
 }
 
 /** Registers kube-proxy's metrics. */
@@ -46,6 +47,7 @@ export function proxyMetrics(registry: Registry): ProxyMetrics {
       labelNames: ["table", "ip_family"],
       registers,
     }),
+    lostNodes: new Gauge({ name: "kubeproxy_unreachable_nodes", help: "nodes whose endpoints are avoided", registers }),
     dnsResponses: new Counter({
       name: "kubeproxy_dns_responses_total",
       help: "DNS responses by numeric response code",

@@ -1,4 +1,5 @@
 // The rules that Kubernetes leaves to a network provider: forwarding, masquerading of pod egress, and host ports we use.
+import { guardPort } from "@triarch/apimachinery";
 import type { IpFamily, Jump, Section } from "@triarch/iptables";
 import { familyOf } from "@triarch/service-rules";
 import type { ProxyFlags } from "./flags.ts";
@@ -34,6 +35,8 @@ export function nodeRules(
   const nat: string[] = [];
   const filter: string[] = [];
   if (!flags.host) filter.push(`-A TRIARCH-INPUT -p tcp -m tcp --dport ${flags.healthzPort} -j ACCEPT`);
+  if (!flags.host && flags.reservedPorts.includes(guardPort))
+    filter.push(`-A TRIARCH-INPUT -p tcp -m tcp --dport ${guardPort} -j ACCEPT`);
   if (flags.nodeRoutes && flags.podRouting !== "direct" && family === "IPv4") {
     // A pod that could send VXLAN packets could forge any source address, and so bypass NetworkPolicy.
     const vxlan = `-p udp -m udp --dport ${flags.vxlanPort}`;

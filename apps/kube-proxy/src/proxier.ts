@@ -36,6 +36,8 @@ import { markerChain, type Ownership } from "./ownership.ts";
 import type { ProblemReporter } from "./problem-reporter.ts";
 import { ProgrammingLatency } from "./programming-latency.ts";
 import { metricsPorts, protectedHostsReader } from "./protected-hosts.ts";
+import type { Reachability } from "./reachability/reachability.ts";
+import { withoutLostNodes } from "./reachability/usable-endpoints.ts";
 import { SyncLoop } from "./sync-loop.ts";
 import { planSysctls, writeSysctls, type Sysctls } from "./sysctls.ts";
 
@@ -53,6 +55,7 @@ export interface ProxierOptions {
   readonly component: Component;
   readonly metrics: ProxyMetrics;
   readonly problems: ProblemReporter;
+  readonly reachability: Pick<Reachability, "lostNodes" | "onChange">;
 }
 
 export class Proxier {
@@ -77,6 +80,7 @@ export class Proxier {
   #configKey = "";
   #sysctls: Sysctls | undefined;
   #hasWrittenSysctls = false;
+  #nextSync: PromiseWithResolvers<void> | undefined;
 
   constructor(options: ProxierOptions) {
     const { family, flags, informers, ownership } = (this.#options = options);
@@ -85,7 +89,8 @@ export class Proxier {
     this.isHealthy = ownership.filterChains.has("TRIARCH-INPUT");
     this.#rules = new RuleSet({ family, jumps: allJumps(ownership.prefix), owns: ownership.owns });
     this.#readHosts = protectedHostsReader(flags, informers);
-    this.loop = new SyncLoop(`${family} rules`, flags.syncPeriod, (periodic) => this.#sync(periodic));
+    this.loop = new SyncLoop(`${family} rules`, flags.syncPeriod, (periodic) => this.#syncAndNotify(periodic));
+    options.component.signal.addEventListener("abort", () => this.#nextSync?.resolve(), { once: true });
     const changed = (key: string): void => {
       this.#changed.add(key);
       this.loop.request();
@@ -96,6 +101,9 @@ export class Proxier {
       if (event.type === "updated") changed(serviceKeyOf(event.previous));
       if (event.type === "deleted" || event.object.addressType !== family) return;
       this.#latency.sliceChanged(event.object, event.type === "updated" ? event.previous : undefined);
+    });
+    options.reachability.onChange((node) => {
+      for (const slice of informers.slices.lister.byIndex("node", node)) changed(serviceKeyOf(slice));
     });
     this.#apiFailover = new ApiFailover(options.client);
     options.client.onMasterEvent((event) => {
@@ -114,6 +122,22 @@ export class Proxier {
   setSection(name: string, section: Section, fallback?: Fallback): void {
     this.#rules.set(name, section, fallback);
     this.loop.request();
+  }
+
+  /** Resolves after the next sync that begins, and rejects if that fails. */
+  applySection(name: string, section: Section): Promise<void> {
+    this.setSection(name, section, { section: {}, onRejected: () => undefined });
+    if (this.#options.component.signal.aborted) return Promise.resolve();
+    this.#nextSync ??= Promise.withResolvers();
+    return this.#nextSync.promise;
+  }
+
+  async #syncAndNotify(periodic: boolean): Promise<void> {
+    const waiting = this.#nextSync;
+    this.#nextSync = undefined;
+    const synced = this.#sync(periodic);
+    waiting?.resolve(synced);
+    await synced;
   }
 
   async #sync(periodic: boolean): Promise<void> {
@@ -213,12 +237,15 @@ export class Proxier {
   }
 
   #planService(key: string, config: RulesConfig, guard: HostGuard): void {
-    const { informers, flags, problems, family } = this.#options;
+    const { informers, flags, problems, family, reachability } = this.#options;
     const service = informers.services.lister.get(key);
     const slices = informers.slices.lister.byIndex("service", key);
     const state = {
       services: service === undefined ? [] : [flags.host ? asSeenFromHost(service) : service],
-      endpointSlices: key === apiService ? this.#apiFailover.usable(slices) : slices,
+      endpointSlices:
+        key === apiService
+          ? this.#apiFailover.usable(slices)
+          : withoutLostNodes(service, slices, reachability.lostNodes),
     };
     const plan = planServiceRules(state, config, (bytes) => hash("sha256", bytes, "buffer"), guard);
     problems.report(`${family} ${key}`, plan.problems);

@@ -16,6 +16,8 @@ import { PathProber } from "./path-prober.ts";
 import { podRoutingLoop, probesPaths } from "./pod-routing.ts";
 import { ProblemReporter } from "./problem-reporter.ts";
 import { Proxier } from "./proxier.ts";
+import { connectionResetLoop } from "./reachability/connection-reset.ts";
+import { Reachability } from "./reachability/reachability.ts";
 import { loadStateCache, runStateCache } from "./state-cache.ts";
 
 /** Runs until the component is stopped. */
@@ -30,15 +32,28 @@ export async function runProxy(given: ProxyFlags, component: Component): Promise
   const { clock, rng, logger } = component;
   const recorder = createEventRecorder({ client, component: "kube-proxy", host: flags.nodeName, clock, rng });
   const problems = new ProblemReporter(recorder, logger);
+  let view = flags.stateDir === undefined ? undefined : await loadStateCache(flags.stateDir, component);
+  const reachability = new Reachability({ ...flags, component, problems, view: () => view });
+  for (const informer of [services, slices, nodes]) informer.onChange(reachability.refresh);
+  reachability.onChange(() => metrics.lostNodes.set(reachability.lostNodes.size));
   const proxiers: Proxier[] = [];
   for (const family of flags.clusterCidr.map(familyOf)) {
     const ownership = await detectOwnership(family, flags.host);
-    const proxier = new Proxier({ family, flags, client, informers, ownership, component, metrics, problems });
+    const proxier = new Proxier({
+      family,
+      flags,
+      client,
+      informers,
+      ownership,
+      component,
+      metrics,
+      problems,
+      reachability,
+    });
     if (flags.networkPolicy) proxier.setSection(policySection, inheritedPolicies(ownership));
     proxiers.push(proxier);
   }
   const rulesProblem = (): string | undefined => proxiers.find(({ loop }) => loop.problem !== undefined)?.loop.problem;
-  let view = flags.stateDir === undefined ? undefined : await loadStateCache(flags.stateDir, component);
   let synced = false;
   using resources = new DisposableStack();
   const context: ProxyContext = {
@@ -49,10 +64,13 @@ export async function runProxy(given: ProxyFlags, component: Component): Promise
     metrics,
     problems,
     prober: new PathProber(component),
+    reachability,
     resources,
     view: () => view,
     setSection: (family, name, section, fallback) =>
       proxiers.find((proxier) => proxier.family === family)?.setSection(name, section, fallback),
+    applySection: async (family, name, section) =>
+      proxiers.find((proxier) => proxier.family === family)?.applySection(name, section),
     isHealthy: () => proxiers.every((proxier) => proxier.isHealthy),
     lastSyncMs: () => Math.min(...proxiers.map((proxier) => proxier.lastSyncMs)),
   };
@@ -67,14 +85,15 @@ export async function runProxy(given: ProxyFlags, component: Component): Promise
   // These work from the cache while the API servers are unreachable.
   const earlyLoops = [listenersLoop(context), ...(dns === undefined ? [] : [dns])];
   if (!flags.host) earlyLoops.push(new Announcer(context).loop);
-  const running = earlyLoops.map((loop) => loop.run(component));
+  const running = [reachability.run(), ...earlyLoops.map((loop) => loop.run(component))];
   try {
     await Promise.all([services, slices, nodes, ranges].map((informer) => informer.start(component.signal)));
     view = { services: services.lister, slices: slices.lister, nodes: nodes.lister };
     for (const loop of earlyLoops) loop.request();
+    reachability.refresh();
     synced = true;
     logger.info({ node: flags.nodeName }, "informers synced");
-    const loops = proxiers.map(({ loop }) => loop);
+    const loops = [...proxiers.map(({ loop }) => loop), connectionResetLoop(context)];
     if (flags.nodeRoutes || flags.serviceCidr.length > 0) loops.push(podRoutingLoop(flags, informers, context.prober));
     if (probesPaths(flags)) loops.push(context.prober.loop);
     if (flags.networkPolicy) loops.push(networkPolicyLoop(context));

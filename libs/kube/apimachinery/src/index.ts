@@ -93,3 +93,4 @@ export {
   withTypedCache as judging,
 } from "./meta/mutable.ts";
 export { heartbeatPeriodMs, heartbeatsContentType, heartbeatsParameter } from "./heartbeats.ts";
+export { guardLeaseName, guardNamespace, guardPort, rosterName } from "./node-guard.ts";

@@ -3,3 +3,4 @@ export type { OutboundOptions } from "./agent.ts";
 export { ProxySettingError } from "./proxy-settings.ts";
 export { outboundRequest } from "./request.ts";
 export type { OutboundRequest } from "./request.ts";
+export { knock } from "./knock.ts";

@@ -2,9 +2,10 @@
 import { supervisorUrl } from "@triarch/enrollment";
 import { serverCommonName } from "@triarch/host-files";
 import { addressOf, type VirtualIpPeer, type VirtualIpReport } from "@triarch/host-plan";
+import { knock } from "@triarch/outbound";
 import type { Platform } from "@triarch/platform";
 import type { VirtualIpResponse } from "../peers/virtual-ip-probe.ts";
-import { knock, Poller, pollTicks, tickMs, type IdentityCheck, type PollResponse } from "./polling.ts";
+import { Poller, pollTicks, tickMs, type IdentityCheck, type PollResponse } from "./polling.ts";
 
 /** A server whose port accepts no connection for this long has lost its power, its link or its supervisor. */
 const unreachableMsMax = 700;
@@ -52,7 +53,11 @@ export class PeerWatch {
   }
 
   async #knock(): Promise<void> {
-    const result = await knock(this.#platform, addressOf(this.#url), Number(new URL(this.#url).port), unreachableMsMax);
+    const result = await knock(
+      this.#platform,
+      { host: addressOf(this.#url), port: Number(new URL(this.#url).port) },
+      unreachableMsMax,
+    );
     if (result === "open" && this.report !== "gone") this.#unreachableMs = 0;
   }
 

@@ -1,9 +1,7 @@
 // The two kinds of probe of the virtual IP's election.
-import { once } from "node:events";
 import type { IncomingMessage } from "node:http";
 import type { Agent, AgentOptions, RequestOptions } from "node:https";
 import { text } from "node:stream/consumers";
-import { isCode } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
 
 /** Time is counted in ticks, so that a pause of this process is not blamed on another one. */
@@ -73,23 +71,5 @@ export class Poller {
       this.#platform.network.request(this.#url, options, resolve).on("error", reject).end();
     });
     return { statusCode: response.statusCode ?? 0, body: await text(response) };
-  }
-}
-
-/** Opens a TCP connection and closes it. The kernel accepts it even if the listening process does not run. */
-export async function knock(
-  platform: Platform,
-  host: string,
-  port: number,
-  timeoutMs: number,
-): Promise<"open" | "refused" | "silent"> {
-  const socket = platform.network.connect({ host, port }).on("error", () => undefined);
-  try {
-    await once(socket, "connect", { signal: platform.timers.timeout(timeoutMs) });
-    return "open";
-  } catch (error) {
-    return isCode(error, "ECONNREFUSED") ? "refused" : "silent";
-  } finally {
-    socket.destroy();
   }
 }

@@ -4,10 +4,10 @@ import type { HostOutline } from "@triarch/host-files";
 import { setting, settingNumber, virtualIpUrl } from "@triarch/host-plan";
 import { hasCommand } from "@triarch/machine";
 import { usageError } from "@triarch/operation";
+import { knock } from "@triarch/outbound";
 import type { Platform } from "@triarch/platform";
 import { probeVirtualIp } from "../peers/virtual-ip-probe.ts";
 import { findLink } from "./link.ts";
-import { knock } from "./polling.ts";
 
 const probeTimeoutMs = 1_500;
 
@@ -32,7 +32,8 @@ export async function requireUnused(platform: Platform, host: HostOutline, pki: 
   const { role, settings } = host;
   const [address, apiUrl] = [setting(settings, "virtual-ip"), virtualIpUrl(settings)];
   if (role !== "server" || apiUrl === undefined) return;
-  if ((await knock(platform, address, settingNumber(settings, "port") + 1, probeTimeoutMs)) === "silent") return;
+  const result = await knock(platform, { host: address, port: settingNumber(settings, "port") + 1 }, probeTimeoutMs);
+  if (result === "silent" || result === "failed") return;
   try {
     const caPem = await platform.files.readFile(join(pki, "ca.crt"), "utf8");
     if ((await probeVirtualIp({ apiUrl, caPem }, {}, { platform })).held === address) return;

@@ -1,0 +1,100 @@
+// Resets the TCP connections to the pods of a lost node, also those of clients that only wait for a response.
+//
+// A reset needs the connection's sequence number, which only the client knows. So this host sends the client a SYN in the
+// dead pod's name. The client responds with an ACK, and this kernel responds to that with the right reset (RFC 9293 §3.5.1).
+import { knock } from "@triarch/outbound";
+import { familyOf, hostCidr } from "@triarch/service-rules";
+import { nodeIps, serviceKeyOf } from "../cluster-state.ts";
+import { takeConnectionsTo, type Connection } from "../conntrack.ts";
+import type { ProxyContext } from "../context.ts";
+import { isPlainIp } from "../flags.ts";
+import { SyncLoop } from "../sync-loop.ts";
+import { withoutLostNodes } from "./usable-endpoints.ts";
+
+/** New connections avoid a node at once. Open ones may survive a short interruption. */
+const patienceMs = 3_000;
+const periodMs = 1_000;
+/** For each pod. Further connections are reset when their client next sends. */
+const resetsMax = 1_000;
+const resetMs = 200;
+const section = "resets";
+
+interface Loss {
+  readonly atMs: number;
+  /** The Services of each address that has been on the node, until its connections are reset. */
+  readonly pending: Map<string, Set<string>>;
+  readonly done: Set<string>;
+}
+
+export function connectionResetLoop(context: ProxyContext): SyncLoop {
+  const { reachability, component, informers, flags } = context;
+  const losses = new Map<string, Loss>();
+  const families = flags.clusterCidr.map(familyOf);
+
+  const noteAddresses = (node: string, { pending, done }: Loss): void => {
+    for (const slice of informers.slices.lister.byIndex("node", node)) {
+      const ips = (slice.endpoints ?? []).flatMap(({ nodeName, addresses }) =>
+        nodeName === node ? (addresses ?? []) : [],
+      );
+      for (const ip of ips.filter((each) => isPlainIp(each) && families.includes(familyOf(each)) && !done.has(each)))
+        pending.set(ip, (pending.get(ip) ?? new Set()).add(serviceKeyOf(slice)));
+    }
+  };
+  const isServed = (ip: string, key: string): boolean => {
+    const slices = informers.slices.lister.byIndex("service", key);
+    return withoutLostNodes(informers.services.lister.get(key), slices, reachability.lostNodes)
+      .flatMap(({ endpoints }) => endpoints ?? [])
+      .some(({ addresses, conditions }) => addresses?.includes(ip) === true && conditions?.ready !== false);
+  };
+
+  const loop = new SyncLoop(
+    "connections to lost nodes",
+    periodMs,
+    async () => {
+      for (const [node, loss] of losses) {
+        noteAddresses(node, loss);
+        if (component.clock.monotonicMs() - loss.atMs < patienceMs) continue;
+        for (const [ip, services] of loss.pending) {
+          if (!losses.has(node) || services.values().some((key) => isServed(ip, key))) continue;
+          await resetConnections(context, ip, { isHost: nodeIps(informers.nodes.lister.get(node)).includes(ip) });
+          loss.pending.delete(ip);
+          loss.done.add(ip);
+        }
+      }
+    },
+    { fixedPeriod: true },
+  );
+  reachability.onChange((node) => {
+    if (!reachability.lostNodes.has(node)) return void losses.delete(node);
+    const loss = { atMs: component.clock.monotonicMs(), pending: new Map(), done: new Set<string>() };
+    noteAddresses(node, loss);
+    losses.set(node, loss);
+  });
+  return loop;
+}
+
+/** @param isHost then only connections through a Service are reset, and not the machine's own */
+async function resetConnections(
+  { component, applySection }: ProxyContext,
+  ip: string,
+  { isHost }: { readonly isHost: boolean },
+): Promise<void> {
+  const family = familyOf(ip);
+  const connections = (await takeConnectionsTo(ip, { onlyTranslated: isHost })).slice(0, resetsMax);
+  if (connections.length === 0) return;
+  try {
+    await applySection(family, section, { nat: { chains: [], rules: connections.map(impersonation) } });
+    await Promise.all(
+      connections.map(({ client }) => knock(component.platform, { host: client.ip, port: client.port }, resetMs)),
+    );
+  } finally {
+    await applySection(family, section, {});
+  }
+  component.logger.info({ pod: ip, connections: connections.length }, "reset the connections to a pod of a lost node");
+}
+
+function impersonation({ client, server }: Connection): string {
+  const source = familyOf(server.ip) === "IPv6" ? `[${server.ip}]` : server.ip;
+  const match = `-d ${hostCidr(client.ip)} -p tcp -m tcp --dport ${client.port} -m addrtype --src-type LOCAL`;
+  return `-A TRIARCH-POSTROUTING ${match} -j SNAT --to-source ${source}:${server.port}`;
+}

@@ -1,0 +1,39 @@
+// Whether a machine is on the network. Its kernel responds to a TCP connection whatever its processes do.
+import { knock } from "@triarch/outbound";
+import type { Platform } from "@triarch/platform";
+
+export const attemptMs = 250;
+
+export interface PeerCheck {
+  readonly host: string;
+  /** The first attempt uses only the first. A listener that hangs drops connections once its backlog is full. */
+  readonly ports: readonly number[];
+  readonly attempts: number;
+  /** Called after two attempts without a response. */
+  readonly onDoubt?: (() => void) | undefined;
+}
+
+/** A late response to any attempt counts, so a slow link is not a lost one. */
+export function responds(
+  platform: Pick<Platform, "network" | "timers">,
+  { host, ports, attempts, onDoubt }: PeerCheck,
+): Promise<boolean> {
+  const result = Promise.withResolvers<boolean>();
+  let outstanding = 0;
+  let next: Disposable | undefined;
+  const attempt = (index: number): void => {
+    if (index === 2) onDoubt?.();
+    const isLast = index + 1 === attempts;
+    next = isLast ? undefined : platform.timers.after(attemptMs, () => attempt(index + 1));
+    for (const port of index === 0 && !isLast ? ports.slice(0, 1) : ports) {
+      outstanding++;
+      void knock(platform, { host, port }, (attempts - index) * attemptMs).then((outcome) => {
+        outstanding--;
+        if (outcome !== "silent") result.resolve(true);
+        else if (outstanding === 0 && next === undefined) result.resolve(false);
+      });
+    }
+  };
+  attempt(0);
+  return result.promise.finally(() => next?.[Symbol.dispose]());
+}

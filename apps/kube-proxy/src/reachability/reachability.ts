@@ -1,0 +1,190 @@
+// Which nodes this host can reach. It decides from its own probes alone, so it needs no API server. Another node's
+// suspicion only makes it probe at once.
+import { request } from "node:http";
+import type { Node } from "@triarch/apimachinery";
+import type { Component } from "@triarch/component";
+import { objectKey } from "@triarch/informer";
+import { internalIps, isPort, isReady, type ClusterView } from "../cluster-state.ts";
+import type { ProblemReporter } from "../problem-reporter.ts";
+import { responds } from "./peer-check.ts";
+import { peersOfRound, ringFrom, watchedCount, type Peer, type PeerState } from "./probe-plan.ts";
+
+export interface ReachabilityOptions {
+  readonly component: Pick<Component, "platform" | "clock" | "logger" | "signal">;
+  readonly nodeName: string;
+  readonly healthzPort: number;
+  readonly view: () => ClusterView | undefined;
+  readonly problems: Pick<ProblemReporter, "report">;
+}
+
+export const suspectPath = "/suspect/";
+const roundMs = 500;
+const attempts = { own: 4, suspected: 3, lost: 1 } as const;
+/** Nothing listens there, so a machine without a firewall refuses it. */
+const closedPort = 10_255;
+/** Suspicions come from anyone who reaches the health port. */
+const suspectedInFlightMax = 64;
+const suspicionPauseMs = 1_000;
+/** Each goes to every node. */
+const announcements = { perMinuteMax: 12, timeoutMs: 1_000 };
+/** A node that is Ready and fails this many checks without ever responding is behind a firewall. */
+const firstChecksMax = 5;
+
+interface Knowledge {
+  readonly state: PeerState;
+  readonly failedChecks: number;
+  readonly suspectedAtMs: number;
+}
+
+export class Reachability {
+  readonly #options: ReachabilityOptions;
+  readonly #listeners: ((nodeName: string) => void)[] = [];
+  /** By name. An entry is dropped when its node's address changes. */
+  readonly #knowledge = new Map<string, Knowledge>();
+  readonly #checking = new Set<string>();
+  readonly #lost = new Set<string>();
+  /** The nodes that serve something. */
+  #ring: readonly Peer[] = [];
+  #ringKey = "";
+  #peers = new Map<string, Peer>();
+  #isOutdated = true;
+  #announcedAtMs: readonly number[] = [];
+
+  constructor(options: ReachabilityOptions) {
+    this.#options = options;
+  }
+
+  get lostNodes(): ReadonlySet<string> {
+    return this.#lost;
+  }
+
+  /** For a node that has been lost, or has returned. */
+  onChange(listener: (nodeName: string) => void): void {
+    this.#listeners.push(listener);
+  }
+
+  /** Nodes, Services or endpoints have changed. */
+  readonly refresh = (): void => void (this.#isOutdated = true);
+
+  suspect(nodeName: string): void {
+    const [peer, known] = [this.#peers.get(nodeName), this.#knowledge.get(nodeName)];
+    if (peer === undefined || known?.state !== "up" || this.#checking.size >= suspectedInFlightMax) return;
+    if (this.#options.component.clock.monotonicMs() - known.suspectedAtMs >= suspicionPauseMs)
+      void this.#check(peer, attempts.suspected);
+  }
+
+  /** Returns when the component is stopped. */
+  async run(): Promise<void> {
+    const { platform, signal } = this.#options.component;
+    for (let round = 0; !signal.aborted; round++) {
+      if (this.#isOutdated) this.#readPeers();
+      for (const peer of peersOfRound(this.#ring, ({ name }) => this.#stateOf(name), round)) {
+        const state = this.#stateOf(peer.name);
+        void this.#check(
+          peer,
+          state === "lost" ? attempts.lost : attempts.own,
+          state === "up" ? () => this.#announce(peer) : undefined,
+        );
+      }
+      await platform.timers.sleep(roundMs, { signal }).catch(() => undefined);
+    }
+  }
+
+  #stateOf(name: string): PeerState {
+    return this.#knowledge.get(name)?.state ?? "new";
+  }
+
+  #readPeers(): void {
+    const { nodeName } = this.#options;
+    const view = this.#options.view();
+    if (view === undefined) return;
+    this.#isOutdated = false;
+    const hasBalancers = view.services.byIndex("type", "LoadBalancer").length > 0;
+    const serves = (name: string): boolean => hasBalancers || view.slices.byIndex("node", name).length > 0;
+    const peers = view.nodes.list().flatMap((node) => (objectKey(node) === nodeName ? [] : peerOf(node)));
+    const current = new Map(peers.map((peer) => [peer.name, peer]));
+    for (const [name, { ip }] of this.#peers) {
+      if (current.get(name)?.ip === ip) continue;
+      this.#knowledge.delete(name);
+      this.#setLost(name, false);
+      this.#options.problems.report(`peer ${name}`, []);
+    }
+    this.#peers = current;
+    const probed = peers.filter(({ name }) => this.#lost.has(name) || serves(name));
+    const ringKey = JSON.stringify(probed);
+    if (ringKey !== this.#ringKey) this.#ring = ringFrom(nodeName, probed);
+    this.#ringKey = ringKey;
+  }
+
+  async #check(peer: Peer, count: number, onDoubt?: () => void): Promise<void> {
+    const { component, healthzPort } = this.#options;
+    const { name, ip: host, kubeletPort = [] } = peer;
+    if (this.#checking.has(name)) return;
+    this.#checking.add(name);
+    const isUp = await responds(component.platform, {
+      host,
+      ports: [healthzPort, kubeletPort, closedPort].flat(),
+      attempts: count,
+      onDoubt,
+    });
+    this.#checking.delete(name);
+    if (this.#peers.get(name)?.ip !== host) return;
+    const { state: before = "new", failedChecks: failedBefore = 0 } = this.#knowledge.get(name) ?? {};
+    const silentState = before === "new" ? "new" : "lost";
+    const failedChecks = isUp ? 0 : failedBefore + 1;
+    const suspectedAtMs = count === attempts.suspected ? component.clock.monotonicMs() : -Infinity;
+    this.#knowledge.set(name, { state: isUp ? "up" : silentState, failedChecks, suspectedAtMs });
+    this.#setLost(name, !isUp && before !== "new");
+    if (before === "new") this.#reportUnprobed(peer, failedChecks >= firstChecksMax);
+  }
+
+  #setLost(name: string, isLost: boolean): void {
+    if (this.#lost.has(name) === isLost) return;
+    if (isLost) this.#lost.add(name);
+    else this.#lost.delete(name);
+    this.#isOutdated = true;
+    this.#options.component.logger.warn(
+      { node: name },
+      isLost ? "a node is unreachable; avoiding its endpoints" : "a node is no longer avoided",
+    );
+    for (const listener of this.#listeners) listener(name);
+  }
+
+  #reportUnprobed({ name, ip }: Peer, isSilent: boolean): void {
+    const { view, nodeName, healthzPort, problems } = this.#options;
+    const node = view()?.nodes.get(name) ?? {};
+    const object = { apiVersion: "v1", kind: "Node", name, uid: node.metadata?.uid ?? "" };
+    const message = `${nodeName || "A server"} has never reached ${ip} on TCP port ${healthzPort}, so it will not notice the loss of this node itself; open that port`;
+    problems.report(`peer ${name}`, isSilent && isReady(node) ? [{ object, reason: "ProbesBlocked", message }] : []);
+  }
+
+  /** In a small cluster every node watches every other. */
+  #announce(suspect: Peer): void {
+    const { component, healthzPort: port } = this.#options;
+    const nowMs = component.clock.monotonicMs();
+    const recent = this.#announcedAtMs.filter((atMs) => nowMs - atMs < 60_000);
+    if (this.#ring.length < watchedCount || recent.length >= announcements.perMinuteMax) return;
+    this.#announcedAtMs = [...recent, nowMs];
+    const options = {
+      port,
+      method: "POST",
+      path: suspectPath + encodeURIComponent(suspect.name),
+      agent: false,
+      timeout: announcements.timeoutMs,
+    };
+    for (const { name, ip: host } of this.#peers.values()) {
+      if (name === suspect.name || this.#lost.has(name)) continue;
+      const call = request({ ...options, host }, (response) => response.destroy());
+      call
+        .on("error", () => undefined)
+        .on("timeout", () => call.destroy())
+        .end();
+    }
+  }
+}
+
+function peerOf(node: Node): Peer[] {
+  const [ip] = internalIps(node);
+  const port = node.status?.daemonEndpoints?.kubeletEndpoint?.Port ?? 0;
+  return ip === undefined ? [] : [{ name: objectKey(node), ip, kubeletPort: isPort(port) ? port : undefined }];
+}

@@ -1,0 +1,11 @@
+// The objects of node failover, which the API server lets a node use.
+
+export const guardNamespace = "kube-system";
+/** The ConfigMap that lists the running guards. */
+export const rosterName = "triarch-witnesses";
+/** On every node with an address of its own. */
+export const guardPort = 10_261;
+
+export function guardLeaseName(nodeName: string): string {
+  return `triarch-guard-${nodeName}`;
+}
