@@ -6,7 +6,7 @@ const coreFolders = workspacePackages(import.meta.dirname)
   .map(({ folder }) => folder);
 
 const simulatedFolders = [
-  "apps/{apiserver,controller-manager,kubelet,scheduler,triarch}",
+  "apps/{apiserver,controller-manager,kubelet,node-guard,scheduler,triarch}",
   "libs/{clients,kube,ops,store,system}/*",
   "libs/network/announcer",
   "libs/node/{pod-logs,runtime-hollow,streaming}",

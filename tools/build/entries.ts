@@ -6,6 +6,7 @@ export const programEntries: Readonly<Record<string, string>> = {
   scheduler: "apps/scheduler/src/main.ts",
   "controller-manager": "apps/controller-manager/src/main.ts",
   kubelet: "apps/kubelet/src/main.ts",
+  "node-guard": "apps/node-guard/src/main.ts",
   "kube-proxy": "apps/kube-proxy/src/main.ts",
   "store-thread": "apps/apiserver/src/store-thread.ts",
   "yaml-worker": "libs/kube/apiserver/src/codec/yaml-worker.ts",

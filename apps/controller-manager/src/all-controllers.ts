@@ -34,6 +34,8 @@ import { serviceCidrController } from "./controllers/service-cidr.ts";
 import { taintEvictionController } from "./controllers/taint-eviction.ts";
 import { csrApprovingController, csrCleanerController, csrSigningController } from "./credentials/csr-controllers.ts";
 import { serviceAccountTokenController, tokenCleanerController } from "./credentials/token-controllers.ts";
+import { nodeFailoverController } from "./failover/node-failover.ts";
+import { witnessRosterController } from "./failover/witness-roster.ts";
 import { deferred } from "./toolkit/deferred.ts";
 
 export interface ControllerEntry {
@@ -74,6 +76,8 @@ export const controllers: readonly ControllerEntry[] = [
   { account: "generic-garbage-collector", build: garbageCollector },
   { account: "node-controller", build: nodeLifecycleController },
   { account: "node-controller", build: taintEvictionController },
+  { account: "node-controller", build: nodeFailoverController },
+  { account: "node-controller", build: witnessRosterController },
   { account: "pod-garbage-collector", build: podGarbageCollector },
   { account: "disruption-controller", build: disruptionController },
   { account: "clusterrole-aggregation-controller", build: roleAggregationController },

@@ -39,6 +39,8 @@ export interface ControllerOptions {
   /** Calls the listener after `rootCa` has changed. */
   readonly onRootCaChange?: (listener: () => void) => void;
   readonly nodeMonitorGracePeriodMs: number;
+  /** How long a machine is silent before its pods move. Absent: Kubernetes' timing applies. */
+  readonly nodeFailoverMs?: number | undefined;
   readonly evictionLimits?: EvictionLimits;
   readonly autoscalerSyncPeriodMs?: number;
   readonly autoscalerDownscaleStabilizationMs?: number;

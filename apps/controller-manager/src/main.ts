@@ -26,6 +26,7 @@ interface Flags extends ComponentFlags, LeaderElectionFlags, EvictionLimits, Cre
   readonly clusterCidr: string;
   readonly rootCaFile?: string;
   readonly nodeMonitorGracePeriod: number;
+  readonly nodeFailover?: number;
   readonly horizontalPodAutoscalerSyncPeriod: number;
   readonly horizontalPodAutoscalerDownscaleStabilization: number;
   readonly defaultStorageClass: boolean;
@@ -56,6 +57,11 @@ function managerCommand(platform: Platform): Command {
     .option("--cluster-cidr <cidr>", "address range of pods, or one per IP family", "10.244.0.0/16")
     .option("--root-ca-file <file>", "CA bundle to publish in every namespace")
     .addOption(duration("--node-monitor-grace-period", "time without a heartbeat until a node is Unknown", "40s"))
+    .option(
+      "--node-failover <duration>",
+      "move the pods of a machine that is silent this long (default: off)",
+      durationFlag,
+    )
     .option("--node-eviction-rate <rate>", "failed nodes per second to evict pods from, per zone", numberFlag, 0.1)
     .option("--secondary-node-eviction-rate <rate>", "eviction rate in a large unhealthy zone", numberFlag, 0.01)
     .option("--large-cluster-size-threshold <nodes>", "unhealthy zones up to this size stop evicting", numberFlag, 50)
@@ -83,6 +89,7 @@ async function controllerOptions(platform: Platform, flags: Flags): Promise<Cont
     network: flags,
     clusterCidr: flags.clusterCidr,
     nodeMonitorGracePeriodMs: flags.nodeMonitorGracePeriod,
+    nodeFailoverMs: flags.nodeFailover,
     evictionLimits: flags,
     autoscalerSyncPeriodMs: flags.horizontalPodAutoscalerSyncPeriod,
     autoscalerDownscaleStabilizationMs: flags.horizontalPodAutoscalerDownscaleStabilization,

@@ -8,7 +8,7 @@ import {
   type Service,
 } from "@triarch/apimachinery";
 import { createEventRecorder, resourceRefs } from "@triarch/client";
-import type { Informer } from "@triarch/informer";
+import type { Informer, SharedInformer } from "@triarch/informer";
 import { PodCgroups } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
 import { PodAdmission } from "./admission/pod-admission.ts";
@@ -20,6 +20,7 @@ import type { KubeletMetrics } from "./metrics/kubelet-metrics.ts";
 import { NodeAgent } from "./node/node-agent.ts";
 import { machineFacts, type MachineFacts, type NodeStatusInput } from "./node/node-status.ts";
 import type { PodContext } from "./pods/pod-context.ts";
+import { PodFence } from "./pods/pod-fence.ts";
 import type { StatusReporter } from "./pods/status-reporter.ts";
 import { defaultThresholds, parseThresholds, reservedBy, type Threshold } from "./resources/eviction-plan.ts";
 import type { DeletedVolumes } from "./volumes/deleted-volumes.ts";
@@ -32,7 +33,7 @@ export async function assemble(
   options: KubeletOptions,
   api: {
     nodes: Informer<Node>;
-    persistentVolumes: Informer<PersistentVolume>;
+    persistentVolumes: SharedInformer<PersistentVolume>;
     services: Informer<Service>;
     reporter: StatusReporter;
     isSynced: () => boolean;
@@ -88,6 +89,13 @@ export async function assemble(
   await volumes?.start();
   await devices?.start().catch((error: unknown) => logger.warn({ error }, "device plugins cannot register"));
   const { cgroupDriver: driver } = await runtime.features();
+  const { guardDir } = options;
+  if (guardDir !== undefined && isReal && driver === undefined)
+    throw new Error("node failover needs a runtime that uses cgroups; reset the setting node-failover");
+  const fence =
+    guardDir === undefined
+      ? undefined
+      : new PodFence(platform, { ...options, guardDir, volumes: api.persistentVolumes });
   const freshNode = async (): Promise<Node> =>
     agent.view(await client.get<Node>(resourceRefs.nodes, { name: nodeName }));
   const context: PodContext = {
@@ -103,6 +111,7 @@ export async function assemble(
     pulledImages: isReal ? pulledImages : undefined,
     devices,
     volumes,
+    fence,
     cgroups: driver === undefined ? undefined : api.metrics.measureCgroups(new PodCgroups({ driver }, { platform })),
     watches: new ObjectWatches(platform, { client, clock, rng, logger }),
     services: api.services.lister,

@@ -44,6 +44,8 @@ export interface KubeletOptions extends Registration {
   readonly logDir?: string | undefined;
   /** What CSI drivers see as /var/lib/kubelet. Default: `kubelet` in the data directory. */
   readonly csiRootDir?: string | undefined;
+  /** The folder that it shares with the node's guard. Absent: there is no node failover. */
+  readonly guardDir?: string | undefined;
   readonly devicePluginDir?: string | undefined;
   /** How long the machine's shutdown waits for the pods. Absent or 0: it does not. */
   readonly shutdownGraceMs?: number | undefined;

@@ -63,6 +63,7 @@ export async function runKubelet(platform: Platform, given: KubeletOptions, sign
     isSynced,
     metrics,
   });
+  resources.defer(() => context.fence?.close());
   resources.defer(() => context.devices?.close());
   resources.defer(() => context.volumes?.close());
   const manager = new PodManager(context);

@@ -22,6 +22,7 @@ import { createRuntime, logDirOf, type RuntimeFlags } from "./runtime-choice.ts"
 interface Options extends ComponentFlags, RuntimeFlags {
   readonly devicePluginDir?: string;
   readonly csiRootDir?: string;
+  readonly guardDir?: string;
   readonly shutdownGracePeriod?: number;
   readonly deletedVolumeRetention?: number;
   readonly nodeLabels?: Record<string, string>;
@@ -77,6 +78,7 @@ function kubeletCommand(platform: Platform): Command {
       "how long the data of a deleted local-path volume is kept (default: 24h)",
       durationOrZeroFlag,
     )
+    .option("--guard-dir <folder>", "the --state-dir of the node's guard (default: no node failover)")
     .option("--max-pods <count>", "maximum number of pods", "110")
     .option("--pause-image <image>", "image of pod sandboxes on Docker; it needs a `sleep`", localImage)
     .option("--cni-plugin-dir <folder>", "where the CNI plugins are", findCniPluginDir(undefined, { platform }))
@@ -123,8 +125,15 @@ async function run(options: Options, { platform, logger, rng, registry, signal, 
   );
   if (cert === undefined || key === undefined || clientCa === undefined)
     throw new Error("certificate files are missing");
-  const runtime = await createRuntime(platform, options, (message) => logger.warn({}, message));
+  const runtime = await createRuntime(
+    platform,
+    options,
+    (message) => logger.warn({}, message),
+    ({ namespace, name, uid }, isRunning) =>
+      logger.info({ pod: `${namespace}/${name}`, uid }, `${isRunning ? "started" : "stopped"} a hollow container`),
+  );
   const client = await connect(options.kubeconfig);
+  logger.info({ node: options.nodeName, runtime: options.runtime }, "starting the kubelet");
   await runKubelet(
     platform,
     {
@@ -151,6 +160,7 @@ async function run(options: Options, { platform, logger, rng, registry, signal, 
       pressureTransitionMs: options.evictionPressureTransitionPeriod,
       housekeepingMs: options.housekeepingInterval,
       csiRootDir: options.csiRootDir,
+      guardDir: options.guardDir,
       devicePluginDir: options.devicePluginDir,
       shutdownGraceMs: options.shutdownGracePeriod,
       deletedVolumeRetentionMs: options.deletedVolumeRetention,
@@ -168,6 +178,7 @@ async function run(options: Options, { platform, logger, rng, registry, signal, 
     },
     signal,
   );
+  logger.info({}, "stopped the kubelet");
 }
 
 export async function main(platform: Platform): Promise<void> {

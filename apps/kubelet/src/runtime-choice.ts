@@ -3,6 +3,7 @@ import { join } from "node:path";
 import type { NodeRuntime } from "@triarch/cri";
 import { dockerClient, ensureLocalImage, localImage, systemCriEndpoint } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
+import type { HollowRuntimeOptions } from "@triarch/runtime-hollow";
 
 export interface RuntimeFlags {
   readonly runtime: string;
@@ -23,6 +24,7 @@ export async function createRuntime(
   platform: Platform,
   flags: RuntimeFlags,
   warn: (message: string) => void = () => undefined,
+  onRunning?: HollowRuntimeOptions["onRunning"],
 ): Promise<NodeRuntime> {
   const { runtime, nodeName, containerRuntimeEndpoint: endpoint } = flags;
   if (runtime === "cri") {
@@ -39,7 +41,7 @@ export async function createRuntime(
   if (endpoint !== undefined) throw new Error("--container-runtime-endpoint needs --runtime cri");
   if (runtime === "docker") return dockerRuntime(flags, warn);
   if (runtime !== "hollow") throw new Error(`--runtime ${runtime}: use docker, cri or hollow`);
-  return (await import("@triarch/runtime-hollow")).createHollowRuntime({ clock: platform.clock, nodeName });
+  return (await import("@triarch/runtime-hollow")).createHollowRuntime({ clock: platform.clock, nodeName, onRunning });
 }
 
 async function dockerRuntime(flags: RuntimeFlags, warn: (message: string) => void): Promise<NodeRuntime> {

@@ -17,6 +17,7 @@ import {
   type VolumeAttachment,
 } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
+import { isFenced } from "@triarch/failover";
 import {
   byCreation,
   claimNamesOf,
@@ -196,7 +197,7 @@ function volumesOf(node: Node): NodeVolumes {
     attached: (node.status?.volumesAttached ?? []).map(({ name }) => name),
     inUse: node.status?.volumesInUse ?? [],
     isManaged: node.metadata?.annotations?.[managedAttachAnnotation] === "true",
-    isOutOfService: isOutOfService(node),
+    isOutOfService: isOutOfService(node) || isFenced(node),
   };
 }
 

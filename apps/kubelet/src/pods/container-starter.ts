@@ -43,6 +43,9 @@ export async function startContainer(context: PodContext, request: StartRequest)
     event("Normal", "Created", `Container created: ${container.name}`);
     signal.throwIfAborted();
     reason = "RunContainerError";
+    // The pull may have taken longer than the node's lease.
+    const obstacle = context.fence?.obstacleTo(pod);
+    if (obstacle !== undefined) return { reason: "Fenced", message: obstacle };
     await runtime.startContainer(id);
     event("Normal", "Started", `Container started: ${container.name}`);
     return await postStart(context, request, id);

@@ -19,6 +19,7 @@ import type { KubeletMetrics } from "../metrics/kubelet-metrics.ts";
 import type { VolumeManager } from "../volumes/volume-manager.ts";
 import type { EventSink } from "../model/outcomes.ts";
 import { podReference } from "../model/pod-containers.ts";
+import type { PodFence } from "./pod-fence.ts";
 import type { StatusReporter } from "./status-reporter.ts";
 
 export interface PodContext {
@@ -30,6 +31,8 @@ export interface PodContext {
   readonly pulledImages: PulledImages | undefined;
   readonly cgroups?: PodCgroups | undefined;
   readonly devices?: DeviceManager | undefined;
+  /** Absent without node failover. */
+  readonly fence?: PodFence | undefined;
   readonly client: Pick<KubeClient, "get">;
   readonly source: ConfigSource;
   readonly watches: Pick<ObjectWatches, "watch">;

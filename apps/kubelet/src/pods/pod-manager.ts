@@ -90,6 +90,7 @@ export class PodManager {
     const uid = uidOf(pod);
     const onRemoved = (): void => {
       this.#workers.delete(uid);
+      this.#context.fence?.forget(uid);
       // A static pod's manifest can come back, and so can a pod after a restore.
       const again = this.#desired.get(uid);
       if (again !== undefined) this.#add(again);
@@ -118,5 +119,6 @@ export class PodManager {
       logger.info(identity, "removing an orphaned pod");
       this.#add({ metadata: { ...identity, deletionGracePeriodSeconds: orphanGraceSeconds } })?.remove();
     }
+    this.#context.fence?.keepOnly((uid) => this.#workers.has(uid));
   }
 }

@@ -21,7 +21,8 @@ import {
   type PodFailure,
 } from "../model/pod-containers.ts";
 import { eventsOf, type PodContext } from "./pod-context.ts";
-import { planPod } from "./pod-plan.ts";
+import { fencePollMs } from "./pod-fence.ts";
+import { planPod, type PodAction } from "./pod-plan.ts";
 import { PodResources } from "./pod-resources.ts";
 import { PodRunner, type PodView } from "./pod-runner.ts";
 import { podIpsOf, podStatus } from "./pod-status.ts";
@@ -34,6 +35,7 @@ const retryMs = 2_000;
 /** Without any change, a running pod is synced this often. */
 const resyncMs = 60_000;
 const deferredResizeRetryMs = 5_000;
+const holdEventAfterMs = 10_000;
 
 type State =
   | { readonly kind: "admitting" | "running" }
@@ -62,6 +64,7 @@ export class PodWorker {
   #operation: { readonly abort: AbortController; readonly done: Promise<void> } | undefined;
   /** No operation begins before this monotonic time. */
   #heldUntilMs = 0;
+  #holdEventAtMs: number | undefined;
   #closed = false;
 
   constructor(context: PodContext, pod: Pod, options: { checkpoint?: Checkpoint | undefined; onRemoved: () => void }) {
@@ -228,14 +231,28 @@ export class PodWorker {
     const deadlineMs = startedAtMs(this.pod, clock.nowMs()) + (pod.spec?.activeDeadlineSeconds ?? Infinity) * 1000;
     // Without word from the API the pod may have moved to another node, so it gets no new sandbox.
     const mayCreate = isSynced() || isStatic(pod);
-    const actions = plan.actions.filter(({ kind }) => kind !== "createSandbox" || mayCreate);
-    let heldMs: number | undefined;
+    const obstacle = this.#context.fence?.obstacleTo(pod);
+    const isHeld = ({ kind }: PodAction): boolean =>
+      obstacle !== undefined && (kind === "createSandbox" || kind === "startContainer");
+    const actions = plan.actions.filter((action) => (action.kind !== "createSandbox" || mayCreate) && !isHeld(action));
+    this.#noteHold(plan.actions.some(isHeld) ? obstacle : undefined);
+    let heldMs = obstacle === undefined ? undefined : fencePollMs;
     if (actions.some(({ kind }) => kind === "tearDown")) this.terminate();
     else if (clock.nowMs() >= deadlineMs) this.terminate(deadlineExceeded);
-    else if (actions.length > 0) heldMs = this.#begin((signal) => this.#runner.perform(view, actions, signal));
+    else if (actions.length > 0)
+      heldMs = this.#begin((signal) => this.#runner.perform(view, actions, signal)) ?? heldMs;
     const wakeAtMs = Math.min(plan.wakeAtMs ?? Infinity, deadlineMs);
     const untilWakeMs = wakeAtMs - clock.nowMs();
     return Math.max(0, Math.min(heldMs ?? Infinity, untilWakeMs));
+  }
+
+  /** Records an event when a wait for the node's guard has lasted. */
+  #noteHold(obstacle: string | undefined): void {
+    const nowMs = this.#context.clock.monotonicMs();
+    this.#holdEventAtMs = obstacle === undefined ? undefined : (this.#holdEventAtMs ?? nowMs + holdEventAfterMs);
+    if (this.#holdEventAtMs === undefined || nowMs < this.#holdEventAtMs) return;
+    this.#holdEventAtMs = Infinity;
+    eventsOf(this.#context, this.#pod)("Warning", "Fenced", `The pod does not start, because ${obstacle}`);
   }
 
   /** Begins an operation unless one is in flight. @returns the delay if it must wait after a failure */

@@ -17,7 +17,7 @@ import { resourceMetrics, statsSummary, type MemoryDetails } from "../resources/
 import { LogRequestError, openLogs } from "./container-logs.ts";
 import { sendNodeLogs } from "./node-logs.ts";
 import { PodStreams } from "./streaming-target.ts";
-import { followTlsFiles, type TlsFiles } from "./tls-files.ts";
+import { followTlsFiles, type TlsFiles } from "@triarch/pki";
 
 export interface KubeletServerOptions {
   readonly host: string;
@@ -100,7 +100,8 @@ export async function startKubeletServer(platform: Platform, options: KubeletSer
     server.once("error", reject);
     server.listen(options.port, options.host, resolve);
   });
-  const renewals = options.tlsFiles && followTlsFiles(platform, server, options.tlsFiles, options);
+  const onError = (error: unknown): void => options.logger.warn({ error }, "cannot reload the serving certificate");
+  const renewals = options.tlsFiles && followTlsFiles(platform, server, options.tlsFiles, { ...options, onError });
   const address = server.address();
   return {
     port: typeof address === "object" && address !== null ? address.port : options.port,

@@ -1,5 +1,6 @@
 // The Node authorizer: a kubelet reads the objects that its pods use, and writes its own Node, Lease and pods.
 // Writes that name their object in the body are checked again by the NodeRestriction admission plugin.
+import { guardLeaseName, guardNamespace, rosterName } from "@triarch/apimachinery";
 import { nodeRules, writeVerbs } from "./builtin-rules.ts";
 import { ruleAllows, type RequestAttributes } from "./policy-rule.ts";
 
@@ -43,8 +44,16 @@ export function nodeAllows(nodeName: string, attributes: RequestAttributes, grap
   const { verb, apiGroup, resource, subresource, namespace, name, selectedNodeName } = attributes;
   const target = `${apiGroup}/${resource}/${subresource}`;
   if (target === "/pods/" && (verb === "list" || verb === "watch") && selectedNodeName === nodeName) return true;
+  if (namespace === guardNamespace && guardAllows(nodeName, { target, verb, name })) return true;
   if (relatedVerbs.get(target)?.includes(verb) === true) return name !== "" && graph?.(nodeName, attributes) === true;
   if (resource === "leases" && namespace !== nodeLeaseNamespace) return false;
   const isOwn = name === nodeName || (verb === "create" && name === "");
   return isOwn && ownVerbs.get(target)?.includes(verb) === true;
+}
+
+/** The node's guard reads the roster, and writes its own Lease. */
+function guardAllows(nodeName: string, { target, verb, name }: Record<"target" | "verb" | "name", string>): boolean {
+  if (target === "/configmaps/") return name === rosterName && read.includes(verb);
+  if (target !== "coordination.k8s.io/leases/") return false;
+  return verb === "create" ? name === "" : name === guardLeaseName(nodeName) && ["get", "update"].includes(verb);
 }

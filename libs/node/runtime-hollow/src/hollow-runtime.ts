@@ -21,6 +21,8 @@ import type {
 export interface HollowRuntimeOptions {
   readonly clock: Clock;
   readonly nodeName: string;
+  /** A container of the pod has started or stopped. */
+  readonly onRunning?: ((pod: PodIdentity, isRunning: boolean) => void) | undefined;
 }
 
 /** Reported as containerRuntimeVersion `hollow://0.1.0`. */
@@ -104,6 +106,7 @@ class HollowRuntime implements NodeRuntime {
     const container = this.#containers.get(id);
     if (container === undefined) throw new Error(`container ${id} does not exist`);
     this.#containers.set(id, { ...container, state: { kind: "running", startedAtMs: this.#options.clock.nowMs() } });
+    this.#options.onRunning?.(container.pod, true);
     this.#notify(container.pod);
   }
 
@@ -114,6 +117,7 @@ class HollowRuntime implements NodeRuntime {
     const finishedAtMs = this.#options.clock.nowMs();
     const state = { kind: "exited", startedAtMs, finishedAtMs, exitCode: 0, reason: "Completed" } as const;
     this.#containers.set(id, { ...container, state });
+    this.#options.onRunning?.(container.pod, false);
     this.#notify(container.pod);
   }
 

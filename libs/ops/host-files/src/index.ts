@@ -111,3 +111,4 @@ export {
   trustDigest,
   writeKeyring,
 } from "./credentials/keyring-files.ts";
+export { nodeFailoverMs } from "./settings/node-failover.ts";

@@ -28,3 +28,4 @@ export {
 export { PodCgroups } from "./pod-cgroups.ts";
 export { watchShutdown, type ShutdownWatch } from "./shutdown-watch.ts";
 export * from "./cgroup-stats.ts";
+export { bootIdOf, killPodProcesses } from "./pod-processes.ts";

@@ -57,3 +57,4 @@ export {
 export type { LedgerEntry } from "./ledger.ts";
 export { chainOf, successorOf } from "./succession.ts";
 export type { Succession } from "./succession.ts";
+export { followTlsFiles, type TlsFiles } from "./tls-files.ts";

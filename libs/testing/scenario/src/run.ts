@@ -1,5 +1,6 @@
 import { BackupChecker } from "./checks/backups.ts";
 import { checkAddresses, checkPool, checkServers, checkSettings, checkWrites } from "./checks/cluster.ts";
+import { WriterChecker } from "./checks/one-writer.ts";
 import { checkRevocations, serverPorts } from "./checks/revocations.ts";
 import { runRound } from "./round.ts";
 import type { Scenario } from "./scenario.ts";
@@ -10,6 +11,7 @@ import { Site } from "./site/site.ts";
 import type { Status } from "./site/status.ts";
 import { bringBack } from "./steps/membership.ts";
 import { demand } from "./violation.ts";
+import { checkQueue } from "./workload/queue.ts";
 import { checkShop } from "./workload/shop.ts";
 import { Watcher } from "./workload/watcher.ts";
 import { Writer } from "./workload/writer.ts";
@@ -30,6 +32,7 @@ export async function runScenario(
   const writer = new Writer(site);
   const watcher = new Watcher(site);
   const backups = new BackupChecker(site);
+  const writers = new WriterChecker(site, cloud);
 
   const check = async (status: Status): Promise<void> => {
     writer.checkReads();
@@ -39,6 +42,7 @@ export async function runScenario(
     await checkAddresses(site);
     await checkSettings(site);
     await checkShop(site);
+    if (site.hasFailover) await checkQueue(site);
     await checkPool(site, cloud);
     for (const server of site.servers)
       await checkRevocations(site, server, topology.workers ? [...serverPorts, "kubelet"] : serverPorts);
@@ -61,7 +65,7 @@ export async function runScenario(
     for (const [index, steps] of rounds.entries()) {
       const before = await converge(site);
       site.say(`=== round ${index + 1} of ${rounds.length}`);
-      await check(await runRound({ site, cloud, writer }, steps, before));
+      await check(await writers.during(steps, () => runRound({ site, cloud, writer }, steps, before)));
     }
     if (site.removed.size === 0) return;
     site.say("=== the removed servers return");

@@ -3,12 +3,15 @@
 import type { Chosen } from "./choices.ts";
 
 /** Every cluster also has three voters, an agent, a virtual IP, a pool and a workload. */
-export const topologyChoices = {
+export const layoutChoices = {
   version: ["current", "current", "current", "released"],
   standby: [false, true],
   workers: [false, true],
   backups: ["default", "disk", "bucket"],
 } as const;
+/** These have a random sequence of their own, so a new one changes no seed's steps. */
+export const settingChoices = { failover: [false, true, true, true] } as const;
+export const topologyChoices = { ...layoutChoices, ...settingChoices };
 export type Topology = Chosen<typeof topologyChoices>;
 
 export interface Step {

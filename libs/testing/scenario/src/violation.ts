@@ -11,6 +11,7 @@ const promises = [
   "no dead end",
   "tenants",
   "input",
+  "one writer",
 ] as const;
 export type PromiseName = (typeof promises)[number];
 

@@ -1,7 +1,16 @@
 // NodeRestriction: a kubelet may write only its own Node, its own Lease and the pods bound to it, and only the fields
 // that a kubelet owns. This keeps it from attracting other pods, or their Secrets, to its machine.
 import { findResource } from "@triarch/api";
-import { isObject, type JsonObject, listAt, objectAt, semanticEqual, textAt } from "@triarch/apimachinery";
+import {
+  guardLeaseName,
+  guardNamespace,
+  isObject,
+  type JsonObject,
+  listAt,
+  objectAt,
+  semanticEqual,
+  textAt,
+} from "@triarch/apimachinery";
 import { nodeLeaseNamespace, nodeNameOf } from "@triarch/auth";
 import { assertDefined } from "@triarch/base";
 import { parseCsr } from "@triarch/pki";
@@ -172,6 +181,7 @@ function checkClaimUpdate(nodeName: string, { next, old }: Change, reject: Rejec
 /** Leases and CSINodes must have the name of their node. */
 function checkOwnName({ resource, namespace }: AdmissionRequest, nodeName: string, name: string, reject: Reject): void {
   if (resource.group === "coordination.k8s.io" && resource.resource === "leases") {
+    if (namespace === guardNamespace && name === guardLeaseName(nodeName)) return;
     if (namespace !== nodeLeaseNamespace) {
       reject(`can only access leases in the "${nodeLeaseNamespace}" system namespace`);
     }

@@ -1,5 +1,5 @@
 // Kubernetes' default roles and bindings as API objects.
-import type { ClusterRole, RoleBinding, Subject } from "@triarch/apimachinery";
+import { rosterName, type ClusterRole, type RoleBinding, type Subject } from "@triarch/apimachinery";
 import { controllerRoles } from "./controller-roles.ts";
 import { events, read, rule } from "./rule.ts";
 import { kubePublicRoles, kubeSystemRoles, systemRoles } from "./system-roles.ts";
@@ -26,6 +26,7 @@ const aggregateTo = (name: string): Record<string, string> => ({ [`${rbacGroup}/
 const localPathRole = "system:triarch:local-path-provisioner";
 const dnsServiceRole = "system:triarch:dns-service-publisher";
 const dnsConfigRole = "system:triarch:dns-config-reader";
+const failoverRole = "system:triarch:node-failover";
 /** kube-proxy authorizes the requests to its metrics port, which Kubernetes' does not. */
 const proxyReviewsRole = "system:triarch:kube-proxy-reviews";
 
@@ -58,6 +59,7 @@ const namespacedSubjects: Readonly<Record<string, readonly Subject[]>> = {
     account("leader-election-controller"),
   ],
   [dnsServiceRole]: [account("dns-service-publisher")],
+  [failoverRole]: [account("node-controller")],
   [dnsConfigRole]: [user("system:kube-proxy")],
   "system::leader-locking-kube-scheduler": [scheduler, account("kube-scheduler")],
 };
@@ -90,9 +92,14 @@ export function defaultRbacObjects(): readonly RbacObject[] {
       events,
     ],
   };
-  const dnsRoles = {
+  const ownRoles = {
     [dnsServiceRole]: [rule("create", "core", "services")],
     [dnsConfigRole]: [{ ...rule(read, "core", "configmaps"), resourceNames: ["kube-dns"] }],
+    [failoverRole]: [
+      rule("get list update", "coordination.k8s.io", "leases"),
+      rule("create", "core", "configmaps"),
+      rule("delete update", "core", "configmaps", rosterName),
+    ],
   };
   return [
     ...Object.entries(clusterRoles).map(([name, rules]) => ({ ...header("ClusterRole", name), rules })),
@@ -103,7 +110,7 @@ export function defaultRbacObjects(): readonly RbacObject[] {
     })),
     ...Object.entries(clusterSubjects).map(([name, subjects]) => binding(name, subjects)),
     ...Object.keys(controllerRoles).map((name) => binding(name, [controllerAccount(name)])),
-    ...Object.entries({ "kube-system": { ...kubeSystemRoles, ...dnsRoles }, "kube-public": kubePublicRoles }).flatMap(
+    ...Object.entries({ "kube-system": { ...kubeSystemRoles, ...ownRoles }, "kube-public": kubePublicRoles }).flatMap(
       ([namespace, roles]) =>
         Object.entries(roles).flatMap(([name, rules]) => [
           { ...header("Role", name, namespace), rules },

@@ -1,7 +1,8 @@
 // The part of the status that needs a quorum: Lease holders, nodes, and the Cluster and Host objects.
-import type { Lease, Node, Secret } from "@triarch/apimachinery";
+import { guardLeaseName, type Lease, type Node, type Secret } from "@triarch/apimachinery";
 import { parseUntrustedJson } from "@triarch/base";
 import { resourceRefs, type KubeClient } from "@triarch/client";
+import { failoverCondition, guardRecordOf } from "@triarch/failover";
 import { lifecycleProgress, type LifecycleProgress, type RolloutStatus } from "@triarch/host-plan";
 import { messageOf } from "@triarch/operation";
 import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
@@ -18,6 +19,10 @@ export interface NodeStatus {
   readonly runtime: string;
   /** Last renewal of the node's lease; empty: none. */
   readonly renewedAt: string;
+  /** While its machine is lost: the stage of the failover, and what waits for it. */
+  readonly failover?: { readonly stage: string; readonly message: string };
+  /** With node failover: why its pods could not be fenced if it were lost now. */
+  readonly unfenceable?: string;
 }
 
 export interface ApiStatus {
@@ -94,8 +99,18 @@ export async function componentsAndNodes(
       const spec = leases.get(name)?.spec;
       return { name, holder: spec?.holderIdentity ?? "", renewedAt: spec?.renewTime ?? "" };
     }),
-    nodes: nodes.items.map((node) => nodeStatus(platform, node, nodeLeases.get(node.metadata?.name))),
+    nodes: nodes.items.map((node) => ({
+      ...nodeStatus(platform, node, nodeLeases.get(node.metadata?.name)),
+      ...failoverOf(node, leases.get(guardLeaseName(node.metadata?.name ?? ""))),
+    })),
   };
+}
+
+function failoverOf(node: Node, guardLease: Lease | undefined): Pick<NodeStatus, "failover" | "unfenceable"> {
+  const { status, reason: stage = "", message = "" } = failoverCondition(node) ?? {};
+  if (status === "True") return { failover: { stage, message } };
+  const { run, obstacle } = guardRecordOf(guardLease) ?? {};
+  return run === undefined || obstacle === undefined ? {} : { unfenceable: obstacle };
 }
 
 function nodeStatus(platform: Platform, { metadata, spec, status }: Node, lease: Lease | undefined): NodeStatus {

@@ -46,6 +46,8 @@ export interface StatusProblem {
     | "hostDisagrees"
     | "hostFailing"
     | "nodeNotReady"
+    | "podsWaiting"
+    | "nodeUnfenceable"
     | "rolloutFailed"
     | "rolloutStuck"
     | "upgradeFailed"

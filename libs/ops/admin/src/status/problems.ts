@@ -2,6 +2,7 @@
 import { failuresTolerated } from "@triarch/host-plan";
 import { isRollingOut } from "../cluster/objects.ts";
 import type { StatusFacts, StatusProblem } from "./facts.ts";
+import { failoverProblems } from "./failover-problems.ts";
 import { hostProblems, hostsOf, keyProblems, splitProblems } from "./host-problems.ts";
 import { lifecycleProblems } from "./lifecycle-problems.ts";
 import { memberProblems } from "./members.ts";
@@ -20,6 +21,7 @@ export function clusterProblems(facts: StatusFacts): readonly StatusProblem[] {
     ...keyProblems(facts),
     ...hostsOf(facts).flatMap(hostProblems),
     ...nodeProblems(facts),
+    ...failoverProblems(facts.api?.nodes ?? []),
     ...rolloutProblems(facts),
     ...lifecycleProblems(facts),
     ...manifestProblems(facts),

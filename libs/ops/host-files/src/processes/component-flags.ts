@@ -1,9 +1,11 @@
 // The flags of each component, for `up`, `server` and `agent` alike. Undefined and empty values are left out.
 import { isIP } from "node:net";
 import { join } from "node:path";
+import { guardPort } from "@triarch/apimachinery";
 import { setting, settingList } from "@triarch/host-plan";
 import type { Platform } from "@triarch/platform";
 import { kubeconfigOf } from "../credentials/identities.ts";
+import { nodeFailoverMs } from "../settings/node-failover.ts";
 import { isLoopback } from "../topology/host-topology.ts";
 import {
   containerLogDir,
@@ -40,6 +42,7 @@ export function controllerManagerFlags({ paths, settings }: Topology): Flags {
     "node-cidr-mask-size-ipv4": settings["node-cidr-mask-size"],
     "dns-service-ip": serviceAddress(settings, 10),
     "load-balancer-pool": settings["load-balancer-pool"],
+    "node-failover": nodeFailoverMs(settings) && settings["node-failover"],
     ...(settings.timing === "fast" ? { "node-monitor-grace-period": 5, "node-eviction-rate": 10 } : {}),
   };
 }
@@ -79,10 +82,34 @@ export function kubeletFlags(platform: Platform, topology: Topology, worker: Wor
     "reserved-ports": reservedPorts(topology, worker),
     "vxlan-port": settings["vxlan-port"],
     "deleted-volume-retention": settings["deleted-volume-retention"],
+    "guard-dir": nodeFailoverMs(settings) && guardDir(worker),
     "node-labels": [...zone, ...settingList(settings, "node-label")],
     "register-with-taints": worker.registration?.taints ?? settings["node-taint"],
     ...(settings.timing === "fast" ? { "lease-period": 1 } : {}),
   };
+}
+
+export function guardFlags({ paths, settings }: Topology, worker: WorkerPlan): Flags {
+  const identity = join(paths.pki, `${worker.name}-kubelet`);
+  return {
+    kubeconfig: kubeconfigOf(paths, `${worker.name}-kubelet`),
+    "node-name": worker.name,
+    "node-ip": worker.ip,
+    // Nodes on a loopback address may share it.
+    port: isLoopback(worker.ip) ? 0 : guardPort,
+    "state-dir": guardDir(worker),
+    "node-failover": settings["node-failover"],
+    "watchdog-device": settings["watchdog-device"],
+    "tls-cert": `${identity}-server.crt`,
+    "tls-key": `${identity}-server.key`,
+    "client-cert": `${identity}.crt`,
+    "client-key": `${identity}.key`,
+    ca: join(paths.pki, "ca.crt"),
+  };
+}
+
+function guardDir({ dataDir }: WorkerPlan): string {
+  return join(dataDir, "guard");
 }
 
 /** For a kubelet that runs real containers. */
@@ -128,9 +155,10 @@ export function hostProxyFlags(topology: Topology): Flags {
 }
 
 /** The TCP ports of the control plane in the network namespace of a worker, or of the masters. */
-function reservedPorts({ masters, hostProxy, urls }: Topology, worker?: WorkerPlan): string[] {
+function reservedPorts({ masters, hostProxy, urls, settings }: Topology, worker?: WorkerPlan): string[] {
   const portOf = (address: string): number => Number(address.slice(address.lastIndexOf(":") + 1));
   const ports = worker === undefined ? [] : [worker.kubeletPort, worker.kubelet.healthPort, worker.proxy.healthPort];
+  if (worker !== undefined && nodeFailoverMs(settings) !== undefined) ports.push(guardPort);
   if ((worker?.enter.length ?? 0) === 0) {
     const apiPort = portOf(urls.kubectl);
     // The supervisor listens on the port after the API's, also on an agent that allows drills.

@@ -4,11 +4,13 @@ import { stringify } from "yaml";
 import { settingList } from "@triarch/host-plan";
 import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { programCommand, type ProcessSpec } from "@triarch/supervisor";
+import { nodeFailoverMs } from "../settings/node-failover.ts";
 import type { ClusterPaths } from "../specs/cluster-spec.ts";
 import type { ComponentPlan, MasterPlan, Topology, WorkerPlan } from "../topology/topology.ts";
 import {
   controllerManagerFlags,
   flagArguments,
+  guardFlags,
   hostProxyFlags,
   kubeletFlags,
   proxyFlags,
@@ -53,7 +55,9 @@ export function processesOf(
       );
       // The virtual IP is among the servers' addresses, and a kube-proxy cannot learn it from the API.
       const virtualIp = spec.command.includes("--server-ip") ? settingList(topology.settings, "virtual-ip") : [];
-      return { ...spec, host, fingerprint: [...words, ...virtualIp].join("\0") };
+      // The guard's port is among the reserved ones, and kube-proxy opens it.
+      const hasGuard = spec.command.includes("--reserved-ports") && nodeFailoverMs(topology.settings) !== undefined;
+      return { ...spec, host, fingerprint: [...words, ...virtualIp, ...(hasGuard ? ["guard"] : [])].join("\0") };
     };
   const members = masters.filter(({ store }) => store !== undefined);
   const seenBy = ({ logLevel }: MasterPlan): Topology =>
@@ -116,6 +120,10 @@ function workerProcesses(platform: Platform, topology: Topology, worker: WorkerP
   const processes = [component(topology, "kubelet", worker.kubelet, kubeletFlags(platform, topology, worker))];
   if (topology.runtime !== "hollow")
     processes.push(component(topology, "kube-proxy", worker.proxy, proxyFlags(topology, worker)));
+  if (nodeFailoverMs(topology.settings) !== undefined) {
+    const plan = { process: worker.kubelet.process.replace(/kubelet$/, "guard"), healthPort: 0 };
+    processes.push(component(topology, "node-guard", plan, guardFlags(topology, worker)));
+  }
   const [file, ...args] = worker.enter;
   return file === undefined
     ? processes
@@ -124,12 +132,14 @@ function workerProcesses(platform: Platform, topology: Topology, worker: WorkerP
 
 function component(
   { settings }: Topology,
-  program: "scheduler" | "controller-manager" | "kubelet" | "kube-proxy",
+  program: "scheduler" | "controller-manager" | "kubelet" | "kube-proxy" | "node-guard",
   plan: ComponentPlan,
   flags: Flags,
 ): ProcessSpec {
   const extra =
-    program === "kube-proxy" ? [] : settingList(settings, `${program}-arg`).map((arg) => arg.replace(/^-*/, "--"));
+    program === "kube-proxy" || program === "node-guard"
+      ? []
+      : settingList(settings, `${program}-arg`).map((arg) => arg.replace(/^-*/, "--"));
   const args = flagArguments({ ...flags, "health-port": plan.healthPort, "log-level": settings["log-level"] });
   return {
     name: plan.process,

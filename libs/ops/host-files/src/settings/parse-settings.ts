@@ -24,6 +24,7 @@ import {
   type SettingType,
 } from "@triarch/host-plan";
 import { OperationError, usageError } from "@triarch/operation";
+import { nodeFailoverMs } from "./node-failover.ts";
 import { checkVirtualIp } from "./virtual-ip.ts";
 
 /** A lower-case DNS subdomain, as Kubernetes requires of node names. */
@@ -144,6 +145,11 @@ function checkConsistency(settings: Settings): void {
   }
   if ((parseDurationMs(setting(settings, "certificate-lifetime")) ?? 0) < 10_000)
     throw usageError("--certificate-lifetime must be at least 10s");
+  const failoverMs = nodeFailoverMs(settings);
+  if (failoverMs !== undefined && (failoverMs < 5_000 || failoverMs > 300_000))
+    throw usageError("--node-failover must be between 5s and 5m", "use 10s, or 0 to turn it off");
+  if (!/^(\/|$)/.test(setting(settings, "watchdog-device")))
+    throw usageError("--watchdog-device must be an absolute path, such as /dev/watchdog");
   const usesOidc = Object.keys(settings).some((name) => name.startsWith("oidc-"));
   if (usesOidc && !(settings["oidc-issuer-url"] && settings["oidc-client-id"]))
     throw usageError("OIDC needs both --oidc-issuer-url and --oidc-client-id");

@@ -74,6 +74,10 @@ export const settingTable = {
     local,
     shareable,
   }),
+  "watchdog-device": host(
+    "string",
+    "with node-failover: resets this machine if it cannot stop its pods, such as /dev/watchdog",
+  ),
   "allow-faults": host("boolean", "let administrators run drills that disrupt this host"),
   "log-level": host("levels", "log level, optionally per component: info,raft=debug", { default: "info", shareable }),
   "log-max-size": host("count", "size in MiB at which a log file is rotated", { default: "64", local, shareable }),
@@ -111,6 +115,10 @@ export const settingTable = {
   timing: cluster("string", "fast marks a silent node after 5 s and replaces its pods 10 s later", {
     default: "default",
     choices: ["default", "fast"],
+    local,
+  }),
+  "node-failover": cluster("duration", "move the pods of a machine that has been lost this long, at least 5s; 0: off", {
+    default: "0",
     local,
   }),
   "server-replace-after": cluster("duration", "how long a voter is down before a standby replaces it; 0: never", {

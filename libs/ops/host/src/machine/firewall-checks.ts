@@ -1,7 +1,8 @@
 // Host firewalls that would block the cluster. The results are warnings: rules can allow traffic in ways not read here.
 import { isIPv6 } from "node:net";
+import { guardPort } from "@triarch/apimachinery";
 import { containsAddress } from "@triarch/apimachinery";
-import { hasWorker, managesNetwork, supervisorPort, type HostOutline } from "@triarch/host-files";
+import { hasWorker, managesNetwork, supervisorPort, type HostOutline, nodeFailoverMs } from "@triarch/host-files";
 import { setting } from "@triarch/host-plan";
 import type { CommandResult } from "@triarch/machine";
 import { advisory, check, type Check } from "./check.ts";
@@ -20,6 +21,7 @@ function inboundPorts(host: HostOutline): readonly string[] {
     ...names.map((name) => setting(settings, name)),
     ...[supervisorPort(host) ?? []].flat(),
     ...(hasWorker(host) ? [setting(settings, "kubelet-port"), 10_256] : []),
+    ...(hasWorker(host) && nodeFailoverMs(settings) !== undefined ? [guardPort] : []),
   ];
   const hasTunnel = managesNetwork(host) && !["direct", "none"].includes(setting(settings, "pod-routing"));
   return [...tcp.map((port) => `${port}/tcp`), ...(hasTunnel ? [`${setting(settings, "vxlan-port")}/udp`] : [])];

@@ -50,6 +50,7 @@ export class ProcessGroups {
     const replacing = this.#wantedOf(host, group).filter((process) => !this.#isCurrent(process));
     // A full disk must not keep a master from starting. Each pass tries again.
     if (group === "master") await this.updateBundle().catch(() => undefined);
+    await Promise.all(this.#unwantedOf(host, group).map((name) => this.#remove(name)));
     await Promise.all(
       replacing.map(async (process) => {
         await this.#remove(process.name);
@@ -108,6 +109,13 @@ export class ProcessGroups {
 
   #wantedOf(host: string, group: SupervisedGroup): readonly HostProcess[] {
     return this.#wanted().filter((process) => process.host === host && process.group === group);
+  }
+
+  /** A setting that is turned off takes its process away. */
+  #unwantedOf(host: string, group: SupervisedGroup): readonly string[] {
+    const wanted = new Set(this.#wanted().map(({ name }) => name));
+    const started = this.#childrenOf(host, group).map(({ spec }) => spec.name);
+    return group === "node" ? started.filter((name) => !wanted.has(name)) : [];
   }
 
   #childrenOf(host: string, group: SupervisedGroup): readonly SupervisedProcess[] {

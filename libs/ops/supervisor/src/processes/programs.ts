@@ -11,6 +11,7 @@ const smallHeap = ["--max-semi-space-size=8", "--heap-growing-percent=50"];
 const heapFlags: Readonly<Record<string, readonly string[]>> = {
   scheduler: smallHeap,
   "controller-manager": smallHeap,
+  "node-guard": ["--max-semi-space-size=1"],
 };
 /** Where the bundled programs are started from. */
 let programsUrl = new URL("./", import.meta.url);

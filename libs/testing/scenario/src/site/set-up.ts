@@ -1,3 +1,4 @@
+import { deployQueue } from "../workload/queue.ts";
 import { deployShop } from "../workload/shop.ts";
 import { ledgerNamespace } from "../workload/write-log.ts";
 import { scheduleCommand } from "./backups.ts";
@@ -15,6 +16,7 @@ export async function setUp(site: Site): Promise<void> {
     "--cluster-init",
     `--virtual-ip=${world.virtualIp}`,
     "--server-replace-after=30s",
+    ...(site.hasFailover ? ["--node-failover=10s"] : []),
     ...site.serverFlags,
   );
   model.clusterId = (await first.status()).clusterId;
@@ -28,6 +30,7 @@ export async function setUp(site: Site): Promise<void> {
     await first.ensure(poolsPath, pool);
     await first.ensure("/api/v1/namespaces", { metadata: { name: ledgerNamespace } });
     await deployShop(site);
+    if (site.hasFailover) await deployQueue(site);
   });
   if (topology.backups === "default") return;
   model.policy = { ...model.policy, to: topology.backups };

@@ -1,17 +1,11 @@
-// Keeps the kubelet's port current with its certificate, its client CAs and the revoked client certificates.
+// Keeps a port current with its certificate, its client CAs and the revoked client certificates.
 import type { Server } from "node:https";
-import {
-  ClientGuard,
-  isMatchingPair,
-  revokedFileBeside,
-  splitCertificates,
-  trustEveryCa,
-  watchFiles,
-  type FileWatcher,
-  type KeyPairPaths,
-} from "@triarch/pki";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry";
+import type { KeyPairPaths } from "./certificate-files.ts";
+import { isMatchingPair, splitCertificates } from "./certificate-info.ts";
+import { ClientGuard, revokedFileBeside } from "./client-guard.ts";
+import { trustEveryCa } from "./secure-context.ts";
+import { watchFiles, type FileWatcher } from "./watch-files.ts";
 
 export interface TlsFiles extends KeyPairPaths {
   readonly clientCaFile?: string;
@@ -21,7 +15,7 @@ export function followTlsFiles(
   platform: Platform,
   server: Server,
   { certificateFile, keyFile, clientCaFile }: TlsFiles,
-  { clientCa, logger }: { readonly clientCa: string | Buffer; readonly logger: Logger },
+  { clientCa, onError }: { readonly clientCa: string | Buffer; readonly onError: (error: unknown) => void },
 ): FileWatcher {
   let caPem = String(clientCa);
   const guard = new ClientGuard(
@@ -42,7 +36,7 @@ export function followTlsFiles(
         trustEveryCa(server);
         caPem = ca;
       },
-      onError: (error) => logger.warn({ error }, "cannot reload the serving certificate"),
+      onError,
     },
     { platform },
   );

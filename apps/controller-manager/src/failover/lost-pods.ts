@@ -1,0 +1,103 @@
+// The pods of a lost machine, and the two ways in which they leave it.
+import type { Node, PersistentVolume, Pod, Toleration } from "@triarch/apimachinery";
+import { resourceRefs, type KubeObject, type ResourceRef } from "@triarch/client";
+import { claimKey, hasDefaultToleration, mobilityOf, type Mobility } from "@triarch/failover";
+import { objectKey, splitKey, type Lister } from "@triarch/informer";
+import { controllerOf, disruptionConditions, hasEnded, nameOf } from "@triarch/reconcile";
+import { nodeIndex, nowOf, referenceTo, type ControllerContext } from "../controller.ts";
+import { ignore } from "../toolkit/errors.ts";
+
+export type PodsByMobility = Readonly<Record<Extract<Mobility, "replaced" | "fenced" | "local">, readonly Pod[]>>;
+
+interface Owner extends KubeObject {
+  readonly spec?: { readonly template?: { readonly spec?: { readonly tolerations?: readonly Toleration[] } } };
+}
+
+const ownerRefs: readonly ResourceRef[] = [
+  resourceRefs.replicaSets,
+  resourceRefs.statefulSets,
+  resourceRefs.jobs,
+  resourceRefs.replicationControllers,
+];
+const disruption = { reason: "DeletionByNodeFailover", message: "The pod's machine is lost" } as const;
+
+export class LostPods {
+  readonly #context: ControllerContext;
+  readonly #pods: Lister<Pod>;
+  readonly #volumesOf: (claim: string) => readonly PersistentVolume[];
+  readonly #owners: ReadonlyMap<string, Lister<Owner>>;
+  readonly #recorder: ReturnType<ControllerContext["recorder"]>;
+
+  constructor(context: ControllerContext) {
+    const { informers } = context;
+    this.#context = context;
+    this.#pods = informers.get<Pod>(resourceRefs.pods).lister;
+    this.#volumesOf = informers.index<PersistentVolume>(
+      resourceRefs.persistentVolumes,
+      "bound-claim",
+      ({ spec, status }) =>
+        spec?.claimRef === undefined || status?.phase !== "Bound" ? [] : [claimKey(spec.claimRef)],
+    );
+    this.#owners = new Map(ownerRefs.map((ref) => [ref.kind, informers.get<Owner>(ref).lister]));
+    this.#recorder = context.recorder("node-controller");
+  }
+
+  /** Without those that need nothing. One that `move` has only marked is still among them. */
+  of(node: Node): PodsByMobility {
+    const isMarked = ({ status, metadata }: Pod): boolean =>
+      metadata?.deletionGracePeriodSeconds !== 0 &&
+      status?.conditions?.some(({ reason }) => reason === disruption.reason) === true;
+    const pods = this.#pods.byIndex(nodeIndex, nameOf(node)).filter((pod) => !hasEnded(pod) || isMarked(pod));
+    const { replaced = [], fenced = [], local = [] } = Object.groupBy(pods, (pod) => this.#mobilityOf(pod));
+    return { replaced, fenced, local };
+  }
+
+  hasDefaultToleration(pod: Pod): boolean {
+    const { kind = "", name } = controllerOf(pod) ?? {};
+    const owner = this.#owners.get(kind)?.get(`${pod.metadata?.namespace}/${name}`);
+    return hasDefaultToleration(pod, owner?.spec?.template?.spec?.tolerations);
+  }
+
+  /** The pod is terminating until its node returns, and its controller replaces it at once. */
+  evict(pod: Pod): Promise<void> {
+    return this.#delete(pod, {}, undefined);
+  }
+
+  /** The conditional write of the phase decides between this and a kubelet that claims the pod. */
+  move(pod: Pod): Promise<void> {
+    return this.#delete(pod, hasEnded(pod) ? {} : { phase: "Failed" }, 0);
+  }
+
+  /** The kubelet may know a volume that this cache lacks, and keep the pod running for it. */
+  #mobilityOf(pod: Pod): Mobility {
+    let isKnown = true;
+    const mobility = mobilityOf(pod, (claim) => {
+      const [volume] = this.#volumesOf(claim);
+      isKnown &&= volume !== undefined;
+      return volume;
+    });
+    return isKnown || mobility !== "fenced" ? mobility : "tolerant";
+  }
+
+  async #delete(pod: Pod, status: { readonly phase?: string }, gracePeriodSeconds: 0 | undefined): Promise<void> {
+    const { client, clock } = this.#context;
+    const { uid = "", resourceVersion } = pod.metadata ?? {};
+    const key = splitKey(objectKey(pod));
+    const patch = {
+      metadata: { uid, resourceVersion },
+      status: { ...status, conditions: disruptionConditions(pod, disruption, nowOf(clock)) },
+    };
+    const marked = await client
+      .patch<Pod>(resourceRefs.pods, key, patch, { type: "strategic", subresource: "status" })
+      .catch(ignore(404, 409));
+    if (marked === undefined) return;
+    this.#recorder.event(
+      referenceTo(pod, "v1", "Pod"),
+      "Normal",
+      "NodeFailover",
+      `Deleting the pod, because ${pod.spec?.nodeName} is lost`,
+    );
+    const options = { preconditions: { uid }, ...(gracePeriodSeconds !== undefined && { gracePeriodSeconds }) };
+    await client.delete(resourceRefs.pods, key, options).catch(ignore(404, 409));
+  }
+}

@@ -1,0 +1,116 @@
+// Moves the pods of a lost machine, and says what cannot move (ADR 23).
+import type { Node, Pod } from "@triarch/apimachinery";
+import { resourceRefs } from "@triarch/client";
+import { failoverCondition, planCondition, planFlappingTaint, type Outcome } from "@triarch/failover";
+import { objectKey } from "@triarch/informer";
+import { isBeingDeleted, nameOf, nodeReadiness, noExecuteTaints, planNodeHealth } from "@triarch/reconcile";
+import { nowOf, queueController, referenceTo, type Controller, type ControllerContext } from "../controller.ts";
+import { Fencing, type FencingState } from "./fencing.ts";
+import { LostPods, type PodsByMobility } from "./lost-pods.ts";
+import { NodeSilence, suspicionMs } from "./node-silence.ts";
+
+const pollMs = 1_000;
+const returnedPollMs = 60_000;
+
+export function nodeFailoverController(context: ControllerContext): Controller {
+  const { client, informers, clock, logger } = context;
+  const { nodeFailoverMs } = context.options;
+  const nodes = informers.get<Node>(resourceRefs.nodes);
+  const recorder = context.recorder("node-controller");
+  const silence = new NodeSilence(context);
+  const fencing = new Fencing(context, silence);
+  const lostPods = new LostPods(context);
+
+  async function reconcile(name: string): Promise<number | void> {
+    const node = nodes.lister.get(name);
+    if (node === undefined) {
+      silence.forget(name);
+      fencing.forget(name);
+      return;
+    }
+    if (nodeFailoverMs !== undefined) return follow(node, nodeFailoverMs);
+    const pods = nodeReadiness(node) === "Unknown" ? lostPods.of(node) : undefined;
+    await report(
+      node,
+      pods?.local.length ? { reason: "Off", unproven: [], local: pods.local.map(objectKey) } : undefined,
+      pods,
+    );
+    if (failoverCondition(node) !== undefined) return returnedPollMs;
+  }
+
+  async function follow(node: Node, failoverMs: number): Promise<number> {
+    const name = nameOf(node);
+    const silentMs = await silence.measure(node);
+    const proof = await fencing.advance(name);
+    const isUnknown = nodeReadiness(node) === "Unknown";
+    const isLost = silentMs >= failoverMs || (isUnknown && proof.kind === "fenced");
+    if (!isUnknown) {
+      if (isLost && silence.isMinority()) await markUnknown(node, silentMs);
+      else await report(node, undefined, undefined);
+      const quietMs = Math.max(silence.ofKubelet(name), silence.ofGuard(name));
+      return quietMs < suspicionMs ? suspicionMs - quietMs : Math.min(pollMs, failoverMs);
+    }
+    const pods = lostPods.of(node);
+    // The node controller adds the taint at the rate that the zone's health allows.
+    const mayEvict = isLost && noExecuteTaints(node).some(({ key }) => key === "node.kubernetes.io/unreachable");
+    const isDue = (pod: Pod): boolean => mayEvict && lostPods.hasDefaultToleration(pod);
+    const canMove = (pod: Pod): boolean => proof.kind === "fenced" && !proof.kept.includes(pod.metadata?.uid ?? "");
+    const moving = pods.fenced.filter((pod) => canMove(pod) && (isDue(pod) || isBeingDeleted(pod)));
+    await Promise.all(
+      pods.replaced.filter((pod) => !isBeingDeleted(pod) && isDue(pod)).map((pod) => lostPods.evict(pod)),
+    );
+    // Read after the pods: a node that returns later than this claims its pods, and the writes below then fail.
+    if (moving.length > 0 && (await fencing.isStillFenced(name)))
+      await Promise.all(moving.map((pod) => lostPods.move(pod)));
+    const waiting = pods.fenced.filter((pod) => !moving.includes(pod));
+    const names = { unproven: waiting.map(objectKey), local: pods.local.map(objectKey) };
+    const hasNews = isLost || names.unproven.length + names.local.length > 0;
+    if (hasNews) await report(node, { ...stageOf(proof, waiting.every(canMove)), ...names }, pods);
+    return pollMs;
+  }
+
+  async function markUnknown(node: Node, silentMs: number): Promise<void> {
+    const health = planNodeHealth(node, Infinity, { graceMs: 0 }, nowOf(clock));
+    if (health.kind !== "silent") return;
+    logger.warn({ node: nameOf(node), silentMs: Math.round(silentMs) }, "the node's machine is lost");
+    const next = { ...node, status: { ...node.status, conditions: health.conditions } };
+    await client.update<Node>(resourceRefs.nodes, next, { subresource: "status" });
+  }
+
+  async function report(node: Node, outcome: Outcome | undefined, pods: PodsByMobility | undefined): Promise<void> {
+    const key = { name: nameOf(node) };
+    const metadata = { resourceVersion: node.metadata?.resourceVersion };
+    const taints = planFlappingTaint(node, outcome !== undefined && outcome.reason !== "Off", clock.nowMs());
+    if (taints !== undefined)
+      return void (await client.patch(resourceRefs.nodes, key, { metadata, spec: { taints } }, { type: "merge" }));
+    const conditions = planCondition(node, outcome, clock.nowMs());
+    if (conditions === undefined) return;
+    await client.patch(
+      resourceRefs.nodes,
+      key,
+      { metadata, status: { conditions } },
+      { type: "strategic", subresource: "status" },
+    );
+    const warn = (pod: Pod, reason: string, message: string): void =>
+      recorder.event(referenceTo(pod, "v1", "Pod"), "Warning", reason, message);
+    if (failoverCondition(node)?.status !== "True")
+      for (const pod of pods?.local ?? [])
+        warn(pod, "WaitingForMachine", `The pod waits for ${key.name}, which has its data`);
+    if (outcome?.reason === "NoProof")
+      for (const pod of pods?.fenced ?? [])
+        warn(pod, "NotFenced", `The pod may still run on ${key.name}: ${outcome.why}`);
+  }
+
+  const controller = queueController(context, "node-failover", { concurrency: 16, reconcile });
+  nodes.onChange(({ object }) => controller.queue.add(nameOf(object)));
+  return controller;
+}
+
+function stageOf(
+  proof: FencingState,
+  areAllCovered: boolean,
+): { reason: "Fencing" | "Fenced" } | { reason: "NoProof"; why: string } {
+  if (proof.kind === "pending") return { reason: "Fencing" };
+  if (proof.kind === "noProof") return { reason: "NoProof", why: proof.reason };
+  return areAllCovered ? { reason: "Fenced" } : { reason: "NoProof", why: "the node had not seen its controller" };
+}

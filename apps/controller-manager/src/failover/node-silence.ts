@@ -1,0 +1,124 @@
+// For how long nothing of a node has been heard: not its kubelet, its guard or its kernel. All times are this process's own.
+import { isIP } from "node:net";
+import { guardLeaseName, guardNamespace, type Lease, type Node } from "@triarch/apimachinery";
+import { resourceRefs, type ObjectKey } from "@triarch/client";
+import { guardRecordOf } from "@triarch/failover";
+import { objectKey, type Lister } from "@triarch/informer";
+import { knock } from "@triarch/outbound";
+import { nameOf, nodeReadiness } from "@triarch/reconcile";
+import type { ControllerContext } from "../controller.ts";
+import { ignore } from "../toolkit/errors.ts";
+
+/** Two renewals are missing. */
+export const suspicionMs = 4_500;
+const knockTimeoutMs = 900;
+
+interface Sighting {
+  readonly version: string | undefined;
+  readonly atMs: number;
+}
+
+export class NodeSilence {
+  readonly #context: ControllerContext;
+  readonly #nodes: Lister<Node>;
+  readonly #leases: Lister<Lease>;
+  /** By the key of a node's or a guard's Lease. */
+  readonly #sightings = new Map<string, Sighting>();
+  /** By node: when its kubelet or its kernel last showed that the machine is on. */
+  readonly #respondedAtMs = new Map<string, number>();
+
+  constructor(context: ControllerContext) {
+    const leases = context.informers.get<Lease>(resourceRefs.leases);
+    this.#context = context;
+    this.#nodes = context.informers.get<Node>(resourceRefs.nodes).lister;
+    this.#leases = leases.lister;
+    leases.onChange(({ object }) => this.#sightings.has(objectKey(object)) && this.#sighting(objectKey(object)));
+  }
+
+  ofKubelet(name: string): number {
+    return this.#nowMs - this.#sighting(keyText(kubeletKey(name))).atMs;
+  }
+
+  /** 0 for a node without a guard. */
+  ofGuard(name: string): number {
+    const { version, atMs } = this.#sighting(keyText(guardKey(name)));
+    return version === undefined ? 0 : this.#nowMs - atMs;
+  }
+
+  /** Knocks at a node whose kubelet is silent. @returns for how long the whole machine has been */
+  async measure(node: Node): Promise<number> {
+    const name = nameOf(node);
+    if (this.ofKubelet(name) < suspicionMs) return 0;
+    if ((await this.#responds(node)) || !(await this.#isCacheCurrent(kubeletKey(name))))
+      this.#respondedAtMs.set(name, this.#nowMs);
+    const hasGuard = this.#leases.get(keyText(guardKey(name))) !== undefined;
+    return Math.min(
+      this.ofKubelet(name),
+      hasGuard ? this.ofGuard(name) : Infinity,
+      this.#nowMs - (this.#respondedAtMs.get(name) ?? -Infinity),
+    );
+  }
+
+  /** Whether the machine was on after its guard had fallen silent. That guard may have died, and stopped nothing. */
+  hasOutlivedGuard(name: string): boolean {
+    const heardAtMs = Math.max(this.#nowMs - this.ofKubelet(name), this.#respondedAtMs.get(name) ?? -Infinity);
+    return heardAtMs > this.#nowMs - this.ofGuard(name) + suspicionMs;
+  }
+
+  /** If most of the nodes that were ready are silent, the fault is probably on this side. */
+  isMinority(): boolean {
+    const ready = this.#nodes.list().filter((node) => nodeReadiness(node) !== "Unknown");
+    return 2 * ready.filter((node) => this.ofKubelet(nameOf(node)) >= suspicionMs).length <= ready.length;
+  }
+
+  forget(name: string): void {
+    for (const key of [kubeletKey(name), guardKey(name)]) this.#sightings.delete(keyText(key));
+    this.#respondedAtMs.delete(name);
+  }
+
+  get #nowMs(): number {
+    return this.#context.clock.monotonicMs();
+  }
+
+  /** A verdict changes the Lease too, and is no sign of life. */
+  #sighting(key: string): Sighting {
+    const lease = this.#leases.get(key);
+    const version = lease && `${lease.spec?.renewTime} ${guardRecordOf(lease)?.renewal}`;
+    const known = this.#sightings.get(key);
+    if (known !== undefined && known.version === version) return known;
+    const sighting = { version, atMs: this.#nowMs };
+    this.#sightings.set(key, sighting);
+    return sighting;
+  }
+
+  /** A stalled watch looks like a silent node. */
+  async #isCacheCurrent(key: ObjectKey): Promise<boolean> {
+    const cached = this.#leases.get(keyText(key));
+    const stored = await this.#context.reader.get<Lease>(resourceRefs.leases, key).catch(ignore(404));
+    return stored?.spec?.renewTime === cached?.spec?.renewTime;
+  }
+
+  /** A node on a loopback address has no machine of its own. */
+  async #responds(node: Node): Promise<boolean> {
+    const host = addressOf(node);
+    const port = node.status?.daemonEndpoints?.kubeletEndpoint?.Port ?? 0;
+    if (host === undefined || host.startsWith("127.") || host === "::1" || port < 1 || port > 65_535) return false;
+    return (await knock(this.#context.platform, { host, port }, knockTimeoutMs)) !== "silent";
+  }
+}
+
+export function addressOf({ status }: Node): string | undefined {
+  return status?.addresses?.find(({ type, address }) => type === "InternalIP" && isIP(address) !== 0)?.address;
+}
+
+export function guardKey(name: string): ObjectKey {
+  return { namespace: guardNamespace, name: guardLeaseName(name) };
+}
+
+export function keyText({ namespace, name }: ObjectKey): string {
+  return `${namespace}/${name}`;
+}
+
+function kubeletKey(name: string): ObjectKey {
+  return { namespace: "kube-node-lease", name };
+}

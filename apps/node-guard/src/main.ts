@@ -1,0 +1,82 @@
+// node-guard: holds a node's lease on its fenced pods, and kills them when it runs out. It is a process of its own, so that
+// it outlives a kubelet or a supervisor that hangs or dies.
+import type { Command } from "commander";
+import { guardNamespace, guardPort, rosterName, type ConfigMap } from "@triarch/apimachinery";
+import { resourceRefs } from "@triarch/client";
+import {
+  componentCommand,
+  durationFlag,
+  portFlag,
+  runComponent,
+  type Component,
+  type ComponentFlags,
+} from "@triarch/component";
+import { leaseMsOf, rosterOf } from "@triarch/failover";
+import { createInformer } from "@triarch/informer";
+import { systemPlatform, type Platform } from "@triarch/platform";
+import { Enforcer } from "./enforcer.ts";
+import { Guard } from "./guard.ts";
+import { askWitness, serveWitness, type WitnessFiles } from "./witness-port.ts";
+
+interface Flags extends ComponentFlags, WitnessFiles {
+  readonly kubeconfig: string;
+  readonly nodeName: string;
+  readonly nodeIp: string;
+  readonly port: number;
+  readonly stateDir: string;
+  readonly nodeFailover: number;
+  readonly watchdogDevice?: string;
+}
+
+function guardCommand(platform: Platform): Command {
+  const description = "stops the pods that may move away from a node that has lost the cluster";
+  return componentCommand({ name: "node-guard", description, healthPort: 0 }, { platform })
+    .requiredOption("--kubeconfig <file>", "the kubelet's kubeconfig")
+    .requiredOption("--node-name <name>", "name of the Node object")
+    .requiredOption("--node-ip <ip>", "address at which the other guards reach this one")
+    .requiredOption("--state-dir <folder>", "the kubelet's --guard-dir")
+    .requiredOption("--node-failover <duration>", "how long the cluster waits for a silent node", durationFlag)
+    .requiredOption("--tls-cert <file>", "the kubelet's serving certificate")
+    .requiredOption("--tls-key <file>", "its key")
+    .requiredOption("--client-cert <file>", "the kubelet's client certificate")
+    .requiredOption("--client-key <file>", "its key")
+    .requiredOption("--ca <file>", "CA of the other nodes' certificates")
+    .option("--port <port>", "port for the other guards; 0 picks one", portFlag, guardPort)
+    .option("--watchdog-device <file>", "resets the machine if this process cannot stop the pods");
+}
+
+async function run(flags: Flags, component: Component): Promise<void> {
+  const { platform, clock, rng, logger, signal } = component;
+  const { nodeName, nodeIp: host, stateDir, watchdogDevice } = flags;
+  // It comes first: a lease that the previous guard held runs out whether or not the rest starts.
+  using enforcer = new Enforcer(platform, { stateDir, watchdogDevice, logger });
+  const client = await component.connect(flags.kubeconfig);
+  const select = { namespace: guardNamespace, fieldSelector: `metadata.name=${rosterName}` };
+  const rosters = createInformer<ConfigMap>(
+    { client, clock, rng, logger, ref: resourceRefs.configMaps, select },
+    { platform },
+  );
+  await using port = await serveWitness(platform, { ...flags, host, logger }, (ending) => guard.testify(ending));
+  const guard: Guard = new Guard(platform, {
+    client,
+    logger,
+    enforcer,
+    nodeName,
+    port: port.port,
+    leaseMs: leaseMsOf(flags.nodeFailover),
+    ask: (witness, ends) => askWitness(platform, flags, witness, ends),
+  });
+  rosters.onChange(({ type, object }) => guard.follow(type === "deleted" ? undefined : rosterOf(object)));
+  // The roster is still needed while the guard withdraws.
+  const stopped = new AbortController();
+  rosters.start(stopped.signal).catch(() => undefined);
+  await guard.run(signal).finally(() => stopped.abort());
+}
+
+export async function main(platform: Platform): Promise<void> {
+  await runComponent(guardCommand(platform), run, { platform });
+  // Requests to an unreachable API must not delay the exit.
+  platform.process.exit();
+}
+
+if (import.meta.main) await main(systemPlatform);

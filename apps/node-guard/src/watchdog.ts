@@ -1,0 +1,47 @@
+// Linux's watchdog device: opening it arms it, each write restarts its timeout, and "V" before closing disarms it.
+import { basename } from "node:path";
+import type { Platform } from "@triarch/platform";
+
+/** Where the driver does not say. Few have a longer default. */
+const timeoutSecondsDefault = 60;
+
+export class Watchdog {
+  readonly timeoutMs: number;
+  readonly #platform: Platform;
+  readonly #device: string;
+  #descriptor: number | undefined;
+
+  constructor(platform: Platform, device: string) {
+    this.#platform = platform;
+    this.#device = device;
+    this.timeoutMs = 1_000 * (Number(this.#attribute("timeout")) || timeoutSecondsDefault);
+  }
+
+  /** Why it must not be armed. */
+  get problem(): string | undefined {
+    if (!this.#platform.files.existsSync(this.#device)) return `the watchdog ${this.#device} does not exist`;
+    return this.#attribute("nowayout") === "1"
+      ? `the watchdog ${this.#device} cannot be disarmed (nowayout)`
+      : undefined;
+  }
+
+  /** @throws Error if the device is missing or in use */
+  keep({ isArmed }: { readonly isArmed: boolean }): void {
+    const { files } = this.#platform;
+    if (isArmed) this.#descriptor ??= files.openSync(this.#device, "r+");
+    if (this.#descriptor === undefined) return;
+    files.writeSync(this.#descriptor, isArmed ? "." : "V");
+    if (isArmed) return;
+    files.closeSync(this.#descriptor);
+    this.#descriptor = undefined;
+  }
+
+  #attribute(name: string): string | undefined {
+    const device = basename(this.#device).replace(/^watchdog$/, "watchdog0");
+    try {
+      return this.#platform.files.readFileSync(`/sys/class/watchdog/${device}/${name}`, "utf8").trim();
+    } catch {
+      return undefined;
+    }
+  }
+}

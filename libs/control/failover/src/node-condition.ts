@@ -1,0 +1,74 @@
+// The Node condition that says how far a failover has come, and what waits for the machine.
+import { parseTime, timeText, type Node, type Taint } from "@triarch/apimachinery";
+
+type Condition = NonNullable<NonNullable<Node["status"]>["conditions"]>[number];
+
+export type Outcome = (
+  { readonly reason: "Fencing" | "Fenced" | "Off" } | { readonly reason: "NoProof"; readonly why: string }
+) & {
+  /** `NAMESPACE/NAME` of the pods that need the proof, and of those whose data is on the machine. */
+  readonly unproven: readonly string[];
+  readonly local: readonly string[];
+};
+
+const type = "triarch.dev/MachineLost";
+const flappingTaint: Taint = { key: "triarch.dev/flapping", effect: "PreferNoSchedule" };
+/** A node that is lost again within this time after its return is avoided, until it has stayed for as long. */
+const flappingMs = 10 * 60_000;
+const namesShown = 5;
+
+export function failoverCondition({ status }: Node): Condition | undefined {
+  return status?.conditions?.find((condition) => condition.type === type);
+}
+
+/** Its volumes may be detached although it has not unmounted them. */
+export function isFenced(node: Node): boolean {
+  const { status, reason } = failoverCondition(node) ?? {};
+  return status === "True" && reason === "Fenced";
+}
+
+/** @param outcome undefined while the node is not lost. @returns a strategic merge patch of the conditions, if they change */
+export function planCondition(node: Node, outcome: Outcome | undefined, nowMs: number): readonly object[] | undefined {
+  const present = failoverCondition(node);
+  if (outcome === undefined && present?.status !== "True")
+    return present === undefined || hasJustReturned(node, nowMs) ? undefined : [{ type, $patch: "delete" }];
+  const wanted =
+    outcome === undefined
+      ? { status: "False", reason: "Returned", message: "the machine has returned" }
+      : { status: "True", reason: outcome.reason, message: messageOf(outcome) };
+  if (present?.reason === wanted.reason && present.message === wanted.message) return undefined;
+  const lastTransitionTime = present?.status === wanted.status ? present.lastTransitionTime : timeText(nowMs);
+  return [{ type, ...wanted, lastTransitionTime }];
+}
+
+/** Apply it before `planCondition`. @returns the node's taints, if they change */
+export function planFlappingTaint(node: Node, isLost: boolean, nowMs: number): readonly Taint[] | undefined {
+  const taints = node.spec?.taints ?? [];
+  const others = taints.filter(({ key }) => key !== flappingTaint.key);
+  const isRecent = hasJustReturned(node, nowMs);
+  if (others.length === taints.length) return isLost && isRecent ? [...taints, flappingTaint] : undefined;
+  return isLost || isRecent || failoverCondition(node)?.status === "True" ? undefined : others;
+}
+
+function hasJustReturned(node: Node, nowMs: number): boolean {
+  const { status, lastTransitionTime = "" } = failoverCondition(node) ?? {};
+  return status === "False" && Math.abs(nowMs - (parseTime(lastTransitionTime) ?? 0)) < flappingMs;
+}
+
+function messageOf(outcome: Outcome): string {
+  const { unproven, local } = outcome;
+  const parts: string[] = [];
+  if (unproven.length > 0 && outcome.reason === "Fencing")
+    parts.push(`waiting for proof that it has stopped ${listed(unproven)}`);
+  if (unproven.length > 0 && outcome.reason === "Fenced")
+    parts.push(`it has stopped ${listed(unproven)}, whose tolerations delay the move`);
+  if (unproven.length > 0 && outcome.reason === "NoProof")
+    parts.push(`${listed(unproven)} cannot move, because ${outcome.why}`);
+  if (local.length > 0) parts.push(`${listed(local)} must wait for this machine, which has the data`);
+  return parts.join("; ");
+}
+
+function listed(names: readonly string[]): string {
+  const shown = names.toSorted().slice(0, namesShown).join(", ");
+  return names.length > namesShown ? `${shown} and ${names.length - namesShown} more` : shown;
+}

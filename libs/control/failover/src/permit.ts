@@ -1,0 +1,42 @@
+// The file through which a guard tells its kubelet, and its own successor, whether fenced pods may run.
+
+export interface Permit {
+  /** Uptimes mean nothing after a reboot. */
+  readonly bootId: string;
+  readonly standing: "unknown" | "free" | "committed" | "lapsed";
+  /** While it is committed: the machine's uptime at which the lease runs out. */
+  readonly untilMs?: number | undefined;
+  /** Changes when pods may have been moved away. The kubelet then claims each before it starts it again. */
+  readonly epoch?: string | undefined;
+}
+
+/** In the folder that the two share. */
+export const permitFiles = { permit: "permit.json", pods: "pods.json" } as const;
+
+const formatVersion = 1;
+/** A file of constant length is rewritten in place, which a full disk allows. */
+const fileLength = 256;
+
+export function formatPermit(permit: Permit): string {
+  return JSON.stringify({ formatVersion, ...permit }).padEnd(fileLength);
+}
+
+/** @returns undefined if it is incomplete, or of another format */
+export function parsePermit(text: string): Permit | undefined {
+  try {
+    const { formatVersion: version, ...permit } = JSON.parse(text) as Permit & { formatVersion: unknown };
+    return version === formatVersion ? permit : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** "wait": no container may start. "stop": none may run. */
+export function permission(
+  permit: Permit | undefined,
+  now: { readonly bootId: string; readonly uptimeMs: number },
+): "run" | "wait" | "stop" {
+  if (permit?.bootId !== now.bootId || permit.standing === "unknown") return "wait";
+  if (permit.standing === "committed") return now.uptimeMs < (permit.untilMs ?? 0) ? "run" : "stop";
+  return permit.standing === "free" ? "run" : "stop";
+}

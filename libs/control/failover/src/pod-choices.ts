@@ -1,0 +1,25 @@
+// The file in which a kubelet tells its guard which pods to kill when the lease runs out.
+
+/** "kept": it would be fenced if it had a controller. */
+export type PodChoice = "fenced" | "kept" | "other";
+/** By uid. */
+export type PodChoices = ReadonlyMap<string, PodChoice>;
+
+const formatVersion = 1;
+
+export function formatPodChoices(choices: PodChoices): string {
+  return JSON.stringify({ formatVersion, pods: [...choices] });
+}
+
+/** @returns undefined if it is damaged, or of another format */
+export function parsePodChoices(text: string): PodChoices | undefined {
+  try {
+    const { formatVersion: version, pods } = JSON.parse(text) as {
+      formatVersion: unknown;
+      pods: [string, PodChoice][];
+    };
+    return version === formatVersion ? new Map(pods) : undefined;
+  } catch {
+    return undefined;
+  }
+}

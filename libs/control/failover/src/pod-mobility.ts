@@ -1,0 +1,77 @@
+// What happens to a pod whose machine is lost. The kubelet and the controller must agree on it.
+import { tolerates, type PersistentVolume, type Pod, type Taint, type Toleration } from "@triarch/apimachinery";
+
+export type Mobility =
+  /** It is replaced at once, and may run twice for a while. */
+  | "replaced"
+  /** It has an identity or a single-writer volume, and moves only after its node has stopped it. */
+  | "fenced"
+  /** Its data is on the machine. */
+  | "local"
+  /** It tolerates the loss for ever, or is the machine's own. */
+  | "tolerant"
+  /** Nothing would replace it. */
+  | "unowned";
+
+const unreachable: Taint = { key: "node.kubernetes.io/unreachable", effect: "NoExecute" };
+const defaultTolerationSeconds = 300;
+
+/** @param volumeOf by the `claimKey` of its claim. An unknown volume counts as a single writer's. */
+export function mobilityOf(pod: Pod, volumeOf: (claim: string) => PersistentVolume | undefined): Mobility {
+  const { metadata, spec } = pod;
+  const owner = metadata?.ownerReferences?.find(({ controller }) => controller === true);
+  const tolerations = (spec?.tolerations ?? []).filter((toleration) => tolerates([toleration], unreachable));
+  const isForEver =
+    tolerations.length > 0 && tolerations.every(({ tolerationSeconds }) => tolerationSeconds === undefined);
+  if (isForEver || owner?.kind === "Node" || owner?.kind === "DaemonSet") return "tolerant";
+  const claims = (spec?.volumes ?? []).flatMap(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName ?? []);
+  const volumes = claims.map((name) => volumeOf(claimKey({ namespace: metadata?.namespace, name })));
+  const hasHostPath = spec?.volumes?.some(({ hostPath }) => hostPath !== undefined) === true;
+  if (hasHostPath || volumes.some((volume) => volume !== undefined && isOnMachine(volume, spec?.nodeName ?? "")))
+    return "local";
+  if (owner === undefined) return "unowned";
+  return owner.kind === "StatefulSet" || volumes.some(hasSingleWriter) ? "fenced" : "replaced";
+}
+
+export function claimKey({
+  namespace = "",
+  name = "",
+}: {
+  readonly namespace?: string | undefined;
+  readonly name?: string | undefined;
+}): string {
+  return `${namespace}/${name}`;
+}
+
+/**
+ * Whether the API server added the pod's toleration of an unreachable node.
+ * @param template the tolerations that the pod's controller asks for, if they are known
+ */
+export function hasDefaultToleration(pod: Pod, template: readonly Toleration[] = []): boolean {
+  const isDefault = ({ key, operator, effect, tolerationSeconds }: Toleration): boolean =>
+    key === unreachable.key &&
+    operator === "Exists" &&
+    effect === "NoExecute" &&
+    Number(tolerationSeconds) === defaultTolerationSeconds;
+  const tolerations = (pod.spec?.tolerations ?? []).filter((toleration) => tolerates([toleration], unreachable));
+  return !tolerates(template, unreachable) && tolerations.every(isDefault);
+}
+
+/** The CSI drivers of local disks tie a volume to its node by name. */
+function isOnMachine({ spec }: PersistentVolume, nodeName: string): boolean {
+  if (spec?.hostPath !== undefined || spec?.local !== undefined) return true;
+  const terms = spec?.nodeAffinity?.required?.nodeSelectorTerms ?? [];
+  const requirements = terms.flatMap(({ matchExpressions = [], matchFields = [] }) => [
+    ...matchExpressions,
+    ...matchFields,
+  ]);
+  return (
+    terms.length === 1 &&
+    requirements.some(({ operator, values = [] }) => operator === "In" && values.length === 1 && values[0] === nodeName)
+  );
+}
+
+function hasSingleWriter(volume: PersistentVolume | undefined): boolean {
+  const modes = volume?.spec?.accessModes ?? [];
+  return !modes.includes("ReadWriteMany") && !(modes.length > 0 && modes.every((mode) => mode === "ReadOnlyMany"));
+}

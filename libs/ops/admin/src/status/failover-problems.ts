@@ -1,0 +1,33 @@
+// What waits for a lost machine, and which nodes' pods could not move. Pure.
+import type { NodeStatus } from "./api-status.ts";
+import type { StatusProblem } from "./facts.ts";
+
+export function failoverProblems(nodes: readonly NodeStatus[]): readonly StatusProblem[] {
+  return [...nodes.flatMap(waitingPods), ...unfenceableNodes(nodes)];
+}
+
+function waitingPods({ name, failover }: NodeStatus): StatusProblem[] {
+  if (failover === undefined || failover.message === "") return [];
+  const taint = `kubectl taint node ${name} node.kubernetes.io/out-of-service`;
+  const remedy =
+    failover.stage === "NoProof"
+      ? `make sure that the machine is off, then run \`${taint}=nodeshutdown:NoExecute\`; when it is back, \`${taint}-\``
+      : "they continue when the machine returns";
+  return [
+    {
+      code: "podsWaiting",
+      message: `node ${name}: ${failover.message}`,
+      ...(failover.stage !== "Fencing" && { remedy }),
+    },
+  ];
+}
+
+/** A single node has nowhere to move its pods. Nodes with the same obstacle share a line. */
+function unfenceableNodes(nodes: readonly NodeStatus[]): StatusProblem[] {
+  const affected = nodes.length < 2 ? [] : nodes.filter(({ ready, unfenceable }) => ready && unfenceable !== undefined);
+  return [...Map.groupBy(affected, ({ unfenceable }) => unfenceable)].map(([obstacle, group]) => ({
+    code: "nodeUnfenceable",
+    message: `StatefulSets could not move off ${group.map(({ name }) => name).join(", ")}: ${obstacle}`,
+    remedy: "bring back or delete the nodes that are down, upgrade all, and open TCP port 10261 between them",
+  }));
+}

@@ -1,0 +1,35 @@
+// Finds a pod's processes by their cgroups, which needs neither the kubelet nor the container runtime.
+import type { Platform } from "@triarch/platform";
+
+/** It changes with each boot of the kernel. */
+export function bootIdOf({ files }: Platform): string {
+  return files.readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim();
+}
+
+/** Sends SIGKILL. @returns how many processes of these pods had not exited yet */
+export function killPodProcesses(platform: Platform, podUids: readonly string[]): number {
+  if (podUids.length === 0) return 0;
+  // The systemd driver has an underscore for each dash.
+  const names = new Set(podUids.map((uid) => uid.replaceAll(/\W/g, "_")));
+  const isOfPod = (pid: string): boolean => {
+    const found = readOptional(platform, `/proc/${pid}/cgroup`).matchAll(/kubepods[/-]pod([\w-]+)/g);
+    return found.some(([, uid = ""]) => names.has(uid.replaceAll("-", "_")));
+  };
+  const pids = platform.files.readdirSync("/proc").filter((name) => /^\d+$/.test(name) && isOfPod(name));
+  for (const pid of pids) {
+    try {
+      platform.process.kill(Number(pid), "SIGKILL");
+    } catch {
+      // It has just exited. Otherwise it is found again.
+    }
+  }
+  return pids.filter((pid) => /\) [^ZX] [^)]*$/.test(readOptional(platform, `/proc/${pid}/stat`))).length;
+}
+
+function readOptional({ files }: Platform, path: string): string {
+  try {
+    return files.readFileSync(path, "utf8");
+  } catch {
+    return "";
+  }
+}
