@@ -59,7 +59,7 @@ export async function runDrill(scenario: Scenario, options: EngineOptions): Prom
     const members = cleanUp.adopt(new MemberObserver(access, clock), (opened) => opened.close());
     evidence.roles = members.changes;
     const namespace = `${namespacePrefix}${randomUUID().slice(0, 8)}`;
-    const workload = new Workload(client, namespace);
+    const workload = new Workload(client, namespace, { isPlain: scenario.hasPlainWorkload === true });
     await runSteps({ ...options, scenario, servers, client, members, workload, namespace, evidence, cleanUp, signal });
   } catch (error) {
     recordError(signal.aborted ? signal.reason : error);

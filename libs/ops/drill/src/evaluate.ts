@@ -1,10 +1,11 @@
 // Turns a drill's evidence into checks and a report. Pure.
 import { checkKeys } from "@triarch/linearizability";
-import { failed, figuresOf, intervalsOf, longestGap, succeeded, type Evidence } from "./evidence.ts";
+import { failed, figuresOf, intervalsOf, longestGap, outageSpans, succeeded, type Evidence } from "./evidence.ts";
 import {
   figureLabels,
   type DrillCheck,
   type DrillReport,
+  type FaultSpan,
   type Figure,
   type Figures,
   type Thresholds,
@@ -28,6 +29,11 @@ export function evaluate(scenario: Scenario, evidence: Evidence, thresholds: Thr
       : [{ name: "requirements are met", result: "skipped", detail: skipped }];
   const result =
     skipped !== undefined ? "skipped" : checks.some((check) => check.result === "failed") ? "failed" : "passed";
+  const fromOrigin = (span: FaultSpan): FaultSpan => ({
+    ...span,
+    atMs: span.atMs - originMs,
+    healedAtMs: span.healedAtMs - originMs,
+  });
   const count = (outcome: string): number => writes.filter((write) => write.outcome === outcome).length;
   return {
     drill: scenario.name,
@@ -45,7 +51,8 @@ export function evaluate(scenario: Scenario, evidence: Evidence, thresholds: Thr
     thresholds,
     checks,
     roles: roles.map((change) => ({ ...change, atMs: change.atMs - originMs })),
-    faults: faults.map((fault) => ({ ...fault, atMs: fault.atMs - originMs, healedAtMs: fault.healedAtMs - originMs })),
+    faults: faults.map(fromOrigin),
+    ...(evidence.outages && { outages: outageSpans(evidence, evidence.endedAtMs).map(fromOrigin) }),
     intervals: intervalsOf(evidence, originMs),
     acknowledgedAtMs: writes.filter(succeeded).map(({ endMs }) => endMs - originMs),
     ...(evidence.probes && {

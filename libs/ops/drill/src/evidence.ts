@@ -5,6 +5,8 @@ import type { DrillCheck, DrillReport, FaultSpan, Figures, Interval, RoleChange 
 import type { Sample } from "./traffic.ts";
 import type { UrlProbe } from "./url-probe.ts";
 
+export type WorkloadKind = "Service" | "Deployment" | "StatefulSet";
+
 /** Filled in as the drill proceeds; what it did not reach is absent. Times are wall-clock. */
 export interface Evidence {
   readonly cluster: DrillReport["cluster"];
@@ -29,6 +31,8 @@ export interface Evidence {
   timeToLeaderMs?: number;
   controllersActMs?: number;
   catchUpMs?: number;
+  /** By the workload that the loss of a machine has affected. One that lasts has no end. */
+  outages?: Partial<Record<WorkloadKind, { readonly atMs: number; readonly untilMs?: number }>>;
   /** Processes and pods that restarted although no fault was aimed at them. */
   restarted?: readonly string[];
   disturbedPods?: readonly string[];
@@ -43,6 +47,10 @@ export function figuresOf(evidence: Evidence): Figures {
   const { writes = [], reads = [], stored, watched = [] } = evidence;
   const storedIds = new Set(stored?.map(({ id }) => id));
   const round = (value: number | undefined): number | null => (value === undefined ? null : Math.round(value));
+  const outageMs = (kind: WorkloadKind): number | null => {
+    const { atMs = 0, untilMs } = evidence.outages?.[kind] ?? {};
+    return untilMs === undefined ? null : Math.round(untilMs - atMs);
+  };
   return {
     longestGapMs: longestGap(writes),
     longestReadGapMs: longestGap(reads),
@@ -53,6 +61,9 @@ export function figuresOf(evidence: Evidence): Figures {
     timeToLeaderMs: round(evidence.timeToLeaderMs),
     controllersActMs: round(evidence.controllersActMs),
     catchUpMs: round(evidence.catchUpMs),
+    serviceFailoverMs: outageMs("Service"),
+    deploymentFailoverMs: outageMs("Deployment"),
+    statefulSetFailoverMs: outageMs("StatefulSet"),
     failedRequests: evidence.writes?.concat(reads).filter(failed).length ?? null,
     unknownWrites: evidence.writes?.filter(({ outcome }) => outcome === "unknown").length ?? null,
     lostWrites: stored ? writes.filter((write) => succeeded(write) && !storedIds.has(write.id)).length : null,
@@ -90,6 +101,16 @@ function watchGaps(stored: readonly StoredWrite[], watched: readonly StoredWrite
   const seen = new Set(watched.map(({ revision }) => revision));
   const disordered = watched.filter(({ revision }, i) => revision <= (watched[i - 1]?.revision ?? 0));
   return stored.filter(({ revision }) => !seen.has(revision)).length + disordered.length;
+}
+
+/** @param endMs for those that last */
+export function outageSpans({ outages = {} }: Evidence, endMs: number): FaultSpan[] {
+  return Object.entries(outages).map(([target, { atMs, untilMs = endMs }]) => ({
+    target,
+    kind: "affected",
+    atMs,
+    healedAtMs: untilMs,
+  }));
 }
 
 const intervalMs = 100;

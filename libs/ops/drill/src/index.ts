@@ -1,5 +1,5 @@
 export { evaluate } from "./evaluate.ts";
-export { intervalsOf, type Evidence } from "./evidence.ts";
+export { intervalsOf, outageSpans, type Evidence } from "./evidence.ts";
 export { renderDrillPage } from "./report-page.ts";
 export { escapeMarkup, renderJUnit, renderSummary, renderTerminal } from "./report-text.ts";
 export { figureRows, type DrillReport, type Figure } from "./report.ts";

@@ -21,13 +21,23 @@ export interface Machines {
   targetsOf(server: ServerEndpoint): Promise<readonly Target[]>;
   /** @param durationMs after which a server that cannot be reached heals itself */
   loseServer(server: ServerEndpoint, durationMs: number): Promise<ActiveFault>;
+  /**
+   * Takes a node's machine off the network, and leaves it running.
+   * @param node.hasOwnAddress false if it is on loopback. Its kubelet and guard are then stopped in place of a link.
+   * @param durationMs after which it returns by itself
+   */
+  loseMachine(
+    node: { readonly name: string; readonly hasOwnAddress: boolean },
+    durationMs: number,
+  ): Promise<ActiveFault>;
   /** Deletes a member's data, and resolves when the server votes again under a new id. */
   replaceMember(name: string): Promise<unknown>;
 }
 
 /** The one machine of a cluster made by `triarch up`. */
 export function localMachine(paths: ClusterPaths, progress: Progress): Machines {
-  const processOf = ({ component, owner }: Target): string => (component === "kubelet" ? `${owner}-kubelet` : owner);
+  const processOf = ({ component, owner }: Target): string =>
+    component === "kubelet" || component === "guard" ? `${owner}-${component}` : owner;
   const targetsOf = async ({ name }: ServerEndpoint): Promise<readonly Target[]> => {
     const { masters } = topologyOf(await requireDataDirectory(paths.root, ["local"]));
     const master = assertDefined(
@@ -49,13 +59,16 @@ export function localMachine(paths: ClusterPaths, progress: Progress): Machines 
     loseServer: async (server) => {
       const freeze = (target: Target) =>
         injectFault(paths.root, { process: processOf(target), fault: { kind: "hang" } });
-      const results = await Promise.allSettled((await targetsOf(server)).map(freeze));
-      const faults = results.flatMap((result) => (result.status === "fulfilled" ? [result.value] : []));
-      const heal = async (): Promise<void> => void (await Promise.all(faults.map((fault) => fault.heal())));
-      const failure = results.find((result) => result.status === "rejected");
-      if (failure === undefined) return { atMs: Math.min(...faults.map(({ atMs }) => atMs)), heal };
-      await heal();
-      throw failure.reason;
+      return together((await targetsOf(server)).map(freeze));
+    },
+    loseMachine: async ({ name, hasOwnAddress }, durationMs) => {
+      if (hasOwnAddress)
+        return injectFault(paths.root, { process: `${name}-kubelet`, fault: { kind: "unplug", durationMs } });
+      return together(
+        ["guard", "kubelet"].map((part) =>
+          injectFault(paths.root, { process: `${name}-${part}`, fault: { kind: "kill" } }),
+        ),
+      );
     },
     state: () => machineState(paths),
     inject: (target, fault) => injectFault(paths.root, { process: processOf(target), fault }),
@@ -63,4 +76,15 @@ export function localMachine(paths: ClusterPaths, progress: Progress): Machines 
     replaceMember: (name) =>
       replaceMaster(name, { dataDir: paths.root, deleteData: true, progress, signal: AbortSignal.timeout(180_000) }),
   };
+}
+
+/** If one injection fails, the others are healed. */
+export async function together(injections: readonly Promise<ActiveFault>[]): Promise<ActiveFault> {
+  const results = await Promise.allSettled(injections);
+  const faults = results.flatMap((result) => (result.status === "fulfilled" ? [result.value] : []));
+  const heal = async (): Promise<void> => void (await Promise.all(faults.map((fault) => fault.heal())));
+  const failure = results.find((result) => result.status === "rejected");
+  if (failure === undefined) return { atMs: Math.min(...faults.map(({ atMs }) => atMs)), heal };
+  await heal();
+  throw failure.reason;
 }

@@ -8,7 +8,7 @@ import { isLoopback } from "@triarch/host-files";
 import { addressOf, hostPort } from "@triarch/host-plan";
 import { messageOf, OperationError } from "@triarch/operation";
 import { faultLeaseMs, requestJson, serverLossNoticeMs, type FaultCall, type MachineState } from "@triarch/supervisor";
-import type { Machines } from "./machines.ts";
+import { together, type Machines } from "./machines.ts";
 import type { Target } from "./scenario.ts";
 
 const serverComponents = ["master", "scheduler", "controller-manager", "kubelet"] as const;
@@ -39,7 +39,7 @@ export async function remoteMachines(access: ClusterConnection): Promise<Machine
     const state = call<MachineState>(host, { action: "describe" }).then((found) => [{ ...found, host }]);
     return access.servers.some(({ name }) => name === host) ? state : state.catch(() => []);
   };
-  return {
+  const machines: Machines = {
     mayServeUsers: true,
     hasOwnClock: ({ component }) => component === "master",
     processOf: (target) => `${target.owner}/${processName(target)}`,
@@ -77,6 +77,20 @@ export async function remoteMachines(access: ClusterConnection): Promise<Machine
       const ended = delay(durationMs);
       return { atMs, endsAtMs: atMs + durationMs, heal: () => ended };
     },
+    loseMachine: async ({ name: owner, hasOwnAddress }, durationMs) => {
+      if (!hasOwnAddress)
+        return together(
+          (["guard", "kubelet"] as const).map((component) => machines.inject({ component, owner }, { kind: "kill" })),
+        );
+      const { atMs } = await call<{ atMs: number }>(owner, {
+        action: "inject",
+        process: "supervisor",
+        fault: { kind: "unplug", durationMs },
+      });
+      await delay(serverLossNoticeMs);
+      const ended = delay(durationMs);
+      return { atMs, endsAtMs: atMs + durationMs, heal: () => ended };
+    },
     replaceMember: async (name) => {
       const { id } = await call<{ id: string }>(name, { action: "discard-store" });
       await awaitRejoin(access, name, id);
@@ -103,6 +117,7 @@ export async function remoteMachines(access: ClusterConnection): Promise<Machine
       };
     },
   };
+  return machines;
 }
 
 /** The server rejoins by itself, also if the drill is interrupted. */

@@ -12,7 +12,12 @@ export function renderChart(report: DrillReport): string {
   const [first, last] = [report.intervals[0], report.intervals.at(-1)];
   if (first === undefined || last === undefined) return "";
   const x = scaleLinear([first.atMs, last.atMs], [left, right]).clamp(true);
-  const rows = [...new Set([...report.cluster.members, ...report.faults.map((fault) => fault.target)])];
+  const rows = [
+    ...new Set([
+      ...report.cluster.members,
+      ...[...report.faults, ...(report.outages ?? [])].map((fault) => fault.target),
+    ]),
+  ];
   const latencyTop = rows.length * rowHeight + gap;
   const errorsTop = latencyTop + latencyHeight + gap;
   const bottom = errorsTop + errorsHeight;
@@ -32,13 +37,21 @@ export function renderChart(report: DrillReport): string {
   ].join("\n");
 }
 
-function timeline({ roles, faults, catchUpMs }: DrillReport, name: string, x: TimeScale, top: number): string[] {
+function timeline(
+  { roles, faults, outages = [], catchUpMs }: DrillReport,
+  name: string,
+  x: TimeScale,
+  top: number,
+): string[] {
   const changes = roles.filter(({ member }) => member === name);
   return [
     label(0, top + 30, name),
     ...changes.map(({ role, atMs }, i) =>
       box(role.replace(" ", "-"), x(atMs), x(changes[i + 1]?.atMs ?? Infinity), top + 18, 16),
     ),
+    ...outages
+      .filter(({ target }) => target === name)
+      .map(({ atMs, healedAtMs }) => box("fault", x(atMs), x(healedAtMs), top + 18, 16)),
     ...faults
       .filter(({ target }) => target === name)
       .flatMap(({ atMs, healedAtMs, kind }) => [

@@ -33,6 +33,9 @@ export const figureLabels = {
   timeToLeaderMs: "time to a new leader",
   controllersActMs: "time until controllers act",
   catchUpMs: "recovery after healing",
+  serviceFailoverMs: "time until the Service avoids the machine",
+  deploymentFailoverMs: "time until the Deployment is whole",
+  statefulSetFailoverMs: "time until the StatefulSet has moved",
   failedRequests: "failed API requests",
   unknownWrites: "writes of unknown outcome",
   lostWrites: "lost writes",
@@ -74,6 +77,8 @@ export interface DrillReport extends Figures {
   readonly faults: readonly FaultSpan[];
   readonly intervals: readonly Interval[];
   readonly acknowledgedAtMs: readonly number[];
+  /** Only for `machine-loss`: for how long each workload was affected. */
+  readonly outages?: readonly FaultSpan[];
   /** Only for a plan with probes. */
   readonly probes?: readonly ProbeResult[];
 }

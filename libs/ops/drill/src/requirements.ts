@@ -1,6 +1,8 @@
 // What a scenario needs of the cluster and its machines, and what to do about what is missing.
+import { readClusterObject } from "@triarch/admin";
 import type { Node } from "@triarch/apimachinery";
 import { resourceRefs, type KubeClient } from "@triarch/client";
+import { nodeFailoverMs } from "@triarch/host-files";
 import type { ServerEndpoint } from "@triarch/host-plan";
 import type { MachineState } from "@triarch/supervisor";
 import type { Machines } from "./machines.ts";
@@ -45,6 +47,12 @@ async function whatIsMissing(
     case "zones": {
       const zones = new Set((await readZones(client)).filter(({ isServer }) => isServer).map(({ zone }) => zone));
       return zones.size >= 2 && !zones.has("") ? undefined : "servers in several zones; start each with --zone";
+    }
+    case "node failover": {
+      const settings = (await readClusterObject(client))?.status?.rollout?.settled ?? {};
+      return nodeFailoverMs(settings) === undefined
+        ? "node failover; run `triarch config set node-failover 10s`"
+        : undefined;
     }
     case "node pool":
       return (await replaceableWorkers(client)).length > 0 ? undefined : "a NodePool that is ready and not empty";

@@ -94,6 +94,14 @@ export class RunningDrill implements Drill {
     return this.#parts.access;
   }
 
+  get workload(): Workload {
+    return this.#parts.workload;
+  }
+
+  get evidence(): Evidence {
+    return this.#parts.evidence;
+  }
+
   get namespace(): string {
     return this.#parts.namespace;
   }
@@ -160,6 +168,20 @@ export class RunningDrill implements Drill {
     this.targets.push(...(await machines.targetsOf(server)));
     const fault = await machines.loseServer(server, Math.max(serverLossMsMin, holdMs));
     this.#active.push({ ...fault, target: server.name, kind: "server-loss" });
+  }
+
+  async loseMachine(
+    node: { readonly name: string; readonly hasOwnAddress: boolean },
+    durationMs: number,
+  ): Promise<number> {
+    const { machines, signal, holdMs } = this.#parts;
+    signal.throwIfAborted();
+    const server = this.servers.find(({ name }) => name === node.name);
+    this.targets.push({ component: "kubelet", owner: node.name }, { component: "guard", owner: node.name });
+    if (server !== undefined) this.targets.push(...(await machines.targetsOf(server)));
+    const fault = await machines.loseMachine(node, Math.max(durationMs, holdMs));
+    this.#active.push({ ...fault, target: node.name, kind: "machine-loss" });
+    return fault.atMs;
   }
 
   async skewClock(server: ServerEndpoint, offsetMs: number): Promise<void> {

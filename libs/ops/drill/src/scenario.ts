@@ -3,18 +3,21 @@ import type { ClusterConnection } from "@triarch/access";
 import type { KubeClient } from "@triarch/client";
 import type { ServerEndpoint } from "@triarch/host-plan";
 import type { Fault } from "@triarch/supervisor";
+import type { Evidence } from "./evidence.ts";
 import type { DrillCheck, Role } from "./report.ts";
 import type { UrlProbe } from "./url-probe.ts";
+import type { Workload } from "./workload.ts";
 
 export type ElectedComponent = "scheduler" | "controller-manager";
 
 /** A process of the cluster. `owner` is the member's or node's name, or an elected component's identity. */
 export interface Target {
-  readonly component: "master" | ElectedComponent | "kubelet";
+  readonly component: "master" | ElectedComponent | "kubelet" | "guard";
   readonly owner: string;
 }
 
-export type Requirement = "three servers" | "two nodes" | "iptables" | "zones" | "node pool" | "strace" | "faketime";
+export type Requirement =
+  "three servers" | "two nodes" | "iptables" | "zones" | "node pool" | "node failover" | "strace" | "faketime";
 
 export interface Scenario {
   readonly name: string;
@@ -26,6 +29,8 @@ export interface Scenario {
   readonly seamless?: true;
   /** Whole servers are lost with their pods. The load goes through the virtual IP, if the cluster has one. */
   readonly losesServers?: true;
+  /** The drill's pods have the default tolerations, and are spread over the nodes. */
+  readonly hasPlainWorkload?: true;
   /** Like `outage`, but the quorum may also stay. */
   readonly mayLoseQuorum?: true;
   /** The user's own URLs, which are requested throughout. */
@@ -59,6 +64,11 @@ export interface Drill {
    * Call it for several servers concurrently to lose them together. @throws Error if the drill runs on that server
    */
   loseServer(server: ServerEndpoint): Promise<void>;
+  /** Takes a node off the network. An installed one returns by itself, after `durationMs`. @returns when it was lost */
+  loseMachine(node: { readonly name: string; readonly hasOwnAddress: boolean }, durationMs: number): Promise<number>;
+  /** The drill's Deployment, and what has been observed so far. */
+  readonly workload: Workload;
+  readonly evidence: Evidence;
   /** The server on which the leading instance runs. */
   serverOf(component: ElectedComponent): Promise<ServerEndpoint | undefined>;
   virtualIpHolder(): Promise<ServerEndpoint | undefined>;

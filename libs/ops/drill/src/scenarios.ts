@@ -3,6 +3,7 @@ import type { ServerEndpoint } from "@triarch/host-plan";
 import type { Fault } from "@triarch/supervisor";
 import { caRotation } from "./ca-rotation.ts";
 import { clockSkew } from "./clock-skew.ts";
+import { machineLoss } from "./machine-loss.ts";
 import { apiTraffic, peerTraffic } from "./network-faults.ts";
 import { overload } from "./overload/overload.ts";
 import type { Drill, ElectedComponent, Scenario, Target } from "./scenario.ts";
@@ -120,6 +121,7 @@ export const scenarios: readonly Scenario[] = [
     run: (drill) => loseWorker(drill, apiTraffic(drill.servers)),
   },
   workerReplace,
+  machineLoss,
   {
     name: "control-plane-outage",
     description: "kill all API servers; pods and Services must keep working",

@@ -21,8 +21,12 @@ export const serverLoss: Scenario = {
 
 /** Whether losing the server would cut this process off too. Servers on loopback addresses keep their link. */
 export function isThisMachine({ apiUrl }: ServerEndpoint): boolean {
+  return isOwnAddress(addressOf(apiUrl));
+}
+
+export function isOwnAddress(ip: string): boolean {
   const own = Object.values(networkInterfaces()).flatMap((addresses = []) => addresses.map(({ address }) => address));
-  return !isLoopback(addressOf(apiUrl)) && own.includes(addressOf(apiUrl));
+  return !isLoopback(ip) && own.includes(ip);
 }
 
 /** The holder of the virtual IP, else the server of the leading scheduler, else the Raft leader. */

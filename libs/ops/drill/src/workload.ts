@@ -9,10 +9,12 @@ const port = 8080;
 export class Workload {
   readonly #client: KubeClient;
   readonly #key: { readonly namespace: string; readonly name: string };
+  readonly #isPlain: boolean;
   #replicas = 2;
 
-  constructor(client: KubeClient, namespace: string) {
+  constructor(client: KubeClient, namespace: string, { isPlain = false } = {}) {
     this.#client = client;
+    this.#isPlain = isPlain;
     this.#key = { namespace, name: "web" };
   }
 
@@ -34,9 +36,17 @@ export class Workload {
           tolerationSeconds: 0,
         }) as const,
     );
+    const spread = {
+      maxSkew: 1,
+      topologyKey: "kubernetes.io/hostname",
+      whenUnsatisfiable: "DoNotSchedule",
+      nodeTaintsPolicy: "Honor",
+      labelSelector: { matchLabels: labels },
+    } as const;
+    const placement = this.#isPlain ? { topologySpreadConstraints: [spread] } : { tolerations };
     const template = {
       metadata: { labels },
-      spec: { containers: [container], tolerations, terminationGracePeriodSeconds: 1 },
+      spec: { containers: [container], ...placement, terminationGracePeriodSeconds: 1 },
     };
     const metadata = this.#key;
     const service = await this.#client.create<Service>(resourceRefs.services, {
@@ -62,7 +72,10 @@ export class Workload {
   }
 
   async pods(): Promise<Pod[]> {
-    const { items } = await this.#client.list<Pod>(resourceRefs.pods, { namespace: this.#key.namespace });
+    const { items } = await this.#client.list<Pod>(resourceRefs.pods, {
+      namespace: this.#key.namespace,
+      labelSelector: `app=${labels.app}`,
+    });
     return items.filter((pod) => pod.metadata?.deletionTimestamp === undefined);
   }
 

@@ -1,6 +1,6 @@
 // The timeline of a drill, from the evidence so far. Pure.
 import type { Span, Timeline } from "@triarch/console-model";
-import { intervalsOf, type Evidence } from "@triarch/drill";
+import { intervalsOf, outageSpans, type Evidence } from "@triarch/drill";
 
 /** @param nowMs the end of whatever still lasts */
 export function timelineOf(evidence: Evidence, nowMs: number): Timeline {
@@ -15,7 +15,11 @@ export function timelineOf(evidence: Evidence, nowMs: number): Timeline {
     untilMs: Math.min(untilMs, endMs) - originMs,
   });
   const isVisible = ({ fromMs, untilMs }: Span): boolean => untilMs > fromMs;
-  const allFaults = [...faults, ...activeFaults.map((fault) => ({ ...fault, healedAtMs: endMs }))];
+  const allFaults = [
+    ...faults,
+    ...activeFaults.map((fault) => ({ ...fault, healedAtMs: endMs })),
+    ...outageSpans(evidence, endMs),
+  ];
   const names = new Set([...cluster.members, ...allFaults.map(({ target }) => target)]);
   const lanes = [...names].map((name) => {
     const changes = roles.filter(({ member }) => member === name);

@@ -31,7 +31,7 @@ export async function dropPackets(pid: number, fault: NetworkFault, undo: AsyncD
 }
 
 /** @returns a path to the namespace that stays valid if the process exits */
-async function pinNetworkNamespace(pid: number, undo: AsyncDisposableStack): Promise<string> {
+export async function pinNetworkNamespace(pid: number, undo: AsyncDisposableStack): Promise<string> {
   return `/proc/${process.pid}/fd/${undo.use(await open(`/proc/${pid}/ns/net`)).fd}`;
 }
 

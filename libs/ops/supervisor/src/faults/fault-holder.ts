@@ -9,8 +9,9 @@ import { ownProgram } from "../processes/programs.ts";
 import { skewClock } from "./clock-skew.ts";
 import { impairDisk } from "./disk-faults.ts";
 import { dropPackets } from "./drop-packets.ts";
-import type { ActiveFault, Fault, FaultRequest, ServerLossFault } from "./fault.ts";
+import type { ActiveFault, Fault, FaultRequest, ServerLossFault, UnplugFault } from "./fault.ts";
 import { loseServer } from "./server-loss.ts";
+import { unplug } from "./unplug.ts";
 
 /** A fault is healed after this long even if its drill is frozen. */
 const holdMsMax = 300_000;
@@ -49,6 +50,11 @@ export async function holdFaultCommand(
     const announce = (atMs: number): void => void process.stdout.write(String(atMs));
     if (fault.kind === "server-loss") {
       await loseServer(supervisor, fault, { undo, announce, released });
+    } else if (fault.kind === "unplug") {
+      // The supervisor has no status, and shares this process's network namespace.
+      const pid = (await supervisor.status())?.find((candidate) => candidate.name === name)?.pid;
+      if (pid === undefined && name !== "supervisor") throw new Error(`process ${name} is not running`);
+      await unplug(pid ?? process.pid, fault, { undo, announce, released });
     } else {
       announce(await inject(supervisor, { process: name, fault }, undo));
       await released;
@@ -62,7 +68,7 @@ export async function holdFaultCommand(
 
 async function inject(
   supervisor: SupervisorClient,
-  { process: name, fault }: { readonly process: string; readonly fault: Exclude<Fault, ServerLossFault> },
+  { process: name, fault }: { readonly process: string; readonly fault: Exclude<Fault, ServerLossFault | UnplugFault> },
   undo: AsyncDisposableStack,
 ): Promise<number> {
   const status = (await supervisor.status())?.find((candidate) => candidate.name === name);

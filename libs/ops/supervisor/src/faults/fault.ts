@@ -8,6 +8,7 @@ export type Fault =
   /** The process restarts with a wall clock that is off by this much. */
   | { readonly kind: "clock-skew"; readonly offsetMs: number }
   | NetworkFault
+  | UnplugFault
   | ServerLossFault;
 
 /** A server is lost this long after its response to the request, so that the response still reaches the drill. */
@@ -18,6 +19,12 @@ export interface ServerLossFault {
   readonly kind: "server-loss";
   /** Also drops every packet that is not on the loopback interface. */
   readonly cutsLink: boolean;
+  readonly durationMs: number;
+}
+
+/** Cuts the link of the process's machine and ends by itself. Everything there keeps running. */
+export interface UnplugFault {
+  readonly kind: "unplug";
   readonly durationMs: number;
 }
 

@@ -57,12 +57,13 @@ export class LeasedFaults {
     this.#options.log(`drill: injecting ${request.fault.kind} into ${request.process}`);
     const fault = await this.#options.inject(request);
     const id = randomUUID();
-    this.#lease(id, fault);
+    // The drill cannot reach a host without a link, so such a fault has its own end.
+    this.#lease(id, fault, request.fault.kind === "unplug" ? request.fault.durationMs + faultLeaseMs : faultLeaseMs);
     return { id, atMs: fault.atMs };
   }
 
-  #lease(id: string, fault: ActiveFault): void {
-    this.#active.set(id, { fault, expiry: this.#options.timers.after(faultLeaseMs, () => void this.#abandon(id)) });
+  #lease(id: string, fault: ActiveFault, leaseMs = faultLeaseMs): void {
+    this.#active.set(id, { fault, expiry: this.#options.timers.after(leaseMs, () => void this.#abandon(id)) });
   }
 
   #take(id: string): ActiveFault {
@@ -86,6 +87,7 @@ function isValid({ process, fault }: Partial<FaultRequest>): boolean {
   if (typeof process !== "string" || !/^[\w.-]+$/.test(process)) return false;
   if (fault?.kind === "server-loss")
     return typeof fault.cutsLink === "boolean" && fault.durationMs > 0 && fault.durationMs <= serverLossMsMax;
+  if (fault?.kind === "unplug") return fault.durationMs > 0 && fault.durationMs <= serverLossMsMax;
   if (fault?.kind === "clock-skew") return Number.isInteger(fault.offsetMs) && Math.abs(fault.offsetMs) <= skewMsMax;
   if (fault?.kind !== "drop-packets")
     return ["kill", "stop", "hang", "disk-full", "disk-slow"].includes(fault?.kind ?? "");

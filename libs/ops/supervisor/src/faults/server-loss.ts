@@ -37,7 +37,7 @@ export async function loseServer(
   await Promise.race([released, delay(durationMs, undefined, { ref: false })]);
 }
 
-async function filterTools(): Promise<readonly string[]> {
+export async function filterTools(): Promise<readonly string[]> {
   const hasIpv6 = existsSync("/proc/net/if_inet6") && (await hasCommand("ip6tables-restore"));
   return hasIpv6 ? ["iptables-restore", "ip6tables-restore"] : ["iptables-restore"];
 }

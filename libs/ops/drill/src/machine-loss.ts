@@ -1,0 +1,87 @@
+// The scenario `machine-loss`: a node is unplugged and keeps running, which is harder than a power cut, because it has to
+// stop its StatefulSet's pod itself.
+import { guardLeaseName, guardNamespace, type Lease, type Node } from "@triarch/apimachinery";
+import { resourceRefs } from "@triarch/client";
+import { guardRecordOf } from "@triarch/failover";
+import { isLoopback } from "@triarch/host-files";
+import { failed, type WorkloadKind } from "./evidence.ts";
+import type { Drill, Scenario } from "./scenario.ts";
+import { isOwnAddress } from "./server-loss.ts";
+import { SingleWriter } from "./single-writer.ts";
+import { isReady } from "./workload.ts";
+
+/** After the node's lease and its time to stop: for the witnesses, and to start the pod. */
+const moveMsMax = 25_000;
+/** The longest fault that a host accepts. */
+const faultMsMax = 120_000;
+
+export const machineLoss: Scenario = {
+  name: "machine-loss",
+  description: "unplug a node; a Service, a Deployment and a StatefulSet must fail over, and so do your own pods",
+  needs: ["two nodes", "node failover"],
+  losesServers: true,
+  hasPlainWorkload: true,
+  onlyByName: true,
+  deadlineMs: 400_000,
+  run,
+};
+
+async function run(drill: Drill): Promise<void> {
+  const { evidence, workload } = drill;
+  const { name, ip, isHollow } = await chooseNode(drill);
+  const writer = new SingleWriter(drill, { node: name, isHollow });
+  await writer.start();
+  const { leaseMs, stopMs } = await drill.until(
+    `the guard of ${name} to be ready; see \`triarch status\``,
+    async () => {
+      const key = { namespace: guardNamespace, name: guardLeaseName(name) };
+      return guardRecordOf(await drill.client.get<Lease>(resourceRefs.leases, key))?.commitment;
+    },
+  );
+  const durationMs = leaseMs + stopMs + moveMsMax;
+  if (durationMs > faultMsMax)
+    throw new Error(`the failover of ${name} takes too long for a drill; no fault was injected`);
+  const atMs = await drill.loseMachine({ name, hasOwnAddress: !isLoopback(ip) }, durationMs);
+  const outages: NonNullable<typeof evidence.outages> = { Deployment: { atMs }, StatefulSet: { atMs } };
+  evidence.outages = outages;
+  const measure = async (kind: WorkloadKind, hasMoved: () => Promise<boolean>): Promise<void> => {
+    await drill.until(`the ${kind} to leave ${name}`, hasMoved, durationMs);
+    outages[kind] = { atMs, untilMs: Date.now() };
+    // Requests time out after 2 s, and the first of the two takes longer.
+    const failures = evidence.service?.filter(failed).map(({ startMs }) => startMs);
+    if (failures !== undefined) outages.Service = { atMs, untilMs: Math.max(atMs, ...failures) };
+  };
+  await drill.together([
+    measure("Deployment", () => workload.all((pod) => isReady(pod) && pod.spec?.nodeName !== name)),
+    measure("StatefulSet", () => writer.hasMoved()),
+  ]);
+  await drill.heal();
+  drill.addChecks([await writer.check()]);
+}
+
+/** One with a pod of the Deployment, and the store's leader if that is among them. */
+async function chooseNode({
+  client,
+  workload,
+  servers,
+  leader,
+}: Drill): Promise<{ name: string; ip: string; isHollow: boolean }> {
+  const nodes = await Promise.all(
+    (await workload.pods()).map(({ spec }) => client.get<Node>(resourceRefs.nodes, { name: spec?.nodeName ?? "" })),
+  );
+  const candidates = nodes
+    .map(({ metadata, status }) => ({
+      name: metadata?.name ?? "",
+      ip: status?.addresses?.find(({ type }) => type === "InternalIP")?.address ?? "",
+      isHollow: status?.nodeInfo?.containerRuntimeVersion.startsWith("hollow") === true,
+    }))
+    .filter(
+      ({ name, ip }) => !isOwnAddress(ip) && (servers.length >= 3 || !servers.some((server) => server.name === name)),
+    );
+  const chosen = candidates.find(({ name }) => name === leader.name) ?? candidates[0];
+  if (chosen === undefined)
+    throw new Error(
+      "the drill's pods run only on this machine, or on a server that the quorum needs; run it elsewhere",
+    );
+  return chosen;
+}

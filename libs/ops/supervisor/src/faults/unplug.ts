@@ -1,0 +1,42 @@
+// The loss of a machine's link. Its own pods still reach each other, as they would behind an unplugged cable.
+import { setTimeout as delay } from "node:timers/promises";
+import { runCommand } from "@triarch/machine";
+import { pinNetworkNamespace } from "./drop-packets.ts";
+import { serverLossNoticeMs, type UnplugFault } from "./fault.ts";
+import { filterTools } from "./server-loss.ts";
+
+const chain = "TRI_DRILL";
+const podBridge = "cni0";
+/** In the mangle table, which kube-proxy does not repair. Every packet passes one of these two chains. */
+const jumps = [`PREROUTING -j ${chain}`, `POSTROUTING -j ${chain}`];
+const rules = ["-i lo", "-o lo", `-i ${podBridge}`, `-o ${podBridge}`].map((match) => `-A ${chain} ${match} -j RETURN`);
+
+/**
+ * Returns when the fault's duration is over, or `released` has resolved. The caller then disposes of `undo`.
+ * @param pid of a process in the machine's network namespace
+ */
+export async function unplug(
+  pid: number,
+  { durationMs }: UnplugFault,
+  parts: { undo: AsyncDisposableStack; announce: (atMs: number) => void; released: Promise<unknown> },
+): Promise<void> {
+  const { undo, announce, released } = parts;
+  const enter = `--net=${await pinNetworkNamespace(pid, undo)}`;
+  const tools = await filterTools();
+  const restore = (tool: string, lines: readonly string[], ...flags: string[]): Promise<string> =>
+    runCommand("nsenter", [enter, tool, "--noflush", "-w", ...flags], {
+      input: ["*mangle", ...lines, "COMMIT", ""].join("\n"),
+    });
+  const cut = [`:${chain} - [0:0]`, ...rules, `-A ${chain} -j DROP`, ...jumps.map((jump) => `-I ${jump}`)];
+  // An error can only be reported while the host is reachable.
+  for (const tool of tools) await restore(tool, cut, "--test");
+  announce(Date.now() + serverLossNoticeMs);
+  await delay(serverLossNoticeMs);
+  for (const tool of tools) {
+    await restore(tool, cut);
+    undo.defer(
+      async () => void (await restore(tool, [...jumps.map((jump) => `-D ${jump}`), `-F ${chain}`, `-X ${chain}`])),
+    );
+  }
+  await Promise.race([released, delay(durationMs, undefined, { ref: false })]);
+}
