@@ -151,4 +151,17 @@ export const shellFaults: readonly PlantedFault[] = [
     scenario: /\nschedule to=bucket keep=(24|100) \S+ every=30s .*\n(?!.*schedule).*seconds=45/,
     finding: /promise 6 .*has lost/,
   },
+  {
+    name: "the controller waits too short a time before it fences a node",
+    edits: [
+      {
+        file: "apps/controller-manager/src/failover/fencing.ts",
+        search: "< leaseMs + stopMs)",
+        replacement: "< leaseMs / 2)",
+      },
+    ],
+    rounds: 1,
+    scenario: /workers=true .*failover=true\n(?!.*(restore|recover|rebuild|remove) ).*partition host=\w+ seconds=45/,
+    finding: /promise 12 .*while it ran/,
+  },
 ];

@@ -114,6 +114,16 @@ const namedSuites: readonly Suite[] = [
     budgetMinutes: 12,
     input: "repository",
   },
+  // Mostly waits for leases to expire.
+  {
+    ...integration,
+    name: "drills",
+    files: ["test/drills/*.test.ts"],
+    requires: ["packages", "clients", "docker"],
+    budgetMinutes: 3,
+    cores: 0.66,
+    lane: "containers",
+  },
   { ...integration, name: "operations", files: ["test/operations/**/*.test.ts"], budgetMinutes: 4, cores: 2 },
 
   { ...long, name: "long-addons", files: ["test/addons/**/*.long.ts"], budgetMinutes: 60 },

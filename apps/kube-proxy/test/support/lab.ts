@@ -86,6 +86,16 @@ export class Peer {
     return () => this.#send({ kind: "tcp", host, port });
   }
 
+  /** Opens a connection on which nothing more is sent. */
+  hold(host: string): Probe {
+    return () => this.#send({ kind: "hold", host, port: 7070 });
+  }
+
+  /** "open", or the error of that connection. */
+  held(): Probe {
+    return () => this.#send({ kind: "held" });
+  }
+
   udp(host: string, port: number): Probe {
     return () => this.#send({ kind: "udp", host, port });
   }

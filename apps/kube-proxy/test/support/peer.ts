@@ -1,5 +1,5 @@
 // Runs in a pod's or host's network namespace. It reports its name and the client's address on TCP and UDP port 8080 and
-// on TCP port 9090, and acts as a client when the test sends it a request.
+// on TCP ports 9090 and 7070, which stays open, and acts as a client when the test sends it a request.
 import { createSocket } from "node:dgram";
 import { Resolver } from "node:dns/promises";
 import { once } from "node:events";
@@ -7,13 +7,15 @@ import { connect, createServer } from "node:net";
 import { text } from "node:stream/consumers";
 
 export type PeerRequest =
-  | { readonly kind: "tcp" | "udp"; readonly host: string; readonly port: number }
+  | { readonly kind: "tcp" | "udp" | "hold"; readonly host: string; readonly port: number }
+  | { readonly kind: "held" }
   | { readonly kind: "dns"; readonly server: string; readonly name: string };
 
 const timeoutMs = 1000;
 const greeting = (client = ""): string => `${process.argv[2]} from ${client.replace("::ffff:", "")}`;
 // One source port for all requests, so that they belong to one conntrack flow.
 const udpClient = createSocket("udp4");
+let held = { state: "none" };
 
 async function perform(request: PeerRequest): Promise<string> {
   const signal = AbortSignal.timeout(timeoutMs);
@@ -21,6 +23,16 @@ async function perform(request: PeerRequest): Promise<string> {
     const resolver = new Resolver({ timeout: timeoutMs, tries: 1 });
     resolver.setServers([request.server]);
     return (await resolver.resolve4(request.name)).join();
+  }
+  if (request.kind === "held") return held.state;
+  if (request.kind === "hold") {
+    const connection = { state: "open" };
+    held = connection;
+    const socket = connect(request).on(
+      "error",
+      (error: NodeJS.ErrnoException) => (connection.state = error.code ?? ""),
+    );
+    return String((await once(socket, "data", { signal }))[0]);
   }
   if (request.kind === "tcp") return (await text(connect({ ...request, signal }))).trim();
   udpClient.send("?", request.port, request.host);
@@ -33,6 +45,7 @@ for (const port of [8080, 9090]) {
     port,
   );
 }
+createServer((socket) => socket.on("error", () => undefined).write(greeting(socket.remoteAddress))).listen(7070);
 const udpServer = createSocket("udp4", (_, { address, port }) => udpServer.send(greeting(address), port, address)).bind(
   8080,
 );

@@ -161,6 +161,13 @@ t.test("a kubelet may write its pods' status but not their labels, and only its 
   );
   const leases = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases";
   t.equal((await kubelet("POST", leases, { metadata: { name: "w1" }, spec: {} })).statusCode, 201);
+  const guardLeases = leases.replace("kube-node-lease", "kube-system");
+  for (const [name, code] of [
+    ["triarch-guard-w1", 201],
+    ["triarch-guard-w2", 403],
+    ["kube-scheduler", 403],
+  ] as const)
+    t.equal((await kubelet("POST", guardLeases, { metadata: { name }, spec: {} })).statusCode, code, name);
   t.match(
     await kubelet("POST", leases, { metadata: { name: "w2" }, spec: {} }),
     rejection(/can only access node lease with the same name as the requesting node$/),

@@ -100,6 +100,23 @@ t.test("built-in identities", async (t) => {
   );
 });
 
+t.test("a node's guard reads the roster, and writes only its own Lease", async (t) => {
+  const allows = (verb: string, resource: string, name: string) =>
+    createAuthorizer().allows(
+      user("system:node:w1", "system:nodes"),
+      on(verb, resource, { group: resource === "leases" ? "coordination.k8s.io" : "", ns: "kube-system", name }),
+    );
+  t.same(
+    ["triarch-guard-w1", "triarch-guard-w2", "kube-scheduler"].map((name) => allows("update", "leases", name)),
+    [true, false, false],
+  );
+  t.same(
+    ["watch", "update"].map((verb) => allows(verb, "configmaps", "triarch-witnesses")),
+    [true, false],
+  );
+  t.notOk(allows("list", "configmaps", ""));
+});
+
 t.test("a kubelet changes its own node only", async (t) => {
   const authorizer = createAuthorizer();
   const kubelet = user("system:node:w1", "system:nodes", "system:authenticated");

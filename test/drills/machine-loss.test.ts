@@ -1,0 +1,36 @@
+// Node failover with real containers and packet filters, on a local cluster.
+import t from "tap";
+import { TestCluster } from "../support/cluster.ts";
+import { needs, needsContainers, needsKubectl } from "../support/requirements.ts";
+import { until } from "../support/until.ts";
+
+const options = { timeout: 500_000, skip: await needs(needsContainers(), needsKubectl()) };
+
+t.setTimeout(options.timeout);
+t.test("the pods of an unplugged node move, and its StatefulSet's pod has stopped by then", options, async (t) => {
+  const cluster = await TestCluster.create({ runtime: "docker", basePort: 17_900, masters: 1 });
+  t.teardown(() => cluster.destroy());
+  await cluster.up(["--no-example", "--node-failover=10s"]);
+  const { stdout, stderr } = await cluster.triarch(["drill", "run", "machine-loss", "-o", "json"], {
+    timeoutMs: options.timeout,
+  });
+  const report = JSON.parse(stdout) as Record<string, unknown> & { checks: { name: string; result: string }[] };
+  t.equal(report["result"], "passed", "the drill passes", { checks: report.checks, stderr });
+  t.match(
+    report.checks.find(({ name }) => name.includes("never ran twice")),
+    { result: "passed" },
+  );
+  for (const figure of ["serviceFailoverMs", "deploymentFailoverMs", "statefulSetFailoverMs"])
+    t.type(report[figure], "number", `${figure}: ${String(report[figure])}`);
+  await until(
+    "the node to lose its taints",
+    60_000,
+    async () => (await cluster.mustKubectl(["get", "nodes", "-o", "jsonpath={.items[*].spec.taints}"])) === "",
+  );
+
+  await cluster.mustTriarch(["config", "set", "node-failover", "0"], { timeoutMs: 120_000 });
+  await until("the guards to stop", 60_000, async () => {
+    const { processes, problems } = await cluster.status();
+    return problems.length === 0 && !processes.some(({ name }) => name.endsWith("guard"));
+  });
+});
