@@ -8,7 +8,7 @@ import { interruption } from "../../tools/test/run-steps.ts";
 import { coverageFolder, coverageReport } from "./coverage.ts";
 import { runSimulated, type Job } from "./run-simulated.ts";
 
-const usage = `usage: npm run scenario -- [--real | --print | --coverage] [--no-shrink] --seed N [--seeds COUNT] [--rounds COUNT]
+const usage = `usage: npm run scenario -- [--real | --print | --coverage] [--no-shrink] --seed N [--seeds COUNT] [--rounds COUNT] [--failover]
        npm run scenario -- [--real | --print | --coverage] [--no-shrink] --replay FILE [--seed N] [--seeds COUNT]`;
 const shrinkAttemptsMax = 40;
 
@@ -32,6 +32,7 @@ function plan(): Plan {
       print: { type: "boolean", default: false },
       "no-shrink": { type: "boolean", default: false },
       coverage: { type: "boolean", default: false },
+      failover: { type: "boolean", default: false },
       seed: { type: "string" },
       seeds: { type: "string", default: "1" },
       rounds: { type: "string" },
@@ -47,11 +48,9 @@ function plan(): Plan {
   const roundCount = wholeNumber("rounds", rounds ?? "5", 30);
   const jobs = Array.from({ length: wholeNumber("seeds", seeds, 100_000) }, (_, index): Job => {
     const seed = first + index;
-    return {
-      name: `${saved ? "replay" : "seed"}-${seed}`,
-      seed,
-      scenario: saved ?? generateScenario(seed, roundCount),
-    };
+    const scenario = saved ?? generateScenario(seed, roundCount);
+    const topology = { ...scenario.topology, failover: scenario.topology.failover || values.failover };
+    return { name: `${saved ? "replay" : "seed"}-${seed}`, seed, scenario: { ...scenario, topology } };
   });
   const mode = print ? "print" : "simulated";
   return { jobs, mode: real ? "real" : mode, shrinks: !values["no-shrink"], measuresCoverage: coverage };
