@@ -10,6 +10,7 @@
 //   node    pod creation to Ready beside docker run; CPU of a kubelet with 50 idle pods
 //   proxy   full sync and one endpoint change with 5,000 Services, beside the real kube-proxy
 //   drills  write gap, election and takeover times of repeated single-fault drills on a hollow cluster
+//   machine-loss  the times of that drill on three installed servers with Docker
 //   footprint  start time and idle memory of the default cluster, beside the checkout named by --baseline DIR
 //   regression  API and store throughput beside the checkout named by --baseline DIR
 //   restore      snapshot file to serving API, beside etcd and kube-apiserver
@@ -29,6 +30,7 @@ import { benchDrills } from "./drills.ts";
 import { benchEtcd } from "./etcd/bench-etcd.ts";
 import { benchFootprint } from "./footprint.ts";
 import { benchIdle } from "./idle.ts";
+import { benchMachineLoss } from "./machine-loss.ts";
 import { benchNode } from "./node/bench-node.ts";
 import { benchPeers } from "./peers/bench-peers.ts";
 import { benchProxy } from "./proxy/bench-proxy.ts";
@@ -73,6 +75,7 @@ const benchmarks: Readonly<Record<string, () => Promise<string>>> = {
   footprint: () => benchFootprint({ ...options, baseline: values.baseline }),
   idle: () => benchIdle(options),
   regression: () => benchRegression({ ...options, baseline: values.baseline }),
+  "machine-loss": () => benchMachineLoss(options),
   memory: () => benchMemory(options),
   backup: () => benchBackup(options),
   restore: () => benchRestore(options),

@@ -18,6 +18,7 @@ import { RunningDrill, until, type DrillParts } from "./running-drill.ts";
 import type { Scenario } from "./scenario.ts";
 import { Traffic } from "./traffic.ts";
 import { probeOnce } from "./url-probe.ts";
+import { isThisMachine } from "./server-loss.ts";
 import { isReady, Workload } from "./workload.ts";
 
 const defaultDeadlineMs = 280_000;
@@ -110,7 +111,9 @@ async function startTraffic(run: Run, nodes: readonly Node[]): Promise<ApiLoad> 
     const serves = nodes.every((node) => node.status?.nodeInfo?.containerRuntimeVersion.startsWith("hollow") === false);
     const address = await workload.create(serves);
     await until(run, "the drill's pods to be ready; is a node schedulable?", () => workload.all(isReady));
-    if (serves) {
+    const isInside = run.access.target.kubeconfig === undefined || run.servers.some(isThisMachine);
+    if (serves && !isInside) run.progress.note("Service requests are measured only if the drill runs on a server");
+    if (serves && isInside) {
       await until(run, "the drill's Service", () => requestExample(address));
       evidence.service = cleanUp.adopt(new Traffic(clock, 100, () => requestExample(address)), (traffic) =>
         traffic.stop(),

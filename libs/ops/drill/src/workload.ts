@@ -10,11 +10,15 @@ export class Workload {
   readonly #client: KubeClient;
   readonly #key: { readonly namespace: string; readonly name: string };
   readonly #isPlain: boolean;
-  #replicas = 2;
+  readonly #initialReplicas: number;
+  #replicas: number;
 
   constructor(client: KubeClient, namespace: string, { isPlain = false } = {}) {
     this.#client = client;
     this.#isPlain = isPlain;
+    // A plain one has a pod on each of three nodes, so that any of them can be chosen.
+    this.#initialReplicas = isPlain ? 3 : 2;
+    this.#replicas = this.#initialReplicas;
     this.#key = { namespace, name: "web" };
   }
 
@@ -60,9 +64,9 @@ export class Workload {
     return service.spec?.clusterIP ?? "";
   }
 
-  /** Scales to three replicas. It may be repeated. */
+  /** Adds one replica. It may be repeated. */
   async grow(): Promise<void> {
-    this.#replicas = 3;
+    this.#replicas = this.#initialReplicas + 1;
     await this.#client.patch(
       resourceRefs.deployments,
       this.#key,
