@@ -25,7 +25,7 @@ async function prepare(t: Test, guest: Guest): Promise<void> {
 }
 
 async function serve(t: Test, guest: Guest): Promise<void> {
-  const install = `${fromGuide("triarch service install server --cluster-init")} --worker`;
+  const install = `${fromGuide("triarch service install server --cluster-init --node-failover 10s")} --worker`;
   t.match(await guest.run(install), "The server guest is ready");
   t.match(await guest.run(blockWith("create deployment hello")), /successfully rolled out\nhello-\S+$/);
 }

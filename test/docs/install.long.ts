@@ -52,7 +52,7 @@ t.test(
     const interfacesBefore = await interfaces();
 
     t.match(await shell(s1, fromGuide("triarch doctor")), /^name and address +ok +s1, 192\.0\.2\.11$/m);
-    await s1.start(...fromGuide("triarch server --cluster-init").split(" ").slice(1));
+    await s1.start(...fromGuide("triarch server --cluster-init --node-failover 10s").split(" ").slice(1));
     await joinAgent(s1, a1);
     t.match(
       await shell(s1, blockWith("create deployment hello")),

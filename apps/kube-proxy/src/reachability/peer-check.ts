@@ -2,7 +2,7 @@
 import { knock } from "@triarch/outbound";
 import type { Platform } from "@triarch/platform";
 
-export const attemptMs = 250;
+const attemptMs = 250;
 
 export interface PeerCheck {
   readonly host: string;

@@ -6,7 +6,8 @@ import type { ClusterConnection } from "@triarch/access";
 import type { Namespace, Node, Pod } from "@triarch/apimachinery";
 import type { Clock } from "@triarch/base";
 import { resourceRefs, type KubeClient } from "@triarch/client";
-import { virtualIpUrl } from "@triarch/host-plan";
+import { isLoopback } from "@triarch/host-files";
+import { addressOf, virtualIpUrl } from "@triarch/host-plan";
 import { messageOf, type Progress } from "@triarch/operation";
 import { requestExample } from "@triarch/provision";
 import { ApiLoad } from "./api-load.ts";
@@ -16,9 +17,9 @@ import { MemberObserver } from "./members.ts";
 import { unmetRequirement } from "./requirements.ts";
 import { RunningDrill, until, type DrillParts } from "./running-drill.ts";
 import type { Scenario } from "./scenario.ts";
+import { isOwnAddress } from "./server-loss.ts";
 import { Traffic } from "./traffic.ts";
 import { probeOnce } from "./url-probe.ts";
-import { isThisMachine } from "./server-loss.ts";
 import { isReady, Workload } from "./workload.ts";
 
 const defaultDeadlineMs = 280_000;
@@ -111,8 +112,9 @@ async function startTraffic(run: Run, nodes: readonly Node[]): Promise<ApiLoad> 
     const serves = nodes.every((node) => node.status?.nodeInfo?.containerRuntimeVersion.startsWith("hollow") === false);
     const address = await workload.create(serves);
     await until(run, "the drill's pods to be ready; is a node schedulable?", () => workload.all(isReady));
-    const isInside = run.access.target.kubeconfig === undefined || run.servers.some(isThisMachine);
-    if (serves && !isInside) run.progress.note("Service requests are measured only if the drill runs on a server");
+    const isInside = isOnCluster(run, nodes);
+    if (serves && !isInside)
+      run.progress.note("Service requests are measured only if the drill runs on a host of the cluster");
     if (serves && isInside) {
       await until(run, "the drill's Service", () => requestExample(address));
       evidence.service = cleanUp.adopt(new Traffic(clock, 100, () => requestExample(address)), (traffic) =>
@@ -130,6 +132,15 @@ async function startTraffic(run: Run, nodes: readonly Node[]): Promise<ApiLoad> 
   evidence.watched = load.watched;
   await delay(warmUpMs);
   return load;
+}
+
+/** Only the cluster's own machines have routes to its Services. */
+function isOnCluster({ access, servers }: Run, nodes: readonly Node[]): boolean {
+  const addresses = [
+    ...servers.map(({ apiUrl }) => addressOf(apiUrl)),
+    ...nodes.flatMap(({ status }) => status?.addresses?.map(({ address }) => address) ?? []),
+  ];
+  return access.target.kubeconfig === undefined || addresses.some((ip) => isLoopback(ip) || isOwnAddress(ip));
 }
 
 async function startProbes({ scenario: { probes = [] }, clock, evidence, cleanUp, signal }: Run): Promise<void> {
