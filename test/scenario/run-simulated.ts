@@ -48,8 +48,8 @@ const compileCache = join(top, "node_modules/.cache/simulation");
 /** It is also the simulated machines' home, so it is the same in every checkout. */
 const workingDirectory = "/home";
 
-/** A finished world leaves about 150 MB behind, so each process runs only a few. */
-const jobsPerProcess = 8;
+/** A finished world leaves 50 to 150 MB behind, so each process runs only a few. */
+const jobsPerProcess = 16;
 
 export async function* runSimulated(
   jobs: readonly Job[],
