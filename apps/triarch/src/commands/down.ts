@@ -4,6 +4,7 @@ import type { Platform } from "@triarch/platform";
 import { takeDown } from "@triarch/provision";
 import { SupervisorClient } from "@triarch/supervisor";
 import { terminalProgress } from "../output/progress.ts";
+import { deleteData } from "./delete-data.ts";
 
 export interface DownOptions {
   readonly dataDir: string;
@@ -21,7 +22,7 @@ export async function downCommand(platform: Platform, options: DownOptions): Pro
   if (options.deleteData === true) {
     await progress.step(
       "Deleting data",
-      () => platform.files.rm(paths.root, { recursive: true, force: true }),
+      () => deleteData(platform, paths.root),
       () => paths.root,
     );
   } else {

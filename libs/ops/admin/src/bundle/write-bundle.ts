@@ -1,6 +1,6 @@
 // `triarch support-bundle`: one archive about this machine. It also works when the host is down or damaged.
-import { dirname, join, resolve } from "node:path";
-import { runCommand } from "@triarch/machine";
+import { buffer } from "node:stream/consumers";
+import { gzipSync } from "node:zlib";
 import { isCode, messageOf, OperationError } from "@triarch/operation";
 import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import { redact } from "./redact.ts";
@@ -35,15 +35,14 @@ export async function writeSupportBundle(
       cause,
     });
   });
-  const folder = await platform.files.mkdtemp(join(platform.os.tmpdir(), "triarch-support-"));
   try {
     const secrets = await knownSecrets(platform, dataDir, environmentFile);
     const files: string[] = [];
     const errors: string[] = [];
-    const add = async (name: string, content: string): Promise<void> => {
-      const path = join(folder, topFolder, name);
-      await platform.files.mkdir(dirname(path), { recursive: true });
-      await platform.files.writeFile(path, redact(content, secrets));
+    const archive = (await import("tar-stream")).default.pack();
+    const mtime = new Date(platform.clock.nowMs());
+    const add = (name: string, content: string): void => {
+      archive.entry({ name: `${topFolder}/${name}`, mode: 0o600, mtime }, redact(content, secrets));
       files.push(name);
     };
     for (const { name, read } of await sourcesOf(platform, dataDir, environmentFile)) {
@@ -53,13 +52,12 @@ export async function writeSupportBundle(
         (error: unknown) => errors.push(redact(`${name}: ${messageOf(error)}`, secrets)),
       );
     }
-    if (errors.length > 0) await add("errors.txt", `${errors.join("\n")}\n`);
-    await runCommand("tar", ["-czf", resolve(file), "-C", folder, topFolder], undefined, { platform });
+    if (errors.length > 0) add("errors.txt", `${errors.join("\n")}\n`);
+    archive.finalize();
+    await platform.files.writeFile(file, gzipSync(await buffer(archive)));
     return { files, errors };
   } catch (error) {
     await platform.files.rm(file, { force: true });
     throw error;
-  } finally {
-    await platform.files.rm(folder, { recursive: true, force: true });
   }
 }
