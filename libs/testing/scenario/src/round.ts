@@ -29,7 +29,8 @@ export async function runRound(actors: Actors, steps: readonly Step[], before: S
   const run = async (step: Step, isRepeated: boolean): Promise<void> => {
     site.say(`${isRepeated ? "again" : "begin"}: ${formatStep(step)}`);
     const operate = operator(site, isRepeated ? 0 : Number(step.parameters["interrupt"] ?? 0));
-    await kindOf(step.kind).run(step.parameters, { ...actors, roles, operate, isRepeated, allowOutage });
+    const isAlone = steps.length === 1;
+    await kindOf(step.kind).run(step.parameters, { ...actors, roles, operate, isRepeated, isAlone, allowOutage });
     site.say(`done: ${step.kind}`);
   };
 
@@ -64,8 +65,9 @@ export async function runRound(actors: Actors, steps: readonly Step[], before: S
 
 /** An accident beside the removal or the maintenance of another server is a second failure. */
 function serversAtRisk(steps: readonly Step[]): number {
-  return steps.filter(({ kind, parameters: { host = "agent" } }) => host !== "agent" && kind !== "unmounted-disk")
-    .length;
+  return steps.filter(
+    ({ kind, parameters: { host = "agent" } }) => host !== "agent" && host !== "pool" && kind !== "unmounted-disk",
+  ).length;
 }
 
 function rolesIn(site: Site, { members, virtualIp }: Status): Context["roles"] {

@@ -7,14 +7,39 @@ interface HostObject {
   readonly status: { readonly version: string };
 }
 
+const settings = [
+  "timing:fast",
+  "timing:default",
+  "certificate-lifetime:30d",
+  "server-replace-after:40s",
+  "node-failover:0",
+  "node-failover:10s",
+  "node-failover:30s",
+];
+const auditPolicy = {
+  apiVersion: "audit.k8s.io/v1",
+  kind: "Policy",
+  rules: [{ level: "Metadata", verbs: ["delete"] }],
+};
+
 export const administration = {
   "config-set": command({
-    choices: { to: ["timing:fast", "timing:default", "certificate-lifetime:30d", "server-replace-after:40s"] },
-    weight: 2,
+    choices: { to: settings },
+    weight: 3,
     async run({ to }, { site, operate }) {
       const [name = "", value = ""] = to.split(":");
       await operate(site.server, "config", "set", name, value);
       site.model.settings.set(name, value);
+    },
+  }),
+
+  /** A setting whose file the servers pass on to each other. */
+  "config-file": command({
+    choices: {},
+    async run(_parameters, { site, operate }) {
+      const { server } = site;
+      await server.machine.write("audit.json", JSON.stringify(auditPolicy));
+      await operate(server, "config", "set", "audit-policy-file", "audit.json");
     },
   }),
 

@@ -17,6 +17,9 @@ const listings = [
   "snapshot schedule",
   "snapshot list",
   "upgrade --dry-run",
+  "wal inspect data/store --limit=300",
+  "wal verify data/store",
+  "service install --dry-run",
 ];
 
 export const inspection = {
@@ -32,7 +35,10 @@ export const inspection = {
 
   doctor: command({
     choices: { host: ["leader", "agent"] },
-    run: async ({ host }, { roles }) => void (await roles[host].triarch("doctor")),
+    async run({ host }, { site, roles }) {
+      await roles[host].triarch("doctor");
+      await roles[host].triarch("support-bundle", `${site.newName("support")}.tar.gz`);
+    },
   }),
 
   "read-backups": command({
@@ -40,7 +46,9 @@ export const inspection = {
     uses: ["backups"],
     async run(_parameters, { site }) {
       const { server } = site;
-      const [source = "", ...flags] = await fetchBackups(site, server, await awaitClaim(site));
+      const claim = await awaitClaim(site);
+      const sinceMs = Math.max(claim.sinceMs + 1_000, site.model.checkpoints.at(-1)?.atMs ?? 0);
+      const [source = "", ...flags] = await fetchBackups(site, server, claim);
       const read = (verb: string, ...args: string[]): Promise<string> =>
         server.triarch("snapshot", verb, source, ...args, ...flags);
       const exported = `${site.newName("export")}.db`;
@@ -48,6 +56,8 @@ export const inspection = {
       await read("export", exported, "--latest");
       await server.triarch("snapshot", "status", exported);
       await read("diff", "--latest", `--namespace=${ledgerNamespace}`);
+      await read("diff", "--latest", `--from-time=${new Date(sinceMs).toISOString()}`);
+      await server.triarch("snapshot", "list", source, ...flags.filter((flag) => !flag.startsWith("--key-file")));
       await read("history", "statefulsets", "db", "--namespace=shop");
       requireWrites(site, server, await read("get", "configmaps", "--latest", `--namespace=${ledgerNamespace}`));
     },

@@ -1,7 +1,9 @@
 import { accidents } from "./accidents.ts";
 import { administration } from "./administration.ts";
 import { credentials } from "./credentials.ts";
+import { files } from "./files.ts";
 import { inspection } from "./inspection.ts";
+import { lostMachine } from "./lost-machine.ts";
 import { membership } from "./membership.ts";
 import { misuse } from "./misuse.ts";
 import { restores } from "./restores.ts";
@@ -12,7 +14,9 @@ export const stepKinds: ReadonlyMap<string, StepKind> = new Map(
     ...accidents,
     ...administration,
     ...credentials,
+    ...files,
     ...inspection,
+    ...lostMachine,
     ...membership,
     ...misuse,
     ...restores,

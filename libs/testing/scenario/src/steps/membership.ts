@@ -19,6 +19,36 @@ export const membership = {
     },
   }),
 
+  /** An agent joins, and leaves as the install guide says. */
+  "passing-agent": command({
+    choices: { seconds: [5, 15] },
+    uses: ["members", "objects"],
+    async run({ seconds }, { site, operate, isRepeated }) {
+      if (!isRepeated) await site.join("agent");
+      await site.time.sleep(seconds);
+      const agent = [...site.hosts].find((host) => host.role === "agent" && host !== site.agent);
+      if (agent === undefined) return site.say("skipped: it has not joined");
+      await operate(site.server, "host", "maintenance", agent.name, "on", "--timeout=2m");
+      const certificates = [await agent.certificate(`${agent.name}-kubelet`)];
+      await site.server.api("DELETE", `/api/v1/nodes/${agent.name}`);
+      site.hosts.delete(agent);
+      site.model.revoked.set(`the certificate of ${agent.name}`, { certificates });
+      await agent.stop();
+      await agent.triarch("down", "--data-dir=data", "--delete-data");
+    },
+  }),
+
+  rejoin: command({
+    choices: { host: serverRoles },
+    uses: ["machines", "members"],
+    async run({ host }, { site, roles }) {
+      const { failuresTolerated } = await site.server.status();
+      if ((failuresTolerated ?? 0) < 1) return site.say("skipped: no failure is tolerated");
+      await roles[host].stop();
+      await roles[host].start("--rejoin");
+    },
+  }),
+
   "move-leader": command({
     choices: {},
     async run(_parameters, { site, operate }) {

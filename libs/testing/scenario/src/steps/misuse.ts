@@ -8,12 +8,22 @@ import { command } from "./step-kind.ts";
 const mistakes = {
   setting: "config set timing soon",
   "fixed-setting": "config set port 1",
+  "sudden-key": "config set encryption-provider-config keys.json",
+  repair: "repair --yes",
   retention: "snapshot schedule --keep=-1",
   recipient: "snapshot schedule --recipient=age1nonsense",
   member: "member remove unknown",
   user: "kubeconfig revoke unknown",
   backup: "snapshot restore data/host.json",
   "second-cluster": "server --cluster-init --rejoin",
+};
+/** The servers that change last could not read what the first one writes. */
+const suddenKey = {
+  apiVersion: "apiserver.config.k8s.io/v1",
+  kind: "EncryptionConfiguration",
+  resources: [
+    { resources: ["secrets"], providers: [{ aescbc: { keys: [{ name: "new", secret: btoa("k".repeat(32)) }] } }] },
+  ],
 };
 const tenantPath = "/api/v1/namespaces/tenant";
 const largeObjects = 10;
@@ -29,8 +39,10 @@ export const misuse = {
   mistake: command({
     choices: { in: Object.keys(mistakes) as (keyof typeof mistakes)[] },
     async run(parameters, { site }) {
+      const { server } = site;
       const line = mistakes[parameters.in];
-      const { exitCode = 0, output } = await site.server.attempt(line.split(" "));
+      await server.machine.write("keys.json", JSON.stringify(suddenKey));
+      const { exitCode = 0, output } = await server.attempt(line.split(" "));
       expect(exitCode < 128, "the command was killed");
       const isClear = exitCode !== 0 && /^error: /m.test(output) && !/^\s+at /m.test(output);
       demand(isClear, "input", `\`triarch ${line}\` exited with ${exitCode}: ${lastLines(output)}`);

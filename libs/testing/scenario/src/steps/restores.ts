@@ -1,12 +1,11 @@
 // The procedures of the recovery runbook.
 import { latestOf, withCopy } from "../checks/copy.ts";
 import { awaitClaim, fetchBackups } from "../site/backups.ts";
-import { patienceSeconds, type Host } from "../site/host.ts";
+import { patienceSeconds } from "../site/host.ts";
 import type { Model, Site } from "../site/site.ts";
 import type { Claim } from "../site/status.ts";
-import { demand, expect } from "../violation.ts";
+import { expect } from "../violation.ts";
 import { shopPath } from "../workload/shop.ts";
-import { readWrites } from "../workload/writer.ts";
 import { command, serverRoles, type Context } from "./step-kind.ts";
 
 /** The manual's 2 s, with a margin for a busy machine. */
@@ -114,29 +113,6 @@ export const restores = {
       });
       const source = await fetchBackups(site, server, claim);
       await operate(server, "snapshot", "restore", ...source, timeFlag(checkpoint), "--namespace=shop");
-    },
-  }),
-
-  bundle: command({
-    choices: {},
-    uses: ["backups"],
-    async run(_parameters, { site, operate }) {
-      const { server } = site;
-      const folder = site.newName("bundle");
-      const [file, key] = [`${folder}/cluster.tar.age`, `${folder}/key`];
-      await server.machine.write(`${folder}/note`, "");
-      await server.query("snapshot", "keygen", key);
-      await operate(server, "snapshot", "save", file, "--bundle", "--compress", `--key-file=${key}`);
-      const fetch = async ({ machine }: Host): Promise<string[]> => {
-        await server.machine.copyTo(folder, machine, folder);
-        return [file, `--key-file=${key}`];
-      };
-      const { names: earlier = [] } = site.model.checkpoints.at(-1) ?? {};
-      await withCopy(site, fetch, async (copy) => {
-        const found = await readWrites(copy);
-        const lost = [...earlier].filter((name) => !found.has(name));
-        demand(lost.length === 0, "status is true", `the bundle lacks ${lost.join(", ")}`);
-      });
     },
   }),
 

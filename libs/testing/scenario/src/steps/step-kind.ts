@@ -21,6 +21,8 @@ export interface Context {
   readonly operate: (host: Host, ...args: string[]) => Promise<string>;
   /** The step has failed before. */
   readonly isRepeated: boolean;
+  /** The round has no other step. */
+  readonly isAlone: boolean;
   /** The writes of this round may pause for any time. */
   readonly allowOutage: () => void;
 }

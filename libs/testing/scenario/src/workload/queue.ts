@@ -31,6 +31,13 @@ export async function deployQueue({ server }: Site): Promise<void> {
   await server.ensure(setsPath, { metadata: { name: "queue" }, spec });
 }
 
+/** The node of each pod. */
+export async function queueNodes({ server }: Site): Promise<readonly (string | undefined)[]> {
+  const path = `/api/v1/namespaces/${queueNamespace}/pods`;
+  const { items } = await server.api<{ items: { spec: { nodeName?: string } }[] }>("GET", path);
+  return items.map(({ spec }) => spec.nodeName);
+}
+
 export function checkQueue(site: Site): Promise<void> {
   return site.time.within(patienceSeconds, "no dead end", async () => {
     const { status } = await site.server.api<{ status: { readyReplicas?: number } }>("GET", `${setsPath}/queue`);
