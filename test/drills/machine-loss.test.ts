@@ -27,6 +27,9 @@ t.test("the pods of an unplugged node move, and its StatefulSet's pod has stoppe
     60_000,
     async () => (await cluster.mustKubectl(["get", "nodes", "-o", "jsonpath={.items[*].spec.taints}"])) === "",
   );
+  await until("its condition to say so", 60_000, async () =>
+    (await cluster.mustKubectl(["get", "nodes", "-o", "json"])).includes('"reason": "Returned"'),
+  );
 
   await cluster.mustTriarch(["config", "set", "node-failover", "0"], { timeoutMs: 120_000 });
   await until("the guards to stop", 60_000, async () => {

@@ -73,6 +73,7 @@ async function withNodes(
 function labOf(cluster: VirtualCluster) {
   const { client, informers, time } = cluster;
   const runs = new Map<string, string>();
+  const unguarded = new Set<string>();
   const renewals = new Map<string, number>();
   const apply = (lease: Lease) =>
     client.patch(
@@ -89,6 +90,7 @@ function labOf(cluster: VirtualCluster) {
   return {
     ...cluster,
     runs,
+    unguarded,
     renew: async (node: string) => {
       const spec = { renewTime: microTimeText(time.nowMs()) };
       const roster = rosterOf(informers.get<ConfigMap>(configMaps).lister.get(`kube-system/${rosterName}`));
@@ -103,6 +105,7 @@ function labOf(cluster: VirtualCluster) {
       renewals.set(node, (renewals.get(node) ?? 0) + 1);
       const record = { node, run: runs.get(node) ?? "first", renewal: renewals.get(node)!, port: 1, commitment };
       await apply({ metadata: { namespace: "kube-node-lease", name: node }, spec });
+      if (unguarded.has(node)) return;
       await apply(
         withGuardRecord({ metadata: { namespace: "kube-system", name: guardLeaseName(node) }, spec }, record),
       );
@@ -157,6 +160,19 @@ function labOf(cluster: VirtualCluster) {
   };
 }
 
+async function createClaim(client: VirtualCluster["client"], source: object): Promise<void> {
+  const [accessModes, size] = [["ReadWriteOnce"], { storage: "1Gi" }];
+  await client.create(resourceRefs.persistentVolumes, {
+    metadata: { name: "disk" },
+    spec: { accessModes, capacity: size, ...source },
+  });
+  await client.create(resourceRefs.persistentVolumeClaims, {
+    metadata: { namespace, name: "data" },
+    spec: { accessModes, storageClassName: "", resources: { requests: size } },
+  });
+}
+
+const claimed = { volumes: [{ name: "v", persistentVolumeClaim: { claimName: "data" } }] };
 const local = { volumes: [{ name: "v", hostPath: { path: "/data" } }] };
 t.setTimeout(170_000);
 
@@ -165,19 +181,11 @@ await t.test("each kind of pod leaves a lost machine in its time, or stays", { t
     3,
     10_000,
     async ({ client, informers, time, until, silentNodes, deploy, nodesOf, conditionOf, hasEvent, secondsUntil }) => {
-      const [accessModes, size] = [["ReadWriteOnce"], { storage: "1Gi" }];
-      await client.create(resourceRefs.persistentVolumes, {
-        metadata: { name: "disk" },
-        spec: { accessModes, capacity: size, csi: { driver: "d.example.com", volumeHandle: "1" } },
-      });
-      await client.create(resourceRefs.persistentVolumeClaims, {
-        metadata: { namespace, name: "data" },
-        spec: { accessModes, storageClassName: "", resources: { requests: size } },
-      });
+      await createClaim(client, { csi: { driver: "d.example.com", volumeHandle: "1" } });
       await deploy("jobs", "job");
       await deploy("replicaSets", "web");
       await deploy("replicaSets", "patient", { tolerations: [{ ...unreachable, tolerationSeconds: 300 }] });
-      await deploy("statefulSets", "db", { volumes: [{ name: "v", persistentVolumeClaim: { claimName: "data" } }] });
+      await deploy("statefulSets", "db", claimed);
       await deploy("statefulSets", "slow", { tolerations: [{ ...unreachable, tolerationSeconds: 40 }] });
       await deploy("statefulSets", "local", local);
       const attached = () => informers.get<VolumeAttachment>(volumeAttachments).lister.list();
@@ -271,5 +279,35 @@ await t.test("without the setting, a pod on a local volume is reported and nothi
     t.ok((await secondsUntil(() => hasEvent("WaitingForMachine"))) >= 38);
     t.match(conditionOf("n1"), { reason: "Off", message: /local-0 must wait/ });
     t.equal(nodesOf("web"), "n1");
+  }),
+);
+
+await t.test("a short toleration replaces no single writer without a proof", { timeout: 120_000 }, (t) =>
+  withNodes(3, 10_000, async ({ client, time, until, silentNodes, runs, deploy, nodesOf, conditionOf }) => {
+    await createClaim(client, { nfs: { server: "nfs.example.com", path: "/" } });
+    await deploy("replicaSets", "writer", { ...claimed, tolerations: [{ ...unreachable, tolerationSeconds: 0 }] });
+    silentNodes.add("n1");
+    await time.sleep(9_000);
+    runs.set("n2", "second");
+    await until(() => conditionOf("n1")?.reason === "NoProof");
+    t.equal(nodesOf("writer"), "n1");
+    const taints = [{ key: "node.kubernetes.io/out-of-service", effect: "NoExecute" }];
+    await client.patch(nodes, { name: "n1" }, { spec: { taints } }, { type: "merge" });
+    await until(() => nodesOf("writer") === "n2");
+  }),
+);
+
+await t.test("a verdict ends when the node returns without its guard", { timeout: 120_000 }, (t) =>
+  withNodes(3, 10_000, async ({ until, silentNodes, unguarded, deploy, nodesOf, conditionOf }) => {
+    silentNodes.add("n1");
+    await until(() => conditionOf("n1")?.reason === "Fenced");
+    unguarded.add("n1");
+    silentNodes.delete("n1");
+    await until(() => conditionOf("n1")?.status !== "True");
+    await deploy("statefulSets", "db");
+    silentNodes.add("n1");
+    await until(() => conditionOf("n1")?.status === "True");
+    t.match(conditionOf("n1"), { reason: "NoProof", message: /the node runs no guard/ });
+    t.equal(nodesOf("db"), "n1");
   }),
 );

@@ -1,5 +1,8 @@
+import { EventEmitter } from "node:events";
 import t from "tap";
 import type { EndpointSlice } from "@triarch/apimachinery";
+import { systemPlatform, type Platform } from "@triarch/platform";
+import { responds } from "../src/reachability/peer-check.ts";
 import { peersOfRound, ringFrom, watchedCount } from "../src/reachability/probe-plan.ts";
 import { withoutLostNodes } from "../src/reachability/usable-endpoints.ts";
 
@@ -65,4 +68,16 @@ t.test("the last ready endpoints stay", async (t) => {
   t.same(left([slice("a"), slice("b", "IPv6")]), ["a", "b"], "of each family");
   t.same(left([slice("a"), slice("b", "IPv4", "admin")]), ["a", "b"], "and of each port");
   t.same(left([slice("ab")], { publishNotReadyAddresses: true }), ["ab"]);
+});
+
+t.test("a node that responds after 600 ms is up, and returns if it was lost", async (t) => {
+  const { timers } = systemPlatform;
+  const connect = () => {
+    const socket = Object.assign(new EventEmitter(), { destroy() {} });
+    timers.after(600, () => socket.emit("connect"));
+    return socket;
+  };
+  const platform = { timers, network: { connect } } as unknown as Platform;
+  for (const attempts of [4, 1])
+    t.ok(await responds(platform, { host: "192.0.2.1", ports: [1], attempts }), `with ${attempts} attempts`);
 });

@@ -8,6 +8,7 @@ import {
   type Service,
 } from "@triarch/apimachinery";
 import { createEventRecorder, resourceRefs } from "@triarch/client";
+import { guardFolder } from "@triarch/failover";
 import type { Informer, SharedInformer } from "@triarch/informer";
 import { PodCgroups } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
@@ -92,6 +93,9 @@ export async function assemble(
   const { guardDir } = options;
   if (guardDir !== undefined && isReal && driver === undefined)
     throw new Error("node failover needs a runtime that uses cgroups; reset the setting node-failover");
+  // Its files would be outdated when the setting is turned on again.
+  if (guardDir === undefined)
+    await platform.files.rm(join(options.dataDir, guardFolder), { recursive: true, force: true });
   const fence =
     guardDir === undefined
       ? undefined

@@ -92,6 +92,8 @@ export async function runKubelet(platform: Platform, given: KubeletOptions, sign
     synced = true;
     followPods(pods, manager, statics);
     await volumes.start(signal);
+    // The guard waits for the pods, whose volumes are known now.
+    if (context.fence !== undefined) manager.relist();
     await runLocalPathReclaimer(platform, { ...options, deletedVolumes, volumes, nodes }, signal);
   };
   const parts = Promise.all([agent.run(signal), reporter.run(signal), followApi()]);

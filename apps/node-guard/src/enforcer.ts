@@ -24,8 +24,10 @@ export interface EnforcerOptions {
 }
 
 const tickMs = 500;
+/** The watchdog is disarmed only after the killed processes have exited. */
+const exitPolls = { countMax: 50, pauseMs: 100 };
 
-export class Enforcer implements Disposable {
+export class Enforcer implements AsyncDisposable {
   readonly #platform: Platform;
   readonly #options: EnforcerOptions;
   readonly #bond: Bond;
@@ -33,7 +35,7 @@ export class Enforcer implements Disposable {
   readonly #watchdog: Watchdog | undefined;
   readonly #timer: Timer;
   #epoch: string | undefined;
-  #choices: PodChoices = new Map();
+  #choices: PodChoices | undefined;
   #written = "";
   #standing: Bond["standing"] | undefined;
   /** Why the node could not keep a commitment. */
@@ -45,8 +47,11 @@ export class Enforcer implements Disposable {
     this.#bootId = bootIdOf(platform);
     const previous = parsePermit(this.#read(permitFiles.permit));
     this.#epoch = previous?.epoch;
-    this.#bond = new Bond(previous?.bootId === this.#bootId ? previous : undefined);
-    this.#watchdog = options.watchdogDevice === undefined ? undefined : new Watchdog(platform, options.watchdogDevice);
+    const inherited = previous?.bootId === this.#bootId ? previous : undefined;
+    this.#bond = new Bond(inherited);
+    const { watchdogDevice: device } = options;
+    const mayBeArmed = inherited?.standing === "committed" || inherited?.standing === "lapsed";
+    this.#watchdog = device === undefined ? undefined : new Watchdog(platform, { device, mayBeArmed });
     this.#timer = platform.timers.every(tickMs, () => this.withBond(() => undefined));
     this.withBond(() => undefined);
   }
@@ -80,19 +85,25 @@ export class Enforcer implements Disposable {
     this.#writePermit();
   }
 
+  /** The kubelet has listed all of its pods. */
+  get knowsPods(): boolean {
+    return this.#readChoices() !== undefined;
+  }
+
   podsThatAre(choice: PodChoice): readonly string[] {
-    this.#choices = parsePodChoices(this.#read(permitFiles.pods)) ?? this.#choices;
-    return [...this.#choices].filter((entry) => entry[1] === choice).map(([uid]) => uid);
+    return [...(this.#readChoices() ?? [])].filter((entry) => entry[1] === choice).map(([uid]) => uid);
   }
 
   /** Nothing would enforce a lease after the exit, so one that is still in force ends now. */
-  [Symbol.dispose](): void {
+  async [Symbol.asyncDispose](): Promise<void> {
     this.#timer.cancel();
     this.#bond.tick(Infinity);
-    this.#apply();
+    for (let polls = 0; this.#apply() > 0 && polls < exitPolls.countMax; polls++)
+      await this.#platform.timers.sleep(exitPolls.pauseMs);
   }
 
-  #apply(): void {
+  /** @returns the number of killed processes that have not exited yet */
+  #apply(): number {
     const { standing } = this.#bond;
     if (standing === "lapsed" && this.#standing !== "lapsed")
       this.#options.logger.warn(
@@ -111,6 +122,7 @@ export class Enforcer implements Disposable {
       ),
     ];
     this.#obstacle = failures.find((failure) => failure !== undefined) ?? this.#watchdog?.problem;
+    return survivors;
   }
 
   #writePermit(): void {
@@ -122,6 +134,11 @@ export class Enforcer implements Disposable {
     files.mkdirSync(this.#options.stateDir, { recursive: true, mode: 0o700 });
     files.writeFileSync(file, text, { flag: files.existsSync(file) ? "r+" : "w", mode: 0o600 });
     this.#written = text;
+  }
+
+  #readChoices(): PodChoices | undefined {
+    this.#choices = parsePodChoices(this.#read(permitFiles.pods)) ?? this.#choices;
+    return this.#choices;
   }
 
   #read(name: string): string {

@@ -24,7 +24,8 @@ const retryMs = 300;
 const askPauseMs = 500;
 /** A guard that is stopping gives the API this many pauses, and then asks the witnesses too. */
 const stoppingPausesMax = 3;
-const asksInFlightMax = 64;
+/** Of 1,000 witnesses, 500 silent ones then take two timeouts. */
+const asksInFlightMax = 256;
 /** The supervisor kills a process that has not stopped after 15 s. */
 const withdrawMsMax = 6_000;
 const obstacleLengthMax = 300;
@@ -123,7 +124,9 @@ export class Guard {
     const roster = this.#roster;
     if (this.#isStopping) return "triarch was stopped there, which leaves containers running";
     if (enforcer.obstacle !== undefined) return enforcer.obstacle;
-    if (roster === undefined) return starting;
+    // After a restore, a roster without this run may be of a generation that the store has lost.
+    const isListed = roster?.witnesses.some(({ run }) => run === this.#lease.run) === true;
+    if (roster === undefined || !isListed || !enforcer.knowsPods) return starting;
     const witnesses = roster.witnesses.filter(({ node }) => node !== nodeName);
     const witnessesNeeded = Math.max(1, Math.ceil(roster.nodeCount / 2));
     if (witnesses.length < witnessesNeeded)
@@ -165,12 +168,15 @@ export class Guard {
       if (isOutage) outageSinceMs = this.#renewedAtMs;
       if (this.#isStopping) stoppingPauses++;
       if (!isOutage && stoppingPauses < stoppingPausesMax) continue;
-      const remaining = enforcer.withBond((bond) => bond.remainingWitnesses()).values();
+      const witnesses = enforcer.withBond((bond) => bond.remainingWitnesses());
+      // Each guard begins with another witness, so that none gets the calls of all at once.
+      const first = this.#platform.random.int(Math.max(1, witnesses.length));
+      const remaining = [...witnesses.slice(first), ...witnesses.slice(0, first)].values();
       const work = async (): Promise<void> => {
         for (const witness of remaining)
           if (enforcer.withBond(({ standing }) => standing) === "committed") await askOne(witness);
       };
-      await Promise.all(Array.from({ length: asksInFlightMax }, work));
+      await Promise.all(Array.from({ length: Math.min(asksInFlightMax, witnesses.length) }, work));
     }
   }
 }

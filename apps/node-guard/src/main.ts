@@ -49,7 +49,7 @@ async function run(flags: Flags, component: Component): Promise<void> {
   const { platform, clock, rng, logger, signal } = component;
   const { nodeName, nodeIp: host, stateDir, watchdogDevice } = flags;
   // It comes first: a lease that the previous guard held runs out whether or not the rest starts.
-  using enforcer = new Enforcer(platform, { stateDir, watchdogDevice, logger });
+  await using enforcer = new Enforcer(platform, { stateDir, watchdogDevice, logger });
   const client = await component.connect(flags.kubeconfig);
   const select = { namespace: guardNamespace, fieldSelector: `metadata.name=${rosterName}` };
   const rosters = createInformer<ConfigMap>(

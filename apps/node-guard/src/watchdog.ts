@@ -10,10 +10,13 @@ export class Watchdog {
   readonly #platform: Platform;
   readonly #device: string;
   #descriptor: number | undefined;
+  /** By a guard that was killed. */
+  #mayBeArmed: boolean;
 
-  constructor(platform: Platform, device: string) {
+  constructor(platform: Platform, { device, mayBeArmed }: { readonly device: string; readonly mayBeArmed: boolean }) {
     this.#platform = platform;
     this.#device = device;
+    this.#mayBeArmed = mayBeArmed && this.problem === undefined;
     this.timeoutMs = 1_000 * (Number(this.#attribute("timeout")) || timeoutSecondsDefault);
   }
 
@@ -28,7 +31,8 @@ export class Watchdog {
   /** @throws Error if the device is missing or in use */
   keep({ isArmed }: { readonly isArmed: boolean }): void {
     const { files } = this.#platform;
-    if (isArmed) this.#descriptor ??= files.openSync(this.#device, "r+");
+    if (isArmed || this.#mayBeArmed) this.#descriptor ??= files.openSync(this.#device, "r+");
+    this.#mayBeArmed = false;
     if (this.#descriptor === undefined) return;
     files.writeSync(this.#descriptor, isArmed ? "." : "V");
     if (isArmed) return;

@@ -1,7 +1,7 @@
 // The watchdog is a plain file here, and the uptime is the test's.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t, { type Test } from "tap";
 import { formatPodChoices, parsePermit, type Offer } from "@triarch/failover";
@@ -50,6 +50,7 @@ function machineOf(t: Test) {
     start: (device = "watchdog") =>
       new Enforcer(platform, { stateDir, watchdogDevice: join(stateDir, device), logger }),
     standing: () => parsePermit(readFileSync(join(stateDir, "permit.json"), "utf8"))?.standing,
+    clearWatchdog: () => writeFileSync(join(stateDir, "watchdog"), ""),
     watchdog: () => readFileSync(join(stateDir, "watchdog"), "utf8"),
   };
 }
@@ -92,18 +93,21 @@ t.test("a guard that starts again keeps the lease of its predecessor, but not af
 });
 
 t.test("a guard that exits stops the pods, unless the node was released", async (t) => {
-  const { start, standing, watchdog, fenced } = machineOf(t);
+  const { start, standing, watchdog, clearWatchdog, fenced } = machineOf(t);
   {
-    using enforcer = start();
+    await using enforcer = start();
     commit(enforcer);
     enforcer.withBond((bond) => bond.runsEnded(offer.witnesses));
   }
   t.match([standing(), watchdog(), fenced.signalCode], ["free", /V$/, null]);
+  const exited = once(fenced, "exit");
+  clearWatchdog();
   {
-    using enforcer = start();
+    await using enforcer = start();
     commit(enforcer);
   }
-  t.same([standing(), await once(fenced, "exit")], ["lapsed", [null, "SIGKILL"]]);
+  t.same([standing(), await exited], ["lapsed", [null, "SIGKILL"]]);
+  t.match(watchdog(), /^\.+V/, "the watchdog is disarmed once the process has exited");
 });
 
 t.test("a watchdog that is missing or cannot be disarmed is an obstacle", async (t) => {
@@ -111,4 +115,14 @@ t.test("a watchdog that is missing or cannot be disarmed is an obstacle", async 
   t.match(start("none").obstacle, /the watchdog .*none does not exist/);
   files.set("/sys/class/watchdog/watchdog0/nowayout", "1\n");
   t.match(start().obstacle, /cannot be disarmed/);
+});
+
+t.test("a guard disarms the watchdog that a killed one has left armed", async (t) => {
+  const { start, clock, watchdog, fenced } = machineOf(t);
+  commit(start());
+  clock.seconds += 30;
+  const enforcer = start();
+  await once(fenced, "exit");
+  enforcer.withBond(() => undefined);
+  t.match(watchdog(), /^V/);
 });

@@ -1,7 +1,13 @@
 import type { Node, Pod } from "@triarch/apimachinery";
 import { ApiError, resourceRefs } from "@triarch/client";
 import { objectKey, splitKey } from "@triarch/informer";
-import { disruptionConditions, noExecuteTaints, planTaintEviction, stableJson } from "@triarch/reconcile";
+import {
+  disruptionConditions,
+  nodeReadiness,
+  noExecuteTaints,
+  planTaintEviction,
+  stableJson,
+} from "@triarch/reconcile";
 import {
   nodeIndex,
   nowOf,
@@ -10,6 +16,7 @@ import {
   type Controller,
   type ControllerContext,
 } from "../controller.ts";
+import { LostPods, unreachableKey } from "../failover/lost-pods.ts";
 
 const reason = {
   reason: "DeletionByTaintManager",
@@ -23,6 +30,16 @@ export function taintEvictionController(context: ControllerContext): Controller 
   const recorder = context.recorder("taint-eviction-controller");
   /** Pods that tolerate a taint for a limited time, with the wall time when they were first seen. One entry per pod. */
   const waiting = new Map<string, { readonly uid: string; readonly sinceMs: number }>();
+  const lostPods = context.options.nodeFailoverMs === undefined ? undefined : new LostPods(context);
+
+  /** Its controller would replace a terminating pod at once, so node failover deletes one that must not run twice. */
+  function seenBy(pod: Pod, node: Node | undefined): Node | undefined {
+    if (node === undefined || nodeReadiness(node) !== "Unknown" || lostPods?.needsProof(pod) !== true) return node;
+    return {
+      ...node,
+      spec: { ...node.spec, taints: noExecuteTaints(node).filter(({ key }) => key !== unreachableKey) },
+    };
+  }
 
   async function reconcile(key: string): Promise<number | void> {
     const pod = pods.lister.get(key);
@@ -32,7 +49,7 @@ export function taintEvictionController(context: ControllerContext): Controller 
       return;
     }
     const uid = pod.metadata?.uid ?? "";
-    const node = nodes.lister.get(nodeName);
+    const node = seenBy(pod, nodes.lister.get(nodeName));
     const nowMs = clock.nowMs();
     const known = waiting.get(key);
     const sinceMs = known?.uid === uid ? known.sinceMs : nowMs;

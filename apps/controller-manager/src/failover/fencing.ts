@@ -52,7 +52,8 @@ export class Fencing {
     const lease = this.#leases.get(keyText(guardKey(name)));
     const record = guardRecordOf(lease);
     if (lease === undefined || record === undefined) return { kind: "noProof", reason: "the node runs no guard" };
-    if (record.verdict?.kind === "fenced") return { kind: "fenced", kept: record.commitment?.kept ?? [] };
+    if (this.isFenced(name)) return { kind: "fenced", kept: record.commitment?.kept ?? [] };
+    if (record.verdict?.kind === "fenced") return { kind: "noProof", reason: "the node runs no guard" };
     if (record.verdict !== undefined) return record.verdict;
     if (record.run === undefined) return { kind: "noProof", reason: record.obstacle ?? "its guard has stopped" };
     const { leaseMs, stopMs } = record.commitment ?? { leaseMs: leaseMsOf(0), stopMs: guardTiming.stopMs };
@@ -67,14 +68,24 @@ export class Fencing {
     return verdict.kind === "fenced" ? { kind: "fenced", kept: record.commitment?.kept ?? [] } : verdict;
   }
 
+  isFenced(name: string): boolean {
+    return this.#holds(name, this.#leases.get(keyText(guardKey(name))));
+  }
+
   /** Past the cache. */
   async isStillFenced(name: string): Promise<boolean> {
     const lease = await this.#context.client.get<Lease>(resourceRefs.leases, guardKey(name)).catch(ignore(404));
-    return guardRecordOf(lease)?.verdict?.kind === "fenced";
+    return this.#holds(name, lease);
   }
 
   forget(name: string): void {
     this.#hearings.delete(name);
+  }
+
+  /** Only a guard removes a verdict, and a node may return without one. */
+  #holds(name: string, lease: Lease | undefined): boolean {
+    const { verdict } = guardRecordOf(lease) ?? {};
+    return verdict?.kind === "fenced" && verdict.kubeletRenewTime === this.#silence.kubeletRenewTime(name);
   }
 
   async #judge(node: string, lease: Lease, { commitment, obstacle }: GuardRecord): Promise<Verdict | undefined> {
@@ -89,7 +100,7 @@ export class Fencing {
       roster: rosterOf(this.#rosters.get(`${guardNamespace}/${rosterName}`)),
       current: (witness) => guardRecordOf(this.#leases.get(keyText(guardKey(witness)))),
     });
-    if (result === "proven") return { kind: "fenced" };
+    if (result === "proven") return { kind: "fenced", kubeletRenewTime: this.#silence.kubeletRenewTime(node) };
     if (result === "pending" && this.#context.clock.monotonicMs() - sinceMs < hearingMsMax) return undefined;
     return noProof("other nodes may have allowed it to keep its pods");
   }

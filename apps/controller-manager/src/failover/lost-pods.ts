@@ -1,7 +1,14 @@
 // The pods of a lost machine, and the two ways in which they leave it.
 import type { Node, PersistentVolume, Pod, Toleration } from "@triarch/apimachinery";
 import { resourceRefs, type KubeObject, type ResourceRef } from "@triarch/client";
-import { claimKey, hasDefaultToleration, mobilityOf, type Mobility } from "@triarch/failover";
+import {
+  claimKey,
+  hasDefaultToleration,
+  mobilityOf,
+  type Mobility,
+  disruptionReason,
+  isTakenAway,
+} from "@triarch/failover";
 import { objectKey, splitKey, type Lister } from "@triarch/informer";
 import { controllerOf, disruptionConditions, hasEnded, nameOf } from "@triarch/reconcile";
 import { nodeIndex, nowOf, referenceTo, type ControllerContext } from "../controller.ts";
@@ -19,7 +26,8 @@ const ownerRefs: readonly ResourceRef[] = [
   resourceRefs.jobs,
   resourceRefs.replicationControllers,
 ];
-const disruption = { reason: "DeletionByNodeFailover", message: "The pod's machine is lost" } as const;
+const disruption = { reason: disruptionReason, message: "The pod's machine is lost" } as const;
+export const unreachableKey = "node.kubernetes.io/unreachable";
 
 export class LostPods {
   readonly #context: ControllerContext;
@@ -44,12 +52,22 @@ export class LostPods {
 
   /** Without those that need nothing. One that `move` has only marked is still among them. */
   of(node: Node): PodsByMobility {
-    const isMarked = ({ status, metadata }: Pod): boolean =>
-      metadata?.deletionGracePeriodSeconds !== 0 &&
-      status?.conditions?.some(({ reason }) => reason === disruption.reason) === true;
     const pods = this.#pods.byIndex(nodeIndex, nameOf(node)).filter((pod) => !hasEnded(pod) || isMarked(pod));
     const { replaced = [], fenced = [], local = [] } = Object.groupBy(pods, (pod) => this.#mobilityOf(pod));
     return { replaced, fenced, local };
+  }
+
+  needsProof(pod: Pod): boolean {
+    return this.#mobilityOf(pod) === "fenced";
+  }
+
+  /** A node that has returned starts no pod that `move` has marked. */
+  async finishMoves(node: Node): Promise<void> {
+    await Promise.all(
+      this.of(node)
+        .fenced.filter(isMarked)
+        .map((pod) => this.move(pod)),
+    );
   }
 
   hasDefaultToleration(pod: Pod): boolean {
@@ -100,4 +118,8 @@ export class LostPods {
     const options = { preconditions: { uid }, ...(gracePeriodSeconds !== undefined && { gracePeriodSeconds }) };
     await client.delete(resourceRefs.pods, key, options).catch(ignore(404, 409));
   }
+}
+
+function isMarked(pod: Pod): boolean {
+  return pod.metadata?.deletionGracePeriodSeconds !== 0 && isTakenAway(pod);
 }

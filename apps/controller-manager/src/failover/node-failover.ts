@@ -3,14 +3,22 @@ import type { Node, Pod } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
 import { failoverCondition, planCondition, planFlappingTaint, type Outcome } from "@triarch/failover";
 import { objectKey } from "@triarch/informer";
-import { isBeingDeleted, nameOf, nodeReadiness, noExecuteTaints, planNodeHealth } from "@triarch/reconcile";
+import {
+  isBeingDeleted,
+  nameOf,
+  nodeReadiness,
+  noExecuteTaints,
+  planTaintEviction,
+  planNodeHealth,
+} from "@triarch/reconcile";
 import { nowOf, queueController, referenceTo, type Controller, type ControllerContext } from "../controller.ts";
 import { Fencing, type FencingState } from "./fencing.ts";
-import { LostPods, type PodsByMobility } from "./lost-pods.ts";
+import { LostPods, unreachableKey, type PodsByMobility } from "./lost-pods.ts";
 import { NodeSilence, suspicionMs } from "./node-silence.ts";
 
 const pollMs = 1_000;
-const returnedPollMs = 60_000;
+/** For a node on which nothing is left to do. Any change of its Node ends the wait. */
+const slowPollMs = 60_000;
 
 export function nodeFailoverController(context: ControllerContext): Controller {
   const { client, informers, clock, logger } = context;
@@ -35,38 +43,43 @@ export function nodeFailoverController(context: ControllerContext): Controller {
       pods?.local.length ? { reason: "Off", unproven: [], local: pods.local.map(objectKey) } : undefined,
       pods,
     );
-    if (failoverCondition(node) !== undefined) return returnedPollMs;
+    if (failoverCondition(node) !== undefined) return slowPollMs;
   }
 
   async function follow(node: Node, failoverMs: number): Promise<number> {
     const name = nameOf(node);
-    const silentMs = await silence.measure(node);
-    const proof = await fencing.advance(name);
     const isUnknown = nodeReadiness(node) === "Unknown";
+    const silentMs = isUnknown && fencing.isFenced(name) ? Infinity : await silence.measure(node);
+    const proof = await fencing.advance(name);
     const isLost = silentMs >= failoverMs || (isUnknown && proof.kind === "fenced");
-    if (!isUnknown) {
-      if (isLost && silence.isMinority()) await markUnknown(node, silentMs);
-      else await report(node, undefined, undefined);
-      const quietMs = Math.max(silence.ofKubelet(name), silence.ofGuard(name));
-      return quietMs < suspicionMs ? suspicionMs - quietMs : Math.min(pollMs, failoverMs);
-    }
+    if (isUnknown) return evacuate(node, proof, isLost);
+    if (failoverCondition(node) !== undefined) await lostPods.finishMoves(node);
+    if (isLost && silence.isMinority()) await markUnknown(node, silentMs);
+    else await report(node, undefined, undefined);
+    const quietMs = Math.max(silence.ofKubelet(name), silence.ofGuard(name));
+    return quietMs < suspicionMs ? suspicionMs - quietMs : Math.min(pollMs, failoverMs);
+  }
+
+  async function evacuate(node: Node, proof: FencingState, isLost: boolean): Promise<number> {
     const pods = lostPods.of(node);
     // The node controller adds the taint at the rate that the zone's health allows.
-    const mayEvict = isLost && noExecuteTaints(node).some(({ key }) => key === "node.kubernetes.io/unreachable");
+    const mayEvict = isLost && noExecuteTaints(node).some(({ key }) => key === unreachableKey);
     const isDue = (pod: Pod): boolean => mayEvict && lostPods.hasDefaultToleration(pod);
+    const isOverdue = (pod: Pod): boolean =>
+      isBeingDeleted(pod) || planTaintEviction(pod, node, clock.nowMs(), clock.nowMs()).kind === "evict";
     const canMove = (pod: Pod): boolean => proof.kind === "fenced" && !proof.kept.includes(pod.metadata?.uid ?? "");
-    const moving = pods.fenced.filter((pod) => canMove(pod) && (isDue(pod) || isBeingDeleted(pod)));
-    await Promise.all(
-      pods.replaced.filter((pod) => !isBeingDeleted(pod) && isDue(pod)).map((pod) => lostPods.evict(pod)),
-    );
+    const replaceable = pods.replaced.filter((pod) => !isBeingDeleted(pod) && lostPods.hasDefaultToleration(pod));
+    if (mayEvict) await Promise.all(replaceable.map((pod) => lostPods.evict(pod)));
+    const moving = pods.fenced.filter((pod) => canMove(pod) && (isDue(pod) || isOverdue(pod)));
     // Read after the pods: a node that returns later than this claims its pods, and the writes below then fail.
-    if (moving.length > 0 && (await fencing.isStillFenced(name)))
+    if (moving.length > 0 && (await fencing.isStillFenced(nameOf(node))))
       await Promise.all(moving.map((pod) => lostPods.move(pod)));
     const waiting = pods.fenced.filter((pod) => !moving.includes(pod));
     const names = { unproven: waiting.map(objectKey), local: pods.local.map(objectKey) };
-    const hasNews = isLost || names.unproven.length + names.local.length > 0;
-    if (hasNews) await report(node, { ...stageOf(proof, waiting.every(canMove)), ...names }, pods);
-    return pollMs;
+    const hasStuckPods = proof.kind === "noProof" && names.unproven.length + names.local.length > 0;
+    if (isLost || hasStuckPods) await report(node, { ...stageOf(proof, waiting.every(canMove)), ...names }, pods);
+    const isSettled = proof.kind !== "pending" && isLost && replaceable.length === 0 && !pods.fenced.some(canMove);
+    return isSettled ? slowPollMs : pollMs;
   }
 
   async function markUnknown(node: Node, silentMs: number): Promise<void> {
@@ -101,7 +114,7 @@ export function nodeFailoverController(context: ControllerContext): Controller {
         warn(pod, "NotFenced", `The pod may still run on ${key.name}: ${outcome.why}`);
   }
 
-  const controller = queueController(context, "node-failover", { concurrency: 16, reconcile });
+  const controller = queueController(context, "node-failover", { concurrency: 64, reconcile });
   nodes.onChange(({ object }) => controller.queue.add(nameOf(object)));
   return controller;
 }
@@ -112,5 +125,7 @@ function stageOf(
 ): { reason: "Fencing" | "Fenced" } | { reason: "NoProof"; why: string } {
   if (proof.kind === "pending") return { reason: "Fencing" };
   if (proof.kind === "noProof") return { reason: "NoProof", why: proof.reason };
-  return areAllCovered ? { reason: "Fenced" } : { reason: "NoProof", why: "the node had not seen its controller" };
+  return areAllCovered
+    ? { reason: "Fenced" }
+    : { reason: "NoProof", why: "the node did not know that it must stop them" };
 }

@@ -39,6 +39,10 @@ export class NodeSilence {
     return this.#nowMs - this.#sighting(keyText(kubeletKey(name))).atMs;
   }
 
+  kubeletRenewTime(name: string): string | undefined {
+    return this.#leases.get(keyText(kubeletKey(name)))?.spec?.renewTime;
+  }
+
   /** 0 for a node without a guard. */
   ofGuard(name: string): number {
     const { version, atMs } = this.#sighting(keyText(guardKey(name)));

@@ -3,6 +3,8 @@ import { knock } from "@triarch/outbound";
 import type { Platform } from "@triarch/platform";
 
 const attemptMs = 250;
+/** A node that was slow and not lost must be able to return. */
+const onlyAttemptMs = 1_000;
 
 export interface PeerCheck {
   readonly host: string;
@@ -27,11 +29,13 @@ export function responds(
     next = isLast ? undefined : platform.timers.after(attemptMs, () => attempt(index + 1));
     for (const port of index === 0 && !isLast ? ports.slice(0, 1) : ports) {
       outstanding++;
-      void knock(platform, { host, port }, (attempts - index) * attemptMs).then((outcome) => {
-        outstanding--;
-        if (outcome !== "silent") result.resolve(true);
-        else if (outstanding === 0 && next === undefined) result.resolve(false);
-      });
+      void knock(platform, { host, port }, attempts === 1 ? onlyAttemptMs : (attempts - index) * attemptMs).then(
+        (outcome) => {
+          outstanding--;
+          if (outcome !== "silent") result.resolve(true);
+          else if (outstanding === 0 && next === undefined) result.resolve(false);
+        },
+      );
     }
   };
   attempt(0);

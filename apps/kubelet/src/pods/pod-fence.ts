@@ -7,6 +7,8 @@ import { resourceRefs, type KubeClient } from "@triarch/client";
 import type { NodeRuntime } from "@triarch/cri";
 import {
   formatPodChoices,
+  isTakenAway,
+  mayBecomeFenced,
   mobilityOf,
   parsePermit,
   parsePodChoices,
@@ -45,13 +47,17 @@ export class PodFence {
   readonly #stopping = new Set<string>();
   readonly #timer: Timer;
   #isSaved = true;
+  /** Until `#choices` has every pod, there is no file, and the guard makes no commitment. */
+  #isComplete: boolean;
   #permit: Permit | undefined;
 
   constructor(platform: Platform, options: PodFenceOptions) {
     this.#platform = platform;
     this.#options = options;
     this.#bootId = bootIdOf(platform);
-    this.#choices = new Map(parsePodChoices(this.#read(permitFiles.pods)));
+    const saved = parsePodChoices(this.#read(permitFiles.pods));
+    this.#choices = new Map(saved);
+    this.#isComplete = saved !== undefined;
     this.#timer = platform.timers.every(fencePollMs, () => this.#enforce());
   }
 
@@ -76,9 +82,18 @@ export class PodFence {
     this.#save();
   }
 
-  /** Drops the pods that went while no kubelet ran. */
-  keepOnly(isKnown: (uid: string) => boolean): void {
+  /** @param pods all that the API has for this node. @param isKnown false for one that went while no kubelet ran */
+  follow(pods: Iterable<Pod>, isKnown: (uid: string) => boolean): void {
     for (const uid of this.#choices.keys()) if (!isKnown(uid)) this.forget(uid);
+    if (this.#isComplete) return;
+    for (const pod of pods) {
+      const choice = this.#choose(pod);
+      if (choice === undefined) return;
+      this.#choices.set(uidOf(pod), choice);
+    }
+    this.#isComplete = true;
+    this.#isSaved = false;
+    this.#save();
   }
 
   close(): void {
@@ -92,10 +107,9 @@ export class PodFence {
       pod.spec?.volumes?.some(({ persistentVolumeClaim }) => persistentVolumeClaim !== undefined) === true;
     if (hasClaims && !volumes.hasSynced) return earlier;
     const mobility = mobilityOf(pod, (claim) => volumes.lister.byIndex("claim", claim)[0]);
-    if (mobility === "tolerant" || mobility === "local") return "other";
     // The controller may have seen an owner that the pod no longer has.
     if (mobility === "fenced" || (mobility === "unowned" && earlier === "fenced")) return "fenced";
-    return mobility === "unowned" ? "kept" : "other";
+    return mayBecomeFenced(pod) ? "kept" : "other";
   }
 
   /** A write to the pod makes the controller's conditional write fail, or finds that it has succeeded. */
@@ -103,6 +117,7 @@ export class PodFence {
     const uid = uidOf(pod);
     const { epoch } = this.#permit ?? {};
     const stored = pod.status?.conditions?.find(({ type }) => type === claimedCondition)?.message;
+    if (isTakenAway(pod)) return false;
     if (epoch === undefined || epoch === this.#claimed.get(uid) || epoch === stored) return true;
     if (!this.#claiming.has(uid)) void this.#claim(pod, epoch);
     return false;
@@ -123,7 +138,7 @@ export class PodFence {
         type: "strategic",
         subresource: "status",
       });
-      if (!isTerminal(stored.status) && this.#choices.has(uid)) this.#claimed.set(uid, epoch);
+      if (!isTerminal(stored.status) && !isTakenAway(stored) && this.#choices.has(uid)) this.#claimed.set(uid, epoch);
     } catch (error) {
       this.#options.logger.debug({ pod: `${namespace}/${name}`, error: messageOf(error) }, "cannot claim the pod");
     }
@@ -155,7 +170,7 @@ export class PodFence {
 
   /** @returns the failure, if there is one */
   #save(): string | undefined {
-    if (this.#isSaved) return undefined;
+    if (this.#isSaved || !this.#isComplete) return undefined;
     const { files } = this.#platform;
     const file = join(this.#options.guardDir, permitFiles.pods);
     try {

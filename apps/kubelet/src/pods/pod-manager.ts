@@ -119,6 +119,6 @@ export class PodManager {
       logger.info(identity, "removing an orphaned pod");
       this.#add({ metadata: { ...identity, deletionGracePeriodSeconds: orphanGraceSeconds } })?.remove();
     }
-    this.#context.fence?.keepOnly((uid) => this.#workers.has(uid));
+    this.#context.fence?.follow(this.#desired.values(), (uid) => this.#workers.has(uid));
   }
 }

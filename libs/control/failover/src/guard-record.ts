@@ -9,11 +9,14 @@ export interface Commitment {
   readonly witnessesNeeded: number;
   readonly leaseMs: number;
   readonly stopMs: number;
-  /** The uids of pods that keep running because they have no controller. One could adopt them. */
+  /** The uids of pods that keep running, although a new owner or an edit could make them fenced. */
   readonly kept: readonly string[];
 }
 
-export type Verdict = { readonly kind: "fenced" } | { readonly kind: "noProof"; readonly reason: string };
+export type Verdict =
+  /** It holds until the kubelet's Lease has another `renewTime`. */
+  | { readonly kind: "fenced"; readonly kubeletRenewTime?: string | undefined }
+  | { readonly kind: "noProof"; readonly reason: string };
 
 export interface GuardRecord {
   readonly node: string;

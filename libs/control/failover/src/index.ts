@@ -1,8 +1,16 @@
 export { Bond, type Offer } from "./bond.ts";
 export { failoverCondition, isFenced, planCondition, planFlappingTaint, type Outcome } from "./node-condition.ts";
-export { formatPermit, parsePermit, permission, permitFiles, type Permit } from "./permit.ts";
+export { formatPermit, parsePermit, guardFolder, permission, permitFiles, type Permit } from "./permit.ts";
 export { formatPodChoices, parsePodChoices, type PodChoice, type PodChoices } from "./pod-choices.ts";
-export { claimKey, hasDefaultToleration, mobilityOf, type Mobility } from "./pod-mobility.ts";
+export {
+  claimKey,
+  disruptionReason,
+  hasDefaultToleration,
+  isTakenAway,
+  mayBecomeFenced,
+  mobilityOf,
+  type Mobility,
+} from "./pod-mobility.ts";
 export { judgeTestimony, type Testimony } from "./proof.ts";
 export {
   guardLabel,

@@ -10,7 +10,9 @@ export interface Permit {
   readonly epoch?: string | undefined;
 }
 
-/** In the folder that the two share. */
+/** In the kubelet's data directory. */
+export const guardFolder = "guard";
+/** In that folder. */
 export const permitFiles = { permit: "permit.json", pods: "pods.json" } as const;
 
 const formatVersion = 1;

@@ -1,6 +1,7 @@
-// The file in which a kubelet tells its guard which pods to kill when the lease runs out.
+// The file in which a kubelet tells its guard which pods to kill when the lease runs out. It exists only once it has
+// every pod of the node.
 
-/** "kept": it would be fenced if it had a controller. */
+/** "kept": it is not killed, although the controller could come to see it as fenced. */
 export type PodChoice = "fenced" | "kept" | "other";
 /** By uid. */
 export type PodChoices = ReadonlyMap<string, PodChoice>;

@@ -15,6 +15,7 @@ export type Mobility =
 
 const unreachable: Taint = { key: "node.kubernetes.io/unreachable", effect: "NoExecute" };
 const defaultTolerationSeconds = 300;
+export const disruptionReason = "DeletionByNodeFailover";
 
 /** @param volumeOf by the `claimKey` of its claim. An unknown volume counts as a single writer's. */
 export function mobilityOf(pod: Pod, volumeOf: (claim: string) => PersistentVolume | undefined): Mobility {
@@ -31,6 +32,18 @@ export function mobilityOf(pod: Pod, volumeOf: (claim: string) => PersistentVolu
     return "local";
   if (owner === undefined) return "unowned";
   return owner.kind === "StatefulSet" || volumes.some(hasSingleWriter) ? "fenced" : "replaced";
+}
+
+/** Whether an edit of its tolerations or volumes, or a new owner, could make a pod fenced without its node's knowledge. */
+export function mayBecomeFenced({ metadata, spec }: Pod): boolean {
+  const owner = metadata?.ownerReferences?.find(({ controller }) => controller === true);
+  const hasClaims = spec?.volumes?.some(({ persistentVolumeClaim }) => persistentVolumeClaim !== undefined) === true;
+  return owner === undefined || owner.kind === "StatefulSet" || hasClaims;
+}
+
+/** The controller has begun to delete it. Unlike the phase, a late status of the kubelet does not undo this. */
+export function isTakenAway({ status }: Pod): boolean {
+  return status?.conditions?.some(({ reason }) => reason === disruptionReason) === true;
 }
 
 export function claimKey({

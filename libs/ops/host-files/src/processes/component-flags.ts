@@ -2,6 +2,7 @@
 import { isIP } from "node:net";
 import { join } from "node:path";
 import { guardPort } from "@triarch/apimachinery";
+import { guardFolder } from "@triarch/failover";
 import { setting, settingList } from "@triarch/host-plan";
 import type { Platform } from "@triarch/platform";
 import { kubeconfigOf } from "../credentials/identities.ts";
@@ -109,7 +110,7 @@ export function guardFlags({ paths, settings }: Topology, worker: WorkerPlan): F
 }
 
 function guardDir({ dataDir }: WorkerPlan): string {
-  return join(dataDir, "guard");
+  return join(dataDir, guardFolder);
 }
 
 /** For a kubelet that runs real containers. */
