@@ -6,7 +6,7 @@ import { generateScenario } from "@triarch/scenario";
 import { runSimulated } from "./run-simulated.ts";
 
 const timeout = 540_000;
-const [repeatedSeed, otherSeed] = [10, 14];
+const [repeatedSeed, otherSeed] = [28, 7];
 
 t.setTimeout(timeout);
 
