@@ -49,14 +49,14 @@ export function nodeFailoverController(context: ControllerContext): Controller {
   async function follow(node: Node, failoverMs: number): Promise<number> {
     const name = nameOf(node);
     const isUnknown = nodeReadiness(node) === "Unknown";
-    const silentMs = isUnknown && fencing.isFenced(name) ? Infinity : await silence.measure(node);
+    const silentMs = isUnknown && fencing.isFenced(name) ? Infinity : await silence.measure(node, failoverMs / 2);
     const proof = await fencing.advance(name);
     const isLost = silentMs >= failoverMs || (isUnknown && proof.kind === "fenced");
     if (isUnknown) return evacuate(node, proof, isLost);
     if (failoverCondition(node) !== undefined) await lostPods.finishMoves(node);
     if (isLost && silence.isMinority()) await markUnknown(node, silentMs);
     else await report(node, undefined, undefined);
-    const quietMs = Math.max(silence.ofKubelet(name), silence.ofGuard(name));
+    const quietMs = Math.max(silentMs, silence.ofKubelet(name), silence.ofGuard(name));
     return quietMs < suspicionMs ? suspicionMs - quietMs : Math.min(pollMs, failoverMs);
   }
 

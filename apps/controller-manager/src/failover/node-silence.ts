@@ -1,6 +1,6 @@
-// For how long nothing of a node has been heard: not its kubelet, its guard or its kernel. All times are this process's own.
+// For how long nothing of a node has been heard: not its kubelet, its guard or its kernel.
 import { isIP } from "node:net";
-import { guardLeaseName, guardNamespace, type Lease, type Node } from "@triarch/apimachinery";
+import { guardLeaseName, guardNamespace, parseTime, type Lease, type Node } from "@triarch/apimachinery";
 import { resourceRefs, type ObjectKey } from "@triarch/client";
 import { guardRecordOf } from "@triarch/failover";
 import { objectKey, type Lister } from "@triarch/informer";
@@ -16,6 +16,8 @@ const knockTimeoutMs = 900;
 interface Sighting {
   readonly version: string | undefined;
   readonly atMs: number;
+  /** For the first sighting by this leader: the age that the Lease claimed. */
+  readonly claimedAgeMs: number;
 }
 
 export class NodeSilence {
@@ -49,18 +51,21 @@ export class NodeSilence {
     return version === undefined ? 0 : this.#nowMs - atMs;
   }
 
-  /** Knocks at a node whose kubelet is silent. @returns for how long the whole machine has been */
-  async measure(node: Node): Promise<number> {
+  /**
+   * Knocks at a node whose kubelet is silent. A new leader has missed the beginning if that machine ran the previous one, so
+   * it counts some of the Lease's age. No proof rests on that, and a node whose clock is wrong responds to the knocks.
+   * @returns for how long the whole machine has been silent
+   */
+  async measure(node: Node, headStartMsMax: number): Promise<number> {
     const name = nameOf(node);
-    if (this.ofKubelet(name) < suspicionMs) return 0;
+    const { claimedAgeMs } = this.#sighting(keyText(kubeletKey(name)));
+    const headStartMs = knockTarget(node) === undefined ? 0 : Math.min(claimedAgeMs, headStartMsMax);
+    if (this.ofKubelet(name) + headStartMs < suspicionMs) return 0;
     if ((await this.#responds(node)) || !(await this.#isCacheCurrent(kubeletKey(name))))
       this.#respondedAtMs.set(name, this.#nowMs);
     const hasGuard = this.#leases.get(keyText(guardKey(name))) !== undefined;
-    return Math.min(
-      this.ofKubelet(name),
-      hasGuard ? this.ofGuard(name) : Infinity,
-      this.#nowMs - (this.#respondedAtMs.get(name) ?? -Infinity),
-    );
+    const leasesMs = Math.min(this.ofKubelet(name), hasGuard ? this.ofGuard(name) : Infinity);
+    return Math.min(leasesMs + headStartMs, this.#nowMs - (this.#respondedAtMs.get(name) ?? -Infinity));
   }
 
   /** Whether the machine was on after its guard had fallen silent. That guard may have died, and stopped nothing. */
@@ -90,7 +95,8 @@ export class NodeSilence {
     const version = lease && `${lease.spec?.renewTime} ${guardRecordOf(lease)?.renewal}`;
     const known = this.#sightings.get(key);
     if (known !== undefined && known.version === version) return known;
-    const sighting = { version, atMs: this.#nowMs };
+    const ageMs = this.#context.clock.nowMs() - (parseTime(lease?.spec?.renewTime ?? "") ?? Infinity);
+    const sighting = { version, atMs: this.#nowMs, claimedAgeMs: known === undefined ? Math.max(0, ageMs) : 0 };
     this.#sightings.set(key, sighting);
     return sighting;
   }
@@ -102,13 +108,18 @@ export class NodeSilence {
     return stored?.spec?.renewTime === cached?.spec?.renewTime;
   }
 
-  /** A node on a loopback address has no machine of its own. */
   async #responds(node: Node): Promise<boolean> {
-    const host = addressOf(node);
-    const port = node.status?.daemonEndpoints?.kubeletEndpoint?.Port ?? 0;
-    if (host === undefined || host.startsWith("127.") || host === "::1" || port < 1 || port > 65_535) return false;
-    return (await knock(this.#context.platform, { host, port }, knockTimeoutMs)) !== "silent";
+    const target = knockTarget(node);
+    return target !== undefined && (await knock(this.#context.platform, target, knockTimeoutMs)) !== "silent";
   }
+}
+
+/** A node on a loopback address has no machine of its own. */
+function knockTarget(node: Node): { readonly host: string; readonly port: number } | undefined {
+  const host = addressOf(node);
+  const port = node.status?.daemonEndpoints?.kubeletEndpoint?.Port ?? 0;
+  const isShared = host === undefined || host.startsWith("127.") || host === "::1";
+  return isShared || port < 1 || port > 65_535 ? undefined : { host, port };
 }
 
 export function addressOf({ status }: Node): string | undefined {
