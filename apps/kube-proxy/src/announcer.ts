@@ -20,7 +20,10 @@ const renewPeriodMs = 4000;
 const advertiseForMs = 20_000;
 
 export class Announcer {
-  readonly loop = new SyncLoop("load balancer addresses", probePeriodMs, () => this.#sync(), { fixedPeriod: true });
+  readonly loop = new SyncLoop("load balancer addresses", probePeriodMs, () => this.#sync(), {
+    fixedPeriod: true,
+    hasWork: () => this.#hasWork(),
+  });
   readonly #context: ProxyContext;
   readonly #held = new Map<string, OwnAddress & { readonly sinceMs: number }>();
   /** Consecutive failed probes by node address. */
@@ -40,12 +43,18 @@ export class Announcer {
       this.#onReachability();
       this.loop.request();
     });
+    context.informers.services.onChange(this.loop.wake);
+  }
+
+  #hasWork(): boolean {
+    const view = this.#context.view();
+    return view === undefined || view.services.byIndex("type", "LoadBalancer").length + this.#held.size > 0;
   }
 
   async #sync(): Promise<void> {
     const { flags, component, isHealthy } = this.#context;
     const view = this.#context.view();
-    if (view === undefined || view.services.byIndex("type", "LoadBalancer").length + this.#held.size === 0) return;
+    if (view === undefined || !this.#hasWork()) return;
     const nowMs = component.clock.monotonicMs();
     const renew = nowMs - this.#renewedAtMs >= renewPeriodMs;
     if (renew) await this.#readLinks();

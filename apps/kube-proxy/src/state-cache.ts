@@ -49,11 +49,7 @@ export function runStateCache(
 ): Promise<void> {
   let generation = 1;
   let savedGeneration = 0;
-  const changed = (): void => void (generation += 1);
-  services.onChange(changed);
-  slices.onChange(changed);
-  onNodeChange(nodes, changed);
-  return new SyncLoop("the object cache", savePeriodMs, async () => {
+  const save = async (): Promise<void> => {
     const saving = generation;
     if (saving === savedGeneration) return;
     const content: CacheFile = {
@@ -67,7 +63,16 @@ export function runStateCache(
     await writeFile(`${file}.new`, JSON.stringify(content), { mode: 0o600 });
     await rename(`${file}.new`, file);
     savedGeneration = saving;
-  }).run(component);
+  };
+  const loop = new SyncLoop("the object cache", savePeriodMs, save, { hasWork: () => generation !== savedGeneration });
+  const changed = (): void => {
+    generation += 1;
+    loop.wake();
+  };
+  services.onChange(changed);
+  slices.onChange(changed);
+  onNodeChange(nodes, changed);
+  return loop.run(component);
 }
 
 function trim<T extends KubeObject>(object: T): T {

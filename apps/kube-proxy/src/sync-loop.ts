@@ -1,3 +1,4 @@
+import { once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
 import { messageOf, nextBackoffMs } from "@triarch/base";
 import type { Component } from "@triarch/component";
@@ -10,13 +11,21 @@ const pauseMs = 20;
 const periodicShareMax = 0.03;
 const periodMaxMs = 60_000;
 
+interface SyncLoopOptions {
+  readonly fixedPeriod?: boolean;
+  /** While it is false, the periodic runs wait for `wake`. An idle process spends most of its time on waking up. */
+  readonly hasWork?: () => boolean;
+}
+
 /** Runs a sync function on request and periodically, one call at a time, with back-off after failures. */
 export class SyncLoop {
   readonly #name: string;
   readonly #periodMs: number;
   readonly #periodMaxMs: number;
   readonly #sync: (periodic: boolean) => Promise<void>;
+  readonly #hasWork: () => boolean;
   #requested = new AbortController();
+  #isIdle = false;
   /** Undefined after a successful sync. */
   problem: string | undefined = "not synced yet";
 
@@ -24,15 +33,21 @@ export class SyncLoop {
     name: string,
     periodMs: number,
     sync: (periodic: boolean) => Promise<void>,
-    { fixedPeriod = false } = {},
+    { fixedPeriod = false, hasWork = () => true }: SyncLoopOptions = {},
   ) {
     this.#periodMaxMs = fixedPeriod ? periodMs : periodMaxMs;
     this.#name = name;
     this.#periodMs = periodMs;
     this.#sync = sync;
+    this.#hasWork = hasWork;
   }
 
   readonly request = (): void => this.#requested.abort("requested");
+
+  /** `hasWork` may have changed. Unlike `request`, it never shortens the period. */
+  readonly wake = (): void => {
+    if (this.#isIdle && this.#hasWork()) this.request();
+  };
 
   /** Returns when the component is stopped. */
   async run({ signal, clock, logger }: Pick<Component, "signal" | "clock" | "logger">): Promise<void> {
@@ -59,10 +74,18 @@ export class SyncLoop {
       }
       const endedAtMs = clock.monotonicMs();
       await sleep(Math.max(0, dueAtMs - endedAtMs) + 2, this.#requested.signal);
+      await this.#whileIdle();
       // The pause comes second, so that an idle loop wakes up once per period.
       const pauseLeftMs = endedAtMs + pauseMs - clock.monotonicMs();
       if (pauseLeftMs > 0) await sleep(pauseLeftMs, signal);
     }
+  }
+
+  async #whileIdle(): Promise<void> {
+    const { signal } = this.#requested;
+    this.#isIdle = !signal.aborted && this.problem === undefined && !this.#hasWork();
+    if (this.#isIdle) await once(signal, "abort");
+    this.#isIdle = false;
   }
 }
 

@@ -2,7 +2,7 @@ import { EventEmitter } from "node:events";
 import t from "tap";
 import type { EndpointSlice } from "@triarch/apimachinery";
 import { systemPlatform, type Platform } from "@triarch/platform";
-import { responds } from "../src/reachability/peer-check.ts";
+import { respondingPort } from "../src/reachability/peer-check.ts";
 import { peersOfRound, ringFrom, watchedCount } from "../src/reachability/probe-plan.ts";
 import { withoutLostNodes } from "../src/reachability/usable-endpoints.ts";
 
@@ -79,5 +79,9 @@ t.test("a node that responds after 600 ms is up, and returns if it was lost", as
   };
   const platform = { timers, network: { connect } } as unknown as Platform;
   for (const attempts of [4, 1])
-    t.ok(await responds(platform, { host: "192.0.2.1", ports: [1], attempts }), `with ${attempts} attempts`);
+    t.equal(
+      await respondingPort(platform, { host: "192.0.2.1", ports: [1], attempts }),
+      1,
+      `with ${attempts} attempts`,
+    );
 });

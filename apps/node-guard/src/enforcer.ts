@@ -24,6 +24,8 @@ export interface EnforcerOptions {
 }
 
 const tickMs = 500;
+/** While renewals come, they do the work of the ticks. */
+const relaxedTickMs = guardTiming.renewMs + tickMs;
 /** The watchdog is disarmed only after the killed processes have exited. */
 const exitPolls = { countMax: 50, pauseMs: 100 };
 
@@ -33,7 +35,7 @@ export class Enforcer implements AsyncDisposable {
   readonly #bond: Bond;
   readonly #bootId: string;
   readonly #watchdog: Watchdog | undefined;
-  readonly #timer: Timer;
+  #timer: Timer | undefined;
   #epoch: string | undefined;
   #choices: PodChoices | undefined;
   #written = "";
@@ -52,7 +54,6 @@ export class Enforcer implements AsyncDisposable {
     const { watchdogDevice: device } = options;
     const mayBeArmed = inherited?.standing === "committed" || inherited?.standing === "lapsed";
     this.#watchdog = device === undefined ? undefined : new Watchdog(platform, { device, mayBeArmed });
-    this.#timer = platform.timers.every(tickMs, () => this.withBond(() => undefined));
     this.withBond(() => undefined);
   }
 
@@ -76,6 +77,7 @@ export class Enforcer implements AsyncDisposable {
     this.#apply();
     const result = use(this.#bond);
     this.#apply();
+    this.#scheduleTick();
     return result;
   }
 
@@ -96,10 +98,17 @@ export class Enforcer implements AsyncDisposable {
 
   /** Nothing would enforce a lease after the exit, so one that is still in force ends now. */
   async [Symbol.asyncDispose](): Promise<void> {
-    this.#timer.cancel();
+    this.#timer?.cancel();
     this.#bond.tick(Infinity);
     for (let polls = 0; this.#apply() > 0 && polls < exitPolls.countMax; polls++)
       await this.#platform.timers.sleep(exitPolls.pauseMs);
+  }
+
+  #scheduleTick(): void {
+    const { standing, untilMs = Infinity } = this.#bond;
+    const isRelaxed = standing !== "lapsed" && untilMs - this.nowMs > relaxedTickMs;
+    this.#timer?.cancel();
+    this.#timer = this.#platform.timers.after(isRelaxed ? relaxedTickMs : tickMs, () => this.withBond(() => undefined));
   }
 
   /** @returns the number of killed processes that have not exited yet */

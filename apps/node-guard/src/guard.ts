@@ -67,7 +67,7 @@ export class Guard {
   async run(signal: AbortSignal): Promise<void> {
     const { timers } = this.#platform;
     const stopped = new AbortController();
-    const loops = [this.#renewAll(signal, stopped.signal), this.#askWitnesses(stopped.signal)];
+    const loops = [this.#renewAll(signal, stopped.signal), this.#askWitnesses(signal, stopped.signal)];
     await Promise.race([signal.aborted || once(signal, "abort"), ...loops]);
     this.#isStopping = true;
     this.#lease.stop();
@@ -147,7 +147,7 @@ export class Guard {
     return this.#offer;
   }
 
-  async #askWitnesses(stopped: AbortSignal): Promise<void> {
+  async #askWitnesses(stopping: AbortSignal, stopped: AbortSignal): Promise<void> {
     const { enforcer, ask } = this.#options;
     let outageSinceMs: number | undefined;
     let stoppingPauses = 0;
@@ -156,12 +156,11 @@ export class Guard {
       if (response !== undefined && response.run !== witness.run)
         enforcer.withBond((bond) => bond.runsEnded([witness]));
     };
-    while (
-      await this.#platform.timers.sleep(askPauseMs, { signal: stopped }).then(
-        () => true,
-        () => false,
-      )
-    ) {
+    while (!stopped.aborted) {
+      const untilOutageMs = this.#isStopping ? 0 : this.#renewedAtMs + guardTiming.outageMs - enforcer.nowMs;
+      const signal = this.#isStopping ? stopped : stopping;
+      await this.#platform.timers.sleep(Math.max(askPauseMs, untilOutageMs), { signal }).catch(() => undefined);
+      if (stopped.aborted) return;
       const isOutage = enforcer.nowMs - this.#renewedAtMs >= guardTiming.outageMs;
       // A restore may follow, after which this run must not testify on a commitment of the past.
       if (isOutage && outageSinceMs !== this.#renewedAtMs) this.#lease.endRun();

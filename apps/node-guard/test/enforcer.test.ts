@@ -39,7 +39,7 @@ function machineOf(t: Test) {
     ...systemPlatform,
     os: { ...systemPlatform.os, uptime: () => clock.seconds },
     files: { ...systemPlatform.files, readFileSync: (path: string) => files.get(path) ?? readFileSync(path, "utf8") },
-    timers: { ...systemPlatform.timers, every: () => systemPlatform.timers.after(0, () => {}) },
+    timers: { ...systemPlatform.timers, after: () => systemPlatform.timers.after(0, () => {}) },
   } as unknown as Platform;
   const logger = createLogger({ component: "test", levels: "silent" });
   return {

@@ -62,13 +62,14 @@ export function connectionResetLoop(context: ProxyContext): SyncLoop {
         }
       }
     },
-    { fixedPeriod: true },
+    { fixedPeriod: true, hasWork: () => losses.size > 0 },
   );
   reachability.onChange((node) => {
     if (!reachability.lostNodes.has(node)) return void losses.delete(node);
     const loss = { atMs: component.clock.monotonicMs(), pending: new Map(), done: new Set<string>() };
     noteAddresses(node, loss);
     losses.set(node, loss);
+    loop.wake();
   });
   return loop;
 }

@@ -15,12 +15,15 @@ export interface PeerCheck {
   readonly onDoubt?: (() => void) | undefined;
 }
 
-/** A late response to any attempt counts, so a slow link is not a lost one. */
-export function responds(
+/**
+ * A late response to any attempt counts, so a slow link is not a lost one.
+ * @returns the port that has responded first, or undefined if none has
+ */
+export function respondingPort(
   platform: Pick<Platform, "network" | "timers">,
   { host, ports, attempts, onDoubt }: PeerCheck,
-): Promise<boolean> {
-  const result = Promise.withResolvers<boolean>();
+): Promise<number | undefined> {
+  const result = Promise.withResolvers<number | undefined>();
   let outstanding = 0;
   let next: Disposable | undefined;
   const attempt = (index: number): void => {
@@ -32,8 +35,8 @@ export function responds(
       void knock(platform, { host, port }, attempts === 1 ? onlyAttemptMs : (attempts - index) * attemptMs).then(
         (outcome) => {
           outstanding--;
-          if (outcome !== "silent") result.resolve(true);
-          else if (outstanding === 0 && next === undefined) result.resolve(false);
+          if (outcome !== "silent") result.resolve(port);
+          else if (outstanding === 0 && next === undefined) result.resolve(undefined);
         },
       );
     }

@@ -6,7 +6,7 @@ import type { Component } from "@triarch/component";
 import { objectKey } from "@triarch/informer";
 import { internalIps, isPort, isReady, type ClusterView } from "../cluster-state.ts";
 import type { ProblemReporter } from "../problem-reporter.ts";
-import { responds } from "./peer-check.ts";
+import { respondingPort } from "./peer-check.ts";
 import { peersOfRound, ringFrom, watchedCount, type Peer, type PeerState } from "./probe-plan.ts";
 
 export interface ReachabilityOptions {
@@ -20,7 +20,7 @@ export interface ReachabilityOptions {
 export const suspectPath = "/suspect/";
 const roundMs = 500;
 const attempts = { own: 4, suspected: 3, lost: 1 } as const;
-/** Nothing listens there, so a machine without a firewall refuses it. */
+/** Nothing listens there, so a machine without a firewall rejects the connection, and wakes no process for it. */
 const closedPort = 10_255;
 /** Suspicions come from anyone who reaches the health port. */
 const suspectedInFlightMax = 64;
@@ -34,6 +34,8 @@ interface Knowledge {
   readonly state: PeerState;
   readonly failedChecks: number;
   readonly suspectedAtMs: number;
+  /** It responded last time, and is tried first. */
+  readonly port: number | undefined;
 }
 
 export class Reachability {
@@ -121,19 +123,16 @@ export class Reachability {
     const { name, ip: host, kubeletPort = [] } = peer;
     if (this.#checking.has(name)) return;
     this.#checking.add(name);
-    const isUp = await responds(component.platform, {
-      host,
-      ports: [healthzPort, kubeletPort, closedPort].flat(),
-      attempts: count,
-      onDoubt,
-    });
+    const ports = [...new Set([this.#knowledge.get(name)?.port ?? [], closedPort, healthzPort, kubeletPort].flat())];
+    const port = await respondingPort(component.platform, { host, ports, attempts: count, onDoubt });
+    const isUp = port !== undefined;
     this.#checking.delete(name);
     if (this.#peers.get(name)?.ip !== host) return;
     const { state: before = "new", failedChecks: failedBefore = 0 } = this.#knowledge.get(name) ?? {};
     const silentState = before === "new" ? "new" : "lost";
     const failedChecks = isUp ? 0 : failedBefore + 1;
     const suspectedAtMs = count === attempts.suspected ? component.clock.monotonicMs() : -Infinity;
-    this.#knowledge.set(name, { state: isUp ? "up" : silentState, failedChecks, suspectedAtMs });
+    this.#knowledge.set(name, { state: isUp ? "up" : silentState, failedChecks, suspectedAtMs, port });
     this.#setLost(name, !isUp && before !== "new");
     if (before === "new") this.#reportUnprobed(peer, failedChecks >= firstChecksMax);
   }

@@ -45,8 +45,10 @@ export class PodFence {
   readonly #claimed = new Map<string, string>();
   readonly #claiming = new Set<string>();
   readonly #stopping = new Set<string>();
-  readonly #timer: Timer;
+  /** It runs only while there is a fenced pod. */
+  #timer: Timer | undefined;
   #isSaved = true;
+  #isClosed = false;
   /** Until `#choices` has every pod, there is no file, and the guard makes no commitment. */
   #isComplete: boolean;
   #permit: Permit | undefined;
@@ -58,7 +60,7 @@ export class PodFence {
     const saved = parsePodChoices(this.#read(permitFiles.pods));
     this.#choices = new Map(saved);
     this.#isComplete = saved !== undefined;
-    this.#timer = platform.timers.every(fencePollMs, () => this.#enforce());
+    this.#watch();
   }
 
   /** Call it with every version of a pod, and again just before a container starts. @returns why none may start now */
@@ -97,7 +99,8 @@ export class PodFence {
   }
 
   close(): void {
-    this.#timer.cancel();
+    this.#isClosed = true;
+    this.#watch();
   }
 
   #choose(pod: Pod): PodChoice | undefined {
@@ -145,6 +148,13 @@ export class PodFence {
     this.#claiming.delete(uid);
   }
 
+  #watch(): void {
+    const isNeeded = !this.#isClosed && this.#choices.values().some((choice) => choice === "fenced");
+    if (isNeeded === (this.#timer !== undefined)) return;
+    this.#timer?.cancel();
+    this.#timer = isNeeded ? this.#platform.timers.every(fencePollMs, () => this.#enforce()) : undefined;
+  }
+
   #enforce(): void {
     const fenced = [...this.#choices].filter(([uid, choice]) => choice === "fenced" && !this.#stopping.has(uid));
     if (fenced.length === 0 || this.#permission() !== "stop") return;
@@ -170,7 +180,9 @@ export class PodFence {
 
   /** @returns the failure, if there is one */
   #save(): string | undefined {
-    if (this.#isSaved || !this.#isComplete) return undefined;
+    if (this.#isSaved) return undefined;
+    this.#watch();
+    if (!this.#isComplete) return undefined;
     const { files } = this.#platform;
     const file = join(this.#options.guardDir, permitFiles.pods);
     try {

@@ -44,6 +44,8 @@ export interface HttpClientOptions {
    * The subscriptions keep the process alive until the client is closed.
    */
   readonly heartbeats?: boolean;
+  /** How often the masters' readiness is polled. Default 500 ms. A slow request always causes a poll. */
+  readonly probeIntervalMs?: number;
   readonly logger?: Logger;
   readonly observer?: ClientObserver;
 }
@@ -105,6 +107,7 @@ export class HttpClient {
       clock,
       rng,
       probe: (url) => this.#transport.probe(url),
+      probeIntervalMs: options.probeIntervalMs,
       subscribe: options.heartbeats ? (url, handlers) => this.#transport.subscribe(url, handlers) : undefined,
       onChange: (url, healthy) => notify({ url, kind: healthy ? "healthy" : "unhealthy" }),
       onLost: (url) => notify({ url, kind: "lost" }),

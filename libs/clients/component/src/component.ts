@@ -38,7 +38,7 @@ export interface Component {
   readonly signal: AbortSignal;
   readonly connect: (
     kubeconfigFile: string,
-    options?: Pick<KubeClientOptions, "exactIntegers">,
+    options?: Pick<KubeClientOptions, "exactIntegers" | "heartbeats" | "probeIntervalMs">,
   ) => Promise<BalancedKubeClient>;
   /**
    * Serves /metrics, /livez and /readyz on 127.0.0.1 at `--health-port`. With `--metrics-address`, it also serves the
