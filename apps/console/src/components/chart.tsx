@@ -26,7 +26,7 @@ interface ChartProps {
 }
 
 /** `.lanes` in the stylesheet has the same margins, so that a timeline lines up with the chart below it. */
-const [leftPx, rightPx] = [72, 28];
+const [leftPx, rightPx] = [100, 28];
 
 export function Chart(props: ChartProps): ReactNode {
   const { label, x, series, xRange } = props;

@@ -24,6 +24,9 @@ export interface DrillCheck {
 
 /** The measurements, each of which can have a threshold. */
 export const figureLabels = {
+  serviceFailoverMs: "time until the Service avoids the machine",
+  deploymentFailoverMs: "time until the Deployment is whole",
+  statefulSetFailoverMs: "time until the StatefulSet has moved",
   longestGapMs: "longest write gap",
   longestReadGapMs: "longest read gap",
   writeP50Ms: "write latency, p50",
@@ -33,9 +36,6 @@ export const figureLabels = {
   timeToLeaderMs: "time to a new leader",
   controllersActMs: "time until controllers act",
   catchUpMs: "recovery after healing",
-  serviceFailoverMs: "time until the Service avoids the machine",
-  deploymentFailoverMs: "time until the Deployment is whole",
-  statefulSetFailoverMs: "time until the StatefulSet has moved",
   failedRequests: "failed API requests",
   unknownWrites: "writes of unknown outcome",
   lostWrites: "lost writes",
