@@ -53,7 +53,7 @@ t.test("a pod starts after a verdict only if the controller has not taken it", a
     [{ phase: "Running", conditions: [taken] }, "it may have moved to another node"],
   ] as const) {
     await t.test(JSON.stringify(status), async (t) => {
-      const { fence } = fenceOf(t, { status } as Pod);
+      const { fence } = fenceOf(t, { status });
       const db = podOf("db", "StatefulSet");
       t.equal(fence.obstacleTo(db), "it may have moved to another node", "until it is claimed");
       await systemPlatform.timers.nextTurn();

@@ -25,7 +25,7 @@ export interface TestCluster {
   readonly silentNodes: Set<string>;
   readonly unreadyNodes: Set<string>;
   /** Stops the controllers in the middle of their work, and starts new ones with empty memory. */
-  changeLeader(): Promise<void>;
+  readonly changeLeader: () => Promise<void>;
   close(): Promise<void>;
 }
 
