@@ -1,4 +1,5 @@
 // Authorization webhooks: their order, conditions, failures and caches, and the users that bypass them.
+import { setTimeout as delay } from "node:timers/promises";
 import t from "tap";
 import { type JsonObject, objectAt, textAt } from "@triarch/apimachinery";
 import { systemPlatform } from "@triarch/platform";
@@ -82,7 +83,8 @@ t.test("a webhook before RBAC", async (t) => {
 
   t.equal((await ann("GET", configMaps)).statusCode, 200);
   hook.stop();
-  t.equal((await ann("GET", configMaps)).statusCode, 200, "cached");
+  await delay(1_100);
+  t.equal((await ann("GET", configMaps)).statusCode, 200, "cached, also after the files have been polled");
   t.match(await ann("GET", `${configMaps}/other`), { statusCode: 500, body: { message: 'webhook "guard" failed' } });
 
   writeYaml(configFile, { ...head, authorizers: [webhookEntry(kubeconfig), ...builtIn] });

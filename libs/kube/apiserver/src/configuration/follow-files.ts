@@ -1,4 +1,5 @@
 // Keeps a configuration current while its files change. An invalid edit leaves the last valid one in effect.
+import { isDeepStrictEqual } from "node:util";
 import { type FileWatcher, watchFiles } from "@triarch/pki";
 import type { Platform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
@@ -19,11 +20,21 @@ export async function followFiles<T>(
   { name, load, apply, logger, signal }: FollowedFiles<T>,
 ): Promise<void> {
   let watched: { readonly key: string; readonly watcher: FileWatcher } | undefined;
+  let applied: readonly (Buffer | undefined)[] = [];
+  /** A watcher's first poll reports the files as they were loaded. Applying them again would empty the webhooks' caches. */
+  const onChange = async (contents: readonly Buffer[]): Promise<void> => {
+    if (!isDeepStrictEqual(contents, applied)) await reload();
+  };
   const reload = async (): Promise<void> => {
     const files: string[] = [];
-    const configuration = await load((path) => files.push(path));
+    const contents: (Buffer | undefined)[] = [];
+    const configuration = await load((path) => {
+      files.push(path);
+      contents.push(contentOf(platform, path));
+    });
     if (signal.aborted) return;
     apply(configuration);
+    applied = contents;
     if (files.length === 0) return;
     logger.info({ files }, `loaded the ${name} configuration`);
     const key = files.join("\n");
@@ -31,8 +42,17 @@ export async function followFiles<T>(
     watched?.watcher.close();
     const onError = (error: unknown): void =>
       logger.error({ error: String(error) }, `cannot reload the ${name} configuration; keeping the previous one`);
-    watched = { key, watcher: watchFiles(files, { onChange: reload, onError }, { platform }) };
+    watched = { key, watcher: watchFiles(files, { onChange, onError }, { platform }) };
   };
   signal.addEventListener("abort", () => watched?.watcher.close(), { once: true });
   await reload();
+}
+
+/** The loader reports a file that cannot be read. */
+function contentOf({ files }: Platform, path: string): Buffer | undefined {
+  try {
+    return files.readFileSync(path);
+  } catch {
+    return undefined;
+  }
 }
