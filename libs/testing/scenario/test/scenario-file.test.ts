@@ -29,7 +29,7 @@ t.test("a file may have comments, CRLF and omitted parameters", async (t) => {
   const scenario = parseScenarioFile("# why\r\ncluster\tstandby=true \r\n\r\nkill seconds=45&revoke # both\r\n");
   t.equal(
     formatScenario(scenario),
-    "cluster version=current standby=true workers=false backups=default\n" +
+    "cluster version=current standby=true workers=false backups=default failover=false\n" +
       "kill host=leader seconds=45 after=0 & revoke used=false after=0 interrupt=0\n",
   );
 });
