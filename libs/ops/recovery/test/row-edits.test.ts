@@ -40,6 +40,8 @@ t.test("a copy has nothing that leads to the original", async (t) => {
       [snapshotScheduleKey]: { s3: { endpoint: original } },
       [backupKeys.proposal]: { policy: { s3: { endpoint: original } } },
       [`/registry/masterleases/${original}`]: {},
+      "/registry/configmaps/kube-system/triarch-witnesses": { data: { address: original } },
+      "/registry/leases/kube-system/triarch-guard-a1": { run: original },
       "/registry/volumeattachments/a": { spec: { nodeName: original } },
       "/registry/services/endpoints/default/kubernetes": { subsets: [original] },
       "/registry/triarch.dev/clusters/default": own("Cluster", "default", {

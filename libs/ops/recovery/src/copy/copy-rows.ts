@@ -1,5 +1,14 @@
 // Cuts the rows of a copy off from the original. Each editor returns what it left out. Pure.
-import { isObject, listAt, objectAt, textAt, type JsonObject } from "@triarch/apimachinery";
+import {
+  guardLeaseName,
+  guardNamespace,
+  isObject,
+  listAt,
+  objectAt,
+  rosterName,
+  textAt,
+  type JsonObject,
+} from "@triarch/apimachinery";
 import { backupKeyPrefix, encodeSchedule, snapshotScheduleKey } from "@triarch/archive";
 import type { EditableRows, RowEditor } from "../row-edits.ts";
 import { metadataField } from "../stored-objects.ts";
@@ -12,8 +21,13 @@ const prefixes = {
   pods: "/registry/pods/",
   volumes: "/registry/persistentvolumes/",
 };
-/** The original's API servers, and the attachments that the copy would detach from the original's machines. */
-const omittedPrefixes = ["/registry/masterleases/", "/registry/volumeattachments/"];
+/** The original's API servers and guards, and the attachments that the copy would detach from the original's machines. */
+const omittedPrefixes = [
+  "/registry/masterleases/",
+  `/registry/leases/${guardNamespace}/${guardLeaseName("")}`,
+  `/registry/configmaps/${guardNamespace}/${rosterName}`,
+  "/registry/volumeattachments/",
+];
 const apiEndpointKeys = [
   "/registry/services/endpoints/default/kubernetes",
   "/registry/endpointslices/default/kubernetes",
