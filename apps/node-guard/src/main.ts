@@ -51,7 +51,8 @@ async function run(flags: Flags, component: Component): Promise<void> {
   // It comes first: a lease that the previous guard held runs out whether or not the rest starts.
   await using enforcer = new Enforcer(platform, { stateDir, watchdogDevice, logger });
   // Its renewals find a failed server soon enough, and heartbeats would double its idle CPU time.
-  const client = await component.connect(flags.kubeconfig, { heartbeats: false, probeIntervalMs: 5_000 });
+  // Two failed attempts and this interval are shorter than an outage.
+  const client = await component.connect(flags.kubeconfig, { heartbeats: false, probeIntervalMs: 3_500 });
   const select = { namespace: guardNamespace, fieldSelector: `metadata.name=${rosterName}` };
   const rosters = createInformer<ConfigMap>(
     { client, clock, rng, logger, ref: resourceRefs.configMaps, select },

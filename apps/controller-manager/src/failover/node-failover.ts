@@ -49,7 +49,7 @@ export function nodeFailoverController(context: ControllerContext): Controller {
   async function follow(node: Node, failoverMs: number): Promise<number> {
     const name = nameOf(node);
     const isUnknown = nodeReadiness(node) === "Unknown";
-    const silentMs = isUnknown && fencing.isFenced(name) ? Infinity : await silence.measure(node, failoverMs / 2);
+    const silentMs = isUnknown && fencing.isFenced(name) ? Infinity : await silence.measure(node);
     const proof = await fencing.advance(name);
     const isLost = silentMs >= failoverMs || (isUnknown && proof.kind === "fenced");
     if (isUnknown) return evacuate(node, proof, isLost);

@@ -51,21 +51,15 @@ export class NodeSilence {
     return version === undefined ? 0 : this.#nowMs - atMs;
   }
 
-  /**
-   * Knocks at a node whose kubelet is silent. A new leader has missed the beginning if that machine ran the previous one, so
-   * it counts some of the Lease's age. No proof rests on that, and a node whose clock is wrong responds to the knocks.
-   * @returns for how long the whole machine has been silent
-   */
-  async measure(node: Node, headStartMsMax: number): Promise<number> {
+  /** Knocks at a node whose kubelet is silent. @returns for how long the whole machine has been */
+  async measure(node: Node): Promise<number> {
     const name = nameOf(node);
-    const { claimedAgeMs } = this.#sighting(keyText(kubeletKey(name)));
-    const headStartMs = knockTarget(node) === undefined ? 0 : Math.min(claimedAgeMs, headStartMsMax);
-    if (this.ofKubelet(name) + headStartMs < suspicionMs) return 0;
+    if (!this.#isSuspect(node)) return 0;
     if ((await this.#responds(node)) || !(await this.#isCacheCurrent(kubeletKey(name))))
       this.#respondedAtMs.set(name, this.#nowMs);
     const hasGuard = this.#leases.get(keyText(guardKey(name))) !== undefined;
     const leasesMs = Math.min(this.ofKubelet(name), hasGuard ? this.ofGuard(name) : Infinity);
-    return Math.min(leasesMs + headStartMs, this.#nowMs - (this.#respondedAtMs.get(name) ?? -Infinity));
+    return Math.min(leasesMs + this.#headStartMs(node), this.#nowMs - (this.#respondedAtMs.get(name) ?? -Infinity));
   }
 
   /** Whether the machine was on after its guard had fallen silent. That guard may have died, and stopped nothing. */
@@ -77,7 +71,7 @@ export class NodeSilence {
   /** If most of the nodes that were ready are silent, the fault is probably on this side. */
   isMinority(): boolean {
     const ready = this.#nodes.list().filter((node) => nodeReadiness(node) !== "Unknown");
-    return 2 * ready.filter((node) => this.ofKubelet(nameOf(node)) >= suspicionMs).length <= ready.length;
+    return 2 * ready.filter((node) => this.#isSuspect(node)).length <= ready.length;
   }
 
   forget(name: string): void {
@@ -87,6 +81,20 @@ export class NodeSilence {
 
   get #nowMs(): number {
     return this.#context.clock.monotonicMs();
+  }
+
+  #isSuspect(node: Node): boolean {
+    return this.ofKubelet(nameOf(node)) + this.#headStartMs(node) >= suspicionMs;
+  }
+
+  /**
+   * A new leader has missed the beginning of the silence if that machine ran the previous one, so it counts some of the
+   * Lease's age. No proof rests on that, and a node whose clock is wrong responds to the knocks.
+   */
+  #headStartMs(node: Node): number {
+    const { nodeFailoverMs = 0 } = this.#context.options;
+    const { claimedAgeMs } = this.#sighting(keyText(kubeletKey(nameOf(node))));
+    return knockTarget(node) === undefined ? 0 : Math.min(claimedAgeMs, nodeFailoverMs / 2);
   }
 
   /** A verdict changes the Lease too, and is no sign of life. */
