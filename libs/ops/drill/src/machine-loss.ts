@@ -56,7 +56,7 @@ async function run(drill: Drill): Promise<void> {
     measure("StatefulSet", () => writer.hasMoved()),
   ]);
   await drill.heal();
-  drill.addChecks([await writer.check()]);
+  drill.addChecks([await writer.check(atMs + leaseMs / 2)]);
 }
 
 /** One with a pod of the Deployment, and the store's leader if that is among them. */

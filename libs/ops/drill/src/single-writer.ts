@@ -61,10 +61,12 @@ export class SingleWriter {
     return pod.metadata?.uid !== this.#uid && isReady(pod);
   }
 
-  /** After the node has returned. */
-  async check(): Promise<DrillCheck> {
+  /** After the node has returned. @param aliveUntilMs the node had no reason to stop the pod before this time */
+  async check(aliveUntilMs: number): Promise<DrillCheck> {
     if (this.#isHollow) return { name: checkName, result: "skipped", detail: "the containers are simulated" };
     const { lastSeenMs } = await this.#drill.until("the observer's log", () => this.#readObserver());
+    if (lastSeenMs < aliveUntilMs)
+      return { name: checkName, result: "skipped", detail: "the fault also cut the node's pods off from each other" };
     const marginMs = Math.round(this.#unreplacedAtMs - lastSeenMs);
     const detail = `the first pod last responded ${Math.abs(marginMs)} ms ${marginMs > 0 ? "before" : "after"} it was replaced`;
     return { name: checkName, result: marginMs > 0 ? "passed" : "failed", detail };

@@ -4,6 +4,7 @@ export { Supervisor, type SupervisorOptions } from "./control/supervisor.ts";
 export { holdFaultCommand, injectFault } from "./faults/fault-holder.ts";
 export { serverLossNoticeMs, type ActiveFault, type Fault, type NetworkFault } from "./faults/fault.ts";
 export { faultLeaseMs, LeasedFaults, type FaultCall } from "./faults/leased-faults.ts";
+export { removeLeftRules } from "./faults/left-rules.ts";
 export { machineState, remoteFaultHandler, type MachineState } from "./faults/this-machine.ts";
 export { SupervisedProcess } from "./processes/child-process.ts";
 export { isCrashLooping, logTail, requireNoCrashLoop } from "./processes/crash-loop.ts";

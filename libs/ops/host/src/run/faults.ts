@@ -1,7 +1,19 @@
 // Loaded only on a host that allows faults.
-import { remoteFaultHandler, type SupervisorPaths } from "@triarch/supervisor";
+import { messageOf } from "@triarch/base";
+import { isLoopback } from "@triarch/host-files";
+import { remoteFaultHandler, removeLeftRules, type SupervisorPaths } from "@triarch/supervisor";
 import type { FaultHandler } from "./port-routes.ts";
 
-export function faultHandler(paths: SupervisorPaths, say: (line: string) => void): FaultHandler {
+/** A host on a loopback address shares its network, and the rules there may be another host's. */
+export async function faultHandler(
+  { paths, spec }: { readonly paths: SupervisorPaths; readonly spec: { readonly address: string } },
+  say: (line: string) => void,
+): Promise<FaultHandler> {
+  try {
+    if (!isLoopback(spec.address) && (await removeLeftRules()))
+      say("drill: removed the packet filters of a killed drill");
+  } catch (error) {
+    say(`drill: cannot look for the packet filters of a killed drill: ${messageOf(error)}`);
+  }
   return remoteFaultHandler(paths, say);
 }

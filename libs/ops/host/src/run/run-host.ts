@@ -39,9 +39,8 @@ export async function runHost(host: InstalledHost, { signal, say, configFile }: 
   });
   await installation.keepPrograms();
   const notifier = new ServiceNotifier(host.platform, host.platform.process.env, say);
-  const faults = isEnabled(host.spec.settings, "allow-faults")
-    ? (await import("./faults.ts")).faultHandler(host.paths, say)
-    : undefined;
+  const faultModule = isEnabled(host.spec.settings, "allow-faults") ? await import("./faults.ts") : undefined;
+  const faults = await faultModule?.faultHandler(host, say);
   const exchange = new PeerExchange(host.platform, {
     desired: () => host.desired,
     paths: host.paths,

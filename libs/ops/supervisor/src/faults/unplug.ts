@@ -5,11 +5,13 @@ import { pinNetworkNamespace } from "./drop-packets.ts";
 import { serverLossNoticeMs, type UnplugFault } from "./fault.ts";
 import { filterTools } from "./server-loss.ts";
 
-const chain = "TRI_DRILL";
+export const unplugChain = "TRI_DRILL";
 const podBridge = "cni0";
 /** In the mangle table, which kube-proxy does not repair. Every packet passes one of these two chains. */
-const jumps = [`PREROUTING -j ${chain}`, `POSTROUTING -j ${chain}`];
-const rules = ["-i lo", "-o lo", `-i ${podBridge}`, `-o ${podBridge}`].map((match) => `-A ${chain} ${match} -j RETURN`);
+const jumps = [`PREROUTING -j ${unplugChain}`, `POSTROUTING -j ${unplugChain}`];
+const rules = ["-i lo", "-o lo", `-i ${podBridge}`, `-o ${podBridge}`].map(
+  (match) => `-A ${unplugChain} ${match} -j RETURN`,
+);
 
 /**
  * Returns when the fault's duration is over, or `released` has resolved. The caller then disposes of `undo`.
@@ -27,7 +29,8 @@ export async function unplug(
     runCommand("nsenter", [enter, tool, "--noflush", "-w", ...flags], {
       input: ["*mangle", ...lines, "COMMIT", ""].join("\n"),
     });
-  const cut = [`:${chain} - [0:0]`, ...rules, `-A ${chain} -j DROP`, ...jumps.map((jump) => `-I ${jump}`)];
+  // A second unplug fails at the chain, which the two could not share.
+  const cut = [`-N ${unplugChain}`, ...rules, `-A ${unplugChain} -j DROP`, ...jumps.map((jump) => `-I ${jump}`)];
   // An error can only be reported while the host is reachable.
   for (const tool of tools) await restore(tool, cut, "--test");
   announce(Date.now() + serverLossNoticeMs);
@@ -35,7 +38,8 @@ export async function unplug(
   for (const tool of tools) {
     await restore(tool, cut);
     undo.defer(
-      async () => void (await restore(tool, [...jumps.map((jump) => `-D ${jump}`), `-F ${chain}`, `-X ${chain}`])),
+      async () =>
+        void (await restore(tool, [...jumps.map((jump) => `-D ${jump}`), `-F ${unplugChain}`, `-X ${unplugChain}`])),
     );
   }
   await Promise.race([released, delay(durationMs, undefined, { ref: false })]);
