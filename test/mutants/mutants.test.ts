@@ -12,7 +12,7 @@ t.setTimeout(300_000);
 mutantTest(t, { top, mutants: allMutants.filter(({ sample }) => sample === true), clean: false, jobs: 2 });
 
 t.test("a mutant whose text is not there any more is out of date, and changes nothing", async (t) => {
-  const workspace = await Workspace.copyOf(top);
+  const workspace = await Workspace.copyOf(top, ["apps"]);
   t.teardown(() => workspace.remove());
   const file = "libs/store/raft/src/quorum/joint.ts";
   const edits = [{ file, search: "a string that is not in the file", replacement: "" }];
