@@ -1,13 +1,11 @@
 // The steps that recover and repair share.
 import type { AdminAccess } from "@triarch/access";
-import type { DirectoryOf } from "@triarch/host-files";
-import type { ServerEndpoint } from "@triarch/host-plan";
 import { OperationError, type Progress } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
 import { installStores, stageStores } from "./install.ts";
 import { memberWithQuorum } from "./live-members.ts";
 import { openSnapshot } from "./source.ts";
-import { localTarget, serverTarget, type Target } from "./target.ts";
+import type { Target } from "./target.ts";
 import type { Workspace } from "./workspace.ts";
 
 export interface RebuildOptions<Plan> {
@@ -49,15 +47,6 @@ export async function rebuild(
   signal?.throwIfAborted();
   const kept = await installStores(platform, workspace, target, { operation });
   return { kind: "rebuilt", root: workspace.root, revision: snapshotRevision, target, kept };
-}
-
-/** @param servers those of the old store, which the new incarnation admits */
-export function targetOfDirectory(
-  platform: Platform,
-  { kind, spec }: DirectoryOf<"local" | "server">,
-  servers: readonly ServerEndpoint[],
-): Target {
-  return kind === "local" ? localTarget(platform, spec) : serverTarget(platform, spec, { ...spec, servers });
 }
 
 export async function requireNoQuorum(access: AdminAccess): Promise<void> {

@@ -7,12 +7,12 @@ import { OperationError } from "@triarch/operation";
 import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import { SupervisorClient } from "@triarch/supervisor";
 import { downloadSnapshot } from "./live-members.ts";
+import { deploymentOf } from "./deployment.ts";
 import {
   rebuild,
   requireConfirmation,
   requireNoQuorum,
   restoreRemedy,
-  targetOfDirectory,
   type RebuildOptions,
   type Rebuilt,
 } from "./rebuild.ts";
@@ -60,7 +60,7 @@ export async function recoverCluster(
       ? downloadSnapshot(access, best, file, { signal })
       : salvageMember({ dataDir: best.dataDir, scratchDir: workspace.scratch, output: file }, { platform }),
   );
-  const target = targetOfDirectory(platform, directory, survey.servers);
+  const target = deploymentOf(directory).target(platform, survey.servers);
   return {
     ...(await rebuild(platform, workspace, target, { operation: "recover", file, progress, signal })),
     survey,

@@ -1,21 +1,21 @@
 // Rebuilds the damaged store of a cluster that has one voter.
 import { join } from "node:path";
-import { openAdminAccess, serversOf } from "@triarch/access";
-import { salvageMember } from "@triarch/etcd-server";
+import { openAdminAccess } from "@triarch/access";
+import { salvageMember, type StoreMember } from "@triarch/etcd-server";
 import { requireDataDirectory, type DirectoryOf } from "@triarch/host-files";
 import { messageOf, OperationError } from "@triarch/operation";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import { deploymentOf, type Deployment } from "./deployment.ts";
 import {
   rebuild,
   requireConfirmation,
   requireNoQuorum,
   restoreRemedy,
-  targetOfDirectory,
   type RebuildOptions,
   type Rebuilt,
 } from "./rebuild.ts";
 import { withStoreMembers } from "./store-servers.ts";
-import { loneTarget } from "./target.ts";
+import { loneTarget, type Target } from "./target.ts";
 import { openWorkspace } from "./workspace.ts";
 
 /** What the operator confirms. */
@@ -42,38 +42,47 @@ export async function repairStore(
   await using workspace = await openWorkspace(platform, dataDir);
   if (workspace.resumed) return { kind: "resumed" };
   const directory = await requireDataDirectory(dataDir, ["local", "server", "standalone", "member"], { platform });
-  // A local cluster's description lists every master, and several stores are a case for `recover`.
-  if (directory.kind === "local") requireSingle(directory.spec.masters);
+  const { servers, stores, learnersRejoin, target } = repairable(platform, directory);
+  // Several stores are a case for `recover`.
+  requireSingle(stores);
   await workspace.lockStores();
   const file = join(workspace.scratch, "salvaged.db");
-  const salvaging = salvageMember(
-    { dataDir: storeOf(directory), scratchDir: workspace.scratch, output: file },
-    { platform },
-  );
+  const [store = directory.paths.root] = stores;
+  const salvaging = salvageMember({ dataDir: store, scratchDir: workspace.scratch, output: file }, { platform });
   const { members, damage, revision } = await salvaging.catch((cause: unknown) => {
-    if (directory.kind === "server") requireSingle(directory.spec.servers);
+    requireSingle(servers);
     const message = `the store cannot be repaired: ${messageOf(cause)}`;
     throw new OperationError("damaged", message, { remedy: restoreRemedy, cause });
   });
-  // Only a server's learners rejoin by themselves.
-  requireSingle(directory.kind === "server" ? members.filter(({ isLearner }) => !isLearner) : members);
+  requireSingle(learnersRejoin ? members.filter(({ isLearner }) => !isLearner) : members);
   if (damage.length === 0) return { kind: "intact", revision };
   // The damage may hide a later join.
-  if (directory.kind === "server" && directory.spec.servers.length > 1) {
-    await requireNoQuorum(await openAdminAccess(dataDir, { platform }));
-  }
+  if (servers.length > 1) await requireNoQuorum(await openAdminAccess(dataDir, { platform }));
   await requireConfirmation(confirm({ damage, revision }), signal);
-  const target =
-    directory.kind === "local" || directory.kind === "server"
-      ? targetOfDirectory(platform, directory, withStoreMembers(serversOf(directory), members))
-      : loneTarget(directory.kind, members);
-  return await rebuild(platform, workspace, target, { operation: "repair", file, progress, signal });
+  return await rebuild(platform, workspace, target(members), { operation: "repair", file, progress, signal });
 }
 
-function storeOf(directory: DirectoryOf<"local" | "server" | "standalone" | "member">): string {
-  if (directory.kind === "server") return directory.paths.store;
-  const [master] = directory.kind === "local" ? directory.spec.masters : [];
-  return master === undefined ? directory.paths.root : directory.paths.member(master.name);
+interface Repairable extends Pick<Deployment, "servers" | "learnersRejoin"> {
+  readonly stores: readonly string[];
+  readonly target: (members: readonly StoreMember[]) => Target;
+}
+
+/** A directory without a supervisor is itself the store. */
+function repairable(
+  platform: Platform,
+  directory: DirectoryOf<"local" | "server" | "standalone" | "member">,
+): Repairable {
+  if (directory.kind !== "local" && directory.kind !== "server") {
+    const { kind, paths } = directory;
+    return { servers: [], stores: [paths.root], learnersRejoin: false, target: (members) => loneTarget(kind, members) };
+  }
+  const { servers, stores, learnersRejoin, target } = deploymentOf(directory);
+  return {
+    servers,
+    stores: [...stores.values()],
+    learnersRejoin,
+    target: (members) => target(platform, withStoreMembers(servers, members)),
+  };
 }
 
 function requireSingle(members: readonly unknown[]): void {

@@ -5,6 +5,7 @@ import type { DirectoryOf } from "@triarch/host-files";
 import type { ServerEndpoint } from "@triarch/host-plan";
 import { messageOf, renderTable } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
+import { deploymentOf } from "./deployment.ts";
 import { liveMembers, withMember, type LiveMember } from "./live-members.ts";
 import { isServerOf, withStoreMembers } from "./store-servers.ts";
 
@@ -42,15 +43,16 @@ export async function surveyMembers(
   access: AdminAccess,
   scratchDir: string,
 ): Promise<Survey> {
+  const { stores } = deploymentOf(directory);
   const found: (Survivor | LostMember)[] = [];
   let { servers } = access;
   // Each survivor may name further members.
   while (found.length < Math.min(servers.length, surveyedMax)) {
     const unvisited = servers.slice(found.length);
-    const remote = unvisited.filter(({ name }) => storeOf(directory, name) === undefined);
+    const remote = unvisited.filter(({ name }) => !stores.has(name));
     const live = await liveMembers({ ...access, servers: remote });
     for (const server of unvisited) {
-      const dataDir = storeOf(directory, server.name);
+      const dataDir = stores.get(server.name);
       const member = live.find(({ name }) => name === server.name);
       const state = await (dataDir === undefined
         ? queryMember(access, server, member?.status)
@@ -77,12 +79,6 @@ export function intactQuorum({ survivors }: Pick<Survey, "survivors">): readonly
     (survivor) => survivor.damage.length === 0 && voters.some((voter) => isServerOf(survivor, voter)),
   );
   return intact.length > voters.length / 2 ? intact.map(({ name }) => name) : undefined;
-}
-
-/** @returns undefined for a member on another machine */
-function storeOf({ kind, spec, paths }: DirectoryOf<"local" | "server">, name: string): string | undefined {
-  if (kind === "local") return paths.member(name);
-  return spec.name === name ? paths.store : undefined;
 }
 
 function readMember(

@@ -7,6 +7,7 @@ import { readKeyring, type DirectoryOf } from "@triarch/host-files";
 import { messageOf } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
 import { encryptionConfiguration } from "../bundle.ts";
+import { deploymentOf } from "../deployment.ts";
 import { EditableRows } from "../row-edits.ts";
 import type { OpenContext } from "../snapshot-file.ts";
 import { openSnapshot, type OpenSnapshot, type SourceOptions } from "../source.ts";
@@ -27,13 +28,13 @@ export async function readOldStore(
   directory: DirectoryOf<"local" | "server">,
   scratchDir: string,
 ): Promise<OldStore | undefined> {
-  const { kind, paths, spec } = directory;
+  const { paths, spec } = directory;
   // Damaged keys must not block the restore that replaces them.
   const encryption = await readKeyring(paths.pki, { platform })
     .then((keyring) => encryptionConfiguration(platform, undefined, new Map(), spec.settings, keyring))
     .catch(() => undefined);
   const stores: OldStore[] = [];
-  for (const dataDir of kind === "server" ? [paths.store] : spec.masters.map(({ name }) => paths.member(name))) {
+  for (const dataDir of deploymentOf(directory).stores.values()) {
     const rows = new Map<string, LiveRow>();
     const inspect = { prefixes, visit: (row: LiveRow) => void rows.set(row.key, row) };
     const salvaged = await salvageMember({ dataDir, scratchDir, inspect }, { platform }).catch(() => undefined);
