@@ -34,10 +34,11 @@ function lossRisks(schedule: SnapshotSchedule | undefined, { leader }: Records):
       cipherOf(schedule) === undefined
         ? "the backups restore no Secret, CA or revocation"
         : "only the schedule's own key opens the backups";
+    const precondition = leader?.recoveryKey === undefined ? "; servers of 0.3.0 need `triarch upgrade` first" : "";
     risks.push({
       code: "recoveryKeyNotExported",
       message: `the recovery key has not been exported: if all servers are lost, ${loss}`,
-      remedy: "run `triarch recovery-key export FILE`, and keep that file off the servers",
+      remedy: `run \`triarch recovery-key export FILE\`, and keep that file off the servers${precondition}`,
     });
   }
   if (schedule.s3 === undefined && leader?.isDirectoryRemote !== true) {

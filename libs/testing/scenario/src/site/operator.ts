@@ -1,5 +1,6 @@
 // Promise 9. The operator starts what has stopped, reads `status` and the hosts' output, and runs the commands that they
 // print. A problem with no such command has to end by itself.
+import { messageOf } from "@triarch/base";
 import { expect } from "../violation.ts";
 import { scheduleCommand } from "./backups.ts";
 import { lastLines, type Host } from "./host.ts";
@@ -51,13 +52,21 @@ async function follow(site: Site, { code, remedy = "" }: Problem): Promise<void>
   const [command = []] = commandsIn(remedy);
   if (code === "maintenance" || code === "upgradeFailed") await server.triarch(...command);
   if (code === "retentionHeld") await server.triarch(...(await scheduleCommand(site, server, model.policy)));
-  if (code === "recoveryKeyNotExported") {
-    await server.triarch(...command);
-    model.keys.set("recovery", await server.machine.read("FILE"));
-  }
+  if (code === "recoveryKeyNotExported") await exportKey(site, command, remedy);
   const [, node] = /`kubectl delete node (s\d+)` if it is gone/.exec(remedy) ?? [];
   if (node !== undefined && !site.servers.some(({ name }) => name === node)) {
     site.say(`${server.name}$ kubectl delete node ${node}`);
     await server.api("DELETE", `/api/v1/nodes/${node}`);
   }
+}
+
+/** An upgrade that has failed beside an accident is repeated only when the cluster is healthy. */
+async function exportKey({ server, model }: Site, command: readonly string[], remedy: string): Promise<void> {
+  try {
+    await server.triarch(...command);
+  } catch (error) {
+    if (remedy.includes("`triarch upgrade` first") && messageOf(error).includes("an earlier version")) return;
+    throw error;
+  }
+  model.keys.set("recovery", await server.machine.read("FILE"));
 }
