@@ -42,7 +42,8 @@ export const releasedFaults: readonly PlantedFault[] = [
       edit("archive/src/controller/cluster-keys", "await readLedger(pki, nowMs, { platform: this.#platform })", "[]"),
     ],
     rounds: 1,
-    scenario: /revoke/,
+    // A new schedule takes a snapshot, which may have the revocation.
+    scenario: /^(?!.*schedule).*revoke/m,
     finding: /promise 8 .*accepts the kubeconfig/,
   },
   {
@@ -132,7 +133,8 @@ export const shellFaults: readonly PlantedFault[] = [
     name: "an agent does not write the revocations that it receives",
     edits: [edit("host/src/keys/agent-trust", "await writeRevoked(", "((...args) => args)(")],
     rounds: 1,
-    scenario: /revoke/,
+    // A new schedule takes a snapshot, which may have the revocation.
+    scenario: /^(?!.*schedule).*revoke/m,
     finding: /promise 8 .*a1 accepts/,
   },
   {
