@@ -38,6 +38,7 @@ export class Enforcer implements AsyncDisposable {
   #timer: Timer | undefined;
   #epoch: string | undefined;
   #choices: PodChoices | undefined;
+  #choicesText: string | undefined;
   #written = "";
   #standing: Bond["standing"] | undefined;
   /** Why the node could not keep a commitment. */
@@ -140,13 +141,16 @@ export class Enforcer implements AsyncDisposable {
     if (text === this.#written) return;
     const { files } = this.#platform;
     const file = join(this.#options.stateDir, permitFiles.permit);
-    files.mkdirSync(this.#options.stateDir, { recursive: true, mode: 0o700 });
-    files.writeFileSync(file, text, { flag: files.existsSync(file) ? "r+" : "w", mode: 0o600 });
+    const exists = files.existsSync(file);
+    if (!exists) files.mkdirSync(this.#options.stateDir, { recursive: true, mode: 0o700 });
+    files.writeFileSync(file, text, { flag: exists ? "r+" : "w", mode: 0o600 });
     this.#written = text;
   }
 
   #readChoices(): PodChoices | undefined {
-    this.#choices = parsePodChoices(this.#read(permitFiles.pods)) ?? this.#choices;
+    const text = this.#read(permitFiles.pods);
+    if (text !== this.#choicesText) this.#choices = parsePodChoices(text) ?? this.#choices;
+    this.#choicesText = text;
     return this.#choices;
   }
 
