@@ -1,6 +1,7 @@
 // Serves cluster DNS on this node. The DNS address is local on every node, so a query never leaves the pod's own node.
 // A Service with that cluster IP and port 53, such as that of an installed CoreDNS, takes over through its NAT rules.
 import { readFile } from "node:fs/promises";
+import { networkInterfaces } from "node:os";
 import { isDeepStrictEqual } from "node:util";
 import { containsAddress } from "@triarch/apimachinery";
 import { decodeText } from "@triarch/base";
@@ -49,10 +50,8 @@ export function clusterDnsLoop(context: ProxyContext): SyncLoop {
   const unserved = new Set(flags.clusterDns);
   const loop = new SyncLoop("cluster DNS", flags.syncPeriod, async () => {
     if (await forwarding.update()) forwarder.flush();
-    const links = await listLinks();
-    const missing = flags.clusterDns.filter((ip) => linkWithAddress(links, ip) === undefined);
     await holdAddresses(
-      missing.map((ip) => ({ ip, device: "lo" })),
+      (await missingAddresses(flags.clusterDns)).map((ip) => ({ ip, device: "lo" })),
       "forever",
     );
     for (const ip of unserved) {
@@ -65,6 +64,16 @@ export function clusterDnsLoop(context: ProxyContext): SyncLoop {
     if (!isDeepStrictEqual(hostServers, upstreams)) upstreams = hostServers;
   });
   return loop;
+}
+
+/** Node's own list costs no process, but omits the links that are down. */
+async function missingAddresses(ips: readonly string[]): Promise<readonly string[]> {
+  const active = Object.values(networkInterfaces()).flatMap((addresses = []) =>
+    addresses.map(({ address }) => address),
+  );
+  if (ips.every((ip) => active.includes(ip))) return [];
+  const links = await listLinks();
+  return ips.filter((ip) => linkWithAddress(links, ip) === undefined);
 }
 
 async function listen(host: string, zone: ResolverOptions, { component, metrics }: ProxyContext): Promise<DnsServer> {

@@ -6,6 +6,7 @@ import { get, type IncomingMessage } from "node:http";
 import { connect } from "node:net";
 import { addAbortSignal } from "node:stream";
 import { nextVerdict, type PathVerdict, type ProbeResult } from "@triarch/cni";
+import type { Timer } from "@triarch/base";
 import type { Component } from "@triarch/component";
 import { SyncLoop } from "./sync-loop.ts";
 
@@ -37,12 +38,16 @@ export class PathProber {
   source: string | undefined;
   /** Called when a verdict changes. */
   onChange: () => void = () => undefined;
-  readonly #component: Pick<Component, "clock" | "logger">;
+  readonly #component: Pick<Component, "platform" | "clock" | "logger">;
   readonly #paths = new Map<string, Path>();
+  #alarm: Timer | undefined;
 
-  constructor(component: Pick<Component, "clock" | "logger">) {
+  constructor(component: Pick<Component, "platform" | "clock" | "logger">) {
     this.#component = component;
-    this.loop = new SyncLoop("path probes", tickMs, () => this.#probeDue(), { fixedPeriod: true });
+    this.loop = new SyncLoop("path probes", tickMs, () => this.#probeDue(), {
+      fixedPeriod: true,
+      hasWork: () => this.#due().length > 0,
+    });
   }
 
   /** To be called when the routes to the probe addresses exist. */
@@ -59,6 +64,10 @@ export class PathProber {
     this.loop.request();
   }
 
+  knows(ip: string): boolean {
+    return this.#paths.has(ip);
+  }
+
   routeTo({ ip, initialRoute }: ProbeTarget): PathVerdict["route"] {
     return this.#paths.get(ip)?.verdict.route ?? initialRoute;
   }
@@ -69,13 +78,26 @@ export class PathProber {
     for (const path of this.#paths.values()) {
       if (path.target.probeAddress === address && path.verdict.route !== "direct") path.dueAtMs = 0;
     }
+    this.loop.wake();
+  }
+
+  #due(): Path[] {
+    const nowMs = this.#component.clock.monotonicMs();
+    return [...this.#paths.values()].filter(({ dueAtMs }) => dueAtMs <= nowMs);
+  }
+
+  /** The loop sleeps while no probe is due. */
+  #setAlarm(): void {
+    const { platform, clock } = this.#component;
+    const nextMs = Math.min(...[...this.#paths.values()].map(({ dueAtMs }) => dueAtMs));
+    this.#alarm?.cancel();
+    if (nextMs === Infinity) return;
+    this.#alarm = platform.timers.after(Math.max(tickMs, nextMs - clock.monotonicMs()), this.loop.request).unref();
   }
 
   async #probeDue(): Promise<void> {
     const { clock, logger } = this.#component;
-    const due = [...this.#paths.values()]
-      .filter(({ dueAtMs }) => dueAtMs <= clock.monotonicMs())
-      .sort((left, right) => left.dueAtMs - right.dueAtMs);
+    const due = this.#due().sort((left, right) => left.dueAtMs - right.dueAtMs);
     const probes = due.slice(0, probesInFlightMax).map(async (path) => {
       const before = path.verdict.route;
       const result = await probe(path.target, this.source);
@@ -86,6 +108,7 @@ export class PathProber {
       this.onChange();
     });
     await Promise.all(probes);
+    this.#setAlarm();
     if (due.length > probesInFlightMax) this.loop.request();
   }
 }

@@ -1,5 +1,15 @@
 // Keeps the routes to other nodes' pods and to the Service range.
-import { connectedLink, linkWithAddress, listLinks, ownRoutes, syncRouting, tunnelName, type Peer } from "@triarch/cni";
+import {
+  connectedLink,
+  linkWithAddress,
+  listLinks,
+  ownRoutes,
+  syncRouting,
+  tunnelName,
+  type Link,
+  type Peer,
+  type Route,
+} from "@triarch/cni";
 import { containsAddress, familyOf } from "@triarch/service-rules";
 import { heldAddresses, holdAddresses, releaseAddress } from "./addresses.ts";
 import {
@@ -26,6 +36,12 @@ export function probeAddressOf(podCidrs: readonly string[]): string | undefined 
   return podCidrs.find(isIpv4)?.split("/")[0];
 }
 
+interface Routing {
+  readonly flags: ProxyFlags;
+  readonly informers: ClusterInformers;
+  readonly prober: PathProber;
+}
+
 /** The loop must run only after the informers have synced. */
 export function podRoutingLoop(flags: ProxyFlags, informers: ClusterInformers, prober: PathProber): SyncLoop {
   let isFirstSync = true;
@@ -36,17 +52,19 @@ export function podRoutingLoop(flags: ProxyFlags, informers: ClusterInformers, p
     const source = probesPaths(flags) ? probeAddressOf(podCidrsOf(node)) : undefined;
     if (isFirstSync || source !== prober.source) await releaseProbeAddresses(flags, source);
     isFirstSync = false;
-    const targets = probesPaths(flags) ? await prepareProbes(flags, informers, peers, source) : [];
+    const links = await linksHolding(source);
+    const targets = probesPaths(flags) ? await probeTargets({ flags, informers, prober }, peers, links) : [];
     prober.source = source;
     const targetOf = new Map(targets.map((target) => [target.ip, target]));
-    const problems = await syncRouting({
+    const routing = {
       mode: flags.podRouting,
       tunnelPort: flags.vxlanPort,
       families,
       ownIps: flags.nodeIp.length > 0 ? flags.nodeIp : internalIps(node),
       peers: peers.map((peer) => withVerdict(peer, targetOf.get(peer.ips.find(isIpv4) ?? ""), prober)),
       serviceCidrs: flags.serviceCidr.filter((cidr) => families.includes(familyOf(cidr))),
-    });
+    };
+    const problems = await syncRouting(routing, links);
     prober.setTargets(flags.host || source !== undefined ? targets : []);
     if (problems.length > 0) throw new Error(problems.join("; "));
   });
@@ -69,17 +87,21 @@ function withVerdict(peer: Peer, target: ProbeTarget | undefined, prober: PathPr
   };
 }
 
-/** Holds this node's probe address. @returns the peers to probe: those in a connected subnet */
-async function prepareProbes(
-  flags: ProxyFlags,
-  { slices }: ClusterInformers,
+/** Adds this node's probe address if it is missing. */
+async function linksHolding(source: string | undefined): Promise<readonly Link[]> {
+  const links = await listLinks();
+  if (source === undefined || linkWithAddress(links, source) !== undefined) return links;
+  await holdAddresses([{ ip: source, device: "lo" }], "forever");
+  return listLinks();
+}
+
+/** The peers to probe: those in a connected subnet. */
+async function probeTargets(
+  { flags, informers: { slices }, prober }: Routing,
   peers: readonly Peer[],
-  source: string | undefined,
+  links: readonly Link[],
 ): Promise<ProbeTarget[]> {
-  const [links, routes] = await Promise.all([listLinks(), ownRoutes("IPv4")]);
-  if (source !== undefined && linkWithAddress(links, source) === undefined)
-    await holdAddresses([{ ip: source, device: "lo" }], "forever");
-  const deviceOf = new Map(routes.map(({ dst, dev }) => [dst, dev]));
+  let routes: readonly Route[] | undefined;
   // A server that is not a node needs no route to another server.
   const masters = flags.host ? [] : masterIps(slices.lister);
   const targets = new Map<string, ProbeTarget>();
@@ -90,7 +112,9 @@ async function prepareProbes(
     const port = probeAddress === undefined ? apiPorts(slices.lister)[0] : flags.healthzPort;
     if (!isNeighbour || targets.has(ip) || port === undefined) continue;
     if (probeAddress === undefined && !masters.includes(ip)) continue;
-    const device = deviceOf.get(podCidrs.find(isIpv4) ?? "");
+    // The prober's verdict replaces the kernel's route, so that is read only for a new peer.
+    if (!prober.knows(ip)) routes ??= await ownRoutes("IPv4");
+    const device = routes?.find(({ dst }) => dst === podCidrs.find(isIpv4))?.dev;
     const initialRoute = device === undefined ? undefined : device === tunnelName ? "tunnel" : "direct";
     targets.set(ip, { ip, probeAddress, port, initialRoute });
   }

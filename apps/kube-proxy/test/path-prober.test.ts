@@ -3,8 +3,10 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
+import { setTimeout as delay } from "node:timers/promises";
 import t from "tap";
 import { systemClock } from "@triarch/base";
+import { systemPlatform } from "@triarch/platform";
 import { silentLogger } from "@triarch/telemetry";
 import { PathProber, probeHeader } from "../src/path-prober.ts";
 
@@ -14,7 +16,7 @@ async function routeTo(peer: { readonly takesPart: boolean; readonly source: str
   );
   await once(server.listen(0, "127.0.0.1"), "listening");
   const stop = new AbortController();
-  const component = { clock: systemClock, logger: silentLogger, signal: stop.signal };
+  const component = { platform: systemPlatform, clock: systemClock, logger: silentLogger, signal: stop.signal };
   const prober = new PathProber(component);
   const { port } = server.address() as AddressInfo;
   const target = { ip: "127.0.0.1", probeAddress: "127.0.0.1", port, initialRoute: undefined };
@@ -30,4 +32,27 @@ t.test("the route follows the probe, except to a peer of 0.2.0, which has no tun
   t.equal(await routeTo({ takesPart: true, source: "127.0.0.1" }), "direct");
   t.equal(await routeTo({ takesPart: true, source: "192.0.2.0" }), "tunnel");
   t.equal(await routeTo({ takesPart: false, source: "192.0.2.0" }), "direct");
+});
+
+t.test("a connection from a peer that has a tunnel wakes the idle prober", async (t) => {
+  const server = createServer((_, response) => response.writeHead(200, { [probeHeader]: 1 }).end());
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.teardown(() => server.close());
+  const stop = new AbortController();
+  const withoutAlarms = { ...systemPlatform.timers, after: () => systemPlatform.timers.after(600_000, () => {}) };
+  const platform = { ...systemPlatform, timers: withoutAlarms };
+  const component = { platform, clock: systemClock, logger: silentLogger, signal: stop.signal };
+  const prober = new PathProber(component);
+  const { port } = server.address() as AddressInfo;
+  const target = { ip: "127.0.0.1", probeAddress: "127.0.0.1", port, initialRoute: "tunnel" } as const;
+  prober.source = "192.0.2.0";
+  prober.onChange = () => stop.abort();
+  prober.setTargets([target]);
+  const running = prober.loop.run(component);
+  await delay(1_500);
+  t.equal(prober.routeTo(target), "tunnel");
+  prober.source = "127.0.0.1";
+  prober.noteConnection("::ffff:127.0.0.1");
+  await running;
+  t.equal(prober.routeTo(target), "direct");
 });

@@ -9,6 +9,6 @@ export { linkWithAddress, listLinks, podMtu, queryIp } from "./links.ts";
 export type { Link } from "./links.ts";
 export { ownRoutes, routeProtocol, syncRouting } from "./routing.ts";
 export { connectedLink, planRouting, tunnelEndpoint, tunnelName, tunnelPort } from "./routing-plan.ts";
-export type { Peer, RoutingInput, RoutingMode } from "./routing-plan.ts";
+export type { Peer, Route, RoutingInput, RoutingMode } from "./routing-plan.ts";
 export { nextVerdict } from "./path-verdict.ts";
 export type { PathVerdict, ProbeResult } from "./path-verdict.ts";

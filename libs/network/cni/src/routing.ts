@@ -18,9 +18,12 @@ type Tunnel = NonNullable<RoutingPlan["tunnel"]>;
 
 const tunnelId = 98;
 
-/** @returns what could not be done; everything else is applied */
-export async function syncRouting(input: RoutingInput): Promise<string[]> {
-  const links = await listLinks();
+/**
+ * @param listed the links, if the caller has just read them
+ * @returns what could not be done; everything else is applied
+ */
+export async function syncRouting(input: RoutingInput, listed?: readonly Link[]): Promise<string[]> {
+  const links = listed ?? (await listLinks());
   const { tunnel, routes, problems } = planRouting(input, links);
   const device = links.find((link) => link.name === tunnelName);
   const presentPort = device === undefined ? undefined : await devicePort();
