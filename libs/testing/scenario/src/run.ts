@@ -11,6 +11,7 @@ import { Site } from "./site/site.ts";
 import type { Status } from "./site/status.ts";
 import { bringBack } from "./steps/membership.ts";
 import { demand } from "./violation.ts";
+import { checkDrill } from "./workload/drill.ts";
 import { checkQueue } from "./workload/queue.ts";
 import { checkShop } from "./workload/shop.ts";
 import { Watcher } from "./workload/watcher.ts";
@@ -44,6 +45,7 @@ export async function runScenario(
     await checkShop(site);
     if (site.hasFailover) await checkQueue(site);
     await checkPool(site, cloud);
+    await checkDrill(site);
     for (const server of site.servers)
       await checkRevocations(site, server, topology.workers ? [...serverPorts, "kubelet"] : serverPorts);
     await checkRevocations(site, site.agent, ["kubelet"]);

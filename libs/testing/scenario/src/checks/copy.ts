@@ -5,6 +5,7 @@ import type { Host } from "../site/host.ts";
 import type { Site } from "../site/site.ts";
 import type { Claim } from "../site/status.ts";
 import { demand } from "../violation.ts";
+import { hasScheduledDrill } from "../workload/drill.ts";
 
 /** Brings backups to a host. @returns the source of `snapshot restore`, and its flags */
 type Source = (host: Host) => Promise<string[]>;
@@ -35,6 +36,7 @@ async function checkInert({ world, model }: Site, copy: Host): Promise<void> {
   demand(!kubeconfig.includes(`//${world.virtualIp}:`), promise, "its kubeconfig names the original's virtual IP");
   demand(!(await machine.addresses()).includes(world.virtualIp), promise, "it holds the original's virtual IP");
   demand((await copy.request("GET", poolPath)).statusCode !== 200, promise, "it has the original's pool");
+  demand(!(await hasScheduledDrill(copy)), promise, "it has the original's scheduled drill");
   const { clusterId, snapshots } = await copy.status();
   demand(clusterId !== model.clusterId, promise, "it has the original's cluster id");
   demand(snapshots?.schedule?.s3 === undefined, promise, "it writes to the original's bucket");

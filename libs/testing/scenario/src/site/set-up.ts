@@ -1,8 +1,9 @@
+import { scheduleDrill } from "../workload/drill.ts";
 import { deployQueue } from "../workload/queue.ts";
 import { deployShop } from "../workload/shop.ts";
 import { ledgerNamespace } from "../workload/write-log.ts";
 import { scheduleCommand } from "./backups.ts";
-import { poolsPath } from "./cloud.ts";
+import { poolsPath, poolWith } from "./cloud.ts";
 import { patienceSeconds } from "./host.ts";
 import type { Site } from "./site.ts";
 
@@ -23,11 +24,9 @@ export async function setUp(site: Site): Promise<void> {
   await Promise.all([site.join("server"), site.join("server"), site.join("agent")]);
   if (topology.standby) await site.join("server", "--standby");
 
-  const provider = { type: "exec", name: "cloud", timeout: "20s" };
-  const spec = { size: model.poolSize, provider, replaceAfter: "30s", joinTimeout: "60s" };
-  const pool = { apiVersion: "triarch.dev/v1alpha1", kind: "NodePool", metadata: { name: "web" }, spec };
   await site.time.until(patienceSeconds, async () => {
-    await first.ensure(poolsPath, pool);
+    await first.ensure(poolsPath, poolWith("web", { size: model.poolSize }));
+    await scheduleDrill(site);
     await first.ensure("/api/v1/namespaces", { metadata: { name: ledgerNamespace } });
     await deployShop(site);
     if (site.hasFailover) await deployQueue(site);

@@ -1,5 +1,4 @@
 import { scheduleCommand } from "../site/backups.ts";
-import { poolPath } from "../site/cloud.ts";
 import { demand } from "../violation.ts";
 import { command, hostRoles } from "./step-kind.ts";
 
@@ -82,19 +81,11 @@ export const administration = {
       if (members.filter(({ role }) => role !== "learner").length < 3) return site.say("skipped: too few voters");
       await operate(site.server, "host", "maintenance", target.name, "on", "--timeout=2m");
       await target.stop();
+      const isShown = (await target.status()).problemDetails.some(({ code }) => code === "notRunning");
+      demand(isShown, "status is true", `\`status\` on ${target.name} does not say that it is stopped`);
       await site.time.sleep(seconds);
       await target.start();
       await site.server.triarch("host", "maintenance", target.name, "off");
-    },
-  }),
-
-  "resize-pool": command({
-    choices: {},
-    uses: ["objects"],
-    async run(_parameters, { site }) {
-      const size = 1 - site.model.poolSize;
-      await site.server.api("PATCH", poolPath, { spec: { size } });
-      site.model.poolSize = size;
     },
   }),
 };

@@ -1,4 +1,5 @@
 import { lastLines, type Host } from "../site/host.ts";
+import type { Site } from "../site/site.ts";
 import { demand, expect } from "../violation.ts";
 import type { Certificate } from "../world.ts";
 import { administerRemotely } from "./remote.ts";
@@ -17,10 +18,12 @@ export const credentials = {
     async run({ keys }, { site, operate, isRepeated }) {
       const { server } = site;
       const { args, read } = rotations[keys];
+      if (keys === "tokens") await site.time.until(10, () => tokenInSecret(server));
       const before = await read(server);
       await operate(server, ...args, "--timeout=2m");
       // A repeated command may only follow the end of the first one's rotation.
       demand(isRepeated || (await read(server)) !== before, "status is true", `the rotation has not replaced the key`);
+      if (keys === "tokens") await checkTokenInSecret(site, server);
     },
   }),
 
@@ -93,6 +96,23 @@ function certificateIn(kubeconfig: string): Certificate {
 async function currentSecretsKey(server: Host): Promise<string> {
   const output = await server.query("secrets-encryption", "status", "-o", "json");
   return (JSON.parse(output) as { currentKey: string }).currentKey;
+}
+
+/** A token that never expires, so a rotation has to sign it again. @throws Error until it has been issued */
+async function tokenInSecret(server: Host): Promise<string> {
+  const path = "/api/v1/namespaces/default/secrets";
+  const metadata = { name: "token", annotations: { "kubernetes.io/service-account.name": "default" } };
+  await server.ensure(path, { metadata, type: "kubernetes.io/service-account-token" });
+  const { data } = await server.api<{ data?: { token?: string } }>("GET", `${path}/${metadata.name}`);
+  expect(data?.token !== undefined, "the Secret has no token");
+  return atob(data.token);
+}
+
+async function checkTokenInSecret({ world, time }: Site, server: Host): Promise<void> {
+  const token = await time.until(10, () => tokenInSecret(server));
+  const url = `${server.url}/apis`;
+  const { statusCode } = await world.request({ method: "GET", url, credentials: { token }, timeoutMs: 10_000 });
+  expect(statusCode === 200, `the token in a Secret gets ${statusCode} after the rotation`);
 }
 
 /** It has the id of the signing key. */

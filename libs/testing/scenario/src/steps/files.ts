@@ -1,5 +1,6 @@
 // Single files that an operator saves, and from which another machine must get every write of the earlier rounds.
 import { withCopy } from "../checks/copy.ts";
+import { checkRejected } from "../checks/input.ts";
 import type { Host } from "../site/host.ts";
 import type { Site } from "../site/site.ts";
 import { demand } from "../violation.ts";
@@ -7,6 +8,7 @@ import { readWrites } from "../workload/writer.ts";
 import { command } from "./step-kind.ts";
 
 const sealingKey = "5e".repeat(32);
+const otherKey = "0f".repeat(32);
 
 export const files = {
   bundle: command({
@@ -34,6 +36,11 @@ export const files = {
       const keyFlags = sealed ? [`--key-file=${key}`] : [];
       await server.machine.write(key, sealingKey);
       await operate(server, "snapshot", "save", file, ...keyFlags);
+      if (site.topology.backups === "bucket") await saveToBucket(site, server, `${folder}.db`, keyFlags);
+      if (sealed) {
+        await server.machine.write(`${key}.other`, otherKey);
+        await checkRejected(server, ["snapshot", "status", file, `--key-file=${key}.other`]);
+      }
       await server.machine.write(encryption, await server.query("secrets-encryption", "export"));
       await server.machine.copyTo("data/pki", server.machine, `${folder}/pki`);
       const source = [file, ...keyFlags, `--pki-dir=${folder}/pki`, `--encryption-provider-config=${encryption}`];
@@ -45,6 +52,12 @@ export const files = {
     },
   }),
 };
+
+async function saveToBucket({ world }: Site, server: Host, name: string, keyFlags: readonly string[]): Promise<void> {
+  const args = [`${world.bucket.url}-manual/${name}`, ...keyFlags, ...world.bucket.flags];
+  await server.triarch("snapshot", "save", ...args);
+  await server.triarch("snapshot", "status", ...args);
+}
 
 function restoreElsewhere(
   site: Site,

@@ -1,4 +1,5 @@
 // Commands that only read. On a healthy cluster each must succeed, and show what the model has.
+import { checkRejected } from "../checks/input.ts";
 import { awaitClaim, fetchBackups } from "../site/backups.ts";
 import type { Host } from "../site/host.ts";
 import type { Site } from "../site/site.ts";
@@ -21,6 +22,7 @@ const listings = [
   "wal verify data/store",
   "service install --dry-run",
 ];
+const impossibleTimes = ["2 weeks ago", "1000000000", "2999-01-01 00:00", "soon"];
 
 export const inspection = {
   list: command({
@@ -58,6 +60,8 @@ export const inspection = {
       await read("diff", "--latest", `--namespace=${ledgerNamespace}`);
       await read("diff", "--latest", `--from-time=${new Date(sinceMs).toISOString()}`);
       await server.triarch("snapshot", "list", source, ...flags.filter((flag) => !flag.startsWith("--key-file")));
+      for (const time of impossibleTimes)
+        await checkRejected(server, ["snapshot", "check", source, `--to-time=${time}`, ...flags]);
       await read("history", "statefulsets", "db", "--namespace=shop");
       requireWrites(site, server, await read("get", "configmaps", "--latest", `--namespace=${ledgerNamespace}`));
     },

@@ -6,6 +6,7 @@ import { inspection } from "./inspection.ts";
 import { lostMachine } from "./lost-machine.ts";
 import { membership } from "./membership.ts";
 import { misuse } from "./misuse.ts";
+import { pools } from "./pools.ts";
 import { restores } from "./restores.ts";
 import type { StepKind } from "./step-kind.ts";
 
@@ -13,6 +14,7 @@ export const stepKinds: ReadonlyMap<string, StepKind> = new Map(
   Object.entries({
     ...accidents,
     ...administration,
+    ...pools,
     ...credentials,
     ...files,
     ...inspection,

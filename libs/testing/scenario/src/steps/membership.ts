@@ -44,8 +44,12 @@ export const membership = {
     async run({ host }, { site, roles }) {
       const { failuresTolerated } = await site.server.status();
       if ((failuresTolerated ?? 0) < 1) return site.say("skipped: no failure is tolerated");
-      await roles[host].stop();
-      await roles[host].start("--rejoin");
+      const server = roles[host];
+      // Both are allowed: a configuration file may still name a token.
+      const flags = host === "follower" ? ["--join", site.world.virtualIp, "--token-file=token"] : [];
+      if (flags.length > 0) await server.machine.write("token", await server.query("token", "create", "--role=server"));
+      await server.stop();
+      await server.start("--rejoin", ...flags);
     },
   }),
 

@@ -1,21 +1,27 @@
 // Promises 10 and 11. That nothing has changed or stalled is checked after the round, like any other.
-import { lastLines } from "../site/host.ts";
+import { checkRejected } from "../checks/input.ts";
 import { demand, expect } from "../violation.ts";
 import { ledgerPath } from "../workload/write-log.ts";
 import type { Credentials, Request, Response } from "../world.ts";
 import { command } from "./step-kind.ts";
 
 const mistakes = {
-  setting: "config set timing soon",
-  "fixed-setting": "config set port 1",
-  "sudden-key": "config set encryption-provider-config keys.json",
-  repair: "repair --yes",
-  retention: "snapshot schedule --keep=-1",
-  recipient: "snapshot schedule --recipient=age1nonsense",
-  member: "member remove unknown",
-  user: "kubeconfig revoke unknown",
-  backup: "snapshot restore data/host.json",
-  "second-cluster": "server --cluster-init --rejoin",
+  setting: ["config set timing soon"],
+  "fixed-setting": ["config set port 1"],
+  "sudden-key": ["config set encryption-provider-config keys.json"],
+  repair: ["repair --yes"],
+  retention: ["snapshot schedule --keep=-1", "snapshot schedule --every=1h --directory=data/host.json/backups"],
+  recipient: ["snapshot schedule --recipient=age1nonsense", "recovery-key export keys.json"],
+  member: [
+    "member remove unknown",
+    "member remove s1 --delete-data",
+    "member promote unknown",
+    "member add extra",
+    "member replace s1",
+  ],
+  user: ["kubeconfig revoke unknown", "status --kubeconfig=keys.json"],
+  backup: ["snapshot restore data/host.json", "snapshot save open.tar --bundle", "snapshot save keys.json/saved.db"],
+  "second-cluster": ["server --cluster-init --rejoin", "up"],
 };
 /** The servers that change last could not read what the first one writes. */
 const suddenKey = {
@@ -40,12 +46,8 @@ export const misuse = {
     choices: { in: Object.keys(mistakes) as (keyof typeof mistakes)[] },
     async run(parameters, { site }) {
       const { server } = site;
-      const line = mistakes[parameters.in];
       await server.machine.write("keys.json", JSON.stringify(suddenKey));
-      const { exitCode = 0, output } = await server.attempt(line.split(" "));
-      expect(exitCode < 128, "the command was killed");
-      const isClear = exitCode !== 0 && /^error: /m.test(output) && !/^\s+at /m.test(output);
-      demand(isClear, "input", `\`triarch ${line}\` exited with ${exitCode}: ${lastLines(output)}`);
+      for (const line of mistakes[parameters.in]) await checkRejected(server, line.split(" "));
     },
   }),
 

@@ -10,6 +10,8 @@ const commands = [
   "config get",
   "kubeconfig list",
   "snapshot schedule",
+  "snapshot list",
+  "secrets-encryption status",
   "snapshot save saved.db",
   "doctor --cluster",
 ];
