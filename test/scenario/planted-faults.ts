@@ -142,7 +142,8 @@ export const shellFaults: readonly PlantedFault[] = [
     edits: [edit("host/src/reconcile/execute", 'case "set-store-aside":', 'case "set-store-aside": return;')],
     rounds: 1,
     scenario: /\nrecover /,
-    finding: /promise 9 .*is not ready/,
+    // A server that was restarted never becomes ready. One that was only cut off never joins the new store.
+    finding: /promise 9 .*(is not ready|status shows s\d+ as missing)/,
   },
   {
     name: "the pruner keeps one snapshot in the bucket",
