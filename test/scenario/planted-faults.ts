@@ -133,17 +133,15 @@ export const shellFaults: readonly PlantedFault[] = [
     name: "an agent does not write the revocations that it receives",
     edits: [edit("host/src/keys/agent-trust", "await writeRevoked(", "((...args) => args)(")],
     rounds: 1,
-    // A new schedule takes a snapshot, which may have the revocation.
-    scenario: /^(?!.*schedule).*revoke/m,
+    scenario: /revoke/,
     finding: /promise 8 .*a1 accepts/,
   },
   {
     name: "a superseded store is not set aside",
     edits: [edit("host/src/reconcile/execute", 'case "set-store-aside":', 'case "set-store-aside": return;')],
     rounds: 1,
-    scenario: /\nrecover /,
-    // A server that was restarted never becomes ready. One that was only cut off never joins the new store.
-    finding: /promise 9 .*(is not ready|status shows s\d+ as missing)/,
+    scenario: /\nrecover [^&\n]*others=power-cut/,
+    finding: /promise 9 .*is not ready/,
   },
   {
     name: "the pruner keeps one snapshot in the bucket",

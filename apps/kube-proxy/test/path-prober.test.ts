@@ -39,8 +39,12 @@ t.test("a connection from a peer that has a tunnel wakes the idle prober", async
   await once(server.listen(0, "127.0.0.1"), "listening");
   t.teardown(() => server.close());
   const stop = new AbortController();
-  const withoutAlarms = { ...systemPlatform.timers, after: () => systemPlatform.timers.after(600_000, () => {}) };
-  const platform = { ...systemPlatform, timers: withoutAlarms };
+  const probed = Promise.withResolvers<void>();
+  const silentAlarm = () => {
+    probed.resolve();
+    return systemPlatform.timers.after(600_000, () => {});
+  };
+  const platform = { ...systemPlatform, timers: { ...systemPlatform.timers, after: silentAlarm } };
   const component = { platform, clock: systemClock, logger: silentLogger, signal: stop.signal };
   const prober = new PathProber(component);
   const { port } = server.address() as AddressInfo;
@@ -49,7 +53,9 @@ t.test("a connection from a peer that has a tunnel wakes the idle prober", async
   prober.onChange = () => stop.abort();
   prober.setTargets([target]);
   const running = prober.loop.run(component);
-  await delay(1_500);
+  await probed.promise;
+  // The loop becomes idle one period of 500 ms later, which nothing shows.
+  await delay(700);
   t.equal(prober.routeTo(target), "tunnel");
   prober.source = "127.0.0.1";
   prober.noteConnection("::ffff:127.0.0.1");
