@@ -1,4 +1,5 @@
-// The scenarios that once failed in the simulated cluster. Timing moves with every change, so each runs with several seeds.
+// The scenarios that once failed in the simulated cluster. Timing moves with every change, so each runs with several seeds,
+// and with the one that its comment names.
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
@@ -13,8 +14,14 @@ t.setTimeout(timeout);
 
 t.test("each finding passes", { timeout }, async (t) => {
   const jobs = readdirSync(folder).flatMap((file) => {
-    const scenario = parseScenarioFile(readFileSync(join(folder, file), "utf8"));
-    return seeds.map((seed) => ({ name: `${file}-${seed}`, seed, scenario }));
+    const text = readFileSync(join(folder, file), "utf8");
+    const scenario = parseScenarioFile(text);
+    const named = /^#.*with seed (\d+)/m.exec(text)?.[1];
+    return (named === undefined ? seeds : [...seeds, Number(named)]).map((seed) => ({
+      name: `${file}-${seed}`,
+      seed,
+      scenario,
+    }));
   });
   t.plan(jobs.length);
   for await (const { name, failure, folder } of runSimulated(jobs)) t.equal(failure, undefined, name, { folder });

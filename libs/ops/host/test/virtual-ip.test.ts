@@ -1,6 +1,9 @@
 import t from "tap";
+import { AnnounceError } from "@triarch/announcer";
 import { mergeSettings, type HostOutline } from "@triarch/host-files";
-import { runCommand } from "@triarch/machine";
+import { CommandError, runCommand } from "@triarch/machine";
+import { usageError } from "@triarch/operation";
+import { failureOf } from "../src/virtual-ip/failure.ts";
 import { findLink } from "../src/virtual-ip/link.ts";
 
 const mac = "02:00:00:00:00:01";
@@ -16,6 +19,19 @@ t.test("the address goes on the interface whose subnet has it", async (t) => {
   t.strictSame(findLink("192.0.2.100", host, interfaces), { device: "eth0", mac }, "also while it is held");
   t.match(findLink("198.51.100.9", host, interfaces), { device: "eth1" });
   t.match(findLink("2001:db8::9", { ...host, address: "2001:db8::11" }, interfaces), { device: "eth0" });
+});
+
+t.test("a failure is reported until a restart only if the operator must correct it", async (t) => {
+  const ofIp = (stderr: string) => new CommandError("ip", { exitCode: 1, stdout: "", stderr });
+  const ofSend = (systemError: string) => new AnnounceError({ code: "sendFailed", device: "eth0", systemError });
+  for (const error of [ofIp("killed by SIGKILL"), ofIp('Cannot find device "eth0"'), ofSend("ENETDOWN")])
+    t.same(failureOf(error), { problem: error.message, clearedBy: "time" });
+  for (const error of [ofIp("RTNETLINK answers: Operation not permitted"), ofIp("spawn ip ENOENT"), ofSend("EPERM")])
+    t.match(failureOf(error), { problem: /restart triarch there$/, clearedBy: "restart" });
+  t.same(failureOf(usageError("no subnet", "check its link")), {
+    problem: "no subnet; check its link",
+    clearedBy: "link",
+  });
 });
 
 t.test("an address that a server cannot hold is rejected with a remedy", async (t) => {

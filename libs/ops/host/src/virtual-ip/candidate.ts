@@ -1,9 +1,9 @@
 // This server's part in the election for one virtual IP: it observes, calls `planVirtualIp` and executes.
 import { planVirtualIp, virtualIpReport, type VirtualIpView } from "@triarch/host-plan";
-import { hasFailed, messageOf, OperationError } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
 import type { VirtualIpResponse } from "../peers/virtual-ip-probe.ts";
 import { Assignment, removeLeftOverFilter } from "./assignment.ts";
+import { failureOf, type Failure } from "./failure.ts";
 import { findLink, type Link } from "./link.ts";
 import { tickMs } from "./polling.ts";
 import { Watches, type CurrentHost } from "./watches.ts";
@@ -12,13 +12,14 @@ import { Watches, type CurrentHost } from "./watches.ts";
 const pauseMsMax = 4_000;
 /** After a failure this server stops claiming the address for this long, so that another one takes it. */
 const failureBackoffMs = 5_000;
+/** For how long a failure that may have passed is still reported. */
+const failureReportMs = 30_000;
 const handOverMsMax = 6_000;
 
 type Role =
   | { readonly kind: "standingBy" }
   | { readonly kind: "holding"; readonly epoch: number; readonly assignment: Assignment }
-  /** It claims nothing before `untilMs`, and reports the problem until it claims again. */
-  | { readonly kind: "failed"; readonly problem: string; readonly untilMs: number; readonly isOfLink: boolean };
+  | { readonly kind: "failed"; readonly failure: Failure; readonly atMs: number };
 
 /** Around a stop of the API server, in any role. */
 type Withdrawal = "none" | "draining" | "withdrawn";
@@ -124,7 +125,7 @@ export class Candidate {
       case "standingBy":
         return mayClaim;
       case "failed":
-        return mayClaim && this.#nowMs() >= this.#role.untilMs;
+        return mayClaim && this.#nowMs() - this.#role.atMs >= failureBackoffMs;
       case "holding":
         return this.#withdrawal !== "withdrawn" && api.wasReadyRecently;
     }
@@ -133,7 +134,7 @@ export class Candidate {
   async #step(): Promise<void> {
     if (this.#role.kind === "holding" && this.#role.assignment.hasExpired)
       await this.#release("it expired while this supervisor was paused");
-    this.#recheckLink();
+    if (this.#role.kind === "failed" && this.#hasPassed(this.#role.failure, this.#role.atMs)) this.#role = standingBy;
     const action = planVirtualIp(this.#view());
     if (action.kind === "claim") return this.#claim(action.epoch);
     if (action.kind === "release") return this.#release(action.reason);
@@ -149,11 +150,13 @@ export class Candidate {
     return findLink(this.address, this.#host.spec, this.#platform.os.networkInterfaces());
   }
 
-  /** A link that was down has no addresses. Without this, only a claim would clear the problem. */
-  #recheckLink(): void {
-    if (this.#role.kind !== "failed" || !this.#role.isOfLink || this.#nowMs() < this.#role.untilMs) return;
+  /** @throws OperationError "usage" if the link is still wrong; one that is down has no addresses */
+  #hasPassed({ clearedBy }: Failure, atMs: number): boolean {
+    const ageMs = this.#nowMs() - atMs;
+    if (clearedBy === "time") return ageMs >= failureReportMs;
+    if (clearedBy === "restart" || ageMs < failureBackoffMs) return false;
     this.#findLink();
-    this.#role = standingBy;
+    return true;
   }
 
   async #claim(epoch: number): Promise<void> {
@@ -177,15 +180,12 @@ export class Candidate {
   }
 
   async #fail(error: unknown, knownProblem: string | undefined): Promise<void> {
-    const remedy = error instanceof OperationError ? error.remedy : undefined;
-    const problem = [messageOf(error), remedy ?? []].flat().join("; ");
-    if (problem !== knownProblem) this.#say(`cannot hold the virtual IP: ${problem}`);
-    const untilMs = this.#nowMs() + failureBackoffMs;
-    const failed: Role = { kind: "failed", problem, untilMs, isOfLink: hasFailed(error, "usage") };
-    await this.#release("it could not be assigned or announced", failed);
+    const failure = failureOf(error);
+    if (failure.problem !== knownProblem) this.#say(`cannot hold the virtual IP: ${failure.problem}`);
+    await this.#release("it could not be assigned or announced", { kind: "failed", failure, atMs: this.#nowMs() });
   }
 }
 
 function problemOf(role: Role): string | undefined {
-  return role.kind === "failed" ? role.problem : undefined;
+  return role.kind === "failed" ? role.failure.problem : undefined;
 }
