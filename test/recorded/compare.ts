@@ -127,9 +127,11 @@ function agelessTable(table: JsonObject): JsonObject {
   const definitions = table["columnDefinitions"];
   const columns = Array.isArray(definitions) ? (definitions as JsonValue[]).filter(isRecord) : undefined;
   const rows = (table["rows"] as JsonValue[]).filter(isRecord);
-  // Later watch events have no column definitions, so ages are recognized by their format.
-  const isAge = (cell: JsonValue, i: number): boolean =>
-    columns === undefined ? /^(\d+[dhms])+$/.test(textOf(cell)) : agingColumns.has(textOf(columns[i]?.["name"]));
+  // Later watch events have no column definitions, and an IPAddress's age has no column. Those are recognized by their format.
+  const isAge = (cell: JsonValue, i: number): boolean => {
+    const column = columns?.[i];
+    return column === undefined ? /^(\d+[dhms])+$/.test(textOf(cell)) : agingColumns.has(textOf(column["name"]));
+  };
   return {
     ...table,
     ...(columns === undefined ? {} : { columnDefinitions: columns.map(({ description: _, ...column }) => column) }),
