@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, renameSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import t, { type Test } from "tap";
 import { ManualClock } from "@triarch/base";
@@ -37,6 +37,22 @@ t.test("a directory returns only to its own volume and claim, and never after it
   t.notOk(await deletedVolumes.restore(volume("b")));
   await deletedVolumes.removeWhile((deletedAtMs) => deletedAtMs < hourMs);
   t.same(readdirSync(folder), []);
+});
+
+t.test("a disk that has no room for a folder keeps a deleted volume, if it was prepared", async (t) => {
+  const root = t.testdir({ a: { file: "a" }, b: { file: "b" } });
+  const mkdir = async (path: string) => {
+    if (!existsSync(path)) throw Object.assign(new Error("no space left on device"), { code: "ENOSPC" });
+  };
+  const fullPlatform = { ...systemPlatform, files: { ...systemPlatform.files, mkdir } };
+  const onFullDisk = new DeletedVolumes(fullPlatform as typeof systemPlatform, root);
+  await onFullDisk.prepare();
+  t.equal(await onFullDisk.keep(volume("a"), hourMs), "removed");
+  t.same(readdirSync(root), ["b"]);
+  await new DeletedVolumes(systemPlatform, root).prepare();
+  t.equal(await onFullDisk.keep(volume("b"), hourMs), "kept");
+  t.ok(await onFullDisk.restore(volume("b")));
+  t.equal(readFileSync(join(root, "b/file"), "utf8"), "b");
 });
 
 t.test("directories expire after 24 hours, or as configured", async (t) => {

@@ -26,16 +26,23 @@ export class DeletedVolumes {
     this.#folder = join(root, ".deleted");
   }
 
-  /** Sets the volume's directory aside, if it has one. A disk that is too full for a rename is freed instead. */
-  async keep(volume: PersistentVolume, nowMs: number): Promise<void> {
+  /** A full disk has no room for a new folder, but mostly allows a rename. So the folder is created before it is needed. */
+  async prepare(): Promise<void> {
+    await this.#createFolder().catch(ignoreFullDisk);
+  }
+
+  /** Sets the volume's directory aside, if it has one. A disk that is too full for that is freed instead. */
+  async keep(volume: PersistentVolume, nowMs: number): Promise<"absent" | "kept" | "removed"> {
     const path = this.#pathOf(volume);
-    if (path === undefined || !this.#platform.files.existsSync(path)) return;
+    if (path === undefined || !this.#platform.files.existsSync(path)) return "absent";
     try {
-      await this.#platform.files.mkdir(this.#folder, { recursive: true, mode: 0o700 });
+      await this.#createFolder();
       await this.#platform.files.rename(path, join(this.#folder, `${Math.floor(nowMs)}_${identityOf(volume)}`));
+      return "kept";
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== "ENOSPC") throw error;
+      ignoreFullDisk(error as NodeJS.ErrnoException);
       await removeMountedTree(path, { platform: this.#platform });
+      return "removed";
     }
   }
 
@@ -63,6 +70,10 @@ export class DeletedVolumes {
     return removed;
   }
 
+  async #createFolder(): Promise<void> {
+    await this.#platform.files.mkdir(this.#folder, { recursive: true, mode: 0o700 });
+  }
+
   async #oldestFirst(): Promise<readonly string[]> {
     const entries = (await this.#platform.files.readdir(this.#folder).catch(ignoreMissing)) ?? [];
     return entries.filter((entry) => /^\d+_/.test(entry)).sort((left, right) => timeOf(left) - timeOf(right));
@@ -85,6 +96,10 @@ function timeOf(entry: string): number {
 
 function withoutTime(entry: string): string {
   return entry.slice(entry.indexOf("_") + 1);
+}
+
+function ignoreFullDisk(error: NodeJS.ErrnoException): void {
+  if (error.code !== "ENOSPC") throw error;
 }
 
 function ignoreMissing(error: NodeJS.ErrnoException): undefined {

@@ -49,10 +49,12 @@ export async function runLocalPathReclaimer(
 }
 
 async function reconcile(options: ReclaimerOptions): Promise<void> {
-  const { client, clock, volumes, deletedVolumes, nodeName } = options;
+  const { client, clock, logger, volumes, deletedVolumes, nodeName } = options;
   const reclaimed: string[] = [];
   const restored: string[] = [];
-  for (const cached of volumes.lister.list().filter((volume) => localPathNode(volume) === nodeName)) {
+  const own = volumes.lister.list().filter((volume) => localPathNode(volume) === nodeName);
+  if (own.length > 0) await deletedVolumes.prepare();
+  for (const cached of own) {
     const { name = "", uid, annotations } = cached.metadata ?? {};
     if (reclaimingNode(cached) === undefined) {
       const data = (await deletedVolumes.restore(cached)) ? "found" : "missing";
@@ -62,7 +64,8 @@ async function reconcile(options: ReclaimerOptions): Promise<void> {
     // The cache may be behind an operator who has just changed the policy to Retain.
     const current = await client.get<PersistentVolume>(resourceRefs.persistentVolumes, { name });
     if (reclaimingNode(current) !== nodeName) continue;
-    await deletedVolumes.keep(current, clock.nowMs());
+    if ((await deletedVolumes.keep(current, clock.nowMs())) === "removed")
+      logger.warn({ volume: name }, "removed a deleted volume at once, because its disk is too full to set it aside");
     reclaimed.push(name);
   }
   await report(options, {
