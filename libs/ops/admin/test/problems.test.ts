@@ -1,5 +1,11 @@
 import t from "tap";
-import { firstIncarnation, type HostReport, type RolloutStatus, type SharedSettings } from "@triarch/host-plan";
+import {
+  firstIncarnation,
+  type HostReport,
+  type RolloutStatus,
+  type RotatedKey,
+  type SharedSettings,
+} from "@triarch/host-plan";
 import { problemLine, type StatusFacts } from "../src/status/facts.ts";
 import type { MemberStatus } from "../src/status/members.ts";
 import { clusterProblems, toleratedFailures } from "../src/status/problems.ts";
@@ -48,6 +54,9 @@ function members(...roles: MemberStatus["role"][]): StatusFacts["members"] {
 }
 
 const api = { nodes: [], agents: [], rollout: undefined };
+const held = (...keys: RotatedKey[]): Partial<StatusFacts> => ({
+  api: { ...api, droppedRotation: { id: "r", keys, phase: "issue" } },
+});
 const healthy: StatusFacts = {
   nowMs,
   machine: { root: "/data", command: "server", isSupervised: true, processes: [], overdueCertificates: 0 },
@@ -121,6 +130,13 @@ const cases: Record<string, readonly [Partial<StatusFacts>, ...RegExp[]]> = {
   "a rollout that waits for 0.2.0": [
     { reports: [report("s1"), report("s2")], outdated: ["s3"], ...rollout("Progressing") },
     /^rolloutStuck .*s3; it runs 0.2.0/,
+  ],
+  "a held rotation of Secrets": [held("secrets"), /^rotationHeld .*phase issue.*`triarch secrets-encryption rotate`/],
+  "a held rotation of tokens": [held("service-account"), /^rotationHeld .*`triarch certs rotate-service-account-key`/],
+  "a held rotation of CAs": [held("ca", "peer-ca"), /^rotationHeld .*`triarch certs rotate-ca ca peer-ca`/],
+  "a held rotation that no command began": [
+    held("ca", "secrets"),
+    /^rotationHeld .*{"id":"r","keys":\["ca","secrets"]}/,
   ],
   "one late backup": [backup(2 * hourMs)],
   "a stale backup": [backup(3 * hourMs), /^backupStale .*3h old/],

@@ -1,7 +1,7 @@
 import t from "tap";
 import type { RotationProgress } from "@triarch/host-plan";
 import type { ClusterObject } from "@triarch/objects";
-import { followedRotation, unfinishedRotation } from "../src/credentials/rotation-turn.ts";
+import { droppedRotation, followedRotation, unfinishedRotation } from "../src/credentials/rotation-turn.ts";
 
 const state = (id: string, phase: RotationProgress["phase"]): RotationProgress => ({ id, keys: ["secrets"], phase });
 const cluster = (id: string | undefined, rotation: RotationProgress) =>
@@ -15,6 +15,14 @@ t.test("a request has the turn before the leader has seen it", async (t) => {
   t.equal(unfinishedRotation(cluster(undefined, state("a", "issue")))?.id, "a");
   t.equal(unfinishedRotation(cluster("a", state("a", "complete"))), undefined);
   t.equal(unfinishedRotation(cluster("a", state("a", "rejected"))), undefined);
+});
+
+t.test("a held rotation is dropped unless its own request holds it", async (t) => {
+  const held = { ...state("a", "issue"), isPaused: true };
+  t.equal(droppedRotation(cluster(undefined, held)), held);
+  t.equal(droppedRotation(cluster("b", held)), held);
+  t.equal(droppedRotation(cluster("a", held)), undefined);
+  t.equal(droppedRotation(cluster(undefined, state("a", "complete"))), undefined);
 });
 
 t.test("a rotation that the next one follows at once is complete, and one that was cut short is not", async (t) => {

@@ -26,6 +26,13 @@ export function unfinishedRotation(object: ClusterObject): RotationProgress | un
   return progress.phase === "pending" ? progress : undefined;
 }
 
+/** The rotation that is held because its request is gone, as after a restore. */
+export function droppedRotation(object: ClusterObject | undefined): RotationProgress | undefined {
+  const progress = progressOf(object);
+  if (object === undefined || progress?.isPaused !== true) return undefined;
+  return requestOf(object)?.id === progress.id ? undefined : progress;
+}
+
 /**
  * The state of one rotation for a client that polls, and so can miss `complete` when the next request follows at once.
  * @param seen the last state of that rotation that the client saw

@@ -3,10 +3,16 @@ import { guardLeaseName, type Lease, type Node, type Secret } from "@triarch/api
 import { parseUntrustedJson } from "@triarch/base";
 import { resourceRefs, type KubeClient } from "@triarch/client";
 import { failoverCondition, guardRecordOf } from "@triarch/failover";
-import { lifecycleProgress, type LifecycleProgress, type RolloutStatus } from "@triarch/host-plan";
+import {
+  lifecycleProgress,
+  type LifecycleProgress,
+  type RolloutStatus,
+  type RotationProgress,
+} from "@triarch/host-plan";
 import { messageOf } from "@triarch/operation";
 import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { readClusterObject, readHosts, type NamedHostStatus } from "../cluster/objects.ts";
+import { droppedRotation } from "../credentials/rotation-turn.ts";
 
 /** A join requires the clocks to agree this well. */
 const clockSkewMaxMs = 60_000;
@@ -33,6 +39,7 @@ export interface ApiStatus {
   readonly standbys?: readonly NamedHostStatus[];
   readonly lifecycle?: LifecycleProgress;
   readonly rollout: RolloutStatus | undefined;
+  readonly droppedRotation?: RotationProgress | undefined;
   /** What each server with a manifests directory cannot apply. Absent on an agent. */
   readonly manifests?: readonly { readonly server: string; readonly problems: readonly string[] }[];
 }
@@ -53,7 +60,8 @@ export async function readApiStatus(platform: Platform, client: KubeClient): Pro
   const standbys = hosts
     .filter(({ name, standby }) => standby ?? lifecycle.healing?.standbys.some((known) => known.name === name))
     .map((host) => ({ ...host, standby: true as const }));
-  return { ...status, agents, standbys, lifecycle, rollout: cluster?.status?.rollout, manifests };
+  const rollout = cluster?.status?.rollout;
+  return { ...status, agents, standbys, lifecycle, rollout, droppedRotation: droppedRotation(cluster), manifests };
 }
 
 /** The API servers write these Secrets. */

@@ -15,7 +15,9 @@ export interface StatusFacts extends DirectReports {
   /** Empty on an agent. */
   readonly members: readonly Pick<MemberStatus, "name" | "role" | "errors" | "storeId" | "etcdUrl">[];
   /** Undefined without a quorum. */
-  readonly api: Pick<ApiStatus, "nodes" | "agents" | "standbys" | "lifecycle" | "rollout" | "manifests"> | undefined;
+  readonly api:
+    | Pick<ApiStatus, "nodes" | "agents" | "standbys" | "lifecycle" | "rollout" | "droppedRotation" | "manifests">
+    | undefined;
   readonly backups: ScheduleReport | undefined;
   readonly virtualIp?: VirtualIpStatus | undefined;
   /** Reads that failed although there was a leader. */
@@ -50,6 +52,7 @@ export interface StatusProblem {
     | "nodeUnfenceable"
     | "rolloutFailed"
     | "rolloutStuck"
+    | "rotationHeld"
     | "upgradeFailed"
     | "maintenance"
     | "standbyDown"

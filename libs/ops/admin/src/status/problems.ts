@@ -6,6 +6,7 @@ import { failoverProblems } from "./failover-problems.ts";
 import { hostProblems, hostsOf, keyProblems, splitProblems } from "./host-problems.ts";
 import { lifecycleProblems } from "./lifecycle-problems.ts";
 import { memberProblems } from "./members.ts";
+import { rotationProblems } from "./rotation-problems.ts";
 import { backupProblems } from "./snapshots.ts";
 import { virtualIpProblems } from "./virtual-ip.ts";
 
@@ -23,6 +24,7 @@ export function clusterProblems(facts: StatusFacts): readonly StatusProblem[] {
     ...nodeProblems(facts),
     ...failoverProblems(facts.api?.nodes ?? []),
     ...rolloutProblems(facts),
+    ...rotationProblems(facts),
     ...lifecycleProblems(facts),
     ...manifestProblems(facts),
     ...backupProblems(facts),

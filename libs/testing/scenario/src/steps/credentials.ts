@@ -23,6 +23,7 @@ export const credentials = {
       await operate(server, ...args, "--timeout=2m");
       // A repeated command may only follow the end of the first one's rotation.
       demand(isRepeated || (await read(server)) !== before, "status is true", `the rotation has not replaced the key`);
+      if (keys === "secrets") await server.query("secrets-encryption", "status");
       if (keys === "tokens") await checkTokenInSecret(site, server);
     },
   }),
@@ -93,9 +94,11 @@ function certificateIn(kubeconfig: string): Certificate {
   return { certificatePem: field("certificate"), keyPem: field("key") };
 }
 
+/** The command exits with 1 while a rotation has not rewritten every Secret. */
 async function currentSecretsKey(server: Host): Promise<string> {
-  const output = await server.query("secrets-encryption", "status", "-o", "json");
-  return (JSON.parse(output) as { currentKey: string }).currentKey;
+  const { stdout, output } = await server.attempt(["secrets-encryption", "status", "-o", "json"]);
+  expect(stdout !== "", `${server.name} prints no status of its keys: ${lastLines(output)}`);
+  return (JSON.parse(stdout) as { currentKey: string }).currentKey;
 }
 
 /** A token that never expires, so a rotation has to sign it again. @throws Error until it has been issued */
