@@ -18,7 +18,7 @@ type Actors = Pick<Context, "site" | "cloud" | "writer">;
 
 export async function runRound(actors: Actors, steps: readonly Step[], before: Status): Promise<Status> {
   const { site, writer } = actors;
-  const roles = rolesIn(site, before);
+  let roles = rolesIn(site, before);
   site.say(
     Object.entries(roles)
       .map(([role, { name }]) => `${role} ${name}`)
@@ -51,7 +51,10 @@ export async function runRound(actors: Actors, steps: readonly Step[], before: S
   await Promise.all(steps.map(attempt));
   for (const step of failed) {
     await site.time.within(repeatSeconds, "no dead end", async () => {
-      await converge(site);
+      const status = await converge(site);
+      // A rebuild destroys the machines that had the roles.
+      if (!Object.values(roles).some((host) => host.role === "server" && site.hosts.has(host)))
+        roles = rolesIn(site, status);
       await run(step, true);
     });
   }

@@ -10,6 +10,9 @@ import { queueNamespace } from "../workload/queue.ts";
 const pollSeconds = 1;
 const containerLine = new RegExp(`"pod":"${queueNamespace}/([\\w-]+)".*"(started|stopped) a hollow container`);
 const lapseLine = "the lease has run out";
+const commitmentLine = '"standing":"committed"';
+/** No server and no peer hears such a node, as when a standby has replaced it. */
+const exclusionLine = /was removed from the cluster|certificate has been revoked/;
 /** They bring back pods of the past, or have the operator delete a Node. */
 const rewindingSteps = ["restore", "recover", "rebuild", "remove"];
 
@@ -102,10 +105,22 @@ export class WriterChecker {
     const counts = new Map<Host, number>();
     for (const host of this.#hosts) {
       const log = await host.machine.read("data/logs/guard.log").catch(() => "");
-      counts.set(host, log.split(lapseLine).length - 1);
+      counts.set(host, lapsesOfMember(log));
     }
     return counts;
   }
+}
+
+/** Counts the lapses in a guard's log, except those between an exclusion and the next commitment. */
+function lapsesOfMember(log: string): number {
+  let count = 0;
+  let isExcluded = false;
+  for (const line of log.split("\n")) {
+    if (exclusionLine.test(line)) isExcluded = true;
+    if (line.includes(commitmentLine)) isExcluded = false;
+    if (line.includes(lapseLine) && !isExcluded) count++;
+  }
+  return count;
 }
 
 /** In all other steps every machine stays on, and keeps its link. */
