@@ -7,9 +7,9 @@ export const poolsPath = "/apis/triarch.dev/v1alpha1/nodepools";
 export const poolPath = `${poolsPath}/web`;
 const machinesMax = 3;
 
-export function poolWith(name: string, sizes: object): object {
+export function poolWith(name: string, fields: object): object {
   const provider = { type: "exec", name: "cloud", timeout: "20s" };
-  const spec = { ...sizes, provider, replaceAfter: "30s", joinTimeout: "60s" };
+  const spec = { ...fields, provider, replaceAfter: "30s", joinTimeout: "60s" };
   return { apiVersion: "triarch.dev/v1alpha1", kind: "NodePool", metadata: { name }, spec };
 }
 

@@ -26,8 +26,14 @@ export const pools = {
   }),
 };
 
+/** Its taint keeps out the pods that a drain or a lost node leaves pending, for which it would rightly grow. */
 async function addSparePool({ server }: Site): Promise<void> {
-  await server.ensure(poolsPath, poolWith(spare, { minSize: 0, maxSize: 1, zones: ["a", "b"] }));
-  const spec = { nodeSelector: { accelerator: "none" }, containers: [{ name: "main", image: "main" }] };
+  const taints = [{ key: spare, effect: "NoSchedule" }];
+  await server.ensure(poolsPath, poolWith(spare, { minSize: 0, maxSize: 1, zones: ["a", "b"], taints }));
+  const spec = {
+    nodeSelector: { accelerator: "none" },
+    tolerations: [{ key: spare, operator: "Exists" }],
+    containers: [{ name: "main", image: "main" }],
+  };
   await server.ensure(podsPath, { metadata: { name: spare }, spec });
 }
