@@ -3,6 +3,7 @@ import type { KubeClient } from "@triarch/client";
 import type { NodeRuntime } from "@triarch/cri";
 import type { KeyPairPaths } from "@triarch/pki";
 import type { Logger, Registry } from "@triarch/telemetry";
+import type { NetworkCheck } from "./node/node-agent.ts";
 import type { Registration } from "./node/node-status.ts";
 import type { Threshold } from "./resources/eviction-plan.ts";
 import type { Reserved } from "./resources/resource-flags.ts";
@@ -11,6 +12,8 @@ import type { ClusterDns } from "./volumes/network-files.ts";
 export interface KubeletOptions extends Registration {
   readonly client: KubeClient;
   readonly runtime: NodeRuntime;
+  /** Absent with the built-in network, which is set up for the first pod. */
+  readonly checkNetwork?: NetworkCheck | undefined;
   readonly clock: Clock;
   readonly rng: Rng;
   readonly logger: Logger;

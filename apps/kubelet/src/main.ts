@@ -11,13 +11,13 @@ import {
   type ComponentFlags,
 } from "@triarch/component";
 import { parseDurationMs } from "@triarch/base";
-import { findCniPluginDir, localImage } from "@triarch/machine";
+import { cniPluginDirs, localImage } from "@triarch/machine";
 import { systemPlatform, type Platform } from "@triarch/platform";
 import { runKubelet } from "./kubelet.ts";
 import { labelsFlag, taintsFlag } from "./node/registration-flags.ts";
 import { defaultThresholds, type Threshold } from "./resources/eviction-plan.ts";
 import { reservedFlag, thresholdsFlag, type Reserved } from "./resources/resource-flags.ts";
-import { createRuntime, logDirOf, type RuntimeFlags } from "./runtime-choice.ts";
+import { createNetworkCheck, createRuntime, logDirOf, type RuntimeFlags } from "./runtime-choice.ts";
 
 interface Options extends ComponentFlags, RuntimeFlags {
   readonly devicePluginDir?: string;
@@ -81,7 +81,7 @@ function kubeletCommand(platform: Platform): Command {
     .option("--guard-dir <folder>", "the --state-dir of the node's guard (default: no node failover)")
     .option("--max-pods <count>", "maximum number of pods", "110")
     .option("--pause-image <image>", "image of pod sandboxes on Docker; it needs a `sleep`", localImage)
-    .option("--cni-plugin-dir <folder>", "where the CNI plugins are", findCniPluginDir(undefined, { platform }))
+    .option("--cni-plugin-dir <list>", `folders of CNI plugins on Docker (default: ${cniPluginDirs.join(",")})`)
     .option("--cluster-dns <ip>", "name server of pods; without it they use the node's")
     .option("--cluster-domain <domain>", "domain of Services", "cluster.local")
     .option("--status-period <seconds>", "time between checks of the node status", secondsFlag, 10)
@@ -139,6 +139,7 @@ async function run(options: Options, { platform, logger, rng, registry, signal, 
     {
       client,
       runtime,
+      checkNetwork: await createNetworkCheck(options),
       clock: platform.clock,
       rng,
       logger,

@@ -4,6 +4,7 @@ import type { NodeRuntime } from "@triarch/cri";
 import { dockerClient, ensureLocalImage, localImage, systemCriEndpoint } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
 import type { HollowRuntimeOptions } from "@triarch/runtime-hollow";
+import type { NetworkCheck } from "./node/node-agent.ts";
 
 export interface RuntimeFlags {
   readonly runtime: string;
@@ -14,7 +15,7 @@ export interface RuntimeFlags {
   readonly dataDir: string;
   readonly containerLogDir?: string;
   readonly pauseImage: string;
-  readonly cniPluginDir: string;
+  readonly cniPluginDir?: string;
   readonly cniConfDir?: string;
   readonly runtimeRequestTimeout?: number;
 }
@@ -44,6 +45,17 @@ export async function createRuntime(
   return (await import("@triarch/runtime-hollow")).createHollowRuntime({ clock: platform.clock, nodeName, onRunning });
 }
 
+/** The check of the third-party network that the flags name, if they name one. */
+export async function createNetworkCheck(flags: RuntimeFlags): Promise<NetworkCheck | undefined> {
+  const { runtime, cniConfDir: confDir, cniPluginDir: pluginDir, containerRuntimeEndpoint: endpoint } = flags;
+  if (confDir === undefined || runtime === "hollow") return undefined;
+  if (runtime === "cri")
+    return (await import("@triarch/runtime-cri")).providerNetworkCheck(endpoint ?? systemCriEndpoint(), confDir);
+  const { PodNetwork } = await import("@triarch/cni");
+  const network = new PodNetwork({ stateDir: commonOptions(flags).stateDir, confDir, pluginDir });
+  return () => network.problem();
+}
+
 async function dockerRuntime(flags: RuntimeFlags, warn: (message: string) => void): Promise<NodeRuntime> {
   const { createDockerRuntime } = await import("@triarch/runtime-docker");
   const { pauseImage: image, cniPluginDir } = flags;
@@ -55,7 +67,7 @@ async function dockerRuntime(flags: RuntimeFlags, warn: (message: string) => voi
   const runtime = createDockerRuntime({
     ...commonOptions(flags),
     docker,
-    cniPluginDir,
+    ...(cniPluginDir !== undefined && { cniPluginDir }),
     pause: { image },
     logs: { logDir: logDirOf(flags), stateDir: join(flags.dataDir, "log-links"), warn },
     restorePauseImage,

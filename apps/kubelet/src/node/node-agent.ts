@@ -25,6 +25,8 @@ const unchangedReportIntervalMs = 3_600_000;
 /** After a larger step of the wall clock the status is written again, because its times would be misleading. */
 const clockStepMsMax = 1_000;
 
+type RuntimeState = Pick<NodeStatusInput, "runtimeVersion" | "runtimeError" | "networkError">;
+
 interface StatusWrite {
   readonly sent: NodeStatus;
   readonly stored: NodeStatus | undefined;
@@ -32,12 +34,16 @@ interface StatusWrite {
   readonly monotonicMs: number;
 }
 
+/** Says why pods cannot be attached to the network. It does not reject. @param podCidr separated by commas */
+export type NetworkCheck = (podCidr: string | undefined) => Promise<string | undefined>;
+
 export interface NodeAgentOptions extends Registration {
   readonly client: KubeClient;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly logger: Logger;
   readonly runtime: ContainerRuntime;
+  readonly checkNetwork?: NetworkCheck | undefined;
   /** Holds this node only. */
   readonly nodes: Lister<Node>;
   readonly nodeName: string;
@@ -60,10 +66,7 @@ export class NodeAgent {
   readonly #options: NodeAgentOptions;
   readonly #statusUpdates: SerialTask;
   #pressure: Pressure = { memory: false, disk: false };
-  #runtime: Pick<NodeStatusInput, "runtimeVersion" | "runtimeError"> = {
-    runtimeVersion: undefined,
-    runtimeError: undefined,
-  };
+  #runtime: RuntimeState = { runtimeVersion: undefined, runtimeError: undefined };
   #lastHeartbeatMs: number | undefined;
   #lastWrite: StatusWrite | undefined;
   #isShuttingDown = false;
@@ -126,22 +129,30 @@ export class NodeAgent {
   }
 
   async #heartbeat(): Promise<number> {
-    const { runtime, logger, clock, statusPeriodMs } = this.#options;
-    this.#runtime = await runtime.version().then(
-      (version) => ({ runtimeVersion: `${runtime.scheme}://${version}`, runtimeError: undefined }),
-      (error: unknown) => ({ runtimeVersion: undefined, runtimeError: messageOf(error) }),
-    );
+    const { logger, clock, statusPeriodMs } = this.#options;
+    this.#runtime = await this.#readRuntime();
     const report = this.#nextReport;
     this.#nextReport = undefined;
     try {
       const written = await this.#putStatus({ isRequired: report !== undefined });
       report?.resolve(written);
       this.#lastHeartbeatMs = clock.monotonicMs();
-      return this.#runtime.runtimeError === undefined ? statusPeriodMs : retryMs;
+      return (this.#runtime.runtimeError ?? this.#runtime.networkError) === undefined ? statusPeriodMs : retryMs;
     } catch (error) {
       report?.reject(error);
       logger.warn({ error: String(error) }, "failed to update node status, retrying");
       return retryMs;
+    }
+  }
+
+  async #readRuntime(): Promise<RuntimeState> {
+    const { runtime, checkNetwork } = this.#options;
+    try {
+      const runtimeVersion = `${runtime.scheme}://${await runtime.version()}`;
+      const networkError = await checkNetwork?.(this.cached()?.spec?.podCIDRs?.join(",") ?? this.podCidr);
+      return { runtimeVersion, runtimeError: undefined, networkError };
+    } catch (error) {
+      return { runtimeVersion: undefined, runtimeError: messageOf(error) };
     }
   }
 

@@ -3,6 +3,7 @@ import { arch, release } from "node:os";
 import {
   canonicalQuantity,
   kubernetesVersion,
+  networkNotReadyMessage,
   type Node,
   type NodeCondition,
   type NodeStatus,
@@ -61,6 +62,8 @@ export interface NodeStatusInput {
   readonly runtimeVersion: string | undefined;
   /** Why the runtime is unusable. */
   readonly runtimeError: string | undefined;
+  /** Why a third-party network cannot attach pods. */
+  readonly networkError?: string | undefined;
   readonly podCidr: string | undefined;
   readonly nowMs: number;
   readonly previous: NodeStatus | undefined;
@@ -124,6 +127,7 @@ function conditions(input: NodeStatusInput): readonly NodeCondition[] {
     ...(input.isShuttingDown === true ? ["node is shutting down"] : []),
     ...(input.runtimeError === undefined ? [] : [`container runtime is down: ${input.runtimeError}`]),
     ...(input.podCidr === undefined ? ["node has no podCIDR yet"] : []),
+    ...(input.networkError === undefined ? [] : [`${networkNotReadyMessage}: ${input.networkError}`]),
   ];
   return [
     input.pressure.memory

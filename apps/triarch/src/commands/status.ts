@@ -76,8 +76,10 @@ function renderStatus(platform: Platform, status: ClusterStatus): string {
   if (status.nodes.length > 0) parts.push(nodes);
   const snapshots = status.snapshots === undefined ? undefined : snapshotLine(status.snapshots, platform.clock.nowMs());
   if (snapshots !== undefined) parts.push(`snapshots: ${printable(snapshots)}`);
-  const risks = (status.snapshots?.risks ?? []).map(({ message, remedy }) => printable(`${message}; ${remedy}`));
-  if (risks.length > 0) parts.push(risks.map((line) => `${colours.yellow("warning:")} ${line}`).join("\n"));
+  const risks = (status.snapshots?.risks ?? []).map(({ message, remedy }) => `${message}; ${remedy}`);
+  const warnings = [...risks, ...(status.warnings ?? [])];
+  if (warnings.length > 0)
+    parts.push(warnings.map((line) => `${colours.yellow("warning:")} ${printable(line)}`).join("\n"));
   if (status.problems.length > 0)
     parts.push(status.problems.map((line) => `${colours.yellow("!")} ${printable(line)}`).join("\n"));
   return parts.join("\n\n");

@@ -93,4 +93,5 @@ export {
   withTypedCache as judging,
 } from "./meta/mutable.ts";
 export { heartbeatPeriodMs, heartbeatsContentType, heartbeatsParameter } from "./heartbeats.ts";
+export { networkNotReadyMessage } from "./node-readiness.ts";
 export { guardLeaseName, guardNamespace, guardPort, rosterName } from "./node-guard.ts";

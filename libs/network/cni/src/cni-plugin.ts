@@ -1,7 +1,7 @@
 // Runs a CNI plugin, which reads its command from the environment and its configuration from standard input, and prints
 // a JSON result. Source: CNI specification 1.0.0, sections 2 and 5.
-import { join } from "node:path";
 import { tryCommand } from "@triarch/machine";
+import { findPlugin } from "./plugin-dirs.ts";
 
 export const cniVersion = "0.4.0";
 
@@ -36,21 +36,25 @@ export class CniError extends Error {
 
 /** @throws CniError also when the plugin is missing or prints invalid JSON */
 export async function runCniPlugin(
-  pluginDir: string,
+  pluginDir: string | readonly string[],
   config: { readonly type: string },
   call: CniCall,
 ): Promise<CniResult | undefined> {
+  const pluginDirs = [pluginDir].flat();
+  const file = findPlugin(pluginDirs, config.type);
+  if (file === undefined)
+    throw new CniError(config.type, call.command, 127, `ENOENT: it is not in ${pluginDirs.join(", ")}`);
   const env = {
     CNI_COMMAND: call.command,
     CNI_CONTAINERID: call.containerId,
     CNI_NETNS: call.netns ?? "",
     CNI_IFNAME: call.interfaceName,
-    CNI_PATH: pluginDir,
+    CNI_PATH: pluginDirs.join(":"),
     CNI_ARGS: Object.entries({ IgnoreUnknown: "1", ...call.args })
       .map(([key, value]) => `${key}=${value}`)
       .join(";"),
   };
-  const result = await tryCommand(join(pluginDir, config.type), [], { input: JSON.stringify(config), env });
+  const result = await tryCommand(file, [], { input: JSON.stringify(config), env });
   const output = parse(result.stdout);
   if (result.exitCode !== 0) {
     const detail = output as { readonly code?: number; readonly msg?: string; readonly details?: string } | undefined;

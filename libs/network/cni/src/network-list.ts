@@ -3,6 +3,7 @@ import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { decodeText } from "@triarch/base";
 import { cniVersion } from "./cni-plugin.ts";
+import { ignoreMissing } from "./missing-file.ts";
 
 export interface PluginConfig {
   readonly type: string;
@@ -16,6 +17,9 @@ export interface NetworkList {
   readonly disableCheck?: boolean;
   readonly plugins: readonly PluginConfig[];
 }
+
+/** Runtimes use the first file in name order. */
+export const builtInListFile = "00-triarch.conflist";
 
 /** A bridge with host-local addresses, followed by portmap if the pod has host ports. */
 export function builtInList(options: {
@@ -39,15 +43,23 @@ export function builtInList(options: {
   return { cniVersion, name: "triarch", plugins: options.hasHostPorts ? [bridge, portmap] : [bridge] };
 }
 
-/** Loads the first `.conflist`, `.conf` or `.json` file of a directory, in name order. */
+/** Loads a provider's configuration: the first `.conflist`, `.conf` or `.json` file of a directory, in name order. */
 export async function loadNetworkList(confDir: string): Promise<NetworkList> {
-  const name = (await readdir(confDir)).sort().find((entry) => /\.(conflist|conf|json)$/.test(entry));
+  const entries = (await readdir(confDir).catch(ignoreMissing)) ?? [];
+  const name = entries.sort().find((entry) => /\.(conflist|conf|json)$/.test(entry) && entry !== builtInListFile);
   if (name === undefined) throw new Error(`no CNI configuration in ${confDir}: install a network provider`);
   const file = join(confDir, name);
+  return parseListFile(file, await readFile(file));
+}
+
+/** @throws Error that names the file */
+export function parseListFile(file: string, content: Uint8Array): NetworkList {
   try {
-    return parseNetworkList(decodeText(await readFile(file)));
+    return parseNetworkList(decodeText(content));
   } catch (error) {
-    throw new Error(`invalid CNI configuration ${file}: ${(error as Error).message}`, { cause: error });
+    throw new Error(`invalid CNI configuration ${file}: ${(error as Error).message}; correct or delete it`, {
+      cause: error,
+    });
   }
 }
 

@@ -2,16 +2,19 @@
 // recorded on disk, so that a restarted kubelet knows the pod's addresses and can undo it with the same configuration.
 import { mkdir, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { findCniPluginDir } from "@triarch/machine";
+import { messageOf } from "@triarch/base";
 import { runCniPlugin, cniVersion, type CniCommand, type CniResult } from "./cni-plugin.ts";
 import { linkWithAddress, listLinks, podMtu } from "./links.ts";
+import { ignoreMissing } from "./missing-file.ts";
 import { pinNamespace } from "./namespace-identity.ts";
 import { builtInList, loadNetworkList, pluginInput, type NetworkList } from "./network-list.ts";
+import { defaultPluginDirs, missingPluginProblem, parsePluginDirs } from "./plugin-dirs.ts";
+import { publishBuiltInList } from "./published-list.ts";
 
 export interface PodNetworkOptions {
-  /** Default: where the distribution installs them. */
+  /** Folders, separated by commas. Default: where distributions and providers install plugins. */
   readonly pluginDir?: string | undefined;
-  /** Holds address reservations and results; one per node. */
+  /** Holds address reservations, results and, in `net.d`, the built-in list; one per node. */
   readonly stateDir: string;
   /** Default `cni0`. */
   readonly bridgeName?: string;
@@ -51,14 +54,14 @@ const loopback = { cniVersion, name: "loopback", type: "loopback" };
 
 export class PodNetwork {
   readonly #options: PodNetworkOptions;
-  readonly #pluginDir: string;
+  readonly #pluginDirs: readonly string[];
   readonly #resultsDir: string;
   #mtu: number | undefined;
   #collected: Promise<unknown> | undefined;
 
   constructor(options: PodNetworkOptions) {
     this.#options = options;
-    this.#pluginDir = options.pluginDir ?? findCniPluginDir();
+    this.#pluginDirs = options.pluginDir === undefined ? defaultPluginDirs() : parsePluginDirs(options.pluginDir);
     this.#resultsDir = join(options.stateDir, "results");
     this.#mtu = options.mtu;
   }
@@ -74,7 +77,7 @@ export class PodNetwork {
     const { confDir, nodeIp } = this.#options;
     this.#mtu ??= podMtu(linkWithAddress(await listLinks(), nodeIp));
     const podCidr = [podCidrs].flat().join(",");
-    const list = confDir === undefined ? this.#builtInList({ podCidr, request }) : await loadNetworkList(confDir);
+    const list = confDir === undefined ? await this.#chainedList({ podCidr, request }) : await loadNetworkList(confDir);
     await using netns = await pinNamespace(request.netns);
     if (netns === undefined) throw new Error(`network namespace ${request.netns} does not exist`);
     const attachment = { podCidr, request, list, netnsIdentity: netns.identity };
@@ -82,7 +85,7 @@ export class PodNetwork {
     await this.#write(attachment);
     try {
       const call = { command: "ADD", containerId: request.containerId, netns: netns.path } as const;
-      await runCniPlugin(this.#pluginDir, loopback, { ...call, interfaceName: "lo" });
+      await runCniPlugin(this.#pluginDirs, loopback, { ...call, interfaceName: "lo" });
       const result = await this.#run("ADD", attachment, request.netns);
       const [address] = addressesOf(result);
       if (address === undefined) throw new Error(`CNI assigned no address to pod ${request.podName}`);
@@ -91,6 +94,19 @@ export class PodNetwork {
     } catch (error) {
       await this.remove(request.containerId).catch(() => undefined);
       throw error;
+    }
+  }
+
+  /** Why the third-party network cannot attach pods yet. The built-in one has no such state. */
+  async problem(): Promise<string | undefined> {
+    const { confDir } = this.#options;
+    if (confDir === undefined) return undefined;
+    try {
+      const types = [loopback, ...(await loadNetworkList(confDir)).plugins].map(({ type }) => type);
+      const missing = missingPluginProblem(this.#pluginDirs, types);
+      return missing && `${missing}; install it, or add its folder to --cni-plugin-dir`;
+    } catch (error) {
+      return messageOf(error);
     }
   }
 
@@ -143,13 +159,21 @@ export class PodNetwork {
     if (errors.length > 0) throw new AggregateError(errors, `failed to release pod networks: ${String(errors[0])}`);
   }
 
-  #builtInList({ podCidr, request }: Attachment): NetworkList {
+  /** The built-in list with the plugins that others have chained to it. A pod without host ports skips portmap. */
+  async #chainedList(attachment: Attachment): Promise<NetworkList> {
+    const confDir = join(this.#options.stateDir, "net.d");
+    const list = await publishBuiltInList(confDir, this.#builtInList(attachment, true));
+    if (attachment.request.portMappings.length > 0) return list;
+    return { ...list, plugins: list.plugins.filter(({ type }) => type !== "portmap") };
+  }
+
+  #builtInList({ podCidr, request }: Attachment, hasHostPorts = request.portMappings.length > 0): NetworkList {
     return builtInList({
       podCidrs: podCidr.split(","),
       bridgeName: this.#options.bridgeName ?? "cni0",
       dataDir: join(this.#options.stateDir, "addresses"),
       mtu: this.#mtu,
-      hasHostPorts: request.portMappings.length > 0,
+      hasHostPorts,
     });
   }
 
@@ -166,7 +190,7 @@ export class PodNetwork {
     for (const plugin of command === "DEL" ? list.plugins.toReversed() : list.plugins) {
       const input = { ...pluginInput(list, plugin, capabilityValues(attachment)), prevResult };
       try {
-        prevResult = (await runCniPlugin(this.#pluginDir, input, call)) ?? prevResult;
+        prevResult = (await runCniPlugin(this.#pluginDirs, input, call)) ?? prevResult;
       } catch (error) {
         // What made ADD fail, such as a missing plugin, makes DEL fail too.
         if (command !== "DEL" || attachment.result !== undefined) throw error;
@@ -203,8 +227,4 @@ function capabilityValues({ podCidr, request }: Attachment): Record<string, unkn
 
 function addressesOf(result: CniResult | undefined): string[] {
   return (result?.ips ?? []).map(({ address }) => address.replace(/\/\d+$/, ""));
-}
-
-function ignoreMissing(error: NodeJS.ErrnoException): undefined {
-  if (error.code !== "ENOENT") throw error;
 }

@@ -30,6 +30,7 @@ t.test("the order is in the environment, the configuration on standard input", a
   const result = await runCniPlugin(folder, config, call);
   const seen = `ADD|c1|/proc/1/ns/net|eth0|IgnoreUnknown=1;A=b|${folder}`;
   t.same(result, { seen, stdin: config });
+  t.match(await runCniPlugin(["/absent", folder], config, call), { seen: `|/absent:${folder}` });
 });
 
 t.test("errors carry the plugin's code and message", async (t) => {

@@ -8,6 +8,7 @@ import {
 } from "@triarch/host-plan";
 import { problemLine, type StatusFacts } from "../src/status/facts.ts";
 import type { MemberStatus } from "../src/status/members.ts";
+import { networkWarnings } from "../src/status/network-warnings.ts";
 import { clusterProblems, toleratedFailures } from "../src/status/problems.ts";
 
 const hourMs = 3_600_000;
@@ -123,6 +124,10 @@ const cases: Record<string, readonly [Partial<StatusFacts>, ...RegExp[]]> = {
     /^hostFailing a1: rules fail; /,
   ],
   "a node that is not ready": [{ api: { ...api, nodes: [node] } }, /^nodeNotReady node a1/],
+  "a node without a network": [
+    { api: { ...api, nodes: [{ ...node, networkProblem: "no CNI" }] } },
+    /^nodeNotReady node a1 is not ready: no CNI$/,
+  ],
   "a rollback": [rollout("RolledBack"), /^rolloutFailed .*rolled back: why; /],
   "a rejected change": [rollout("Rejected"), /^rolloutFailed .*rejected: why; /],
   "a server that restarts in its turn": [{ ...restarting, ...rollout("Progressing", "s3") }],
@@ -163,4 +168,11 @@ t.test("tolerated failures", async (t) => {
   t.equal(tolerated("leader", "follower", "learner"), 0);
   t.equal(tolerated("leader", "follower", "follower", "follower", "follower"), 2);
   t.equal(tolerated("follower", "unreachable", "unreachable"), null);
+});
+
+t.test("servers that a third-party network does not reach get a warning", async (t) => {
+  const change = { settings: withSettings({ "pod-routing": "none" }), servers: [report("s1").endpoint] };
+  const facts = { ...healthy, api: { ...api, nodes: [{ ...node, name: "s2" }] } };
+  t.match(networkWarnings({ ...facts, reports: names.map((name) => report(name, change)) }), [/so s1, s3 cannot/]);
+  t.strictSame(networkWarnings(facts), []);
 });

@@ -5,7 +5,7 @@ import type { HostOutline } from "@triarch/host-files";
 import { workerPackages } from "@triarch/machine";
 import { systemPlatform } from "@triarch/platform";
 import { checkDiskLatency, checkSurroundings } from "../src/machine/environment-checks.ts";
-import { checkDockerEngine, checkEngineInfo, checkPackages } from "../src/machine/worker-checks.ts";
+import { checkDockerEngine, checkEngineInfo, checkPackages, checkRouteToPods } from "../src/machine/worker-checks.ts";
 
 const agent: HostOutline = { role: "agent", name: "a1", address: "10.0.0.5", settings: {} };
 const server: HostOutline = { ...agent, role: "server" };
@@ -88,4 +88,12 @@ t.test("the kubelet's flags replace the packages that they make unnecessary", as
   t.same(await failures(server), []);
   t.same(await failures(agent, `--cni-plugin-dir=${folder}`, "pause-image=pause"), []);
   t.same(await failures(agent, "cni-plugin-dir=/absent", "pause-image=pause"), ["/absent/bridge does not exist"]);
+  t.same(await failures(agent, `cni-plugin-dir=/absent,${folder}`, "pause-image=pause"), []);
+});
+
+t.test("a server that is no node is warned that a third-party network does not reach it", async (t) => {
+  const settings = { "pod-routing": "none" };
+  t.match(checkRouteToPods({ ...server, settings }), [{ result: "warning", detail: "webhooks", remedy: "--worker" }]);
+  for (const host of [server, { ...agent, settings }, { ...server, settings: { ...settings, worker: "true" } }])
+    t.strictSame(checkRouteToPods(host), []);
 });

@@ -13,7 +13,7 @@ export {
 } from "./containerd.ts";
 export type { PrivateContainerd } from "./containerd.ts";
 export { installCommand, installPackages, missingPackages, testPackages, workerPackages } from "./system-packages.ts";
-export { findCniPluginDir, findStaticBusybox } from "./system-files.ts";
+export { cniPluginDirs, findCniPluginDir, findStaticBusybox } from "./system-files.ts";
 export type { SystemPackage } from "./system-packages.ts";
 export {
   bindMount,

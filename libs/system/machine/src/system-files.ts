@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { systemPlatform, type OnPlatform } from "@triarch/platform";
 
 /** The directories used by Debian, the Red Hat family, and the plugins' own releases. */
-const cniPluginDirs = ["/usr/lib/cni", "/usr/libexec/cni", "/opt/cni/bin"] as const;
+export const cniPluginDirs = ["/usr/lib/cni", "/usr/libexec/cni", "/opt/cni/bin"] as const;
 const busyboxPaths = ["/bin/busybox", "/usr/sbin/busybox", "/usr/bin/busybox-static", "/bin/busybox.static"];
 
 /** The first folder that has the bridge plugin, else the first candidate. */

@@ -1,6 +1,6 @@
 // Runs inside a network namespace that stands for a node; PODS names namespaces that stand for pods. Prints one JSON line
 // per check.
-import { mkdir, readdir, rm, symlink, writeFile } from "node:fs/promises";
+import { mkdir, readdir, readFile, rm, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { PodNetwork, type PodNetworkRequest } from "@triarch/cni";
 import { runCommand, tryCommand } from "@triarch/machine";
@@ -91,7 +91,16 @@ const reserved = (await readdir(join(stateDir, "addresses/triarch"))).filter((na
 check("only the stale address is released", reserved.length === 1 && reserved[0] !== stale, reserved);
 await network.remove(`container-${second}`);
 
-const confDir = join(stateDir, "net.d");
+const published = join(stateDir, "net.d/00-triarch.conflist");
+const list = JSON.parse(await readFile(published, "utf8")) as { plugins: object[] };
+list.plugins.push({ type: "tuning", mtu: 1280, dataDir: stateDir });
+await writeFile(published, JSON.stringify(list));
+await new PodNetwork({ stateDir }).add(podCidr, request(second));
+const chained = (await inPod(second, "ip", "link", "show", "eth0")).stdout;
+check("a plugin that is chained to the built-in list runs", chained.includes("mtu 1280"), chained);
+await network.remove(`container-${second}`);
+
+const confDir = join(stateDir, "provider");
 const ptp = { type: "ptp", capabilities: { ipRanges: true }, ipam: { type: "host-local", dataDir: stateDir } };
 await mkdir(confDir);
 await writeFile(

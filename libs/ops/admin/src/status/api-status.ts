@@ -1,5 +1,5 @@
 // The part of the status that needs a quorum: Lease holders, nodes, and the Cluster and Host objects.
-import { guardLeaseName, type Lease, type Node, type Secret } from "@triarch/apimachinery";
+import { guardLeaseName, networkNotReadyMessage, type Lease, type Node, type Secret } from "@triarch/apimachinery";
 import { parseUntrustedJson } from "@triarch/base";
 import { resourceRefs, type KubeClient } from "@triarch/client";
 import { failoverCondition, guardRecordOf } from "@triarch/failover";
@@ -20,6 +20,8 @@ const clockSkewMaxMs = 60_000;
 export interface NodeStatus {
   readonly name: string;
   readonly ready: boolean;
+  /** The message of its Ready condition, if it lacks only a pod network. */
+  readonly networkProblem?: string;
   readonly internalIp: string;
   readonly podCidr: string;
   readonly runtime: string;
@@ -125,9 +127,11 @@ function nodeStatus(platform: Platform, { metadata, spec, status }: Node, lease:
   const { renewTime = "", leaseDurationSeconds = 0 } = lease?.spec ?? {};
   // The node controller corrects the condition only after its own grace period, which begins again at each start.
   const isSilent = platform.clock.nowMs() - Date.parse(renewTime) > leaseDurationSeconds * 1_000 + clockSkewMaxMs;
+  const { status: readiness, message = "" } = status?.conditions?.find(({ type }) => type === "Ready") ?? {};
   return {
     name: metadata?.name ?? "",
-    ready: status?.conditions?.find(({ type }) => type === "Ready")?.status === "True" && !isSilent,
+    ready: readiness === "True" && !isSilent,
+    ...(!isSilent && message.startsWith(networkNotReadyMessage) && { networkProblem: message }),
     internalIp: status?.addresses?.find(({ type }) => type === "InternalIP")?.address ?? "",
     podCidr: spec?.podCIDR ?? "",
     runtime: status?.nodeInfo?.containerRuntimeVersion ?? "",

@@ -27,6 +27,7 @@ import { readApiStatus, readOwnNode, type ApiStatus } from "./api-status.ts";
 import { problemLine, type MachineFacts, type StatusFacts, type StatusProblem } from "./facts.ts";
 import { hostsOf } from "./host-problems.ts";
 import { queryMembers, responseTimeoutMs, type MemberStatus } from "./members.ts";
+import { networkWarnings } from "./network-warnings.ts";
 import { clusterProblems, toleratedFailures } from "./problems.ts";
 import { scheduleReportOf, type ScheduleReport } from "./snapshots.ts";
 import { readVirtualIp, type VirtualIpStatus } from "./virtual-ip.ts";
@@ -51,6 +52,8 @@ export interface ClusterStatus extends Pick<ApiStatus, "components" | "nodes"> {
   /** What is wrong, with the remedy: as lines, and in the same order with codes. */
   readonly problems: readonly string[];
   readonly problemDetails: readonly StatusProblem[];
+  /** What may be wrong, with the remedy. Absent if nothing is. */
+  readonly warnings?: readonly string[];
 }
 
 /** A remote connection is kept this long, because each one costs a server a signature and a log line. */
@@ -152,6 +155,7 @@ function summarize(
   { isServing, snapshots }: { readonly isServing: boolean; readonly snapshots: ScheduleReport | undefined },
 ): ClusterStatus {
   const problems = clusterProblems(facts);
+  const warnings = networkWarnings(facts);
   return {
     clusterId,
     runtime,
@@ -171,6 +175,7 @@ function summarize(
     snapshots,
     problems: problems.map(problemLine),
     problemDetails: problems,
+    ...(warnings.length > 0 && { warnings }),
   };
 }
 

@@ -88,11 +88,15 @@ function storeProblems({ machine, members, reports }: StatusFacts): readonly Sta
 function nodeProblems({ api }: StatusFacts): readonly StatusProblem[] {
   return (api?.nodes ?? [])
     .filter(({ ready }) => !ready)
-    .map(({ name }) => ({
-      code: "nodeNotReady",
-      message: `node ${name} is not ready`,
-      remedy: `run \`triarch doctor\` on it, or \`kubectl delete node ${name}\` if it is gone for good`,
-    }));
+    .map(({ name, networkProblem }) =>
+      networkProblem === undefined
+        ? {
+            code: "nodeNotReady",
+            message: `node ${name} is not ready`,
+            remedy: `run \`triarch doctor\` on it, or \`kubectl delete node ${name}\` if it is gone for good`,
+          }
+        : { code: "nodeNotReady", message: `node ${name} is not ready: ${networkProblem}` },
+    );
 }
 
 /** Servers with the same problem share a line. */

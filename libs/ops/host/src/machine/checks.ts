@@ -10,7 +10,7 @@ import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platfor
 import { addressCandidates } from "./address-candidates.ts";
 import { advisory, check, type Check } from "./check.ts";
 import { checkCriRuntime } from "./cri-checks.ts";
-import { checkDockerEngine, checkPackages } from "./worker-checks.ts";
+import { checkDockerEngine, checkPackages, checkRouteToPods } from "./worker-checks.ts";
 
 /** The addresses belong to this machine and the ports are free. */
 export async function checkPorts(
@@ -59,6 +59,7 @@ export async function checkSystem(
 ): Promise<readonly Check[]> {
   const checks = [await checkDisk(platform, dataDir), ...checkRanges(host)];
   if (!managesNetwork(host)) return checks;
+  checks.push(...checkRouteToPods(host));
   const isRoot = process.platform === "linux" && platform.process.getuid?.() === 0;
   checks.push(check("root on Linux", isRoot, "the pod network needs root on Linux", "use sudo, or --runtime hollow"));
   if (!isRoot) return checks;
@@ -68,7 +69,8 @@ export async function checkSystem(
   checks.push(...(await checkModules(host, undefined, { platform })));
   if (hasWorker(host) && setting(host.settings, "runtime") === "docker")
     checks.push(await checkDockerEngine(undefined, { platform }));
-  if (hasWorker(host) && setting(host.settings, "runtime") === "cri") checks.push(await checkCriRuntime(host.settings));
+  if (hasWorker(host) && setting(host.settings, "runtime") === "cri")
+    checks.push(...(await checkCriRuntime(platform, host)));
   return checks;
 }
 

@@ -1,13 +1,29 @@
 // A host's CRI runtime: whether it responds, and whether a new host should use it.
+import type { HostOutline } from "@triarch/host-files";
 import { setting, type Settings } from "@triarch/host-plan";
-import { hasCommand, systemCriEndpoint } from "@triarch/machine";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
-import { check, type Check } from "./check.ts";
+import { findCniPluginDir, hasCommand, systemCriEndpoint } from "@triarch/machine";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import { advisory, check, type Check } from "./check.ts";
+import { checkPlugin, kubeletArgument } from "./worker-checks.ts";
 
-export async function checkCriRuntime(settings: Settings): Promise<Check> {
-  const endpoint = setting(settings, "container-runtime-endpoint") || systemCriEndpoint();
+export async function checkCriRuntime(platform: Platform, host: HostOutline): Promise<readonly Check[]> {
+  const endpoint = setting(host.settings, "container-runtime-endpoint") || systemCriEndpoint();
   const remedy = "start containerd with its CRI plugin enabled, or CRI-O, or set --container-runtime-endpoint";
-  return check("CRI runtime", await servesCri(endpoint), `no CRI v1 runtime responds at ${endpoint}`, remedy);
+  const responds = check("CRI runtime", await servesCri(endpoint), `no CRI v1 runtime responds at ${endpoint}`, remedy);
+  // A third-party network installs its plugins later, and the node's Ready condition names those that are missing.
+  if (responds.result !== "ok" || kubeletArgument(host, "cni-conf-dir") !== undefined) return [responds];
+  const pluginDirs = await (await import("@triarch/runtime-cri")).criPluginDirs(endpoint);
+  return pluginDirs === undefined ? [responds] : [responds, checkRuntimePlugins(platform, pluginDirs)];
+}
+
+/** The runtime runs the plugins, from folders of its own. A warning, because pods with hostNetwork need none. */
+function checkRuntimePlugins(platform: Platform, pluginDirs: readonly string[]): Check {
+  const installedDir = findCniPluginDir(undefined, { platform });
+  const remedy = `containerd cannot give pods a network: set bin_dir to "${installedDir}" in the cni section of its configuration, and restart it`;
+  return {
+    ...advisory(checkPlugin(platform, pluginDirs, { plugin: "bridge", remedy })),
+    name: "runtime's CNI plugins",
+  };
 }
 
 /** For a new host without --runtime: CRI if an endpoint is given, or if the machine has no Docker but a CRI runtime. */

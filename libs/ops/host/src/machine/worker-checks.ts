@@ -1,5 +1,6 @@
 // The programs that a host needs for pods and Services, and its container engine.
 import { join } from "node:path";
+import { parsePluginDirs } from "@triarch/cni";
 import { hasWorker, type HostOutline } from "@triarch/host-files";
 import { setting, settingList } from "@triarch/host-plan";
 import {
@@ -11,7 +12,7 @@ import {
   type SystemPackage,
 } from "@triarch/machine";
 import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
-import { check, type Check } from "./check.ts";
+import { advisory, check, type Check } from "./check.ts";
 
 /** What the checks need of `docker info`. */
 export interface EngineInfo {
@@ -41,13 +42,32 @@ export async function checkPackages(
   const checks = [check("packages", missing.length === 0, `not installed: ${names}`, await installCommand(missing))];
   if (pluginDir === undefined) return checks;
   // A third-party network names its own plugins, but every pod gets a loopback interface.
-  const plugin = join(pluginDir, kubeletArgument(host, "cni-conf-dir") === undefined ? "bridge" : "loopback");
-  const remedy = "install the CNI plugins there, or correct --kubelet-arg cni-plugin-dir";
-  return [...checks, check("CNI plugins", platform.files.existsSync(plugin), `${plugin} does not exist`, remedy)];
+  const plugin = kubeletArgument(host, "cni-conf-dir") === undefined ? "bridge" : "loopback";
+  const remedy = "install the CNI plugins there, or add their folder to --kubelet-arg cni-plugin-dir=DIR,DIR";
+  return [...checks, checkPlugin(platform, parsePluginDirs(pluginDir), { plugin, remedy })];
+}
+
+export function checkPlugin(
+  platform: Platform,
+  pluginDirs: readonly string[],
+  { plugin, remedy }: { readonly plugin: string; readonly remedy: string },
+): Check {
+  const files = pluginDirs.map((folder) => join(folder, plugin));
+  const isPresent = files.some((file) => platform.files.existsSync(file));
+  return check("CNI plugins", isPresent, `${files.join(" or ") || plugin} does not exist`, remedy);
+}
+
+/** A provider's DaemonSet connects only Nodes to the pod network. Routes may also come from elsewhere, so this warns. */
+export function checkRouteToPods(host: HostOutline): readonly Check[] {
+  if (hasWorker(host) || host.settings["pod-routing"] !== "none") return [];
+  const problem =
+    "with --pod-routing none, a network provider connects only nodes, so this server cannot reach webhooks or aggregated APIs";
+  const remedy = "add --worker, with --node-taint to keep pods away, or route the pod network to this machine";
+  return [advisory(check("route to pods", false, problem, remedy))];
 }
 
 /** The value of the last `--kubelet-arg NAME=VALUE`. */
-function kubeletArgument({ settings }: HostOutline, name: string): string | undefined {
+export function kubeletArgument({ settings }: HostOutline, name: string): string | undefined {
   const args = settingList(settings, "kubelet-arg").map((arg) => arg.replace(/^-*/, ""));
   return args.findLast((arg) => arg.startsWith(`${name}=`))?.slice(name.length + 1);
 }

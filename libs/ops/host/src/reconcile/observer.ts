@@ -1,6 +1,6 @@
 // Finds out what `planHost` needs to know about one host. It changes nothing.
 import { isApiReady, ifExists, serverClient } from "@triarch/access";
-import type { Node } from "@triarch/apimachinery";
+import { networkNotReadyMessage, type Node } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
 import { observeStore } from "@triarch/host-files";
 import {
@@ -161,7 +161,9 @@ export class Observer {
         this.#platform.clock.monotonicMs() - (groups.started(worker.kubelet.process)?.startedAtMonotonicMs ?? 0);
       const nowMs = this.#platform.clock.nowMs();
       const ready = node && currentReadyCondition(node, { startedAtMs: nowMs - ageMs, nowMs });
-      if (ready?.status !== "True") return ready?.message ?? "the kubelet is starting";
+      // A network provider is installed through the API after the host has started, so the host cannot wait for it.
+      const lacksOnlyNetwork = ready?.message?.startsWith(networkNotReadyMessage) === true;
+      if (ready?.status !== "True" && !lacksOnlyNetwork) return ready?.message ?? "the kubelet is starting";
     } catch (error) {
       return `cannot reach the API: ${messageOf(error)}`;
     }
