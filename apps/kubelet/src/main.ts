@@ -15,6 +15,7 @@ import { cniPluginDirs, localImage } from "@triarch/machine";
 import { systemPlatform, type Platform } from "@triarch/platform";
 import { runKubelet } from "./kubelet.ts";
 import { labelsFlag, taintsFlag } from "./node/registration-flags.ts";
+import { markRootDir } from "./node/root-dir-marker.ts";
 import { defaultThresholds, type Threshold } from "./resources/eviction-plan.ts";
 import { reservedFlag, thresholdsFlag, type Reserved } from "./resources/resource-flags.ts";
 import { createNetworkCheck, createRuntime, logDirOf, type RuntimeFlags } from "./runtime-choice.ts";
@@ -134,6 +135,8 @@ async function run(options: Options, { platform, logger, rng, registry, signal, 
   );
   const client = await connect(options.kubeconfig);
   logger.info({ node: options.nodeName, runtime: options.runtime }, "starting the kubelet");
+  await using resources = new AsyncDisposableStack();
+  if (options.csiRootDir !== undefined) resources.use(markRootDir(platform, options.csiRootDir, logger));
   await runKubelet(
     platform,
     {

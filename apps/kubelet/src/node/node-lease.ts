@@ -1,7 +1,8 @@
 // The node's Lease: its small, frequent heartbeat.
-import { type Lease, microTimeText, type Node } from "@triarch/apimachinery";
+import { type Lease, microTimeText, type Node, type OwnerReference } from "@triarch/apimachinery";
 import { backoffDelayMs, type Clock } from "@triarch/base";
 import { ApiError, resourceRefs, type KubeClient } from "@triarch/client";
+import type { Lister } from "@triarch/informer";
 import type { Platform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
 
@@ -10,11 +11,14 @@ const namespace = "kube-node-lease";
 const attemptTimeoutMs = 10_000;
 /** The wait after a failure doubles from this, up to the period. */
 const retryFirstMs = 200;
+/** The owner can be set at a later renewal, so its read must not delay this one for long. */
+const ownerTimeoutMs = 1_000;
 
 export interface NodeLeaseOptions {
   readonly client: Pick<KubeClient, "get" | "create" | "update">;
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly nodes: Pick<Lister<Node>, "get">;
   readonly nodeName: string;
   readonly leasePeriodMs: number;
   readonly leaseDurationSeconds: number;
@@ -50,12 +54,29 @@ export async function keepNodeLease(
 async function renew(platform: Platform, options: NodeLeaseOptions, known: Lease | undefined): Promise<Lease> {
   const { client, clock, nodeName: name, leaseDurationSeconds } = options;
   const bounded = { signal: platform.timers.timeout(attemptTimeoutMs) };
-  const spec = { holderIdentity: name, leaseDurationSeconds, renewTime: microTimeText(clock.nowMs()) };
   const present = known ?? (await client.get<Lease>(resourceRefs.leases, { namespace, name }, bounded).catch(ifAbsent));
-  if (present !== undefined) return client.update<Lease>(resourceRefs.leases, { ...present, spec }, bounded);
-  const uid = (await client.get<Node>(resourceRefs.nodes, { name }, bounded).catch(ifAbsent))?.metadata?.uid;
-  const owners = uid === undefined ? {} : { ownerReferences: [{ apiVersion: "v1", kind: "Node", name, uid }] };
-  return client.create<Lease>(resourceRefs.leases, { metadata: { namespace, name, ...owners }, spec });
+  const owner = await newOwner(platform, options, present);
+  const metadata = { namespace, name, ...present?.metadata, ...(owner && { ownerReferences: [owner] }) };
+  const spec = { holderIdentity: name, leaseDurationSeconds, renewTime: microTimeText(clock.nowMs()) };
+  if (present === undefined) return client.create<Lease>(resourceRefs.leases, { metadata, spec }, bounded);
+  return client.update<Lease>(resourceRefs.leases, { ...present, metadata, spec }, bounded);
+}
+
+/**
+ * The Node, unless it owns the Lease already or cannot be read. The cache only says when to look: after a restore it may
+ * have a Node that the store does not, and the garbage collector would delete a Lease with that owner.
+ */
+async function newOwner(
+  platform: Platform,
+  { client, nodes, nodeName: name }: NodeLeaseOptions,
+  lease: Lease | undefined,
+): Promise<OwnerReference | undefined> {
+  const ownerUid = lease?.metadata?.ownerReferences?.find(({ kind }) => kind === "Node")?.uid;
+  if (ownerUid !== undefined && ownerUid === nodes.get(name)?.metadata?.uid) return undefined;
+  const bounded = { signal: platform.timers.timeout(ownerTimeoutMs) };
+  const node = await client.get<Node>(resourceRefs.nodes, { name }, bounded).catch(() => undefined);
+  const uid = node?.metadata?.uid;
+  return uid === undefined || uid === ownerUid ? undefined : { apiVersion: "v1", kind: "Node", name, uid };
 }
 
 function ifAbsent(error: unknown): undefined {
