@@ -13,7 +13,7 @@ import { parseEnvFile } from "../src/volumes/env-file.ts";
 import { apiConfigSource, ConfigError, type ConfigSource } from "../src/containers/config-source.ts";
 import { environment } from "../src/containers/environment.ts";
 import { expand } from "../src/containers/expansion.ts";
-import { hostsFile, podHostname, resolvConf } from "../src/volumes/network-files.ts";
+import { hostsFile, nodeResolvConf, podHostname, resolvConf } from "../src/volumes/network-files.ts";
 import { writeVolumeFiles } from "../src/volumes/volume-writer.ts";
 
 const source: ConfigSource = {
@@ -204,11 +204,28 @@ t.test("resolv.conf", (t) => {
   t.same(lines({ dnsPolicy: "Default" }), nodes);
   t.same(lines({ hostNetwork: true }), nodes);
   t.same(lines({ hostNetwork: true, dnsPolicy: "ClusterFirstWithHostNet" }), lines({}));
-  t.same(lines({ dnsPolicy: "Default" }, "nameserver 127.0.0.53\n"), ["nameserver 10.96.0.10"], "systemd-resolved");
+  t.same(lines({ dnsPolicy: "Default" }, "nameserver 127.0.0.1\n"), ["nameserver 10.96.0.10"], "dnsmasq");
   const dnsConfig = { nameservers: ["192.0.2.1"], searches: ["corp"], options: [{ name: "ndots", value: "2" }] };
   t.same(lines({ dnsConfig }), [`${cluster} corp`, "nameserver 10.96.0.10", "nameserver 192.0.2.1", "options ndots:2"]);
   t.same(lines({ dnsPolicy: "None", dnsConfig }), ["search corp", "nameserver 192.0.2.1", "options ndots:2"]);
   t.end();
+});
+
+t.test("with systemd-resolved, dnsPolicy Default gets its upstream servers and not cluster DNS", async (t) => {
+  const [stub, upstream] = ["nameserver 127.0.0.53\nsearch lan\n", "search lan\nnameserver 192.0.2.53\n"];
+  const dns = { address: "10.96.0.10", domain: "cluster.local" };
+  const podFile = async (own: string, resolved: string): Promise<string> => {
+    const files = new Map([
+      ["/etc/resolv.conf", own],
+      ["/run/systemd/resolve/resolv.conf", resolved],
+    ]);
+    const nodeFile = await nodeResolvConf(dns, async (path) => files.get(path) ?? "");
+    return resolvConf(pod({}, { dnsPolicy: "Default" }), dns, nodeFile);
+  };
+  t.equal(await podFile(stub, upstream), upstream);
+  t.equal(await podFile(stub, ""), "search lan\nnameserver 10.96.0.10\n", "without upstream servers");
+  t.equal(await podFile(`${stub}nameserver 192.0.2.1\n`, upstream), "search lan\nnameserver 192.0.2.1\n");
+  t.equal(await podFile("", upstream), "nameserver 10.96.0.10\n", "an empty file disables forwarding");
 });
 
 t.test("host names and /etc/hosts", (t) => {

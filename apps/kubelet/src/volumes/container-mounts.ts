@@ -9,7 +9,7 @@ import { ConfigError } from "../containers/config-source.ts";
 import { expand } from "../containers/expansion.ts";
 import { messageFile } from "./termination-message.ts";
 import { uidOf } from "../model/pod-containers.ts";
-import { hostsFile, resolvConf, type ClusterDns } from "./network-files.ts";
+import { hostsFile, nodeResolvConf, resolvConf, type ClusterDns } from "./network-files.ts";
 import type { NodeDirectories } from "./node-directories.ts";
 import { pinInside } from "./pinned-path.ts";
 import { isProjected } from "./projected-files.ts";
@@ -137,7 +137,7 @@ async function ownFiles(
   const uid = uidOf(pod);
   const nodeFile = (path: string): Promise<string> => platform.files.readFile(path).then(decodeText, () => "");
   const hosts = hostsFile(pod, podIps, dns.domain, await nodeFile("/etc/hosts"));
-  const resolver = resolvConf(pod, dns, await nodeFile(dns.resolvConf ?? "/etc/resolv.conf"));
+  const resolver = resolvConf(pod, dns, await nodeResolvConf(dns, nodeFile));
   const { terminationMessagePath = "/dev/termination-log", name, securityContext } = container;
   const file = async (hostPath: string, containerPath: string, content: string, mode: number): Promise<Mount> => {
     await platform.files.mkdir(dirname(hostPath), { recursive: true });

@@ -1,4 +1,4 @@
-// A pod's host name, /etc/hosts and /etc/resolv.conf. Pure.
+// A pod's host name, /etc/hosts and /etc/resolv.conf.
 import type { Pod } from "@triarch/apimachinery";
 import { ConfigError } from "../containers/config-source.ts";
 
@@ -19,6 +19,8 @@ const hostnameLengthMax = 64;
 /** The limits of glibc and of Kubernetes. */
 const serversMax = 3;
 const searchesMax = 32;
+const resolvedStub = "127.0.0.53";
+const resolvedUpstreamFile = "/run/systemd/resolve/resolv.conf";
 
 /** What `hostname` prints in the pod. @throws ConfigError if the kernel cannot hold it */
 export function podHostname(pod: Pod, domain: string): string {
@@ -52,7 +54,20 @@ export function hostsFile(pod: Pod, podIps: readonly string[], domain: string, n
   return [...(pod.spec?.hostNetwork === true ? nodes : own), ...aliases, ""].join("\n");
 }
 
-/** @param nodeFile the content of the node's resolv.conf */
+/**
+ * The node's resolv.conf as pods can use it. If it names only the stub of systemd-resolved, that is the file with the
+ * stub's own upstream servers. Cluster DNS cannot stand in for those: CoreDNS would forward to itself.
+ * @param read returns "" for a missing file
+ */
+export async function nodeResolvConf(dns: ClusterDns, read: (path: string) => Promise<string>): Promise<string> {
+  const text = await read(dns.resolvConf ?? "/etc/resolv.conf");
+  const { servers } = parseResolvConf(text);
+  if (!servers.includes(resolvedStub) || !servers.every(isLoopback)) return text;
+  const upstream = await read(resolvedUpstreamFile);
+  return parseResolvConf(upstream).servers.every(isLoopback) ? text : upstream;
+}
+
+/** @param nodeFile from `nodeResolvConf` */
 export function resolvConf(pod: Pod, dns: ClusterDns, nodeFile: string): string {
   const base = baseResolver(pod, dns, parseResolvConf(nodeFile));
   const { nameservers = [], searches: ownSearches = [], options: ownOptions = [] } = pod.spec?.dnsConfig ?? {};
@@ -77,9 +92,13 @@ function baseResolver({ metadata, spec }: Pod, { address, domain }: ClusterDns, 
     const searches = [`${metadata?.namespace}.svc.${domain}`, `svc.${domain}`, domain, ...node.searches];
     return { servers: [address], searches, options: ["ndots:5"] };
   }
-  // A pod cannot reach a resolver on the host's loopback interface, such as systemd-resolved. Cluster DNS forwards to it.
-  const servers = node.servers.filter((server) => !server.startsWith("127.") && server !== "::1");
+  // A pod cannot reach a resolver on the host's loopback interface, such as dnsmasq. Cluster DNS forwards to it.
+  const servers = node.servers.filter((server) => !isLoopback(server));
   return { ...node, servers: servers.length === 0 ? [address] : servers };
+}
+
+function isLoopback(server: string): boolean {
+  return server.startsWith("127.") || server === "::1";
 }
 
 /** As the resolver reads it: the last `search` or `domain` line wins. */
