@@ -29,7 +29,7 @@ async function fileOf(claim: string): Promise<string> {
     const { spec, status } = await cluster.get<PersistentVolumeClaim>("-n", "shop", "pvc", claim);
     return status?.phase === "Bound" ? spec?.volumeName : undefined;
   });
-  return join((await cluster.get<PersistentVolume>("pv", name)).spec!.hostPath!.path, "file");
+  return join((await cluster.get<PersistentVolume>("pv", name)).spec!.local!.path, "file");
 }
 
 async function interruptAfter(last: string): Promise<void> {

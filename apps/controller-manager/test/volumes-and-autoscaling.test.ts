@@ -69,6 +69,8 @@ await withVirtualCluster(options, async ({ client, informers, until, time }) => 
     );
     await until(() => claim()?.status?.phase === "Bound");
     t.same(volume()?.spec?.nodeAffinity?.required?.nodeSelectorTerms[0]?.matchExpressions?.[0]?.values, ["n2"]);
+    const { local, hostPath } = volume()?.spec ?? {};
+    t.same([local?.path, hostPath], [`/var/lib/triarch/local-path/${nameOf(volume() ?? {})}`, undefined]);
     await client.delete(resourceRefs.pods, { namespace, name: "p" });
     await until(() => claim() === undefined);
     await time.sleep(1_000);

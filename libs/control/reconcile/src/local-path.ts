@@ -66,7 +66,8 @@ export function localPathVolume(
       accessModes: claim.spec?.accessModes ?? [],
       capacity: { storage: claim.spec?.resources?.requests?.["storage"] ?? "0" },
       claimRef: claimReference(claim),
-      hostPath: { path: `${root}/${name}`, type: "DirectoryOrCreate" },
+      // Backup tools skip hostPath volumes. Kubelets of every release recognise the volume by its annotation.
+      local: { path: `${root}/${name}` },
       nodeAffinity: {
         required: { nodeSelectorTerms: [{ matchExpressions: [{ key: hostnameLabel, operator: "In", values }] }] },
       },

@@ -10,7 +10,7 @@ import type { NodeDirectories } from "../node-directories.ts";
 import type { PluginDirectory } from "../plugin-directory.ts";
 import { isBlock, isReadOnlyClaim, type VolumePlugin, type VolumeSpec } from "../volume-plugin.ts";
 
-/** It must come before `hostPathPlugin`, because its PersistentVolumes have a hostPath. */
+/** It must come before the other two, because its PersistentVolumes have `local`, or up to release 0.3 `hostPath`. */
 export function localPathPlugin(platform: Platform, directories: NodeDirectories): VolumePlugin {
   return {
     name: "triarch.dev/local-path",

@@ -50,6 +50,6 @@ async function fileOf({ server }: Site, name: string): Promise<string> {
   );
   expect(claim.spec.volumeName !== undefined, `${name} is not bound`);
   const path = `/api/v1/persistentvolumes/${claim.spec.volumeName}`;
-  const volume = await server.api<{ spec: { hostPath: { path: string } } }>("GET", path);
-  return `${volume.spec.hostPath.path}/file`;
+  const volume = await server.api<{ spec: { local: { path: string } } }>("GET", path);
+  return `${volume.spec.local.path}/file`;
 }
