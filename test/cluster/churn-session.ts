@@ -90,8 +90,14 @@ t.test("pod churn", { timeout: timeoutMs }, async (t) => {
   await until("the pods are gone", async () => (await list()).length === 0 || undefined);
   const leftovers = async (): Promise<string[]> => [
     ...(await dockerClient().listContainers({ all: true })).flatMap(({ Names }) => Names),
-    ...(await mountsBelow(node.dataDir)).filter((path) => !path.endsWith("/node/memory")),
-    ...(await Promise.all(["pods", "memory", "cni/results"].map((part) => readdir(join(node.dataDir, part))))).flat(),
+    ...(await mountsBelow(node.dataDir)).filter((path) => !/\/node\/(memory|kubelet)$/.test(path)),
+    ...(
+      await Promise.all(
+        ["pods", "memory", "kubelet/pods", "pod-directories", "cni/results"].map((part) =>
+          readdir(join(node.dataDir, part)),
+        ),
+      )
+    ).flat(),
     ...(await readdir(join(node.dataDir, "cni/addresses/triarch"))).filter((name) => name.startsWith("10.")),
     ...((await runCommand("ip", ["-o", "link", "show", "type", "veth"])).match(/^.+$/gm) ?? []),
   ];

@@ -89,6 +89,7 @@ t.test("two pods share one staging, and a later kubelet releases it", needsRoot,
   await tearDown("b");
   t.same(driver.calls, ["stage", "publish", "publish", "unpublish", "unpublish", "unstage"]);
   t.same(node.manager.volumesInUse(), []);
+  for (const uid of ["a", "b"]) await node.forPod().remove(uid);
   t.same([await readdir(join(root, "pods")), await readdir(join(root, "plugins/kubernetes.io/csi"))], [[], []]);
   t.equal(await readFile(join((await setUp(podWith("c", claimed))).path, "file"), "utf8"), "kept");
 });

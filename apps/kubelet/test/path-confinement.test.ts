@@ -1,5 +1,5 @@
 // Every field of the API that becomes part of a path on the node, filled with hostile values.
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync, symlinkSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, realpathSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import fc from "fast-check";
@@ -7,6 +7,7 @@ import t from "tap";
 import { localPath, type Container, type Pod, type Volume } from "@triarch/apimachinery";
 import { PathError, utf8 } from "@triarch/base";
 import type { KubeClient } from "@triarch/client";
+import { removeMountedTree } from "@triarch/machine";
 import { systemPlatform } from "@triarch/platform";
 import { ConfigError, type ConfigSource } from "../src/containers/config-source.ts";
 import { checkpointWriter } from "../src/pods/checkpoint.ts";
@@ -19,7 +20,7 @@ import { volumeManager } from "./support/volume-node.ts";
 
 const skip = process.platform === "linux" ? false : "needs Linux";
 const scratch = realpathSync(mkdtempSync(join(tmpdir(), "confinement-")));
-t.teardown(() => rmSync(scratch, { recursive: true }));
+t.teardown(() => removeMountedTree(scratch));
 /** Deeper than any generated path can climb, for the commands that the guard does not see. */
 const directories = new NodeDirectories(systemPlatform, join(scratch, "1/2/3/4/5/6/7/8"));
 const fsGroup = process.getgid?.() ?? 0;
@@ -55,7 +56,7 @@ const fields: Record<string, (path: string) => Case> = {
     volume: { persistentVolumeClaim: { claimName: "c" } },
     container: { volumeMounts: [{ name: "v", mountPath: "/v" }] },
   }),
-  "container name": (name) => ({ container: { name } }),
+  "container name": (name) => ({ volume: { configMap: {} }, container: { name } }),
   terminationMessagePath: (path) => ({
     volume: { configMap: {} },
     container: { terminationMessagePath: `/v/${path}`, volumeMounts: [{ name: "v", mountPath: "/v" }] },
@@ -95,19 +96,21 @@ async function runPod({ uid = "uid", key = "key", persistentVolume, ...parts }: 
     });
   } finally {
     await volumes.tearDown(uid);
+    await volumes.remove(uid);
     await directories.removePod(uid);
   }
 }
 
 for (const [field, caseOf] of Object.entries(fields)) {
   t.test(field, { skip }, async (t) => {
-    const roots = ["pods", "memory", "local-path"].map((name) => join(directories.root, name));
+    const podRoots = ["pods", "memory", "pod-directories", "kubelet/pods"];
+    const roots = [...podRoots, "local-path"].map((name) => join(directories.root, name));
     for (const root of roots) mkdirSync(root, { recursive: true });
     using guard = guardFiles();
     const outcomes = new Set<string>();
     const property = fc.asyncProperty(hostile, async (path) => {
       const given = caseOf(path);
-      const own = [given.uid ?? "uid", given.uid ?? "uid", given.persistentVolume ?? "pv"];
+      const own = [...podRoots.map(() => given.uid ?? "uid"), given.persistentVolume ?? "pv"];
       // Not normalized, so a name such as ".." allows nothing.
       guard.allowed = own.flatMap((name, i) => (name === "" || name.includes("/") ? [] : `${roots[i]}/${name}`));
       const failure = await runPod(given).catch((error: Error) => error);

@@ -101,6 +101,7 @@ export class PodRunner {
   /** Removes the rest of a terminated pod. */
   async removeAll({ pod, containers }: PodView): Promise<void> {
     for (const { id, missing } of containers) if (missing !== true) await this.#remove(id);
+    await this.#resources.volumes?.remove(uidOf(pod));
     await this.#context.directories?.removePod(uidOf(pod));
   }
 

@@ -3,6 +3,7 @@
 //   memory/UID/         on a tmpfs: volumes/NAME of Secrets, ConfigMaps and tokens, and the pod's checkpoint
 //   local-path/VOLUME/  persistent volumes; see deleted-volumes.ts for local-path/.deleted/
 //   nfs/UID/NAME        mounted NFS volumes
+//   pod-directories/UID an empty record of a directory in /var/lib/kubelet/pods; see pod-directories.ts
 //   kubelet/            sockets and mounts of CSI drivers, unless the node has /var/lib/kubelet; see plugin-directory.ts
 //   seccomp/            profiles that the operator provides
 // NFS and CSI volumes are mounted outside pods/, so that removing a pod's directory cannot reach their data.
@@ -21,6 +22,7 @@ export class NodeDirectories {
   readonly #disk: string;
   readonly #memory: string;
   readonly #nfs: string;
+  readonly #podDirectories: string;
 
   constructor(platform: Platform, dataDir: string) {
     this.#platform = platform;
@@ -31,6 +33,7 @@ export class NodeDirectories {
     this.#disk = join(this.root, "pods");
     this.#memory = join(this.root, "memory");
     this.#nfs = join(this.root, "nfs");
+    this.#podDirectories = join(this.root, "pod-directories");
   }
 
   /** Needs root. Idempotent. */
@@ -57,14 +60,17 @@ export class NodeDirectories {
     return confinedNames(this.#nfs, podUid, ...parts);
   }
 
+  /** @throws PathError as `disk` does */
+  podDirectoryRecord(podUid: string): string {
+    return confinedNames(this.#podDirectories, podUid);
+  }
+
   /** The uids of all pods that have files. */
   async pods(): Promise<ReadonlySet<string>> {
-    const withNfs = this.#platform.files.existsSync(this.#nfs) ? await this.#platform.files.readdir(this.#nfs) : [];
-    return new Set([
-      ...(await this.#platform.files.readdir(this.#disk)),
-      ...(await this.#platform.files.readdir(this.#memory)),
-      ...withNfs,
-    ]);
+    const { files } = this.#platform;
+    const optional = [this.#nfs, this.#podDirectories].filter((folder) => files.existsSync(folder));
+    const listings = await Promise.all([this.#disk, this.#memory, ...optional].map((folder) => files.readdir(folder)));
+    return new Set(listings.flat());
   }
 
   /** Removes the volumes of a pod that will not run again. */

@@ -2,7 +2,7 @@
 // paths are translated: hostPath volumes and registered sockets lead into it, and drivers get paths as they see them.
 //   plugins_registry/                                       the sockets of registrars
 //   plugins/                                                the sockets of drivers, and staged and block volumes
-//   pods/UID/volumes/kubernetes.io~csi/NAME/mount           published volumes
+//   pods/UID/volumes/kubernetes.io~csi/NAME/mount           published volumes; pod-directories.ts has the other kinds
 // Users' data is mounted here, so nothing in it is ever removed recursively.
 import { join, normalize, resolve } from "node:path";
 import { serialQueue } from "@triarch/base";
@@ -16,6 +16,7 @@ const devicePlugins = `${standardRoot}/device-plugins`;
 export class PluginDirectory {
   readonly #platform: Platform;
   readonly registry: string;
+  readonly pods: string;
   readonly #root: string;
   readonly #serially = serialQueue();
 
@@ -23,6 +24,7 @@ export class PluginDirectory {
     this.#platform = platform;
     this.#root = resolve(root);
     this.registry = join(this.#root, "plugins_registry");
+    this.pods = join(this.#root, "pods");
   }
 
   /** Idempotent. */
@@ -39,8 +41,13 @@ export class PluginDirectory {
 
   /** As `onNode`, for a container's mount. A driver's mounts must reach the node, so the directory becomes shared. */
   async hostPath(path: string): Promise<string> {
-    if (isTranslated(path)) await this.#serially(() => makeSharedMount(this.#root, { platform: this.#platform }));
+    if (isTranslated(path)) await this.share();
     return this.onNode(path);
+  }
+
+  /** Makes the directory a shared mount, unless it is on one. */
+  share(): Promise<void> {
+    return this.#serially(() => makeSharedMount(this.#root, { platform: this.#platform }));
   }
 }
 

@@ -6,6 +6,7 @@ import { ConfigError } from "../containers/config-source.ts";
 import { uidOf } from "../model/pod-containers.ts";
 import { readBoundClaim, usesOf, type BoundClaim } from "./claims.ts";
 import type { NodeDirectories } from "./node-directories.ts";
+import type { PodDirectories } from "./pod-directories.ts";
 import { isProjected } from "./projected-files.ts";
 import type { OperationObserver } from "./volume-metrics.ts";
 import type { VolumePath, VolumePlugin, VolumeRequest, VolumeSpec } from "./volume-plugin.ts";
@@ -14,6 +15,7 @@ import type { VolumePath, VolumePlugin, VolumeRequest, VolumeSpec } from "./volu
 export interface VolumeHost {
   readonly client: Pick<KubeClient, "get">;
   readonly directories: NodeDirectories;
+  readonly podDirectories: PodDirectories;
   /** The first that supports a volume serves it. */
   readonly plugins: readonly VolumePlugin[];
   readonly nodeObject: () => Node;
@@ -38,6 +40,8 @@ export class PodVolumes {
   readonly #write = serialQueue();
   /** The names of the volumes whose claim this pod holds, also while they are not ready. */
   readonly #claimed: Set<string>;
+  /** The names of the ready volumes that the pod's directory has, or does not need. */
+  readonly #exposed = new Set<string>();
   #pod: Pod;
   #setUps: Promise<unknown> = Promise.resolve();
 
@@ -72,7 +76,11 @@ export class PodVolumes {
     return this.#write(() => Promise.resolve());
   }
 
-  /** Updates each volume whose content can change. One that fails keeps its files. @returns the failures */
+  /**
+   * Updates each volume whose content can change. One that fails keeps its files. It also completes the pod's directory,
+   * which an earlier kubelet may not have made.
+   * @returns the failures
+   */
   async refresh(pod: Pod, signal: AbortSignal): Promise<readonly ConfigError[]> {
     // A set-up in flight may have read the object before the change that caused this refresh.
     await this.#setUps;
@@ -86,15 +94,21 @@ export class PodVolumes {
       if (path === undefined || signal.aborted || !(isProjected(volume) || path.needsRefresh === true)) return;
       await refresh(volume, path).catch((error: unknown) => failures.push(failure(volume, error)));
     });
-    await Promise.all(refreshes);
+    const completion = this.#completeDirectory(pod, signal).catch((cause: unknown) => {
+      const message = `backup agents cannot find this pod's volumes in /var/lib/kubelet/pods: ${messageOf(cause)}`;
+      failures.push(new ConfigError(message, { cause }));
+    });
+    await Promise.all([...refreshes, completion]);
     return signal.aborted ? [] : failures;
   }
 
   /** For a pod that will not run again. @throws ConfigError if a volume is still held; the call must then be repeated */
   async tearDown(podUid: string): Promise<void> {
-    const { directories, plugins, pods, timeOperation } = this.#host;
+    const { directories, podDirectories, plugins, pods, timeOperation } = this.#host;
     this.paths.clear();
-    // The bind mounts of subPaths go first, because they keep their volumes busy.
+    this.#exposed.clear();
+    // The bind mounts go first, because they keep their volumes busy.
+    await podDirectories.withdraw(podUid);
     await directories.removeVolumes(podUid);
     for (const plugin of plugins) {
       const finish = timeOperation("volume_unmount", plugin.name);
@@ -108,7 +122,13 @@ export class PodVolumes {
     pods.delete(podUid);
   }
 
+  /** For a pod that is torn down and no longer in the API. */
+  remove(podUid: string): Promise<void> {
+    return this.#host.podDirectories.remove(podUid);
+  }
+
   async #setUpAll(pod: Pod, inUse: boolean, signal: AbortSignal): Promise<void> {
+    await this.#createDirectory(pod, signal).catch(leaveToRefresh);
     for (const volume of neededVolumes(pod)) {
       const known = this.paths.get(volume.name);
       if (known !== undefined && (inUse || known.legacy !== true)) continue;
@@ -135,11 +155,38 @@ export class PodVolumes {
     try {
       const path = await plugin.setUp(request);
       finish("success");
+      await this.#expose(request, path, signal).catch(leaveToRefresh);
       return path;
     } catch (error) {
       finish("fail-unknown");
       throw error;
     }
+  }
+
+  async #completeDirectory(pod: Pod, signal: AbortSignal): Promise<void> {
+    await this.#createDirectory(pod, signal);
+    const exposures = (pod.spec?.volumes ?? []).map(async (volume) => {
+      const path = this.paths.get(volume.name);
+      if (path === undefined || this.#exposed.has(volume.name)) return;
+      await this.#expose({ pod, volume, ...(await this.#readClaim(pod, volume)) }, path, signal);
+    });
+    await Promise.all(exposures);
+  }
+
+  #createDirectory(pod: Pod, signal: AbortSignal): Promise<void> {
+    return this.#write(() => {
+      signal.throwIfAborted();
+      return this.#host.podDirectories.create(uidOf(pod));
+    });
+  }
+
+  #expose(spec: VolumeSpec, path: VolumePath, signal: AbortSignal): Promise<void> {
+    return this.#write(async () => {
+      this.#exposed.delete(spec.volume.name);
+      signal.throwIfAborted();
+      await this.#host.podDirectories.expose(this.#pluginOf(spec).name, spec, path);
+      this.#exposed.add(spec.volume.name);
+    });
   }
 
   async #readClaim(pod: Pod, volume: Volume): Promise<BoundClaim | undefined> {
@@ -186,6 +233,9 @@ export function neededVolumes(pod: Pod): readonly Volume[] {
   const isStorage = (volume: Volume): boolean => (volume.csi ?? volume.nfs ?? claimNameOf(pod, volume)) !== undefined;
   return (pod.spec?.volumes ?? []).filter((volume) => !isStorage(volume) || usesOf(pod, volume).length > 0);
 }
+
+/** A pod can run without its directory. `refresh` repeats the step, and reports its failure. */
+function leaveToRefresh(): void {}
 
 function failure({ name }: Volume, cause: unknown): ConfigError {
   return new ConfigError(`MountVolume.SetUp failed for volume "${name}" : ${messageOf(cause)}`, { cause });

@@ -18,6 +18,7 @@ import { imagePlugin } from "./plugins/image.ts";
 import { nfsPlugin } from "./plugins/nfs.ts";
 import { hostPathPlugin, localPathPlugin, localPlugin } from "./plugins/node-paths.ts";
 import { projectedPlugins } from "./plugins/projected.ts";
+import { PodDirectories } from "./pod-directories.ts";
 import { PodVolumes, type ImageExtractor, type SavedVolumes, type VolumeHost } from "./pod-volumes.ts";
 import { RemoteFiles } from "./remote-files.ts";
 import { callObserver, operationObserver, registerVolumeGauges } from "./volume-metrics.ts";
@@ -89,7 +90,8 @@ export class VolumeManager {
       this.#csi,
       emptyDirPlugin(platform, directories, node),
     ];
-    this.#host = { ...options, plugins, pods: new Map(), timeOperation: operationObserver(registry) };
+    const podDirectories = new PodDirectories(platform, directories, pluginDirectory);
+    this.#host = { ...options, plugins, podDirectories, pods: new Map(), timeOperation: operationObserver(registry) };
     const volumeOfClaim = (key: string) => persistentVolumes.lister.byIndex("claim", key)[0];
     this.statistics = new VolumeStatistics({ ...options, ...this.#host, volumeOfClaim });
     registerVolumeGauges(registry, this.statistics);

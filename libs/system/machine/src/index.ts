@@ -23,6 +23,7 @@ export {
   mountsBelow,
   mountTmpfs,
   removeMountedTree,
+  removeSelfBind,
   unmountBelow,
 } from "./mounts.ts";
 export { PodCgroups } from "./pod-cgroups.ts";

@@ -1,11 +1,16 @@
 // Mounts in the current mount namespace.
-import { basename, dirname, join } from "node:path";
+import { basename, dirname, join, relative } from "node:path";
 import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { runCommand } from "./command.ts";
 
 export interface MountEntry {
   readonly path: string;
   readonly propagation: "shared" | "slave" | "private";
+}
+
+interface TableEntry extends MountEntry {
+  /** The device's number, followed by the mounted directory of its file system. */
+  readonly source: string;
 }
 
 /** The mount points at or below `directory`, in the order in which they can be unmounted. */
@@ -49,6 +54,16 @@ export async function makeSharedMount(
   if (!(await isMountPoint(directory, { platform })))
     await runCommand("mount", ["--rbind", directory, directory], undefined, { platform });
   await runCommand("mount", ["--make-rshared", directory], undefined, { platform });
+}
+
+/** Undoes the bind of `makeSharedMount`, if nothing is mounted below it. Any other mount on the directory stays. */
+export async function removeSelfBind(directory: string, { platform = systemPlatform }: OnPlatform = {}): Promise<void> {
+  const path = await platform.files.realpath(directory).catch(ignoreMissing);
+  if (path === undefined || (await mountsBelow(path, { platform })).join() !== path) return;
+  const holders = (await mountTable(platform)).filter((mount) => isWithin(path, mount.path));
+  const [covered, top] = holders.toSorted((left, right) => left.path.length - right.path.length).slice(-2);
+  if (covered === undefined || top?.source !== join(covered.source, relative(covered.path, path))) return;
+  await unmountBelow(path, { platform });
 }
 
 /** Mounts a tmpfs on an existing directory. @returns false if something is mounted there already */
@@ -102,7 +117,7 @@ export async function removeMountedTree(
   await platform.files.rm(directory, { recursive: true, force: true });
 }
 
-async function mountTable(platform: Platform): Promise<MountEntry[]> {
+async function mountTable(platform: Platform): Promise<TableEntry[]> {
   const table = (await platform.files.readFile("/proc/self/mountinfo", "utf8").catch(ignoreMissing)) ?? "";
   return table
     .split("\n")
@@ -112,7 +127,8 @@ async function mountTable(platform: Platform): Promise<MountEntry[]> {
       const has = (tag: string): boolean =>
         fields.slice(6, fields.indexOf("-", 6)).some((field) => field.startsWith(tag));
       const propagation = has("shared:") ? "shared" : has("master:") ? "slave" : "private";
-      return { path: unescapePath(fields[4] ?? ""), propagation };
+      const source = `${fields[2]}${unescapePath(fields[3] ?? "")}`;
+      return { path: unescapePath(fields[4] ?? ""), propagation, source };
     });
 }
 

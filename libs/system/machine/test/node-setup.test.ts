@@ -91,3 +91,18 @@ t.test(
     t.equal(await runCommand("unshare", args, { cwd: t.testdir({ top: {} }) }), "true\ntrue false\n");
   },
 );
+
+t.test("only an unused bind of a directory onto itself is removed", { skip: !mayMount && "needs root" }, async (t) => {
+  const script = `
+    import * as machine from ${JSON.stringify(join(import.meta.dirname, "../src/index.ts"))};
+    await machine.runCommand("mkdir", ["-p", "unused", "used/volume", "disk", "moved", "elsewhere"]);
+    for (const name of ["unused", "used"]) await machine.makeSharedMount(name);
+    for (const name of ["used/volume", "disk"]) await machine.mountTmpfs(name, ["size=1m"]);
+    await machine.bindMount("elsewhere", "moved");
+    for (const name of ["unused", "used", "disk", "moved", "missing"]) {
+      await machine.removeSelfBind(name);
+      if (await machine.isMountPoint(name)) console.log(name);
+    }`;
+  const args = ["--mount", process.execPath, "--input-type=module", "--eval", script];
+  t.equal(await runCommand("unshare", args, { cwd: t.testdir() }), "used\ndisk\nmoved\n");
+});

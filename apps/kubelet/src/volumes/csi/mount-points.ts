@@ -3,10 +3,10 @@ import { basename, dirname } from "node:path";
 import { isMountPoint } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
 
-/** Directories that all volumes share. */
-const keptNames = ["pods", "csi", "publish", "staging"];
-/** From `mount` up to the pod's directory. */
-const levelsMax = 5;
+/** Directories that several volumes share. */
+const keptNames = ["volumes", "csi", "publish", "staging"];
+/** From `mount` up to the pod's `volumes`. */
+const levelsMax = 3;
 
 /** An existing mount is not touched, because it may hang. */
 export async function createMountPoint(platform: Platform, path: string): Promise<void> {

@@ -4,6 +4,7 @@ import {
   dockerClient,
   dockerVersion,
   PodCgroups,
+  removeSelfBind,
   startContainerd,
   stopContainerd,
   systemCriEndpoint,
@@ -14,6 +15,7 @@ import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platfor
 import { programCommand } from "@triarch/supervisor";
 import { removePodBridge } from "./pod-bridge.ts";
 
+const kubeletRoot = "/var/lib/kubelet";
 /** The worker's own namespace may be gone, and removing pods needs none. */
 const scratchNamespace = ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"];
 
@@ -30,7 +32,7 @@ export async function cleanUpNodes(topology: Topology, { platform = systemPlatfo
       // Secrets go with the tmpfs. Volumes and subPath mounts must go before anything deletes the directory.
       for (const part of ["pods", "memory", "nfs", "kubelet"]) await unmountBelow(join(dataDir, part), { platform });
       if (enter.length > 0) return;
-      await unmountCsiVolumes(platform, dataDir);
+      await removePodDirectories(platform, dataDir);
       await run(platform, [...programCommand("kube-proxy"), "--cleanup"]);
       await removePodBridge(platform);
     }),
@@ -38,14 +40,17 @@ export async function cleanUpNodes(topology: Topology, { platform = systemPlatfo
   if (hostProxy !== undefined) await run(platform, [...programCommand("kube-proxy"), "--cleanup", "--host"]);
 }
 
-/** On a host, CSI volumes are mounted outside the data directory. The next kubelet has their drivers mount them again. */
-async function unmountCsiVolumes(platform: Platform, dataDir: string): Promise<void> {
-  const pods = join(dataDir, "pods");
-  const uids = (await platform.files.readdir(pods).catch(() => [])).filter((uid) =>
-    platform.files.existsSync(join(pods, uid, "csi")),
-  );
-  for (const uid of uids) await unmountBelow(join("/var/lib/kubelet/pods", uid), { platform });
-  if (uids.length > 0) await unmountBelow("/var/lib/kubelet/plugins/kubernetes.io/csi", { platform });
+/** On a host, pods have directories and mounts outside the data directory. The next kubelet makes them again. */
+async function removePodDirectories(platform: Platform, dataDir: string): Promise<void> {
+  const uidsIn = (folder: string) => platform.files.readdir(join(dataDir, folder)).catch(() => []);
+  const withCsi = (await uidsIn("pods")).filter((uid) => platform.files.existsSync(join(dataDir, "pods", uid, "csi")));
+  const uids = new Set([...withCsi, ...(await uidsIn("pod-directories"))]);
+  const directories = [...uids].map((uid) => join(kubeletRoot, "pods", uid));
+  for (const directory of directories) await unmountBelow(directory, { platform });
+  if (withCsi.length > 0) await unmountBelow(join(kubeletRoot, "plugins/kubernetes.io/csi"), { platform });
+  // Only empty directories are removed, so no file of a volume can be.
+  if (uids.size > 0) await run(platform, ["find", ...directories, "-xdev", "-type", "d", "-empty", "-delete"]);
+  if (platform.files.existsSync(join(dataDir, "pod-directories"))) await removeSelfBind(kubeletRoot, { platform });
 }
 
 async function removeContainers(label: string[]): Promise<void> {
