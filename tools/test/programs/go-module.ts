@@ -1,7 +1,8 @@
 // Builds the program of a Go module. `go install` rejects every module that has `replace` directives.
-import { readFile, writeFile } from "node:fs/promises";
-import { join } from "node:path";
+import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
+import { basename, join } from "node:path";
 import { hasCommand, runCommand } from "@triarch/machine";
+import type { GoProgram } from "./pins.ts";
 
 const timeoutMs = 3_600_000;
 
@@ -16,17 +17,39 @@ export async function downloadModule(module: string, scratch: string): Promise<s
   return (await go(scratch, "list", "-m", "-f", "{{.Dir}}", module)).trim();
 }
 
-export async function buildModule(module: string, main: string, scratch: string, output: string): Promise<void> {
-  const source = await downloadModule(module, scratch);
+/** Copies a file or folder of a module. The copy is writable, so that it can be removed. */
+export async function copyFromModule(source: string, target: string): Promise<void> {
+  await runCommand("cp", ["-R", source, target]);
+  await runCommand("chmod", ["-R", "u+w", target]);
+}
+
+export async function buildModule(program: GoProgram, scratch: string, output: string): Promise<void> {
+  const { module, main, replace = [], omit = [] } = program;
+  const source = await withEmptyPackages(await downloadModule(module, scratch), omit, scratch);
   for (const name of ["go.mod", "go.sum"]) await writeFile(join(scratch, name), await readFile(join(source, name)));
   const { Replace } = JSON.parse(await go(scratch, "mod", "edit", "-json")) as ModuleFile;
   // A module lacks the other folders of its repository. Their published versions are used instead.
   for (const { Old, New } of Replace ?? [])
     if (New.Version === undefined) await go(scratch, "mod", "edit", `-dropreplace=${Old.Path}`);
+  for (const dependency of replace)
+    await go(scratch, "mod", "edit", `-replace=${dependency.split("@")[0]}=${dependency}`);
   const modules = ["-mod=mod", `-modfile=${join(scratch, "go.mod")}`];
   // Inlining and debug information cost more build time than the tests would get back.
   const cheaply = ["-trimpath", "-gcflags=all=-l -dwarf=false", "-ldflags=-s -w"];
   await go(source, "build", ...modules, ...cheaply, "-o", output, `./${main}`);
+}
+
+/** @returns the folder to build in */
+async function withEmptyPackages(source: string, folders: readonly string[], scratch: string): Promise<string> {
+  if (folders.length === 0) return source;
+  const copy = join(scratch, ".source");
+  await copyFromModule(source, copy);
+  for (const folder of folders) {
+    await rm(join(copy, folder), { recursive: true });
+    await mkdir(join(copy, folder));
+    await writeFile(join(copy, folder, "empty.go"), `package ${basename(folder)}\n`);
+  }
+  return copy;
 }
 
 function go(cwd: string, ...args: readonly string[]): Promise<string> {

@@ -1,10 +1,10 @@
 // Puts one pinned program or file into the cache. `.NAME.pin` records its source.
 import { existsSync } from "node:fs";
-import { copyFile, mkdir, mkdtemp, readFile, rename, rm, writeFile } from "node:fs/promises";
+import { mkdir, mkdtemp, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { runCommand } from "@triarch/machine";
 import { condaPrograms } from "@triarch/test-support";
-import { buildModule, downloadModule } from "./go-module.ts";
+import { buildModule, copyFromModule, downloadModule } from "./go-module.ts";
 import type { Source } from "./pins.ts";
 
 const timeoutMs = 600_000;
@@ -32,9 +32,9 @@ export async function install(folder: string, name: string, source: Source): Pro
 async function produce(source: Source, scratch: string, output: string): Promise<void> {
   switch (source.kind) {
     case "go":
-      return buildModule(source.module, source.main, scratch, output);
+      return buildModule(source, scratch, output);
     case "module-file":
-      return copyFile(join(await downloadModule(source.module, scratch), source.path), output);
+      return copyFromModule(join(await downloadModule(source.module, scratch), source.path), output);
     case "image":
       return copyFromImage(source.image, source.path, output);
     case "output": {

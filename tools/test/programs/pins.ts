@@ -1,8 +1,19 @@
 // The third-party programs and manifests of the long tests, by their names in the cache.
 
+export interface GoProgram {
+  readonly kind: "go";
+  /** PATH@VERSION. */
+  readonly module: string;
+  /** The folder of its main package. */
+  readonly main: string;
+  /** Dependencies, as PATH@VERSION, that replace the versions in its go.mod. */
+  readonly replace?: readonly string[];
+  /** Folders of the module that are built as empty packages. */
+  readonly omit?: readonly string[];
+}
+
 export type Source =
-  /** `module` is PATH@VERSION, and `main` the folder of its main package. */
-  | { readonly kind: "go"; readonly module: string; readonly main: string }
+  | GoProgram
   | { readonly kind: "module-file"; readonly module: string; readonly path: string }
   | { readonly kind: "image"; readonly image: string; readonly path: string }
   /** What a program of a conda-forge package prints. */
@@ -10,10 +21,17 @@ export type Source =
   | { readonly kind: "download"; readonly url: string }
   | { readonly kind: "checkout"; readonly url: string; readonly tag: string };
 
-const go = (module: string, main = "."): Source => ({ kind: "go", module, main });
+const go = (module: string, main = "."): GoProgram => ({ kind: "go", module, main });
+const moduleFile = (module: string, path: string): Source => ({ kind: "module-file", module, path });
 
 const csi = "github.com/kubernetes-csi";
 const cloudNativePg = "github.com/cloudnative-pg/cloudnative-pg@v1.30.0";
+const snapshotter = `${csi}/external-snapshotter/v8@v8.6.0`;
+const velero = "github.com/vmware-tanzu/velero@v1.18.3";
+const veleroAws = "github.com/vmware-tanzu/velero-plugin-for-aws@v1.14.3";
+const flannel = "github.com/flannel-io/flannel@v0.28.11";
+const kyverno = "github.com/kyverno/kyverno@v1.19.1";
+const argoCd = "github.com/argoproj/argo-cd/v3@v3.2.12";
 const certManagerVersion = "v1.21.1";
 
 /** Its programs are not published as Go modules. */
@@ -39,9 +57,38 @@ export const pins: Readonly<Record<string, Source>> = {
   "csi-provisioner": go(`${csi}/external-provisioner/v6@v6.3.0`, "cmd/csi-provisioner"),
   "csi-attacher": go(`${csi}/external-attacher/v4@v4.12.0`, "cmd/csi-attacher"),
   "csi-resizer": go(`${csi}/external-resizer/v2@v2.2.0`, "cmd/csi-resizer"),
+  "csi-snapshotter": go(snapshotter, "cmd/csi-snapshotter"),
+  "snapshot-controller": go(snapshotter, "cmd/snapshot-controller"),
+  "snapshot-manifests": moduleFile(snapshotter, "deploy/kubernetes"),
+  "snapshot-crds": moduleFile(`${csi}/external-snapshotter/client/v8@v8.6.0`, "config/crd"),
+
+  // Not every module proxy has the cli-runtime that it names, v0.33.12.
+  velero: { ...go(velero, "cmd/velero"), replace: ["k8s.io/cli-runtime@v0.33.4"] },
+  "velero-restore-helper": go(velero, "cmd/velero-restore-helper"),
+  "velero-plugin-for-aws": go(veleroAws, "velero-plugin-for-aws"),
+  "velero-cp-plugin": go(veleroAws, "hack/cp-plugin"),
+
+  // Not every module proxy has the SDK of this backend.
+  flanneld: { ...go(flannel), omit: ["pkg/backend/tencentvpc"] },
+  "flannel-install-conf": go(flannel, "cmd/install_conf"),
+  "flannel-cni-plugin": {
+    kind: "image",
+    image: "ghcr.io/flannel-io/flannel-cni-plugin:v1.10.0-flannel1",
+    path: "/flannel",
+  },
+  "flannel.yaml": moduleFile(flannel, "Documentation/kube-flannel.yml"),
+
+  kyverno: go(kyverno, "cmd/kyverno"),
+  kyvernopre: go(kyverno, "cmd/kyverno-init"),
+  "kyverno-background-controller": go(kyverno, "cmd/background-controller"),
+  "kyverno-cleanup-controller": go(kyverno, "cmd/cleanup-controller"),
+  "kyverno-reports-controller": go(kyverno, "cmd/reports-controller"),
+  "kyverno.yaml": moduleFile(kyverno, "config/install-latest-testing.yaml"),
+  argocd: go(argoCd, "cmd"),
+  "argocd.yaml": moduleFile(argoCd, "manifests/core-install.yaml"),
 
   "cloudnative-pg": go(cloudNativePg, "cmd/manager"),
-  "cloudnative-pg.yaml": { kind: "module-file", module: cloudNativePg, path: "releases/cnpg-1.30.0.yaml" },
+  "cloudnative-pg.yaml": moduleFile(cloudNativePg, "releases/cnpg-1.30.0.yaml"),
   "source-controller": go("github.com/fluxcd/source-controller@v1.9.0"),
   "kustomize-controller": go("github.com/fluxcd/kustomize-controller@v1.9.6"),
   "flux.yaml": {
