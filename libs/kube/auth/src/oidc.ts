@@ -1,6 +1,14 @@
 // Authenticates OpenID Connect ID tokens, with the semantics of kube-apiserver's --oidc-* flags.
 import type { Clock } from "@triarch/base";
-import { createLocalJWKSet, errors, type JSONWebKeySet, type JWTPayload, jwtVerify, type JWTVerifyGetKey } from "jose";
+import {
+  createLocalJWKSet,
+  errors,
+  type JSONWebKeySet,
+  type JWTPayload,
+  jwtVerify,
+  type JWTVerifyGetKey,
+  type JWTVerifyOptions,
+} from "jose";
 import { invalidTokenText, type TokenVerifier } from "./authenticate.ts";
 import { issuerOf } from "./signing-keys.ts";
 import { checkTokenDepth } from "./token-depth.ts";
@@ -32,12 +40,12 @@ export interface OidcEnvironment {
   readonly clock: Clock;
 }
 
-/** Tokens with unknown key ids cause at most one fetch in this time. */
+/** Tokens that no key verifies cause at most one fetch in this time. */
 const fetchIntervalMsMin = 10_000;
 const keysTtlMs = 600_000;
 
-/** The signing keys of one provider. */
-export type ProviderKeys = JWTVerifyGetKey;
+/** The signing keys of one provider. `refresh` fetches them again, unless that was just done. */
+export type ProviderKeys = JWTVerifyGetKey & { readonly refresh?: () => Promise<void> };
 
 /** How the tokens of one issuer are verified. */
 export interface JwtIssuer {
@@ -72,7 +80,7 @@ export function jwtVerifier(
       if (audiences.length === 0) return { kind: "refused", why: invalidTokenText };
       try {
         checkTokenDepth(token);
-        const { payload } = await jwtVerify(token, settings.keys, {
+        const payload = await verifyWithProvider(token, settings.keys, {
           issuer: settings.issuerUrl,
           audience: [...settings.audiences],
           algorithms: [...settings.algorithms],
@@ -86,6 +94,34 @@ export function jwtVerifier(
       }
     },
   };
+}
+
+/** A bad signature may mean that the provider has replaced a key and kept its id. */
+async function verifyWithProvider(token: string, keys: ProviderKeys, options: JWTVerifyOptions): Promise<JWTPayload> {
+  try {
+    return await verifyWithCandidates(token, keys, options);
+  } catch (error) {
+    if (!(error instanceof errors.JWSSignatureVerificationFailed) || keys.refresh === undefined) throw error;
+    await keys.refresh();
+    return verifyWithCandidates(token, keys, options);
+  }
+}
+
+/** Several keys match if the token names none, or if they share an id. */
+async function verifyWithCandidates(token: string, keys: ProviderKeys, options: JWTVerifyOptions): Promise<JWTPayload> {
+  try {
+    return (await jwtVerify(token, keys, options)).payload;
+  } catch (candidates) {
+    if (!(candidates instanceof errors.JWKSMultipleMatchingKeys)) throw candidates;
+    for await (const key of candidates) {
+      try {
+        return (await jwtVerify(token, key, options)).payload;
+      } catch (error) {
+        if (!(error instanceof errors.JWSSignatureVerificationFailed)) throw error;
+      }
+    }
+    throw new errors.JWSSignatureVerificationFailed();
+  }
 }
 
 function userOf(settings: OidcSettings, claims: JWTPayload): UserInfo {
@@ -124,15 +160,19 @@ export function providerKeys(
     attemptedAtMs = clock.monotonicMs();
     fetching = fetchKeys().catch(onProviderError);
   };
-  return async (header, token) => {
+  const refresh = (): Promise<void> => {
+    refreshAfter(fetchIntervalMsMin);
+    return fetching;
+  };
+  const select: JWTVerifyGetKey = async (header, token) => {
     refreshAfter(keysTtlMs);
     try {
       return await keys(header, token);
     } catch (error) {
       if (!(error instanceof errors.JWKSNoMatchingKey)) throw error;
-      refreshAfter(fetchIntervalMsMin);
-      await fetching;
+      await refresh();
       return keys(header, token);
     }
   };
+  return Object.assign(select, { refresh });
 }
