@@ -7,7 +7,9 @@ import type { ClusterAccess } from "@triarch/client";
 import { outboundAgent } from "@triarch/outbound";
 import type { Platform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
+import { cleanUrl } from "../request/webhook-url.ts";
 import { requestJson } from "./request-json.ts";
+import { withRetries } from "./review-retries.ts";
 
 export type ReviewVersion = "v1" | "v1beta1";
 
@@ -79,19 +81,9 @@ export class ReviewWebhook {
     const { access, timeoutMs } = this.#endpoint;
     const headers = { "content-type": "application/json", accept: "application/json", ...credentialHeaders(access) };
     const signal = this.#platform.timers.timeout(Math.ceil(timeoutMs));
-    const send = () =>
-      requestJson(this.#platform, access.servers[0] ?? "", {
-        agent: this.#agent,
-        method: "POST",
-        headers,
-        body,
-        signal,
-      });
-    const response = (await send().catch((error: NodeJS.ErrnoException) => {
-      // The webhook may have closed an idle connection just as it was reused.
-      if (error.code === "ECONNRESET" || error.code === "EPIPE") return send();
-      throw error;
-    })) as JsonValue;
+    const url = cleanUrl(access.servers[0] ?? "").href;
+    const send = () => requestJson(this.#platform, url, { agent: this.#agent, method: "POST", headers, body, signal });
+    const response = (await withRetries(this.#platform, send, signal)) as JsonValue;
     const status = isObject(response) ? objectAt(response, "status") : undefined;
     if (status === undefined) throw new Error("the response has no status");
     return status;

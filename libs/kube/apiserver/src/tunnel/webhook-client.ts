@@ -14,6 +14,7 @@ import { Agent, request } from "undici";
 import { type ResourceStore, StorageError } from "@triarch/api-storage";
 import { outboundAgent, outboundRequest, trustedCertificates, type OutboundRequest } from "@triarch/outbound";
 import type { Platform } from "@triarch/platform";
+import { cleanPath, cleanUrl, redirectChainMax, redirectTarget } from "../request/webhook-url.ts";
 import { Agents } from "./agents.ts";
 import { hostOf } from "./proxy-target.ts";
 import { resolveBackend } from "./service-resolver.ts";
@@ -41,6 +42,12 @@ interface Target {
   readonly host: string;
 }
 
+interface WebhookResponse {
+  readonly statusCode: number | undefined;
+  readonly headers: { readonly location?: string | string[] | undefined };
+  readonly body: AsyncIterable<Uint8Array>;
+}
+
 export function webhookClient(
   platform: Platform,
   parts: { readonly store: ResourceStore; readonly rng: Rng },
@@ -60,11 +67,11 @@ export function webhookClient(
           body: exactJson(document),
           signal: platform.timers.timeout(timeoutMs),
         };
-        const { statusCode = 0, body } =
+        const { statusCode, text } = await postWithRedirects(new URL(url), (target) =>
           config.service === undefined
-            ? await urlAgents.get(caBundle).request(url, options)
-            : await request(url, { ...options, dispatcher: agents.get(caBundle) });
-        const text = await readText(body);
+            ? urlAgents.get(caBundle).request(target, options)
+            : request(target, { ...options, dispatcher: agents.get(caBundle) }),
+        );
         if (statusCode >= 200 && statusCode < 300) return parseJson(text, { findDuplicates: false }).value;
         throw new WebhookCallError(
           `the server responded with status ${statusCode}: ${JSON.stringify(text.slice(0, 200))}`,
@@ -78,6 +85,21 @@ export function webhookClient(
     },
     close: async () => void (await Promise.all([agents.close(), urlAgents.close()])),
   };
+}
+
+async function postWithRedirects(
+  firstUrl: URL,
+  post: (url: string) => Promise<WebhookResponse>,
+): Promise<{ readonly statusCode: number; readonly text: string }> {
+  let url = firstUrl;
+  for (let sent = 0; sent < redirectChainMax; sent++) {
+    const { statusCode = 0, headers, body } = await post(url.href);
+    const text = await readText(body);
+    const target = redirectTarget({ method: "POST", url }, { statusCode, location: headers.location });
+    if (target === undefined) return { statusCode, text };
+    url = target;
+  }
+  throw new WebhookCallError(`stopped after ${redirectChainMax} redirects`);
 }
 
 function decodeBundle(caBundle: string): string[] {
@@ -95,7 +117,7 @@ function makeUrlAgent(platform: Platform, caBundle: string) {
   return {
     request: async (url: string, options: Omit<OutboundRequest, "agent">) => {
       const body = await outboundRequest(url, { ...options, agent }, { platform });
-      return { statusCode: body.statusCode, body };
+      return { statusCode: body.statusCode, headers: body.headers, body };
     },
     // The agent closes its connections when they are idle.
     close: async () => undefined,
@@ -119,7 +141,7 @@ async function findTarget(
   { url = "", service }: WebhookClientConfig,
 ): Promise<Target> {
   if (service === undefined) {
-    const { origin, host, pathname, search } = new URL(url);
+    const { origin, host, pathname, search } = cleanUrl(url);
     return { origin, host, path: pathname + search };
   }
   const { namespace = "", name = "", port = 443, path = "" } = service;
@@ -132,7 +154,7 @@ async function findTarget(
       isVerified: true,
     });
     const host = `${name}.${namespace}.svc${port === 443 ? "" : `:${port}`}`;
-    return { origin: `https://${hostOf(place.address, place.port ?? port)}`, host, path: path === "" ? "/" : path };
+    return { origin: `https://${hostOf(place.address, place.port ?? port)}`, host, path: cleanPath(path) };
   } catch (error) {
     if (error instanceof StorageError && error.failure.code === "notFound") {
       throw new WebhookCallError(`service "${name}" not found`, { cause: error });
