@@ -1,6 +1,6 @@
 // Sidecars, ephemeral containers, hooks, resizes, namespaces and metrics.
 import { readlink } from "node:fs/promises";
-import { hostname } from "node:os";
+import { cpus, hostname } from "node:os";
 import t from "tap";
 import type { Pod } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
@@ -54,9 +54,12 @@ t.test("a resize applies in place, unless it cannot fit", async (t) => {
   t.same([mainStatus(resized)?.restartCount, conditionOf(resized, "PodResizeInProgress")], [0, undefined]);
   const [container] = await pods.containers("sized");
   t.has(container?.resources, { cpuQuotaMicros: 20_000, memoryLimitBytes: 48 * 1024 * 1024 });
-  await resize("4000", "48Mi");
+  await t.rejects(resize("4000", "48Mi"), /didn't have enough allocatable resources: cpu, requested: 4000000/);
+  // It would fit the node, but not beside the other pod.
+  await pods.start("beside", idle, { resources: { requests: { cpu: "1m" } } });
+  await resize(String(cpus().length), "48Mi");
   const pending = await pods.where("sized", (pod) => conditionOf(pod, "PodResizePending"));
-  t.equal(conditionOf(pending, "PodResizePending")?.reason, "Infeasible");
+  t.equal(conditionOf(pending, "PodResizePending")?.reason, "Deferred");
   t.same(mainStatus(pending)?.resources, resources("200m", "48Mi"));
   await resize("200m", "48Mi");
   await pods.where("sized", (pod) => !conditionOf(pod, "PodResizePending"));

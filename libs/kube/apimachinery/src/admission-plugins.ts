@@ -22,6 +22,7 @@ const pluginDefaults = {
   OwnerReferencesPermissionEnforcement: "off",
   PersistentVolumeClaimResize: "on",
   PodNodeSelector: "off",
+  PodResizeValidator: "on",
   PodSecurity: "on",
   PodTolerationRestriction: "off",
   PodTopologyLabels: "on",

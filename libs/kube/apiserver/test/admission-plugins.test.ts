@@ -219,3 +219,25 @@ t.test("a pod carries the zone and region of its node, and keeps those it has", 
   t.equal((await call("POST", `${pods}/bound/binding`, binding)).statusCode, 201);
   t.same(labelsOf(await call("GET", `${pods}/bound`)), { a: "b", [zone]: "z1", [region]: "own" });
 });
+
+t.test("a resize beyond the node's allocatable resources is rejected", async (t) => {
+  const server = await started(t);
+  const { call } = server;
+  await call("POST", "/api/v1/nodes", {
+    metadata: { name: "n" },
+    status: { allocatable: { cpu: "2", memory: "1Gi" } },
+  });
+  const sized = (cpu: string) => ({ containers: [{ name: "main", image: "i", resources: { requests: { cpu } } }] });
+  await call("POST", pods, pod("placed", { ...sized("1"), nodeName: "n" }));
+  await call("POST", pods, pod("pending", sized("1")));
+  const resize = (name: string, cpu: string) => merge(server, `${pods}/${name}/resize`, { spec: sized(cpu) });
+  const rejected = await resize("placed", "2001m");
+  const shortage = "cpu, requested: 2001, allocatable: 2000";
+  t.match(
+    rejected,
+    rejection(`pods "placed" is forbidden: Node didn't have enough allocatable resources: ${shortage}`),
+  );
+  t.match(rejected.body, { details: { causes: [{ reason: "NodeCapacity" }] } });
+  t.equal((await resize("placed", "2")).statusCode, 200);
+  t.equal((await resize("pending", "3")).statusCode, 200, "the scheduler decides for a pod without a node");
+});

@@ -28,6 +28,7 @@ import {
   type TolerationConfiguration,
 } from "./optional/pod-tolerations.ts";
 import { defaultTolerations, priority } from "./pod-defaults.ts";
+import { podResize } from "./pod-resize.ts";
 import { podSecurity, type PodSecurityConfiguration } from "./pod-security.ts";
 import { podTopologyLabels } from "./pod-topology-labels.ts";
 import { resourceQuota } from "./quota.ts";
@@ -101,6 +102,7 @@ export function admissionPlugins(platform: Platform, options: PluginOptions): re
     defaultIngressClass(store),
     denyServiceExternalIps,
     podTopologyLabels(store),
+    podResize(store),
     mutatingPolicies(platform, policies),
     mutatingWebhooks(webhooks),
     validatingPolicies(platform, policies),

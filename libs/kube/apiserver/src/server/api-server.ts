@@ -38,6 +38,7 @@ import { RequestMetrics } from "../filters/request-metrics.ts";
 import { registerDrillResults } from "../monitoring/drill-metrics.ts";
 import { followApiServices, registerObjectCounts } from "../monitoring/object-metrics.ts";
 import { scrapeTargetPublisher } from "../monitoring/scrape-targets.ts";
+import { memberCheck } from "./member-check.ts";
 import { StartupChecks } from "./startup-checks.ts";
 import { runManifests } from "./start-manifests.ts";
 import { startIdentity } from "./start-identity.ts";
@@ -68,6 +69,8 @@ export const stopTimeoutMs = 10_000;
  * ms) can move to another master. It ends early when no client is connected.
  */
 const drainLingerMs = 1_500;
+/** A response proves both: log lines are written synchronously, so a blocked log would block the response. */
+const responseChecks = ["ping", "log"].map((name): HealthCheck => ({ name, check: () => undefined }));
 /** Building the OpenAPI index blocks the thread, so clients that were waiting for readiness are served first. */
 const openApiDelayMs = 500;
 /** @throws Error if an address is in use, the service CIDR is invalid, or the store does not respond */
@@ -138,7 +141,7 @@ class RunningApiServer implements ApiServer {
     const { logger, listen, tls, serviceCidr, kubeletClient } = this.#options;
     const cidrs = parseServiceCidrs(serviceCidr);
     if (this.#kmsStore !== undefined) await this.#kms.follow(this.#kmsStore.reload, this.#released.signal);
-    const loadDeferred = await startCaches(this.#store);
+    const loadDeferred = await this.#startup.track("caches", startCaches(this.#store));
     if (kubeletClient !== undefined) this.#kubelets = kubeletAccess(kubeletClient);
     const parts = { store: this.#store, clock: this.#clock, signal: this.#released.signal };
     const guard = startGuard(this.#platform, this.#options, parts);
@@ -150,6 +153,7 @@ class RunningApiServer implements ApiServer {
       identity,
     });
     this.#webhooks = webhooks;
+    this.#startup.finish("admission");
     const remote = remoteApis(this.#platform, {
       store: this.#store,
       rng: registry.rng,
@@ -230,6 +234,7 @@ class RunningApiServer implements ApiServer {
     this.#ownStatus = startStatusControllers({ registry, logger, serviceCidr, discovery: remote.discovery });
     this.#apiServices = followApiServices(this.#platform, metrics, this.#store);
     this.#definitions = registry.customResources.follow();
+    this.#startup.finish("controllers");
     this.#flowControl = followConfiguration({ registry, fairness, timers: this.#platform.timers, logger });
     await retryBootstrap(this.#platform, () => this.#publish(registry), this.#options);
     this.#notReady = undefined;
@@ -271,7 +276,8 @@ class RunningApiServer implements ApiServer {
 
   #monitoringPaths(): Pick<PathsOptions, "livez" | "readyz" | "metricsPages"> {
     const { storeMetrics } = this.#options;
-    const slis = new HealthSlis({ livez: [{ name: "ping", check: () => undefined }], readyz: this.#readyChecks() });
+    const livez = [...responseChecks, memberCheck(this.#options.store, this.#clock), ...this.#startup.checks()];
+    const slis = new HealthSlis({ livez, readyz: this.#readyChecks() });
     const metricsPages = new Map<string, () => string | Promise<string>>([["slis", () => slis.text()]]);
     if (storeMetrics !== undefined) metricsPages.set("etcd", storeMetrics);
     return { livez: slis.checks("livez"), readyz: slis.checks("readyz"), metricsPages };
@@ -279,10 +285,10 @@ class RunningApiServer implements ApiServer {
 
   #readyChecks(): readonly HealthCheck[] {
     return [
-      { name: "ping", check: () => undefined },
+      ...responseChecks,
       this.#quorum,
       { name: "serving", check: () => this.#notReady },
-      { name: "watch-caches", check: () => this.#store.problem() },
+      ...["watch-caches", "informer-sync"].map((name) => ({ name, check: () => this.#store.problem() })),
       ...this.#startup.checks(),
     ];
   }

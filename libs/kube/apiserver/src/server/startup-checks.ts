@@ -1,27 +1,51 @@
-// Reports start-up steps as /readyz checks, under the names of the equivalent Kubernetes post-start hooks.
+// Reports start-up steps as health checks, under the names of the Kubernetes post-start hooks that do the same work.
 import type { HealthCheck } from "@triarch/telemetry";
 
-const hookNames = {
-  objects: ["bootstrap-controller", "scheduling/bootstrap-system-priority-classes"],
-  roles: ["rbac/bootstrap-roles"],
-  trust: ["start-cluster-authentication-info-controller"],
+const hooks = (...names: readonly string[]): string[] => names.map((name) => `poststarthook/${name}`);
+
+const checkNames = {
+  caches: hooks(
+    "generic-apiserver-start-informers",
+    "start-apiextensions-informers",
+    "crd-informer-synced",
+    "start-kube-aggregator-informers",
+  ),
+  admission: hooks("start-apiserver-admission-initializer"),
+  objects: hooks("bootstrap-controller", "scheduling/bootstrap-system-priority-classes"),
+  roles: hooks("rbac/bootstrap-roles"),
+  trust: hooks("start-cluster-authentication-info-controller"),
+  controllers: [
+    ...hooks(
+      "start-apiextensions-controllers",
+      "kube-apiserver-autoregistration",
+      "apiservice-registration-controller",
+      "apiservice-status-local-available-controller",
+      "apiservice-status-remote-available-controller",
+      "apiservice-openapi-controller",
+    ),
+    "autoregister-completion",
+  ],
 } as const;
+
+type Step = keyof typeof checkNames;
 
 export class StartupChecks {
   readonly #finished = new Set<string>();
 
   /** The step's checks pass once `work` has succeeded. */
-  async track(step: keyof typeof hookNames, work: Promise<unknown>): Promise<void> {
-    await work;
+  async track<T>(step: Step, work: Promise<T>): Promise<T> {
+    const result = await work;
+    this.finish(step);
+    return result;
+  }
+
+  finish(step: Step): void {
     this.#finished.add(step);
   }
 
   checks(): readonly HealthCheck[] {
-    return Object.entries(hookNames).flatMap(([step, names]) =>
-      names.map((name) => ({
-        name: `poststarthook/${name}`,
-        check: () => (this.#finished.has(step) ? undefined : "not finished"),
-      })),
+    return Object.entries(checkNames).flatMap(([step, names]) =>
+      names.map((name) => ({ name, check: () => (this.#finished.has(step) ? undefined : "not finished") })),
     );
   }
 }
