@@ -24,6 +24,7 @@ import type { PodContext } from "./pods/pod-context.ts";
 import { PodFence } from "./pods/pod-fence.ts";
 import type { StatusReporter } from "./pods/status-reporter.ts";
 import { defaultThresholds, parseThresholds, reservedBy, type Threshold } from "./resources/eviction-plan.ts";
+import { hugePagePools } from "./resources/huge-page-pools.ts";
 import type { DeletedVolumes } from "./volumes/deleted-volumes.ts";
 import { NodeDirectories } from "./volumes/node-directories.ts";
 import { ObjectWatches } from "./volumes/object-watches.ts";
@@ -55,7 +56,10 @@ export async function assemble(
   await pulledImages.load().catch((error: unknown) => {
     logger.warn({ error }, "pulled-images.json is damaged; the images that it lists will not be collected");
   });
-  const facts = await machineFacts(platform, dataDir);
+  const facts = {
+    ...(await machineFacts(platform, dataDir)),
+    ...(isReal && { hugePages: await hugePagePools(platform) }),
+  };
   const thresholds = isReal ? (options.evictionThresholds ?? parseThresholds(defaultThresholds)) : [];
   const allocatable = allocatableOf(facts, options, thresholds);
   const annotations = { [localPath.rootAnnotation]: directories.localPath, [managedAttachAnnotation]: "true" };
@@ -138,14 +142,15 @@ async function deviceManager(
 }
 
 function allocatableOf(
-  { cpuMillis, memoryBytes, storageBytes }: MachineFacts,
+  { cpuMillis, memoryBytes, storageBytes, hugePages }: MachineFacts,
   { systemReserved }: KubeletOptions,
   thresholds: readonly Threshold[],
 ): NodeStatusInput["allocatable"] {
   const left = (amount: number, name: string): number => Math.max(0, amount - (systemReserved?.get(name) ?? 0));
+  const ordinaryBytes = [...(hugePages?.values() ?? [])].reduce((rest, bytes) => rest - bytes, memoryBytes);
   return {
     cpuMillis: left(cpuMillis, "cpu"),
-    memoryBytes: left(memoryBytes - reservedBy(thresholds, "memory.available", memoryBytes), "memory"),
+    memoryBytes: left(ordinaryBytes - reservedBy(thresholds, "memory.available", memoryBytes), "memory"),
     storageBytes: left(storageBytes - reservedBy(thresholds, "nodefs.available", storageBytes), "ephemeral-storage"),
   };
 }

@@ -26,17 +26,18 @@ t.test("a pod-level request replaces the total, and its limit is the containers'
 });
 
 t.test("a memory limit is lowered only to above the usage", async (t) => {
-  const written: unknown[] = [];
+  const written: (number | undefined)[] = [];
   const cgroups: Partial<PodCgroups> = {
     parentOf: () => "/parent",
     workingSetBytes: async () => 500,
+    memoryLimitBytes: async () => written.at(-1) ?? Infinity,
     apply: async (_uid, { memoryLimitBytes }) => void written.push(memoryLimitBytes),
   };
   const cgroup = new PodCgroup({ cgroups: cgroups as PodCgroups, runtime: {} as NodeRuntime, logger: {} as Logger });
-  await cgroup.apply(limitedTo("900"));
-  await t.rejects(cgroup.apply(limitedTo("400")), /cannot lower/);
-  t.ok(cgroup.isOutdated(limitedTo("400")));
-  await cgroup.apply(limitedTo("600"));
+  await cgroup.create(limitedTo("900"));
+  await t.rejects(cgroup.update(limitedTo("400"), []), /memory limit \(400\) below current usage/);
+  t.ok(cgroup.isOutdated(limitedTo("400"), []));
+  await cgroup.update(limitedTo("600"), []);
   t.same(written, [900, 600]);
   t.throws(() => requireAboveUsage(600, undefined), /unknown/);
 });

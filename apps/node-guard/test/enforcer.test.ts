@@ -28,7 +28,10 @@ function machineOf(t: Test) {
   const [fenced, other] = [spawn("sleep", ["60"]), spawn("sleep", ["60"])] as const;
   t.teardown(() => [fenced, other].forEach((child) => child.kill("SIGKILL")));
   const files = new Map([
-    [`/proc/${fenced.pid}/cgroup`, "0::/kubepods.slice/kubepods-poda_1.slice/docker-1.scope\n"],
+    [
+      `/proc/${fenced.pid}/cgroup`,
+      "0::/kubepods.slice/kubepods-burstable.slice/kubepods-burstable-poda_1.slice/docker-1.scope\n",
+    ],
     [`/proc/${other.pid}/cgroup`, "4:memory:/kubepods/podb-2/1\n"],
     ["/proc/sys/kernel/random/boot_id", "first"],
     ["/sys/class/watchdog/watchdog0/timeout", "10\n"],

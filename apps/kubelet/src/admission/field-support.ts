@@ -94,10 +94,7 @@ const types: Readonly<Record<string, TypeSupport | string>> = {
       { fields: "gitRepo", remedy: "clone into an emptyDir in an init container" },
     ],
   },
-  EmptyDirVolumeSource: {
-    implemented: "medium sizeLimit",
-    rejected: [{ fields: "medium", value: "HugePages", remedy: "use Memory" }],
-  },
+  EmptyDirVolumeSource: { implemented: "medium sizeLimit" },
   EphemeralVolumeSource: { implemented: "", irrelevant: "volumeClaimTemplate" },
   VolumeProjection: {
     implemented: `secret:SecretProjection configMap:ConfigMapProjection downwardAPI:DownwardAPIProjection

@@ -2,6 +2,7 @@
 import { addTo, amounts, podRequests, type Amounts, type Container, type Pod } from "@triarch/apimachinery";
 import type { ContainerResources } from "@triarch/cri";
 import { allContainers } from "../model/pod-containers.ts";
+import { hugePageLimits } from "./huge-pages.ts";
 
 const sharesPerCpu = 1024;
 const sharesMin = 2;
@@ -26,43 +27,25 @@ export function hasPodResources({ spec }: Pod): boolean {
 
 /** What the pod takes from the node. A pod-level request replaces the containers' total. */
 export function effectiveRequests(pod: Pod): Amounts {
-  return new Map([...podRequests(pod), ...withOverhead(pod, "requests")]);
+  return new Map([...podRequests(pod), ...podLevelRequests(pod)]);
 }
 
-export function podCgroupResources(pod: Pod): ContainerResources {
-  return inKernelUnits(effectiveRequests(pod).get("cpu") ?? 0, withOverhead(pod, "limits"));
-}
-
-function withOverhead({ spec }: Pod, side: "requests" | "limits"): Amounts {
-  const total = new Map(
-    [...amounts(spec?.resources?.[side])].filter(([, amount]) => side === "requests" || amount > 0),
-  );
+function podLevelRequests({ spec }: Pod): Amounts {
+  const total = new Map(amounts(spec?.resources?.requests));
   addTo(total, new Map([...amounts(spec?.overhead)].filter(([name]) => total.has(name))));
   return total;
 }
 
-function inKernelUnits(cpuRequest: number, limits: Amounts): ContainerResources {
+export function inKernelUnits(cpuRequest: number, limits: Amounts): ContainerResources {
   const quota = (limits.get("cpu") ?? 0) * quotaMicrosPerMilli;
   const memory = limits.get("memory") ?? 0;
+  const hugePageLimitsBytes = hugePageLimits(limits);
   return {
     cpuShares: Math.min(sharesMax, Math.max(sharesMin, Math.floor((cpuRequest * sharesPerCpu) / 1000))),
     ...(quota > 0 ? { cpuQuotaMicros: Math.max(quotaMicrosMin, quota) } : {}),
     ...(memory > 0 ? { memoryLimitBytes: memory } : {}),
+    ...(hugePageLimitsBytes === undefined ? {} : { hugePageLimitsBytes }),
   };
-}
-
-/** The most that the pod's containers can use together; undefined if one of them has no limit. */
-export function podLimit(pod: Pod, resource: string): number | undefined {
-  const podLevel = amounts(pod.spec?.resources?.limits).get(resource) ?? 0;
-  if (podLevel > 0) return podLevel;
-  let [sum, initMax] = [0, 0];
-  for (const { container, role } of allContainers(pod).filter(({ role }) => role !== "ephemeral")) {
-    const limit = amounts(container.resources?.limits).get(resource) ?? 0;
-    if (limit === 0) return undefined;
-    if (role === "init") initMax = Math.max(initMax, limit);
-    else sum += limit;
-  }
-  return Math.max(sum, initMax);
 }
 
 /** The kernel kills BestEffort containers first, then Burstable ones that request little memory. */

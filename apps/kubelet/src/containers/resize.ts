@@ -49,7 +49,7 @@ function withInheritedLimits(own: ResourceRequirements | undefined, podLimits: C
 export function requireAboveUsage(limitBytes: number, usedBytes: number | undefined): void {
   if (usedBytes === undefined) throw new Error("cannot lower the memory limit while the usage is unknown");
   if (usedBytes >= limitBytes) {
-    throw new Error(`cannot lower the memory limit to ${limitBytes} bytes while more than that is in use`);
+    throw new Error(`cannot lower the memory limit (${limitBytes}) below current usage (${usedBytes})`);
   }
 }
 

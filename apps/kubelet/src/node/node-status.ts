@@ -4,6 +4,7 @@ import {
   canonicalQuantity,
   kubernetesVersion,
   networkNotReadyMessage,
+  type Amounts,
   type Node,
   type NodeCondition,
   type NodeStatus,
@@ -18,6 +19,8 @@ export interface MachineFacts {
   readonly cpuMillis: number;
   readonly memoryBytes: number;
   readonly storageBytes: number;
+  /** Bytes by resource name. They are part of `memoryBytes`. */
+  readonly hugePages?: Amounts;
   /** As Go names it: amd64, arm64. */
   readonly architecture: string;
   readonly kernelVersion: string;
@@ -85,6 +88,9 @@ export function nodeStatus(input: NodeStatusInput): NodeStatus {
     cpu: canonicalQuantity(`${cpuMillis}m`),
     memory: `${Math.floor(memoryBytes / 1024)}Ki`,
     "ephemeral-storage": `${Math.floor(storageBytes / 1024)}Ki`,
+    ...Object.fromEntries(
+      [...(facts.hugePages ?? [])].map(([name, bytes]) => [name, canonicalQuantity(`${bytes / 1024}Ki`)]),
+    ),
     pods: String(input.maxPods),
   });
   // Operators advertise extended resources in the capacity. All of them are allocatable.

@@ -88,7 +88,7 @@ async function mountsOf(
   const volumes = resources.volumes?.paths;
   if (directories === undefined || manager === undefined || volumes === undefined) return [];
   const { remoteFiles } = manager;
-  const { recursiveReadOnly } = await runtime.features();
+  const { recursiveReadOnly, seLinux } = await runtime.features();
   return containerMounts(platform, {
     directories,
     dns,
@@ -100,6 +100,7 @@ async function mountsOf(
     volumes,
     remoteFiles,
     recursiveReadOnly,
+    seLinux,
   });
 }
 

@@ -1,8 +1,9 @@
-// One pod's cgroup. It has the pod's CPU weight and its pod-level limits; each container's own limits apply inside it.
+// One pod's cgroup. It has the pod's CPU weight and its limits; each container's own limits apply inside it.
 import { deepEqual, type Pod } from "@triarch/apimachinery";
-import type { ContainerResources } from "@triarch/cri";
+import type { ContainerRecord, ContainerResources } from "@triarch/cri";
 import { ConfigError } from "../containers/config-source.ts";
-import { hasPodResources, podCgroupResources } from "../containers/container-resources.ts";
+import { hasPodResources } from "../containers/container-resources.ts";
+import { podCgroupResources, podCgroupTarget, qosClassOf } from "../containers/pod-limits.ts";
 import { requireAboveUsage } from "../containers/resize.ts";
 import { uidOf } from "../model/pod-containers.ts";
 import type { PodContext } from "./pod-context.ts";
@@ -16,30 +17,42 @@ export class PodCgroup {
     this.#context = context;
   }
 
-  /** Whether pod-level resources are waiting to be applied. */
-  isOutdated(pod: Pod): boolean {
-    return hasPodResources(pod) && !deepEqual({ ...this.#applied }, { ...podCgroupResources(pod) });
+  isOutdated(pod: Pod, running: readonly ContainerRecord[]): boolean {
+    // Nothing of a BestEffort pod can be resized.
+    if (qosClassOf(pod) === "BestEffort") return false;
+    return !deepEqual({ ...this.#applied }, { ...podCgroupTarget(pod, running) });
   }
 
-  /** @returns the cgroup parent. @throws Error if pod-level resources cannot be applied */
-  async apply(pod: Pod): Promise<string | undefined> {
-    const { cgroups, runtime, logger } = this.#context;
-    const wanted = podCgroupResources(pod);
+  /** For a new sandbox. @returns the cgroup parent. @throws Error if a limit fails that only this cgroup enforces */
+  async create(pod: Pod): Promise<string | undefined> {
+    const { cgroups, logger } = this.#context;
     try {
-      if (cgroups === undefined && runtime.simulated !== true && hasPodResources(pod)) {
-        throw new ConfigError("pod-level resources need a runtime that reports its cgroup driver");
-      }
-      if (cgroups !== undefined && wanted.memoryLimitBytes !== undefined && this.#lowersMemory(pod, wanted)) {
-        requireAboveUsage(wanted.memoryLimitBytes, await cgroups.workingSetBytes(uidOf(pod)));
-      }
-      await cgroups?.apply(uidOf(pod), wanted);
-      this.#applied = wanted;
+      await this.update(pod, []);
     } catch (error) {
-      if (hasPodResources(pod)) throw error;
-      // Only the weight is lost, and the containers' own limits still apply.
-      logger.warn({ pod: pod.metadata?.name, error: String(error) }, "failed to set the CPU weight of a pod");
+      if (dependsOnCgroup(pod)) throw error;
+      logger.warn({ pod: pod.metadata?.name, error: String(error) }, "failed to configure the cgroup of a pod");
+      this.#applied = podCgroupResources(pod);
     }
-    return cgroups?.parentOf(uidOf(pod));
+    return cgroups?.parentOf(uidOf(pod), qosClassOf(pod));
+  }
+
+  /** @throws Error if the limits cannot be applied */
+  async update(pod: Pod, running: readonly ContainerRecord[]): Promise<void> {
+    const { cgroups, runtime } = this.#context;
+    const uid = uidOf(pod);
+    const target = podCgroupTarget(pod, running);
+    if (cgroups === undefined && runtime.simulated !== true && hasPodResources(pod)) {
+      throw new ConfigError("pod-level resources need a runtime that reports its cgroup driver");
+    }
+    const { memoryLimitBytes = Infinity } = target;
+    if (
+      cgroups !== undefined &&
+      memoryLimitBytes < Infinity &&
+      memoryLimitBytes < (await cgroups.memoryLimitBytes(uid))
+    )
+      requireAboveUsage(memoryLimitBytes, await cgroups.workingSetBytes(uid));
+    await cgroups?.apply(uid, target, qosClassOf(pod));
+    this.#applied = target;
   }
 
   /** A cgroup that cannot be removed must not keep its pod from ending. */
@@ -49,10 +62,12 @@ export class PodCgroup {
       logger.warn({ uid, error: String(error) }, "failed to remove the cgroup of a pod");
     });
   }
+}
 
-  /** After the kubelet's restart, the status tells what is in force. */
-  #lowersMemory(pod: Pod, { memoryLimitBytes = Infinity }: ContainerResources): boolean {
-    const reported = { spec: { containers: [], ...pod.spec, resources: pod.status?.resources ?? {} } };
-    return memoryLimitBytes < ((this.#applied ?? podCgroupResources(reported)).memoryLimitBytes ?? Infinity);
-  }
+/** Docker does not limit huge pages, and the containers of a sandboxed runtime have no cgroups of their own. */
+function dependsOnCgroup(pod: Pod): boolean {
+  const { cpuQuotaMicros, memoryLimitBytes, hugePageLimitsBytes } = podCgroupResources(pod);
+  const isSandboxed = (pod.spec?.runtimeClassName ?? "") !== "";
+  const hasLimits = cpuQuotaMicros !== undefined || memoryLimitBytes !== undefined;
+  return hasPodResources(pod) || hugePageLimitsBytes !== undefined || (isSandboxed && hasLimits);
 }

@@ -36,7 +36,7 @@ export interface ObservedPod {
   readonly sandboxes: readonly Sandbox[];
   /** Newest first. */
   readonly containers: readonly KnownContainer[];
-  /** The pod's cgroup does not have the pod-level resources. */
+  /** The pod's cgroup does not have the limits that it should have now. */
   readonly podResizeDue?: boolean;
   probe(containerId: string): ProbeOutcome;
   /** When this container, or the sandbox, may be started or resized again; undefined if it may be now. */

@@ -15,7 +15,7 @@ import { allContainers, containerNamed, graceSecondsOf, uidOf } from "../model/p
 import { OomKills } from "./oom-kills.ts";
 import { PodCgroup } from "./pod-cgroup.ts";
 import { eventsOf, type PodContext } from "./pod-context.ts";
-import { withHistory, type KnownContainer } from "./pod-history.ts";
+import { running, withHistory, type KnownContainer } from "./pod-history.ts";
 import { killPod, stopContainer, type StopRequest } from "./pod-killer.ts";
 import { sandboxName, type PodAction } from "./pod-plan.ts";
 import type { PodResources } from "./pod-resources.ts";
@@ -30,7 +30,7 @@ export interface PodView {
   readonly sandboxes: readonly Sandbox[];
   /** Newest first. */
   readonly containers: readonly KnownContainer[];
-  /** The pod's cgroup does not have the pod-level resources. */
+  /** The pod's cgroup does not have the limits that it should have now. */
   readonly podResizeDue: boolean;
 }
 
@@ -70,7 +70,8 @@ export class PodRunner {
       records.push(await this.#annotate(pod, await this.#oomKills.correct(pod, container)));
     }
     const containers = withRounds(pod, withHistory(pod, records, this.#context.clock.nowMs()));
-    return { pod, sandboxes: record?.sandboxes ?? [], containers, podResizeDue: this.#cgroup.isOutdated(pod) };
+    const podResizeDue = this.#cgroup.isOutdated(pod, running(containers));
+    return { pod, sandboxes: record?.sandboxes ?? [], containers, podResizeDue };
   }
 
   /** @throws Error if the runtime fails to stop or remove something, or the signal aborts */
@@ -83,7 +84,7 @@ export class PodRunner {
       else if (action.kind === "createSandbox") await this.#createSandbox(view.pod, action, signal);
       else if (action.kind === "startContainer") await this.#start(view, action, signal);
       else if (action.kind === "resizeContainer") await this.#resizeContainer(view, action);
-      else if (action.kind === "resizePod") await this.#resize(view.pod, undefined, () => this.#cgroup.apply(view.pod));
+      else if (action.kind === "resizePod") await this.#resizePod(view);
       else if (action.kind === "stopContainer") await this.#stop(view, action, signal);
       else if (action.kind !== "tearDown") assertNever(action);
     }
@@ -141,7 +142,7 @@ export class PodRunner {
       const runtimeHandler = await this.#runtimeHandler(pod);
       await runtime.createSandbox({
         ...sandboxConfig(pod, { attempt, nodeName: node.nodeName, domain: dns.domain, runtimeHandler }),
-        cgroupParent: await this.#cgroup.apply(pod),
+        cgroupParent: await this.#cgroup.create(pod),
         userNamespace:
           pod.spec?.hostUsers === false
             ? directories && assignIdRange(this.#context.platform, directories, uidOf(pod))
@@ -186,6 +187,10 @@ export class PodRunner {
     }
   }
 
+  #resizePod({ pod, containers }: PodView): Promise<void> {
+    return this.#resize(pod, undefined, () => this.#cgroup.update(pod, running(containers)));
+  }
+
   #resizeContainer({ pod, containers }: PodView, { container, id }: Action<"resizeContainer">): Promise<void> {
     const { runtime } = this.#context;
     const wanted = containerResources(container, pod);
@@ -196,8 +201,6 @@ export class PodRunner {
         requireAboveUsage(limit, (await runtime.usage()).find((usage) => usage.id === id)?.workingSetBytes);
       }
       await runtime.updateContainer(id, wanted);
-      // The pod's CPU weight follows its containers' requests.
-      await this.#cgroup.apply(pod);
     });
   }
 

@@ -35,7 +35,7 @@ export interface StatusInput extends ContainerStatusInput {
   readonly resizePending?: Waiting | undefined;
   /** Why the runtime has not applied the allocated resources. */
   readonly resizeError?: string | undefined;
-  /** The pod's cgroup does not have the pod-level resources yet. */
+  /** The pod's cgroup does not have its limits yet. */
   readonly podResizeDue?: boolean;
 }
 
@@ -63,12 +63,13 @@ export function podStatus(input: StatusInput): PodStatus {
     entries.filter(({ role }) => roles.includes(role)).map(({ status }) => status);
   const [init, ephemeral] = [statuses("init", "sidecar"), statuses("ephemeral")];
   const phase = failed === undefined ? podPhase(input, entries, newest) : "Failed";
+  const isResizing = hasResizingContainer(pod, newest);
   const conditions: Condition[] = [
     { type: "PodReadyToStartContainers", status: input.sandbox?.ready === true ? "True" : "False" },
     initializedCondition(phase, incomplete),
     ...readyConditions(pod, phase, statuses("sidecar", "main")),
     { type: "PodScheduled", status: "True" },
-    ...(isTerminal({ phase }) ? [] : resizeState(input, entries, newest)),
+    ...(isTerminal({ phase }) ? [] : resizeState(input, isResizing)),
     ...(canRestartAll(pod) ? [restartingCondition(input)] : []),
     ...(input.failed !== undefined && ["Evicted", shutdownFailure.reason].includes(input.failed.reason)
       ? [{ type: "DisruptionTarget", status: "True", reason: "TerminationByKubelet", message: input.failed.message }]
@@ -79,7 +80,7 @@ export function podStatus(input: StatusInput): PodStatus {
     phase,
     conditions: conditions.map((condition) => withTransition({ ...condition, ...generation }, pod, input.nowMs)),
     ...addresses(input),
-    ...podResources(input),
+    ...podResources(input, isResizing),
     ...(init.length === 0 ? {} : { initContainerStatuses: init }),
     containerStatuses: statuses("main"),
     ...(ephemeral.length === 0 ? {} : { ephemeralContainerStatuses: ephemeral }),
@@ -98,15 +99,17 @@ function restartingCondition({ containers }: StatusInput): Condition {
   return isRestarting ? { type, status: "True", reason: "RestartAllContainersStarted" } : { type, status: "False" };
 }
 
-/** `resources` changes only when the cgroup has. */
-function podResources({ pod, podResizeDue }: StatusInput): PodStatus {
+/** `resources` changes only when the cgroups of the pod and of its containers have. */
+function podResources({ pod, podResizeDue }: StatusInput, isResizing: boolean): PodStatus {
   if (!hasPodResources(pod)) return {};
-  const requests = effectiveRequests(pod);
-  const cpu = canonicalQuantity(`${requests.get("cpu") ?? 0}m`);
-  const resources = (podResizeDue === true ? pod.status?.resources : undefined) ?? pod.spec?.resources ?? {};
+  const isApplied = podResizeDue !== true && !isResizing;
+  const allocated = [...effectiveRequests(pod)].map(([name, amount]): [string, string] => [
+    name,
+    name === "cpu" ? canonicalQuantity(`${amount}m`) : String(amount),
+  ]);
   return {
-    resources,
-    allocatedResources: { cpu, memory: String(requests.get("memory") ?? 0), ...pod.spec?.resources?.requests },
+    resources: (isApplied ? undefined : pod.status?.resources) ?? pod.spec?.resources ?? {},
+    allocatedResources: { ...Object.fromEntries(allocated), ...pod.spec?.resources?.requests },
   };
 }
 
@@ -177,16 +180,15 @@ function readyConditions(pod: Pod, phase: string, statuses: readonly ContainerSt
   );
 }
 
-function resizeState(
-  { pod, resizePending, resizeError, podResizeDue }: StatusInput,
-  entries: readonly Entry[],
-  newest: ReadonlyMap<string, KnownContainer>,
-): Condition[] {
-  const [pending, inProgress] = resizeConditions;
-  const isResizing = entries.some(({ container }) => {
+function hasResizingContainer(pod: Pod, newest: ReadonlyMap<string, KnownContainer>): boolean {
+  return allContainers(pod).some(({ container }) => {
     const record = newest.get(container.name);
     return record?.state.kind === "running" && resizeStep(container, record, pod) !== undefined;
   });
+}
+
+function resizeState({ pod, resizePending, resizeError, podResizeDue }: StatusInput, isResizing: boolean): Condition[] {
+  const [pending, inProgress] = resizeConditions;
   const error = resizeError === undefined ? {} : { reason: "Error", message: resizeError };
   return [
     ...(resizePending === undefined ? [] : [{ type: pending, status: "True", ...resizePending }]),

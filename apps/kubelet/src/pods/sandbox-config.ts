@@ -1,6 +1,7 @@
 // The runtime's configuration of a pod's sandbox. Pure.
 import type { Pod } from "@triarch/apimachinery";
 import type { PodIdentity, SandboxConfig } from "@triarch/cri";
+import { sandboxResources } from "../containers/pod-limits.ts";
 import { podHostname } from "../volumes/network-files.ts";
 import { allContainers } from "../model/pod-containers.ts";
 import { dotted, hostPorts } from "../model/host-claims.ts";
@@ -22,6 +23,8 @@ export function sandboxConfig(
     runtimeHandler: node.runtimeHandler,
     annotations: metadata?.annotations,
     privileged: allContainers(pod).some(({ container }) => container.securityContext?.privileged === true),
+    seLinux: spec?.securityContext?.seLinuxOptions,
+    ...sandboxResources(pod),
     portMappings: hostPorts(pod),
     sysctls: Object.fromEntries((spec?.securityContext?.sysctls ?? []).map(({ name, value }) => [dotted(name), value])),
   };

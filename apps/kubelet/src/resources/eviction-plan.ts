@@ -1,6 +1,8 @@
 // When the node is short of memory or disk, which pod goes first, and which pods exceed their own storage limits. Pure.
 import { amounts, isQuantity, type Pod } from "@triarch/apimachinery";
-import { effectiveRequests, podLimit } from "../containers/container-resources.ts";
+import { effectiveRequests } from "../containers/container-resources.ts";
+import { isDiskMedium } from "../containers/huge-pages.ts";
+import { podLimit } from "../containers/pod-limits.ts";
 import { allContainers, isCritical } from "../model/pod-containers.ts";
 
 export const signals = ["memory.available", "nodefs.available", "nodefs.inodesFree", "imagefs.available"] as const;
@@ -83,7 +85,7 @@ export function chooseVictim(
 export function hasStorageLimit(pod: Pod): boolean {
   return (
     allContainers(pod).some(({ container }) => container.resources?.limits?.[storage] !== undefined) ||
-    (pod.spec?.volumes ?? []).some(({ emptyDir }) => emptyDir?.sizeLimit !== undefined && emptyDir.medium !== "Memory")
+    (pod.spec?.volumes ?? []).some(({ emptyDir }) => emptyDir?.sizeLimit !== undefined && isDiskMedium(emptyDir.medium))
   );
 }
 

@@ -4,6 +4,7 @@ import { isFileName, type Clock } from "@triarch/base";
 import type { ContainerUsage, NodeRuntime } from "@triarch/cri";
 import { tryCommand } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
+import { isDiskMedium } from "../containers/huge-pages.ts";
 import { uidOf } from "../model/pod-containers.ts";
 import { newestByName } from "../pods/pod-history.ts";
 import type { NodeDirectories } from "../volumes/node-directories.ts";
@@ -111,7 +112,7 @@ export class UsageMonitor {
     }
     const emptyDirs = new Map<string, number>();
     for (const { name, emptyDir } of pod.spec?.volumes ?? []) {
-      if (emptyDir === undefined || emptyDir.medium === "Memory") continue;
+      if (emptyDir === undefined || !isDiskMedium(emptyDir.medium)) continue;
       if (!isFileName(uidOf(pod)) || !isFileName(name)) continue;
       // du exits with an error if a file vanishes, and still prints the total.
       const { stdout } = await tryCommand(

@@ -28,6 +28,8 @@ export interface MountInput {
   readonly remoteFiles: Pick<RemoteFiles, "open">;
   /** Whether the runtime can make submounts read-only. */
   readonly recursiveReadOnly: boolean;
+  /** Whether the runtime confines containers with SELinux. */
+  readonly seLinux?: boolean;
 }
 
 /** A mount, and how the kubelet may touch its source. */
@@ -94,6 +96,7 @@ async function volumeMount(
     readOnly: mount.readOnly === true || volume.readOnly,
     recursiveReadOnly: recursive !== "Disabled" && input.recursiveReadOnly,
     ...(propagation === undefined ? {} : { propagation }),
+    ...(input.seLinux === true && volume.relabel === true ? { relabel: true } : {}),
   };
   return { mount: prepared, run };
 }
@@ -132,7 +135,7 @@ async function bindSubPath(platform: Platform, volume: string, subPath: string, 
 
 async function ownFiles(
   platform: Platform,
-  { directories, dns, pod, container, attempt, podIps }: MountInput,
+  { directories, dns, pod, container, attempt, podIps, seLinux }: MountInput,
 ): Promise<Mount[]> {
   const uid = uidOf(pod);
   const nodeFile = (path: string): Promise<string> => platform.files.readFile(path).then(decodeText, () => "");
@@ -144,7 +147,12 @@ async function ownFiles(
     await platform.files.writeFile(hostPath, content);
     await platform.files.chmod(hostPath, mode);
     const readOnly = securityContext?.readOnlyRootFilesystem === true && containerPath.startsWith("/etc/");
-    return { hostPath, containerPath: join("/", containerPath), readOnly };
+    return {
+      hostPath,
+      containerPath: join("/", containerPath),
+      readOnly,
+      ...(seLinux === true ? { relabel: true } : {}),
+    };
   };
   await platform.files.rm(messageFile(directories, uid, { name, attempt: attempt - 2 }), { force: true });
   return Promise.all([

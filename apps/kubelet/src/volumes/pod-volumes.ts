@@ -9,6 +9,7 @@ import type { NodeDirectories } from "./node-directories.ts";
 import type { PodDirectories } from "./pod-directories.ts";
 import { isProjected } from "./projected-files.ts";
 import type { OperationObserver } from "./volume-metrics.ts";
+import { mayRelabel } from "./relabelling.ts";
 import type { VolumePath, VolumePlugin, VolumeRequest, VolumeSpec } from "./volume-plugin.ts";
 
 /** What the pods of a node share. */
@@ -156,7 +157,7 @@ export class PodVolumes {
       const path = await plugin.setUp(request);
       finish("success");
       await this.#expose(request, path, signal).catch(leaveToRefresh);
-      return path;
+      return { ...path, relabel: mayRelabel(request, path) };
     } catch (error) {
       finish("fail-unknown");
       throw error;

@@ -12,6 +12,8 @@ export interface VolumePath {
   readonly isDevice?: boolean;
   /** The file system may stop responding, so the kubelet touches it through `RemoteFiles` only. */
   readonly remote?: RemoteOwner;
+  /** With SELinux, it gets the pod's label. */
+  readonly relabel?: boolean;
   /** The plugin's `refresh` must run periodically. */
   readonly needsRefresh?: boolean;
 }

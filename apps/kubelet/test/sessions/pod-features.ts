@@ -5,7 +5,8 @@ import { join } from "node:path";
 import t from "tap";
 import type { Node, Pod } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
-import { PodCgroups } from "@triarch/machine";
+import { cgroupName, KernelStats, killPodProcesses, parentCgroup, PodCgroups } from "@triarch/machine";
+import { systemPlatform } from "@triarch/platform";
 import { startPlugin, widget } from "../support/device-plugin.ts";
 import { idle, mainStatus, namespace, podsOn, shell } from "../support/pods.ts";
 import { connectRuntime } from "../support/session-runtime.ts";
@@ -57,6 +58,36 @@ t.test("a pod-level limit bounds the containers together, and can be resized", a
   await node.client.delete(resourceRefs.pods, { namespace, name: "shared" });
   await podGone(node.client, "shared");
   t.equal(await cgroups.workingSetBytes(uid), 0, "the cgroup goes with the pod");
+});
+
+t.test("a pod's cgroup has the sum of its containers' limits, and follows a resize in both directions", async (t) => {
+  const sized = (name: string, cpu: string, limit: string) =>
+    shell(name, idle, { resources: { requests: { cpu: "100m", memory: "8Mi" }, limits: { cpu, memory: limit } } });
+  const containers = [sized("main", "500m", "32Mi"), sized("other", "300m", "16Mi")];
+  const pod = await pods.start("summed", idle, {}, { containers });
+  const kernel = new KernelStats();
+  const { pid = 0, id = "" } = (await runtime.processes?.())?.find((found) => found.pod.name === "summed") ?? {};
+  const cgroup = parentCgroup(kernel.containerCgroup(pid, id) ?? new Map());
+  t.match(cgroupName(cgroup), /kubepods[/-]burstable[/-]pod/);
+  const limits = () => {
+    const { cpuQuotaMicros = 0, memoryLimitBytes = 0 } = kernel.cgroup(cgroup);
+    return `${cpuQuotaMicros / 100}m ${memoryLimitBytes >> 20}Mi`;
+  };
+  t.equal(limits(), "800m 48Mi");
+  for (const [cpu, limit, total] of [
+    ["1500m", "96Mi", "1800m 112Mi"],
+    ["200m", "24Mi", "500m 40Mi"],
+  ] as const) {
+    const { resources } = sized("main", cpu, limit);
+    await pods.patch("summed", { spec: { containers: [{ name: "main", resources }] } }, "resize");
+    await pods.where("summed", (pod) => mainStatus(pod)?.resources?.limits?.["cpu"] === cpu);
+    await until(`the pod's limits are ${total}`, async () => limits() === total || undefined);
+  }
+  const fieldSelector = "involvedObject.name=summed,reason=ResizeError";
+  t.same((await node.client.list(resourceRefs.events, { namespace, fieldSelector })).items, [], "no step failed");
+  killPodProcesses(systemPlatform, [pod.metadata?.uid ?? ""]);
+  const killed = await pods.where("summed", (pod) => mainStatus(pod)?.lastState?.terminated);
+  t.equal(mainStatus(killed)?.lastState?.terminated?.exitCode, 137, "the guard finds a pod below its QoS class");
 });
 
 t.test("RestartAllContainers runs the pod again from its first init container", async (t) => {

@@ -39,6 +39,10 @@ export interface SandboxConfig {
   readonly privileged?: boolean;
   /** The pod's cgroup: a path, or a slice with the systemd driver. Its containers are created there too. */
   readonly cgroupParent?: string | undefined;
+  /** The total of the pod's containers. A runtime with its own kernel sizes the sandbox by this and `overhead`. */
+  readonly resources?: ContainerResources;
+  readonly overhead?: ContainerResources | undefined;
+  readonly seLinux?: SeLinuxOptions | undefined;
   /** The host ids that the pod's user and group ids from 0 map to. Needs `RuntimeFeatures.userNamespaces`. */
   readonly userNamespace?: IdRange | undefined;
 }
@@ -75,6 +79,8 @@ export interface Mount {
   readonly propagation?: "rprivate" | "rslave" | "rshared";
   /** Submounts are read-only too. Needs `RuntimeFeatures.recursiveReadOnly`. */
   readonly recursiveReadOnly?: boolean;
+  /** The runtime gives all its files the pod's SELinux label. Needs `RuntimeFeatures.seLinux`. */
+  readonly relabel?: boolean;
 }
 
 export interface ContainerResources {
@@ -82,7 +88,11 @@ export interface ContainerResources {
   /** CPU time per 100 ms, in microseconds. */
   readonly cpuQuotaMicros?: number;
   readonly memoryLimitBytes?: number;
+  /** By page size as the kernel writes it, such as `2MB`. They cannot be resized, and Docker ignores them. */
+  readonly hugePageLimitsBytes?: Readonly<Record<string, number>>;
 }
+
+export type SeLinuxOptions = Readonly<Partial<Record<"user" | "role" | "type" | "level", string>>>;
 
 export interface ContainerSecurity {
   readonly privileged: boolean;
@@ -103,7 +113,7 @@ export interface ContainerSecurity {
   readonly unmaskedProc?: boolean;
   /** `unconfined`, or the name of a loaded profile. Absent: the runtime's default. */
   readonly appArmor?: string | undefined;
-  readonly seLinux?: Readonly<Partial<Record<"user" | "role" | "type" | "level", string>>> | undefined;
+  readonly seLinux?: SeLinuxOptions | undefined;
 }
 
 export interface ContainerConfig {

@@ -49,9 +49,12 @@ export function sandboxRequest(
     linux: {
       cgroupParent: config.cgroupParent,
       sysctls: config.sysctls,
+      resources: config.resources && resourcesRequest(config.resources),
+      overhead: config.overhead && resourcesRequest(config.overhead),
       security: {
         namespaces: namespacesOf(config),
         privileged: config.privileged,
+        seLinux: config.seLinux,
         seccomp: { type: profileTypes.runtimeDefault },
       },
     },
@@ -105,7 +108,7 @@ export function containerRequest(
 }
 
 export function resourcesRequest(resources: ContainerResources): Init<typeof messages.linuxResources> {
-  const { cpuShares, cpuQuotaMicros, memoryLimitBytes } = resources;
+  const { cpuShares, cpuQuotaMicros, memoryLimitBytes, hugePageLimitsBytes = {} } = resources;
   return {
     cpuShares,
     cpuQuota: cpuQuotaMicros,
@@ -113,6 +116,7 @@ export function resourcesRequest(resources: ContainerResources): Init<typeof mes
     memoryLimit: memoryLimitBytes,
     // Equal to the memory limit: no swap.
     memoryAndSwapLimit: memoryLimitBytes,
+    hugePageLimits: Object.entries(hugePageLimitsBytes).map(([pageSize, limit]) => ({ pageSize, limit })),
   };
 }
 

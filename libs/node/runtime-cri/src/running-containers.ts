@@ -1,5 +1,6 @@
 // The periodic work on running containers: their usage, and the rotation of their logs.
 import type { ContainerProcess, ContainerUsage } from "@triarch/cri";
+import { KernelStats } from "@triarch/machine";
 import { unlessMissing, type Connection } from "./api/connection.ts";
 import { containerStates } from "./api/messages.ts";
 import { cri } from "./api/methods.ts";
@@ -7,14 +8,16 @@ import { nodeLabels, podOf, type NodeLabels } from "./labels.ts";
 import { rotateLog } from "./logs/log-files.ts";
 import { toMs } from "./records.ts";
 
-type Running = Omit<ContainerUsage, "cpuNanos" | "workingSetBytes"> & { readonly logPath: string };
+type Measured = Pick<ContainerUsage, "cpuNanos" | "workingSetBytes">;
+type Running = Omit<ContainerUsage, keyof Measured> & { readonly logPath: string };
 
 export class RunningContainers {
   readonly #connection: Connection;
   readonly #labels: Readonly<Record<string, string>>;
+  readonly #kernel = new KernelStats();
   /** By id; only containers that ran at the last list. */
   #known = new Map<string, Running>();
-  /** By id, as of the last `processes`. 0: the runtime reports none. */
+  /** By id, as of the last list. 0: the runtime reports none. */
   #pids = new Map<string, number>();
 
   constructor(connection: Connection, node: NodeLabels) {
@@ -22,29 +25,21 @@ export class RunningContainers {
     this.#labels = nodeLabels(node);
   }
 
+  /**
+   * Reads cgroups, because CRI-O walks every writable layer in each call for statistics. The runtime is asked only for
+   * containers that have no cgroup on this machine, such as those of gVisor.
+   */
   async usage(): Promise<readonly ContainerUsage[]> {
-    const running = await this.#list();
-    if (running.size === 0) return [];
-    const { items } = await this.#connection.call(cri.listContainerStats, { filter: { labels: this.#labels } });
-    return items.flatMap(({ attributes, cpu, memory }) => {
-      const container = running.get(attributes?.id ?? "");
-      if (container === undefined || memory?.workingSetBytes === undefined) return [];
-      const { id, pod, name, startedAtMs } = container;
-      const measured = { cpuNanos: cpu?.usageNanos?.value ?? 0, workingSetBytes: memory.workingSetBytes.value };
-      return [{ id, pod, name, startedAtMs, ...measured }];
-    });
+    const usages: ContainerUsage[] = [];
+    for (const { pid, ...container } of await this.#withPids()) {
+      const measured = this.#fromCgroup(container.id, pid) ?? (await this.#fromRuntime(container.id));
+      if (measured !== undefined) usages.push({ ...container, ...measured });
+    }
+    return usages;
   }
 
   async processes(): Promise<readonly ContainerProcess[]> {
-    const pids = new Map<string, number>();
-    const processes: ContainerProcess[] = [];
-    for (const { id, pod, name, startedAtMs } of (await this.#list()).values()) {
-      const pid = this.#pids.get(id) ?? (await this.#pidOf(id));
-      pids.set(id, pid);
-      if (pid > 0) processes.push({ id, pod, name, startedAtMs, pid });
-    }
-    this.#pids = pids;
-    return processes;
+    return (await this.#withPids()).filter(({ pid }) => pid > 0);
   }
 
   /** One log that cannot be rotated does not hold up the others. @throws the first error */
@@ -54,6 +49,30 @@ export class RunningContainers {
     );
     await Promise.allSettled(rotations);
     await Promise.all(rotations);
+  }
+
+  #fromCgroup(id: string, pid: number): Measured | undefined {
+    const paths = this.#kernel.containerCgroup(pid, id);
+    if (paths === undefined) return undefined;
+    const { cpuSeconds, workingSetBytes } = this.#kernel.cgroup(paths);
+    if (cpuSeconds === undefined || workingSetBytes === undefined) return undefined;
+    return { cpuNanos: Math.round(cpuSeconds * 1e9), workingSetBytes };
+  }
+
+  /** Undefined if the container has exited. */
+  async #fromRuntime(id: string): Promise<Measured | undefined> {
+    const filter = { id, labels: this.#labels };
+    const [{ cpu, memory } = {}] = (await this.#connection.call(cri.listContainerStats, { filter })).items;
+    if (memory?.workingSetBytes === undefined) return undefined;
+    return { cpuNanos: cpu?.usageNanos?.value ?? 0, workingSetBytes: memory.workingSetBytes.value };
+  }
+
+  async #withPids(): Promise<readonly ContainerProcess[]> {
+    const containers: ContainerProcess[] = [];
+    for (const { id, pod, name, startedAtMs } of (await this.#list()).values())
+      containers.push({ id, pod, name, startedAtMs, pid: this.#pids.get(id) ?? (await this.#pidOf(id)) });
+    this.#pids = new Map(containers.map(({ id, pid }) => [id, pid]));
+    return containers;
   }
 
   async #list(): Promise<ReadonlyMap<string, Running>> {

@@ -1,7 +1,8 @@
 import t from "tap";
 import type { ContainerConfig, SandboxConfig } from "@triarch/cri";
+import { containerConfig, sandboxConfig } from "../src/api/messages.ts";
 import { cri } from "../src/api/methods.ts";
-import { containerRequest } from "../src/requests.ts";
+import { containerRequest, sandboxRequest } from "../src/requests.ts";
 import { runtimeFacts } from "../src/runtime-facts.ts";
 import { signalNumber } from "../src/stop-signal.ts";
 
@@ -47,6 +48,22 @@ t.test("a container is confined by default, and on cgroup v2 is killed as a whol
   const confinement = request(true)?.security;
   t.has(confinement, { username: "www", gid: { value: 5 }, seccomp: { type: 0 }, capabilities: { drop: ["NET_RAW"] } });
   t.ok(confinement?.maskedPaths?.includes("/proc/kcore") && confinement.readOnlyPaths?.includes("/proc/sys"));
+
+  const node = { clusterId: "c", nodeName: "n" };
+  const mounts = [true, false].map((relabel) => ({ hostPath: "/h", containerPath: "/c", readOnly: false, relabel }));
+  const resources = { memoryLimitBytes: 9, hugePageLimitsBytes: { "2MB": 2 << 20 } };
+  const container = containerRequest(node, sandbox, { ...config, mounts, resources }, { imageId: "1", cgroupV2: true });
+  t.has(containerConfig.decode(containerConfig.encode(container)), {
+    mounts: [{ relabel: true }, { relabel: false }],
+    linux: { resources: { hugePageLimits: [{ pageSize: "2MB", limit: 2 << 20 }] } },
+  });
+  const sized = { ...sandbox, resources, overhead: { memoryLimitBytes: 3 }, seLinux: { level: "s0:c1,c2" } };
+  const sent = sandboxConfig.encode(sandboxRequest(node, sized, { sequence: 0, logDirectory: "/l" }));
+  t.has(sandboxConfig.decode(sent).linux, {
+    resources: { memoryLimit: 9 },
+    overhead: { memoryLimit: 3 },
+    security: { seLinux: { level: "s0:c1,c2" } },
+  });
   t.end();
 });
 

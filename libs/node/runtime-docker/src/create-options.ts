@@ -8,6 +8,7 @@ import type {
   PodIdentity,
   Sandbox,
   SandboxConfig,
+  SeLinuxOptions,
 } from "@triarch/cri";
 import { containerLabels, labelNames, sandboxLabels, type NodeLabels } from "./labels.ts";
 
@@ -58,7 +59,7 @@ export function sandboxOptions(
       OomScoreAdj: sandboxOomScoreAdjust,
       Sysctls: { ...config.sysctls },
       LogConfig: { Type: "none", Config: {} },
-      SecurityOpt: ["no-new-privileges"],
+      SecurityOpt: ["no-new-privileges", ...labelOptions(config.seLinux)],
     },
   };
 }
@@ -71,6 +72,9 @@ export function containerOptions(
   environment: { readonly sandbox: ContainerInspectInfo; readonly recursiveReadOnly: boolean },
 ): ContainerCreateOptions {
   const { security } = config;
+  const { plain = [], relabelled = [] } = Object.groupBy(config.mounts, (mount) =>
+    mount.relabel === true && mount.recursiveReadOnly !== true ? "relabelled" : "plain",
+  );
   return {
     name: containerName(node, config.name, sandbox.pod, config.attempt),
     Image: config.image,
@@ -89,7 +93,8 @@ export function containerOptions(
     HostConfig: {
       ...namespaceOptions(environment.sandbox, config),
       ...resourceOptions(config.resources),
-      Mounts: config.mounts.map((mount) => mountSettings(mount, environment.recursiveReadOnly)),
+      Mounts: plain.map((mount) => mountSettings(mount, environment.recursiveReadOnly)),
+      ...(relabelled.length === 0 ? {} : { Binds: relabelled.map(relabellingBind) }),
       OomScoreAdj: config.oomScoreAdjust ?? 0,
       Privileged: security.privileged,
       // Node agents map processes to cgroups, which needs the host's view of them.
@@ -135,8 +140,20 @@ function securityOptions({ noNewPrivileges, seccomp, appArmor, seLinux }: Contai
     ...(noNewPrivileges ? ["no-new-privileges"] : []),
     ...(seccomp === undefined ? [] : [`seccomp=${seccomp}`]),
     ...(appArmor === undefined ? [] : [`apparmor=${appArmor}`]),
-    ...Object.entries(seLinux ?? {}).map(([part, value]) => `label=${part}:${value}`),
+    ...labelOptions(seLinux),
   ];
+}
+
+function labelOptions(seLinux: SeLinuxOptions = {}): string[] {
+  return Object.entries(seLinux).map(([part, value]) => `label=${part}:${value}`);
+}
+
+/** Docker relabels only mounts in this older notation. @throws Error for a path that the notation cannot hold */
+function relabellingBind({ hostPath, containerPath, readOnly, propagation }: Mount): string {
+  const path = [hostPath, containerPath].find((path) => path.includes(":"));
+  if (path !== undefined) throw new Error(`with SELinux, Docker cannot mount ${path}, because it contains a colon`);
+  const options = ["Z", ...(readOnly ? ["ro"] : []), ...(propagation === undefined ? [] : [propagation])];
+  return `${hostPath}:${containerPath}:${options.join(",")}`;
 }
 
 function mountSettings(mount: Mount, engineHasRecursion: boolean): MountSettings {

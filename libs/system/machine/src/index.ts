@@ -19,6 +19,7 @@ export {
   bindMount,
   isMountPoint,
   makeSharedMount,
+  mountHugePages,
   mountOf,
   mountsBelow,
   mountTmpfs,
@@ -26,7 +27,7 @@ export {
   removeSelfBind,
   unmountBelow,
 } from "./mounts.ts";
-export { PodCgroups } from "./pod-cgroups.ts";
+export { PodCgroups, type QosClass } from "./pod-cgroups.ts";
 export { watchShutdown, type ShutdownWatch } from "./shutdown-watch.ts";
 export * from "./cgroup-stats.ts";
 export { bootIdOf, killPodProcesses } from "./pod-processes.ts";

@@ -67,13 +67,31 @@ export async function removeSelfBind(directory: string, { platform = systemPlatf
 }
 
 /** Mounts a tmpfs on an existing directory. @returns false if something is mounted there already */
-export async function mountTmpfs(
+export function mountTmpfs(
   directory: string,
   options: readonly string[],
   { platform = systemPlatform }: OnPlatform = {},
 ): Promise<boolean> {
+  return mountOnce(platform, "tmpfs", directory, options);
+}
+
+/** As `mountTmpfs`, with a hugetlbfs. */
+export function mountHugePages(
+  directory: string,
+  options: readonly string[],
+  { platform = systemPlatform }: OnPlatform = {},
+): Promise<boolean> {
+  return mountOnce(platform, "hugetlbfs", directory, options);
+}
+
+async function mountOnce(
+  platform: Platform,
+  type: string,
+  directory: string,
+  options: readonly string[],
+): Promise<boolean> {
   if ((await mountsBelow(directory, { platform })).includes(await platform.files.realpath(directory))) return false;
-  await runCommand("mount", ["-t", "tmpfs", "-o", options.join(","), "tmpfs", directory], undefined, { platform });
+  await runCommand("mount", ["-t", type, "-o", options.join(","), type, directory], undefined, { platform });
   return true;
 }
 

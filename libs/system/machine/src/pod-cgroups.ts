@@ -1,14 +1,26 @@
-// The cgroup around each pod: /kubepods/podUID, or with the systemd driver the slice kubepods-podUID.slice.
+// The cgroup around each pod, and that of its QoS class, under Kubernetes' names:
+//
+//   Guaranteed   /kubepods/podUID              kubepods-podUID.slice
+//   Burstable    /kubepods/burstable/podUID    kubepods-burstable-podUID.slice
+//   BestEffort   /kubepods/besteffort/podUID   kubepods-besteffort-podUID.slice
+//
+// Release 0.3.0 put every pod where a Guaranteed one is. A pod's cgroup never moves.
 import { join } from "node:path";
 import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import {
+  cpuSharesMax,
+  cpuSharesMin,
+  cpuWeightMax,
+  hugePageFiles,
+  legacyFiles,
+  unifiedFiles,
+  unitProperties,
+  type CgroupLimits,
+  type Settings,
+} from "./cgroup-settings.ts";
 import { runCommand } from "./command.ts";
 
-export interface CgroupLimits {
-  readonly cpuShares?: number;
-  /** CPU time per 100 ms, in microseconds. */
-  readonly cpuQuotaMicros?: number;
-  readonly memoryLimitBytes?: number;
-}
+export type QosClass = "Guaranteed" | "Burstable" | "BestEffort";
 
 export interface PodCgroupOptions {
   readonly driver: "cgroupfs" | "systemd";
@@ -17,10 +29,18 @@ export interface PodCgroupOptions {
   readonly systemctl?: (args: readonly string[]) => Promise<unknown>;
 }
 
-const top = "kubepods";
-const cpuPeriodMicros = 100_000;
+/** A cgroup's levels, from the top. */
+type Levels = readonly string[];
+
+const qosLevels: Readonly<Record<QosClass, Levels>> = {
+  Guaranteed: ["kubepods"],
+  Burstable: ["kubepods", "burstable"],
+  BestEffort: ["kubepods", "besteffort"],
+};
 /** Where `systemctl set-property --runtime` keeps a unit's settings. */
 const systemdSettingsDir = "/run/systemd/system.control";
+/** On cgroup v1, systemd writes a weight of 100 as 1,024 shares. */
+const systemdSharesPerWeight = 10.24;
 
 export class PodCgroups {
   readonly #platform: Platform;
@@ -28,6 +48,8 @@ export class PodCgroups {
   readonly #root: string;
   readonly #isUnified: boolean;
   readonly #systemctl: (args: readonly string[]) => Promise<unknown>;
+  /** The last change of a class's weight. They run one at a time, so the newest sum is written last. */
+  #weighing: Promise<unknown> = Promise.resolve();
 
   constructor(
     { driver, root = "/sys/fs/cgroup", systemctl }: PodCgroupOptions,
@@ -41,83 +63,173 @@ export class PodCgroups {
   }
 
   /** The name that a runtime takes as the cgroup parent. The runtime creates the cgroup if it is missing. */
-  parentOf(podUid: string): string {
-    // A dash separates the levels of a slice.
-    const name = `pod${podUid.replaceAll(this.#isSystemd ? /\W/g : /[^\w-]/g, "_")}`;
-    return this.#isSystemd ? `${top}-${name}.slice` : `/${top}/${name}`;
+  parentOf(podUid: string, qosClass: QosClass = "Guaranteed"): string {
+    return this.#name(this.#levels(podUid, this.#existingClass(podUid) ?? qosClass));
   }
 
   /** Creates the cgroup or changes it. A limit that is not given stays as it is. */
-  async apply(podUid: string, limits: CgroupLimits): Promise<void> {
+  async apply(podUid: string, limits: CgroupLimits, qosClass: QosClass = "Guaranteed"): Promise<void> {
+    const placed = this.#existingClass(podUid) ?? qosClass;
+    const levels = this.#levels(podUid, placed);
+    await this.#set(levels, limits);
+    if (limits.hugePageLimitsBytes !== undefined) await this.#limitHugePages(levels, limits.hugePageLimitsBytes);
+    await this.#weigh(placed);
+  }
+
+  /** Memory in use, less the file cache that the kernel can drop; 0 if the cgroup does not exist. */
+  async workingSetBytes(podUid: string): Promise<number> {
+    const [file, key] = this.#isUnified
+      ? ["memory.current", "inactive_file"]
+      : ["memory.usage_in_bytes", "total_inactive_file"];
+    const inactive = new RegExp(`^${key} (\\d+)$`, "m").exec(await this.#readMemory(podUid, "memory.stat"));
+    return Number(await this.#readMemory(podUid, file)) - Number(inactive?.[1] ?? 0);
+  }
+
+  /** The limit in force. Without one, it is larger than any memory. */
+  async memoryLimitBytes(podUid: string): Promise<number> {
+    const limit = await this.#readMemory(podUid, this.#isUnified ? "memory.max" : "memory.limit_in_bytes");
+    return /^\d/.test(limit) ? Number(limit) : Infinity;
+  }
+
+  /** The processes that the kernel has killed for memory in the pod's containers. 0 on cgroup v1, and without a cgroup. */
+  async oomKills(podUid: string): Promise<number> {
+    return Number(/^oom_kill (\d+)$/m.exec(await this.#readMemory(podUid, "memory.events"))?.[1] ?? 0);
+  }
+
+  /** The pod's containers must have exited. Idempotent. */
+  async remove(podUid: string): Promise<void> {
+    const { files } = this.#platform;
+    const existing = this.#existingClass(podUid);
+    if (this.#isSystemd && existing !== undefined) await this.#systemctl(["stop", this.parentOf(podUid)]);
+    // With cgroup v1 the runtime creates it in every hierarchy, also in those that systemd does not manage.
+    const hierarchies = this.#isUnified ? [""] : await files.readdir(this.#root);
+    for (const levels of qosClasses.map((qosClass) => this.#levels(podUid, qosClass))) {
+      if (this.#isSystemd)
+        await files.rm(join(systemdSettingsDir, `${this.#name(levels)}.d`), { recursive: true, force: true });
+      for (const hierarchy of hierarchies) await removeCgroupTree(this.#platform, this.#directory(levels, hierarchy));
+    }
+    if (existing === "Burstable") await this.#weigh(existing);
+  }
+
+  async #set(levels: Levels, limits: CgroupLimits): Promise<void> {
     if (this.#isSystemd) {
-      await this.#systemctl(["set-property", "--runtime", this.parentOf(podUid), ...unitProperties(limits)]);
-      // Otherwise the slice starts with the sandbox. A limit that cannot be applied must fail here.
-      const hasLimits = limits.cpuQuotaMicros !== undefined || limits.memoryLimitBytes !== undefined;
-      if (hasLimits) await this.#systemctl(["start", this.parentOf(podUid)]);
+      await this.#systemctl(["set-property", "--runtime", this.#name(levels), ...unitProperties(limits)]);
+      // Otherwise the slice would start with the sandbox, and a limit that cannot be applied would not fail here.
+      await this.#systemctl(["start", this.#name(levels)]);
       return;
     }
-    if (this.#isUnified) await this.#delegateControllers();
-    for (const [file, value] of Object.entries(this.#isUnified ? unifiedFiles(limits) : legacyFiles(limits))) {
+    if (this.#isUnified) await this.#delegate(levels, "", ["cpu", "memory"]);
+    await this.#write(levels, this.#isUnified ? unifiedFiles(limits) : legacyFiles(limits));
+  }
+
+  /** Writes each file in the hierarchy of its controller, unless one is given. */
+  async #write(levels: Levels, settings: Settings, hierarchy?: string): Promise<void> {
+    for (const [file, value] of Object.entries(settings)) {
       if (value === undefined) continue;
-      const directory = this.#directory(podUid, file.slice(0, file.indexOf(".")));
+      const directory = this.#directory(levels, hierarchy ?? file.slice(0, file.indexOf(".")));
       await this.#platform.files.mkdir(directory, { recursive: true });
       await this.#platform.files.writeFile(join(directory, file), String(value));
     }
   }
 
-  /** Memory in use, less the file cache that the kernel can drop; 0 if the cgroup does not exist. */
-  async workingSetBytes(podUid: string): Promise<number> {
-    const directory = this.#directory(podUid, "memory");
-    if (!this.#platform.files.existsSync(directory)) return 0;
-    const [file, key] = this.#isUnified
-      ? ["memory.current", "inactive_file"]
-      : ["memory.usage_in_bytes", "total_inactive_file"];
-    const inactive = new RegExp(`^${key} (\\d+)$`, "m").exec(
-      await this.#platform.files.readFile(join(directory, "memory.stat"), "utf8"),
-    );
-    return Number(await this.#platform.files.readFile(join(directory, file), "utf8")) - Number(inactive?.[1] ?? 0);
+  /** systemd does not manage this controller, so its files are written with either driver. */
+  async #limitHugePages(levels: Levels, limitsBytes: Readonly<Record<string, number>>): Promise<void> {
+    const { files } = this.#platform;
+    const isLegacy = files.existsSync(join(this.#root, "hugetlb"));
+    // A machine with cgroup v1 has the controllers that it does not mount in the folder `unified`.
+    const hierarchy = isLegacy ? "hugetlb" : "unified";
+    if (!isLegacy && !(await this.#delegate(levels, hierarchy, ["hugetlb"])))
+      throw new Error("cannot limit huge pages: the kernel has no hugetlb cgroup controller");
+    const directory = this.#directory(levels, hierarchy);
+    await files.mkdir(directory, { recursive: true });
+    await this.#write(levels, hugePageFiles(limitsBytes, await files.readdir(directory)), hierarchy);
   }
 
-  /** The processes that the kernel has killed for memory in the pod's containers. 0 on cgroup v1, and without a cgroup. */
-  async oomKills(podUid: string): Promise<number> {
-    const events = await this.#platform.files
-      .readFile(join(this.#directory(podUid, "memory"), "memory.events"), "utf8")
-      .catch(() => "");
-    return Number(/^oom_kill (\d+)$/m.exec(events)?.[1] ?? 0);
+  /**
+   * BestEffort pods together get the lowest CPU weight, and Burstable pods the sum of theirs. The sum is read from the
+   * kernel, because the agents of a local cluster share these cgroups.
+   */
+  #weigh(qosClass: QosClass): Promise<void> {
+    const work = this.#weighing.then(async () => {
+      if (qosClass === "BestEffort") await this.#setWeight(qosLevels.BestEffort, 0);
+      if (qosClass === "Burstable") await this.#setWeight(qosLevels.Burstable, await this.#burstableWeight());
+    });
+    this.#weighing = work.catch(() => undefined);
+    return work;
   }
 
-  /** The pod's containers must have exited. Idempotent. */
-  async remove(podUid: string): Promise<void> {
+  async #burstableWeight(): Promise<number> {
+    const { files } = this.#platform;
+    const directory = this.#directory(qosLevels.Burstable, "cpu");
+    let sum = 0;
+    for (const entry of await files.readdir(directory, { withFileTypes: true })) {
+      // Another pod may end in between.
+      if (entry.isDirectory())
+        sum += Number(await files.readFile(join(directory, entry.name, this.#weightFile), "utf8").catch(() => 0));
+    }
+    return sum;
+  }
+
+  /** @param weight in the unit of `#weightFile`. It is limited to the kernel's range. */
+  async #setWeight(levels: Levels, weight: number): Promise<void> {
+    const within = (min: number, value: number, max: number): number => Math.min(max, Math.max(min, Math.round(value)));
     if (this.#isSystemd) {
-      if (this.#platform.files.existsSync(this.#directory(podUid, "memory")))
-        await this.#systemctl(["stop", this.parentOf(podUid)]);
-      await this.#platform.files.rm(join(systemdSettingsDir, `${this.parentOf(podUid)}.d`), {
-        recursive: true,
-        force: true,
-      });
+      const unitWeight = within(1, this.#isUnified ? weight : weight / systemdSharesPerWeight, cpuWeightMax);
+      await this.#systemctl(["set-property", "--runtime", this.#name(levels), `CPUWeight=${unitWeight}`]);
+      return;
     }
-    // With cgroup v1 the runtime creates it in every hierarchy, also in those that systemd does not manage.
-    for (const controller of this.#isUnified ? [""] : await this.#platform.files.readdir(this.#root)) {
-      await removeCgroupTree(this.#platform, this.#directory(podUid, controller));
-    }
+    const value = this.#isUnified ? within(1, weight, cpuWeightMax) : within(cpuSharesMin, weight, cpuSharesMax);
+    await this.#write(levels, { [this.#weightFile]: value });
   }
 
-  #directory(podUid: string, controller: string): string {
-    const slice = this.#isSystemd ? `${top}.slice` : "";
-    return join(this.#root, this.#isUnified ? "" : controller, slice, this.parentOf(podUid));
+  get #weightFile(): string {
+    return this.#isUnified ? "cpu.weight" : "cpu.shares";
   }
 
-  async #delegateControllers(): Promise<void> {
-    const available = (await this.#platform.files.readFile(join(this.#root, "cgroup.controllers"), "utf8")).split(
-      /\s+/,
+  /** Enables controllers of cgroup v2 in every cgroup above this one. @returns whether the kernel has any of them */
+  async #delegate(levels: Levels, hierarchy: string, controllers: readonly string[]): Promise<boolean> {
+    const { files } = this.#platform;
+    const list = await files
+      .readFile(join(this.#directory([], hierarchy), "cgroup.controllers"), "utf8")
+      .catch(() => "");
+    const wanted = controllers.filter((name) => list.split(/\s+/).includes(name)).map((name) => `+${name}`);
+    if (wanted.length === 0) return false;
+    for (const depth of levels.keys())
+      await this.#write(levels.slice(0, depth), { "cgroup.subtree_control": wanted.join(" ") }, hierarchy);
+    return true;
+  }
+
+  /** Empty if the pod has no cgroup, or the kernel no such file. */
+  #readMemory(podUid: string, file: string): Promise<string> {
+    const directory = this.#directory(this.#levels(podUid, this.#existingClass(podUid) ?? "Guaranteed"), "memory");
+    return this.#platform.files.readFile(join(directory, file), "utf8").catch((error: NodeJS.ErrnoException) => {
+      if (error.code !== "ENOENT") throw error;
+      return "";
+    });
+  }
+
+  #existingClass(podUid: string): QosClass | undefined {
+    return qosClasses.find((qosClass) =>
+      this.#platform.files.existsSync(this.#directory(this.#levels(podUid, qosClass), "cpu")),
     );
-    const wanted = ["cpu", "memory"].filter((name) => available.includes(name)).map((name) => `+${name}`);
-    for (const directory of [this.#root, join(this.#root, top)]) {
-      await this.#platform.files.mkdir(directory, { recursive: true });
-      await this.#platform.files.writeFile(join(directory, "cgroup.subtree_control"), wanted.join(" "));
-    }
+  }
+
+  #levels(podUid: string, qosClass: QosClass): Levels {
+    // A dash separates the levels of a slice.
+    return [...qosLevels[qosClass], `pod${podUid.replaceAll(this.#isSystemd ? /\W/g : /[^\w-]/g, "_")}`];
+  }
+
+  #name(levels: Levels): string {
+    return this.#isSystemd ? `${levels.join("-")}.slice` : `/${levels.join("/")}`;
+  }
+
+  #directory(levels: Levels, hierarchy: string): string {
+    const folders = this.#isSystemd ? levels.map((_, index) => this.#name(levels.slice(0, index + 1))) : levels;
+    return join(this.#root, this.#isUnified ? "" : hierarchy, ...folders);
   }
 }
+
+const qosClasses = Object.keys(qosLevels) as readonly QosClass[];
 
 /** A cgroup's files cannot be deleted; they go with its directory. */
 async function removeCgroupTree(platform: Platform, directory: string): Promise<void> {
@@ -126,27 +238,4 @@ async function removeCgroupTree(platform: Platform, directory: string): Promise<
     if (entry.isDirectory()) await removeCgroupTree(platform, join(directory, entry.name));
   }
   await platform.files.rmdir(directory);
-}
-
-/** Maps shares of 2 to 262,144 to weights of 1 to 10,000, as Kubernetes does. */
-function cpuWeight(shares: number | undefined): number | undefined {
-  return shares === undefined ? undefined : 1 + Math.floor(((shares - 2) * 9_999) / 262_142);
-}
-
-type Settings = Readonly<Record<string, string | number | undefined>>;
-
-function legacyFiles({ cpuShares, cpuQuotaMicros, memoryLimitBytes }: CgroupLimits): Settings {
-  return { "cpu.shares": cpuShares, "cpu.cfs_quota_us": cpuQuotaMicros, "memory.limit_in_bytes": memoryLimitBytes };
-}
-
-function unifiedFiles({ cpuShares, cpuQuotaMicros, memoryLimitBytes }: CgroupLimits): Settings {
-  const cpuMax = cpuQuotaMicros === undefined ? undefined : `${cpuQuotaMicros} ${cpuPeriodMicros}`;
-  return { "cpu.weight": cpuWeight(cpuShares), "cpu.max": cpuMax, "memory.max": memoryLimitBytes };
-}
-
-function unitProperties({ cpuShares, cpuQuotaMicros, memoryLimitBytes }: CgroupLimits): string[] {
-  // systemd stores whole percents and rounds down, which would turn a small quota into none.
-  const percent = cpuQuotaMicros === undefined ? undefined : `${Math.ceil((100 * cpuQuotaMicros) / cpuPeriodMicros)}%`;
-  const properties: Settings = { CPUWeight: cpuWeight(cpuShares), CPUQuota: percent, MemoryMax: memoryLimitBytes };
-  return Object.entries(properties).flatMap(([name, value]) => (value === undefined ? [] : [`${name}=${value}`]));
 }

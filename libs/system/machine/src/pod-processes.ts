@@ -1,6 +1,9 @@
 // Finds a pod's processes by their cgroups, which needs neither the kubelet nor the container runtime.
 import type { Platform } from "@triarch/platform";
 
+/** With either driver, and below any QoS class. */
+const podCgroup = /kubepods(?:[/-](?:burstable|besteffort))?[/-]pod([\w-]+)/g;
+
 /** It changes with each boot of the kernel. */
 export function bootIdOf({ files }: Platform): string {
   return files.readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim();
@@ -12,7 +15,7 @@ export function killPodProcesses(platform: Platform, podUids: readonly string[])
   // The systemd driver has an underscore for each dash.
   const names = new Set(podUids.map((uid) => uid.replaceAll(/\W/g, "_")));
   const isOfPod = (pid: string): boolean => {
-    const found = readOptional(platform, `/proc/${pid}/cgroup`).matchAll(/kubepods[/-]pod([\w-]+)/g);
+    const found = readOptional(platform, `/proc/${pid}/cgroup`).matchAll(podCgroup);
     return found.some(([, uid = ""]) => names.has(uid.replaceAll("-", "_")));
   };
   const pids = platform.files.readdirSync("/proc").filter((name) => /^\d+$/.test(name) && isOfPod(name));

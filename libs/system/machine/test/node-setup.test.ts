@@ -1,6 +1,6 @@
 // Pod cgroups on fixture directories, the local image's archive, and bind mounts.
 import { spawnSync } from "node:child_process";
-import { readFile, writeFile } from "node:fs/promises";
+import { readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { Readable } from "node:stream";
 import type Docker from "dockerode";
@@ -53,6 +53,43 @@ t.test("the systemd driver uses a slice", async (t) => {
     "start kubepods-poda_b.slice",
     "stop kubepods-poda_b.slice",
   ]);
+  await cgroups.apply("c", { cpuShares: 2 }, "BestEffort");
+  t.same(calls.slice(3), [
+    "set-property --runtime kubepods-besteffort-podc.slice CPUWeight=1",
+    "start kubepods-besteffort-podc.slice",
+    "set-property --runtime kubepods-besteffort.slice CPUWeight=1",
+  ]);
+});
+
+t.test("QoS classes", async (t) => {
+  const root = t.testdir({ "cgroup.controllers": "cpu memory\n", kubepods: { podold: {} } });
+  const cgroups = new PodCgroups({ driver: "cgroupfs", root });
+  await Promise.all(["a", "b", "old"].map((uid) => cgroups.apply(uid, limits, "Burstable")));
+  await cgroups.apply("c", { cpuShares: 2 }, "BestEffort");
+  t.same(
+    ["a", "c", "old"].map((uid) => cgroups.parentOf(uid, "Burstable")),
+    ["/kubepods/burstable/poda", "/kubepods/besteffort/podc", "/kubepods/podold"],
+    "a cgroup stays where it is",
+  );
+  t.same(await read(join(root, "kubepods"), "burstable/cpu.weight", "besteffort/cpu.weight"), ["78", "1"]);
+  t.same([await cgroups.memoryLimitBytes("a"), await cgroups.memoryLimitBytes("c")], [64 << 20, Infinity]);
+  for (const file of await readdir(join(root, "kubepods/burstable/poda")))
+    await rm(join(root, "kubepods/burstable/poda", file));
+  await cgroups.remove("a");
+  t.same(await read(root, "kubepods/burstable/cpu.weight"), ["39"]);
+});
+
+t.test("huge pages are limited in every size, or not at all", async (t) => {
+  const files = ["hugetlb.2MB.max", "hugetlb.2MB.rsvd.max", "hugetlb.1GB.max", "hugetlb.2MB.current"];
+  const slice = { "kubepods-poda.slice": Object.fromEntries(files.map((file) => [file, "max"])) };
+  const root = t.testdir({ "cgroup.controllers": "cpu memory hugetlb\n", "kubepods.slice": slice });
+  const cgroups = new PodCgroups({ driver: "systemd", root, systemctl: async () => {} });
+  const withPages = { hugePageLimitsBytes: { "2MB": 4 << 20 } };
+  await cgroups.apply("a", withPages);
+  t.same(await read(join(root, "kubepods.slice/kubepods-poda.slice"), ...files), ["4194304", "4194304", "0", "max"]);
+  t.same(await read(root, "cgroup.subtree_control", "kubepods.slice/cgroup.subtree_control"), ["+hugetlb", "+hugetlb"]);
+  await writeFile(join(root, "cgroup.controllers"), "cpu memory\n");
+  await t.rejects(cgroups.apply("a", withPages), /no hugetlb cgroup controller/);
 });
 
 t.test(

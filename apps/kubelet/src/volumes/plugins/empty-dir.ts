@@ -1,8 +1,9 @@
-import { amounts, claimNameOf } from "@triarch/apimachinery";
-import { mountTmpfs } from "@triarch/machine";
+import { amounts, claimNameOf, type Pod } from "@triarch/apimachinery";
+import { mountHugePages, mountTmpfs } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
-import { podLimit } from "../../containers/container-resources.ts";
 import type { NodeFacts } from "../../containers/downward-api.ts";
+import { isHugePageMedium, mediumPageBytes } from "../../containers/huge-pages.ts";
+import { podLimit } from "../../containers/pod-limits.ts";
 import { uidOf } from "../../model/pod-containers.ts";
 import { applyFsGroup } from "../fs-group.ts";
 import type { NodeDirectories } from "../node-directories.ts";
@@ -21,6 +22,7 @@ export function emptyDirPlugin(platform: Platform, directories: NodeDirectories,
       const path = directories.disk(uidOf(pod), "volumes", volume.name);
       if (inUse && platform.files.existsSync(path)) return { path, readOnly: false, legacy: true };
       if (volume.emptyDir?.medium === "Memory") await mountInMemory(platform, request, path, node);
+      else if (isHugePageMedium(volume.emptyDir?.medium)) await mountOnHugePages(platform, request, path);
       else if (!platform.files.existsSync(path)) await createOnDisk(platform, request, path);
       return { path, readOnly: false };
     },
@@ -36,10 +38,22 @@ async function mountInMemory(
   const { sizeLimit = "0" } = volume.emptyDir ?? {};
   const limits = [amounts({ sizeLimit }).get("sizeLimit"), podLimit(pod, "memory")].map((bytes) => bytes || Infinity);
   const sizeBytes = Math.min(...limits, node.allocatable.memoryBytes);
-  const fsGroup = pod.spec?.securityContext?.fsGroup;
-  const ownership = fsGroup === undefined ? ["mode=1777"] : ["mode=3777", `gid=${fsGroup}`];
   await platform.files.mkdir(path, { recursive: true });
-  await mountTmpfs(path, [`size=${sizeBytes}`, ...ownership], { platform });
+  await mountTmpfs(path, [`size=${sizeBytes}`, ...ownership(pod)], { platform });
+}
+
+async function mountOnHugePages(platform: Platform, { pod, volume }: VolumeSpec, path: string): Promise<void> {
+  const { medium = "", sizeLimit = "0" } = volume.emptyDir ?? {};
+  const pageBytes = mediumPageBytes(pod, medium);
+  const sizeBytes = amounts({ sizeLimit }).get("sizeLimit") ?? 0;
+  const size = sizeBytes > 0 ? [`size=${sizeBytes}`] : [];
+  await platform.files.mkdir(path, { recursive: true });
+  await mountHugePages(path, [`pagesize=${pageBytes}`, ...size, ...ownership(pod)], { platform });
+}
+
+function ownership({ spec }: Pod): string[] {
+  const fsGroup = spec?.securityContext?.fsGroup;
+  return fsGroup === undefined ? ["mode=1777"] : ["mode=3777", `gid=${fsGroup}`];
 }
 
 /** The directory gets its name only when it has its owner and mode. */

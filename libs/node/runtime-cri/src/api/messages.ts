@@ -16,6 +16,7 @@ export const imageSpec = message({ image: string(1), userSpecifiedImage: string(
 export const sandboxMetadata = message({ name: string(1), uid: string(2), namespace: string(3), attempt: integer(4) });
 const containerMetadata = message({ name: string(1), attempt: integer(2) });
 const idMapping = message({ hostId: integer(1), containerId: integer(2), length: integer(3) });
+const seLinuxOptions = message({ user: string(1), role: string(2), type: string(3), level: string(4) });
 const profile = message({ type: integer(1), localhostRef: string(2) });
 
 export const namespaceOptions = message({
@@ -32,12 +33,14 @@ export const linuxResources = message({
   cpuShares: integer(3),
   memoryLimit: integer(4),
   oomScoreAdjust: integer(5),
+  hugePageLimits: list(8, message({ pageSize: string(1), limit: integer(2) })),
   unified: stringMap(9),
   memoryAndSwapLimit: integer(10),
 });
 
 const sandboxSecurity = message({
   namespaces: nested(1, namespaceOptions),
+  seLinux: nested(2, seLinuxOptions),
   privileged: boolean(6),
   seccomp: nested(9, profile),
 });
@@ -52,14 +55,23 @@ export const sandboxConfig = message({
   ),
   labels: stringMap(6),
   annotations: stringMap(7),
-  linux: nested(8, message({ cgroupParent: string(1), security: nested(2, sandboxSecurity), sysctls: stringMap(3) })),
+  linux: nested(
+    8,
+    message({
+      cgroupParent: string(1),
+      security: nested(2, sandboxSecurity),
+      sysctls: stringMap(3),
+      overhead: nested(4, linuxResources),
+      resources: nested(5, linuxResources),
+    }),
+  ),
 });
 
 export const containerSecurity = message({
   capabilities: nested(1, message({ add: strings(1), drop: strings(2) })),
   privileged: boolean(2),
   namespaces: nested(3, namespaceOptions),
-  seLinux: nested(4, message({ user: string(1), role: string(2), type: string(3), level: string(4) })),
+  seLinux: nested(4, seLinuxOptions),
   uid: nested(5, wrapped),
   username: string(6),
   readOnlyRootFilesystem: boolean(7),
@@ -77,6 +89,7 @@ const mount = message({
   containerPath: string(1),
   hostPath: string(2),
   readOnly: boolean(3),
+  relabel: boolean(4),
   propagation: integer(5),
   uidMappings: list(6, idMapping),
   gidMappings: list(7, idMapping),

@@ -98,7 +98,7 @@ export const cri = {
   containerStats: runtime("ContainerStats", byId, message({ stats: nested(1, containerStats) })),
   listContainerStats: runtime(
     "ListContainerStats",
-    message({ filter: nested(1, message({ labels: stringMap(3) })) }),
+    message({ filter: nested(1, message({ id: string(1), labels: stringMap(3) })) }),
     message({ items: list(1, containerStats) }),
   ),
   reopenLog: runtime("ReopenContainerLog", byId, empty),
