@@ -58,7 +58,7 @@ async function renew(platform: Platform, options: NodeLeaseOptions, known: Lease
   const owner = await newOwner(platform, options, present);
   const metadata = { namespace, name, ...present?.metadata, ...(owner && { ownerReferences: [owner] }) };
   const spec = { holderIdentity: name, leaseDurationSeconds, renewTime: microTimeText(clock.nowMs()) };
-  if (present === undefined) return client.create<Lease>(resourceRefs.leases, { metadata, spec }, bounded);
+  if (present === undefined) return client.create<Lease>(resourceRefs.leases, { metadata, spec });
   return client.update<Lease>(resourceRefs.leases, { ...present, metadata, spec }, bounded);
 }
 
