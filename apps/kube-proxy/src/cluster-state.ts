@@ -1,5 +1,5 @@
 // The Services, their ranges, EndpointSlices and Nodes that every part of kube-proxy reads.
-import type { EndpointSlice, Node, Service, ServiceCIDR } from "@triarch/apimachinery";
+import { hostAddresses, type EndpointSlice, type Node, type Service, type ServiceCIDR } from "@triarch/apimachinery";
 import { resourceRefs, type KubeClient } from "@triarch/client";
 import type { Component } from "@triarch/component";
 import { createInformer, type Informer, type Lister } from "@triarch/informer";
@@ -52,10 +52,7 @@ export function serviceKeyOf({ metadata }: EndpointSlice): string {
 
 /** The API does not validate node addresses, so anything that is not an IP address is skipped. */
 export function internalIps(node: Node | undefined): string[] {
-  const addresses = node?.status?.addresses ?? [];
-  return addresses
-    .filter(({ type, address }) => type === "InternalIP" && isPlainIp(address))
-    .map(({ address }) => address);
+  return hostAddresses(node).filter(isPlainIp);
 }
 
 /** Internal and external addresses. */
@@ -84,9 +81,8 @@ export function podCidrsOf(node: Node | undefined): readonly string[] {
 /** What `internalIps` and `podCidrsOf` leave out. */
 export function nodeProblems(node: Node | undefined): Problem[] {
   const { name = "", uid = "" } = node?.metadata ?? {};
-  const ips = (node?.status?.addresses ?? []).filter(({ type }) => type === "InternalIP").map(({ address }) => address);
   const invalid = [
-    ...ips.filter((ip) => !isPlainIp(ip)),
+    ...hostAddresses(node).filter((ip) => !isPlainIp(ip)),
     ...declaredPodCidrs(node).filter((cidr) => networkCidr(cidr) === undefined),
   ];
   return invalid.map((text) => ({
@@ -111,6 +107,7 @@ export function onNodeChange(nodes: Informer<Node>, handler: (node: Node) => voi
       node.metadata?.labels,
       declaredPodCidrs(node),
       node.status?.addresses,
+      hostAddresses(node),
       node.status?.daemonEndpoints,
       isReady(node),
     ]);

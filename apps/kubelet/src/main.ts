@@ -1,5 +1,5 @@
 // kubelet: one process per node, inside the node's network namespace unless its containers are simulated.
-import type { Command } from "commander";
+import { Option, type Command } from "commander";
 import type { Taint } from "@triarch/apimachinery";
 import {
   componentCommand,
@@ -28,6 +28,8 @@ interface Options extends ComponentFlags, RuntimeFlags {
   readonly deletedVolumeRetention?: number;
   readonly nodeLabels?: Record<string, string>;
   readonly registerWithTaints?: Taint[];
+  readonly cloudProvider?: "external";
+  readonly providerId?: string;
   readonly resolvConf?: string;
   readonly podManifestPath?: string;
   readonly allowedUnsafeSysctls?: string;
@@ -91,6 +93,10 @@ function kubeletCommand(platform: Platform): Command {
     .option("--resolv-conf <file>", "resolver file of pods that use the node's DNS (default: /etc/resolv.conf)")
     .option("--node-labels <list>", "labels of a new Node: KEY=VALUE,...", labelsFlag)
     .option("--register-with-taints <list>", "taints of a new Node: KEY[=VALUE]:EFFECT,...", taintsFlag)
+    .addOption(
+      new Option("--cloud-provider <name>", "a cloud controller manager initializes the Node").choices(["external"]),
+    )
+    .option("--provider-id <id>", "the machine's id in its cloud")
     .option("--pod-manifest-path <folder>", "directory of static pod manifests")
     .option("--cni-conf-dir <folder>", "directory of a third-party CNI configuration, instead of the built-in network")
     .option("--allowed-unsafe-sysctls <list>", "sysctls that pods may set beyond the safe ones: NAME,PREFIX*,...")
@@ -170,6 +176,8 @@ async function run(options: Options, { platform, logger, rng, registry, signal, 
       deletedVolumeRetentionMs: options.deletedVolumeRetention,
       labels: options.nodeLabels,
       taints: options.registerWithTaints,
+      cloudProvider: options.cloudProvider,
+      providerId: options.providerId || undefined,
       tlsFiles: { certificateFile: options.tlsCert, keyFile: options.tlsKey, clientCaFile: options.clientCa },
       dns: {
         resolvConf: options.resolvConf,

@@ -1,4 +1,4 @@
-// What other programs read to find a node: its Lease's owner, and the process that names its root folder.
+// What other programs read to find a node: its Lease's owner, its provider id, and the process that names its root folder.
 import { readdir, readFile } from "node:fs/promises";
 import { basename } from "node:path";
 import t from "tap";
@@ -22,6 +22,17 @@ t.test("the Lease follows a Node that is deleted and registered again", async (t
   const first = await owningUid();
   await client.delete(resourceRefs.nodes, { name });
   t.not(await owningUid(first), first);
+});
+
+t.test("a registered Node gets a provider id, and the annotation while there is a cloud provider", async (t) => {
+  const restartedWith = async (...args: string[]) => {
+    await node.stopKubelet();
+    await node.startKubelet(args);
+    const { metadata, spec } = await client.get<Node>(resourceRefs.nodes, { name });
+    return [spec?.providerID, metadata?.annotations?.["alpha.kubernetes.io/provided-node-ip"]];
+  };
+  t.strictSame(await restartedWith("--cloud-provider=external", "--provider-id=c://1"), ["c://1", "127.0.0.1"]);
+  t.strictSame(await restartedWith("--provider-id=c://2"), ["c://1", undefined]);
 });
 
 t.test(

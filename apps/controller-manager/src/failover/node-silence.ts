@@ -1,6 +1,6 @@
 // For how long nothing of a node has been heard: not its kubelet, its guard or its kernel.
 import { isIP } from "node:net";
-import { guardLeaseName, guardNamespace, parseTime, type Lease, type Node } from "@triarch/apimachinery";
+import { hostAddresses, guardLeaseName, guardNamespace, parseTime, type Lease, type Node } from "@triarch/apimachinery";
 import { resourceRefs, type ObjectKey } from "@triarch/client";
 import { guardRecordOf } from "@triarch/failover";
 import { objectKey, type Lister } from "@triarch/informer";
@@ -130,8 +130,8 @@ function knockTarget(node: Node): { readonly host: string; readonly port: number
   return isShared || port < 1 || port > 65_535 ? undefined : { host, port };
 }
 
-export function addressOf({ status }: Node): string | undefined {
-  return status?.addresses?.find(({ type, address }) => type === "InternalIP" && isIP(address) !== 0)?.address;
+export function addressOf(node: Node): string | undefined {
+  return hostAddresses(node).find((address) => isIP(address) !== 0);
 }
 
 export function guardKey(name: string): ObjectKey {

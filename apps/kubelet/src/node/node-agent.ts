@@ -1,6 +1,6 @@
 // Registers the Node, updates its status and keeps its Lease renewed.
 import { isDeepStrictEqual } from "node:util";
-import type { Node, NodeStatus } from "@triarch/apimachinery";
+import { providedIpAnnotation, type Node, type NodeStatus } from "@triarch/apimachinery";
 import { type Clock, messageOf, type Timers } from "@triarch/base";
 import { ApiError, resourceRefs, type KubeClient } from "@triarch/client";
 import type { Lister } from "@triarch/informer";
@@ -9,6 +9,7 @@ import type { Platform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
 import { SerialTask } from "../model/serial-task.ts";
 import type { Pressure } from "../resources/eviction-manager.ts";
+import { cloudAddresses, registrationProblem } from "./cloud-provider.ts";
 import { keepNodeLease } from "./node-lease.ts";
 import {
   newNode,
@@ -70,6 +71,7 @@ export class NodeAgent {
   #lastHeartbeatMs: number | undefined;
   #lastWrite: StatusWrite | undefined;
   #isShuttingDown = false;
+  #loggedProblem: string | undefined;
   /** The callers of `report` that wait for the next update to begin. */
   #nextReport: PromiseWithResolvers<Node> | undefined;
 
@@ -164,6 +166,7 @@ export class NodeAgent {
       devices: this.#options.deviceCounts?.(),
       volumesInUse: this.#options.listVolumesInUse?.(),
       isShuttingDown: this.#isShuttingDown,
+      cloudAddresses: cloudAddresses(stored, this.#options),
       podCidr: stored?.spec?.podCIDR,
       nowMs: this.#options.clock.nowMs(),
       previous: stored?.status,
@@ -171,29 +174,46 @@ export class NodeAgent {
   }
 
   async #putStatus({ isRequired }: { readonly isRequired: boolean }): Promise<Node> {
-    const { client, clock, nodeName: name, facts, annotations } = this.#options;
+    const { client, clock, nodeName: name } = this.#options;
     let stored = await this.#find();
     if (stored === undefined) {
       stored = await client.create(resourceRefs.nodes, newNode(this.#statusInput(undefined), this.#options));
       this.#options.logger.info({ node: name }, "node registered");
     }
-    const metadata = { labels: nodeLabels(name, facts), annotations };
-    const differs = (part: keyof typeof metadata): boolean =>
-      Object.entries(metadata[part]).some(([key, value]) => stored.metadata?.[part]?.[key] !== value);
-    if (differs("labels") || differs("annotations")) {
-      await client.patch(resourceRefs.nodes, { name }, { metadata }, { type: "merge" });
-    }
+    await this.#patchIdentity(stored);
     const [input, monotonicMs] = [this.#statusInput(stored), clock.monotonicMs()];
     if (!isRequired && this.#isCurrent(input, monotonicMs)) return stored;
     const status = nodeStatus(input);
     const withdrawn = Object.fromEntries(Object.keys(stored.status?.allocatable ?? {}).map((key) => [key, null]));
-    const patch = { status: { volumesInUse: null, ...status, allocatable: { ...withdrawn, ...status.allocatable } } };
+    // The cloud's addresses are left out, because it may have changed them since they were read.
+    const { addresses, ...rest } = status;
+    const owned = input.cloudAddresses === undefined ? { ...rest, addresses } : rest;
+    const patch = { status: { volumesInUse: null, ...owned, allocatable: { ...withdrawn, ...status.allocatable } } };
     const written = await client.patch<Node>(resourceRefs.nodes, { name }, patch, {
       type: "strategic",
       subresource: "status",
     });
     this.#lastWrite = { sent: status, stored: written.status, nowMs: input.nowMs, monotonicMs };
     return written;
+  }
+
+  /** Keeps the kubelet's labels, annotations and provider id on a Node that exists. */
+  async #patchIdentity(stored: Node): Promise<void> {
+    const { client, logger, nodeName: name, nodeIp, facts, cloudProvider, providerId } = this.#options;
+    const problem = registrationProblem(stored, this.#options);
+    if (problem !== undefined && problem !== this.#loggedProblem) logger.warn({ node: name }, problem);
+    this.#loggedProblem = problem;
+    const annotations = {
+      ...this.#options.annotations,
+      [providedIpAnnotation]: cloudProvider === undefined ? null : nodeIp,
+    };
+    const metadata = { labels: nodeLabels(name, facts), annotations };
+    const differs = (part: keyof typeof metadata): boolean =>
+      Object.entries(metadata[part]).some(([key, value]) => (stored.metadata?.[part]?.[key] ?? null) !== value);
+    const lacksId = providerId !== undefined && (stored.spec?.providerID ?? "") === "";
+    if (!differs("labels") && !differs("annotations") && !lacksId) return;
+    const patch = { metadata, ...(lacksId && { spec: { providerID: providerId } }) };
+    await client.patch(resourceRefs.nodes, { name }, patch, { type: "merge" });
   }
 
   /** Whether the last write is recent, is still stored, and would be the same now except for its time. */

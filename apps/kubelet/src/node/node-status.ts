@@ -4,8 +4,10 @@ import {
   canonicalQuantity,
   kubernetesVersion,
   networkNotReadyMessage,
+  providedIpAnnotation,
   type Amounts,
   type Node,
+  type NodeAddress,
   type NodeCondition,
   type NodeStatus,
   type Taint,
@@ -14,6 +16,7 @@ import {
 import type { Platform } from "@triarch/platform";
 import type { DeviceCounts } from "../devices/device-manager.ts";
 import type { Pressure } from "../resources/eviction-manager.ts";
+import { withCloudTaint, type CloudOptions } from "./cloud-provider.ts";
 
 export interface MachineFacts {
   readonly cpuMillis: number;
@@ -26,6 +29,8 @@ export interface MachineFacts {
   readonly kernelVersion: string;
   readonly osImage: string;
   readonly machineId: string;
+  /** The firmware's id of the machine, by which some clouds find it. Empty without DMI. */
+  readonly productUuid: string;
   readonly bootId: string;
 }
 
@@ -45,6 +50,7 @@ export async function machineFacts(platform: Platform, dataDir: string): Promise
     kernelVersion: release(),
     osImage: /^PRETTY_NAME="?([^"\n]*)/m.exec(osRelease)?.[1] ?? "Linux",
     machineId: await text("/etc/machine-id"),
+    productUuid: await text("/sys/class/dmi/id/product_uuid"),
     bootId: await text("/proc/sys/kernel/random/boot_id"),
   };
 }
@@ -52,6 +58,8 @@ export async function machineFacts(platform: Platform, dataDir: string): Promise
 export interface NodeStatusInput {
   readonly nodeName: string;
   readonly nodeIp: string;
+  /** Those that a cloud controller manager owns, in place of the kubelet's. */
+  readonly cloudAddresses?: readonly NodeAddress[] | undefined;
   readonly port: number;
   readonly maxPods: number;
   readonly facts: MachineFacts;
@@ -98,7 +106,7 @@ export function nodeStatus(input: NodeStatusInput): NodeStatus {
   const devices = (kind: "total" | "healthy") =>
     Object.fromEntries([...(input.devices ?? [])].map(([name, counts]) => [name, String(counts[kind])]));
   return {
-    addresses: [
+    addresses: input.cloudAddresses ?? [
       { type: "InternalIP", address: input.nodeIp },
       { type: "Hostname", address: input.nodeName },
     ],
@@ -116,7 +124,7 @@ export function nodeStatus(input: NodeStatusInput): NodeStatus {
       machineID: facts.machineId,
       operatingSystem: "linux",
       osImage: facts.osImage,
-      systemUUID: facts.machineId,
+      systemUUID: facts.productUuid || facts.machineId,
     },
     ...(volumesInUse.length === 0 ? {} : { volumesInUse }),
   };
@@ -150,18 +158,23 @@ function conditions(input: NodeStatusInput): readonly NodeCondition[] {
 }
 
 /** What the operator adds to a new Node. */
-export interface Registration {
+export interface Registration extends CloudOptions {
   readonly labels?: Readonly<Record<string, string>> | undefined;
   readonly taints?: readonly Taint[] | undefined;
 }
 
 /** The object that is created when there is none. */
-export function newNode(input: NodeStatusInput, { labels, taints = [] }: Registration = {}): Node {
+export function newNode(input: NodeStatusInput, registration: Registration = {}): Node {
+  const { labels, taints = [], cloudProvider, providerId } = registration;
   return {
     apiVersion: "v1",
     kind: "Node",
-    metadata: { name: input.nodeName, labels: { ...nodeLabels(input.nodeName, input.facts), ...labels } },
-    spec: { taints },
+    metadata: {
+      name: input.nodeName,
+      labels: { ...nodeLabels(input.nodeName, input.facts), ...labels },
+      ...(cloudProvider !== undefined && { annotations: { [providedIpAnnotation]: input.nodeIp } }),
+    },
+    spec: { taints: withCloudTaint(taints, registration), ...(providerId !== undefined && { providerID: providerId }) },
     status: nodeStatus(input),
   };
 }

@@ -93,5 +93,6 @@ export {
   withTypedCache as judging,
 } from "./meta/mutable.ts";
 export { heartbeatPeriodMs, heartbeatsContentType, heartbeatsParameter } from "./heartbeats.ts";
+export { cloudTaintKey, hostAddresses, providedIpAnnotation } from "./net/node-addresses.ts";
 export { networkNotReadyMessage } from "./node-readiness.ts";
 export { guardLeaseName, guardNamespace, guardPort, rosterName } from "./node-guard.ts";

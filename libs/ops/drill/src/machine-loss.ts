@@ -1,6 +1,6 @@
 // The scenario `machine-loss`: a node is unplugged and keeps running, which is harder than a power cut, because it has to
 // stop its StatefulSet's pod itself.
-import { guardLeaseName, guardNamespace, type Lease, type Node } from "@triarch/apimachinery";
+import { guardLeaseName, guardNamespace, hostAddresses, type Lease, type Node } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
 import { guardRecordOf } from "@triarch/failover";
 import { isLoopback } from "@triarch/host-files";
@@ -70,10 +70,10 @@ async function chooseNode({
     (await workload.pods()).map(({ spec }) => client.get<Node>(resourceRefs.nodes, { name: spec?.nodeName ?? "" })),
   );
   const candidates = nodes
-    .map(({ metadata, status }) => ({
-      name: metadata?.name ?? "",
-      ip: status?.addresses?.find(({ type }) => type === "InternalIP")?.address ?? "",
-      isHollow: status?.nodeInfo?.containerRuntimeVersion.startsWith("hollow") === true,
+    .map((node) => ({
+      name: node.metadata?.name ?? "",
+      ip: hostAddresses(node)[0] ?? "",
+      isHollow: node.status?.nodeInfo?.containerRuntimeVersion.startsWith("hollow") === true,
     }))
     .filter(
       ({ name, ip }) => !isOwnAddress(ip) && (servers.length >= 3 || !servers.some((server) => server.name === name)),

@@ -1,7 +1,7 @@
 // The hosts of an installed cluster, controlled through their supervisor ports with the administrator's certificate.
 import { setTimeout as delay } from "node:timers/promises";
 import type { ClusterConnection } from "@triarch/access";
-import type { Node } from "@triarch/apimachinery";
+import { hostAddresses, type Node } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
 import { callPeer, type PeersResponse } from "@triarch/host";
 import { isLoopback } from "@triarch/host-files";
@@ -135,10 +135,9 @@ async function supervisorAddresses({ servers, connect }: ClusterConnection): Pro
   const port = Number(new URL(servers[0]?.apiUrl ?? "").port) + 1;
   const addresses = new Map<string, string>();
   const client = await connect("triarch-drill");
-  for (const { metadata, status } of (await client.list<Node>(resourceRefs.nodes).finally(() => client.close()))
-    .items) {
-    const ip = status?.addresses?.find(({ type }) => type === "InternalIP")?.address;
-    if (ip !== undefined) addresses.set(metadata?.name ?? "", hostPort(ip, port));
+  for (const node of (await client.list<Node>(resourceRefs.nodes).finally(() => client.close())).items) {
+    const ip = hostAddresses(node)[0];
+    if (ip !== undefined) addresses.set(node.metadata?.name ?? "", hostPort(ip, port));
   }
   for (const { name, apiUrl } of servers) addresses.set(name, `${new URL(apiUrl).hostname}:${port}`);
   return addresses;

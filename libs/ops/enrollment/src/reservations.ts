@@ -5,7 +5,7 @@
 //  I2. It leaves that list only after its record is written. A later join reads the list first and the records second,
 //      so it sees the earlier one in one of them, or its own write fails.
 //  I3. A record for which certificates may exist is revoked, never deleted.
-import type { Node } from "@triarch/apimachinery";
+import { cloudTaintKey, type Node } from "@triarch/apimachinery";
 import { revokedRecord, type HostRecord } from "@triarch/auth";
 import { addressOf, type ServerEndpoint, type Settings } from "@triarch/host-plan";
 import { HttpFailure } from "@triarch/supervisor";
@@ -194,9 +194,8 @@ async function isWritten(write: Promise<void>): Promise<boolean> {
 }
 
 function isHeldBack({ spec }: Node): boolean {
-  return (
-    spec?.unschedulable === true || (spec?.taints ?? []).some(({ key = "" }) => !key.startsWith("node.kubernetes.io/"))
-  );
+  const isAutomatic = (key: string): boolean => key.startsWith("node.kubernetes.io/") || key === cloudTaintKey;
+  return spec?.unschedulable === true || (spec?.taints ?? []).some(({ key = "" }) => !isAutomatic(key));
 }
 
 function nameInUse(name: string, isMember: boolean): HttpFailure {

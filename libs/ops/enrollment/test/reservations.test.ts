@@ -1,6 +1,6 @@
 // Joins through several servers at once, over an API whose requests complete in a seeded random order.
 import t from "tap";
-import type { Secret } from "@triarch/apimachinery";
+import { cloudTaintKey, type Secret } from "@triarch/apimachinery";
 import { isHostRemoved } from "@triarch/auth";
 import { seededRng } from "@triarch/base";
 import { typedClient, type HttpRequest } from "@triarch/client";
@@ -109,4 +109,16 @@ t.test("an aborted join does not erase the removal of the name's previous host",
   await reservations.reserve(claim("a1", "192.0.2.21"), cluster);
   await reservations.release((await registry.get("a1"))!);
   t.equal(isHostRemoved((await registry.get("a1"))!, undefined), true);
+});
+
+t.test("an aborted join keeps a Node with an administrator's taint, but not one with the cloud's", async (t) => {
+  const { reservations, registry } = memoryApi(1);
+  const deleted: unknown[] = [];
+  registry.deleteNode = async ({ metadata }) => void deleted.push(metadata?.name);
+  for (const [name, key] of Object.entries({ a1: "quarantine", a2: cloudTaintKey })) {
+    registry.node = async () => ({ metadata: { name }, spec: { taints: [{ key, effect: "NoSchedule" }] } });
+    await registry.put({ name, role: "agent", address: "192.0.2.20", secretHash: name });
+    await reservations.release((await registry.get(name))!);
+  }
+  t.strictSame(deleted, ["a2"]);
 });

@@ -1,7 +1,7 @@
 // Waits until every host has confirmed a revocation, and finds out which of the others are off.
 import { once } from "node:events";
 import type { ClusterConnection } from "@triarch/access";
-import type { Node } from "@triarch/apimachinery";
+import { hostAddresses, type Node } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
 import { callPeer, type LedgerResponse } from "@triarch/host";
 import { addressOf, hostPort, setting } from "@triarch/host-plan";
@@ -87,8 +87,9 @@ async function listHosts(cluster: ClusterConnection): Promise<readonly Host[]> {
   const servers = hosts
     .filter(({ role }) => role === "server")
     .map(({ name, address }) => serverAt({ name, apiUrl: `https://${hostPort(address, port)}` }));
-  const kubelets = nodes.items.flatMap(({ metadata, status }) => {
-    const host = status?.addresses?.find(({ type }) => type === "InternalIP")?.address;
+  const kubelets = nodes.items.flatMap((node) => {
+    const { metadata, status } = node;
+    const host = hostAddresses(node)[0];
     const kubeletPort = status?.daemonEndpoints?.kubeletEndpoint?.Port;
     return host && kubeletPort ? { name: metadata?.name ?? "", listener: { host, port: kubeletPort } } : [];
   });

@@ -1,7 +1,7 @@
 // Tests each pair of hosts: servers through their supervisors, and workers through two short-lived pods each.
 import { isIP } from "node:net";
 import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/access";
-import type { Node, Pod } from "@triarch/apimachinery";
+import { hostAddresses, type Node, type Pod } from "@triarch/apimachinery";
 import { resourceRefs, type KubeClient } from "@triarch/client";
 import { advisory, callPeer, check, runProbes, type Check, type ProbesResponse } from "@triarch/host";
 import { setting, type ServerEndpoint } from "@triarch/host-plan";
@@ -93,7 +93,7 @@ function probedCluster(
   pods: ReadonlyMap<string, Pod>,
 ): ProbedCluster {
   const probed = nodes.flatMap((node): ProbedNode[] => {
-    const address = plainIp(node.status?.addresses?.find(({ type }) => type === "InternalIP")?.address);
+    const address = plainIp(hostAddresses(node)[0]);
     const kubeletPort = node.status?.daemonEndpoints?.kubeletEndpoint?.Port ?? 0;
     if (address === undefined || kubeletPort < 1 || kubeletPort > 65_535) return [];
     return [{ name: nameOf(node), address, kubeletPort, podIp: podIpOf(pods.get(nameOf(node))) }];

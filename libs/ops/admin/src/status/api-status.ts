@@ -1,5 +1,12 @@
 // The part of the status that needs a quorum: Lease holders, nodes, and the Cluster and Host objects.
-import { guardLeaseName, networkNotReadyMessage, type Lease, type Node, type Secret } from "@triarch/apimachinery";
+import {
+  guardLeaseName,
+  hostAddresses,
+  networkNotReadyMessage,
+  type Lease,
+  type Node,
+  type Secret,
+} from "@triarch/apimachinery";
 import { parseUntrustedJson } from "@triarch/base";
 import { resourceRefs, type KubeClient } from "@triarch/client";
 import { failoverCondition, guardRecordOf } from "@triarch/failover";
@@ -123,7 +130,8 @@ function failoverOf(node: Node, guardLease: Lease | undefined): Pick<NodeStatus,
   return run === undefined || obstacle === undefined ? {} : { unfenceable: obstacle };
 }
 
-function nodeStatus(platform: Platform, { metadata, spec, status }: Node, lease: Lease | undefined): NodeStatus {
+function nodeStatus(platform: Platform, node: Node, lease: Lease | undefined): NodeStatus {
+  const { metadata, spec, status } = node;
   const { renewTime = "", leaseDurationSeconds = 0 } = lease?.spec ?? {};
   // The node controller corrects the condition only after its own grace period, which begins again at each start.
   const isSilent = platform.clock.nowMs() - Date.parse(renewTime) > leaseDurationSeconds * 1_000 + clockSkewMaxMs;
@@ -132,7 +140,7 @@ function nodeStatus(platform: Platform, { metadata, spec, status }: Node, lease:
     name: metadata?.name ?? "",
     ready: readiness === "True" && !isSilent,
     ...(!isSilent && message.startsWith(networkNotReadyMessage) && { networkProblem: message }),
-    internalIp: status?.addresses?.find(({ type }) => type === "InternalIP")?.address ?? "",
+    internalIp: hostAddresses(node)[0] ?? "",
     podCidr: spec?.podCIDR ?? "",
     runtime: status?.nodeInfo?.containerRuntimeVersion ?? "",
     renewedAt: lease?.spec?.renewTime ?? "",

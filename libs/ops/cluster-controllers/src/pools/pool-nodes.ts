@@ -1,12 +1,13 @@
 // What a pool reads from its Nodes, and the labels that it keeps on them.
 import { applyObject } from "@triarch/access";
-import type { Node } from "@triarch/apimachinery";
+import { cloudTaintKey, type Node } from "@triarch/apimachinery";
 import { resourceRefs, type KubeClient } from "@triarch/client";
 import { machineLabels, zoneLabel, type NodeFacts, type NodePool } from "@triarch/pool-plan";
 
 export function factsOf(node: Node, pool: NodePool, zone: string | undefined): NodeFacts {
   const { metadata, spec, status } = node;
-  const isNew = spec?.taints?.some(({ key }) => key === "node.kubernetes.io/not-ready") === true;
+  const isNew =
+    spec?.taints?.some(({ key }) => key === "node.kubernetes.io/not-ready" || key === cloudTaintKey) === true;
   return {
     isReady:
       status?.conditions?.some((condition) => condition.type === "Ready" && condition.status === "True") === true,

@@ -1,6 +1,14 @@
 // What the console keeps of each object. Specs, annotations and variables are dropped here, so that no credential in
 // them reaches the page. Pure.
-import type { DaemonSet, Deployment, Event, Node, Pod, StatefulSet } from "@triarch/apimachinery";
+import {
+  hostAddresses,
+  type DaemonSet,
+  type Deployment,
+  type Event,
+  type Node,
+  type Pod,
+  type StatefulSet,
+} from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
 import type { EventRow, NodeRow, PodRow, RolloutRow } from "@triarch/console-model";
 import type { RowSource } from "../cluster/row-cache.ts";
@@ -12,13 +20,13 @@ const startingReasons = ["ContainerCreating", "PodInitializing"];
 
 export const nodeSource: RowSource<Node, NodeRow> = {
   ref: resourceRefs.nodes,
-  rowOf: ({ metadata, spec, status }) => ({
-    name: metadata?.name ?? "",
-    isReady: status?.conditions?.find(({ type }) => type === "Ready")?.status === "True",
-    isCordoned: spec?.unschedulable === true,
-    zone: metadata?.labels?.["topology.kubernetes.io/zone"] ?? "",
-    address: status?.addresses?.find(({ type }) => type === "InternalIP")?.address ?? "",
-    runtime: status?.nodeInfo?.containerRuntimeVersion ?? "",
+  rowOf: (node) => ({
+    name: node.metadata?.name ?? "",
+    isReady: node.status?.conditions?.find(({ type }) => type === "Ready")?.status === "True",
+    isCordoned: node.spec?.unschedulable === true,
+    zone: node.metadata?.labels?.["topology.kubernetes.io/zone"] ?? "",
+    address: hostAddresses(node)[0] ?? "",
+    runtime: node.status?.nodeInfo?.containerRuntimeVersion ?? "",
   }),
 };
 

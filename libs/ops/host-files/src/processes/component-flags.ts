@@ -86,6 +86,8 @@ export function kubeletFlags(platform: Platform, topology: Topology, worker: Wor
     "guard-dir": nodeFailoverMs(settings) && guardDir(worker),
     "node-labels": [...zone, ...settingList(settings, "node-label")],
     "register-with-taints": worker.registration?.taints ?? settings["node-taint"],
+    "cloud-provider": settings["cloud-provider"],
+    "provider-id": settings["provider-id"],
     ...(settings.timing === "fast" ? { "lease-period": 1 } : {}),
   };
 }

@@ -33,6 +33,7 @@ export const machineSettings = [
   "advertise-address",
   "resolv-conf",
   "zone",
+  "provider-id",
   "allow-faults",
   "manifests-dir",
   "providers-dir",

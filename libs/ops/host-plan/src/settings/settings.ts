@@ -66,6 +66,11 @@ export const settingTable = {
   zone: host("name", "value of the node's topology.kubernetes.io/zone label"),
   "node-label": host("pairs", "label of the node, KEY=VALUE"),
   "node-taint": host("strings", "taint that the node registers with, KEY=VALUE:EFFECT"),
+  "cloud-provider": host("string", "a cloud controller manager initializes new nodes and sets their addresses", {
+    choices: ["external"],
+    shareable,
+  }),
+  "provider-id": host("string", "the node's spec.providerID (default: set by the cloud controller manager)"),
   "kubelet-port": host("port", "port of the kubelet", { default: "10250" }),
   "kubelet-arg": host("strings", "extra kubelet flag, NAME=VALUE", { local, shareable }),
   "resolv-conf": host("file", "upstream DNS configuration (default: the host's)", { local }),

@@ -21,6 +21,9 @@ export const settingsInCopy: Readonly<Record<SettingName, CopyDecision>> = {
   // These can name address pools and the folders of volumes.
   "controller-manager-arg": "omitted",
   "kubelet-arg": "omitted",
+  // The cloud would take the copy's node for the original's machine.
+  "cloud-provider": "omitted",
+  "provider-id": "omitted",
 
   name: "copied",
   "bind-address": "copied",
