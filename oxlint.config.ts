@@ -13,7 +13,7 @@ const simulatedFolders = [
 ];
 /** These act on the real machine wherever they run, so no simulated scenario may reach them. */
 const unsimulatedFiles = [
-  "apps/triarch/src/testing/*",
+  "apps/triarch/src/testing/**",
   "libs/clients/client/src/credentials.ts",
   "libs/kube/apiserver/src/tunnel/service-resolver.ts",
   "libs/kube/encryption/src/**",
@@ -74,6 +74,7 @@ const folderOrders = {
 
 /** A request flows from transport through filters and handlers to the registry, and from there to storage. */
 const apiServerFolders = [
+  "kube-flags",
   "server",
   "configuration",
   "manifests",

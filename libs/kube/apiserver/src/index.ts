@@ -1,10 +1,13 @@
 // The store thread imports this module too. To save its memory, the API thread's code is loaded on first use.
 import type { Platform } from "@triarch/platform";
+import type { KubeFlags } from "./kube-flags/flags.ts";
 import type { MasterOptions, RunningMaster } from "./server/master.ts";
+import type { StandaloneOptions } from "./server/standalone.ts";
 
-export type { MasterOptions, RunningMaster };
+export type { MasterOptions, RunningMaster, StandaloneOptions };
+export { KubeFlags } from "./kube-flags/flags.ts";
+export type { FaultableWrite, FaultSource, WriteFault } from "./request/fault-source.ts";
 export { adminToken, standaloneFiles, standaloneMaster } from "./server/standalone.ts";
-export type { StandaloneOptions } from "./server/standalone.ts";
 export { runStoreThread } from "./server/store-thread.ts";
 export type { ListenAddress } from "./transport/listeners.ts";
 export { UsageError } from "./usage-error.ts";
@@ -25,6 +28,16 @@ export async function startMaster(
 /** Reads a master's configuration file. @throws UsageError | Error naming the file and the key */
 export async function readConfig(platform: Platform, file: string): Promise<Omit<MasterOptions, "logLevels">> {
   return (await import("./server/config.ts")).readConfig(platform, file);
+}
+
+/** Builds a test server's options from kube-apiserver's flags. @throws UsageError | Error naming the flag */
+export async function readServerFlags(platform: Platform, flags: KubeFlags, dataDir: string): Promise<MasterOptions> {
+  return (await import("./kube-flags/server-flags.ts")).readServerFlags(platform, flags, dataDir);
+}
+
+/** Writes `kubeconfig` into the data directory of a standalone server. @returns its path */
+export async function writeStandaloneKubeconfig(platform: Platform, options: StandaloneOptions): Promise<string> {
+  return (await import("./server/standalone-kubeconfig.ts")).writeStandaloneKubeconfig(platform, options);
 }
 
 /** A server loads these schemas only when it has such a file. @throws ConfigFileError */

@@ -69,7 +69,7 @@ t.test("paths are cleaned as client-go does", async (t) => {
     ["/a%2F%2Fb%20c", "/a/b%20c"],
     ["", "/"],
     ["//", "/"],
-  ]) {
+  ] as const) {
     await client.post({ url: `${hook.url}${written}`, caBundle }, {}, 30_000);
     await review(`${hook.url}${written}`);
     t.strictSame(hook.paths.splice(0), [called, called], written);

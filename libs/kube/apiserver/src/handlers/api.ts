@@ -11,6 +11,7 @@ import type { ExpectedKind } from "../codec/body.ts";
 import { isSmallBody } from "../registry/large-objects.ts";
 import type { EncodeElsewhere } from "../codec/encode-item.ts";
 import type { ViewOptions } from "../codec/encode.ts";
+import type { FaultSource } from "../request/fault-source.ts";
 import type { ResourceRequest } from "../request/request-info.ts";
 import type { Identity } from "../identity/identity.ts";
 import { rejectionOf } from "../identity/rejection.ts";
@@ -32,6 +33,8 @@ export interface Api {
   readonly logger: Logger;
   /** Absent on the threads that it runs. */
   readonly largeObjects?: LargeObjects | undefined;
+  /** Only a test's server has it. */
+  readonly faults?: FaultSource | undefined;
 }
 
 export type Handler = (call: ResourceCall) => Promise<ApiResponse>;

@@ -24,6 +24,7 @@ import { textResponse } from "../request/response.ts";
 import type { ResourceRequest } from "../request/request-info.ts";
 import { type Api, type Handler, type ResourceCall, runHandler } from "./api.ts";
 import { handleComponentStatus, handleComponentStatuses } from "./component-statuses.ts";
+import { withFaults } from "./injected-faults.ts";
 import { handleFinalize } from "./namespace-finalize.ts";
 import { handlePatch } from "./patch.ts";
 import { handleBinding, handleNamelessBinding } from "./pod-binding.ts";
@@ -134,10 +135,12 @@ export async function handleResource(api: Api, request: ApiRequest, info: Resour
     throw new StatusError(pathNotFound());
   }
   const own = resource.namespaced ? info : { ...info, namespace: "" };
-  const handler = handlerFor({ api, request, info: own, resource });
+  const call = { api, request, info: own, resource };
+  const handler = handlerFor(call);
   const deprecation = resource.custom?.deprecation ?? deprecations.get(resource);
   if (deprecation !== undefined) request.warnings.push(deprecation);
-  return runHandler({ api, request, info: own, resource }, handler);
+  if (api.faults === undefined || unstoredHandlers.get(resource) !== undefined) return runHandler(call, handler);
+  return withFaults(api.faults, call, () => runHandler(call, handler));
 }
 
 /** Whether the path's scope contradicts the resource's. Some verbs may span all namespaces. */

@@ -105,6 +105,7 @@ class RunningApiServer implements ApiServer {
   #webhooks: WebhookClient | undefined;
   #remoteApis: RemoteApis | undefined;
   readonly #released = new AbortController();
+  readonly #started = Promise.withResolvers<void>();
   #notReady: string | undefined = "starting";
 
   constructor(platform: Platform, options: ServeApiOptions) {
@@ -166,7 +167,8 @@ class RunningApiServer implements ApiServer {
       this.#kubelets &&
       new MetricsApi(this.#platform, this.#store, { kubelets: this.#kubelets, clock: this.#clock, logger });
     const largeObjects = (this.#largeObjects = new LargeObjectThreads(this.#platform, webhooks));
-    const api = { platform: this.#platform, registry, identity, logger, metricsApi, largeObjects, ...tunnels };
+    const faults = this.#options.test?.faults;
+    const api = { platform: this.#platform, registry, identity, logger, metricsApi, largeObjects, faults, ...tunnels };
     const fairness = new Fairness({
       store: this.#store,
       clock: this.#clock,
@@ -211,7 +213,8 @@ class RunningApiServer implements ApiServer {
       limits: this.#options.transportLimits,
       guard,
       identify: identifyUser(api),
-      handle,
+      handle:
+        this.#options.test === undefined ? handle : (request) => this.#started.promise.then(() => handle(request)),
     });
     const targetPort = this.#options.advertise?.port ?? this.addresses[0]?.port ?? 6443;
     const trust = () => ({ clientCaPem: tls?.clientCaPem, frontProxy: this.#options.frontProxy });
@@ -238,6 +241,7 @@ class RunningApiServer implements ApiServer {
     this.#flowControl = followConfiguration({ registry, fairness, timers: this.#platform.timers, logger });
     await retryBootstrap(this.#platform, () => this.#publish(registry), this.#options);
     this.#notReady = undefined;
+    this.#started.resolve();
     loadDeferred();
     void runManifests(this.#platform, this.#options, { ...registry, handle, signal: this.#released.signal });
     this.#platform.timers.after(openApiDelayMs, () => void prepareOpenApi(this.#released.signal)).unref();
@@ -269,7 +273,8 @@ class RunningApiServer implements ApiServer {
   /** A standalone server is the only endpoint, so it writes the endpoints once, without a lease. */
   async #publishAlone({ platform, clock, newUid }: Registry): Promise<void> {
     const own = this.addresses[0];
-    if (this.#options.furnishesNamespaces !== true || own === undefined) return;
+    const { furnishesNamespaces, test } = this.#options;
+    if ((furnishesNamespaces !== true && test === undefined) || own === undefined) return;
     const address = publishedAddress(platform, own.host);
     await writeEndpoints({ store: this.#store, port: own.port, clock, newUid }, address === undefined ? [] : [address]);
   }
@@ -297,7 +302,7 @@ class RunningApiServer implements ApiServer {
     this.#notReady = "stopping";
     this.#heartbeats.endAll();
     await this.#endpoints?.stop();
-    await this.#http?.connectionsEnded(drainLingerMs);
+    if (this.#options.test === undefined) await this.#http?.connectionsEnded(drainLingerMs);
     await this.#release(stopTimeoutMs);
   }
 

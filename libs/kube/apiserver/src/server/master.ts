@@ -12,6 +12,7 @@ import type { ManifestOptions } from "../manifests/manifest-controller.ts";
 import { CredentialReloader } from "./credential-reload.ts";
 import { liveCredentials } from "./live-credentials.ts";
 import type { SecurityOptions } from "./security-config.ts";
+import type { TestServerOptions } from "./serve-options.ts";
 import { startStoreWorker, type StoreThreadOptions } from "./store-worker.ts";
 
 export interface MasterOptions extends StoreThreadOptions, SecurityOptions {
@@ -22,6 +23,8 @@ export interface MasterOptions extends StoreThreadOptions, SecurityOptions {
   readonly advertise: ListenAddress | undefined;
   readonly tokens: readonly StaticToken[];
   readonly furnishesNamespaces?: boolean | undefined;
+  /** No flag or configuration file sets it. */
+  readonly test?: TestServerOptions | undefined;
   readonly kubeletClient: KubeletCredentials | undefined;
   readonly frontProxy?: FrontProxyCredentials | undefined;
   readonly serviceCidr: string;
@@ -39,6 +42,8 @@ export interface RunningMaster {
   readonly failed: Promise<Error>;
   /** Resolves when the store thread has responded. It needs no quorum. */
   pingStore(): Promise<void>;
+  /** Whether its member leads the store. */
+  isLeader(): Promise<boolean>;
   close(): Promise<void>;
 }
 
@@ -58,6 +63,7 @@ export async function startMaster(
   signal?: AbortSignal,
 ): Promise<RunningMaster> {
   checkPlainHttp(options);
+  checkFaults(options);
   const logger = createLogger({ component: "apiserver", levels: options.logLevels }, { platform }).child({
     master: options.name,
   });
@@ -102,6 +108,7 @@ export async function startMaster(
       etcdUrl: worker.etcdUrl,
       failed: worker.failed,
       pingStore: () => worker.ping(),
+      isLeader: async () => (await worker.store.status()).role === "leader",
       close: async () => {
         reloader.close();
         await server.close();
@@ -152,9 +159,20 @@ async function waitForLeader(
   }
 }
 
+function isLoopback({ host }: ListenAddress): boolean {
+  return host.startsWith("127.") || host === "localhost" || host === "::1";
+}
+
+/** The members of every cluster, even a local one, use TLS between them. */
+function checkFaults({ test, listen, peer }: MasterOptions): void {
+  if (test?.faults === undefined) return;
+  if (peer.tls !== undefined || ![...listen, peer.listen].every(isLoopback))
+    throw new Error("faults can be injected only into a test's server on loopback, not into a cluster");
+}
+
 function checkPlainHttp({ tls, listen }: MasterOptions): void {
   if (tls !== undefined) return;
-  const open = listen.find(({ host }) => !host.startsWith("127.") && host !== "localhost" && host !== "::1");
+  const open = listen.find((address) => !isLoopback(address));
   if (open !== undefined) {
     throw new Error(
       `plain HTTP on ${open.host}:${open.port} would be open to the network; use TLS or a loopback address`,

@@ -12,7 +12,16 @@ import type { TransportLimits } from "../transport/limits.ts";
 import type { ManifestOptions } from "../manifests/manifest-controller.ts";
 import type { ServiceAccountKeys } from "../identity/identity.ts";
 import type { KubeletCredentials } from "../kubelet/kubelet-access.ts";
+import type { FaultSource } from "../request/fault-source.ts";
 import type { SecurityOptions } from "./security-config.ts";
+
+/**
+ * A server that a test starts. No balancer is in front of it, so it holds requests until it is ready and stops without a
+ * delay. It publishes itself in the `kubernetes` service.
+ */
+export interface TestServerOptions {
+  readonly faults?: FaultSource | undefined;
+}
 
 export interface ServeApiOptions extends SecurityOptions {
   /** The caller owns the store. `close` transfers leadership but does not close it. */
@@ -35,6 +44,7 @@ export interface ServeApiOptions extends SecurityOptions {
   readonly signal?: AbortSignal | undefined;
   /** For servers without a controller manager: create a namespace's default objects when a pod first needs them. */
   readonly furnishesNamespaces?: boolean | undefined;
+  readonly test?: TestServerOptions | undefined;
   readonly kubeletClient: KubeletCredentials | undefined;
   /** The client identity for aggregated API servers. Undefined: the user is not passed to them. */
   readonly frontProxy?: FrontProxyCredentials | undefined;

@@ -5,6 +5,7 @@ import { ensureCa, ensureCertificate, ensureSigningKey } from "@triarch/pki";
 import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { frontProxyName } from "../aggregation/front-proxy.ts";
 import type { MasterOptions } from "./master.ts";
+import type { StoreThreadOptions } from "./store-worker.ts";
 
 export interface StandaloneOptions {
   readonly dataDir: string;
@@ -40,13 +41,7 @@ export async function standaloneMaster(
 ): Promise<MasterOptions> {
   const { dataDir, port, token, secure, serviceCidr, historyMs, logLevels } = options;
   return {
-    name: "standalone",
-    dataDir,
-    clusterToken: "standalone",
-    initialCluster: [{ name: "standalone", peerUrl: `http://${host}:2380`, clientUrl: undefined }],
-    // A single member has no peers, so nothing dials this port.
-    peer: { listen: { host, port: 0 }, tls: undefined },
-    etcd: undefined,
+    ...singleMember(dataDir),
     listen: [{ host, port }],
     ...(secure ? await ownCertificates(platform, dataDir) : { tls: undefined }),
     advertise: undefined,
@@ -57,6 +52,19 @@ export async function standaloneMaster(
     serviceCidr,
     ...(historyMs === undefined ? {} : { tuning: { autoCompaction: { mode: "periodic", retentionMs: historyMs } } }),
     logLevels,
+  };
+}
+
+/** A store with one member. */
+export function singleMember(dataDir: string): Omit<StoreThreadOptions, "logLevels"> {
+  return {
+    name: "standalone",
+    dataDir,
+    clusterToken: "standalone",
+    initialCluster: [{ name: "standalone", peerUrl: `http://${host}:2380`, clientUrl: undefined }],
+    // A single member has no peers, so nothing dials this port.
+    peer: { listen: { host, port: 0 }, tls: undefined },
+    etcd: undefined,
   };
 }
 
