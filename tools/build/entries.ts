@@ -24,6 +24,9 @@ export const commandEntries: Readonly<Record<string, string>> = {
   "kms-worker": "libs/kube/encryption/src/kms/kms-worker.ts",
   "flood-worker": "libs/ops/drill/src/overload/flood-worker.ts",
   "test-server": "apps/triarch/src/testing/test-server.ts",
+  "server-process": "apps/triarch/src/testing/faults/server-process.ts",
+  "envtest-apiserver": "apps/triarch/src/testing/envtest/envtest-apiserver.ts",
+  "envtest-etcd": "apps/triarch/src/testing/envtest/envtest-etcd.ts",
 };
 
 /** The console's page, for the browser. Its stylesheet is imported by the script, and gets the same name. */

@@ -7,8 +7,10 @@ import {
   readConfig,
   type RunningMaster,
   standaloneMaster,
+  type StandaloneOptions,
   startMaster,
   UsageError,
+  writeStandaloneKubeconfig,
 } from "@triarch/kube-apiserver";
 import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { parseLogLevels, serveLiveness, shrinkWhenIdle } from "@triarch/telemetry";
@@ -78,14 +80,22 @@ function parseLevels(text: string): string {
   return text;
 }
 
+function standaloneOptions({
+  logLevel,
+  port,
+  token,
+  dataDir,
+  plainHttp,
+  serviceCidr,
+  history,
+}: Flags): StandaloneOptions {
+  return { dataDir, port, token, secure: plainHttp !== true, serviceCidr, historyMs: history, logLevels: logLevel };
+}
+
 async function optionsOf(platform: Platform, flags: Flags): Promise<MasterOptions> {
-  const { logLevel: logLevels, port, token, dataDir, plainHttp, serviceCidr, history: historyMs } = flags;
-  if (flags.config !== undefined) return { ...(await readConfig(platform, flags.config)), logLevels };
+  if (flags.config !== undefined) return { ...(await readConfig(platform, flags.config)), logLevels: flags.logLevel };
   if (flags.standalone !== true) throw new UsageError("specify --config FILE or --standalone");
-  return standaloneMaster(
-    { dataDir, port, token, secure: plainHttp !== true, serviceCidr, historyMs, logLevels },
-    { platform },
-  );
+  return standaloneMaster(standaloneOptions(flags), { platform });
 }
 
 /** @returns the exit code */
@@ -97,6 +107,12 @@ async function serve(platform: Platform, argv: readonly string[]): Promise<numbe
   if (flags.token !== undefined) process.title = `triarch apiserver --standalone --data-dir ${flags.dataDir}`;
   const master = await startApiServer(await optionsOf(platform, flags), stop.signal, { platform });
   serveLiveness({ otherThreads: () => master.pingStore() }, { platform });
+  if (flags.standalone === true) {
+    // Only now, so that a start that fails leaves the kubeconfig of a running server intact.
+    const port = master.addresses[0]?.port ?? flags.port;
+    const file = await writeStandaloneKubeconfig(platform, { ...standaloneOptions(flags), port });
+    platform.process.stdout.write(`The administrator's kubeconfig is ${file}\n`);
+  }
   const stopped = new Promise<undefined>((resolve) => {
     if (stop.signal.aborted) resolve(undefined);
     else stop.signal.addEventListener("abort", () => resolve(undefined));

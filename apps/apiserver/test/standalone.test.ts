@@ -1,11 +1,12 @@
 // The program on a real one-member store: acknowledged writes survive a kill, a stop is clean, a directory has one owner.
 import { spawn, type ChildProcess } from "node:child_process";
-import { mkdtemp, readFile, rm } from "node:fs/promises";
+import { mkdtemp, readFile, rm, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import t from "tap";
 import { Agent, request } from "undici";
+import { loadKubeconfig } from "@triarch/client";
 import { freePort } from "@triarch/test-ports";
 import { standaloneFiles } from "../src/main.ts";
 import { configMap, token, until } from "./support/fixtures.ts";
@@ -96,7 +97,7 @@ t.test("acknowledged writes survive a kill", async (t) => {
   t.equal(second.stderr(), "", "and has nothing to complain about");
 });
 
-t.test("with TLS of its own: the administrator's certificate is in the data directory", async (t) => {
+t.test("with TLS of its own: the administrator's certificate and kubeconfig are in the data directory", async (t) => {
   const port = await freePort();
   const url = `https://127.0.0.1:${port}`;
   const server = start(port);
@@ -111,4 +112,13 @@ t.test("with TLS of its own: the administrator's certificate is in the data dire
   t.match(await response.body.json(), { metadata: { name: "default" } });
   server.child.kill("SIGTERM");
   t.equal(await server.exited, 0);
+
+  const kubeconfig = join(folder, "kubeconfig");
+  t.hasStrict(await loadKubeconfig(kubeconfig), {
+    servers: [url],
+    caPem: ca,
+    clientCertificatePem: cert,
+    clientKeyPem: key,
+  });
+  t.equal((await stat(kubeconfig)).mode & 0o777, 0o600);
 });

@@ -78,7 +78,7 @@ function registerApiCommand(platform: Platform, program: Command): void {
     .description("run a standalone API server, for testing operators and clients")
     .option("--port <port>", "port on 127.0.0.1", port, 6443)
     .requiredOption("--token <token>", "bearer token of the administrator")
-    .option("--data-dir <dir>", "data directory", ".triarch-api")
+    .option("--data-dir <dir>", "data directory, which gets the administrator's kubeconfig", ".triarch-api")
     .option("--plain-http", "HTTP without TLS")
     .option("--history <duration>", "how long revisions are kept for watches and paginated lists (default: 5m)")
     .action(lazy(platform, async () => (await import("../commands/api.ts")).apiCommand));

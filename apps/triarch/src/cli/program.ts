@@ -5,6 +5,7 @@ import { registerCompletionCommand } from "./completion.ts";
 import { registerConfigCommands } from "./config.ts";
 import { registerConsoleCommand } from "./console.ts";
 import { registerDrillCommands } from "./drill.ts";
+import { registerEnvtestCommand } from "./envtest.ts";
 import { registerHostAdminCommands } from "./host-admin.ts";
 import { registerHostCommands } from "./host.ts";
 import { registerImageCommands } from "./image.ts";
@@ -30,6 +31,7 @@ export function buildProgram({ platform = systemPlatform }: OnPlatform = {}): Co
   registerLocalCommands(platform, program);
   registerHostCommands(platform, program);
   registerHostAdminCommands(platform, program);
+  registerEnvtestCommand(platform, program);
   registerConfigCommands(platform, program);
   registerSnapshotCommands(platform, program);
   registerMemberCommands(platform, program);

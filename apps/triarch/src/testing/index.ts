@@ -10,6 +10,30 @@ export interface TestApiServerOptions {
   readonly dataDir?: string;
   /** Default: 60,000. */
   readonly startTimeoutMs?: number;
+  /** Also runs the controller manager, the scheduler and hollow nodes. */
+  readonly controllers?: boolean;
+  /** The number of hollow nodes, from 0 to 8. It needs `controllers`. Default: 1. */
+  readonly nodes?: number;
+  /** Runs three servers behind one URL, and injects faults. */
+  readonly faults?: FaultOptions;
+}
+
+export type FaultKind = "failover" | "expired-watch" | "conflict" | "unknown-outcome";
+
+export interface FaultOptions {
+  /** The same seed gives the same schedule. Default: 1. */
+  readonly seed?: number;
+  /** Default: all. */
+  readonly kinds?: readonly FaultKind[];
+  /** Default: prints each fault on standard error. */
+  readonly onFault?: (fault: InjectedFault) => void;
+}
+
+export interface InjectedFault {
+  /** In RFC 3339. */
+  readonly time: string;
+  readonly kind: FaultKind;
+  readonly message: string;
 }
 
 export interface TestApiServer {
@@ -30,7 +54,7 @@ export interface TestApiServer {
 const logTailLength = 4_000;
 
 /**
- * Starts an API server on a one-member store, without scheduler, controllers or nodes.
+ * Starts an API server. By default it has a one-member store, and no scheduler, controllers or nodes.
  * @throws Error with the end of the server's log if it does not start
  */
 export async function startTestApiServer(options: TestApiServerOptions = {}): Promise<TestApiServer> {
@@ -43,6 +67,8 @@ export async function startTestApiServer(options: TestApiServerOptions = {}): Pr
     stdio: ["ignore", "ignore", "pipe", "ipc"],
   });
   const exited = new Promise((resolve) => child.once("exit", resolve));
+  const onFault = options.faults?.onFault ?? printFault;
+  child.on("message", (message: { readonly fault?: InjectedFault }) => message.fault && onFault(message.fault));
   const connection = await started(child, options.startTimeoutMs ?? 60_000);
   return {
     ...connection,
@@ -51,6 +77,10 @@ export async function startTestApiServer(options: TestApiServerOptions = {}): Pr
       await exited;
     },
   };
+}
+
+function printFault({ time, kind, message }: InjectedFault): void {
+  process.stderr.write(`${time} ${kind}: ${message}\n`);
 }
 
 function started(child: ChildProcess, timeoutMs: number): Promise<Omit<TestApiServer, "stop">> {

@@ -1,41 +1,53 @@
 // The child process of `startTestApiServer`. It sends its connection details to the parent and serves until the
 // channel closes.
 import { randomUUID } from "node:crypto";
+import { once } from "node:events";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { standaloneFiles, standaloneMaster, startApiServer } from "@triarch/apiserver";
+import { standaloneFiles, standaloneMaster } from "@triarch/apiserver";
 import { messageOf } from "@triarch/operation";
-import type { TestApiServer, TestApiServerOptions } from "./index.ts";
+import { startControlPlane } from "./control-plane.ts";
+import { featuresOf } from "./features.ts";
+import type { InjectedFault, TestApiServer, TestApiServerOptions } from "./index.ts";
 
-const stopRequested = new Promise<void>((stop) => {
-  for (const event of ["disconnect", "SIGTERM", "SIGINT"]) process.on(event, () => stop());
-  if (!process.connected) stop();
-});
+const stop = new AbortController();
+const stopRequested = once(stop.signal, "abort").then(() => undefined);
+for (const event of ["disconnect", "SIGTERM", "SIGINT"]) process.on(event, () => stop.abort());
+if (!process.connected) stop.abort();
+
+/** An error means that the parent is gone, and `disconnect` follows. */
+function send(message: Omit<TestApiServer, "stop"> | { readonly fault: InjectedFault }): void {
+  process.send?.(message, () => undefined);
+}
 
 async function serve(options: TestApiServerOptions, scratch: string): Promise<void> {
+  const features = featuresOf(options);
   const dataDir = resolve(options.dataDir ?? join(scratch, "data"));
   const token = randomUUID();
-  const master = await startApiServer(
-    await standaloneMaster({
-      dataDir,
-      port: options.port ?? 0,
-      token,
-      secure: true,
-      serviceCidr: "10.96.0.0/16",
-      logLevels: "warn",
-    }),
-  );
-  const url = `https://127.0.0.1:${master.addresses[0]?.port ?? 0}`;
+  const server = await standaloneMaster({
+    dataDir,
+    port: options.port ?? 0,
+    token,
+    secure: true,
+    serviceCidr: "10.96.0.0/16",
+    logLevels: "warn",
+  });
+  const plane = await startControlPlane({
+    ...features,
+    source: { kind: "options", options: server },
+    onFault: (fault) => send({ fault }),
+    signal: stop.signal,
+  });
+  const url = `https://127.0.0.1:${plane.port}`;
   const caCertificate = await readFile(standaloneFiles(dataDir).ca, "utf8");
   const kubeconfig = kubeconfigOf({ url, token, caCertificate });
   const kubeconfigFile = join(scratch, "kubeconfig");
   await writeFile(kubeconfigFile, kubeconfig, { mode: 0o600 });
-  if (process.connected)
-    process.send?.({ url, token, caCertificate, kubeconfig, kubeconfigFile } satisfies Omit<TestApiServer, "stop">);
-  const failure = await Promise.race([stopRequested, master.failed]);
+  send({ url, token, caCertificate, kubeconfig, kubeconfigFile });
+  const failure = await Promise.race([stopRequested, plane.failed]);
+  await plane.close();
   if (failure !== undefined) throw failure;
-  await master.close();
 }
 
 function kubeconfigOf({ url, token, caCertificate }: Pick<TestApiServer, "url" | "token" | "caCertificate">): string {

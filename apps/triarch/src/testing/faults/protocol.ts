@@ -1,0 +1,20 @@
+// The messages between a `ServerGroup` and its server processes.
+import type { FaultableWrite, MasterOptions, WriteFault } from "@triarch/kube-apiserver";
+import type { ServerSource } from "../server-source.ts";
+
+export interface StartOrder {
+  readonly kind: "start";
+  readonly source: ServerSource;
+  readonly overrides: Partial<MasterOptions>;
+}
+
+export type ServerOrder =
+  | StartOrder
+  | { readonly kind: "expireWatches" }
+  | { readonly kind: "fault"; readonly id: number; readonly fault: WriteFault | undefined };
+
+export type ServerReport =
+  /** The first one means that the server is ready. */
+  | { readonly kind: "role"; readonly isLeader: boolean }
+  | { readonly kind: "write"; readonly id: number; readonly write: FaultableWrite }
+  | { readonly kind: "failed"; readonly message: string };
