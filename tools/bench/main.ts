@@ -19,6 +19,7 @@
 //   controllers  pods created and collected per second, CPU and memory, beside kube-controller-manager if on the PATH
 //   scheduler    pods bound per second, CPU and memory, beside Kubernetes if on the PATH; cost per pod as the cluster fills
 //   console      first paint and response times of the console in Chromium, with 1,000 nodes and 10,000 pods
+//   envtest      start and stop of envtest's control plane, beside kube-apiserver and etcd from the PATH or conda-forge
 //   idle         CPU, wake-ups, disk writes and memory at rest, beside Kubernetes and etcd if on the PATH; 30 s a round;
 //                with --only agent, those of an agent with 30 pods on Docker
 // Each figure is a median of the rounds. Machines are shared and noisy: compare only within one run.
@@ -27,6 +28,7 @@ import { benchApi } from "./api/bench-api.ts";
 import { benchConsole } from "./console.ts";
 import { benchControllers } from "./controllers/bench-controllers.ts";
 import { benchDrills } from "./drills.ts";
+import { benchEnvtest } from "./envtest.ts";
 import { benchEtcd } from "./etcd/bench-etcd.ts";
 import { benchFootprint } from "./footprint.ts";
 import { benchIdle } from "./idle.ts";
@@ -71,6 +73,7 @@ const benchmarks: Readonly<Record<string, () => Promise<string>>> = {
   console: () => benchConsole(options),
   controllers: () => benchControllers(options),
   drills: () => benchDrills(options),
+  envtest: () => benchEnvtest(options),
   etcd: () => benchEtcd(options),
   footprint: () => benchFootprint({ ...options, baseline: values.baseline }),
   idle: () => benchIdle(options),
