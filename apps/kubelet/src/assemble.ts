@@ -15,6 +15,7 @@ import type { Platform } from "@triarch/platform";
 import { PodAdmission } from "./admission/pod-admission.ts";
 import { apiConfigSource } from "./containers/config-source.ts";
 import type { DeviceManager } from "./devices/device-manager.ts";
+import { CredentialProvider } from "./images/providers/credential-provider.ts";
 import { PulledImages } from "./images/pulled-images.ts";
 import type { KubeletOptions } from "./kubelet-options.ts";
 import type { KubeletMetrics } from "./metrics/kubelet-metrics.ts";
@@ -117,6 +118,9 @@ export async function assemble(
     logger,
     directories: isReal ? directories : undefined,
     pulledImages: isReal ? pulledImages : undefined,
+    credentialProviders: (options.credentialProviders ?? []).map(
+      (config) => new CredentialProvider(platform, config, { client, clock, source: shared.source }),
+    ),
     devices,
     volumes,
     fence,

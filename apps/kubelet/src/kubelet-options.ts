@@ -3,6 +3,7 @@ import type { KubeClient } from "@triarch/client";
 import type { NodeRuntime } from "@triarch/cri";
 import type { KeyPairPaths } from "@triarch/pki";
 import type { Logger, Registry } from "@triarch/telemetry";
+import type { ProviderConfig } from "./images/providers/provider-config.ts";
 import type { NetworkCheck } from "./node/node-agent.ts";
 import type { Registration } from "./node/node-status.ts";
 import type { Threshold } from "./resources/eviction-plan.ts";
@@ -31,6 +32,7 @@ export interface KubeletOptions extends Registration {
   readonly statusPeriodMs: number;
   readonly leasePeriodMs: number;
   readonly leaseDurationSeconds: number;
+  readonly credentialProviders?: readonly ProviderConfig[] | undefined;
   readonly podManifestPath?: string | undefined;
   readonly allowedUnsafeSysctls?: readonly string[] | undefined;
   /** TCP ports that no hostPort may take, beside the kubelet's own. */

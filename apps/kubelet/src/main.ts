@@ -13,6 +13,7 @@ import {
 import { parseDurationMs } from "@triarch/base";
 import { cniPluginDirs, localImage } from "@triarch/machine";
 import { systemPlatform, type Platform } from "@triarch/platform";
+import type { ProviderConfig } from "./images/providers/provider-config.ts";
 import { runKubelet } from "./kubelet.ts";
 import { labelsFlag, taintsFlag } from "./node/registration-flags.ts";
 import { markRootDir } from "./node/root-dir-marker.ts";
@@ -30,6 +31,8 @@ interface Options extends ComponentFlags, RuntimeFlags {
   readonly registerWithTaints?: Taint[];
   readonly cloudProvider?: "external";
   readonly providerId?: string;
+  readonly imageCredentialProviderConfig?: string;
+  readonly imageCredentialProviderBinDir?: string;
   readonly resolvConf?: string;
   readonly podManifestPath?: string;
   readonly allowedUnsafeSysctls?: string;
@@ -97,6 +100,8 @@ function kubeletCommand(platform: Platform): Command {
       new Option("--cloud-provider <name>", "a cloud controller manager initializes the Node").choices(["external"]),
     )
     .option("--provider-id <id>", "the machine's id in its cloud")
+    .option("--image-credential-provider-config <path>", "a CredentialProviderConfig, or a folder of them")
+    .option("--image-credential-provider-bin-dir <folder>", "where its plugins are")
     .option("--pod-manifest-path <folder>", "directory of static pod manifests")
     .option("--cni-conf-dir <folder>", "directory of a third-party CNI configuration, instead of the built-in network")
     .option("--allowed-unsafe-sysctls <list>", "sysctls that pods may set beyond the safe ones: NAME,PREFIX*,...")
@@ -126,12 +131,22 @@ function durationOrZeroFlag(value: string): number {
   return value === "0" || parseDurationMs(value) === 0 ? 0 : durationFlag(value);
 }
 
+/** The reader of the configuration is loaded only if there is one. */
+async function credentialProvidersOf(platform: Platform, options: Options): Promise<readonly ProviderConfig[]> {
+  const { imageCredentialProviderConfig: config = "", imageCredentialProviderBinDir: binDir = "" } = options;
+  if (config === "" && binDir === "") return [];
+  if (config === "" || binDir === "")
+    throw new Error("--image-credential-provider-config and --image-credential-provider-bin-dir need each other");
+  return (await import("./images/providers/provider-config.ts")).loadProviders(platform, { config, binDir });
+}
+
 async function run(options: Options, { platform, logger, rng, registry, signal, connect }: Component): Promise<void> {
   const [cert, key, clientCa] = await Promise.all(
     [options.tlsCert, options.tlsKey, options.clientCa].map((file) => platform.files.readFile(file)),
   );
   if (cert === undefined || key === undefined || clientCa === undefined)
     throw new Error("certificate files are missing");
+  const credentialProviders = await credentialProvidersOf(platform, options);
   const runtime = await createRuntime(
     platform,
     options,
@@ -161,6 +176,7 @@ async function run(options: Options, { platform, logger, rng, registry, signal, 
       tls: { cert, key, clientCa },
       registry,
       logDir: logDirOf(options),
+      credentialProviders,
       podManifestPath: options.podManifestPath,
       allowedUnsafeSysctls: options.allowedUnsafeSysctls?.split(","),
       reservedPorts: options.reservedPorts,

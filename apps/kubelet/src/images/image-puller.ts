@@ -1,4 +1,5 @@
 // Provides one pod's images according to their pull policy, with a back-off for each image.
+import { addAbortListener } from "node:events";
 import { join } from "node:path";
 import type { Pod } from "@triarch/apimachinery";
 import { type Clock, messageOf } from "@triarch/base";
@@ -7,6 +8,7 @@ import type { Platform } from "@triarch/platform";
 import type { ConfigSource } from "../containers/config-source.ts";
 import { RestartBackoff } from "../model/restart-backoff.ts";
 import type { EventSink } from "../model/outcomes.ts";
+import type { CredentialProvider } from "./providers/credential-provider.ts";
 import { credentialsFor } from "./pull-credentials.ts";
 import type { PulledImages } from "./pulled-images.ts";
 
@@ -34,6 +36,7 @@ interface PullContext {
   readonly source: ConfigSource;
   readonly clock: Clock;
   readonly pulledImages: PulledImages | undefined;
+  readonly credentialProviders?: readonly CredentialProvider[];
 }
 
 export class ImagePuller {
@@ -82,7 +85,7 @@ export class ImagePuller {
   async #pull(request: ImageRequest): Promise<string> {
     const { image, event, signal } = request;
     event("Normal", "Pulling", `Pulling image "${image}"`);
-    const candidates = await this.#credentials(request);
+    const candidates = [...(await this.#credentials(request)), ...(await this.#providedCredentials(request))];
     let cause: unknown;
     for (const credentials of candidates.length === 0 ? [undefined] : candidates) {
       try {
@@ -128,6 +131,21 @@ export class ImagePuller {
     );
     await add(nodeFile, () => this.#platform.files.readFile(nodeFile).catch(() => undefined));
     return found;
+  }
+
+  /** From the node's credential providers, in their order. The pull is tried without one that fails. */
+  async #providedCredentials({ pod, image, event, signal }: ImageRequest): Promise<readonly RegistryCredentials[]> {
+    const calls = (this.#context.credentialProviders ?? []).map((provider) =>
+      provider.credentialsFor(image, pod).catch((error: unknown) => {
+        const message = `Unable to use credential provider "${provider.name}": ${messageOf(error)}`;
+        event("Warning", "FailedToRetrieveImagePullSecret", message);
+        return [];
+      }),
+    );
+    // Other pods may share a plugin's run, so a pod that is deleted leaves it running.
+    const aborted = Promise.withResolvers<never>();
+    using _listener = addAbortListener(signal, () => aborted.reject(signal.reason));
+    return (await Promise.race([Promise.all(calls), aborted.promise])).flat();
   }
 }
 

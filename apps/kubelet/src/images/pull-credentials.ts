@@ -39,6 +39,25 @@ export function credentialsFor(image: string, file: Uint8Array): readonly Regist
   }
 }
 
+/** The image without its tag and digest, and with Docker Hub's defaults: `docker.io/library/nginx`. */
+export function repositoryName(image: string): string {
+  const { host, path } = repositoryOf(image);
+  const isOfficial = host === dockerHub && path.length === 1;
+  return [host, ...(isOfficial ? ["library"] : []), ...path].join("/");
+}
+
+/** Whether a credential provider's pattern matches. Its path is a prefix of the image's, also within a segment. */
+export function matchesImage(pattern: string, image: string): boolean {
+  const [host = "", ...path] = repositoryName(image).split("/");
+  const [hostPattern = "", ...prefix] = withoutUrlParts(pattern).split("/");
+  return matchesHost(canonical(hostPattern), host) && path.join("/").startsWith(prefix.join("/"));
+}
+
+/** `docker login` stores a registry as `https://HOST/v1/`. */
+function withoutUrlParts(registry: string): string {
+  return registry.replace(/^https?:\/\//, "").replace(/^([^/]+)\/v[12](\/|$)/, "$1/");
+}
+
 function credentialsOf({ username = "", password = "", auth = "", identitytoken }: AuthEntry): RegistryCredentials {
   const padded = auth.trim().padEnd(Math.ceil(auth.trim().length / 4) * 4, "=");
   const [, name = username, secret = password] = /^([^:]*):(.*)$/s.exec(utf8Text(base64Bytes(padded))) ?? [];
@@ -56,9 +75,7 @@ function repositoryOf(image: string): Repository {
 
 /** The host must match, and the entry's path must be a prefix of the image's. */
 function matches(registry: string, { host, path }: Repository): boolean {
-  const [pattern = "", ...prefix] = registry
-    .replace(/^https?:\/\//, "")
-    .replace(/^([^/]+)\/v[12](\/|$)/, "$1/")
+  const [pattern = "", ...prefix] = withoutUrlParts(registry)
     .split("/")
     .filter((part) => part !== "");
   return matchesHost(canonical(pattern), host) && prefix.every((part, index) => part === path[index]);

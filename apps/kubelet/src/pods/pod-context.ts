@@ -11,6 +11,7 @@ import type { PodAdmission } from "../admission/pod-admission.ts";
 import type { ConfigSource } from "../containers/config-source.ts";
 import type { NodeFacts } from "../containers/downward-api.ts";
 import type { DeviceManager } from "../devices/device-manager.ts";
+import type { CredentialProvider } from "../images/providers/credential-provider.ts";
 import type { PulledImages } from "../images/pulled-images.ts";
 import type { ClusterDns } from "../volumes/network-files.ts";
 import type { NodeDirectories } from "../volumes/node-directories.ts";
@@ -35,6 +36,7 @@ export interface PodContext {
   readonly fence?: PodFence | undefined;
   readonly client: Pick<KubeClient, "get">;
   readonly source: ConfigSource;
+  readonly credentialProviders?: readonly CredentialProvider[];
   readonly watches: Pick<ObjectWatches, "watch">;
   readonly services: Pick<Lister<Service>, "list">;
   /** False until the pods, Services and Node have been read from the API once. */

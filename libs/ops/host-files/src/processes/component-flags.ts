@@ -87,6 +87,8 @@ export function kubeletFlags(platform: Platform, topology: Topology, worker: Wor
     "node-labels": [...zone, ...settingList(settings, "node-label")],
     "register-with-taints": worker.registration?.taints ?? settings["node-taint"],
     "cloud-provider": settings["cloud-provider"],
+    "image-credential-provider-config": settings["image-credential-provider-config"],
+    "image-credential-provider-bin-dir": settings["image-credential-provider-bin-dir"],
     "provider-id": settings["provider-id"],
     ...(settings.timing === "fast" ? { "lease-period": 1 } : {}),
   };

@@ -150,6 +150,8 @@ function checkConsistency(settings: Settings): void {
     throw usageError("--node-failover must be between 5s and 5m", "use 10s, or 0 to turn it off");
   if (!/^(\/|$)/.test(setting(settings, "watchdog-device")))
     throw usageError("--watchdog-device must be an absolute path, such as /dev/watchdog");
+  if (!settings["image-credential-provider-config"] !== !settings["image-credential-provider-bin-dir"])
+    throw usageError("--image-credential-provider-config and --image-credential-provider-bin-dir need each other");
   const usesOidc = Object.keys(settings).some((name) => name.startsWith("oidc-"));
   if (usesOidc && !(settings["oidc-issuer-url"] && settings["oidc-client-id"]))
     throw usageError("OIDC needs both --oidc-issuer-url and --oidc-client-id");

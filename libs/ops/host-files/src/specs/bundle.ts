@@ -34,6 +34,8 @@ export const machineSettings = [
   "resolv-conf",
   "zone",
   "provider-id",
+  "image-credential-provider-config",
+  "image-credential-provider-bin-dir",
   "allow-faults",
   "manifests-dir",
   "providers-dir",

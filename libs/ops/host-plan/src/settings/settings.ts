@@ -74,6 +74,10 @@ export const settingTable = {
   "kubelet-port": host("port", "port of the kubelet", { default: "10250" }),
   "kubelet-arg": host("strings", "extra kubelet flag, NAME=VALUE", { local, shareable }),
   "resolv-conf": host("file", "upstream DNS configuration (default: the host's)", { local }),
+  "image-credential-provider-config": host("file", "CredentialProviderConfig of the kubelet, or a folder of them", {
+    local,
+  }),
+  "image-credential-provider-bin-dir": host("directory", "folder with the plugins that it names", { local }),
   "deleted-volume-retention": host("duration", "how long a deleted local-path volume's data is kept; 0: not at all", {
     default: "24h",
     local,

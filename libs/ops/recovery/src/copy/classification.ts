@@ -35,6 +35,8 @@ export const settingsInCopy: Readonly<Record<SettingName, CopyDecision>> = {
   "node-taint": "copied",
   "kubelet-port": "copied",
   "resolv-conf": "copied",
+  "image-credential-provider-config": "copied",
+  "image-credential-provider-bin-dir": "copied",
   "deleted-volume-retention": "copied",
   "watchdog-device": "copied",
   "allow-faults": "copied",
