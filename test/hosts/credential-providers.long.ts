@@ -61,6 +61,16 @@ t.test("a credential provider", { timeout, skip }, async (t) => {
   t.match(await s1.try(...flags), { exitCode: 2, stderr: /need each other/ });
   await s1.start(...flags, "--image-credential-provider-bin-dir", plugin.binDir);
 
+  const rules = [{ verbs: ["request-serviceaccounts-token-audience"], apiGroups: [""], resources: ["registry"] }];
+  const role = {
+    apiVersion: "rbac.authorization.k8s.io/v1",
+    kind: "ClusterRole",
+    metadata: { name: "audience" },
+    rules,
+  };
+  await writeFile(join(folder, "role.json"), JSON.stringify(role));
+  await s1.kubectl("create", "-f", join(folder, "role.json"));
+  await s1.kubectl("create", "clusterrolebinding", "audience", "--clusterrole=audience", "--group=system:nodes");
   for (const account of ["builder", "broken"]) {
     await s1.kubectl("create", "serviceaccount", account);
     await s1.kubectl("annotate", "serviceaccount", account, `example.test/role=${account}`);
