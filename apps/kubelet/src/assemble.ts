@@ -26,6 +26,7 @@ import { PodFence } from "./pods/pod-fence.ts";
 import type { StatusReporter } from "./pods/status-reporter.ts";
 import { defaultThresholds, parseThresholds, reservedBy, type Threshold } from "./resources/eviction-plan.ts";
 import { hugePagePools } from "./resources/huge-page-pools.ts";
+import type { DriverRegistryOptions } from "./volumes/csi/driver-registry.ts";
 import type { DeletedVolumes } from "./volumes/deleted-volumes.ts";
 import { NodeDirectories } from "./volumes/node-directories.ts";
 import { ObjectWatches } from "./volumes/object-watches.ts";
@@ -82,18 +83,19 @@ export async function assemble(
     nodeObject: () => agent.view(),
     recorder: createEventRecorder({ client, component: "kubelet", host: nodeName, clock, rng }),
   };
+  const pluginRegistry = await startDevices(devices, options);
   const volumes: VolumeManager | undefined = isReal
     ? new VolumeManager(platform, {
         ...options,
         ...api,
         ...shared,
+        ...pluginRegistry,
         timers: platform.timers,
         directories,
         nodeReporter: agent,
       })
     : undefined;
   await volumes?.start();
-  await devices?.start().catch((error: unknown) => logger.warn({ error }, "device plugins cannot register"));
   const { cgroupDriver: driver } = await runtime.features();
   const { guardDir } = options;
   if (guardDir !== undefined && isReal && driver === undefined)
@@ -143,6 +145,21 @@ async function deviceManager(
   if (directory === undefined) return undefined;
   const { DeviceManager } = await import("./devices/device-manager.ts");
   return new DeviceManager(platform, { directory, file: join(dataDir, "devices.json"), logger, changed });
+}
+
+/** @returns what the watcher of plugins_registry/ needs, once the stored assignments of devices are loaded */
+async function startDevices(
+  devices: DeviceManager | undefined,
+  { logger }: KubeletOptions,
+): Promise<Pick<DriverRegistryOptions, "connectDevicePlugin">> {
+  if (devices === undefined) return {};
+  try {
+    await devices.start();
+    return { connectDevicePlugin: (plugin) => devices.connect(plugin) };
+  } catch (error) {
+    logger.warn({ error }, "device plugins cannot register");
+    return {};
+  }
 }
 
 function allocatableOf(

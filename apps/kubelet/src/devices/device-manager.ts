@@ -5,6 +5,7 @@ import { serialQueue } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
 import { ConfigError } from "../containers/config-source.ts";
 import { uidOf, type PodContainer } from "../model/pod-containers.ts";
+import type { DevicePluginInfo } from "../volumes/csi/driver-registry.ts";
 import { pluginApi, type DeviceGrant } from "./plugin-api.ts";
 import { PluginRegistry, pluginTimeoutMs, type Plugin, type PluginRegistryOptions } from "./plugin-registry.ts";
 
@@ -58,6 +59,11 @@ export class DeviceManager {
 
   close(): Promise<void> {
     return this.#registry.close();
+  }
+
+  /** For a plugin that has registered in plugins_registry/. Call it after `start`. */
+  connect(plugin: DevicePluginInfo): { close(): void } {
+    return this.#registry.connect(plugin);
   }
 
   counts(): DeviceCounts {

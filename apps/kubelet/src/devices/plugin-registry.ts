@@ -12,6 +12,7 @@ import {
 } from "@triarch/local-grpc";
 import type { Platform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
+import type { DevicePluginInfo } from "../volumes/csi/driver-registry.ts";
 import { pluginApi, pluginApiVersion, registrationSocket } from "./plugin-api.ts";
 
 export interface Plugin {
@@ -65,17 +66,22 @@ export class PluginRegistry {
     await this.#server?.close();
   }
 
-  #register({ version, endpoint, resourceName }: Value<typeof pluginApi.register.request>): object {
-    const invalid = (message: string): Error => new LocalGrpcError(grpcCodes.invalidArgument, message);
-    if (version !== pluginApiVersion)
-      throw invalid(`API version "${version}" is not supported; use ${pluginApiVersion}`);
+  /** Follows a plugin until the result is closed. It replaces an earlier one of its resource. */
+  connect({ resourceName, socketPath, versions }: DevicePluginInfo): { close(): void } {
+    if (!versions.includes(pluginApiVersion))
+      throw invalid(`API version "${versions.join(", ")}" is not supported; use ${pluginApiVersion}`);
     if (!extendedResourceName.test(resourceName)) throw invalid(`"${resourceName}" is not an extended resource name`);
-    if (!isFileName(endpoint)) throw invalid(`the endpoint "${endpoint}" must be a file name in the plugin directory`);
     if (!this.#clients.has(resourceName) && this.#clients.size >= resourcesMax) throw invalid("too many plugins");
-    const client = new GrpcClient(join(this.#options.directory, endpoint));
+    const client = new GrpcClient(socketPath);
     this.#clients.get(resourceName)?.close();
     this.#clients.set(resourceName, client);
     void this.#follow(resourceName, client);
+    return client;
+  }
+
+  #register({ version, endpoint, resourceName }: Value<typeof pluginApi.register.request>): object {
+    if (!isFileName(endpoint)) throw invalid(`the endpoint "${endpoint}" must be a file name in the plugin directory`);
+    this.connect({ resourceName, socketPath: join(this.#options.directory, endpoint), versions: [version] });
     return {};
   }
 
@@ -103,4 +109,8 @@ export class PluginRegistry {
     this.#clients.delete(resource);
     if (this.plugins.delete(resource)) changed(resource);
   }
+}
+
+function invalid(message: string): Error {
+  return new LocalGrpcError(grpcCodes.invalidArgument, message);
 }

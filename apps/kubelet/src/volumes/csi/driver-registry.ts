@@ -1,10 +1,10 @@
 // Finds CSI drivers. A driver's registrar listens on a socket in plugins_registry/, and the driver is registered for as
-// long as that socket exists.
+// long as that socket exists. Device plugins may register in the same way, and are passed on.
 import type { FSWatcher } from "node:fs";
 import { join } from "node:path";
 import { dns1123Subdomain } from "@triarch/apimachinery";
 import { backoffDelayMs, type Clock, messageOf, type Timers } from "@triarch/base";
-import { GrpcClient } from "@triarch/local-grpc";
+import { GrpcClient, type Value } from "@triarch/local-grpc";
 import type { Platform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
 import { ConfigError } from "../../containers/config-source.ts";
@@ -24,7 +24,28 @@ export interface DriverRegistryOptions {
   readonly install: (driver: Driver) => Promise<void>;
   /** A driver has become usable, or is gone. */
   readonly changed: () => void;
+  /** Connects to a device plugin, or throws. Absent: this kubelet runs none. */
+  readonly connectDevicePlugin?: ((plugin: DevicePluginInfo) => Connection) | undefined;
 }
+
+export interface DevicePluginInfo {
+  readonly resourceName: string;
+  readonly socketPath: string;
+  readonly versions: readonly string[];
+}
+
+interface Connection {
+  close(): void;
+}
+
+/** A CSI driver is its own connection. */
+interface Registration {
+  readonly name: string;
+  readonly connection: Connection;
+  readonly driver?: Driver;
+}
+
+type PluginInfo = Value<typeof registrationApi.getInfo.response>;
 
 interface Registrar {
   /** Differs when the socket has been replaced. */
@@ -32,7 +53,7 @@ interface Registrar {
   /** Infinity during an attempt, and after a successful one. */
   retryAtMs: number;
   failures: number;
-  driver?: Driver;
+  registration?: Registration;
 }
 
 const registrarsMax = 128;
@@ -75,13 +96,14 @@ export class DriverRegistry {
   close(): void {
     this.#watcher?.close();
     void this.#scans.close();
-    for (const { driver } of this.#registrars.values()) driver?.close();
+    for (const { registration } of this.#registrars.values()) registration?.connection.close();
     this.#registrars.clear();
   }
 
   /** By name. Of two registrations of one driver, the later counts. */
   drivers(): ReadonlyMap<string, Driver> {
-    return new Map([...this.#registrars.values()].flatMap(({ driver }) => (driver ? [[driver.name, driver]] : [])));
+    const drivers = [...this.#registrars.values()].flatMap(({ registration }) => registration?.driver ?? []);
+    return new Map(drivers.map((driver) => [driver.name, driver]));
   }
 
   /** @throws ConfigError if the driver is not registered */
@@ -94,12 +116,12 @@ export class DriverRegistry {
   async #scan(): Promise<number> {
     const { pluginDirectory, clock, logger, changed } = this.#options;
     const sockets = await socketsIn(this.#platform, pluginDirectory.registry);
-    for (const [path, { identity, driver }] of this.#registrars) {
+    for (const [path, { identity, registration }] of this.#registrars) {
       if (sockets.get(path) === identity) continue;
       this.#registrars.delete(path);
-      if (driver === undefined) continue;
-      driver.close();
-      logger.info({ driver: driver.name }, "CSI driver unregistered");
+      if (registration === undefined) continue;
+      registration.connection.close();
+      logger.info({ driver: registration.name }, `${kindOf(registration)} unregistered`);
       changed();
     }
     const nowMs = clock.monotonicMs();
@@ -115,10 +137,10 @@ export class DriverRegistry {
     const { clock, logger, changed } = this.#options;
     registrar.retryAtMs = Infinity;
     try {
-      const driver = await this.#register(path);
-      if (this.#registrars.get(path) !== registrar) driver.close();
-      else registrar.driver = driver;
-      logger.info({ driver: driver.name }, "CSI driver registered");
+      const registration = await this.#register(path);
+      if (this.#registrars.get(path) !== registrar) registration.connection.close();
+      else registrar.registration = registration;
+      logger.info({ driver: registration.name }, `${kindOf(registration)} registered`);
     } catch (error) {
       // A registrar that was killed leaves its socket behind.
       const level = registrar.failures === 0 ? "warn" : "debug";
@@ -131,21 +153,21 @@ export class DriverRegistry {
     changed();
   }
 
-  async #register(path: string): Promise<Driver> {
-    const { pluginDirectory, timeCall, install } = this.#options;
+  async #register(path: string): Promise<Registration> {
+    const { pluginDirectory, install } = this.#options;
     const client = new GrpcClient(path);
     const options = { timeoutMs: registrarTimeoutMs };
     try {
       const info = await client.call(registrationApi.getInfo, {}, options);
       const endpoint = pluginDirectory.onNode(info.endpoint.replace(/^unix:\/\//, "")) || path;
-      const driver = new Driver(info.name, endpoint, timeCall);
+      let registration: Registration | undefined;
       try {
-        validatePlugin(info);
-        await install(driver);
+        registration = this.#connect(info, endpoint);
+        if (registration.driver !== undefined) await install(registration.driver);
         await client.call(registrationApi.notify, { registered: true }, options);
-        return driver;
+        return registration;
       } catch (error) {
-        driver.close();
+        registration?.connection.close();
         await client.call(registrationApi.notify, { error: messageOf(error) }, options).catch(() => undefined);
         throw error;
       }
@@ -153,10 +175,27 @@ export class DriverRegistry {
       client.close();
     }
   }
+
+  #connect(info: PluginInfo, socketPath: string): Registration {
+    const { connectDevicePlugin, timeCall } = this.#options;
+    const { type, name, supportedVersions: versions } = info;
+    if (type === "DevicePlugin") {
+      if (connectDevicePlugin === undefined)
+        throw new ConfigError("device plugins need the kubelet's --device-plugin-dir");
+      return { name, connection: connectDevicePlugin({ resourceName: name, socketPath, versions }) };
+    }
+    validatePlugin(info);
+    const driver = new Driver(name, socketPath, timeCall);
+    return { name, connection: driver, driver };
+  }
+}
+
+function kindOf({ driver }: Registration): string {
+  return driver === undefined ? "device plugin" : "CSI driver";
 }
 
 /** The name becomes part of paths. */
-function validatePlugin(info: { type: string; name: string; supportedVersions: readonly string[] }): void {
+function validatePlugin(info: PluginInfo): void {
   const { type, name, supportedVersions } = info;
   if (type !== "CSIPlugin") throw new ConfigError(`plugins of type "${type}" are not supported`);
   if (name.length > driverNameLengthMax || dns1123Subdomain(name.toLowerCase()).length > 0) {
