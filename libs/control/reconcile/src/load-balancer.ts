@@ -4,6 +4,7 @@ import {
   ipFamily,
   parseIpRange,
   type AddressSpan,
+  type Condition,
   type Service,
   type ServiceStatus,
 } from "@triarch/apimachinery";
@@ -11,6 +12,8 @@ import { stableJson } from "./objects.ts";
 
 /** Marks a status as ours. kube-proxy announces the addresses while it is True. */
 const loadBalancerCondition = "triarch.dev/LoadBalancerAddress";
+/** The message of a True condition lists the addresses after this. */
+const assignedPrefix = "assigned ";
 
 export interface LoadBalancerInput {
   readonly pool: readonly AddressSpan[];
@@ -39,7 +42,7 @@ export function planLoadBalancer(service: Service, input: LoadBalancerInput): Lo
   const { conditions = [], loadBalancer = {} } = service.status ?? {};
   const previous = conditions.find(({ type }) => type === loadBalancerCondition);
   const others = conditions.filter((condition) => condition !== previous);
-  const isForeign = previous?.status !== "True" && (loadBalancer.ingress ?? []).length > 0;
+  const isForeign = (loadBalancer.ingress ?? []).some(({ ip = "" }) => !isOwnAddress(ip, previous, input.pool));
   const isOurs = service.spec?.type === "LoadBalancer" && service.spec.loadBalancerClass === undefined;
   if (!isOurs || isForeign || input.pool.length === 0) {
     return { ips: [], status: previous && { conditions: others, loadBalancer: isForeign ? loadBalancer : {} } };
@@ -50,7 +53,7 @@ export function planLoadBalancer(service: Service, input: LoadBalancerInput): Lo
     type: loadBalancerCondition,
     status: state,
     reason: problem === undefined ? "Assigned" : "AllocationFailed",
-    message: problem ?? `assigned ${ips.join(", ")}`,
+    message: problem ?? `${assignedPrefix}${ips.join(", ")}`,
     lastTransitionTime: previous?.status === state ? previous.lastTransitionTime : input.now,
   };
   const unchanged = stableJson([previous ?? null, ingressIps(service)]) === stableJson([condition, ips]);
@@ -62,6 +65,23 @@ export function planLoadBalancer(service: Service, input: LoadBalancerInput): Lo
   };
 }
 
+/** Another implementation replaces our address and leaves our condition. One that we assigned may have left the pool. */
+function isOwnAddress(ip: string, condition: Condition | undefined, pool: readonly AddressSpan[]): boolean {
+  if (condition?.status !== "True") return false;
+  const assigned = (condition.message ?? "").slice(assignedPrefix.length).split(", ");
+  return addressIn(pool, ip) !== undefined || assigned.includes(ip);
+}
+
+/** The address in canonical form, if one of the spans has it. */
+function addressIn(spans: readonly AddressSpan[], text: string): string | undefined {
+  const address = text.includes("/") ? undefined : parseIpRange(text);
+  if (address === undefined) return undefined;
+  const inSpans = spans.some(
+    ({ family, first, last }) => family === address.family && first <= address.first && address.first <= last,
+  );
+  return inSpans ? formatIp(address.family, address.first) : undefined;
+}
+
 function chooseAddresses(
   service: Service,
   { pool, isTaken, reserved }: LoadBalancerInput,
@@ -69,13 +89,8 @@ function chooseAddresses(
   const { loadBalancerIP = "", ipFamilies = ["IPv4"], ipFamilyPolicy } = service.spec ?? {};
   const spans = pool.filter(({ family }) => ipFamilies.includes(family));
   const usable = (text: string): string[] => {
-    const address = text.includes("/") ? undefined : parseIpRange(text);
-    if (address === undefined) return [];
-    const inPool = spans.some(
-      ({ family, first, last }) => family === address.family && first <= address.first && address.first <= last,
-    );
-    const ip = formatIp(address.family, address.first);
-    return inPool && !isTaken(ip) ? [ip] : [];
+    const ip = addressIn(spans, text);
+    return ip === undefined || isTaken(ip) ? [] : [ip];
   };
   if (loadBalancerIP !== "" && usable(loadBalancerIP).length === 0) {
     return { ips: [], problem: "spec.loadBalancerIP is in use or outside --load-balancer-pool: change or remove it" };

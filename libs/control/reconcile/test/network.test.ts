@@ -70,5 +70,11 @@ t.test("load balancer addresses", async (t) => {
   );
   const foreign = { loadBalancer: { ingress: [{ hostname: "lb.example" }] } };
   t.equal(planLoadBalancer({ ...service, status: foreign }, input).status, undefined, "of other implementations stay");
+  for (const loadBalancer of [foreign.loadBalancer, { ingress: [{ ip: "198.51.100.1" }] }]) {
+    const yielded = planLoadBalancer({ ...service, status: { ...status, loadBalancer } }, input);
+    t.strictSame(yielded, { ips: [], status: { conditions: [], loadBalancer } }, "also where they replaced ours");
+  }
+  const moved = { ...input, pool: parseAddressPool("192.0.2.50-192.0.2.51") ?? [] };
+  t.same(planLoadBalancer({ ...service, status }, moved).ips, ["192.0.2.50"], "follow a changed pool");
   t.match(planLoadBalancer({ spec: { ...service.spec, loadBalancerIP: "192.0.2.7" } }, input).problem, /outside/);
 });
