@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import type { HostOutline } from "@triarch/host-files";
 import { setting, settingNumber, virtualIpUrl } from "@triarch/host-plan";
-import { hasCommand } from "@triarch/machine";
+import { hasCommand, tryCommand } from "@triarch/machine";
 import { usageError } from "@triarch/operation";
 import { knock } from "@triarch/outbound";
 import type { Platform } from "@triarch/platform";
@@ -23,7 +23,7 @@ export async function requireHoldable(platform: Platform, host: HostOutline): Pr
 }
 
 /**
- * Also rejects an address at which a machine outside the cluster responds. One that drops packets is not noticed.
+ * Also rejects an address at which a machine outside the cluster responds, to TCP or to ARP or NDP.
  * @param pki the folder with the cluster's CA, if it has one yet
  * @throws OperationError "usage"
  */
@@ -32,13 +32,22 @@ export async function requireUnused(platform: Platform, host: HostOutline, pki: 
   const { role, settings } = host;
   const [address, apiUrl] = [setting(settings, "virtual-ip"), virtualIpUrl(settings)];
   if (role !== "server" || apiUrl === undefined) return;
+  const { device } = findLink(address, host, platform.os.networkInterfaces());
+  const neighbor = (verb: string) =>
+    tryCommand("ip", ["neighbor", verb, "to", address, "dev", device], {}, { platform });
+  // Without an entry, the knock makes the kernel resolve the address, and a firewall that drops TCP lets that through.
+  await neighbor("flush");
   const result = await knock(platform, { host: address, port: settingNumber(settings, "port") + 1 }, probeTimeoutMs);
-  if (result === "silent" || result === "failed") return;
+  const [, mac] = /lladdr (\S+).* REACHABLE/.exec((await neighbor("show")).stdout) ?? [];
+  if ((result === "silent" || result === "failed") && mac === undefined) return;
   try {
     const caPem = await platform.files.readFile(join(pki, "ca.crt"), "utf8");
     if ((await probeVirtualIp({ apiUrl, caPem }, {}, { platform })).held === address) return;
   } catch {
     // It is not a server of this cluster.
   }
-  throw usageError(`--virtual-ip ${address} is in use`, "choose an unused address in the servers' subnet");
+  throw usageError(
+    `--virtual-ip ${address} is in use${mac === undefined ? "" : ` by ${mac}`}`,
+    "choose an unused address in the servers' subnet",
+  );
 }
