@@ -4,6 +4,7 @@ import t from "tap";
 import type { HostOutline } from "@triarch/host-files";
 import { workerPackages } from "@triarch/machine";
 import { systemPlatform } from "@triarch/platform";
+import { checkModules, modulesRemedy } from "../src/machine/checks.ts";
 import { checkDiskLatency, checkSurroundings } from "../src/machine/environment-checks.ts";
 import { checkDockerEngine, checkEngineInfo, checkPackages, checkRouteToPods } from "../src/machine/worker-checks.ts";
 
@@ -96,4 +97,14 @@ t.test("a server that is no node is warned that a third-party network does not r
   t.match(checkRouteToPods({ ...server, settings }), [{ result: "warning", detail: "webhooks", remedy: "--worker" }]);
   for (const host of [server, { ...agent, settings }, { ...server, settings: { ...settings, worker: "true" } }])
     t.strictSame(checkRouteToPods(host), []);
+});
+
+t.test("a server without --worker is told of missing iptables modules, with the package on RHEL", async (t) => {
+  const checks = await checkModules(server, async (name) => name !== "xt_comment");
+  t.has(
+    checks.filter(({ result }) => result !== "ok"),
+    [{ name: "module xt_comment", result: "warning" }],
+  );
+  t.equal(modulesRemedy("6.12.0-55.el10_0.x86_64"), "dnf install kernel-modules-extra-6.12.0-55.el10_0.x86_64");
+  t.equal(modulesRemedy("6.1.0-40-amd64"), "install the modules of kernel 6.1.0-40-amd64");
 });

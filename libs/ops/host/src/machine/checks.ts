@@ -74,7 +74,10 @@ export async function checkSystem(
   return checks;
 }
 
-/** VXLAN is required only if it is forced: nodes on one subnet do not use it. */
+/**
+ * VXLAN is required only if it is forced: nodes on one subnet do not use it. xt_comment stands for the matches of the rules
+ * of Services, without which a host still starts.
+ */
 export async function checkModules(
   host: HostOutline,
   probe?: (name: string) => Promise<boolean>,
@@ -85,6 +88,7 @@ export async function checkModules(
   const modules = [
     ...(hasWorker(host) ? ["veth", "bridge", "br_netfilter"] : []),
     "nf_conntrack",
+    "xt_comment",
     ...(routing === "direct" ? [] : ["vxlan"]),
   ];
   return Promise.all(
@@ -93,11 +97,19 @@ export async function checkModules(
         `module ${name}`,
         await isAvailable(name),
         `the kernel module ${name} is missing`,
-        `install the modules of kernel ${release()}`,
+        modulesRemedy(release()),
       );
-      return name === "vxlan" && routing !== "vxlan" ? advisory(checked) : checked;
+      return name === "xt_comment" || (name === "vxlan" && routing !== "vxlan") ? advisory(checked) : checked;
     }),
   );
+}
+
+/** Images of RHEL 10 and its rebuilds omit this package. No dependency of ours could name the running kernel's. */
+export function modulesRemedy(kernelRelease: string): string {
+  const isRedHat = /\.(el|fc)\d/.test(kernelRelease);
+  return isRedHat
+    ? `dnf install kernel-modules-extra-${kernelRelease}`
+    : `install the modules of kernel ${kernelRelease}`;
 }
 
 /** Built-in modules may have no entry in /sys/module, so the feature itself is tried, in a throwaway namespace. */
@@ -122,8 +134,9 @@ async function hasModule(platform: Platform, name: string): Promise<boolean> {
     name,
     ...(name === "vxlan" ? ["id", "1", "dstport", "8472"] : []),
   ];
+  const trial = name === "xt_comment" ? ["iptables", "-w", "-A", "INPUT", "-m", "comment", "--comment", "probe"] : link;
   return (
-    sysctl === undefined && (await tryCommand("unshare", ["--net", ...link], undefined, { platform })).exitCode === 0
+    sysctl === undefined && (await tryCommand("unshare", ["--net", ...trial], undefined, { platform })).exitCode === 0
   );
 }
 
