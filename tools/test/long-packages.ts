@@ -8,6 +8,10 @@ function providing(command: string, name: string, purpose: string): SystemPackag
 export const longPackages: readonly SystemPackage[] = [
   { ...providing("mmdebstrap", "mmdebstrap", "clean Debian roots"), companions: ["debian-archive-keyring"] },
   providing("qemu-system-x86_64", "qemu-system-x86", "virtual machines"),
+  {
+    ...providing("qemu-aarch64", "qemu-user", "the arm64 package"),
+    companions: ["libstdc++6-arm64-cross", "libatomic1-arm64-cross"],
+  },
   providing("ssh", "openssh-client", "virtual machines"),
   providing("rpmbuild", "rpm", "the .rpm"),
   providing("cpio", "cpio", "the .rpm"),
