@@ -3,7 +3,8 @@ import { request } from "node:https";
 import { text } from "node:stream/consumers";
 import type { Container, ContainerStatus, Event, Pod, PodSpec } from "@triarch/apimachinery";
 import { resourceRefs, type KubeObject, type ResourceRef } from "@triarch/client";
-import { dockerClient, importIntoContainerd, localImage, withBusyboxArchive } from "@triarch/machine";
+import { dockerClient, localImage, withBusyboxArchive } from "@triarch/machine";
+import { importIntoCri } from "@triarch/runtime-cri";
 import { connectRuntime } from "./session-runtime.ts";
 import { criEndpoint, isReady, podWhere, until, type TestNode } from "./test-node.ts";
 
@@ -29,7 +30,7 @@ export async function deriveImage(repo: string, changes: string): Promise<string
 export async function imageWithUser(repo: string, user: string): Promise<string> {
   const endpoint = criEndpoint;
   if (endpoint === undefined) return deriveImage(repo, `USER ${user}`);
-  await withBusyboxArchive({ [`${repo}:1`]: { User: user } }, (archive) => importIntoContainerd(endpoint, archive));
+  await withBusyboxArchive({ [`${repo}:1`]: { User: user } }, (archive) => importIntoCri(endpoint, archive));
   return `${repo}:1`;
 }
 

@@ -1,4 +1,7 @@
-// Usage: run-session.ts SESSION docker|cri
+// Usage: run-session.ts SESSION docker|cri|crio
 import { runSession } from "./session.ts";
 
-await runSession(process.argv[2] ?? "", process.argv[3] === "cri" ? "cri" : "docker");
+await runSession(
+  process.argv[2] ?? "",
+  (["cri", "crio"] as const).find((name) => name === process.argv[3]) ?? "docker",
+);

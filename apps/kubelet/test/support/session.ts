@@ -21,12 +21,14 @@ import {
   type PrivateContainerd,
 } from "@triarch/machine";
 import { criVersion, removeCriPods } from "@triarch/runtime-cri";
+import { needsCrio, startCrio } from "./crio.ts";
 import { criEndpoint } from "./test-node.ts";
 
-type Runtime = "docker" | "cri";
+type Runtime = "docker" | "cri" | "crio";
 
 /** Why sessions on this runtime cannot run here, or false. */
 async function missingFor(runtime: Runtime): Promise<string | false> {
+  if (runtime === "crio") return needsCrio();
   const hasRuntime = runtime === "cri" ? await hasCommand("containerd") : (await dockerVersion()) !== undefined;
   const isReady = process.getuid?.() === 0 && existsSync(join(findCniPluginDir(), "bridge")) && hasRuntime;
   return !isReady && `needs root, ${runtime === "cri" ? "containerd" : "Docker"} and the CNI plugins`;
@@ -47,7 +49,8 @@ async function runInNode(program: string, runtime: Runtime, args: readonly strin
   const folder = await mkdtemp(join(tmpdir(), "kubelet-session-"));
   resources.defer(() => removeMountedTree(folder));
   const enter = await newNetworkNamespace(resources);
-  const endpoint = runtime === "cri" ? await sessionContainerd({ folder, enter, clusterId }, resources) : undefined;
+  const start = { docker: () => undefined, cri: sessionContainerd, crio: sessionCrio }[runtime];
+  const endpoint = await start({ folder, enter, clusterId }, resources);
   if (runtime === "docker") {
     await ensureLocalImage(dockerClient());
     resources.defer(() => removeContainers(clusterId));
@@ -83,6 +86,16 @@ export async function sessionContainerd(
   await startContainerd(instance, criVersion);
   resources.defer(() => removeCriPods({ endpoint, clusterId, nodeName: "node-1", stateDir, logDir: folder }));
   await importLocalImages(instance);
+  return endpoint;
+}
+
+/** As `sessionContainerd`. */
+async function sessionCrio(
+  { folder, enter, clusterId }: { folder: string; enter: readonly string[]; clusterId: string },
+  resources: AsyncDisposableStack,
+): Promise<string> {
+  const endpoint = await startCrio(join(folder, "crio"), enter, resources);
+  resources.defer(() => removeCriPods({ endpoint, clusterId, nodeName: "node-1", stateDir: folder, logDir: folder }));
   return endpoint;
 }
 

@@ -21,7 +21,7 @@ import type {
 } from "@triarch/cri";
 import { Connection, unlessMissing } from "./api/connection.ts";
 import { cri } from "./api/methods.ts";
-import { extractImage, imageInfo, pullImage, removeImage } from "./images.ts";
+import { Images } from "./images.ts";
 import { annotationNames, type NodeLabels } from "./labels.ts";
 import { LogFiles, logSizeBytes } from "./logs/log-files.ts";
 import { logStream } from "./logs/log-reader.ts";
@@ -67,6 +67,7 @@ class CriRuntime implements NodeRuntime {
   readonly scheme: string;
   readonly #connection: Connection;
   readonly #options: CriRuntimeOptions;
+  readonly #images: Images;
   readonly #logs: LogFiles;
   readonly #store: PodStore;
   readonly #running: RunningContainers;
@@ -79,6 +80,7 @@ class CriRuntime implements NodeRuntime {
     this.scheme = scheme;
     this.#connection = connection;
     this.#options = options;
+    this.#images = new Images(connection, scheme === "cri-o");
     this.#logs = new LogFiles(options.logDir);
     this.#store = new PodStore(connection, options, this.#logs);
     this.#running = new RunningContainers(connection, options);
@@ -222,19 +224,19 @@ class CriRuntime implements NodeRuntime {
   }
 
   imageInfo(image: string): Promise<ImageInfo | undefined> {
-    return imageInfo(this.#connection, image);
+    return this.#images.info(image);
   }
 
   pullImage(image: string, options: PullOptions = {}): Promise<string> {
-    return pullImage(this.#connection, image, options);
+    return this.#images.pull(image, options);
   }
 
   removeImage(image: string): Promise<boolean> {
-    return removeImage(this.#connection, image);
+    return this.#images.remove(image);
   }
 
   extractImage({ image, directory }: { image: string; directory: string }): Promise<void> {
-    return extractImage(this.#connection, image, directory);
+    return this.#images.extract(image, directory);
   }
 
   async collectGarbage(): Promise<void> {

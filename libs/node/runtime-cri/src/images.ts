@@ -1,56 +1,82 @@
 // Inspects, pulls, removes and extracts images.
-import { mkdtemp, rmdir } from "node:fs/promises";
 import type { ImageInfo, PullOptions } from "@triarch/cri";
-import { ctr, runCommand } from "@triarch/machine";
+import { localImage, withBusyboxArchive } from "@triarch/machine";
 import type { Connection } from "./api/connection.ts";
 import { cri } from "./api/methods.ts";
+import { copyImageFiles, importIntoCri } from "./image-store.ts";
 
 /** CRI reports no progress. containerd 1.7 and later cancel a stalled pull themselves. */
 const pullTimeoutMs = 3_600_000;
-const extractTimeoutMs = 600_000;
 
-export async function imageInfo(connection: Connection, reference: string): Promise<ImageInfo | undefined> {
-  const { image } = await connection.call(cri.imageStatus, { image: { image: validated(reference) } });
-  return image && { id: image.id, user: image.uid === undefined ? image.username : String(image.uid.value) };
-}
+export class Images {
+  readonly #connection: Connection;
+  readonly #isCrio: boolean;
+  #localBuild: Promise<void> | undefined;
 
-export async function pullImage(connection: Connection, image: string, options: PullOptions): Promise<string> {
-  const request = { image: { image: validated(image) }, auth: options.credentials };
-  await connection.call(cri.pullImage, request, { timeoutMs: pullTimeoutMs, signal: options.signal });
-  const pulled = await imageInfo(connection, image);
-  if (pulled === undefined) throw new Error(`image ${image} is missing after the pull`);
-  return pulled.id;
-}
-
-/** CRI would remove an image that is in use, by any client of the runtime. @returns false if it is */
-export async function removeImage(connection: Connection, reference: string): Promise<boolean> {
-  const { image } = await connection.call(cri.imageStatus, { image: { image: validated(reference) } });
-  if (image === undefined) return true;
-  const names = new Set([image.id, ...image.digests]);
-  const { items } = await connection.call(cri.listImageUsers, {});
-  if (items.some(({ imageRef, imageId }) => names.has(imageRef) || names.has(imageId))) return false;
-  await connection.call(cri.removeImage, { image: { image: image.id } });
-  return true;
-}
-
-/** CRI cannot read an image's files, so this needs containerd's own API. */
-export async function extractImage(connection: Connection, image: string, directory: string): Promise<void> {
-  const info = await imageInfo(connection, image);
-  if (info === undefined) throw new Error(`image ${image} is not present`);
-  const mountPoint = await mkdtemp(`${directory}.mount-`);
-  try {
-    await ctr(connection.socketPath, ["images", "mount", info.id, mountPoint]).catch((cause: unknown) => {
-      throw new Error(`image volumes need containerd and its ctr command: ${String(cause)}`, { cause });
-    });
-    try {
-      const archive = ["--archive", "--no-target-directory", mountPoint, directory];
-      await runCommand("cp", archive, { timeoutMs: extractTimeoutMs });
-    } finally {
-      await ctr(connection.socketPath, ["images", "unmount", "--rm", mountPoint]);
-    }
-  } finally {
-    await rmdir(mountPoint);
+  constructor(connection: Connection, isCrio: boolean) {
+    this.#connection = connection;
+    this.#isCrio = isCrio;
   }
+
+  async info(reference: string): Promise<ImageInfo | undefined> {
+    const image = await this.#find(reference);
+    return image && { id: image.id, user: image.uid === undefined ? image.username : String(image.uid.value) };
+  }
+
+  /** The image of drills and examples is in no registry. It is built from the machine's busybox. */
+  async pull(image: string, { credentials: auth, signal }: PullOptions): Promise<string> {
+    if (image === localImage) await (this.#localBuild ??= this.#buildLocalImage());
+    else {
+      const request = { image: { image: validated(image) }, auth };
+      await this.#connection.call(cri.pullImage, request, { timeoutMs: pullTimeoutMs, signal });
+    }
+    const pulled = await this.info(image);
+    if (pulled === undefined) throw new Error(`image ${image} is missing after the pull`);
+    return pulled.id;
+  }
+
+  /** CRI would remove an image that is in use, by any client of the runtime. @returns false if it is */
+  async remove(reference: string): Promise<boolean> {
+    const image = await this.#find(reference);
+    if (image === undefined) return true;
+    const names = new Set([image.id, ...image.digests]);
+    const { items } = await this.#connection.call(cri.listImageUsers, {});
+    if (items.some(({ imageRef, imageId }) => names.has(imageRef) || names.has(imageId))) return false;
+    await this.#connection.call(cri.removeImage, { image: { image: image.id } });
+    return true;
+  }
+
+  async extract(image: string, directory: string): Promise<void> {
+    const info = await this.info(image);
+    if (info === undefined) throw new Error(`image ${image} is not present`);
+    await copyImageFiles(this.#connection.socketPath, info.id, directory);
+  }
+
+  /**
+   * podman stores an imported image without a registry under `localhost/`, where CRI-O does not look. CRI-O also rejects
+   * such a name unless its configuration leads to one registry; the pull then reports that.
+   */
+  async #find(reference: string) {
+    const status = async (image: string) => (await this.#connection.call(cri.imageStatus, { image: { image } })).image;
+    if (!this.#isCrio || !isShortName(validated(reference))) return status(validated(reference));
+    const resolved = await status(reference).catch((error: unknown) => {
+      if (!/short.name/.test(String(error))) throw error;
+    });
+    return resolved ?? status(`localhost/${reference}`);
+  }
+
+  async #buildLocalImage(): Promise<void> {
+    try {
+      await withBusyboxArchive({ [localImage]: {} }, (archive) => importIntoCri(this.#connection.socketPath, archive));
+    } finally {
+      this.#localBuild = undefined;
+    }
+  }
+}
+
+/** A name without a registry, as opposed to a full name or an id. */
+function isShortName(reference: string): boolean {
+  return !/^((sha256:)?[\da-f]{64}$|localhost\/|[^/]*[.:][^/]*\/)/.test(reference);
 }
 
 function validated(image: string): string {

@@ -16,6 +16,7 @@ import {
 } from "@triarch/cni";
 import { Connection } from "./api/connection.ts";
 import { cri } from "./api/methods.ts";
+import { isCrio, readCrioConfig } from "./crio-config.ts";
 import { readRuntimeFacts } from "./runtime-facts.ts";
 
 export interface NetworkOptions {
@@ -74,7 +75,7 @@ export function providerNetworkCheck(
   };
 }
 
-/** Where a runtime searches CNI plugins. Undefined if it does not say, as CRI-O does not, or does not respond. */
+/** Where a runtime searches CNI plugins. Undefined if it does not say, or does not respond. */
 export async function criPluginDirs(endpoint: string): Promise<readonly string[] | undefined> {
   const connection = new Connection(endpoint, statusTimeoutMs);
   try {
@@ -116,11 +117,12 @@ async function missingPlugin(connection: Connection, confDir: string): Promise<s
     pluginDirs,
     list.plugins.map(({ type }) => type),
   );
-  return missing && `${missing}; install it there, or change bin_dir in containerd's configuration`;
+  return missing && `${missing}; install it there, or change containerd's bin_dir or CRI-O's plugin_dirs`;
 }
 
 async function pluginDirsOf(connection: Connection): Promise<readonly string[] | undefined> {
   const { info } = await connection.call(cri.status, { verbose: true });
+  if (isCrio(info)) return (await readCrioConfig(connection.socketPath)).pluginDirs;
   const config = JSON.parse(info["cniconfig"] ?? "null") as { readonly PluginDirs?: readonly string[] | null } | null;
   return config?.PluginDirs ?? undefined;
 }

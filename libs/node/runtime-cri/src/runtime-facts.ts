@@ -5,6 +5,7 @@ import type { CgroupDriver, RuntimeFeatures } from "@triarch/cri";
 import { grpcCodes, hasGrpcCode, type Value } from "@triarch/local-grpc";
 import type { Connection } from "./api/connection.ts";
 import { cgroupDrivers, cri } from "./api/methods.ts";
+import { isCrio, readCrioConfig, type CrioConfig } from "./crio-config.ts";
 
 export interface RuntimeFacts {
   readonly features: RuntimeFeatures;
@@ -14,6 +15,7 @@ export interface RuntimeFacts {
 }
 
 export interface Reports {
+  readonly crio?: CrioConfig | undefined;
   readonly status: Value<typeof cri.status.response>;
   /** Undefined if the runtime is too old to report it. */
   readonly cgroupDriver: number | undefined;
@@ -46,15 +48,16 @@ export async function readRuntimeFacts(connection: Connection): Promise<RuntimeF
     connection.call(cri.imageFileSystems, {}),
   ]);
   const storageDir = fileSystems.items[0]?.id?.mountPoint;
-  return runtimeFacts({ status, cgroupDriver: config?.linux?.cgroupDriver, storageDir }, kernelFacts());
+  const crio = isCrio(status.info) ? await readCrioConfig(connection.socketPath) : undefined;
+  return runtimeFacts({ crio, status, cgroupDriver: config?.linux?.cgroupDriver, storageDir }, kernelFacts());
 }
 
 /** Pure. */
-export function runtimeFacts({ status, cgroupDriver, storageDir }: Reports, kernel: KernelFacts): RuntimeFacts {
+export function runtimeFacts({ crio, status, cgroupDriver, storageDir }: Reports, kernel: KernelFacts): RuntimeFacts {
   const config = JSON.parse(status.info["config"] ?? "{}") as VerboseConfig;
   const handler = status.handlers.find(({ name }) => name === "")?.features;
   return {
-    cniConfDir: config.cni?.confDir || "/etc/cni/net.d",
+    cniConfDir: crio?.networkDir || config.cni?.confDir || "/etc/cni/net.d",
     cgroupV2: kernel.cgroupV2,
     features: {
       appArmor: kernel.appArmor && config.disableApparmor !== true,

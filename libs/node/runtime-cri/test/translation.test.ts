@@ -2,6 +2,7 @@ import t from "tap";
 import type { ContainerConfig, SandboxConfig } from "@triarch/cri";
 import { containerConfig, sandboxConfig } from "../src/api/messages.ts";
 import { cri } from "../src/api/methods.ts";
+import { parseCrioConfig } from "../src/crio-config.ts";
 import { containerRequest, sandboxRequest } from "../src/requests.ts";
 import { runtimeFacts } from "../src/runtime-facts.ts";
 import { signalNumber } from "../src/stop-signal.ts";
@@ -63,6 +64,26 @@ t.test("a container is confined by default, and on cgroup v2 is killed as a whol
     resources: { memoryLimit: 9 },
     overhead: { memoryLimit: 3 },
     security: { seLinux: { level: "s0:c1,c2" } },
+  });
+  t.end();
+});
+
+t.test("CRI-O's folders come from its own configuration", (t) => {
+  const toml = `[crio]
+  root = "/data/a \\"b\\""
+  runroot = "/run/c"
+  storage_driver = ""
+  storage_option = ["overlay.mountopt=nodev"]
+  [crio.runtime.runtimes.crun]
+    runtime_root = "/run/crun"
+  [crio.network]
+    network_dir = "/net.d/"
+    plugin_dirs = ["/opt/cni/bin/", "/usr/lib/cni"]
+`;
+  t.same(parseCrioConfig(toml), {
+    networkDir: "/net.d/",
+    pluginDirs: ["/opt/cni/bin/", "/usr/lib/cni"],
+    podmanFlags: ['--root=/data/a "b"', "--runroot=/run/c", "--storage-opt=overlay.mountopt=nodev"],
   });
   t.end();
 });

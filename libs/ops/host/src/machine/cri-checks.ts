@@ -19,7 +19,7 @@ export async function checkCriRuntime(platform: Platform, host: HostOutline): Pr
 /** The runtime runs the plugins, from folders of its own. A warning, because pods with hostNetwork need none. */
 function checkRuntimePlugins(platform: Platform, pluginDirs: readonly string[]): Check {
   const installedDir = findCniPluginDir(undefined, { platform });
-  const remedy = `containerd cannot give pods a network: set bin_dir to "${installedDir}" in the cni section of its configuration, and restart it`;
+  const remedy = `the runtime cannot give pods a network: set bin_dir to "${installedDir}" in the cni section of containerd's configuration, or add it to CRI-O's plugin_dirs, and restart the runtime`;
   return {
     ...advisory(checkPlugin(platform, pluginDirs, { plugin: "bridge", remedy })),
     name: "runtime's CNI plugins",
