@@ -1,9 +1,9 @@
 // The container images that the suite runs: the real ones where their registry is reachable, otherwise stand-ins.
-import { rm } from "node:fs/promises";
+import { mkdtempDisposable } from "node:fs/promises";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { requireDataDirectory, topologyOf } from "@triarch/host-files";
 import { runCommand, tryCommand } from "@triarch/machine";
-import { importImage } from "@triarch/provision";
+import type { Target } from "./target.ts";
 
 const succeeds = async (...args: string[]): Promise<boolean> =>
   (await tryCommand("docker", args, { timeoutMs: 120_000 })).exitCode === 0;
@@ -19,13 +19,13 @@ export async function prepareImages(e2e: string, offline: boolean): Promise<"rea
   return "stand-in";
 }
 
-/** Copies the stand-ins, which Docker builds, into the containerd of each worker. */
-export async function importStandIns(e2e: string, dataDir: string): Promise<void> {
+/** Copies the stand-ins, which Docker builds, into the CRI runtime of each node. */
+export async function importStandIns(e2e: string, target: Target): Promise<void> {
   const wanted = new Set((await runCommand(e2e, ["--list-images"])).split(/\s+/));
   const present = await runCommand("docker", ["images", "--format", "{{.Repository}}:{{.Tag}}"]);
-  const archive = join(dataDir, "stand-ins.tar");
   const tags = present.split("\n").filter((tag) => tag !== "" && wanted.has(tag));
+  await using folder = await mkdtempDisposable(join(tmpdir(), "triarch-images-"));
+  const archive = join(folder.path, "stand-ins.tar");
   await runCommand("docker", ["save", "--output", archive, ...tags], { timeoutMs: 900_000 });
-  await importImage(topologyOf(await requireDataDirectory(dataDir, ["local"])), archive);
-  await rm(archive);
+  await target.importImages(archive);
 }

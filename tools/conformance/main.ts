@@ -1,17 +1,21 @@
 // `npm run conformance`: Kubernetes' own suite against a three-master cluster. See docs/reference/conformance.md.
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import { cp } from "node:fs/promises";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { tryCommand } from "@triarch/machine";
-import { TestCluster, top } from "../../test/support/cluster.ts";
+import { top, type TestCluster } from "../../test/support/cluster.ts";
 import { importStandIns, prepareImages } from "./images.ts";
+import { machineGuard } from "./machine-guard.ts";
+import { examineMachine } from "./machine.ts";
 import { belongsTo, reasonNotToRun, suiteNames } from "./selection.ts";
-import { prepareStorage } from "./storage.ts";
+import { buildMockImages, prepareStorage } from "./storage.ts";
 import { junitOf, listTests, runTests, passedIn, tableOf, type Result } from "./suite.ts";
+import { runtimeNames, startTarget } from "./target.ts";
 
 const batchMax = 10;
 const slowTestsMax = 20;
+/** The longest test waits for a back-off of over half an hour. */
+const slowCapFactor = 3;
 const killIntervalMs = 60_000;
 
 const { values } = parseArgs({
@@ -31,41 +35,42 @@ const { values } = parseArgs({
 });
 const [jobs, capSeconds] = [Number(values.jobs), Number(values.cap)];
 if (!(jobs >= 1 && capSeconds >= 1)) throw new Error("--jobs and --cap must be positive numbers");
-const { runtime } = values;
-if (runtime !== "docker" && runtime !== "cri") throw new Error("--runtime must be docker or cri");
+const runtime = runtimeNames.find((name) => name === values.runtime);
+if (runtime === undefined) throw new Error(`--runtime must be one of ${runtimeNames.join(", ")}`);
 const suiteName = suiteNames.find((name) => name === values.suite);
 if (suiteName === undefined) throw new Error(`--suite must be one of ${suiteNames.join(", ")}`);
+if (runtime !== "docker" && suiteName === "storage") throw new Error("--suite storage needs --runtime docker");
+if (runtime === "crio" && values["kill-masters"]) throw new Error("--kill-masters needs --runtime docker or cri");
 const [focus, skip] = [new RegExp(values.focus), new RegExp(values.skip)];
 const e2e = process.env["E2E_TEST"] ?? "e2e.test";
 if ((await tryCommand(e2e, ["--version"])).exitCode !== 0)
   throw new Error(`cannot run ${e2e}; set E2E_TEST to the e2e.test of Kubernetes 1.36`);
 
 mkdirSync(values.out, { recursive: true });
-const cluster = await TestCluster.create({ runtime, basePort: 20_000, ...(suiteName === "storage" && { masters: 1 }) });
-const suite = {
-  e2e,
-  kubectl: process.env["KUBECTL"] ?? "kubectl",
-  kubeconfig: cluster.kubeconfig,
-  folder: values.out,
-  capSeconds,
-  flags: [] as string[],
-};
 const results = values.resume === undefined ? [] : passedIn(readFileSync(values.resume, "utf8"));
 let interrupted = false;
 for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => (interrupted = true));
 
 let kills = 0;
 /** The supervisor restarts it. */
-async function killNextMaster(): Promise<void> {
+async function killNextMaster(cluster: TestCluster): Promise<void> {
   const name = `m${(kills++ % 3) + 1}`;
   console.log(await cluster.kill(name).then(() => `killed ${name}`, String));
 }
 
-try {
-  await cluster.up(["--no-example"]);
+{
+  await using resources = new AsyncDisposableStack();
+  const machine = await examineMachine(values["disposable-machine"]);
+  const servers = suiteName === "storage" ? 1 : 3;
+  const target = await startTarget({ runtime, servers, logDir: join(values.out, "cluster") }, resources);
+  const { local, kubeconfig, enter } = target;
   const images = await prepareImages(e2e, values.offline);
-  if (runtime === "cri" && images === "stand-in") await importStandIns(e2e, cluster.dataDir);
-  if (suiteName === "storage") suite.flags = await prepareStorage(cluster, e2e, values["disposable-machine"]);
+  if (suiteName !== "conformance") await buildMockImages(e2e);
+  if (runtime !== "docker" && images === "stand-in") await importStandIns(e2e, target);
+  if (!machine.disposable) await target.apply(machineGuard);
+  const flags = suiteName === "storage" && local !== undefined ? await prepareStorage(local) : [];
+  const kubectl = process.env["KUBECTL"] ?? "kubectl";
+  const suite = { e2e, kubectl, kubeconfig, enter, folder: values.out, capSeconds, flags };
   const done = new Set(results.map(({ name }) => name));
   const selected = (await listTests(suite)).filter(
     (name) => belongsTo(suiteName, name) && focus.test(name) && !skip.test(name) && !done.has(name),
@@ -73,7 +78,7 @@ try {
   const total = done.size + selected.length;
   const names: string[] = [];
   for (const name of selected) {
-    const reason = reasonNotToRun(name, values["disposable-machine"]);
+    const reason = reasonNotToRun(name, machine);
     if (reason === undefined) names.push(name);
     else results.push({ name, outcome: "not run", reason, seconds: 0, logFile: "" });
   }
@@ -82,7 +87,8 @@ try {
     while (queue.length > 0 && !interrupted) {
       // Batches shrink towards the end, so that the workers finish together.
       const batch = queue.splice(0, Math.min(batchMax, Math.ceil(queue.length / workers / 2)));
-      for (const result of await runTests(suite, batch)) {
+      const factor = batch.every((name) => name.includes("[Slow]")) ? slowCapFactor : 1;
+      for (const result of await runTests({ ...suite, capSeconds: factor * capSeconds }, batch)) {
         results.push(result);
         const outcome = result.outcome === "failed" ? `FAILED ${result.logFile}` : result.outcome;
         console.log(`[${results.length}/${total}] ${outcome} ${result.seconds} s ${result.name}`);
@@ -97,7 +103,8 @@ try {
     slow = [],
     parallel = [],
   } = Object.groupBy(names, (name) => (name.includes("[Serial]") ? "serial" : mostlyWaits(name) ? "slow" : "parallel"));
-  const killer = values["kill-masters"] ? setInterval(() => void killNextMaster(), killIntervalMs) : undefined;
+  const killer =
+    values["kill-masters"] && local ? setInterval(() => void killNextMaster(local), killIntervalMs) : undefined;
   // Slow tests mostly wait, so they run beside the batches, one in each process.
   const waiting = Array.from({ length: slowTestsMax }, () => drain(slow, slow.length));
   const working = Array.from({ length: jobs }, () => drain(parallel, jobs));
@@ -110,7 +117,4 @@ try {
   // A conformance test that skips itself has not passed.
   const complete = results.length === total && (suiteName !== "conformance" || skipped === 0);
   process.exitCode = complete && failed === 0 && passed > 0 ? 0 : 1;
-} finally {
-  await cp(join(cluster.dataDir, "logs"), join(values.out, "cluster"), { recursive: true }).catch(console.error);
-  await cluster.destroy();
 }

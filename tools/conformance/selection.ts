@@ -1,4 +1,5 @@
 // Which of upstream's tests belong to a suite, and which of those cannot run on a local cluster. Pure.
+import { guardMessage } from "./machine-guard.ts";
 
 export const suiteNames = ["conformance", "extended", "storage"] as const;
 export type SuiteName = (typeof suiteNames)[number];
@@ -38,7 +39,7 @@ const requirements: readonly (readonly [RegExp, string])[] = [
 
 /** These enter the mount namespace of the machine's first process from a privileged pod, and change its files. */
 const entersMachine =
-  /HostPathType|PersistentVolumes-(local|expansion)|Flexvolumes|Mounted volume expand|unused volumes in a pod/;
+  /HostPathType|PersistentVolumes-(local|expansion)|Flexvolumes|Mounted volume expand|unused volumes in a pod|Mount propagation/;
 
 export function belongsTo(suite: SuiteName, test: string): boolean {
   const conformance = test.includes("[Conformance]");
@@ -48,9 +49,18 @@ export function belongsTo(suite: SuiteName, test: string): boolean {
   return !conformance && !outsideExtended.some((pattern) => pattern.test(test));
 }
 
-/** @param disposable the machine may be changed, as a virtual machine made for this run */
-export function reasonNotToRun(test: string, disposable: boolean): string | undefined {
+export interface Machine {
+  /** It may be changed, as a virtual machine made for this run. */
+  readonly disposable: boolean;
+  readonly lowersOomScores: boolean;
+  readonly hasDummyLinks: boolean;
+}
+
+export function reasonNotToRun(test: string, machine: Machine): string | undefined {
   if (test.includes("[Conformance]")) return undefined;
-  if (!disposable && entersMachine.test(test)) return "changes the machine; pass --disposable-machine";
+  if (!machine.disposable && entersMachine.test(test)) return guardMessage;
+  if (!machine.lowersOomScores && test.includes("PLR guaranteed qos"))
+    return "needs a machine that allows negative OOM scores";
+  if (!machine.hasDummyLinks && test.includes("[sig-node] PrivilegedPod")) return "needs dummy links in the kernel";
   return requirements.find(([pattern]) => pattern.test(test))?.[1];
 }

@@ -38,39 +38,18 @@ const driverDefinition = {
   },
 };
 
-/** Upstream's tests enter the machine's namespaces from a pod with hostPID. This stops any that the selection misses. */
-const machineGuard = `
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicy
-metadata: {name: stay-out-of-the-machine}
-spec:
-  matchConstraints:
-    resourceRules: [{apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [pods]}]
-  validations:
-  - expression: >-
-      !(has(object.spec.hostPID) && object.spec.hostPID) &&
-      !(has(object.spec.volumes) && object.spec.volumes.exists(v, has(v.hostPath) && v.hostPath.path == "/"))
-    message: this test changes the machine; pass --disposable-machine
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicyBinding
-metadata: {name: stay-out-of-the-machine}
-spec: {policyName: stay-out-of-the-machine, validationActions: [Deny]}
-`;
-
 /** @returns the flags with which e2e.test tests the driver */
-export async function prepareStorage(cluster: TestCluster, e2e: string, disposable: boolean): Promise<string[]> {
+export async function prepareStorage(cluster: TestCluster): Promise<string[]> {
   const missing = needsHostpathDriver();
   if (missing !== false) throw new Error(missing);
   await buildHostpathImage();
-  await buildMockImages(e2e);
   const driver = hostpathPod({
     node,
     dataDir: cluster.file("volumes"),
     isController: true,
     flags: [`--nodeid=${node}`],
   });
-  const manifests = [hostpathObjects, driver, ...(disposable ? [] : [machineGuard])];
+  const manifests = [hostpathObjects, driver];
   await cluster.mustKubectl(["apply", "-f", "-"], { input: manifests.join("\n---\n") });
   const registered = `--for=jsonpath={.spec.drivers[0].name}=${hostpathDriver}`;
   await cluster.mustKubectl(["wait", registered, `csinode/${node}`, "--timeout=180s"], { timeoutMs: 200_000 });
@@ -79,7 +58,7 @@ export async function prepareStorage(cluster: TestCluster, e2e: string, disposab
 }
 
 /** Each gets the name of the real image, unless Docker has an image of that name. */
-async function buildMockImages(e2e: string): Promise<void> {
+export async function buildMockImages(e2e: string): Promise<void> {
   const present = (await runCommand("docker", ["images", "--format", "{{.Repository}}:{{.Tag}}"])).split("\n");
   for (const [tag, name = ""] of (await runCommand(e2e, ["--list-images"])).matchAll(
     /^\S+\/sig-storage\/(\S+):\S+$/gm,

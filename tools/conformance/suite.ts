@@ -4,11 +4,14 @@ import { readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { runCommand, tryCommand } from "@triarch/machine";
 import { escapeMarkup } from "@triarch/drill";
+import { guardMessage } from "./machine-guard.ts";
 
 export interface Suite {
   readonly e2e: string;
   readonly kubectl: string;
   readonly kubeconfig: string;
+  /** The command prefix of e2e.test. */
+  readonly enter: readonly string[];
   readonly folder: string;
   readonly capSeconds: number;
   /** Further flags of e2e.test. */
@@ -53,7 +56,7 @@ function commonFlags({ kubeconfig, kubectl, flags }: Suite): string[] {
 export async function listTests(suite: Suite): Promise<string[]> {
   const file = join(suite.folder, "specs.json");
   const flags = [...commonFlags(suite), "--ginkgo.dry-run", `--ginkgo.json-report=${file}`];
-  await runCommand(suite.e2e, flags, { timeoutMs: suite.capSeconds * 1000 });
+  await runCommand("env", [...suite.enter, suite.e2e, ...flags], { timeoutMs: suite.capSeconds * 1000 });
   const specs = await takeReport(file);
   return [...specs.keys()]
     .filter((name) => specs.get(name)?.State === "passed")
@@ -71,7 +74,7 @@ export async function runTests(suite: Suite, names: readonly string[]): Promise<
     "--ginkgo.v",
     `--ginkgo.json-report=${stem}.json`,
   ];
-  const { stdout, stderr } = await tryCommand(suite.e2e, [...commonFlags(suite), ...flags], {
+  const { stdout, stderr } = await tryCommand("env", [...suite.enter, suite.e2e, ...commonFlags(suite), ...flags], {
     timeoutMs: (limitSeconds + 120) * 1000,
   });
   const logFile = `${stem}.log`;
@@ -85,8 +88,10 @@ export async function runTests(suite: Suite, names: readonly string[]): Promise<
   }
   return names.map((name) => {
     const spec = specs?.get(name);
-    const reason = (spec?.Failure?.Message ?? "").replace(/\s+/g, " ").slice(0, reasonLengthMax);
-    return { name, logFile, outcome: outcomeOf(spec), reason, seconds: Math.round((spec?.RunTime ?? 0) / 1e9) };
+    const [message, seconds] = [spec?.Failure?.Message ?? "", Math.round((spec?.RunTime ?? 0) / 1e9)];
+    if (message.includes(guardMessage)) return { name, logFile, outcome: "not run", reason: guardMessage, seconds };
+    const reason = message.replace(/\s+/g, " ").slice(0, reasonLengthMax);
+    return { name, logFile, outcome: outcomeOf(spec), reason, seconds };
   });
 }
 
