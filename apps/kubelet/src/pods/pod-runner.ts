@@ -7,11 +7,12 @@ import { rejectReservedPorts } from "../admission/reserved-ports.ts";
 import { rejectUnsupported, UnsupportedFieldError } from "../admission/unsupported-fields.ts";
 import { containerResources } from "../containers/container-resources.ts";
 import { requireAboveUsage } from "../containers/resize.ts";
+import { attachLimitFailure } from "../volumes/attach-limit.ts";
 import { assignIdRange } from "../volumes/user-namespaces.ts";
 import { terminationMessage } from "../volumes/termination-message.ts";
 import { startContainer } from "./container-starter.ts";
 import { ContainerWaits } from "./container-waits.ts";
-import { allContainers, containerNamed, graceSecondsOf, uidOf } from "../model/pod-containers.ts";
+import { allContainers, containerNamed, graceSecondsOf, uidOf, type PodFailure } from "../model/pod-containers.ts";
 import { OomKills } from "./oom-kills.ts";
 import { PodCgroup } from "./pod-cgroup.ts";
 import { eventsOf, type PodContext } from "./pod-context.ts";
@@ -38,6 +39,8 @@ type Action<Kind extends PodAction["kind"]> = Extract<PodAction, { kind: Kind }>
 
 export class PodRunner {
   readonly waits: ContainerWaits;
+  /** Set once the pod cannot run on this node. */
+  rejection: PodFailure | undefined;
   readonly #cgroup: PodCgroup;
   readonly #oomKills: OomKills;
   /** Why the last resize failed, by the name of the container or `sandboxName`. */
@@ -153,6 +156,7 @@ export class PodRunner {
       signal.throwIfAborted();
       const message = messageOf(error);
       this.waits.stepFailed(sandboxName);
+      this.rejection = attachLimitFailure(error);
       if (error instanceof UnsupportedFieldError) {
         const waiting = { reason: "UnsupportedField", message };
         for (const { container } of allContainers(pod)) this.waits.reasons.set(container.name, waiting);

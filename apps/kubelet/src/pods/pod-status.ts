@@ -101,16 +101,19 @@ function restartingCondition({ containers }: StatusInput): Condition {
 
 /** `resources` changes only when the cgroups of the pod and of its containers have. */
 function podResources({ pod, podResizeDue }: StatusInput, isResizing: boolean): PodStatus {
-  if (!hasPodResources(pod)) return {};
+  const allocated = [...effectiveRequests(pod)].map(([name, amount]) => [name, quantityOf(name, amount)] as const);
+  const allocatedResources = { ...Object.fromEntries(allocated), ...pod.spec?.resources?.requests };
+  if (!hasPodResources(pod)) return allocated.length === 0 ? {} : { allocatedResources };
   const isApplied = podResizeDue !== true && !isResizing;
-  const allocated = [...effectiveRequests(pod)].map(([name, amount]): [string, string] => [
-    name,
-    name === "cpu" ? canonicalQuantity(`${amount}m`) : String(amount),
-  ]);
   return {
     resources: (isApplied ? undefined : pod.status?.resources) ?? pod.spec?.resources ?? {},
-    allocatedResources: { ...Object.fromEntries(allocated), ...pod.spec?.resources?.requests },
+    allocatedResources,
   };
+}
+
+function quantityOf(resource: string, amount: number): string {
+  if (resource === "cpu") return canonicalQuantity(`${amount}m`);
+  return canonicalQuantity(amount % 1024 === 0 ? `${amount / 1024}Ki` : String(amount));
 }
 
 function addresses({ pod, sandbox, hostIp }: StatusInput): PodStatus {

@@ -238,6 +238,7 @@ export class PodWorker {
     this.#noteHold(plan.actions.some(isHeld) ? obstacle : undefined);
     let heldMs = obstacle === undefined ? undefined : fencePollMs;
     if (actions.some(({ kind }) => kind === "tearDown")) this.terminate();
+    else if (this.#runner.rejection !== undefined) this.terminate(this.#runner.rejection);
     else if (clock.nowMs() >= deadlineMs) this.terminate(deadlineExceeded);
     else if (actions.length > 0)
       heldMs = this.#begin((signal) => this.#runner.perform(view, actions, signal)) ?? heldMs;

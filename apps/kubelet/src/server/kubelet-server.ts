@@ -16,6 +16,7 @@ import type { Sample } from "../resources/usage-monitor.ts";
 import { resourceMetrics, statsSummary, type MemoryDetails } from "../resources/usage-reports.ts";
 import { LogRequestError, openLogs } from "./container-logs.ts";
 import { sendNodeLogs } from "./node-logs.ts";
+import { runningPods } from "./running-pods.ts";
 import { PodStreams } from "./streaming-target.ts";
 import { followTlsFiles, type TlsFiles } from "@triarch/pki";
 
@@ -55,6 +56,7 @@ const headerBytesMax = 128 * 1024;
 const narrowSubresources = new Map([
   ["/healthz", "healthz"],
   ["/pods", "pods"],
+  ["/runningpods", "pods"],
 ]);
 const connectionsMax = 2048;
 const receiveTimeoutDefaultMs = 10_000;
@@ -136,6 +138,8 @@ async function handle(
       return respond(response, 200, "ok");
     case "/pods":
       return json({ kind: "PodList", apiVersion: "v1", metadata: {}, items: options.pods.pods() });
+    case "/runningpods":
+      return json({ kind: "PodList", apiVersion: "v1", metadata: {}, items: await runningPods(options.runtime) });
     case "/stats/summary":
       return json(statsSummary(options.nodeName, options.usage(), await options.memoryDetails?.()));
     case "/metrics":

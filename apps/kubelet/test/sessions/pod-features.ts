@@ -74,6 +74,7 @@ t.test("a pod's cgroup has the sum of its containers' limits, and follows a resi
     return `${cpuQuotaMicros / 100}m ${memoryLimitBytes >> 20}Mi`;
   };
   t.equal(limits(), "800m 48Mi");
+  t.same(pod.status?.allocatedResources, { cpu: "200m", memory: "16Mi" });
   for (const [cpu, limit, total] of [
     ["1500m", "96Mi", "1800m 112Mi"],
     ["200m", "24Mi", "500m 40Mi"],

@@ -13,7 +13,8 @@ import {
 import type { Clock } from "@triarch/base";
 import { resourceRefs, type KubeClient } from "@triarch/client";
 import type { Platform } from "@triarch/platform";
-import { ConfigError } from "../../containers/config-source.ts";
+import { ConfigError, orUndefined } from "../../containers/config-source.ts";
+import { AttachLimitError } from "../attach-limit.ts";
 
 export interface NodeReporter {
   /** The Node as the watch last showed it. */
@@ -34,12 +35,18 @@ export interface AttachmentContext {
 /** After this the pod gets an event, and waits again. */
 const attachWaitMs = 30_000;
 const cachePollMs = 100;
+/** The gRPC code. */
+const resourceExhausted = 8;
 
-/** The caller must already report the volume as in use. @throws ConfigError if it is not attached in time */
+/**
+ * The caller must already report the volume as in use.
+ * @param hasMutableLimit the driver reports changes of the node's attach limit, so a new pod would go elsewhere
+ * @throws ConfigError if it is not attached in time, which is an AttachLimitError if the limit is the cause
+ */
 export async function awaitAttachment(
   platform: Platform,
   { client, clock, nodeName, nodeReporter }: AttachmentContext,
-  volume: CsiVolumeId,
+  { hasMutableLimit, ...volume }: CsiVolumeId & { readonly hasMutableLimit: boolean },
   signal: AbortSignal,
 ): Promise<VolumeAttachment> {
   const uniqueName = uniqueVolumeName(volume);
@@ -49,7 +56,8 @@ export async function awaitAttachment(
   const notAttached = new ConfigError(`the volume is not attached to this node yet; see VolumeAttachment ${name}`);
   const deadlineMs = clock.monotonicMs() + attachWaitMs;
   while (!isAttached(nodeReporter.cached())) {
-    if (clock.monotonicMs() > deadlineMs) throw notAttached;
+    if (clock.monotonicMs() > deadlineMs)
+      throw hasMutableLimit && (await isOverLimit(client, name)) ? new AttachLimitError() : notAttached;
     await platform.timers.sleep(cachePollMs, { signal });
   }
   const node = await nodeReporter.report();
@@ -57,4 +65,9 @@ export async function awaitAttachment(
   const attachment = await client.get<VolumeAttachment>(resourceRefs.volumeAttachments, { name });
   if (attachment.status?.attached !== true || attachment.metadata?.deletionTimestamp !== undefined) throw notAttached;
   return attachment;
+}
+
+async function isOverLimit(client: AttachmentContext["client"], name: string): Promise<boolean> {
+  const attachment = await orUndefined(client.get<VolumeAttachment>(resourceRefs.volumeAttachments, { name }));
+  return attachment?.status?.attached !== true && attachment?.status?.attachError?.errorCode === resourceExhausted;
 }

@@ -98,10 +98,11 @@ export class Mounter {
   async mount(mount: Mount): Promise<void> {
     const { publications, locks, nodeReporter } = this.#options;
     const { publication, request } = mount;
+    const hasMutableLimit = mount.settings?.nodeAllocatableUpdatePeriodSeconds !== undefined;
     this.#pending.add(publication); // I1
     try {
       const attachment = publication.needsAttachment
-        ? await awaitAttachment(this.#platform, this.#options, publication, request.signal)
+        ? await awaitAttachment(this.#platform, this.#options, { ...publication, hasMutableLimit }, request.signal)
         : undefined;
       await locks.run(uniqueVolumeName(publication), async () => {
         // The pod's tear-down begins only after the signal has aborted.

@@ -234,6 +234,7 @@ class RunningApiServer implements ApiServer {
       this.#options,
     );
     await retryBootstrap(this.#platform, () => recordServiceAddresses(registry), this.#options);
+    this.#startup.finish("serviceAddresses");
     this.#ownStatus = startStatusControllers({ registry, logger, serviceCidr, discovery: remote.discovery });
     this.#apiServices = followApiServices(this.#platform, metrics, this.#store);
     this.#definitions = registry.customResources.follow();

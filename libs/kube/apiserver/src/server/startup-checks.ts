@@ -8,12 +8,18 @@ const checkNames = {
     "generic-apiserver-start-informers",
     "start-apiextensions-informers",
     "crd-informer-synced",
+    "storage-readiness",
     "start-kube-aggregator-informers",
   ),
   admission: hooks("start-apiserver-admission-initializer"),
-  objects: hooks("bootstrap-controller", "scheduling/bootstrap-system-priority-classes"),
+  objects: hooks(
+    "bootstrap-controller",
+    "start-system-namespaces-controller",
+    "scheduling/bootstrap-system-priority-classes",
+  ),
   roles: hooks("rbac/bootstrap-roles"),
   trust: hooks("start-cluster-authentication-info-controller"),
+  serviceAddresses: hooks("start-service-ip-repair-controllers"),
   controllers: [
     ...hooks(
       "start-apiextensions-controllers",
