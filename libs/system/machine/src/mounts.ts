@@ -1,7 +1,7 @@
 // Mounts in the current mount namespace.
 import { basename, dirname, join, relative } from "node:path";
 import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
-import { runCommand } from "./command.ts";
+import { runCommand, tryCommand } from "./command.ts";
 
 export interface MountEntry {
   readonly path: string;
@@ -59,11 +59,16 @@ export async function makeSharedMount(
 /** Undoes the bind of `makeSharedMount`, if nothing is mounted below it. Any other mount on the directory stays. */
 export async function removeSelfBind(directory: string, { platform = systemPlatform }: OnPlatform = {}): Promise<void> {
   const path = await platform.files.realpath(directory).catch(ignoreMissing);
-  if (path === undefined || (await mountsBelow(path, { platform })).join() !== path) return;
-  const holders = (await mountTable(platform)).filter((mount) => isWithin(path, mount.path));
-  const [covered, top] = holders.toSorted((left, right) => left.path.length - right.path.length).slice(-2);
-  if (covered === undefined || top?.source !== join(covered.source, relative(covered.path, path))) return;
-  await unmountBelow(path, { platform });
+  if (path === undefined || (await mountsBelow(path, { platform })).some((mount) => mount !== path)) return;
+  const holders = (await mountTable(platform))
+    .filter((mount) => isWithin(path, mount.path))
+    .toSorted((left, right) => left.path.length - right.path.length);
+  // Two processes that share the directory at the same time each bind it.
+  for (let top = holders.pop(); top?.path === path; top = holders.pop()) {
+    const covered = holders.at(-1);
+    if (covered === undefined || top.source !== join(covered.source, relative(covered.path, path))) return;
+    await tryCommand("umount", ["--lazy", "--no-canonicalize", path], undefined, { platform });
+  }
 }
 
 /** Mounts a tmpfs on an existing directory. @returns false if something is mounted there already */

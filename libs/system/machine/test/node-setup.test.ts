@@ -136,6 +136,7 @@ t.test("only an unused bind of a directory onto itself is removed", { skip: !may
     for (const name of ["unused", "used"]) await machine.makeSharedMount(name);
     for (const name of ["used/volume", "disk"]) await machine.mountTmpfs(name, ["size=1m"]);
     await machine.bindMount("elsewhere", "moved");
+    for (const name of ["unused", "disk"]) await machine.runCommand("mount", ["--bind", name, name]);
     for (const name of ["unused", "used", "disk", "moved", "missing"]) {
       await machine.removeSelfBind(name);
       if (await machine.isMountPoint(name)) console.log(name);
