@@ -68,8 +68,8 @@ export const pins: Readonly<Record<string, Source>> = {
   "velero-plugin-for-aws": go(veleroAws, "velero-plugin-for-aws"),
   "velero-cp-plugin": go(veleroAws, "hack/cp-plugin"),
 
-  // Not every module proxy has the SDK of this backend.
-  flanneld: { ...go(flannel), omit: ["pkg/backend/tencentvpc"] },
+  // The UDP backend needs cgo, and not every module proxy has the SDK of the other.
+  flanneld: { ...go(flannel), omit: ["pkg/backend/udp", "pkg/backend/tencentvpc"] },
   "flannel-install-conf": go(flannel, "cmd/install_conf"),
   "flannel-cni-plugin": {
     kind: "image",
