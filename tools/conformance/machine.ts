@@ -1,12 +1,14 @@
 // What this machine allows that some tests need.
 import { tryCommand } from "@triarch/machine";
 import type { Machine } from "./selection.ts";
+import type { RuntimeName } from "./target.ts";
 
-export async function examineMachine(disposable: boolean): Promise<Machine> {
+export async function examineMachine(runtime: RuntimeName, disposable: boolean): Promise<Machine> {
   const succeeds = async (script: string): Promise<boolean> => (await tryCommand("sh", ["-c", script])).exitCode === 0;
   return {
     disposable,
     lowersOomScores: await succeeds("echo -997 >/proc/self/oom_score_adj"),
     hasDummyLinks: await succeeds("unshare --net ip link add probe type dummy"),
+    hasTestHandler: runtime === "docker" && (await succeeds("docker info | grep -q 'Runtimes:.*test-handler'")),
   };
 }

@@ -60,7 +60,7 @@ async function killNextMaster(cluster: TestCluster): Promise<void> {
 
 {
   await using resources = new AsyncDisposableStack();
-  const machine = await examineMachine(values["disposable-machine"]);
+  const machine = await examineMachine(runtime, values["disposable-machine"]);
   const servers = suiteName === "storage" ? 1 : 3;
   const target = await startTarget({ runtime, servers, logDir: join(values.out, "cluster") }, resources);
   const { local, kubeconfig, enter } = target;

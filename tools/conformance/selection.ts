@@ -28,7 +28,7 @@ const requirements: readonly (readonly [RegExp, string])[] = [
   [/\[Feature:SCTPConnectivity\]/, "needs SCTP in the kernel"],
   [/\[Feature:SELinux\]|^\[sig-node\] AppArmor/, "needs a security module in the kernel"],
   [/PersistentVolumes NFS|DynamicProvisioner External|\[sig-storage\] Volumes NFS/, "needs NFS in the kernel"],
-  [/\[Feature:(RuntimeHandler|DynamicResourceAllocation)\]/, "needs a runtime with a second handler, or with CDI"],
+  [/\[Feature:DynamicResourceAllocation\]/, "needs a runtime with CDI"],
   [
     /\[Feature:(VolumeSnapshotDataSource|volumegroupsnapshot|snapshotmetadata)\]/,
     "needs the snapshot controller add-on",
@@ -54,6 +54,8 @@ export interface Machine {
   readonly disposable: boolean;
   readonly lowersOomScores: boolean;
   readonly hasDummyLinks: boolean;
+  /** The runtime has a handler of the name that the tests of RuntimeClasses use. */
+  readonly hasTestHandler: boolean;
 }
 
 export function reasonNotToRun(test: string, machine: Machine): string | undefined {
@@ -62,5 +64,7 @@ export function reasonNotToRun(test: string, machine: Machine): string | undefin
   if (!machine.lowersOomScores && test.includes("PLR guaranteed qos"))
     return "needs a machine that allows negative OOM scores";
   if (!machine.hasDummyLinks && test.includes("[sig-node] PrivilegedPod")) return "needs dummy links in the kernel";
+  if (!machine.hasTestHandler && /\[Feature:RuntimeHandler\]|should run a Pod requesting a RuntimeClass/.test(test))
+    return "needs Docker with a runtime named test-handler";
   return requirements.find(([pattern]) => pattern.test(test))?.[1];
 }

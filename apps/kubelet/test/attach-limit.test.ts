@@ -14,7 +14,7 @@ async function failureOf(errorCode: number, hasMutableLimit: boolean) {
   } as unknown as AttachmentContext;
   const volume = { driver: "d", volumeHandle: "v", hasMutableLimit };
   const cause = await awaitAttachment(systemPlatform, context, volume, new AbortController().signal).catch(
-    (error) => error,
+    (error: unknown) => error,
   );
   return attachLimitFailure(new Error("MountVolume.SetUp failed", { cause }))?.reason;
 }

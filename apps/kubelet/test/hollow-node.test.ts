@@ -50,9 +50,9 @@ t.test("a pod is created and deleted", async (t) => {
   t.match(await get("/containerLogs/default/none/main"), { code: 404 });
   t.match(await get("/containerLogs/default/sim/main?tailLines=x"), { code: 400 });
   t.match(JSON.parse((await get("/pods")).text), { kind: "PodList", items: [{ metadata: { name: "sim" } }] });
-  t.match(JSON.parse((await get("/runningpods/")).text).items, [
-    { metadata: { name: "sim" }, spec: { containers: [{ name: "main" }] } },
-  ]);
+  t.match(JSON.parse((await get("/runningpods/")).text), {
+    items: [{ metadata: { name: "sim" }, spec: { containers: [{ name: "main" }] } }],
+  });
   t.match(await get("/pods", "node"), { code: 403 });
   t.match(await get("/pods", "nobody"), { code: 401 });
   await client.delete(resourceRefs.pods, { namespace: "default", name: "sim" });

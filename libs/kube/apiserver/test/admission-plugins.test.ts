@@ -235,7 +235,7 @@ t.test("a resize beyond the node's allocatable resources is rejected", async (t)
   const shortage = "cpu, requested: 2001, allocatable: 2000";
   t.match(
     rejected,
-    rejection(`pods "placed" is forbidden: Node didn't have enough allocatable resources: ${shortage}`),
+    rejection(`pods "placed" is forbidden: node didn't have enough allocatable resources: ${shortage}`),
   );
   t.match(rejected.body, { details: { causes: [{ reason: "NodeCapacity" }] } });
   t.equal((await resize("placed", "2")).statusCode, 200);

@@ -42,7 +42,7 @@ function obstacleOn(node: Node, pod: Pod): Obstacle | undefined {
   if (shortages.length > 0)
     return {
       reason: "NodeCapacity",
-      message: `Node didn't have enough allocatable resources: ${shortages.join("; ")}`,
+      message: `node didn't have enough allocatable resources: ${shortages.join("; ")}`,
     };
   const { name, labels } = node.metadata ?? {};
   const os = labels?.["kubernetes.io/os"] ?? "linux";
