@@ -111,7 +111,8 @@ async function serve(platform: Platform, argv: readonly string[]): Promise<numbe
     // Only now, so that a start that fails leaves the kubeconfig of a running server intact.
     const port = master.addresses[0]?.port ?? flags.port;
     const file = await writeStandaloneKubeconfig(platform, { ...standaloneOptions(flags), port });
-    platform.process.stdout.write(`The administrator's kubeconfig is ${file}\n`);
+    const kept = `${flags.dataDir} has another kubeconfig; remove it and restart to get the administrator's`;
+    platform.process.stdout.write(`${file === undefined ? kept : `The administrator's kubeconfig is ${file}`}\n`);
   }
   const stopped = new Promise<undefined>((resolve) => {
     if (stop.signal.aborted) resolve(undefined);

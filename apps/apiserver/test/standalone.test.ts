@@ -1,6 +1,6 @@
 // The program on a real one-member store: acknowledged writes survive a kill, a stop is clean, a directory has one owner.
 import { spawn, type ChildProcess } from "node:child_process";
-import { mkdtemp, readFile, rm, stat } from "node:fs/promises";
+import { mkdtemp, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -121,4 +121,11 @@ t.test("with TLS of its own: the administrator's certificate and kubeconfig are 
     clientKeyPem: key,
   });
   t.equal((await stat(kubeconfig)).mode & 0o777, 0o600);
+
+  await writeFile(kubeconfig, "the user's own");
+  const again = start(port);
+  await ready(url, dispatcher);
+  again.child.kill("SIGTERM");
+  t.equal(await again.exited, 0);
+  t.equal(await readFile(kubeconfig, "utf8"), "the user's own");
 });

@@ -35,8 +35,11 @@ export async function readServerFlags(platform: Platform, flags: KubeFlags, data
   return (await import("./kube-flags/server-flags.ts")).readServerFlags(platform, flags, dataDir);
 }
 
-/** Writes `kubeconfig` into the data directory of a standalone server. @returns its path */
-export async function writeStandaloneKubeconfig(platform: Platform, options: StandaloneOptions): Promise<string> {
+/** Writes `kubeconfig` into the data directory of a standalone server. @returns its path, unless it is foreign */
+export async function writeStandaloneKubeconfig(
+  platform: Platform,
+  options: StandaloneOptions,
+): Promise<string | undefined> {
   return (await import("./server/standalone-kubeconfig.ts")).writeStandaloneKubeconfig(platform, options);
 }
 
