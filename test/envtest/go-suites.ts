@@ -1,7 +1,7 @@
 // Builds Go test programs, and runs them on the folder from `triarch envtest`.
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import type { Test } from "tap";
 import { type CommandResult, hasCommand } from "@triarch/machine";
 import { triarchProgram } from "../../tools/test/test-clusters.ts";
@@ -48,6 +48,9 @@ export function runTests(
 ): Promise<CommandResult> {
   const env = {
     KUBEBUILDER_ASSETS: assets,
+    // Some suites leave their temporary folders behind.
+    TMPDIR: dirname(program),
+    GINKGO_NO_COLOR: "true",
     USE_EXISTING_CLUSTER: "false",
     KUBEBUILDER_CONTROLPLANE_START_TIMEOUT: "2m",
   };

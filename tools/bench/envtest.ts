@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { Agent, request } from "undici";
 import { runCommand, tryCommand } from "@triarch/machine";
-import { ensureCa, ensureCertificate, ensureSigningKey } from "@triarch/pki";
+import { ensureCa, ensureCertificate } from "@triarch/pki";
 import { freePorts } from "@triarch/test-ports";
 import { condaPrograms } from "@triarch/test-support";
 import { triarchProgram } from "../test/test-clusters.ts";
@@ -80,7 +80,6 @@ async function createPki(folder: string): Promise<AsyncDisposable & { readonly a
   await ensureCertificate(folder, "apiserver", ca, { ...serving, ...validity });
   const client = { commonName: "admin", organizations: ["system:masters"], usages: ["client"] } as const;
   const admin = await ensureCertificate(folder, "admin", ca, { ...client, ...validity });
-  await ensureSigningKey(folder, "sa");
   const agent = new Agent({ connect: { ca: ca.certificatePem, cert: admin.certificatePem, key: admin.keyPem } });
   return { agent, [Symbol.asyncDispose]: () => agent.destroy() };
 }
@@ -109,8 +108,8 @@ async function measure(side: Side, pki: string, dispatcher: Agent): Promise<Side
     "etcd-servers": etcdUrl,
     "secure-port": String(port),
     "service-account-issuer": `${url}/`,
-    "service-account-key-file": join(pki, "sa.key"),
-    "service-account-signing-key-file": join(pki, "sa.key"),
+    "service-account-key-file": join(pki, "ca.crt"),
+    "service-account-signing-key-file": join(pki, "ca.key"),
     "service-cluster-ip-range": "10.0.0.0/24",
   });
   await poll(`${url}/healthz`, healthPollMs, dispatcher);

@@ -31,7 +31,8 @@ export function featuresOf({ controllers, nodes, faults }: GivenFeatures, prefix
   if (nodes !== undefined && controllers !== true) throw new RangeError(`${prefix}nodes needs ${prefix}controllers`);
   return {
     controllers: controllers === true ? { nodes: wholeNumber(`${prefix}nodes`, nodes ?? 1, nodesMax) } : undefined,
-    faults: faults && faultsOf(faults, prefix),
+    // JavaScript callers may pass false.
+    faults: faults ? faultsOf(faults, prefix) : undefined,
   };
 }
 

@@ -21,7 +21,7 @@ export async function startTestCluster(server: MasterOptions, options: ControlPl
   await using resources = new AsyncDisposableStack();
   const ports = resources.use(await reservePorts());
   const components = controllers && (await prepareComponents(server, ports.kubelets.slice(0, controllers.nodes)));
-  const overrides = { advertise: undefined, ...components?.serverOptions };
+  const overrides = components?.serverOptions ?? {};
 
   const startOne = async (): Promise<Servers> => {
     const listen = [{ host: loopback, port: 0 }];

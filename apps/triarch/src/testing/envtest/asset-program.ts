@@ -7,11 +7,12 @@ import type { AssetSettings } from "./assets.ts";
 
 /** A larger log replaces the one with the suffix `.1`. */
 const logBytesMax = 8 * 1024 * 1024;
+const parentPollMs = 1_000;
 
 export interface AssetProgram {
   readonly settings: AssetSettings;
   readonly args: readonly string[];
-  /** Aborted by SIGTERM or SIGINT. */
+  /** Aborted by SIGTERM, SIGINT or the exit of the suite. */
   readonly stop: AbortController;
   readonly log: (message: string, time?: string) => void;
 }
@@ -21,6 +22,11 @@ export async function runAssetProgram(name: string, run: (program: AssetProgram)
   const settings = JSON.parse(json) as AssetSettings;
   const stop = new AbortController();
   for (const signal of ["SIGTERM", "SIGINT"]) process.on(signal, () => stop.abort());
+  // envtest starts a process group of its own, which would outlive a suite that panics, times out or is interrupted.
+  const parentPid = process.ppid;
+  setInterval(() => {
+    if (process.ppid !== parentPid) stop.abort();
+  }, parentPollMs).unref();
   // `go test` runs each package in its folder.
   const suite = `${basename(process.cwd())}[${process.pid}]`;
   const log = (message: string, time = new Date().toISOString()): void =>

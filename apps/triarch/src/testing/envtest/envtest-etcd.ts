@@ -6,7 +6,7 @@ import { join, resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { KubeFlags } from "@triarch/kube-apiserver";
 import { type AssetProgram, runAssetProgram, whenAborted } from "./asset-program.ts";
-import { leaseHeader, leasePath } from "./store-lease.ts";
+import { leaseHeader, leasePath, leaseTakenCode } from "./store-lease.ts";
 
 /** They concern logs, peers or the cost of durability. */
 const flagsWithoutEffect = [
@@ -23,6 +23,8 @@ const flagsWithoutEffect = [
 ];
 /** envtest deletes the directory when this process exits, so it waits this long for the API server to release it. */
 const releaseTimeoutMs = 15_000;
+/** At a restart, the exit of the previous API server may not have been noticed yet. */
+const handoverTimeoutMs = 2_000;
 
 function readFlags(flags: KubeFlags): { readonly url: URL; readonly dataDir: string } {
   const url = URL.parse(flags.required("listen-client-urls"));
@@ -37,17 +39,25 @@ function readFlags(flags: KubeFlags): { readonly url: URL; readonly dataDir: str
 
 async function serve({ args, stop }: AssetProgram): Promise<void> {
   const { url, dataDir } = readFlags(new KubeFlags(args));
-  const leases = new Set<ServerResponse>();
-  const server = createServer((request, response) => {
-    if (request.url === "/health") return void response.end('{"health":"true"}');
-    if (request.url !== leasePath) return void response.writeHead(501).end("triarch's envtest has no etcd API\n");
-    leases.add(response.once("close", () => leases.delete(response)));
+  let holder: ServerResponse | undefined;
+  const untilReleased = async (timeoutMs: number): Promise<void> => {
+    if (holder !== undefined) await Promise.race([once(holder, "close"), delay(timeoutMs)]);
+  };
+  const lend = async (response: ServerResponse): Promise<void> => {
+    await untilReleased(handoverTimeoutMs);
+    if (holder !== undefined || response.closed) return void response.writeHead(leaseTakenCode).end();
+    holder = response.once("close", () => (holder = undefined));
     response.writeHead(200, { [leaseHeader]: encodeURIComponent(dataDir) }).flushHeaders();
+  };
+  const server = createServer((request, response) => {
+    if (request.url === "/health") response.end('{"health":"true"}');
+    else if (request.url === leasePath) void lend(response);
+    else response.writeHead(501).end("triarch's envtest has no etcd API\n");
   });
   await once(server.listen(Number(url.port || 80), url.hostname.replace(/^\[|\]$/g, "")), "listening");
   await whenAborted(stop.signal);
-  for (const lease of leases) lease.write("revoked");
-  await Promise.race([Promise.all([...leases].map((lease) => once(lease, "close"))), delay(releaseTimeoutMs)]);
+  holder?.write("revoked");
+  await untilReleased(releaseTimeoutMs);
 }
 
 await runAssetProgram("etcd", serve);

@@ -5,6 +5,7 @@ import { messageOf } from "@triarch/base";
 
 export const leasePath = "/triarch/data-dir";
 export const leaseHeader = "triarch-data-dir";
+export const leaseTakenCode = 409;
 const responseTimeoutMs = 10_000;
 
 export interface StoreLease {
@@ -23,6 +24,8 @@ export async function leaseStore(etcdUrl: string): Promise<StoreLease> {
   }).catch((error: unknown) => {
     throw new Error(`--etcd-servers: cannot reach ${etcdUrl}: ${messageOf(error)}`, { cause: error });
   });
+  if (response.statusCode === leaseTakenCode)
+    throw new Error(`--etcd-servers: ${etcdUrl} is in use by another API server; stop that one first`);
   const dataDir = response.headers[leaseHeader];
   if (typeof dataDir !== "string")
     throw new Error(`--etcd-servers: ${etcdUrl} is not the etcd from \`triarch envtest\`; unset TEST_ASSET_ETCD`);
