@@ -1,0 +1,45 @@
+// Every test package of controller-runtime, unmodified, on `triarch envtest`. go.mod has its version.
+import { cp, rm } from "node:fs/promises";
+import { join } from "node:path";
+import t from "tap";
+import { runCommand } from "@triarch/machine";
+import { buildTests, checkPassed, envtestAssets, go, needsGo, runTests, scratchFolder } from "./go-suites.ts";
+
+const module = "sigs.k8s.io/controller-runtime";
+const here = import.meta.dirname;
+const timeout = 5_000_000;
+/** These two download Kubernetes 1.28 and run on that. */
+const downloading = "^(TestApiMachinery|TestLazyRestMapperProvider)$/^aggregatedDiscovery=false$";
+/** Its test files have only examples that are not run. */
+const withoutTests = `${module}/pkg/recorder`;
+
+t.setTimeout(timeout);
+t.test("controller-runtime's own suites", { skip: needsGo, timeout }, async (t) => {
+  const scratch = await scratchFolder(t);
+  const assets = await envtestAssets(scratch);
+  const withTests = "{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}";
+  const packages = (await go(here, "list", "-f", withTests, `${module}/pkg/...`))
+    .trim()
+    .split("\n")
+    .filter((importPath) => importPath !== withoutTests);
+  // Some tests write into their folder, and Go's module cache must not change.
+  const source = join(scratch, "source");
+  await cp((await go(here, "list", "-m", "-f", "{{.Dir}}", module)).trim(), source, { recursive: true });
+  // A module has no file modes, and some tests run scripts.
+  await runCommand("chmod", ["-R", "u+wx", source]);
+
+  const specs = { passed: 0, failed: 0, pending: 0, skipped: 0 };
+  for (const importPath of packages) {
+    const folder = importPath.slice(module.length + 1);
+    const program = await buildTests(here, importPath, join(scratch, "suite.test"));
+    const result = await runTests(program, { assets, cwd: join(source, folder), args: ["-test.skip", downloading] });
+    await rm(program);
+    checkPassed(t, result, folder);
+    const summary = /(\d+) Passed.*?(\d+) Failed.*?(\d+) Pending.*?(\d+) Skipped/.exec(result.stdout) ?? [];
+    for (const [i, key] of (["passed", "failed", "pending", "skipped"] as const).entries())
+      specs[key] += Number(summary[i + 1] ?? 0);
+  }
+  t.comment(`${packages.length} packages; Ginkgo specs: ${JSON.stringify(specs)}`);
+  t.hasStrict(specs, { failed: 0, skipped: 0 });
+  t.ok(specs.passed > 1_000, "the suites ran");
+});
