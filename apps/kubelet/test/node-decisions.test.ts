@@ -138,3 +138,30 @@ t.test("static pod manifests", (t) => {
     t.throws(() => staticPod(utf8(text), "n1"), new RegExp(message));
   t.end();
 });
+
+t.test("deferred resizes are granted by priority, QoS class and age, whichever pod asks first", (t) => {
+  const admission = new PodAdmission({ node: () => node, freshNode: async () => node, allowedUnsafeSysctls: [] });
+  const grown = (name: string, priority: number, qosClass: string): Pod => {
+    const { spec, ...rest } = needing(name, { cpu: "1500m" });
+    return { ...rest, spec: { containers: [], ...spec, priority }, status: { qosClass } };
+  };
+  const waiting = [
+    grown("old", 0, "Burstable"),
+    grown("young", 0, "Burstable"),
+    grown("guaranteed", 0, "Guaranteed"),
+    grown("important", 9, "Burstable"),
+  ];
+  const granted = (): Pod[] => waiting.toReversed().filter((pod) => admission.resize(pod) === undefined);
+  admission.reserve(needing("holder", { cpu: "1500m" }));
+  for (const pod of waiting) t.equal(admission.resize(pod)?.reason, "Deferred");
+  const order: string[] = [];
+  for (let holder = "holder"; waiting.length > 0; order.push(holder)) {
+    admission.release(holder);
+    admission.resize(waiting[1] ?? waiting[0] ?? {});
+    const [next = {}] = granted();
+    holder = next.metadata?.uid ?? "";
+    waiting.splice(waiting.indexOf(next), 1);
+  }
+  t.same(order, ["important", "guaranteed", "old", "young"]);
+  t.end();
+});

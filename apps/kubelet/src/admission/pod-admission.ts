@@ -16,6 +16,8 @@ export class PodAdmission {
   isShuttingDown = false;
   readonly #options: PodAdmissionOptions;
   readonly #admitted = new Map<string, Pod>();
+  /** Admitted pods with the resources that they wait for, oldest first. */
+  readonly #deferred = new Map<string, Pod>();
 
   constructor(options: PodAdmissionOptions) {
     this.#options = options;
@@ -36,21 +38,46 @@ export class PodAdmission {
 
   /** Reserves an admitted pod's new resources if they fit. @returns otherwise the reason for PodResizePending */
   resize(pod: Pod): Waiting | undefined {
+    const uid = uidOf(pod);
+    // A new request does not overtake those that wait.
+    if (this.#deferred.has(uid)) this.#deferred.set(uid, pod);
+    this.#grantDeferred();
+    const pending = this.#obstacleTo(pod);
+    if (pending === undefined) this.reserve(pod);
+    else if (pending.reason === "Deferred") this.#deferred.set(uid, pod);
+    else this.#deferred.delete(uid);
+    return pending;
+  }
+
+  reserve(pod: Pod): void {
+    this.#admitted.set(uidOf(pod), pod);
+    this.#deferred.delete(uidOf(pod));
+  }
+
+  release(uid: string): void {
+    this.#admitted.delete(uid);
+    this.#deferred.delete(uid);
+  }
+
+  /** In Kubernetes' order: by priority, then Guaranteed pods, then the one that has waited longest. */
+  #grantDeferred(): void {
+    const isGuaranteed = (pod: Pod): number => Number(pod.status?.qosClass === "Guaranteed");
+    const ordered = [...this.#deferred.values()].toSorted(
+      (left, right) =>
+        (right.spec?.priority ?? 0) - (left.spec?.priority ?? 0) || isGuaranteed(right) - isGuaranteed(left),
+    );
+    for (const pod of ordered) if (this.#obstacleTo(pod) === undefined) this.reserve(pod);
+  }
+
+  #obstacleTo(pod: Pod): Waiting | undefined {
     const lacking = shortages(pod, this.#input(pod, this.#options.node())).filter(({ resource }) =>
       ["cpu", "memory"].includes(resource),
     );
     const impossible = lacking.find(({ requested, capacity }) => requested > capacity);
     const shortage = impossible ?? lacking[0];
-    if (shortage === undefined) return void this.reserve(pod);
-    return { reason: impossible === undefined ? "Deferred" : "Infeasible", message: shortageText(shortage) };
-  }
-
-  reserve(pod: Pod): void {
-    this.#admitted.set(uidOf(pod), pod);
-  }
-
-  release(uid: string): void {
-    this.#admitted.delete(uid);
+    return (
+      shortage && { reason: impossible === undefined ? "Deferred" : "Infeasible", message: shortageText(shortage) }
+    );
   }
 
   #input(pod: Pod, node: Node): NodeFitInput {
