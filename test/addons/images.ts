@@ -19,6 +19,11 @@ export function needsAddOns(...names: readonly string[]): string | false {
   return missing.length === 0 ? false : `run: npm run test:programs ${missing.join(" ")}`;
 }
 
+/** The names of the images in a manifest. */
+export function imagesIn(manifest: string): readonly string[] {
+  return [...new Set([...manifest.matchAll(/^ +image: "?(\S+:[\w.-]+)"?$/gm)].flatMap((match) => match[1] ?? []))];
+}
+
 export interface ImageContent {
   /** From a path in the image to a program on this machine. Its shared libraries are copied too. */
   readonly programs: Readonly<Record<string, string>>;

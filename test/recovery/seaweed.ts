@@ -16,7 +16,8 @@ export function seaweedClient(endpoint: string): S3Client {
   return new S3Client({ endpoint, credentials, region: "us-east-1", defaultsMode: "standard", forcePathStyle: true });
 }
 
-export async function startSeaweed(folder: string) {
+/** @param address of this machine, at which it serves S3 */
+export async function startSeaweed(folder: string, address = "127.0.0.1") {
   await mkdir(folder);
   const identity = {
     name: "test",
@@ -26,14 +27,14 @@ export async function startSeaweed(folder: string) {
   await writeFile(join(folder, "s3.json"), JSON.stringify({ identities: [identity] }));
   const port = await freePort();
   const args =
-    `server -dir=. -ip=127.0.0.1 -ip.bind=127.0.0.1 -master.telemetry=false -master.volumeSizeLimitMB=64 -volume.max=32 -volume.minFreeSpace=0 -s3 -s3.config=s3.json -s3.port.iceberg=0 -s3.port=${port} -s3.port.grpc=${await freePort()}`.split(
+    `server -dir=. -ip=127.0.0.1 -ip.bind=127.0.0.1 -master.telemetry=false -master.volumeSizeLimitMB=64 -volume.max=32 -volume.minFreeSpace=0 -s3 -s3.config=s3.json -s3.ip.bind=${address} -s3.port.iceberg=0 -s3.port=${port} -s3.port.grpc=${await freePort()}`.split(
       " ",
     );
   for (const part of ["master", "volume", "filer"])
     args.push(`-${part}.port=${await freePort()}`, `-${part}.port.grpc=${await freePort()}`);
   const server = startProgram(join(bin ?? "", "weed"), ["-logdir=.", ...args], { cwd: folder });
   return {
-    endpoint: `http://127.0.0.1:${port}`,
+    endpoint: `http://${address}:${port}`,
     signal: (name: NodeJS.Signals) => server.signal(name),
     [Symbol.dispose]: () => server.signal("SIGKILL"),
   };
