@@ -15,7 +15,8 @@ export const needsHostpathDriver = (): string | false => needsAddOns(...programs
 /** One image has all programs. */
 export async function buildHostpathImage(): Promise<void> {
   const found = await runCommand("sh", ["-c", 'for name; do command -v "$name" || exit; done', "sh", ...tools]);
-  const paths = [...found.trim().split("\n"), ...programs.map(addOnProgram)];
+  const optional = needsAddOns("csi-snapshotter") === false ? ["csi-snapshotter"] : [];
+  const paths = [...found.trim().split("\n"), ...[...programs, ...optional].map(addOnProgram)];
   const targets = paths.map((path) => [`/usr/local/bin/${path.split("/").at(-1)}`, path] as const);
   await imageFromBinaries(hostpathImage, { programs: Object.fromEntries(targets) });
 }
@@ -40,6 +41,9 @@ rules:
   verbs: [get, list, watch, create, update, patch, delete]
 - {apiGroups: [storage.k8s.io], resources: [storageclasses, csinodes, volumeattributesclasses], verbs: [get, list, watch]}
 - {apiGroups: [storage.k8s.io], resources: [volumeattachments, volumeattachments/status], verbs: [get, list, watch, patch]}
+- apiGroups: [snapshot.storage.k8s.io]
+  resources: [volumesnapshotclasses, volumesnapshots, volumesnapshotcontents, volumesnapshotcontents/status]
+  verbs: [get, list, watch, update, patch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
@@ -65,11 +69,13 @@ export interface DriverPod {
   readonly dataDir: string;
   /** It also runs the provisioner, the attacher and the resizer. */
   readonly isController: boolean;
+  /** It also runs the snapshotter, which needs `installSnapshotController`. */
+  readonly takesSnapshots?: boolean;
   readonly flags: readonly string[];
 }
 
 /** The manifest of the pod `driver-NODE`. */
-export function hostpathPod({ node, dataDir, isController, flags }: DriverPod): string {
+export function hostpathPod({ node, dataDir, isController, takesSnapshots = false, flags }: DriverPod): string {
   const socket = { name: "socket", mountPath: "/csi" };
   const sidecar = (name: string, args: readonly string[] = [], volumeMounts: readonly object[] = []) => ({
     name,
@@ -96,6 +102,7 @@ export function hostpathPod({ node, dataDir, isController, flags }: DriverPod): 
     [{ name: "registry", mountPath: "/registration" }],
   );
   const controllers = isController ? ["csi-provisioner", "csi-attacher", "csi-resizer"] : [];
+  if (takesSnapshots) controllers.push("csi-snapshotter");
   const hostPath = (name: string, path: string, type = "Directory") => ({ name, hostPath: { path, type } });
   return JSON.stringify({
     apiVersion: "v1",
