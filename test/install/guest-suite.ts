@@ -98,6 +98,7 @@ async function disrupt(t: Test, marker: string, action: () => Promise<unknown>):
 }
 
 async function install(t: Test, runtime: string, name: RegExp): Promise<void> {
+  await guest.run("echo vm.nr_hugepages=8 >/etc/sysctl.d/huge.conf; sysctl --load /etc/sysctl.d/huge.conf");
   const output = await guest.run(`triarch service install server --cluster-init --worker --runtime ${runtime}`);
   t.match(output, "The server guest is ready");
   await writeFile(join(guest.folder, "kubeconfig"), await guest.run(`triarch kubeconfig --server ${guest.apiUrl}`));
@@ -106,10 +107,10 @@ async function install(t: Test, runtime: string, name: RegExp): Promise<void> {
   t.equal(await guest.run(scores), "-999", "the control plane is protected from the OOM killer");
 }
 
-/** The guest has no registry, so containerd gets a stand-in for its sandbox image, and the workload's image. */
+/** The guest has no registry, so containerd gets a stand-in for its sandbox image. The kubelet builds the workload's. */
 async function importImages(): Promise<void> {
   const sandboxImage = /sandbox_image = "(.+)"/.exec(await guest.run("containerd config dump"))?.[1] ?? "";
-  const images = { [image]: {}, [sandboxImage]: { Cmd: ["sleep", "2147483647"] } };
+  const images = { [sandboxImage]: { Cmd: ["sleep", "2147483647"] } };
   await withBusyboxArchive(images, (archive) => guest.copyIn(archive, "/root/images.tar"));
   await guest.run("triarch image import /root/images.tar");
 }
@@ -142,6 +143,30 @@ async function workload(t: Test): Promise<void> {
     "/sys/fs/cgroup/cpu.max",
   );
   t.equal(limits, `${64 * 2 ** 20}\n50000 100000`, "cgroup v2 has the limits");
+}
+
+async function cgroupsAndHugePages(t: Test): Promise<void> {
+  const burstable = "/sys/fs/cgroup/kubepods.slice/kubepods-burstable.slice";
+  const allocatable = await kubectl("get", "node", "guest", "-o", "jsonpath={.status.allocatable.hugepages-2Mi}");
+  t.equal(allocatable, "16Mi");
+  const script = "for name in a b c; do fallocate -l 2M /huge/$name && echo $name; done 2>/dev/null; sleep 9999";
+  const container = {
+    resources: { requests: { cpu: "250m" }, limits: { memory: "32Mi", "hugepages-2Mi": "4Mi" } },
+    volumeMounts: [{ name: "huge", mountPath: "/huge" }],
+  };
+  const volumes = [{ name: "huge", emptyDir: { medium: "HugePages" } }];
+  await createPod("huge", script, container, { volumes, terminationGracePeriodSeconds: 1 });
+  const { metadata } = await podWhen("huge", ({ phase }) => phase === "Running");
+  await eventually("the third file", () => kubectl("exec", "huge", "--", "ls", "/huge/c"));
+  t.equal(await kubectl("logs", "huge"), "a\nb", "the third page is over the limit");
+  const slice = `${burstable}/kubepods-burstable-pod${metadata?.uid?.replaceAll("-", "_")}.slice`;
+  const files = `${slice}/memory.max ${slice}/hugetlb.2MB.max ${slice}/cpu.weight ${burstable}/cpu.weight`;
+  const expected = [32 * 2 ** 20, 4 * 2 ** 20, 10, 10].join("\n");
+  t.equal(await guest.run(`cat ${files}`), expected);
+  t.equal(await guest.run(`systemctl daemon-reload; cat ${files}`), expected, "systemd keeps them");
+  await kubectl("delete", "pod", "huge");
+  const left = `[ ! -e ${slice} ]; cat ${burstable}/cpu.weight /sys/kernel/mm/hugepages/hugepages-2048kB/free_hugepages`;
+  t.equal(await guest.run(left), "1\n8", "its weight and its pages are released");
 }
 
 async function limitsAndEviction(t: Test): Promise<void> {
@@ -234,6 +259,7 @@ async function steps(t: Test, runtime: keyof typeof runtimes): Promise<void> {
   if (runtime === "cri") await importImages();
   await step("a Service, DNS and limits", workload);
   if (!t.passing()) return;
+  await step("QoS cgroups and huge pages", cgroupsAndHugePages);
   await step("a power cut", (t) => disrupt(t, "power", () => guest.cutPower().then(() => guest.boot())));
   await step("a reboot", (t) => disrupt(t, "reboot", () => guest.reboot()));
   await step("a package upgrade", async (t) => {

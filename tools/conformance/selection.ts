@@ -29,10 +29,7 @@ const requirements: readonly (readonly [RegExp, string])[] = [
   [/\[Feature:SELinux\]|^\[sig-node\] AppArmor/, "needs a security module in the kernel"],
   [/PersistentVolumes NFS|DynamicProvisioner External|\[sig-storage\] Volumes NFS/, "needs NFS in the kernel"],
   [/\[Feature:DynamicResourceAllocation\]/, "needs a runtime with CDI"],
-  [
-    /\[Feature:(VolumeSnapshotDataSource|volumegroupsnapshot|snapshotmetadata)\]/,
-    "needs the snapshot controller add-on",
-  ],
+  [/\[Feature:(volumegroupsnapshot|snapshotmetadata)\]/, "needs a driver with group snapshots or snapshot metadata"],
   [/provision storage with any volume data source/, "needs a volume populator add-on"],
   [/\[Feature:(\w+ResourceUsageTracking|PerformanceDNS|Networking-Performance)\]/, "measures speed"],
 ];

@@ -1,4 +1,4 @@
-// The storage suite's surroundings: the CSI hostpath driver on one worker, and images for the tests that deploy a mock.
+// The storage suite's surroundings: the CSI hostpath driver on one worker, the snapshot controller, and images for the tests that deploy a mock.
 import { writeFile } from "node:fs/promises";
 import { runCommand } from "@triarch/machine";
 import {
@@ -9,16 +9,19 @@ import {
   needsHostpathDriver,
 } from "../../test/addons/hostpath-driver.ts";
 import { addOnProgram, imageFromBinaries, needsAddOns } from "../../test/addons/images.ts";
+import { installSnapshotController, needsSnapshotController } from "../../test/addons/snapshot-controller.ts";
 import type { TestCluster } from "../../test/support/cluster.ts";
 
 const node = "w1";
 
 const driverDefinition = {
   StorageClass: { FromName: true },
+  SnapshotClass: { FromName: true },
   ClientNodeName: node,
   InlineVolumes: [{ shared: true }],
   DriverInfo: {
     Name: hostpathDriver,
+    TopologyKeys: ["topology.hostpath.csi/node"],
     SupportedSizeRange: { Min: "1Mi" },
     Capabilities: {
       block: true,
@@ -33,6 +36,7 @@ const driverDefinition = {
       pvcDataSource: true,
       readWriteOncePod: true,
       singleNodeVolume: true,
+      snapshotDataSource: true,
       topology: true,
     },
   },
@@ -40,13 +44,15 @@ const driverDefinition = {
 
 /** @returns the flags with which e2e.test tests the driver */
 export async function prepareStorage(cluster: TestCluster): Promise<string[]> {
-  const missing = needsHostpathDriver();
+  const missing = needsHostpathDriver() || needsSnapshotController();
   if (missing !== false) throw new Error(missing);
   await buildHostpathImage();
+  await installSnapshotController(cluster);
   const driver = hostpathPod({
     node,
     dataDir: cluster.file("volumes"),
     isController: true,
+    takesSnapshots: true,
     flags: [`--nodeid=${node}`],
   });
   const manifests = [hostpathObjects, driver];
