@@ -1,7 +1,7 @@
 // The client for kubelets: it finds a node's address and connects with our client certificate.
 import { Agent, buildConnector, type Dispatcher, request } from "undici";
 import type { Readable } from "node:stream";
-import { isObject, type JsonObject, listAt, numberAt, objectAt, textAt } from "@triarch/apimachinery";
+import { hostAddresses, isObject, type JsonObject, listAt, numberAt, objectAt, textAt } from "@triarch/apimachinery";
 import { hostOf } from "../tunnel/proxy-target.ts";
 import type { UpstreamTls } from "../tunnel/upstream-upgrade.ts";
 
@@ -72,6 +72,8 @@ export function kubeletPort(node: JsonObject): number {
 
 /** @throws Error if the node has reported no address */
 export function nodeAddress(node: JsonObject): string {
+  const [own] = hostAddresses(node);
+  if (own !== undefined) return own;
   const addresses = listAt(objectAt(node, "status") ?? {}, "addresses").filter(isObject);
   for (const type of addressTypes) {
     const address = addresses.find((candidate) => candidate["type"] === type);
