@@ -116,6 +116,31 @@ t.test("no failure of a driver lets the kubelet delete or give up a mounted volu
   t.equal(await readFile(file, "utf8"), "kept", "even the removal of the pod's directory leaves it");
 });
 
+t.test("a failed unstage holds the volume, but not the pod", needsRoot, async (t) => {
+  const { node, driver, setUp, tearDown } = await started(t);
+  await setUp(podWith("a", claimed));
+  driver.failures.set("unstage", grpcCodes.invalidArgument);
+  await tearDown("a");
+  t.same([node.manager.volumesInUse(), node.forPod().isReleasing("a")], [[uniqueName], true]);
+  await node.restart();
+  t.same(node.manager.volumesInUse(), [uniqueName], "also for a later kubelet");
+  await tearDown("a");
+  driver.failures.clear();
+  await until("it is released", () => !node.forPod().isReleasing("a") || undefined);
+  t.same([node.manager.volumesInUse(), driver.calls.at(-1)], [[], "unstage"]);
+
+  await setUp(podWith("b", claimed));
+  driver.failures.set("unstage", grpcCodes.deadlineExceeded);
+  await tearDown("b");
+  await setUp(podWith("c", claimed));
+  const staged = driver.calls.lastIndexOf("stage");
+  t.ok(staged > driver.calls.lastIndexOf("unstage"), "the next pod stages it again");
+  await until("the old record is gone", () => !node.forPod().isReleasing("b") || undefined);
+  t.notOk(driver.calls.slice(staged).includes("unstage"), "and keeps it");
+  driver.failures.clear();
+  await tearDown("c");
+});
+
 t.test("a volume is staged only once it is attached, and unstaged only if it may be staged", needsRoot, async (t) => {
   const { node, driver, setUp, tearDown } = await started(t);
   node.isAttaching = false;

@@ -37,6 +37,8 @@ export interface PodView {
 
 type Action<Kind extends PodAction["kind"]> = Extract<PodAction, { kind: Kind }>;
 
+const releasePollMs = 1_000;
+
 export class PodRunner {
   readonly waits: ContainerWaits;
   /** Set once the pod cannot run on this node. */
@@ -103,8 +105,10 @@ export class PodRunner {
   }
 
   /** Removes the rest of a terminated pod. */
-  async removeAll({ pod, containers }: PodView): Promise<void> {
+  async removeAll({ pod, containers }: PodView, signal: AbortSignal): Promise<void> {
     for (const { id, missing } of containers) if (missing !== true) await this.#remove(id);
+    while (this.#resources.volumes?.isReleasing(uidOf(pod)) === true)
+      await this.#context.platform.timers.sleep(releasePollMs, { signal });
     await this.#resources.volumes?.remove(uidOf(pod));
     await this.#context.directories?.removePod(uidOf(pod));
   }

@@ -169,8 +169,8 @@ export class PodWorker {
     const state = this.#state;
     if (this.#operation !== operation || this.#closed || state.kind === "removed") return undefined;
     if (state.kind === "terminated" && this.#isGone) {
-      return this.#begin(async () => {
-        await this.#runner.removeAll(view);
+      return this.#begin(async (signal) => {
+        await this.#runner.removeAll(view, signal);
         this.#state = { kind: "removed" };
       });
     }

@@ -123,6 +123,11 @@ export class PodVolumes {
     pods.delete(podUid);
   }
 
+  /** While this holds, a pod that is torn down must keep its directory. */
+  isReleasing(podUid: string): boolean {
+    return this.#host.plugins.some((plugin) => plugin.isReleasing?.(podUid) === true);
+  }
+
   /** For a pod that is torn down and no longer in the API. */
   remove(podUid: string): Promise<void> {
     return this.#host.podDirectories.remove(podUid);

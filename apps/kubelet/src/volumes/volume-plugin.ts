@@ -62,6 +62,8 @@ export interface VolumePlugin {
    * @returns whether there was anything to release
    */
   tearDown?(podUid: string): Promise<boolean>;
+  /** Whether work of `tearDown` continues in the background. It needs the pod's directory. */
+  isReleasing?(podUid: string): boolean;
   /** @returns undefined if this volume has no statistics */
   measure?(spec: VolumeSpec, path: VolumePath): Promise<VolumeUsage | undefined>;
 }

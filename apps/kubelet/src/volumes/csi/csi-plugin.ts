@@ -17,8 +17,9 @@ import { CsiNodeWriter, type CsiNodeOptions } from "./csi-node.ts";
 import { takesFsGroup, targetPathOf } from "./csi-volume.ts";
 import { DriverRegistry, type DriverRegistryOptions } from "./driver-registry.ts";
 import { Expander, type ExpanderOptions } from "./expander.ts";
-import { Mounter, type MounterOptions } from "./mounter.ts";
+import { Mounter, UnstageError, type MounterOptions } from "./mounter.ts";
 import { Publications } from "./publications.ts";
+import { Unstager } from "./unstager.ts";
 import { VolumeLocks } from "./volume-locks.ts";
 
 type PartOptions = CsiNodeOptions & DriverRegistryOptions & ExpanderOptions & MounterOptions;
@@ -40,6 +41,7 @@ export class CsiPlugin implements VolumePlugin {
   readonly #csiNode: CsiNodeWriter;
   readonly #mounter: Mounter;
   readonly #expander: Expander;
+  readonly #unstager: Unstager;
 
   constructor(platform: Platform, options: CsiPluginOptions) {
     this.#platform = platform;
@@ -57,6 +59,7 @@ export class CsiPlugin implements VolumePlugin {
     const shared = { ...options, drivers: this.#drivers, publications: this.#publications, locks: new VolumeLocks() };
     this.#mounter = new Mounter(platform, shared);
     this.#expander = new Expander(shared);
+    this.#unstager = new Unstager(options, (publication) => this.#mounter.unmount(publication));
   }
 
   async start(): Promise<void> {
@@ -67,7 +70,7 @@ export class CsiPlugin implements VolumePlugin {
   }
 
   close(): void {
-    for (const part of [this.#drivers, this.#csiNode, this.#expander]) part.close();
+    for (const part of [this.#drivers, this.#csiNode, this.#expander, this.#unstager]) part.close();
   }
 
   nodeAdded(): void {
@@ -112,9 +115,18 @@ export class CsiPlugin implements VolumePlugin {
 
   /** A driver that fails does not keep the pod's other volumes attached. */
   async tearDown(podUid: string): Promise<boolean> {
-    const unmounts = (await this.#publications.ofPod(podUid)).map((publication) => this.#mounter.unmount(publication));
+    const unmounts = (await this.#publications.ofPod(podUid)).map((publication) =>
+      this.#mounter.unmount(publication).catch((error: unknown) => {
+        if (!(error instanceof UnstageError)) throw error;
+        this.#unstager.add(publication);
+      }),
+    );
     await Promise.allSettled(unmounts);
     return (await Promise.all(unmounts)).length > 0;
+  }
+
+  isReleasing(podUid: string): boolean {
+    return this.#publications.all().some((publication) => publication.podUid === podUid);
   }
 
   async measure(spec: VolumeSpec): Promise<VolumeUsage | undefined> {

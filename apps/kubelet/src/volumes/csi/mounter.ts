@@ -5,6 +5,7 @@
 // 3. A publication is recorded before any call that could mount it, and until the driver has released it.
 import { dirname } from "node:path";
 import { uniqueVolumeName, type CSIDriver, type CSIDriverSpec, type VolumeAttachment } from "@triarch/apimachinery";
+import { messageOf } from "@triarch/base";
 import { resourceRefs } from "@triarch/client";
 import { grpcCodes, hasGrpcCode } from "@triarch/local-grpc";
 import type { Platform } from "@triarch/platform";
@@ -50,6 +51,9 @@ export interface Mount {
   readonly capabilities: DriverCapabilities;
   readonly capability: VolumeCapability;
 }
+
+/** The pod's own mount is gone, but the node's may remain. */
+export class UnstageError extends Error {}
 
 export class Mounter {
   readonly #platform: Platform;
@@ -130,11 +134,17 @@ export class Mounter {
     const { drivers, publications, locks, nodeReporter } = this.#options;
     const { volumeHandle: volumeId, targetPath, stagingPath } = publication;
     await locks.run(uniqueVolumeName(publication), async () => {
+      // Another call has released it.
+      if (publications.at(targetPath) === undefined) return;
       const driver = drivers.require(publication.driver);
       await this.#release(targetPath, driver.call(nodeApi.unpublish, { volumeId, targetPath }));
       if (stagingPath !== undefined && this.#isLastUser(publication)) {
         this.#staged.delete(stagingPath);
-        await this.#release(stagingPath, driver.call(nodeApi.unstage, { volumeId, stagingPath }));
+        await this.#release(stagingPath, driver.call(nodeApi.unstage, { volumeId, stagingPath })).catch(
+          (cause: unknown) => {
+            throw new UnstageError(messageOf(cause), { cause });
+          },
+        );
       }
       await publications.remove(publication);
     });
