@@ -31,7 +31,8 @@ const velero = "github.com/vmware-tanzu/velero@v1.18.3";
 const veleroAws = "github.com/vmware-tanzu/velero-plugin-for-aws@v1.14.3";
 const flannel = "github.com/flannel-io/flannel@v0.28.11";
 const kyverno = "github.com/kyverno/kyverno@v1.19.1";
-const argoCd = "github.com/argoproj/argo-cd/v3@v3.2.12";
+const argoCdVersion = "v3.5.1";
+const argoCd = `github.com/argoproj/argo-cd/v3@${argoCdVersion}`;
 const certManagerVersion = "v1.21.1";
 
 /** Its programs are not published as Go modules. */
@@ -84,7 +85,9 @@ export const pins: Readonly<Record<string, Source>> = {
   "kyverno-cleanup-controller": go(kyverno, "cmd/cleanup-controller"),
   "kyverno-reports-controller": go(kyverno, "cmd/reports-controller"),
   "kyverno.yaml": moduleFile(kyverno, "config/install-latest-testing.yaml"),
-  argocd: go(argoCd, "cmd"),
+  // Its module needs the unpublished gitops-engine of its repository.
+  argocd: { kind: "image", image: `quay.io/argoproj/argocd:${argoCdVersion}`, path: "/usr/local/bin/argocd" },
+  "argocd-git-verify": moduleFile(argoCd, "hack/git-verify-wrapper.sh"),
   "argocd.yaml": moduleFile(argoCd, "manifests/core-install.yaml"),
 
   "cloudnative-pg": go(cloudNativePg, "cmd/manager"),
