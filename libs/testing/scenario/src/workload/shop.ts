@@ -50,6 +50,7 @@ async function fileOf({ server }: Site, name: string): Promise<string> {
   );
   expect(claim.spec.volumeName !== undefined, `${name} is not bound`);
   const path = `/api/v1/persistentvolumes/${claim.spec.volumeName}`;
-  const volume = await server.api<{ spec: { local: { path: string } } }>("GET", path);
-  return `${volume.spec.local.path}/file`;
+  // Release 0.3 provisions hostPath volumes.
+  const { spec } = await server.api<{ spec: { local?: { path: string }; hostPath?: { path: string } } }>("GET", path);
+  return `${(spec.local ?? spec.hostPath)?.path}/file`;
 }
