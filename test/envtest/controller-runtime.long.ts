@@ -1,5 +1,5 @@
 // Every test package of controller-runtime, unmodified, on `triarch envtest`. go.mod has its version.
-import { cp, rm } from "node:fs/promises";
+import { cp, readdir, readFile, readlink, rm } from "node:fs/promises";
 import { join } from "node:path";
 import t from "tap";
 import { runCommand } from "@triarch/machine";
@@ -12,6 +12,17 @@ const timeout = 5_000_000;
 const downloading = "^(TestApiMachinery|TestLazyRestMapperProvider)$/^aggregatedDiscovery=false$";
 /** Its test files have only examples that are not run. */
 const withoutTests = `${module}/pkg/recorder`;
+
+/** The tests of pkg/internal/testing/process leave `tail` running in their folder. Any other leak fails this file. */
+async function stopTails(folder: string): Promise<void> {
+  const pids = (await readdir("/proc").catch(() => [])).filter((name) => /^\d+$/.test(name));
+  for (const pid of pids) {
+    const cwd = await readlink(`/proc/${pid}/cwd`).catch(() => undefined);
+    if (cwd !== folder) continue;
+    const command = await readFile(`/proc/${pid}/comm`, "utf8").catch(() => undefined);
+    if (command === "tail\n") process.kill(Number(pid));
+  }
+}
 
 t.setTimeout(timeout);
 t.test("controller-runtime's own suites", { skip: needsGo, timeout }, async (t) => {
@@ -33,6 +44,7 @@ t.test("controller-runtime's own suites", { skip: needsGo, timeout }, async (t) 
     const folder = importPath.slice(module.length + 1);
     const program = await buildTests(here, importPath, join(scratch, "suite.test"));
     const result = await runTests(program, { assets, cwd: join(source, folder), args: ["-test.skip", downloading] });
+    await stopTails(join(source, folder));
     await rm(program);
     checkPassed(t, result, folder);
     const summary = /(\d+) Passed.*?(\d+) Failed.*?(\d+) Pending.*?(\d+) Skipped/.exec(result.stdout) ?? [];
