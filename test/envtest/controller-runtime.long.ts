@@ -12,6 +12,17 @@ const timeout = 5_000_000;
 const downloading = "^(TestApiMachinery|TestLazyRestMapperProvider)$/^aggregatedDiscovery=false$";
 /** Its test files have only examples that are not run. */
 const withoutTests = `${module}/pkg/recorder`;
+/** Without the 34 that upstream marks as pending. */
+const specCount = 1_846;
+/**
+ * These specs start an informer and expect it not to have synced a moment later. They fail if the test's goroutine is
+ * descheduled for as long as the server takes to respond, so they alone are retried.
+ */
+const racing = "when context is cancelled|informer.* to be cancelled";
+const cacheRuns = [
+  ["-ginkgo.skip", racing],
+  ["-ginkgo.focus", racing, "-ginkgo.flake-attempts", "3"],
+];
 
 /** The tests of pkg/internal/testing/process leave `tail` running in their folder. Any other leak fails this file. */
 async function stopTails(folder: string): Promise<void> {
@@ -39,19 +50,18 @@ t.test("controller-runtime's own suites", { skip: needsGo, timeout }, async (t) 
   // A module has no file modes, and some tests run scripts.
   await runCommand("chmod", ["-R", "u+wx", source]);
 
-  const specs = { passed: 0, failed: 0, pending: 0, skipped: 0 };
+  let passedSpecs = 0;
   for (const importPath of packages) {
     const folder = importPath.slice(module.length + 1);
     const program = await buildTests(here, importPath, join(scratch, "suite.test"));
-    const result = await runTests(program, { assets, cwd: join(source, folder), args: ["-test.skip", downloading] });
-    await stopTails(join(source, folder));
+    for (const selection of folder === "pkg/cache" ? cacheRuns : [[]]) {
+      const args = ["-test.skip", downloading, ...selection];
+      const result = await runTests(program, { assets, cwd: join(source, folder), args });
+      await stopTails(join(source, folder));
+      checkPassed(t, result, [folder, ...selection].join(" "));
+      passedSpecs += Number(/(\d+) Passed/.exec(result.stdout)?.[1] ?? 0);
+    }
     await rm(program);
-    checkPassed(t, result, folder);
-    const summary = /(\d+) Passed.*?(\d+) Failed.*?(\d+) Pending.*?(\d+) Skipped/.exec(result.stdout) ?? [];
-    for (const [i, key] of (["passed", "failed", "pending", "skipped"] as const).entries())
-      specs[key] += Number(summary[i + 1] ?? 0);
   }
-  t.comment(`${packages.length} packages; Ginkgo specs: ${JSON.stringify(specs)}`);
-  t.hasStrict(specs, { failed: 0, skipped: 0 });
-  t.ok(specs.passed > 1_000, "the suites ran");
+  t.equal(passedSpecs, specCount, "every Ginkgo spec has passed");
 });
