@@ -145,8 +145,9 @@ async function workload(t: Test): Promise<void> {
   t.equal(limits, `${64 * 2 ** 20}\n50000 100000`, "cgroup v2 has the limits");
 }
 
-async function cgroupsAndHugePages(t: Test): Promise<void> {
-  const burstable = "/sys/fs/cgroup/kubepods.slice/kubepods-burstable.slice";
+/** Docker has the systemd driver here, and containerd its default, cgroupfs. */
+async function cgroupsAndHugePages(t: Test, hasSlices: boolean): Promise<void> {
+  const burstable = `/sys/fs/cgroup/${hasSlices ? "kubepods.slice/kubepods-burstable.slice" : "kubepods/burstable"}`;
   const allocatable = await kubectl("get", "node", "guest", "-o", "jsonpath={.status.allocatable.hugepages-2Mi}");
   t.equal(allocatable, "16Mi");
   const script = "for name in a b c; do fallocate -l 2M /huge/$name && echo $name; done 2>/dev/null; sleep 9999";
@@ -159,7 +160,8 @@ async function cgroupsAndHugePages(t: Test): Promise<void> {
   const { metadata } = await podWhen("huge", ({ phase }) => phase === "Running");
   await eventually("the third file", () => kubectl("exec", "huge", "--", "ls", "/huge/c"));
   t.equal(await kubectl("logs", "huge"), "a\nb", "the third page is over the limit");
-  const slice = `${burstable}/kubepods-burstable-pod${metadata?.uid?.replaceAll("-", "_")}.slice`;
+  const uid = metadata?.uid ?? "";
+  const slice = `${burstable}/${hasSlices ? `kubepods-burstable-pod${uid.replaceAll("-", "_")}.slice` : `pod${uid}`}`;
   const files = `${slice}/memory.max ${slice}/hugetlb.2MB.max ${slice}/cpu.weight ${burstable}/cpu.weight`;
   const expected = [32 * 2 ** 20, 4 * 2 ** 20, 10, 10].join("\n");
   t.equal(await guest.run(`cat ${files}`), expected);
@@ -259,7 +261,7 @@ async function steps(t: Test, runtime: keyof typeof runtimes): Promise<void> {
   if (runtime === "cri") await importImages();
   await step("a Service, DNS and limits", workload);
   if (!t.passing()) return;
-  await step("QoS cgroups and huge pages", cgroupsAndHugePages);
+  await step("QoS cgroups and huge pages", (t) => cgroupsAndHugePages(t, runtime === "docker"));
   await step("a power cut", (t) => disrupt(t, "power", () => guest.cutPower().then(() => guest.boot())));
   await step("a reboot", (t) => disrupt(t, "reboot", () => guest.reboot()));
   await step("a package upgrade", async (t) => {
