@@ -55,8 +55,9 @@ async function startOnCrio(logDir: string, resources: AsyncDisposableStack): Pro
     kubeconfig: first.kubeconfig,
     enter: lab.enter(first.name),
     async apply(manifest) {
-      await writeFile(join(first.folder, "manifest.yaml"), manifest);
-      await first.kubectl("apply", "-f", "manifest.yaml");
+      const file = join(first.folder, "manifest.yaml");
+      await writeFile(file, manifest);
+      await first.kubectl("apply", "-f", file);
     },
     async importImages(archive) {
       for (const server of servers) {
