@@ -15,7 +15,7 @@ export function eventually<T>(what: string, look: () => Promise<T | undefined>):
 }
 
 /** @param output of `triarch drill run -o json` */
-function assertDrillPassed(t: Test, output: string): void {
+export function assertDrillPassed(t: Test, output: string): void {
   const { checks } = JSON.parse(output) as DrillReport;
   t.not(checks.length, 0);
   const failed = checks.filter(({ result }) => result !== "passed");

@@ -35,8 +35,11 @@ export class Lab {
     await this.#run("router", "sysctl -qw net.ipv4.ip_forward=1");
   }
 
-  /** A host with its own address, default route, host name and data directory. */
-  async addHost(name: string, address: string, program?: string): Promise<TestHost> {
+  /**
+   * A host with its own address, default route, host name and data directory.
+   * @param inside a command prefix that enters further namespaces
+   */
+  async addHost(name: string, address: string, program?: string, inside: readonly string[] = []): Promise<TestHost> {
     const isIpv6 = address.includes(":");
     const i = (isIpv6 ? subnets6 : subnets).findIndex((subnet) => address.startsWith(subnet));
     const gateway = isIpv6 ? `${subnets6[i]}1` : `${subnets[i]}.1`;
@@ -57,7 +60,7 @@ export class Lab {
       `ip route add default via ${gateway}`,
     );
     const enter = [...this.enter(name), "unshare", "--uts", "sh", "-c", 'hostname "$0" && exec "$@"', name];
-    const host = await TestHost.create({ name, address, program, enter });
+    const host = await TestHost.create({ name, address, program, enter: [...enter, ...inside] });
     this.#hosts.push(host);
     return host;
   }
