@@ -77,6 +77,8 @@ async function* runInOneProcess(
   await Promise.all([results, compileCache, coverage ?? results].map((folder) => mkdir(folder, { recursive: true })));
   const flags = [
     "--disable-warning=ExperimentalWarning",
+    // Seeded signatures read keys that are not extractable.
+    "--disable-warning=DEP0204",
     "--max-semi-space-size=64",
     "--permission",
     ...[top, installation, jobsFile, results].map((path) => `--allow-fs-read=${path}`),

@@ -2,10 +2,11 @@
 import type { IncomingMessage } from "node:http";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
+import { generateAgeKey } from "@triarch/backup";
 import { assert, messageOf } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
 import type { World } from "@triarch/scenario";
-import { Computer, Lan, serveBucket, Simulation, type Program } from "@triarch/world";
+import { Bucket, Computer, Lan, seedCrypto, serveBucket, Simulation, type Program } from "@triarch/world";
 import { portsServing } from "../hosts/port-access.ts";
 import { addresses, bucketPort, gateway, providerListener, providerPort, request, virtualIp } from "./gateway.ts";
 import { SimulatedMachine } from "./simulated-machine.ts";
@@ -13,26 +14,33 @@ import { SimulatedMachine } from "./simulated-machine.ts";
 const providersDir = "/opt/providers";
 const credentialsFile = "/opt/credentials";
 
+// This loads age's libraries. They draw random bytes as they load, which would shift only the first world's keys.
+await generateAgeKey();
+
 export class SimulatedWorld {
   readonly simulation: Simulation;
   readonly machines: SimulatedMachine[] = [];
+  readonly bucket = new Bucket();
+  readonly #seed: number;
   readonly #lan: Lan;
   readonly #outcome = Promise.withResolvers<void>();
 
   constructor(seed: number) {
+    this.#seed = seed;
     this.simulation = new Simulation(seed);
     this.#lan = new Lan(this.simulation);
   }
 
   /** @throws the error of `use`, or one that a program has not caught */
-  run(use: (world: World) => Promise<void>): Promise<void> {
+  async run(use: (world: World) => Promise<void>): Promise<void> {
+    using _seeded = seedCrypto(this.#seed);
     const computer = this.#addComputer("gateway", gateway);
     const main = (platform: Platform): Promise<void> =>
       use(this.#worldOn(platform, computer.home)).then(this.#outcome.resolve, this.#outcome.reject);
     computer.programs.set("scenario", { main });
     const ignore = (): void => undefined;
     computer.start({ file: "scenario", args: [], env: {}, stdout: ignore, stderr: ignore, onExit: ignore });
-    return this.simulation.run(this.#outcome.promise);
+    await this.simulation.run(this.#outcome.promise);
   }
 
   #addComputer(name: string, address: string): Computer {
@@ -43,7 +51,7 @@ export class SimulatedWorld {
 
   #worldOn(platform: Platform, home: string): World {
     const unused = addresses();
-    const bucket = serveBucket(platform).listen(bucketPort, gateway);
+    const bucket = serveBucket(platform, this.bucket).listen(bucketPort, gateway);
     return {
       clock: platform.clock,
       timers: platform.timers,

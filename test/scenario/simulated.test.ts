@@ -24,5 +24,6 @@ t.test("the promises hold, and a seed gives the same trace whatever has run befo
   }
   t.equal(traces.length, jobs.length);
   t.match(traces[0], /the promises hold.*=== round 1.*the promises hold.*ended after \d+ events/s);
-  t.equal(traces[2], traces[0], "down to the milliseconds and the number of events");
+  t.match(traces[0], /snapshot restore s3:.*--key-file.*the bucket's digest is/s, "the bucket has encrypted backups");
+  t.equal(traces[2], traces[0], "down to the milliseconds, the number of events and the bytes of the backups");
 });

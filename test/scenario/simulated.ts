@@ -25,6 +25,7 @@ async function simulate(seed: number, scenario: Scenario, isPrinted: boolean): P
   const say = (seconds: number, line: string): void => print(`${seconds.toFixed(3).padStart(9)}  ${line}`);
   const error = await world.run((inner) => runScenario(inner, scenario, say)).catch((cause: unknown) => cause);
   if (error !== undefined) print(`FAILED: ${error instanceof Violation ? error.message : inspect(error)}`);
+  print(`the bucket's digest is ${world.bucket.digest()}`);
   print(`ended after ${world.simulation.eventCount} events`);
   return { world, trace, error };
 }

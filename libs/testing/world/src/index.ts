@@ -1,5 +1,6 @@
 export { Computer } from "./machine/computer.ts";
 export type { Program } from "./machine/program.ts";
+export { seedCrypto } from "./machine/seeded-crypto.ts";
 export { Lan } from "./network/lan.ts";
-export { serveBucket } from "./services/bucket.ts";
+export { Bucket, serveBucket } from "./services/bucket.ts";
 export { Simulation } from "./time/simulation.ts";

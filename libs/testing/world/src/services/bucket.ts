@@ -1,4 +1,5 @@
 // A model of one S3 bucket, with the requests that backups send. It checks no signature.
+import { createHash } from "node:crypto";
 import type { IncomingMessage, Server } from "node:http";
 import { buffer } from "node:stream/consumers";
 import type { Platform } from "@triarch/platform";
@@ -11,8 +12,7 @@ interface Reply {
 const pageSizeMax = 1_000;
 
 /** @returns a server that is not listening yet */
-export function serveBucket({ network }: Platform): Server {
-  const bucket = new Bucket();
+export function serveBucket({ network }: Platform, bucket: Bucket): Server {
   return network.createHttpServer({}, (request, response) => {
     buffer(request).then(
       (content) => {
@@ -24,10 +24,17 @@ export function serveBucket({ network }: Platform): Server {
   });
 }
 
-class Bucket {
+export class Bucket {
   readonly #objects = new Map<string, Buffer>();
   readonly #uploads = new Map<string, { readonly key: string; readonly parts: Buffer[] }>();
   #uploadCount = 0;
+
+  /** Of every object's name and content. */
+  digest(): string {
+    const hash = createHash("sha256");
+    for (const [key, content] of this.#objects) hash.update(key).update(content);
+    return hash.digest("hex");
+  }
 
   handle({ method, url = "" }: IncomingMessage, content: Buffer): Reply {
     const { pathname, searchParams: query } = new URL(url, "http://bucket");
