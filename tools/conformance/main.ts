@@ -61,8 +61,9 @@ async function killNextMaster(cluster: TestCluster): Promise<void> {
 {
   await using resources = new AsyncDisposableStack();
   const machine = await examineMachine(runtime, values["disposable-machine"]);
-  const servers = suiteName === "storage" ? 1 : 3;
-  const target = await startTarget({ runtime, servers, logDir: join(values.out, "cluster") }, resources);
+  // The mock drivers would give a second node the real driver's topology label, and tests would ask for volumes there.
+  const size = suiteName === "storage" ? { servers: 1, agents: 1 } : { servers: 3, agents: 2 };
+  const target = await startTarget({ runtime, ...size, logDir: join(values.out, "cluster") }, resources);
   const { local, kubeconfig, enter } = target;
   const images = await prepareImages(e2e, values.offline);
   if (suiteName !== "conformance") await buildMockImages(e2e);

@@ -55,7 +55,8 @@ function commonFlags({ kubeconfig, kubectl, flags }: Suite): string[] {
 /** In a fixed but mixed order, so that heavy tests of one area do not run together. */
 export async function listTests(suite: Suite): Promise<string[]> {
   const file = join(suite.folder, "specs.json");
-  const flags = [...commonFlags(suite), "--ginkgo.dry-run", `--ginkgo.json-report=${file}`];
+  // Without a focus, e2e.test leaves out every test with a [Feature:] tag.
+  const flags = [...commonFlags(suite), "--ginkgo.focus=.", "--ginkgo.dry-run", `--ginkgo.json-report=${file}`];
   await runCommand("env", [...suite.enter, suite.e2e, ...flags], { timeoutMs: suite.capSeconds * 1000 });
   const specs = await takeReport(file);
   return [...specs.keys()]

@@ -21,6 +21,7 @@ export interface Target {
 export interface TargetOptions {
   readonly runtime: RuntimeName;
   readonly servers: number;
+  readonly agents: number;
   /** Gets the cluster's logs. */
   readonly logDir: string;
 }
@@ -29,9 +30,9 @@ const importTimeoutMs = 900_000;
 
 /** The cluster is removed with `resources`. */
 export async function startTarget(options: TargetOptions, resources: AsyncDisposableStack): Promise<Target> {
-  const { runtime, servers: masters, logDir } = options;
+  const { runtime, servers: masters, agents: workers, logDir } = options;
   if (runtime === "crio") return startOnCrio(logDir, resources);
-  const cluster = await TestCluster.create({ runtime, basePort: 20_000, masters });
+  const cluster = await TestCluster.create({ runtime, basePort: 20_000, masters, workers });
   resources.defer(() => cluster.destroy());
   resources.defer(() => saveLogs(cluster.dataDir, logDir));
   await cluster.up(["--no-example"]);
