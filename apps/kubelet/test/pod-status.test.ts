@@ -196,3 +196,12 @@ t.test("an evicted pod has no final phase before it has the reason", async (t) =
     t.has(status(containers, { failed, terminated: true }, { restartPolicy: "Never" }), { phase: "Failed", ...failed });
   }
 });
+
+t.test("a container's status has the user that its runtime reports", async (t) => {
+  const reported = (user?: ContainerRecord["user"]) =>
+    status([{ ...record("a", 0, running), ...(user && { user }) }]).containerStatuses?.[0]?.user;
+  const user = { uid: 1000, gid: 1000, supplementalGroups: [1000, 50_000] };
+  t.strictSame(reported(user), { linux: user });
+  t.strictSame(reported({ uid: 0, gid: 0, supplementalGroups: [] }), { linux: { uid: 0, gid: 0 } });
+  t.equal(reported(), undefined);
+});

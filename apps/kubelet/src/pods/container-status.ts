@@ -54,6 +54,7 @@ export function containerStatus(
     imageID: record?.imageId ?? "",
     ...(record === undefined ? {} : { containerID: `${input.scheme}://${record.id}` }),
     ...(role === "ephemeral" ? {} : resourcesOf(entry, input.pod, isRunning ? record : undefined)),
+    ...userOf(record),
     ...(mounts.length === 0 ? {} : { volumeMounts: mounts.map((mount) => mountStatus(mount, input)) }),
   };
 }
@@ -86,6 +87,12 @@ function resourcesOf(
     resources: isResizing ? (statusNamed(pod, container.name)?.resources ?? resources) : resources,
     ...(resources.requests === undefined ? {} : { allocatedResources: resources.requests }),
   };
+}
+
+function userOf(record: KnownContainer | undefined): Pick<ContainerStatus, "user"> {
+  if (record?.user === undefined) return {};
+  const { uid, gid, supplementalGroups } = record.user;
+  return { user: { linux: { uid, gid, ...(supplementalGroups.length === 0 ? {} : { supplementalGroups }) } } };
 }
 
 function mountStatus(mount: VolumeMount, input: ContainerStatusInput): VolumeMountStatus {

@@ -172,6 +172,8 @@ export interface ContainerRecord {
   readonly state: ContainerRunState;
   /** The resources that are in force now. */
   readonly resources?: ContainerResources;
+  /** What its first process started as, if the runtime reports that. */
+  readonly user?: { readonly uid: number; readonly gid: number; readonly supplementalGroups: readonly number[] };
   readonly annotation?: string | undefined;
 }
 

@@ -48,6 +48,7 @@ export function containerRecord(status: ContainerStatus, sandboxId: string): Con
     createdAtMs: toMs(status.createdAtNanos),
     state: runState(status),
     ...(resources === undefined ? {} : { resources }),
+    ...(status.user?.linux === undefined ? {} : { user: status.user.linux }),
     annotation: annotations[annotationNames.annotation] || undefined,
   };
 }

@@ -1,8 +1,9 @@
 import t from "tap";
 import type { ContainerConfig, SandboxConfig } from "@triarch/cri";
-import { containerConfig, sandboxConfig } from "../src/api/messages.ts";
+import { containerConfig, containerStatus, sandboxConfig } from "../src/api/messages.ts";
 import { cri } from "../src/api/methods.ts";
 import { parseCrioConfig } from "../src/crio-config.ts";
+import { containerRecord } from "../src/records.ts";
 import { containerRequest, sandboxRequest } from "../src/requests.ts";
 import { runtimeFacts } from "../src/runtime-facts.ts";
 import { signalNumber } from "../src/stop-signal.ts";
@@ -91,4 +92,13 @@ t.test("CRI-O's folders come from its own configuration", (t) => {
 t.test("signal names", (t) => {
   t.same(["SIGTERM", "SIGRTMIN+3", "SIGRTMAX-1", "SIGNONE", ""].map(signalNumber), [15, 37, 63, undefined, undefined]);
   t.end();
+});
+
+t.test("a container's user is read from field 18 of its status", async (t) => {
+  const userOf = (hex: string) => containerRecord(containerStatus.decode(Buffer.from(hex, "hex")), "sandbox").user;
+  t.same(userOf("92010a0a08080110021a020203"), { uid: 1, gid: 2, supplementalGroups: [2, 3] });
+  t.same(userOf("9201020a00"), { uid: 0, gid: 0, supplementalGroups: [] }, "root's ids are left out on the wire");
+  t.equal(userOf(""), undefined, "an older runtime reports none");
+  const user = { linux: { uid: 7, gid: 8, supplementalGroups: [0, 60_000, 2 ** 31] } };
+  t.same(containerStatus.decode(containerStatus.encode({ user })).user, user);
 });

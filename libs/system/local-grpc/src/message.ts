@@ -78,7 +78,6 @@ function single<T, I>(
   };
 }
 
-/** Lists of numbers are written unpacked, which every reader accepts. Packed ones are not read. */
 function list<T, I>(item: Field<T | undefined, I>): Field<readonly T[], readonly I[]> {
   return {
     number: item.number,
@@ -108,6 +107,26 @@ function integer(number: number): Field<number> {
       return typeof value === "number" ? value : value.high * 2 ** 32 + (value.low >>> 0);
     },
   });
+}
+
+/** Packed, as proto3 writes them. Unpacked ones are not read. */
+function integers(number: number): Field<readonly number[]> {
+  const item = integer(number);
+  return {
+    number,
+    wireType: lengthDelimited,
+    zero: () => [],
+    write(writer, values) {
+      writer.uint32(tagOf(number, lengthDelimited)).fork();
+      for (const value of values) writer.int64(value);
+      writer.ldelim();
+    },
+    read(reader, previous) {
+      const packed = new protobuf.Reader(reader.bytes());
+      while (packed.pos < packed.len) (previous as number[]).push(item.read(packed, 0));
+      return previous;
+    },
+  };
 }
 
 function nested<T, I>(number: number, type: MessageType<T, I>): Field<T | undefined, I> {
@@ -150,6 +169,6 @@ export const field = {
       read: (reader) => reader.bytes(),
     }),
   strings: (number: number) => list<string, string>(string(number)),
-  integers: (number: number) => list<number, number>(integer(number)),
+  integers,
   list: <T, I>(number: number, type: MessageType<T, I>) => list<T, I>(nested(number, type)),
 };

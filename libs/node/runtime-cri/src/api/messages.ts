@@ -125,6 +125,8 @@ export const sandboxStatus = message({
   runtimeHandler: string(9),
 });
 
+const linuxUser = message({ uid: integer(1), gid: integer(2), supplementalGroups: integers(3) });
+
 export const containerStatus = message({
   id: string(1),
   metadata: nested(2, containerMetadata),
@@ -140,6 +142,7 @@ export const containerStatus = message({
   annotations: stringMap(13),
   logPath: string(15),
   resources: nested(16, message({ linux: nested(1, linuxResources) })),
+  user: nested(18, message({ linux: nested(1, linuxUser) })),
 });
 
 export const containerStats = message({
