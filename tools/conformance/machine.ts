@@ -7,6 +7,7 @@ export async function examineMachine(runtime: RuntimeName, disposable: boolean):
   const succeeds = async (script: string): Promise<boolean> => (await tryCommand("sh", ["-c", script])).exitCode === 0;
   return {
     disposable,
+    usesDocker: runtime === "docker",
     lowersOomScores: await succeeds("echo -997 >/proc/self/oom_score_adj"),
     hasDummyLinks: await succeeds("unshare --net ip link add probe type dummy"),
     hasTestHandler: runtime === "docker" && (await succeeds("docker info | grep -q 'Runtimes:.*test-handler'")),

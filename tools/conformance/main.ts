@@ -98,7 +98,8 @@ async function killNextMaster(cluster: TestCluster): Promise<void> {
       writeFileSync(join(values.out, "results.tsv"), tableOf(results));
     }
   };
-  const mostlyWaits = (name: string): boolean => name.includes("[Slow]") && suiteName !== "storage";
+  const mostlyWaits = (name: string): boolean =>
+    name.includes("[Slow]") && suiteName !== "storage" && suiteName !== "autoscaling";
   const {
     serial = [],
     slow = [],

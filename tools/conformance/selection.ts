@@ -1,7 +1,7 @@
 // Which of upstream's tests belong to a suite, and which of those cannot run on a local cluster. Pure.
 import { guardMessage } from "./machine-guard.ts";
 
-export const suiteNames = ["conformance", "extended", "storage"] as const;
+export const suiteNames = ["conformance", "extended", "storage", "autoscaling"] as const;
 export type SuiteName = (typeof suiteNames)[number];
 
 /** Tests of alpha features, of clouds and Windows, of disruption and upgrades, and of one storage driver each. */
@@ -28,6 +28,7 @@ const requirements: readonly (readonly [RegExp, string])[] = [
   [/\[Feature:SCTPConnectivity\]/, "needs SCTP in the kernel"],
   [/\[Feature:SELinux\]|^\[sig-node\] AppArmor/, "needs a security module in the kernel"],
   [/PersistentVolumes NFS|DynamicProvisioner External|\[sig-storage\] Volumes NFS/, "needs NFS in the kernel"],
+  [/\[Feature:NodeLogQuery\]/, "needs a kubelet that logs to journald, or Windows"],
   [/\[Feature:DynamicResourceAllocation\]/, "needs a runtime with CDI"],
   [/\[Feature:(volumegroupsnapshot|snapshotmetadata)\]/, "needs a driver with group snapshots or snapshot metadata"],
   [/provision storage with any volume data source/, "needs a volume populator add-on"],
@@ -38,17 +39,22 @@ const requirements: readonly (readonly [RegExp, string])[] = [
 const entersMachine =
   /HostPathType|PersistentVolumes-(local|expansion)|Flexvolumes|Mounted volume expand|unused volumes in a pod|Mount propagation/;
 
+/** Docker has no user namespaces for single containers, and does not report a container's user. */
+const needsCri =
+  /\[Feature:SupplementalGroupsPolicy\]|^(?!.*must not create the user namespace).*\[Feature:UserNamespacesSupport\]/;
+
 export function belongsTo(suite: SuiteName, test: string): boolean {
   const conformance = test.includes("[Conformance]");
   if (suite === "conformance") return conformance;
   if (usesCsiDriver.test(test)) return suite === "storage" && !outsideStorage.test(test);
-  if (suite === "storage") return false;
-  return !conformance && !outsideExtended.some((pattern) => pattern.test(test));
+  if (conformance || outsideExtended.some((pattern) => pattern.test(test))) return false;
+  return suite === (test.includes("[Feature:HPA]") ? "autoscaling" : "extended");
 }
 
 export interface Machine {
   /** It may be changed, as a virtual machine made for this run. */
   readonly disposable: boolean;
+  readonly usesDocker: boolean;
   readonly lowersOomScores: boolean;
   readonly hasDummyLinks: boolean;
   /** The runtime has a handler of the name that the tests of RuntimeClasses use. */
@@ -58,10 +64,18 @@ export interface Machine {
 export function reasonNotToRun(test: string, machine: Machine): string | undefined {
   if (test.includes("[Conformance]")) return undefined;
   if (!machine.disposable && entersMachine.test(test)) return guardMessage;
-  if (!machine.lowersOomScores && test.includes("PLR guaranteed qos"))
+  if (machine.usesDocker && needsCri.test(test)) return "needs a CRI runtime";
+  if (!machine.lowersOomScores && restartsGuaranteedContainer(test))
     return "needs a machine that allows negative OOM scores";
   if (!machine.hasDummyLinks && test.includes("[sig-node] PrivilegedPod")) return "needs dummy links in the kernel";
   if (!machine.hasTestHandler && /\[Feature:RuntimeHandler\]|should run a Pod requesting a RuntimeClass/.test(test))
     return "needs Docker with a runtime named test-handler";
   return requirements.find(([pattern]) => pattern.test(test))?.[1];
+}
+
+/** A test of a resize checks the OOM score of a container that the resize has restarted. */
+function restartsGuaranteedContainer(test: string): boolean {
+  const [, policy = "", resized = ""] = /guaranteed qos .*resize policy (.*) restart .*resizing (.*)/.exec(test) ?? [];
+  if (resized.startsWith("pod-level")) return false;
+  return ["cpu", "mem"].some((resource) => policy.includes(resource) && resized.includes(resource));
 }
