@@ -28,7 +28,6 @@ const requirements: readonly (readonly [RegExp, string])[] = [
   [/\[Feature:SCTPConnectivity\]/, "needs SCTP in the kernel"],
   [/\[Feature:SELinux\]|^\[sig-node\] AppArmor/, "needs a security module in the kernel"],
   [/PersistentVolumes NFS|DynamicProvisioner External|\[sig-storage\] Volumes NFS/, "needs NFS in the kernel"],
-  [/\[Feature:NodeLogQuery\]/, "needs a kubelet that logs to journald, or Windows"],
   [/\[Feature:DynamicResourceAllocation\]/, "needs a runtime with CDI"],
   [/\[Feature:(volumegroupsnapshot|snapshotmetadata)\]/, "needs a driver with group snapshots or snapshot metadata"],
   [/provision storage with any volume data source/, "needs a volume populator add-on"],

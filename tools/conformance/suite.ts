@@ -107,7 +107,12 @@ async function takeReport(file: string): Promise<ReadonlyMap<string, SpecReport>
   const [{ SpecReports }] = JSON.parse(await readFile(file, "utf8")) as [{ SpecReports: SpecReport[] }];
   await rm(file);
   const tests = SpecReports.filter((spec) => spec.LeafNodeType === "It");
-  return new Map(tests.map((spec) => [[...spec.ContainerHierarchyTexts, spec.LeafNodeText].join(" "), spec]));
+  return new Map(tests.map((spec) => [nameOf(spec), spec]));
+}
+
+/** The text that Ginkgo matches a focus against, which omits the containers without a name. */
+function nameOf({ ContainerHierarchyTexts, LeafNodeText }: SpecReport): string {
+  return [...ContainerHierarchyTexts, LeafNodeText].filter((text) => text !== "").join(" ");
 }
 
 /** One line for each test: outcome, seconds, name, reason and log file, separated by tabs. */
