@@ -28,6 +28,8 @@ const driverDefinition = {
       controllerExpansion: true,
       exec: true,
       fsGroup: true,
+      // Its volumes are directories, so a restored one is no larger than its source.
+      FSResizeFromSourceNotSupported: true,
       multipods: true,
       nodeExpansion: true,
       offlineExpansion: true,
@@ -42,6 +44,27 @@ const driverDefinition = {
   },
 };
 
+/** The manifest of the mock driver's snapshotter always pulls its image, which is built here. */
+const localSnapshotter = `
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingAdmissionPolicy
+metadata: {name: local-snapshotter}
+spec:
+  reinvocationPolicy: Never
+  matchConstraints:
+    resourceRules: [{apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [pods]}]
+    objectSelector: {matchLabels: {app: csi-mockplugin-snapshotter}}
+  mutations:
+  - patchType: JSONPatch
+    jsonPatch:
+      expression: '[JSONPatch{op: "replace", path: "/spec/containers/0/imagePullPolicy", value: "IfNotPresent"}]'
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingAdmissionPolicyBinding
+metadata: {name: local-snapshotter}
+spec: {policyName: local-snapshotter}
+`;
+
 /** @returns the flags with which e2e.test tests the driver */
 export async function prepareStorage(cluster: TestCluster): Promise<string[]> {
   const missing = needsHostpathDriver() || needsSnapshotController();
@@ -55,7 +78,7 @@ export async function prepareStorage(cluster: TestCluster): Promise<string[]> {
     takesSnapshots: true,
     flags: [`--nodeid=${node}`],
   });
-  const manifests = [hostpathObjects, driver];
+  const manifests = [hostpathObjects, driver, localSnapshotter];
   await cluster.mustKubectl(["apply", "-f", "-"], { input: manifests.join("\n---\n") });
   const registered = `--for=jsonpath={.spec.drivers[0].name}=${hostpathDriver}`;
   await cluster.mustKubectl(["wait", registered, `csinode/${node}`, "--timeout=180s"], { timeoutMs: 200_000 });
